@@ -1,11 +1,10 @@
-import {describe, expect, test} from '@jest/globals';
+import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {isLoad, loadRoom, mainRoom} from '../../source/chat/rooms.ts';
 import type {ChatMessage} from '../../source/chat/types.ts';
 import {type ClientSnapshot, ClientStore} from '../../source/client/client-store.ts';
 import {isUnloaded, type Omission} from '../../source/client/message-history.ts';
 import {rangeOf} from '../support/message-range.ts';
 import {readFrom} from '../support/message-reader.ts';
-import {until} from './fake-replica.ts';
 
 const createMessages = (first: number, count: number): ChatMessage[] =>
 	Array.from({length: count}, (_, index) => ({
@@ -19,41 +18,42 @@ const createMessages = (first: number, count: number): ChatMessage[] =>
 	}));
 
 describe('Store', () => {
-	test('returns the same snapshot until the listeners are called', async () => {
+	beforeEach(() => {
+		jest.useFakeTimers();
+	});
+	afterEach(() => {
+		jest.useRealTimers();
+	});
+
+	test('returns the same snapshot until the listeners are called', () => {
 		const store = new ClientStore();
 		let callCount = 0;
 		store.subscribe(() => callCount++);
 		const before = store.getSnapshot();
 		store.append(rangeOf(createMessages(1, 3)));
 		expect(store.getSnapshot()).toBe(before);
-		await until('the listener is called', () => callCount === 1);
+		jest.runAllTimers();
+		expect(callCount).toBe(1);
 		expect(store.getSnapshot()).not.toBe(before);
 		expect(store.getSnapshot()).toBe(store.getSnapshot());
 		expect(before.messages).toEqual([]);
 	});
 
-	test('calls the listeners at most ten times a second, and after the last change', async () => {
+	test('calls the listeners at most ten times a second, and after the last change', () => {
 		const store = new ClientStore();
 		const times: number[] = [];
 		store.subscribe(() => times.push(performance.now()));
-		const start = performance.now();
-		let position = 1;
-		while (performance.now() - start < 450) {
-			store.append(rangeOf(createMessages(position++, 1)));
-			await new Promise(resolve => setImmediate(resolve));
+		for (let position = 1; position <= 450; position++) {
+			store.append(rangeOf(createMessages(position, 1)));
+			jest.advanceTimersByTime(1);
 		}
 
-		await until(
-			'the last change is visible',
-			() => store.getSnapshot().messages.at(-1)!.position === position - 1,
-		);
-		expect(times.length).toBeGreaterThanOrEqual(3);
-		expect(times.length).toBeLessThanOrEqual(7);
-		for (const [index, each] of times.entries())
-			if (index > 0) expect(each - times[index - 1]!).toBeGreaterThan(90);
+		jest.runAllTimers();
+		expect(times).toEqual([0, 100, 200, 300, 400, 500]);
+		expect(store.getSnapshot().lastPosition).toBe(450);
 	});
 
-	test('calls the listeners once at the end of a turn with user actions', async () => {
+	test('calls the listeners once at the end of a turn with user actions', () => {
 		const store = new ClientStore();
 		let callCount = 0;
 		store.subscribe(() => callCount++);
@@ -62,11 +62,11 @@ describe('Store', () => {
 		store.markSent(key, {client: 'a'.repeat(32), sequence: 1}, 0);
 		store.complete(key, {state: 'decided', position: 1, slot: 1});
 		expect(callCount).toBe(0);
-		await Promise.resolve();
+		jest.runAllTicks();
 		expect(callCount).toBe(1);
 		expect(store.getSnapshot()).toMatchObject({pending: [{state: 'decided', position: 1}], lastPosition: 1});
 		// That call included the appended message.
-		await new Promise(resolve => setTimeout(resolve, 150));
+		jest.runAllTimers();
 		expect(callCount).toBe(1);
 	});
 
