@@ -1,5 +1,5 @@
 import {readFileSync, rmSync} from 'node:fs';
-import {join} from 'node:path';
+import {join, resolve} from 'node:path';
 import type {ClusterConfig} from '../source/cluster.ts';
 import {readConfig} from '../source/config.ts';
 import type {ReplicaId} from '../source/consensus/index.ts';
@@ -8,8 +8,14 @@ import {TestDirectory} from '../test/cli/test-process.ts';
 
 /** Three replica processes on this machine and its real disk, of the built program, as users run it. */
 export class BenchCluster extends TestDirectory {
-	/** `settings` are keys of cluster.json. `writeLog` writes the chat.log with which the cluster begins. */
-	static async launch(settings: object = {}, writeLog?: (path: string) => void): Promise<BenchCluster> {
+	/**
+	 * `settings` are keys of cluster.json. `writeLog` writes the chat.log with which the cluster begins. `checkout`: the folder of
+	 * the version that runs.
+	 */
+	static async launch(
+		settings: object = {},
+		{writeLog, checkout = '.'}: {writeLog?: (path: string) => void; checkout?: string} = {},
+	): Promise<BenchCluster> {
 		const bench = new BenchCluster();
 		await bench.writeConfig(1, settings);
 		if (writeLog) {
@@ -21,7 +27,7 @@ export class BenchCluster extends TestDirectory {
 
 		// Makes the certificate, if one is needed.
 		if ('tls' in settings) await bench.run(['secret']);
-		await bench.start(['cluster']).waitForLog(/Ctrl\+C stops them$/m);
+		await bench.start(['cluster'], resolve(checkout, 'cli/bin.js')).waitForLog(/Ctrl\+C stops them$/m);
 		return bench;
 	}
 

@@ -38,7 +38,7 @@ function writeLog(path: string): void {
 	}
 }
 
-const bench = await BenchCluster.launch({}, writeLog);
+const bench = await BenchCluster.launch({}, {writeLog});
 const print = async (what: string, start: number) => {
 	const memory = (await bench.peakMemory()).join(' ');
 	process.stdout.write(`${what}: ${Math.round(performance.now() - start)} ms, memory ${memory} MB\n`);

@@ -1,7 +1,9 @@
 import {spawn} from 'node:child_process';
+import {existsSync} from 'node:fs';
 import {cpus} from 'node:os';
+import {resolve} from 'node:path';
 import {text} from 'node:stream/consumers';
-import {fileURLToPath} from 'node:url';
+import {parseArgs} from 'node:util';
 import {runScenario} from '../source/demo/harness/runner.ts';
 import type {Scenario} from '../source/demo/harness/scenario.ts';
 import {failover} from '../source/demo/scenarios/failover.ts';
@@ -10,59 +12,88 @@ import {farBehind} from '../test/soak/scenarios/far-behind.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**
- * Measures three replicas on this machine: durable, 100-byte messages, one
- * subscriber. Each row is the run with the median throughput. Machines are
- * noisy: compare only ratios within one run of this program.
+ * Measures three replicas on this machine: durable, 100-byte messages, one subscriber. Each row is the run with the median
+ * throughput. Machines are noisy: compare only ratios within one run of this program.
+ *
+ * `--against FOLDER`: another checkout, after `npm ci`, is measured in turn with this one. Each uses its own clients.
+ * `--load NAME`: only this row. Both may be repeated. `--rounds N`: how often each is measured.
  */
-type LoadProfile = {
-	readonly name: string;
-	readonly messages: number;
-	readonly clients: number;
-	readonly sessionsPerConnection: number;
+const {values: flags} = parseArgs({
+	options: {
+		against: {type: 'string', multiple: true, default: []},
+		load: {type: 'string', multiple: true},
+		rounds: {type: 'string'},
+	},
+});
+const rounds = Number(flags.rounds ?? (flags.against.length > 0 ? 7 : 3));
+
+/** By the number of clients, and of their sockets if they share them. */
+const loads = new Map([
+	['1', {messages: 2000, clients: 1, sessionsPerConnection: 1}],
+	['16', {messages: 20_000, clients: 16, sessionsPerConnection: 1}],
+	['64', {messages: 40_000, clients: 64, sessionsPerConnection: 1}],
+	['256', {messages: 60_000, clients: 256, sessionsPerConnection: 1}],
+	['1024', {messages: 60_000, clients: 1024, sessionsPerConnection: 1}],
+	['256/4', {messages: 200_000, clients: 256, sessionsPerConnection: 64}],
+	['1024/4', {messages: 400_000, clients: 1024, sessionsPerConnection: 256}],
+]);
+
+/** Where a checkout has its clients; in early versions, at the second path. */
+const scripts = {
+	load: ['bench/load-process.ts', 'dist/bench/load.js'],
+	subscriber: ['bench/subscriber-process.ts', 'dist/bench/watcher.js'],
 };
-const loadProfiles: readonly LoadProfile[] = [
-	{name: '1 client', messages: 2000, clients: 1, sessionsPerConnection: 1},
-	{name: '16 clients', messages: 20_000, clients: 16, sessionsPerConnection: 1},
-	{name: '64 clients', messages: 40_000, clients: 64, sessionsPerConnection: 1},
-	{name: '256 clients', messages: 60_000, clients: 256, sessionsPerConnection: 1},
-	{name: '1,024 clients', messages: 60_000, clients: 1024, sessionsPerConnection: 1},
-	{name: '1,024 over 4 sockets', messages: 400_000, clients: 1024, sessionsPerConnection: 256},
-];
-const repetitions = 3;
+const findScript = (checkout: string, name: keyof typeof scripts) =>
+	scripts[name].map(path => resolve(checkout, path)).find(existsSync);
 
-const scriptPath = (name: string) => fileURLToPath(new URL(`./${name}.ts`, import.meta.url));
+/** Starts the cluster and the subscriber of a checkout. */
+async function launch(checkout: string) {
+	const cluster = await BenchCluster.launch({}, {checkout});
+	const {configPath} = cluster;
+	const start = (name: keyof typeof scripts, argument: string) =>
+		spawn(process.execPath, [findScript(checkout, name)!, argument], {
+			stdio: ['ignore', 'pipe', 'inherit'],
+			env: {...process.env, NODE_ENV: 'production'},
+		});
+	const subscriber = start('subscriber', configPath);
+	return {
+		checkout,
+		measure: async (load: object): Promise<LoadReport> =>
+			JSON.parse(await text(start('load', JSON.stringify({configPath, ...load})).stdout)),
+		async stop() {
+			subscriber.kill();
+			await cluster.cleanUp();
+		},
+	};
+}
+type Version = Awaited<ReturnType<typeof launch>>;
 
-async function measureLoad(
-	configPath: string,
-	{messages, clients, sessionsPerConnection}: LoadProfile,
-): Promise<LoadReport> {
-	const options = JSON.stringify({configPath, messages, clients, sessionsPerConnection});
-	const child = spawn(process.execPath, [scriptPath('load-process'), options], {
-		stdio: ['ignore', 'pipe', 'inherit'],
-		env: {...process.env, NODE_ENV: 'production'},
-	});
-	return JSON.parse(await text(child.stdout)) as LoadReport;
+async function measureLoad(name: string, versions: readonly Version[]): Promise<void> {
+	const series = versions.map(version => ({...version, reports: [] as LoadReport[]}));
+	for (let round = 0; round < rounds; round++)
+		for (const {measure, reports} of round % 2 === 0 ? series : series.toReversed())
+			reports.push(await measure(loads.get(name)!));
+	const own = series[0]!.reports;
+	for (const {checkout, reports} of series) {
+		const {throughput, latencyMs} = reports.toSorted((a, b) => a.throughput - b.throughput)[rounds >> 1]!;
+		const changes = reports.reduce((sum, {viewChanges}) => sum + viewChanges, 0);
+		const cells = [Math.round(throughput), format(latencyMs.p50), format(latencyMs.p99), changes];
+		const ratios = reports.map((other, at) => own[at]!.throughput / other.throughput).sort((a, b) => a - b);
+		const ratio = `${format(ratios[rounds >> 1])} (${format(ratios[0])} to ${format(ratios.at(-1))})`;
+		if (reports === own) printRow(name, ...cells);
+		else printRow(`  ${checkout}`, ...cells, `   this one writes ${ratio} times as much`);
+	}
 }
 
 async function measureThroughput(): Promise<void> {
-	const bench = await BenchCluster.launch();
-	const subscriber = spawn(process.execPath, [scriptPath('subscriber-process'), bench.configPath], {
-		stdio: 'inherit',
-	});
+	const versions: Version[] = [];
 	try {
-		await measureLoad(bench.configPath, {...loadProfiles[2]!, messages: 10_000});
-		printRow('load', 'messages/s', 'p50 ms', 'p99 ms', 'view changes');
-		for (const row of loadProfiles) {
-			const reports: LoadReport[] = [];
-			for (let round = 0; round < repetitions; round++)
-				reports.push(await measureLoad(bench.configPath, row));
-			const {throughput, latencyMs} = reports.sort((a, b) => a.throughput - b.throughput)[repetitions >> 1]!;
-			const changes = reports.reduce((sum, {viewChanges}) => sum + viewChanges, 0);
-			printRow(row.name, Math.round(throughput), formatMs(latencyMs.p50), formatMs(latencyMs.p99), changes);
-		}
+		for (const checkout of ['.', ...flags.against]) versions.push(await launch(checkout));
+		for (const {measure} of versions) await measure({...loads.get('64'), messages: 10_000});
+		printRow('clients/sockets', 'messages/s', 'p50 ms', 'p99 ms', 'view changes');
+		for (const name of flags.load ?? loads.keys()) await measureLoad(name, versions);
 	} finally {
-		subscriber.kill();
-		await bench.cleanUp();
+		for (const {stop} of versions) await stop();
 	}
 }
 
@@ -72,12 +103,23 @@ async function measureScenario(scenario: Scenario, repetitions: number) {
 	process.stdout.write(`\n${scenario.name}:${repetitions}: ${seen}\n`);
 }
 
-const formatMs = (value: number | null) => (value === null ? '-' : value.toFixed(2));
+const format = (value?: number | null) => value?.toFixed(2) ?? '-';
 function printRow(name = '', ...cells: Array<string | number>) {
-	process.stdout.write(`${name.padEnd(24)}${cells.map(cell => String(cell).padStart(20)).join('')}\n`);
+	process.stdout.write(`${name.padEnd(20)}${cells.map(cell => String(cell).padStart(14)).join('')}\n`);
 }
 
+function refuse(reason: string): never {
+	process.stderr.write(`${reason}\n`);
+	process.exit(2);
+}
+
+if (!Number.isInteger(rounds) || rounds < 1) refuse('--rounds needs a whole number, 1 or more');
+if (flags.load?.some(name => !loads.has(name))) refuse(`--load needs one of ${[...loads.keys()].join(', ')}`);
+for (const checkout of flags.against)
+	if (!existsSync(resolve(checkout, 'dist'))) refuse(`${checkout} is not built: run \`npm ci\` there`);
 printRow(`${cpus().length} cores, Node ${process.versions.node}, ${cpus()[0]?.model ?? ''}`);
 await measureThroughput();
-await measureScenario(failover, 30);
-await measureScenario(farBehind, 50);
+if (flags.against.length === 0 && !flags.load) {
+	await measureScenario(failover, 30);
+	await measureScenario(farBehind, 50);
+}
