@@ -30,12 +30,14 @@ afterEach(async () => {
 });
 
 function createSupervisor(options: Partial<SupervisorOptions> = {}): Supervisor {
+	// The exit of a replica that was left running may be reported during the next test.
+	const ownExits = exits;
 	const supervisor = new Supervisor({
 		configPath: join(directory, 'cluster.json'),
 		dataDirectory: data,
 		script: fileURLToPath(new URL('./fake-replica.ts', import.meta.url)),
 		output: (id, line) => lines.push(`r${id} ${line}`),
-		onExit: (id, how) => exits.push(`r${id} ${how}`),
+		onExit: (id, how) => ownExits.push(`r${id} ${how}`),
 		...options,
 	});
 	supervisors.push(supervisor);
