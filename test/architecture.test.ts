@@ -108,7 +108,7 @@ describe('imports', () => {
 		const places = (name: RegExp) => [
 			...new Set(users(name).map(path => path.split('/').slice(0, 2).join('/'))),
 		];
-		expect(places(/^socket\.io$/)).toEqual(['source/gateway', 'source/peers']);
+		expect(places(/^socket\.io$/)).toEqual(['source/gateway', 'source/peers', 'source/protocol']);
 		expect(places(/^socket\.io-client$/)).toEqual(['source/client', 'source/peers', 'source/protocol']);
 		expect(places(/^(?:ink|react)(?:\/|$)/)).toEqual(['cli/tui']);
 		expect(users(/^meow$/)).toEqual(['cli/parse-arguments.ts']);

@@ -1,6 +1,6 @@
 import type {Server as HttpServer, IncomingMessage} from 'node:http';
 import type {Duplex} from 'node:stream';
-import {type BroadcastOperator, Server} from 'socket.io';
+import type {BroadcastOperator} from 'socket.io';
 import {noChange} from '../chat/replica-list.ts';
 import type {ReplicatedState} from '../chat/replicated-state.ts';
 import type {ChatMessage, ClientRequest, Denial, Request, RequestResult} from '../chat/types.ts';
@@ -22,7 +22,6 @@ import {
 	type OtherHello,
 	validateRequest,
 } from '../protocol/client-codec.ts';
-import {engineOptions} from '../protocol/engine-options.ts';
 import {
 	type AdminRequest,
 	type Challenge,
@@ -41,6 +40,7 @@ import {newNonce} from '../protocol/nonce.ts';
 import {decodePresence} from '../protocol/presence-codec.ts';
 import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadRequest} from '../protocol/reading-codec.ts';
+import {createSocketServer} from '../protocol/socket-server.ts';
 import {Admission, mayBringMany} from './admission.ts';
 import {
 	ClientConnection,
@@ -178,8 +178,7 @@ export class ClientGateway {
 		this.#handlers = options.handlers;
 		this.#limits = {...defaultGatewayLimits, ...options.limits};
 		this.#admission = new Admission({...options, ...this.#handlers});
-		this.#server = new Server(options.httpServer, {
-			...engineOptions,
+		this.#server = createSocketServer(options.httpServer, {
 			path: paths.clients,
 			// Peers have another engine on this port.
 			destroyUpgrade: false,

@@ -1,5 +1,5 @@
 import {networksOf} from '../common/local-address.ts';
-import {maxPartsOf} from '../protocol/engine-options.ts';
+import {maxPartsOf} from '../protocol/socket-server.ts';
 import type {ClientConnection, EngineConnection} from './client-connection.ts';
 import type {SharedTime} from './shared-time.ts';
 

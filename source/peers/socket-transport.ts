@@ -1,12 +1,11 @@
 import {once} from 'node:events';
 import type {Server as HttpServer} from 'node:http';
-import {Server, type Socket} from 'socket.io';
+import type {Server, Socket} from 'socket.io';
 import type {LogVersion} from '../chat/log-version.ts';
 import type {ClusterConfig, ReplicaAddress} from '../cluster.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {type Handshake, isValidProof, proofOf} from '../protocol/authentication.ts';
 import type {PacketCodec} from '../protocol/create-packet-codec.ts';
-import {engineOptions} from '../protocol/engine-options.ts';
 import {
 	type ClusterIdentity,
 	type PeerReport,
@@ -16,6 +15,7 @@ import {
 } from '../protocol/events.ts';
 import type {StorageClaim} from '../protocol/messages.ts';
 import {newNonce} from '../protocol/nonce.ts';
+import {createSocketServer} from '../protocol/socket-server.ts';
 import {chooseVersion} from '../protocol/versions.ts';
 import {
 	decodePeerHello,
@@ -141,8 +141,7 @@ export class SocketTransport<Message> implements Transport<Message> {
 		// A new leader proposes a whole window in one step. That must not look like a peer that does not read.
 		this.#maxBacklogBytes = Math.max(minBacklogLimitBytes, 4 * cluster.windowSlots * cluster.batchBytes);
 		for (const address of cluster.replicas) if (address.id !== id) this.#addPeer(address);
-		this.#server = new Server(options.httpServer, {
-			...engineOptions,
+		this.#server = createSocketServer(options.httpServer, {
 			path: paths.peers,
 			maxHttpBufferSize: maxHelloBytes,
 			connectTimeout: handshakeTimeoutMs,

@@ -91,16 +91,16 @@ export function decodeResults(value: unknown): IndexedResults | undefined {
 	return decodeRows(value, decodeResult);
 }
 
-export const encodeMessagePage = ({messages, ...page}: MessagePage): EncodedMessagePage => ({
+export const encodeMessagePage = (page: MessagePage): EncodedMessagePage => ({
 	...page,
-	messages: messages.map(encodeMessageRow),
+	messages: page.messages.map(encodeMessageRow),
 });
 
 /** Also refuses pages whose messages are not in order, or not within the range. */
 export function decodeMessagePage(value: unknown): MessagePage | undefined {
 	if (typeof value !== 'object' || value === null) return undefined;
-	const {after, end, isLive, ...rest} = {...value} as Record<keyof MessagePage, unknown>;
-	const messages = decodeRows(rest.messages, decodeMessage);
+	const {after, end, isLive, messages: rows} = {...value} as Record<keyof MessagePage, unknown>;
+	const messages = decodeRows(rows, decodeMessage);
 	if (!isCount(after) || !isCount(end) || typeof isLive !== 'boolean' || !messages) return undefined;
 	let last = after;
 	for (const {position} of messages) {

@@ -1,8 +1,10 @@
 import {Agent as HttpAgent} from 'node:http';
 import {Agent as HttpsAgent} from 'node:https';
-import {io, type ManagerOptions, type Socket, type SocketOptions} from 'socket.io-client';
+import {io, type ManagerOptions, NodeWebSocket, type Socket, type SocketOptions} from 'socket.io-client';
 import {type Address, formatAddress, noAnswer} from './address.ts';
 import {paths, protocolVersion} from './events.ts';
+import {parser} from './packet-parser.ts';
+import {senderOf, textFrame} from './text-frame.ts';
 
 export type DialAddress = Address & {
 	/** In PEM. The connection is encrypted, and refused if the server has another certificate. */
@@ -14,6 +16,21 @@ const maxFrameBytes: Readonly<Record<string, number>> = {
 	[paths.clients]: 4_194_304,
 	[paths.peers]: 16_777_216,
 };
+
+/** Writes each text as one buffer, and reads without the events that browsers have. */
+class TextTransport extends NodeWebSocket {
+	override doOpen(): this {
+		super.doOpen();
+		this.ws?.removeAllListeners('message').on('message', (data: Buffer, isBinary: boolean) => {
+			this.onData(isBinary ? data : data.toString());
+		});
+		return this;
+	}
+
+	override doWrite(_packet: unknown, text: string): void {
+		if (this.ws.readyState === this.ws.OPEN) senderOf(this.ws).sendFrame([textFrame(text, 'client')]);
+	}
+}
 
 /**
  * Opens a connection to a replica. It never reconnects. `onReached` is called when the machine has accepted the
@@ -28,7 +45,8 @@ export function dial({certificate, ...address}: DialAddress, path: string, onRea
 		path,
 		query: {version: protocolVersion},
 		agent,
-		transports: ['websocket'],
+		transports: [TextTransport],
+		parser,
 		reconnection: false,
 		forceNew: true,
 		// The types allow neither `false` here nor `maxPayload`.

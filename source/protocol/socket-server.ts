@@ -1,4 +1,8 @@
+import type {Server as HttpServer} from 'node:http';
+import {Server, type ServerOptions as SocketServerOptions} from 'socket.io';
 import {type ServerOptions, WebSocket, WebSocketServer} from 'ws';
+import {parser} from './packet-parser.ts';
+import {senderOf, textFrame} from './text-frame.ts';
 
 /** The least average length of the parts in which a message may arrive. */
 const minPartBytes = 256;
@@ -6,28 +10,11 @@ const minPartBytes = 256;
 /** How many parts a message may have that is no longer than this. */
 export const maxPartsOf = (bytes: number): number => Math.ceil(bytes / minPartBytes);
 
-/** The part of the library that writes frames. Its types lack it. */
-type Sender = {sendFrame(parts: readonly Buffer[], done?: (error?: Error) => void): void};
-
-/** A text with the header that a server writes before it (RFC 6455, section 5.2). */
-export function textFrame(text: string): Buffer {
-	const length = Buffer.byteLength(text);
-	const lengthBytes = length < 126 ? 0 : length < 65_536 ? 2 : 8;
-	const frame = Buffer.allocUnsafe(2 + lengthBytes + length);
-	frame[0] = 0x81;
-	frame[1] = lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127;
-	if (lengthBytes === 2) frame.writeUInt16BE(length, 2);
-	else if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2);
-	frame.write(text, 2 + lengthBytes);
-	return frame;
-}
-
-/** Writes each text as one buffer. The library writes two, which takes a quarter longer. */
+/** Writes each text as one buffer. */
 class SingleWriteWebSocket extends WebSocket {
 	override send(data: unknown, ...rest: unknown[]): void {
-		const {_sender: sender} = this as unknown as {readonly _sender: Sender};
 		if (typeof data === 'string' && this.readyState === WebSocket.OPEN)
-			sender.sendFrame([textFrame(data)], rest.at(-1) as Parameters<Sender['sendFrame']>[1]);
+			senderOf(this).sendFrame([textFrame(data, 'server')], rest.at(-1) as (error?: Error) => void);
 		else super.send(...([data, ...rest] as Parameters<WebSocket['send']>));
 	}
 }
@@ -48,7 +35,8 @@ class LimitedWebSocketServer extends WebSocketServer {
 }
 
 /** What the socket.io servers of a replica have in common. */
-export const engineOptions = {
+const commonOptions = {
+	parser,
 	transports: ['websocket' as const],
 	wsEngine: LimitedWebSocketServer,
 	allowUpgrades: false,
@@ -59,3 +47,17 @@ export const engineOptions = {
 	pingInterval: 5000,
 	pingTimeout: 5000,
 };
+
+/** A socket.io server on this HTTP server, which may have other ones at other paths. */
+export function createSocketServer(httpServer: HttpServer, options: Partial<SocketServerOptions>): Server {
+	const server = new Server(httpServer, {...commonOptions, ...options});
+	// What goes to a room is one buffer, too. 4 is the type of a message in engine.io.
+	Object.assign(server.sockets.adapter, {
+		_encode(packet: Parameters<Server['encoder']['encode']>[0], shared: {wsPreEncodedFrame?: Buffer[]}) {
+			const texts = server.encoder.encode(packet);
+			shared.wsPreEncodedFrame = [textFrame(`4${texts[0]}`, 'server')];
+			return texts;
+		},
+	});
+	return server;
+}
