@@ -194,7 +194,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		this.#driver = new ReplicaDriver<Request, NodeMessage>(
 			replica,
 			this.#run.log,
-			peers,
+			this.#run.transport,
 			{
 				apply: decisions => this.#apply(decisions),
 				isObsolete: request => state.isObsolete(request),

@@ -1,6 +1,7 @@
 import type {Server} from 'node:http';
 import type {Message, Replica, ReplicaId, Slot} from '../consensus/index.ts';
 import {SocketTransport, type SocketTransportOptions} from '../peers/socket-transport.ts';
+import {VoteBatching} from '../peers/vote-batching.ts';
 import type {LogHash} from '../protocol/messages.ts';
 import type {DurableLog} from '../storage/durable-log.ts';
 import type {Journal} from '../storage/journal/journal.ts';
@@ -56,6 +57,8 @@ export type ReplicaRunOptions<Command, Other> = {
  */
 export class ReplicaRun<Command, Other extends {readonly type: string}> {
 	readonly peers: SocketTransport<Message<Command> | Other>;
+	/** For the messages of the core. */
+	readonly transport: VoteBatching<Message<Command> | Other>;
 	readonly divergenceDetector: DivergenceDetector;
 	/** The journal, which calls back only while the replica runs. */
 	readonly log: DurableLog<Command>;
@@ -81,6 +84,7 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 			httpServer,
 			onMessages: this.guard((from, messages) => {
 				const {nextDueTick} = replica;
+				this.transport.onMessages(from, messages);
 				options.receive(from, messages);
 				// An idle follower is woken by the heartbeats of the leader, and does everything else then, too.
 				if (replica.nextDueTick > nextDueTick) this.#onDue();
@@ -88,6 +92,7 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 			onDisconnected: this.guard(options.disconnected),
 			onStorageLost: peer => this.fail(olderCopy(directory.path, id, peer)),
 		});
+		this.transport = new VoteBatching(this.peers, () => replica.voters.majority);
 		this.divergenceDetector = new DivergenceDetector({
 			replicas,
 			chat: () => state,
@@ -109,7 +114,10 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 				const timer = setTimeout(this.guard(run), ms).unref();
 				return () => clearTimeout(timer);
 			},
-			tick: options.tick,
+			tick: () => {
+				options.tick();
+				this.transport.tick();
+			},
 			nextDueTick: () => {
 				const ms = Math.min(this.#reports.dueInMs, options.dueInMs());
 				return Math.max(1, Math.min(Math.ceil(ms / tickMs), replica.nextDueTick));

@@ -253,7 +253,7 @@ export class Server {
 			},
 		});
 		if (cluster.listed) this.#gateway.sendReplicas(foundedWith(cluster));
-		this.#transport = new CatchUpFlowControl(this.#networkFaults.wrap(this.#run.peers), now);
+		this.#transport = new CatchUpFlowControl(this.#networkFaults.wrap(this.#run.transport), now);
 		this.#voterChanges = new VoterChanges({
 			patienceMs: cluster.patienceMs,
 			cluster: () => this.#cluster,
