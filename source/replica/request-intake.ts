@@ -96,6 +96,8 @@ export class RequestIntake {
 	/** When strangers may have requests decided again. */
 	#strangersAt = Number.NEGATIVE_INFINITY;
 	#isScheduled = false;
+	/** The core has got its last requests from those who know the cluster secret, and nobody had to take turns. */
+	#wereAllTrusted = false;
 
 	constructor(options: RequestIntakeOptions) {
 		this.#options = options;
@@ -108,14 +110,16 @@ export class RequestIntake {
 	}
 
 	add(requests: readonly Request[], connection: ClientConnection): void {
-		if (requests.every(({client}) => connection.visitorOf(client).isTrusted))
-			this.#received.push({requests, connection});
+		const isTrusted = requests.every(({client}) => connection.visitorOf(client).isTrusted);
+		if (isTrusted) this.#received.push({requests, connection});
 		// At once, as it belongs to the time that others get; see SharedTime.
 		else this.#enqueue({requests, connection});
-		this.submitSoon();
+		// While requests of a load are being decided, its next ones collect for one slot: until the next decision or tick.
+		const isDeciding = this.#wereAllTrusted && this.#options.service().replica.requests.clientBytes > 0;
+		if (!isTrusted || !isDeciding) this.submitSoon();
 	}
 
-	/** To be called when the core may have room again. All requests that it gets then are one step for it. */
+	/** To be called after each decision and each tick. All requests that the core gets then are one step for it. */
 	submitSoon(): void {
 		if (this.#isScheduled || (this.#received.length === 0 && this.#waiting.size === 0)) return;
 		this.#isScheduled = true;
@@ -140,8 +144,11 @@ export class RequestIntake {
 		const room = maxHeldBatches * cluster.batchBytes - service().replica.requests.clientBytes;
 		const received = this.#received;
 		this.#received = [];
-		if (this.#waiting.size === 0) {
-			const requests = received.flatMap(submission => submission.requests);
+		this.#wereAllTrusted = this.#waiting.size === 0;
+		if (this.#wereAllTrusted) {
+			// Not with `flatMap`, which is slow.
+			const requests: Request[] = [];
+			for (const submission of received) for (const request of submission.requests) requests.push(request);
 			if (requests.reduce((bytes, request) => bytes + requestFunctions.sizeOf(request), 0) <= room)
 				return requests;
 		}

@@ -99,6 +99,14 @@ describe('RequestIntake', () => {
 		expect(held).toHaveLength(4);
 	});
 
+	test('collects requests while earlier ones are being decided, until the next tick at most', () => {
+		for (const name of 'abc') submit(connect(name, true), 1);
+		expect(held).toHaveLength(1);
+		intake.submitSoon();
+		endTurn();
+		expect(held).toHaveLength(3);
+	});
+
 	test('a client with few requests does not wait for one with many', () => {
 		submit(connect('a', true), 15);
 		expect(held).toHaveLength(4);
