@@ -1,8 +1,8 @@
-import {readConfig} from '../source/config.ts';
-import {runLoad} from '../source/load/load-generator.ts';
+import {readConfig} from '../dist/source/config.js';
+import {runLoad} from '../dist/source/load/load-generator.js';
 import {readCredentials} from './credentials.ts';
 
-/** Runs a load with the options of its argument, and prints the report. */
+/** Runs a load with the options of its argument, and prints the report. With the built client, as users run it. */
 const {configPath, ...options} = JSON.parse(process.argv[2]!);
 const {report} = await runLoad({
 	cluster: readConfig(configPath),
