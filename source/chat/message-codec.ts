@@ -73,8 +73,8 @@ export function decodeMessageRow(row: readonly unknown[]): ChatMessage | undefin
 	return target && {...message, target};
 }
 
-/** The usual case, which needs no escape: printable ASCII without quotes and backslashes. */
-const plain = /^[ !#-[\]-~]*$/;
+/** Most texts have none of these, and need no escape: quotes, backslashes, and what is not printable ASCII. */
+const unusual = /[^ !#-[\]-~]/;
 
 /**
  * Characters that are invisible or change how others are shown: control characters, soft hyphen, joiners, fillers,
@@ -94,7 +94,7 @@ export const encodeVisibly = (data: object): string =>
 	JSON.stringify(data).replace(escapedInJson, escapeCharacter);
 
 function escapeText(text: string): string {
-	return plain.test(text) ? text : text.replace(escapedInText, escapeCharacter);
+	return unusual.test(text) ? text.replace(escapedInText, escapeCharacter) : text;
 }
 
 /** Escapes each UTF-16 code unit as `\u` and four hex digits. Quotes and backslashes get a backslash. */

@@ -374,8 +374,10 @@ export const endedSession = (sequence = 0): Session => ({
 
 function messageOf(request: Request, position: number, slot: Slot, at: number): ChatMessage {
 	const {client, sequence, nick, text, target} = request;
-	const message = {position, slot, client, sequence, nick, text, at};
-	return target ? {...message, target} : message;
+	// Not with a spread, which takes longer.
+	return target
+		? {position, slot, client, sequence, nick, text, at, target}
+		: {position, slot, client, sequence, nick, text, at};
 }
 
 const deniedResult = ({client, text: nonce}: Request, denial: Denial): RequestResult => ({

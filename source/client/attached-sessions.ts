@@ -34,6 +34,7 @@ export class AttachedSessions {
 		if (this.#detached.length > 0) connection.emit('detachSessions', this.#detached);
 		this.#detached = [];
 		const waiting = Array.from(sessions).filter(({clientIndex}) => clientIndex === null);
+		if (waiting.length === 0) return;
 		for (const [credentials, group] of Map.groupBy(waiting, session => session.credentials)) {
 			for (const session of group) {
 				session.clientIndex = this.#nextIndex++;

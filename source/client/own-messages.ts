@@ -34,7 +34,7 @@ export class OwnMessages {
 	/** The next messages of the log. */
 	onMessages({after, end, messages}: MessageRange): void {
 		this.#droppedPosition ??= after;
-		for (const message of messages) this.#messages.set(message.position, message);
+		for (const message of messages) if (!isLoad(message)) this.#messages.set(message.position, message);
 		this.#lastPosition = end;
 		for (const [position, request] of this.#requests) {
 			if (position > end) continue;

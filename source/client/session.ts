@@ -228,12 +228,14 @@ export class Session {
 		if (result.session !== request.session || result.sequence !== request.sequence) return;
 		const {sequence} = request;
 		switch (result.status) {
-			case 'ok':
+			case 'ok': {
 				if (sequence === 0) return;
 				this.#sequence = sequence;
 				this.#lastSlot = result.slot;
-				this.#complete({...this.#attemptInfo(), status: 'ok', position: result.position, slot: result.slot});
+				const {retries} = this.#attemptInfo();
+				this.#complete({sequence, retries, status: 'ok', position: result.position, slot: result.slot});
 				break;
+			}
 			case 'busy':
 				this.#busyCount++;
 				return;

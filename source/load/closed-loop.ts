@@ -81,6 +81,7 @@ export type LoadResult = {
 	readonly description: string;
 };
 
+const target = {room: loadRoom};
 const defaultDrainMs = 1500;
 /**
  * Connections that are opened at the same time. A thousand at once would wait for each other until they give up, and try
@@ -210,7 +211,7 @@ export class ClosedLoop {
 			this.#submitNext(client, result.status === 'ok' ? session : this.#newSession(client));
 			this.#finishIfDone();
 		};
-		session.submitUntracked(text, onResult, {room: loadRoom});
+		session.submitUntracked(text, onResult, target);
 	}
 
 	#onResult(

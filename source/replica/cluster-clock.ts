@@ -68,6 +68,11 @@ export class ClusterClock {
 	/** The same for a clock that shows `own`. */
 	#errorMs(own: number): number {
 		const steady = this.#steadyMs(own);
+		// The usual case, for each step of the core: all clocks agree.
+		let largestMs = 0;
+		for (const offset of this.#peerOffsets.values())
+			largestMs = Math.max(largestMs, Math.abs(own - steady - offset));
+		if (largestMs <= toleranceMs) return 0;
 		const offsets = [own - steady, ...this.#peerOffsets.values()].sort((a, b) => a - b);
 		// Of an even number, the lower one.
 		const median = offsets[Math.floor((offsets.length - 1) / 2)]!;

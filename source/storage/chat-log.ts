@@ -297,7 +297,7 @@ export class ChatLog {
 		this.#isWriteScheduled = false;
 		const writes = this.#queue;
 		this.#queue = [];
-		const bytes = Buffer.concat(writes.map(write => write.bytes));
+		const bytes = writes.length === 1 ? writes[0]!.bytes : Buffer.concat(writes.map(write => write.bytes));
 		const failure = this.#write(bytes);
 		const error = failure === undefined ? (this.#finalError ?? null) : this.#fail('write', failure);
 		if (!error)

@@ -26,7 +26,7 @@ const format = 3;
 
 /** Writes the header in front of the payload, which begins at `headerBytes`. Returns the checksum. */
 export function writeHeader(buffer: Buffer, payloadBytes: number, number: number, previous: number): number {
-	magic.copy(buffer);
+	buffer.set(magic);
 	buffer.writeUInt32LE(payloadBytes, 8);
 	buffer.writeUInt32LE(previous, 12);
 	buffer.writeUIntLE(number, 16, 6);

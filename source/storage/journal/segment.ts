@@ -8,7 +8,8 @@ export type Segment = {
 	position: number;
 };
 
-const zeros = Buffer.alloc(1 << 20);
+/** Linux caches a file in parts as large as its writes, and each sync goes through a whole part. */
+const zeros = Buffer.alloc(1 << 16);
 
 const segmentPath = (directory: string, number: number) =>
 	join(directory, `${String(number).padStart(8, '0')}.segment`);
