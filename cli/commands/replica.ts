@@ -4,7 +4,7 @@ import {messageOf} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {Recorder} from '../../source/replica/input-recording.ts';
 import {findUnreachable} from '../../source/replica/listen.ts';
-import {Server} from '../../source/replica/server.ts';
+import {startServer} from '../../source/replica/server.ts';
 import {untilOwnerEnds} from '../../source/supervisor/owner.ts';
 import type {ReplicaMessage} from '../../source/supervisor/replica-process.ts';
 import {refuseRequestsSignal} from '../../source/supervisor/stop-replicas.ts';
@@ -38,7 +38,7 @@ async function runReplica(
 	log: (line: string) => void,
 ): Promise<number> {
 	const fatalError = Promise.withResolvers<never>();
-	const server = await Server.start({
+	const server = await startServer({
 		cluster,
 		id,
 		dataDirectory: flags.data,

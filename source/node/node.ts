@@ -43,6 +43,8 @@ export async function startNode<Command, Result, State>(
 			);
 		};
 		const entry = await enter(options, directory.path, ask);
+		// The directory belongs to the replica from here on.
+		opened.shift();
 		node = await RunningNode.open(options as NodeOptions<unknown, unknown, unknown>, {
 			...entry,
 			askForMembers: async () => (await ask(entry.identity.storageId)).members,

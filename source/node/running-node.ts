@@ -2,18 +2,11 @@ import {createHmac} from 'node:crypto';
 import type {Server} from 'node:http';
 import {join} from 'node:path';
 import {firstLogVersion} from '../chat/log-version.ts';
-import {
-	type Decision,
-	defaultOptions,
-	type Message,
-	Replica,
-	type ReplicaId,
-	type Slot,
-} from '../consensus/index.ts';
-import {ReplicaDriver} from '../replica/driver.ts';
+import {type Decision, defaultOptions, Replica, type ReplicaId, type Slot} from '../consensus/index.ts';
+import {type DriverCallbacks, ReplicaDriver} from '../replica/driver.ts';
 import {FreshReads} from '../replica/fresh-reads.ts';
 import {Heartbeats} from '../replica/heartbeats.ts';
-import {ReplicaRun} from '../replica/replica-run.ts';
+import {type Assembly, type ReplicaPart, ReplicaRun} from '../replica/replica-run.ts';
 import {Journal} from '../storage/journal/journal.ts';
 import {JournalLengths} from '../storage/journal-lengths.ts';
 import type {ReplicaIdentity} from '../storage/replica-identity.ts';
@@ -23,7 +16,7 @@ import type {NodeDirectory} from './node-directory.ts';
 import {describeHandshakeError, diverged, toNodeError} from './node-errors.ts';
 import {type NodeOptions, parseAddress} from './options.ts';
 import {PendingRequests} from './pending-requests.ts';
-import {ReplicatedState} from './replicated-state.ts';
+import {ReplicatedState, type StateMachine} from './replicated-state.ts';
 import {
 	type Member,
 	type NodeMessage,
@@ -60,11 +53,34 @@ export type NodeParts = {
 	readonly httpServer: Server;
 };
 
-type Storage = {
-	readonly journalLengths: JournalLengths;
-	readonly journal: Journal<Request>;
-	readonly snapshots: SnapshotFiles;
-};
+/** Recovers the journal, the core and the state of the application. */
+async function recoverNode(machine: StateMachine, parts: NodeParts, onError: (error: Error) => void) {
+	const {directory, identity, log} = parts;
+	const journalLengths = await JournalLengths.open({path: join(directory.path, 'peers'), onError, log});
+	const {journal, start, entries, tornAt} = await Journal.open({
+		values: nodeValues,
+		directory: join(directory.path, 'journal'),
+		segmentBytes,
+		onError,
+		lengths: journalLengths,
+	});
+	try {
+		if (tornAt) log(`the last write before this start was unfinished: it is discarded, ${tornAt.path}`);
+		const state = new ReplicatedState(machine);
+		const {files: snapshots, content} = await SnapshotFiles.open(directory.path, start);
+		if (content !== undefined) state.restore(content);
+		const {id, storageId} = identity;
+		const replica = new Replica({...defaultOptions, id, storageId}, requestFunctions, entries, {
+			slot: state.appliedSlot,
+			configuration: state.configuration,
+		});
+		return {journalLengths, journal, snapshots, state, replica};
+	} catch (error) {
+		await journal.close();
+		throw error;
+	}
+}
+type Storage = Awaited<ReturnType<typeof recoverNode>>;
 
 /** The core on a journal, snapshots and sockets, with the state machine of the application. */
 export class RunningNode implements Node<unknown, unknown> {
@@ -74,7 +90,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	readonly #state: ReplicatedState;
 	readonly #run: ReplicaRun<Request, NodeMessage>;
 	readonly #replica: Replica<Request>;
-	readonly #driver: ReplicaDriver<Request, NodeMessage>;
+	#driver!: ReplicaDriver<Request, NodeMessage>;
 	readonly #heartbeats: Heartbeats;
 	readonly #freshReads: FreshReads<Request>;
 	readonly #fetcher: SnapshotFetcher;
@@ -86,129 +102,106 @@ export class RunningNode implements Node<unknown, unknown> {
 	#isCompacting = false;
 	#compaction: Promise<void> = Promise.resolve();
 
+	/** Unlocks the directory if it rejects. */
 	static async open(options: NodeOptions<unknown, unknown, unknown>, parts: NodeParts): Promise<RunningNode> {
-		const {path} = parts.directory;
-		const {log} = parts;
-		let node: RunningNode | undefined;
-		let fatalError: Error | undefined;
-		const onError = (error: Error) => {
-			fatalError ??= error;
-			if (node) node.#run.fail(error);
-		};
-		parts.directory.lost.catch(onError);
-		const journalLengths = await JournalLengths.open({path: join(path, 'peers'), onError, log});
-		const {journal, start, entries, tornAt} = await Journal.open({
-			values: nodeValues,
-			directory: join(path, 'journal'),
-			segmentBytes,
-			onError,
-			lengths: journalLengths,
+		const {node} = await ReplicaRun.start({
+			directory: parts.directory,
+			recover: onError => recoverNode(options, parts, onError),
+			assemble(run: ReplicaRun<Request, NodeMessage>, storage) {
+				const node = new RunningNode(options, parts, storage, run);
+				return {...node.#assemble(), node};
+			},
 		});
-		try {
-			if (tornAt) log(`the last write before this start was unfinished: it is discarded, ${tornAt.path}`);
-			const state = new ReplicatedState(options);
-			const {files: snapshots, content} = await SnapshotFiles.open(path, start);
-			if (content !== undefined) state.restore(content);
-			const {id, storageId} = parts.identity;
-			const replica = new Replica({...defaultOptions, id, storageId}, requestFunctions, entries, {
-				slot: state.appliedSlot,
-				configuration: state.configuration,
-			});
-			if (fatalError) throw fatalError;
-			node = new RunningNode(options, parts, {journalLengths, journal, snapshots}, state, replica);
-			await node.#start();
-			return node;
-		} catch (error) {
-			await (node ? node.#run.peers.close() : undefined);
-			await journal.close();
-			throw error;
-		}
+		return node;
 	}
 
 	private constructor(
 		options: NodeOptions<unknown, unknown, unknown>,
 		parts: NodeParts,
 		storage: Storage,
-		state: ReplicatedState,
-		replica: Replica<Request>,
+		run: ReplicaRun<Request, NodeMessage>,
 	) {
-		const {identity, log, key, directory, httpServer} = parts;
-		const {id, storageId, cluster} = identity;
-		const {journal, journalLengths} = storage;
+		const {replica, state} = storage;
 		const now = () => performance.now();
+		const send = (to: ReplicaId, message: NodeMessage) => run.transport.send(to, [message]);
 		this.#options = options;
 		this.#parts = parts;
 		this.#storage = storage;
 		this.#state = state;
 		this.#replica = replica;
-		const own = {id, address: options.address, storageId};
-		this.#run = new ReplicaRun<Request, NodeMessage>({
-			replica,
-			directory,
-			journal,
-			httpServer,
-			tickMs,
-			patienceMs,
-			transport: {
-				packets: nodePackets,
-				cluster: {
-					...defaultOptions,
-					replicas: [own, ...parts.members.filter(each => each.id !== id)].map(this.#placeOf),
-				},
-				identity: {cluster, rules: 'node'},
-				logVersion: () => firstLogVersion,
-				freeReserves: () => 0,
-				journalLengths,
-				secret: createHmac('sha256', key).update(cluster).digest(),
-				onReport: () => {},
-				log: (text, error) => log(error ? describeHandshakeError(error) : text),
-			},
-			state,
-			replicas: () => state.members.length,
-			diverged: (slot, against) => diverged(slot, against.length),
-			receive: (from, messages) => this.#onMessages(from, messages),
-			disconnected: peer => this.#driver.onDisconnected(peer),
-			tick: () => this.#driver.tick(),
-			dueInMs: () => (this.#freshReads.isWaiting ? repeatMs : Number.POSITIVE_INFINITY),
-			onDue: () => this.#onDue(),
-			onReport: hashes => this.#run.peers.broadcast(hashes),
-			closeFiles: () => this.#compaction,
-			onFatal: error => this.#onFatal(error),
-		});
-		const {peers} = this.#run;
-		this.#heartbeats = new Heartbeats({patienceMs, senderOf: peer => peers.senderOf(peer), now});
+		this.#run = run;
+		this.#heartbeats = new Heartbeats({patienceMs, senderOf: peer => run.peers.senderOf(peer), now});
 		this.#freshReads = new FreshReads({
 			replica,
 			appliedSlot: () => state.appliedSlot,
-			storageIdOf: peer => peers.senderOf(peer)?.storageId,
-			broadcast: message => peers.broadcast([message]),
-			send: (to, message) => peers.send(to, [message]),
+			storageIdOf: peer => run.peers.senderOf(peer)?.storageId,
+			broadcast: message => run.transport.broadcast([message]),
+			send,
 		});
 		this.#fetcher = new SnapshotFetcher({
-			send: (to, message) => peers.send(to, [message]),
+			send,
 			onProgress: () => this.#driver.onFetchProgress(),
 			onSnapshot: (slot, content) => this.#install(slot, content),
 			now,
 		});
-		// Applies what the journal holds.
-		this.#driver = new ReplicaDriver<Request, NodeMessage>(
-			replica,
-			this.#run.log,
-			this.#run.transport,
-			{
-				apply: decisions => this.#apply(decisions),
-				isObsolete: request => state.isObsolete(request),
-				reject: requests => this.#pending.putBack(requests),
-				fetchState: peer => {
-					// Otherwise it was fetched, and is being written.
-					if (state.appliedSlot === replica.learner.deliveredSlot) this.#fetcher.requestFrom(peer);
-				},
-				onPeerMessage: (from, message) => this.#onNodeMessage(from, message),
-				onEvents: () => {},
+	}
+
+	#assemble(): Assembly<Request, NodeMessage> {
+		const {identity, log, key, httpServer, members} = this.#parts;
+		const {id, storageId, cluster} = identity;
+		const own = {id, address: this.#options.address, storageId};
+		const membership: ReplicaPart = {
+			start: () => this.#findPeers(),
+			onHeartbeat: (from, {deliveredSlot}) => this.#onHeartbeat(from, deliveredSlot),
+		};
+		const reads: ReplicaPart = {
+			dueInMs: () => (this.#freshReads.isWaiting ? repeatMs : Number.POSITIVE_INFINITY),
+			onDue: () => this.#freshReads.repeat(),
+		};
+		return {
+			machine: {
+				connect: () => this.#connect(),
+				isCompactionDue: journalBytes => journalBytes > this.#snapshotBytes,
+				compact: () => this.#isCompacting || this.#compact(this.#state.encode()),
+				closeFiles: () => this.#compaction,
 			},
-			Date.now,
-		);
-		this.#updateMembers();
+			parts: [membership, reads],
+			timing: {tickMs, patienceMs},
+			transport: {
+				httpServer,
+				packets: nodePackets,
+				cluster: {
+					...defaultOptions,
+					replicas: [own, ...members.filter(each => each.id !== id)].map(this.#placeOf),
+				},
+				identity: {cluster, rules: 'node'},
+				logVersion: () => firstLogVersion,
+				freeReserves: () => 0,
+				secret: createHmac('sha256', key).update(cluster).digest(),
+				onReport: () => {},
+				log: (text, error) => log(error ? describeHandshakeError(error) : text),
+			},
+			replicas: () => this.#state.members.length,
+			diverged: (slot, against) => diverged(slot, against.length),
+			onFatal: error => this.#onFatal(error),
+		};
+	}
+
+	#connect(): ReplicaDriver<Request, NodeMessage> {
+		const {replica, log, transport} = this.#run;
+		const callbacks: DriverCallbacks<Request, NodeMessage> = {
+			apply: decisions => this.#apply(decisions),
+			isObsolete: request => this.#state.isObsolete(request),
+			reject: requests => this.#pending.putBack(requests),
+			fetchState: peer => {
+				// Otherwise it was fetched, and is being written.
+				if (this.#state.appliedSlot === replica.learner.deliveredSlot) this.#fetcher.requestFrom(peer);
+			},
+			onPeerMessage: (from, message) => this.#onNodeMessage(from, message),
+			onEvents: () => {},
+		};
+		this.#driver = new ReplicaDriver(replica, log, transport, callbacks, Date.now);
+		return this.#driver;
 	}
 
 	submit(command: unknown): Promise<unknown> {
@@ -265,7 +258,8 @@ export class RunningNode implements Node<unknown, unknown> {
 		return this.#run.stop();
 	}
 
-	async #start(): Promise<void> {
+	async #findPeers(): Promise<void> {
+		this.#updateMembers();
 		const {members, askForMembers} = this.#parts;
 		const own = this.#state.members.find(({id}) => id === this.#parts.identity.id);
 		if (own && own.address !== this.#options.address)
@@ -274,7 +268,6 @@ export class RunningNode implements Node<unknown, unknown> {
 			);
 		// It has joined, and stopped before it got the log.
 		if (this.#state.members.length + members.length === 0) this.#setPeers(await askForMembers());
-		this.#run.start();
 	}
 
 	/** What comes in one turn of the event loop goes to the core together. */
@@ -301,11 +294,9 @@ export class RunningNode implements Node<unknown, unknown> {
 		if (requests.length > 0) this.#driver.propose(requests.map(request => ({...sender, ...request})));
 	}
 
-	#onMessages(from: ReplicaId, messages: ReadonlyArray<Message<Request> | NodeMessage>): void {
-		const heartbeat = messages.find(message => message.type === 'heartbeat');
-		if (heartbeat) this.#heartbeats.add(from, heartbeat.deliveredSlot);
-		this.#driver.receive(from, messages);
-		if (!heartbeat || this.#replica.proposer.phase !== 'leading') return;
+	#onHeartbeat(from: ReplicaId, deliveredSlot: Slot): void {
+		this.#heartbeats.add(from, deliveredSlot);
+		if (this.#replica.proposer.phase !== 'leading') return;
 		const next = nextVotersOf(this.#state.members, this.#replica, this.#heartbeats.heard);
 		if (next) this.#driver.changeVoters(next);
 	}
@@ -314,14 +305,13 @@ export class RunningNode implements Node<unknown, unknown> {
 		const {type} = message;
 		if (type === 'snapshotRequest') void this.#sendSnapshot(from, message);
 		else if (type === 'snapshotPart') this.#fetcher.onPart(from, message);
-		else if (type === 'logHash') this.#run.divergenceDetector.onHash(from, message);
-		else this.#freshReads.onMessage(from, message);
+		else if (type !== 'logHash') this.#freshReads.onMessage(from, message);
 	}
 
 	async #sendSnapshot(to: ReplicaId, request: SnapshotRequest): Promise<void> {
 		try {
 			const part = await this.#storage.snapshots.read(request);
-			if (part && !this.#run.isStopped) this.#run.peers.send(to, [part]);
+			if (part && !this.#run.isStopped) this.#run.transport.send(to, [part]);
 		} catch (error) {
 			this.#run.fail(error);
 		}
@@ -379,15 +369,10 @@ export class RunningNode implements Node<unknown, unknown> {
 		return {id, host, port, bind: host, ...(certificate !== undefined && {certificate})};
 	};
 
-	#onDue(): void {
-		this.#freshReads.repeat();
-		const {journal, snapshots} = this.#storage;
+	/** How many bytes of journal lead to the next snapshot. A large state is not written for every few commands. */
+	get #snapshotBytes(): number {
 		const {snapshotBytes = defaultSnapshotBytes} = this.#options;
-		// A large state is not written for every few commands.
-		const dueBytes = Math.max(snapshotBytes, Math.min(snapshots.latestBytes, 2 * defaultSnapshotBytes));
-		if (this.#isCompacting) return;
-		if (journal.bytesSinceRotation > dueBytes || this.#replica.learner.isBacklogFull)
-			this.#compact(this.#state.encode());
+		return Math.max(snapshotBytes, Math.min(this.#storage.snapshots.latestBytes, 2 * defaultSnapshotBytes));
 	}
 
 	/** The state of a peer that has more of the log. */

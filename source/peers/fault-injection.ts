@@ -1,5 +1,5 @@
 import type {ReplicaId} from '../consensus/index.ts';
-import type {Message} from '../protocol/messages.ts';
+import type {Message as ChatMessage} from '../protocol/messages.ts';
 import type {Transport} from './transport.ts';
 
 /**
@@ -7,7 +7,7 @@ import type {Transport} from './transport.ts';
  * directions. Connections stay open, so the peers cannot tell a fault from a bad network. Wraps any
  * transport, real or simulated.
  */
-export class NetworkFaults {
+export class NetworkFaults<Message = ChatMessage> {
 	/** Messages dropped since start, in both directions. */
 	dropped = 0;
 	readonly #random: () => number;

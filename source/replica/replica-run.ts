@@ -1,127 +1,203 @@
-import type {Server} from 'node:http';
-import type {Message, Replica, ReplicaId, Slot} from '../consensus/index.ts';
+import type {Heartbeat, Message, Replica, ReplicaId, Slot} from '../consensus/index.ts';
+import {NetworkFaults} from '../peers/fault-injection.ts';
 import {SocketTransport, type SocketTransportOptions} from '../peers/socket-transport.ts';
 import {VoteBatching} from '../peers/vote-batching.ts';
 import type {LogHash} from '../protocol/messages.ts';
 import type {DurableLog} from '../storage/durable-log.ts';
 import type {Journal} from '../storage/journal/journal.ts';
-import {olderCopy} from '../storage/journal-lengths.ts';
+import {type JournalLengths, olderCopy} from '../storage/journal-lengths.ts';
 import {DivergenceDetector, type DivergenceDetectorOptions} from './divergence-detector.ts';
+import type {ReplicaDriver} from './driver.ts';
 import {ReportTiming} from './report-timing.ts';
 import {toError} from './server-errors.ts';
 import {TickTimer} from './tick-timer.ts';
+
+/** Everything that replicas send each other. */
+type Sent<Command, Other> = Message<Command> | LogHash | Other;
 
 /** What `ReplicaRun` adds to the options of the transport. */
 type OwnTransportOptions =
 	| 'id'
 	| 'storageId'
 	| 'durableRecords'
-	| 'httpServer'
+	| 'journalLengths'
 	| 'onMessages'
 	| 'onDisconnected'
 	| 'onStorageLost';
 
-export type ReplicaRunOptions<Command, Other> = {
+/** Something that runs with a replica. Parts are called in the order of their list. */
+export type ReplicaPart = {
+	/** Before the peers are dialed. If it fails, the replica does not start. */
+	start?(): Promise<void> | void;
+	/** Before the core gets it. */
+	onHeartbeat?(from: ReplicaId, heartbeat: Heartbeat): void;
+	/** When the part needs the next call of `onDue`, which also comes whenever the core has something to do. */
+	dueInMs?(): number;
+	onDue?(): void;
+	/** About once a second, when the replica reports to its peers. */
+	onReport?(): void;
+	/** Closes connections. The files are still open. */
+	close?(): Promise<void>;
+};
+
+/** What a replica replicates, with its files besides the journal. `Other`: its messages to peers, by which it catches up. */
+export type ReplicaMachine<Command, Other extends {readonly type: string}> = {
+	/** Called once, when all parts exist. Applies what the journal holds. */
+	connect(): ReplicaDriver<Command, Other | LogHash>;
+	/** Before the driver gets them. */
+	onMessages?(from: ReplicaId, messages: ReadonlyArray<Sent<Command, Other>>): void;
+	/** `journalBytes`: written since the last compaction. */
+	isCompactionDue(journalBytes: number): boolean;
+	/** Makes the state durable and lets the journal begin there, unless that is under way. */
+	compact(): void;
+	closeFiles(): Promise<void>;
+};
+
+/** What the directory of a replica holds. */
+type Recovered<Command> = {
 	readonly replica: Replica<Command>;
-	readonly directory: {readonly path: string; readonly unlock: () => Promise<void>};
 	readonly journal: Journal<Command>;
-	readonly httpServer: Server;
-	readonly tickMs: number;
-	readonly patienceMs: number;
-	readonly transport: Omit<SocketTransportOptions<Message<Command> | Other>, OwnTransportOptions>;
+	readonly journalLengths: JournalLengths;
 	/** What is compared with the other replicas. */
 	readonly state: ReturnType<DivergenceDetectorOptions['chat']>;
+};
+
+/** What runs on it. */
+export type Assembly<Command, Other extends {readonly type: string}> = {
+	readonly machine: ReplicaMachine<Command, Other>;
+	readonly parts: readonly ReplicaPart[];
+	readonly timing: {readonly tickMs: number; readonly patienceMs: number};
+	/** Its HTTP server listens when all parts have started, and is closed with the replica. */
+	readonly transport: Omit<SocketTransportOptions<Sent<Command, Other>>, OwnTransportOptions>;
+	/** How many there are. */
 	readonly replicas: () => number;
 	/** Why this replica stops if the majority `against` has another state. */
 	readonly diverged: (slot: Slot, against: readonly ReplicaId[]) => Error;
-	/** Something that happens to the replica. */
-	readonly receive: (from: ReplicaId, messages: ReadonlyArray<Message<Command> | Other>) => void;
-	readonly disconnected: (peer: ReplicaId) => void;
-	/** One tick of the core. */
-	readonly tick: () => void;
-	/** When the parts need the next call of `onDue`, which also comes whenever the core has something to do. */
-	readonly dueInMs: () => number;
-	readonly onDue: () => void;
-	/** To be sent to all peers. Everything else that is done about once a second can be done now, too. */
-	readonly onReport: (hashes: readonly LogHash[]) => void;
-	/** Close the connections of clients, and then the files besides the journal. */
-	readonly closeClients?: () => Promise<void>;
-	readonly closeFiles: () => Promise<void>;
-	/** The replica has stopped for good, because its disk failed or an invariant broke. Called once. */
+	/** The replica has stopped for good, because its disk failed or an invariant broke. Called once, and only after the start. */
 	readonly onFatal: (error: Error) => void;
 };
 
+/** `lost` rejects if another machine begins to use it. */
+type LockedDirectory = {readonly path: string; readonly lost: Promise<never>; unlock(): Promise<void>};
+
 /**
- * A replica from its start to its end, whatever it replicates: its time, its peers, its journal and their order. The caller adds the
- * state machine, and who uses it. The first error is final: nothing is sent or acknowledged after it.
+ * A replica from its start to its end, whatever it replicates: its time, its peers, its journal and their order. The chat and
+ * `startNode` each add a state machine and a list of parts. The first error is final: nothing is sent or acknowledged after it.
  */
 export class ReplicaRun<Command, Other extends {readonly type: string}> {
-	readonly peers: SocketTransport<Message<Command> | Other>;
-	/** For the messages of the core. */
-	readonly transport: VoteBatching<Message<Command> | Other>;
-	readonly divergenceDetector: DivergenceDetector;
+	readonly replica: Replica<Command>;
 	/** The journal, which calls back only while the replica runs. */
 	readonly log: DurableLog<Command>;
-	readonly #options: ReplicaRunOptions<Command, Other>;
+	/** There are none unless somebody injects them. */
+	readonly faults: NetworkFaults<Sent<Command, Other>>;
+	/** This and the next two exist when `assemble` has returned. */
+	readonly peers: SocketTransport<Sent<Command, Other>>;
+	/** For all messages to peers. */
+	readonly transport: VoteBatching<Sent<Command, Other>>;
+	readonly divergenceDetector: DivergenceDetector;
+	readonly #directory: LockedDirectory;
+	readonly #journal: Journal<Command>;
+	readonly #assembly: Assembly<Command, Other>;
 	readonly #tickTimer: TickTimer;
 	readonly #reports: ReportTiming;
+	#driver!: ReplicaDriver<Command, Other | LogHash>;
+	#isStarted = false;
 	#isStopped = false;
+	#error: Error | undefined;
 	#stopping: Promise<void> | undefined;
 
-	constructor(options: ReplicaRunOptions<Command, Other>) {
-		const {replica, directory, journal, httpServer, tickMs, patienceMs, transport, state, replicas} = options;
+	/**
+	 * Resolves with what `assemble` has returned, when the replica runs. If it rejects, everything is closed and the directory is
+	 * unlocked. `recover` gives `onError` to the files that it opens, and closes them if it fails.
+	 */
+	static async start<
+		Command,
+		Other extends {readonly type: string},
+		Stored extends Recovered<Command>,
+		Assembled extends Assembly<Command, Other>,
+	>(options: {
+		readonly directory: LockedDirectory;
+		readonly recover: (onError: (error: Error) => void) => Promise<Stored>;
+		readonly assemble: (run: ReplicaRun<Command, Other>, recovered: Stored) => Assembled;
+	}): Promise<Assembled> {
+		const {directory, recover, assemble} = options;
+		let run: ReplicaRun<Command, Other> | undefined;
+		let earlyError: Error | undefined;
+		const onError = (error: Error) => {
+			earlyError ??= error;
+			run?.fail(error);
+		};
+		directory.lost.catch(onError);
+		try {
+			const recovered = await recover(onError);
+			run = new ReplicaRun<Command, Other>(directory, recovered, own => assemble(own, recovered));
+			// The disk may have failed meanwhile, as the journal prepares its next segment.
+			if (earlyError) throw earlyError;
+			await run.#start();
+			return run.#assembly as Assembled;
+		} catch (error) {
+			// The first error is the one that helps.
+			await (run ? run.stop() : directory.unlock()).catch(() => {});
+			throw error;
+		}
+	}
+
+	private constructor(
+		directory: LockedDirectory,
+		{replica, journal, journalLengths, state}: Recovered<Command>,
+		assemble: (run: ReplicaRun<Command, Other>) => Assembly<Command, Other>,
+	) {
 		const {id, storageId} = replica.options;
-		this.#options = options;
+		this.replica = replica;
+		this.#directory = directory;
+		this.#journal = journal;
 		this.log = {
 			append: (entries, done) => journal.append(entries, this.guard(done)),
 			defer: entries => journal.defer(entries),
 		};
+		this.faults = new NetworkFaults({
+			random: Math.random,
+			receive: (from, messages) => this.#receive(from, messages),
+			disconnected: peer => this.#driver.onDisconnected(peer),
+		});
+		this.#assembly = assemble(this);
+		const {diverged, parts, replicas, timing, transport} = this.#assembly;
 		this.peers = new SocketTransport({
 			...transport,
-			id,
-			storageId,
+			...{id, storageId, journalLengths},
 			durableRecords: () => journal.durableRecords,
-			httpServer,
-			onMessages: this.guard((from, messages) => {
-				const {nextDueTick} = replica;
-				this.transport.onMessages(from, messages);
-				options.receive(from, messages);
-				// An idle follower is woken by the heartbeats of the leader, and does everything else then, too.
-				if (replica.nextDueTick > nextDueTick) this.#onDue();
-			}),
-			onDisconnected: this.guard(options.disconnected),
+			onMessages: this.guard((from, messages) => this.faults.receive(from, messages)),
+			onDisconnected: this.guard(peer => this.faults.disconnected(peer)),
 			onStorageLost: peer => this.fail(olderCopy(directory.path, id, peer)),
 		});
-		this.transport = new VoteBatching(this.peers, () => replica.voters.majority);
+		this.transport = new VoteBatching(this.faults.wrap(this.peers), () => replica.voters.majority);
 		this.divergenceDetector = new DivergenceDetector({
 			replicas,
 			chat: () => state,
-			onDivergence: (...found) => this.fail(options.diverged(...found)),
+			onDivergence: (...found) => this.fail(diverged(...found)),
 			log: line => transport.log?.(line),
 		});
 		this.#reports = new ReportTiming({
-			patienceMs,
+			patienceMs: timing.patienceMs,
 			hasNews: () => replica.nextDueTick === 1 || !this.divergenceDetector.hasReportedAll,
 			send: () => {
-				options.onReport(this.divergenceDetector.report());
+				this.transport.broadcast(this.divergenceDetector.report());
+				for (const part of parts) part.onReport?.();
 				this.peers.sendReport();
 			},
 		});
 		this.#tickTimer = new TickTimer({
-			tickMs,
+			tickMs: timing.tickMs,
 			now: () => performance.now(),
 			schedule: (run, ms) => {
 				const timer = setTimeout(this.guard(run), ms).unref();
 				return () => clearTimeout(timer);
 			},
 			tick: () => {
-				options.tick();
+				this.#driver.tick();
 				this.transport.tick();
 			},
-			nextDueTick: () => {
-				const ms = Math.min(this.#reports.dueInMs, options.dueInMs());
-				return Math.max(1, Math.min(Math.ceil(ms / tickMs), replica.nextDueTick));
-			},
+			nextDueTick: () => (replica.nextDueTick === 1 ? 1 : this.#idleTicks()),
 			onDue: () => this.#onDue(),
 		});
 	}
@@ -129,12 +205,6 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 	/** Nothing is sent or acknowledged any more. */
 	get isStopped(): boolean {
 		return this.#isStopped;
-	}
-
-	/** The HTTP server listens. */
-	start(): void {
-		this.peers.start();
-		this.#tickTimer.start();
 	}
 
 	/** For everything that happens to the replica. An exception stops it. */
@@ -154,7 +224,8 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 	fail(error: unknown): void {
 		if (this.#isStopped) return;
 		this.#isStopped = true;
-		this.#options.onFatal(toError(error));
+		this.#error = toError(error);
+		if (this.#isStarted) this.#assembly.onFatal(this.#error);
 	}
 
 	/** Closes connections and files. Resolves when everything is closed. */
@@ -164,20 +235,62 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 		return this.#stopping;
 	}
 
+	async #start(): Promise<void> {
+		this.#driver = this.#assembly.machine.connect();
+		for (const part of this.#assembly.parts) {
+			await part.start?.();
+			if (this.#error) throw this.#error;
+		}
+
+		this.#isStarted = true;
+		this.peers.start();
+		this.#tickTimer.start();
+	}
+
+	#receive(from: ReplicaId, messages: ReadonlyArray<Sent<Command, Other>>): void {
+		const {machine, parts} = this.#assembly;
+		const {nextDueTick} = this.replica;
+		for (const message of messages) {
+			if (message.type === 'heartbeat')
+				for (const part of parts) part.onHeartbeat?.(from, message as Heartbeat);
+			else if (message.type === 'logHash') this.divergenceDetector.onHash(from, message as LogHash);
+		}
+
+		if (this.#isStopped) return;
+		this.transport.onMessages(from, messages);
+		machine.onMessages?.(from, messages);
+		this.#driver.receive(from, messages);
+		// An idle follower is woken by the heartbeats of the leader, and does everything else then, too.
+		if (this.replica.nextDueTick > nextDueTick) this.#onDue();
+	}
+
+	/** For how long an idle replica may sleep. */
+	#idleTicks(): number {
+		const {parts, timing} = this.#assembly;
+		const ms = parts.reduce(
+			(least, part) => Math.min(least, part.dueInMs?.() ?? least),
+			this.#reports.dueInMs,
+		);
+		return Math.max(1, Math.min(Math.ceil(ms / timing.tickMs), this.replica.nextDueTick));
+	}
+
 	#onDue(): void {
-		this.#options.onDue();
+		const {machine, parts} = this.#assembly;
+		for (const part of parts) part.onDue?.();
+		if (this.replica.learner.isBacklogFull || machine.isCompactionDue(this.#journal.bytesSinceRotation))
+			machine.compact();
 		this.#reports.sendWhenDue();
 	}
 
 	async #close(): Promise<void> {
-		const {httpServer, closeClients, closeFiles, journal, directory} = this.#options;
+		const {machine, parts, transport} = this.#assembly;
 		// Stop listening first, so that disconnected clients fail fast and try another replica.
-		httpServer.close();
-		await Promise.all([closeClients?.(), this.peers.close()]);
-		httpServer.closeAllConnections();
-		const closed = await Promise.allSettled([closeFiles()]);
-		closed.push(...(await Promise.allSettled([journal.close()])));
-		await directory.unlock();
+		transport.httpServer.close();
+		await Promise.all([...parts.map(part => part.close?.()), this.peers.close()]);
+		transport.httpServer.closeAllConnections();
+		const closed = await Promise.allSettled([machine.closeFiles()]);
+		closed.push(...(await Promise.allSettled([this.#journal.close()])));
+		await this.#directory.unlock();
 		for (const each of closed) if (each.status === 'rejected') throw each.reason;
 	}
 }

@@ -4,7 +4,7 @@ import type {ApplyResult, ReplicatedState, StateSnapshot} from '../chat/replicat
 import type {ChatMessage, Decision, JournalEntry, Request, RequestResult, Value} from '../chat/types.ts';
 import type {ProtocolEvent, Replica, ReplicaId, Slot} from '../consensus/index.ts';
 import type {Transport} from '../peers/transport.ts';
-import type {LogHash, LogMessage, Message} from '../protocol/messages.ts';
+import type {LogMessage, Message} from '../protocol/messages.ts';
 import {stopCachingText} from '../protocol/value-codec.ts';
 import type {LogPart} from '../storage/chat-log.ts';
 import type {DurableLog} from '../storage/durable-log.ts';
@@ -45,7 +45,6 @@ export type ServiceCallbacks = {
 	onResults(messages: readonly ChatMessage[], results: readonly RequestResult[]): void;
 	/** The queue is full: these requests were not taken. */
 	onRejected(requests: readonly Request[]): void;
-	onLogHash(from: ReplicaId, message: LogHash): void;
 	onEvents(events: readonly ProtocolEvent[]): void;
 };
 
@@ -213,9 +212,8 @@ export class ReplicaService implements DriverCallbacks<Request, LogMessage> {
 	}
 
 	onPeerMessage(from: ReplicaId, message: LogMessage): void {
-		if (message.type === 'logHash') this.#options.callbacks.onLogHash(from, message);
-		else if (message.type === 'logBytes') this.#fetcher.onBytes(from, message);
-		else this.#fetcher.onRequest(from, message);
+		if (message.type === 'logBytes') this.#fetcher.onBytes(from, message);
+		else if (message.type === 'logBytesRequest') this.#fetcher.onRequest(from, message);
 	}
 
 	onEvents(events: readonly ProtocolEvent[]): void {

@@ -259,7 +259,6 @@ export class SteppedReplica implements Observations {
 				},
 				onResults: () => {},
 				onRejected: () => {},
-				onLogHash: () => {},
 				onEvents: () => {},
 			},
 			observer: this.#observeStep,

@@ -101,6 +101,20 @@ describe('startNode', () => {
 		await expect(node.submit(tooLong)).rejects.toThrow('at most 1048576 are possible');
 	});
 
+	test('a node stops, and says so, if a command throws there alone', async () => {
+		const {ports, nodes} = await startThree();
+		const [first, , third] = nodes;
+		await third.node.stop();
+		const stopped = Promise.withResolvers<Error>();
+		const apply = () => {
+			throw new Error('only here');
+		};
+		await start(ports[2]!, {apply, onStop: stopped.resolve, join: [addressOf(ports[0]!)]});
+		await first.node.submit({key: 'a', value: 1});
+		expect((await stopped.promise).message).toContain('`apply`');
+		expect(await first.node.submit({key: 'a', value: 2})).toBe(1);
+	});
+
 	test('new storage at the address of a lost one gets its vote, and a removed node stops', async () => {
 		const {ports, nodes} = await startThree();
 		await nodes[0].node.submit({key: 'a', value: 1});

@@ -308,7 +308,7 @@ describe('Server with lost storage', () => {
 	}, 30_000);
 });
 
-describe('Server.start refuses', () => {
+describe('startServer refuses', () => {
 	test('a port that is in use, and closes all files', async () => {
 		const cluster = await createCluster(0);
 		const otherServer = createServer().listen(cluster.config.replicas[0]!.port, '127.0.0.1');

@@ -69,7 +69,6 @@ class TestService {
 				onFetched: () => {},
 				onResults: (_messages, results) => this.results.push(...results),
 				onRejected: () => {},
-				onLogHash: () => {},
 				onEvents: () => {},
 			},
 		});

@@ -1,5 +1,5 @@
 import {readConfig} from '../../source/config.ts';
-import {Server} from '../../source/replica/server.ts';
+import {startServer} from '../../source/replica/server.ts';
 
 /**
  * Starts replica 0 and prints the cost as JSON: milliseconds, and bytes of RAM that are in use afterwards.
@@ -7,7 +7,7 @@ import {Server} from '../../source/replica/server.ts';
  */
 const [config, dataDirectory] = process.argv.slice(2) as [string, string];
 const startedAt = performance.now();
-const server = await Server.start({
+const server = await startServer({
 	cluster: readConfig(config),
 	id: 0,
 	dataDirectory,

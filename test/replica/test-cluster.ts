@@ -14,7 +14,7 @@ import type {LoadOptions, LoadReport, LoadResult} from '../../source/load/closed
 import {checkHistories, parseLog} from '../../source/load/history-checker.ts';
 import {runLoad} from '../../source/load/load-generator.ts';
 import type {Operation} from '../../source/load/operation-log.ts';
-import {Server} from '../../source/replica/server.ts';
+import {type Server, startServer} from '../../source/replica/server.ts';
 import type {ServerOptions} from '../../source/replica/server-options.ts';
 import {readSecret} from '../../source/storage/cluster-secret.ts';
 import {ensureFounded} from '../../source/storage/founding.ts';
@@ -111,7 +111,7 @@ export class InProcessCluster {
 
 	async start(id: ReplicaId, options: Partial<ServerOptions> = {}): Promise<Server> {
 		this.logLines.set(id, this.logLines.get(id) ?? []);
-		const server = await Server.start({
+		const server = await startServer({
 			cluster: this.config,
 			id,
 			dataDirectory: this.dataDirectory(id),

@@ -245,7 +245,6 @@ export class ReplicaRun {
 					simulation.checker.statesAreEqual(id, chat.state());
 					simulation.coverageTracker.onFetched(this.#node);
 				},
-				onLogHash: () => {},
 				onEvents: events => this.#onEvents(events),
 			},
 			observer: this.#checkOutputs(replica, observer),

@@ -449,7 +449,6 @@ class RunningReplica {
 				onFetched: () => counts.fetches++,
 				onResults: () => {},
 				onRejected: () => {},
-				onLogHash: () => {},
 				onEvents: () => {},
 			},
 		});

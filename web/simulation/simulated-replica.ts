@@ -146,7 +146,6 @@ export class SimulatedReplica {
 				onResults: (_messages, results) => options.onResults(results),
 				onRejected: () => {},
 				onFetched: notNeeded,
-				onLogHash: () => {},
 				onEvents: events => this.status.report(events),
 			},
 		});

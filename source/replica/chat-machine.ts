@@ -1,0 +1,148 @@
+import type {EventEmitter} from 'node:events';
+import type {ReplicatedState} from '../chat/replicated-state.ts';
+import {requestFunctions} from '../chat/requests.ts';
+import type {Request} from '../chat/types.ts';
+import {Replica, type ReplicaId} from '../consensus/index.ts';
+import {CatchUpFlowControl} from '../peers/catch-up-flow-control.ts';
+import type {KnownReplicas, ReportedEvent} from '../protocol/events.ts';
+import type {LogMessage, Message} from '../protocol/messages.ts';
+import {stopCachingText} from '../protocol/value-codec.ts';
+import type {ChatLog} from '../storage/chat-log.ts';
+import {realFileSystem} from '../storage/file-system.ts';
+import {openStorage} from '../storage/open-storage.ts';
+import type {ReplicaDirectory} from '../storage/replica-directory.ts';
+import {applyJournal} from './apply-journal.ts';
+import type {ClusterClock} from './cluster-clock.ts';
+import {coreOptions} from './core-options.ts';
+import {FileStorage} from './file-storage.ts';
+import type {Assembly, ReplicaMachine, ReplicaRun} from './replica-run.ts';
+import type {ServerOptions} from './server-options.ts';
+import {type ChatDriver, ReplicaService, type ServiceCallbacks} from './service.ts';
+
+/** What a part of the server tells the parts that are built after it. */
+export type ServerEvents = {
+	applied: Parameters<ServiceCallbacks['onApplied']>;
+	fetched: [];
+	results: Parameters<ServiceCallbacks['onResults']>;
+	rejected: Parameters<ServiceCallbacks['onRejected']>;
+	/** For the log of the process, and for monitors. */
+	report: [readonly ReportedEvent[]];
+	/** Machines have come or gone. */
+	replicas: [KnownReplicas];
+};
+
+export type ChatAssembly = Assembly<Request, LogMessage>;
+
+/** What each part of the server gets. */
+export type ServerContext = ServerOptions & {
+	readonly directory: ReplicaDirectory;
+	readonly run: ReplicaRun<Request, LogMessage>;
+	readonly events: EventEmitter<ServerEvents>;
+};
+
+/** Recovers the journal, the core and the chat. Rejects with a UserError if the storage is damaged. */
+export async function recoverChat(
+	options: ServerOptions,
+	directory: ReplicaDirectory,
+	onError: (error: Error) => void,
+) {
+	const {cluster, id, log, fileSystem = realFileSystem} = options;
+	const {entries, chat, ...files} = await openStorage({
+		...cluster,
+		paths: directory,
+		onError,
+		log,
+		fileSystem,
+	});
+	try {
+		const core = coreOptions(cluster, id, directory.storageId, options.skipSlots);
+		const start = {slot: chat.appliedSlot, configuration: chat.configuration};
+		const replica = new Replica(core, requestFunctions, entries, start);
+		const observer = options.recorder?.startRun(core, entries, start);
+		const journalStart = await applyJournal(replica.learner.decided, chat, files.chatLog);
+		return {...files, state: chat, replica, observer, journalStart};
+	} catch (error) {
+		await files.chatLog.close();
+		await files.journal.close();
+		throw error;
+	}
+}
+export type RecoveredChat = Awaited<ReturnType<typeof recoverChat>>;
+
+/** The chat as the state machine of a replica: its service on real files. Its log takes the place of snapshots. */
+export class ChatMachine implements ReplicaMachine<Request, LogMessage> {
+	readonly state: ReplicatedState;
+	readonly chatLog: ChatLog;
+	readonly files: FileStorage;
+	/** From `connect` on. */
+	service!: ReplicaService;
+	readonly #context: ServerContext;
+	readonly #recovered: RecoveredChat;
+	readonly #clock: ClusterClock;
+
+	constructor(context: ServerContext, recovered: RecoveredChat, clock: ClusterClock) {
+		const {directory, fileSystem, run} = context;
+		this.#context = context;
+		this.#recovered = recovered;
+		this.#clock = clock;
+		this.state = recovered.state;
+		this.chatLog = recovered.chatLog;
+		this.files = new FileStorage({
+			...recovered,
+			paths: directory,
+			fileSystem,
+			isStopped: () => run.isStopped,
+			onError: error => run.fail(error),
+		});
+	}
+
+	connect(): ChatDriver {
+		const {cluster, events, run} = this.#context;
+		const now = () => performance.now();
+		const transport = new CatchUpFlowControl(run.transport, now);
+		this.service = new ReplicaService({
+			...this.#recovered,
+			chat: this.state,
+			journal: run.log,
+			storage: this.files,
+			transport,
+			time: () => this.#clock.now(),
+			fetcher: {
+				bytesFor: (peer, fromByte) => transport.bytesFor(peer, fromByte),
+				leader: () => run.replica.leader,
+				onMismatch: peer => run.divergenceDetector.record(peer, this.state.appliedSlot, false),
+				now,
+				schedule: (work, ms) => setTimeout(run.guard(work), ms),
+			},
+			callbacks: {
+				onApplied: (...applied) => events.emit('applied', ...applied),
+				onFetched: () => events.emit('fetched'),
+				onResults: (messages, results) => events.emit('results', messages, results),
+				onRejected: requests => events.emit('rejected', requests),
+				onEvents: reported => events.emit('report', reported),
+			},
+		});
+		this.files.startChecks(cluster.scrubMs);
+		return this.service.driver;
+	}
+
+	onMessages(_from: ReplicaId, messages: readonly Message[]): void {
+		// Behind a hole, values may wait for long: their text would take memory twice.
+		if (this.service.replica.hole !== null)
+			for (const message of messages) if (message.type === 'accept') stopCachingText(message.value);
+	}
+
+	isCompactionDue(journalBytes: number): boolean {
+		// The journal grows by elections, too, and while the log is fetched only the log grows.
+		return Math.max(journalBytes, this.service.bytesSinceCompaction) > this.#context.cluster.checkpointBytes;
+	}
+
+	compact(): void {
+		this.service.compact();
+	}
+
+	async closeFiles(): Promise<void> {
+		await this.files.close();
+		await this.chatLog.close();
+	}
+}
