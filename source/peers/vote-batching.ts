@@ -19,7 +19,7 @@ const routineMessages = new Set(['accepted', 'heartbeat', 'logHash']);
  */
 export class VoteBatching<Message extends {readonly type: string}> implements Transport<Message> {
 	readonly #transport: Transport<Message>;
-	readonly #majority: () => number;
+	readonly #isEnabled: () => boolean;
 	/** Votes that were not broadcast yet. */
 	readonly #votes: Message[] = [];
 	/** The peers that wait, and up to which tick. */
@@ -28,13 +28,18 @@ export class VoteBatching<Message extends {readonly type: string}> implements Tr
 	#lastBatchTick = 0;
 	#lastVoteTick = Number.NEGATIVE_INFINITY;
 
-	/** `majority`: how many votes decide a slot. */
-	constructor(transport: Transport<Message>, majority: () => number) {
+	/**
+	 * `isEnabled`: each follower decides by its own vote and that of the leader. Otherwise it needs those of other followers, which
+	 * cannot know that it waits.
+	 */
+	constructor(transport: Transport<Message>, isEnabled: () => boolean) {
 		this.#transport = transport;
-		this.#majority = majority;
+		this.#isEnabled = isEnabled;
 	}
 
 	broadcast(messages: readonly Message[]): void {
+		// The core delivers after a whole packet, and drops a `prepare` of an epoch whose first slot it has not delivered.
+		if (messages.some(({type}) => type === 'prepare')) this.#broadcastAfterVotes([]);
 		// A follower applies several slots in little more time than one.
 		const isCollecting = this.#ticks - this.#lastBatchTick < batchTicks && this.#votes.length < maxBatchVotes;
 		if (messages.every(({type}) => type === 'accepted')) this.#vote(messages);
@@ -67,8 +72,7 @@ export class VoteBatching<Message extends {readonly type: string}> implements Tr
 
 	#vote(votes: readonly Message[]): void {
 		if (votes.length === 0) return;
-		// With a larger majority a follower needs the votes of other followers, which cannot know that it waits.
-		if (this.#isBusy && this.#waiting.size <= 1 && this.#majority() <= 2) {
+		if (this.#isBusy && this.#waiting.size <= 1 && this.#isEnabled()) {
 			for (const vote of votes) this.#votes.push(vote);
 			for (const peer of this.#waiting.keys()) this.#transport.send(peer, votes);
 		} else this.#broadcastAfterVotes(votes);

@@ -80,10 +80,11 @@ export class ChatClients implements ReplicaPart {
 	}
 
 	async start(): Promise<void> {
-		const {cluster, directory, id, log} = this.#options;
+		const {cluster, directory, id, log, run} = this.#options;
 		// The view in the journal was counted in an earlier run.
 		this.#status.counts.viewsEntered = 0;
 		this.#gateway.readMarks.add(await loadReadMarks(directory.readMarks));
+		if (run.isStopped) return;
 		await listen(this.httpServer, id, cluster);
 		// For example too many open files: the client tries again.
 		this.httpServer.on('error', error => log(`cannot take a connection: ${error.message}`));

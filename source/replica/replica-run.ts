@@ -101,9 +101,9 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 	readonly #tickTimer: TickTimer;
 	readonly #reports: ReportTiming;
 	#driver!: ReplicaDriver<Command, Other | LogHash>;
-	#isStarted = false;
+	/** Gets the first error. */
+	#onError: (error: Error) => void = () => {};
 	#isStopped = false;
-	#error: Error | undefined;
 	#stopping: Promise<void> | undefined;
 
 	/**
@@ -122,6 +122,7 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 	}): Promise<Assembled> {
 		const {directory, recover, assemble} = options;
 		let run: ReplicaRun<Command, Other> | undefined;
+		let journal: Journal<Command> | undefined;
 		let earlyError: Error | undefined;
 		const onError = (error: Error) => {
 			earlyError ??= error;
@@ -130,6 +131,7 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 		directory.lost.catch(onError);
 		try {
 			const recovered = await recover(onError);
+			({journal} = recovered);
 			run = new ReplicaRun<Command, Other>(directory, recovered, own => assemble(own, recovered));
 			// The disk may have failed meanwhile, as the journal prepares its next segment.
 			if (earlyError) throw earlyError;
@@ -137,7 +139,8 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 			return run.#assembly as Assembled;
 		} catch (error) {
 			// The first error is the one that helps.
-			await (run ? run.stop() : directory.unlock()).catch(() => {});
+			await (run ? run.stop() : journal?.close())?.catch(() => {});
+			if (!run) await directory.unlock();
 			throw error;
 		}
 	}
@@ -170,7 +173,7 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 			onDisconnected: this.guard(peer => this.faults.disconnected(peer)),
 			onStorageLost: peer => this.fail(olderCopy(directory.path, id, peer)),
 		});
-		this.transport = new VoteBatching(this.faults.wrap(this.peers), () => replica.voters.majority);
+		this.transport = new VoteBatching(this.faults.wrap(this.peers), () => this.#hasOnlyThreeVoters);
 		this.divergenceDetector = new DivergenceDetector({
 			replicas,
 			chat: () => state,
@@ -224,8 +227,7 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 	fail(error: unknown): void {
 		if (this.#isStopped) return;
 		this.#isStopped = true;
-		this.#error = toError(error);
-		if (this.#isStarted) this.#assembly.onFatal(this.#error);
+		this.#onError(toError(error));
 	}
 
 	/** Closes connections and files. Resolves when everything is closed. */
@@ -236,13 +238,17 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 	}
 
 	async #start(): Promise<void> {
-		this.#driver = this.#assembly.machine.connect();
-		for (const part of this.#assembly.parts) {
-			await part.start?.();
-			if (this.#error) throw this.#error;
+		const {machine, onFatal, parts} = this.#assembly;
+		const failure = Promise.withResolvers<Error>();
+		this.#onError = failure.resolve;
+		this.#driver = machine.connect();
+		for (const part of parts) {
+			// A part may wait for other machines.
+			await Promise.race([part.start?.(), failure.promise]);
+			if (this.#isStopped) throw await failure.promise;
 		}
 
-		this.#isStarted = true;
+		this.#onError = onFatal;
 		this.peers.start();
 		this.#tickTimer.start();
 	}
@@ -262,6 +268,13 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 		this.#driver.receive(from, messages);
 		// An idle follower is woken by the heartbeats of the leader, and does everything else then, too.
 		if (this.replica.nextDueTick > nextDueTick) this.#onDue();
+	}
+
+	/** There are three replicas, and each that is connected has a vote. */
+	get #hasOnlyThreeVoters(): boolean {
+		const {voters} = this.replica.voters.configuration;
+		if (voters.length !== 3 || this.#assembly.replicas() !== 3) return false;
+		return voters.every(({id, storageId}) => (this.peers.senderOf(id)?.storageId ?? storageId) === storageId);
 	}
 
 	/** For how long an idle replica may sleep. */

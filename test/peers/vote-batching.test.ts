@@ -7,13 +7,13 @@ const vote = (slot: number) => [{type: 'accepted', slot}];
 const accept = [{type: 'accept'}];
 
 /** A replica that has just voted for slot 1. `take` returns the packets since its last call; a number is a vote. */
-function busyReplica(majority = 2) {
+function busyReplica(isEnabled = true) {
 	const packets: string[] = [];
 	const send = (to: number | 'all', messages: readonly Message[]) =>
 		void packets.push(`${to}: ${messages.map(({type, slot}) => slot ?? type).join(' ')}`);
 	const batching = new VoteBatching<Message>(
 		{send, broadcast: messages => send('all', messages)},
-		() => majority,
+		() => isEnabled,
 	);
 	const take = () => packets.splice(0);
 	const tick = (count: number) => {
@@ -58,8 +58,15 @@ describe('VoteBatching', () => {
 		expect(take()).toEqual(['all: 5']);
 	});
 
-	test('delays nothing among five replicas', () => {
-		const {batching, take} = busyReplica(3);
+	test('sends the vote that ends an epoch in a packet before the next `prepare`', () => {
+		const {batching, take} = busyReplica();
+		batching.broadcast(vote(2));
+		batching.broadcast([{type: 'prepare'}]);
+		expect(take()).toEqual(['all: 2', 'all: prepare']);
+	});
+
+	test('delays nothing where followers need the votes of each other', () => {
+		const {batching, take} = busyReplica(false);
 		batching.broadcast(vote(2));
 		expect(take()).toEqual(['all: 2']);
 	});
