@@ -4,6 +4,7 @@ import {request as requestEncrypted} from 'node:https';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {isCount, isStorageId} from '../common/checks.ts';
 import type {ReplicaId} from '../consensus/index.ts';
+import {newNonce} from '../protocol/nonce.ts';
 import type {Member} from './requests.ts';
 
 /** What a new node learns from one that is a member. */
@@ -13,11 +14,13 @@ export type Welcome = {
 	readonly members: readonly Member[];
 };
 
-type NewMember = Pick<Member, 'address' | 'storageId'>;
+export type NewMember = Pick<Member, 'address' | 'storageId'>;
 
 const path = '/join';
 const maxBodyBytes = 65_536;
 const timeoutMs = 5000;
+/** A machine that is down holds up the start of another for no longer. */
+const questionMs = 1000;
 const retryMs = 500;
 
 /** Only who knows the secret can join, and only who knows it can answer. */
@@ -28,26 +31,32 @@ const isProof = (proof: unknown, expected: string): boolean =>
 	proof.length === expected.length &&
 	timingSafeEqual(Buffer.from(proof), Buffer.from(expected));
 
-/** Takes a new member: resolves when the cluster has decided that it is one. */
-export type AddMember = (member: NewMember) => Promise<Welcome>;
+/** A node that runs. */
+type Host = {
+	readonly cluster: string;
+	/** Resolves when the cluster has decided that this is a member. */
+	addMember(member: NewMember): Promise<Welcome>;
+};
 
 /**
- * Answers plain requests, which new nodes send. To be given to the HTTP server when it is created: then socket.io leaves it only what
- * is not for socket.io. `add`: undefined until the node runs.
+ * Answers plain requests, which nodes send at their start. To be given to the HTTP server when it is created: then socket.io leaves it only what
+ * is not for socket.io. `host`: undefined until the node runs.
  */
 export const answerJoin =
-	(key: Buffer, add: () => AddMember | undefined) =>
+	(key: Buffer, host: () => Host | undefined) =>
 	async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
 		const answer = (status: number, body: unknown) =>
 			response.writeHead(status, {connection: 'close'}).end(JSON.stringify(body));
 		if (request.url !== path || request.method !== 'POST') return void answer(404, {});
 		try {
-			const {address, storageId, proof} = JSON.parse(await textOf(request)) as Record<string, unknown>;
+			const {address, storageId, proof, nonce} = JSON.parse(await textOf(request)) as Record<string, unknown>;
+			const node = host();
+			if (node && typeof nonce === 'string' && isProof(proof, proofOf(key, 'which', nonce)))
+				return void answer(200, {cluster: node.cluster, proof: proofOf(key, 'cluster', nonce, node.cluster)});
 			if (typeof address !== 'string' || !isStorageId(storageId)) return void answer(400, {});
 			if (!isProof(proof, proofOf(key, 'join', address, storageId))) return void answer(403, {});
-			const addMember = add();
-			if (!addMember) return void answer(503, {});
-			const welcome = await addMember({address, storageId});
+			if (!node) return void answer(503, {});
+			const welcome = await node.addMember({address, storageId});
 			answer(200, {...welcome, proof: proofOf(key, 'welcome', storageId, welcome)});
 		} catch {
 			answer(503, {});
@@ -84,9 +93,25 @@ export async function join(
 	}
 }
 
-function post(address: string, body: string, certificate: string | undefined) {
+/** The cluster of the node at this address. Undefined if none answers soon, and proves that it knows the secret. */
+export async function clusterAt(
+	address: string,
+	key: Buffer,
+	certificate: string | undefined,
+): Promise<string | undefined> {
+	const nonce = newNonce();
+	const body = JSON.stringify({nonce, proof: proofOf(key, 'which', nonce)});
+	try {
+		const {cluster, proof} = JSON.parse((await post(address, body, certificate, questionMs)).text);
+		return isProof(proof, proofOf(key, 'cluster', nonce, cluster)) ? cluster : undefined;
+	} catch {
+		return undefined;
+	}
+}
+
+function post(address: string, body: string, certificate: string | undefined, withinMs = timeoutMs) {
 	const url = new URL(path, `${certificate === undefined ? 'http' : 'https'}://${address}`);
-	const common = {method: 'POST', timeout: timeoutMs};
+	const common = {method: 'POST', signal: AbortSignal.timeout(withinMs)};
 	return new Promise<{readonly status: number | undefined; readonly text: string}>((resolve, reject) => {
 		const onResponse = (response: IncomingMessage) =>
 			textOf(response).then(text => resolve({status: response.statusCode, text}), reject);
@@ -98,7 +123,6 @@ function post(address: string, body: string, certificate: string | undefined) {
 						{...common, ca: [certificate], checkServerIdentity: () => undefined},
 						onResponse,
 					);
-		sent.on('timeout', () => sent.destroy(new Error('no answer')));
 		sent.on('error', reject);
 		sent.end(body);
 	});

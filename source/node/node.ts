@@ -1,12 +1,14 @@
+import {createHash} from 'node:crypto';
 import {once} from 'node:events';
 import {createServer} from 'node:http';
 import {createServer as createEncryptedServer} from 'node:https';
+import {isLoopback} from '../common/local-address.ts';
 import {createStorage} from '../storage/create-storage.ts';
 import {newStorageId, type ReplicaIdentity} from '../storage/replica-identity.ts';
 import {answerJoin, join, type Welcome} from './join.ts';
 import {foundCluster, lockNodeDirectory, readIdentity} from './node-directory.ts';
 import {toNodeError} from './node-errors.ts';
-import {keyOf, type NodeOptions, parseAddress} from './options.ts';
+import {type NodeOptions, parseAddress} from './options.ts';
 import {type Member, nodeValues} from './requests.ts';
 import {RunningNode} from './running-node.ts';
 import type {Node} from './types.ts';
@@ -22,13 +24,15 @@ export async function startNode<Command, Result, State>(
 ): Promise<Node<Command, Result>> {
 	const {log = warn, address, tls, bind} = options;
 	if (options.found && options.join) throw new TypeError('a node either founds a cluster or joins one');
+	for (const name of ['apply', 'snapshot', 'restore'] as const)
+		if (typeof options[name] !== 'function') throw new TypeError(`a node needs the function \`${name}\``);
 	const key = keyOf(options);
 	const {host, port} = parseAddress(address);
 	const directory = await lockNodeDirectory(options.directory, log);
 	const opened = [directory.unlock];
 	try {
 		let node: RunningNode | undefined;
-		const answer = answerJoin(key, () => node?.addMember);
+		const answer = answerJoin(key, () => node);
 		const httpServer = tls
 			? createEncryptedServer({...httpTimeouts, key: tls.key, cert: tls.cert, minVersion: 'TLSv1.3'}, answer)
 			: createServer(httpTimeouts, answer);
@@ -61,6 +65,15 @@ export async function startNode<Command, Result, State>(
 }
 
 const warn = (line: string): void => process.emitWarning(line, 'PaxosNode');
+
+/** The key by which nodes recognize each other. */
+function keyOf({secret, address}: Pick<NodeOptions<never, unknown, never>, 'secret' | 'address'>): Buffer {
+	if (secret === undefined && !isLoopback(parseAddress(address).host))
+		throw new TypeError(`${address} can be reached from other machines: give all nodes the same \`secret\``);
+	return createHash('sha256')
+		.update(`paxos-chat node\n${secret ?? ''}`)
+		.digest();
+}
 
 /** Founds a cluster, joins one, or goes on with what the directory holds. */
 async function enter(

@@ -1,6 +1,3 @@
-import {createHash} from 'node:crypto';
-import {isLoopback} from '../common/local-address.ts';
-
 /** What `startNode` needs. Commands, results and the state are data that JSON can carry. */
 export type NodeOptions<Command, Result, State> = {
 	/** The journal and the snapshots are here. It belongs to this node alone. */
@@ -63,16 +60,4 @@ export function parseAddress(address: string): {readonly host: string; readonly 
 	if (port === undefined || Number(port) < 1 || Number(port) > 65_535)
 		throw new TypeError(`an address is HOST:PORT, not ${JSON.stringify(address)}`);
 	return {host: host ?? address.slice(0, address.lastIndexOf(':')), port: Number(port)};
-}
-
-/** The key by which nodes recognize each other. */
-export function keyOf({
-	secret,
-	address,
-}: Pick<NodeOptions<never, unknown, never>, 'secret' | 'address'>): Buffer {
-	if (secret === undefined && !isLoopback(parseAddress(address).host))
-		throw new TypeError(`${address} can be reached from other machines: give all nodes the same \`secret\``);
-	return createHash('sha256')
-		.update(`paxos-chat node\n${secret ?? ''}`)
-		.digest();
 }

@@ -2,7 +2,14 @@ import {createHmac} from 'node:crypto';
 import type {Server} from 'node:http';
 import {join} from 'node:path';
 import {firstLogVersion} from '../chat/log-version.ts';
-import {type Decision, defaultOptions, Replica, type ReplicaId, type Slot} from '../consensus/index.ts';
+import {
+	type Decision,
+	defaultOptions,
+	majorityOf,
+	Replica,
+	type ReplicaId,
+	type Slot,
+} from '../consensus/index.ts';
 import {type DriverCallbacks, ReplicaDriver} from '../replica/driver.ts';
 import {FreshReads} from '../replica/fresh-reads.ts';
 import {Heartbeats} from '../replica/heartbeats.ts';
@@ -10,7 +17,7 @@ import {type Assembly, type ReplicaPart, ReplicaRun} from '../replica/replica-ru
 import {Journal} from '../storage/journal/journal.ts';
 import {JournalLengths} from '../storage/journal-lengths.ts';
 import type {ReplicaIdentity} from '../storage/replica-identity.ts';
-import type {AddMember} from './join.ts';
+import {clusterAt, type NewMember, type Welcome} from './join.ts';
 import {nextVotersOf} from './membership.ts';
 import type {NodeDirectory} from './node-directory.ts';
 import {describeHandshakeError, diverged, toNodeError} from './node-errors.ts';
@@ -233,18 +240,23 @@ export class RunningNode implements Node<unknown, unknown> {
 		await this.#pending.add({remove: address});
 	}
 
-	readonly addMember: AddMember = async member => {
+	get cluster(): string {
+		return this.#parts.identity.cluster;
+	}
+
+	async addMember(member: NewMember): Promise<Welcome> {
 		const id = (await this.#pending.add({join: member})) as ReplicaId;
-		return {cluster: this.#parts.identity.cluster, id, members: this.#state.members};
-	};
+		return {cluster: this.cluster, id, members: this.#state.members};
+	}
 
 	status(): NodeStatus {
 		const {members, configuration, appliedSlot} = this.#state;
 		return {
 			address: this.#options.address,
 			leader: members.find(({id}) => id === this.#replica.leader)?.address,
-			members: members.map(({id, address}) => ({
+			members: members.map(({id, address, isLeaving = false}) => ({
 				address,
+				isLeaving,
 				isVoting: configuration.voters.some(voter => voter.id === id),
 			})),
 			slot: appliedSlot,
@@ -266,8 +278,29 @@ export class RunningNode implements Node<unknown, unknown> {
 			throw new Error(
 				`the cluster knows this node as ${own.address}: start it with that address, or with an empty directory and \`join\``,
 			);
+		if (members.length === 0) await this.#refuseOtherCluster();
 		// It has joined, and stopped before it got the log.
 		if (this.#state.members.length + members.length === 0) this.#setPeers(await askForMembers());
+	}
+
+	/**
+	 * Rejects if nobody of the cluster of this directory answers, and another cluster does: where the node is told to join, or in place
+	 * of most members. One member alone may have founded another cluster by mistake.
+	 */
+	async #refuseOtherCluster(): Promise<void> {
+		const {address: own, directory, join: entries = [], tls} = this.#options;
+		const members = this.#state.members.map(({address}) => address);
+		const asked = [...new Set([...entries, ...members])].filter(address => address !== own);
+		const clusters = await Promise.all(
+			asked.map(address => clusterAt(address, this.#parts.key, tls?.ca ?? tls?.cert)),
+		);
+		if (clusters.includes(this.cluster)) return;
+		const others = asked.filter((_, index) => clusters[index] !== undefined);
+		if (others.length < majorityOf(members.length) && others.every(address => members.includes(address)))
+			return;
+		throw new Error(
+			`${directory} belongs to another cluster than ${others.join(' and ')}: start this node with its own directory, or with an empty one and \`join\``,
+		);
 	}
 
 	/** What comes in one turn of the event loop goes to the core together. */

@@ -8,8 +8,12 @@ export type NodeStatus = {
 	readonly address: string;
 	/** The address of the leader; undefined while there is none. */
 	readonly leader: string | undefined;
-	/** `isVoting`: a majority of those that vote must answer. */
-	readonly members: ReadonlyArray<{readonly address: string; readonly isVoting: boolean}>;
+	/** `isVoting`: a majority of those that vote must answer. `isLeaving`: it was removed, but its vote is still needed. */
+	readonly members: ReadonlyArray<{
+		readonly address: string;
+		readonly isVoting: boolean;
+		readonly isLeaving: boolean;
+	}>;
 	/** How far this node has applied the log. */
 	readonly slot: number;
 };

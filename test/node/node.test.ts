@@ -178,6 +178,26 @@ describe('startNode refuses', () => {
 		expect(existsSync(join(directory, `${port}`, 'node'))).toBe(false);
 	});
 
+	test('the directory of another cluster than the one to join', async () => {
+		const [one, two] = (await freePorts(2)) as [number, number];
+		await start(one, {found: true});
+		await (await start(two, {found: true})).node.stop();
+		await expect(start(two, {join: [addressOf(one)]})).rejects.toThrow(
+			`belongs to another cluster than ${addressOf(one)}`,
+		);
+	});
+
+	test('a directory whose members belong to another cluster by now, but not for one of them', async () => {
+		const {ports, nodes} = await startThree();
+		const [one, two, three] = ports as [number, number, number];
+		await untilVoting(nodes[2], ports);
+		for (const {node} of nodes) await node.stop();
+		await start(one, {directory: join(directory, 'new one'), found: true});
+		await (await start(three, {join: [addressOf(one)]})).node.stop();
+		await start(two, {directory: join(directory, 'new two'), join: [addressOf(one)]});
+		await expect(start(three, {})).rejects.toThrow('belongs to another cluster');
+	});
+
 	test('an address that others can reach, without a secret', async () => {
 		await expect(start(1, {address: '192.0.2.1:7000', found: true})).rejects.toThrow('the same `secret`');
 		await expect(start(1, {address: 'localhost', found: true})).rejects.toThrow('an address is HOST:PORT');
