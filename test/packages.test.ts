@@ -42,6 +42,19 @@ test('the entries exist, with their types', () => {
 		expect([path, existsSync(join(root, path))]).toEqual([path, true]);
 });
 
+test('the package has all files to which its documents link', () => {
+	const listing = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts', '--silent'], {
+		cwd: root,
+		encoding: 'utf8',
+	});
+	const paths = Array.from(listing.matchAll(/"path": "(.*)"/g), ([, path]) => path!);
+	const linksOf = (path: string) =>
+		Array.from(textOf(path).matchAll(/\]\(([\w./-]+)[#)]/g), ([, link]) => join(dirname(path), link!));
+	const links = paths.filter(path => path.endsWith('.md')).flatMap(linksOf);
+	expect(links).toContain('docs/node.md');
+	expect(links.filter(link => !paths.includes(link))).toEqual([]);
+}, 60_000);
+
 test('the core loads no other package, and the node only what carries its messages', () => {
 	const core = loadedWith('./consensus');
 	expect(core.packages).toEqual([]);

@@ -1,26 +1,50 @@
 /** For other programs: chat with a cluster, watch it, and command its replicas. */
+
+export type {MessageFilter} from '../chat/message-filter.ts';
+export type {ReplicaListState} from '../chat/replica-list.ts';
+export type {MessageKind, Room} from '../chat/rooms.ts';
 export {replyTo, targetOf} from '../chat/rooms.ts';
-export type {ChatMessage, Denial, Destination, MemberChange} from '../chat/types.ts';
-export type {ClusterConfig} from '../cluster.ts';
+export type {
+	Access,
+	ChatMessage,
+	ClientRequest,
+	Denial,
+	Destination,
+	MemberChange,
+	Opening,
+	ReplicaPlace,
+	Target,
+} from '../chat/types.ts';
+export type {ClusterConfig, Constants, Invitation, ReplicaAddress} from '../cluster.ts';
+export type {ExitCode} from '../common/errors.ts';
 export {UserError} from '../common/errors.ts';
 export {parseConfig, readConfig} from '../config.ts';
 export type {
+	FaultCommand,
+	IndexedResult,
 	KnownReplicas,
 	MessageRange,
 	Presence,
 	ReadMarks,
 	ReadRequest,
 	Redactions,
+	ReplaceCommand,
+	ReplicaEvent,
+	ServiceState,
+	SlotReport,
 } from '../protocol/events.ts';
 export {createIdentity, type Identity} from '../protocol/identity.ts';
+export type {AdminCommandResult} from './admin-client.ts';
 export {AdminClient, type AdminClientOptions} from './admin-client.ts';
 export type {Client} from './client.ts';
 export type {ClientOptions} from './client-options.ts';
-export type {ClientSnapshot, ConnectionStatus} from './client-store.ts';
+export type {ClientSnapshot, ClientStore, ConnectionStatus, PendingMessage} from './client-store.ts';
+export type {ClusterHealth} from './cluster-health.ts';
 export {connect, readCredentials} from './connect.ts';
 export type {Credentials} from './credentials.ts';
+export type {HistoryEntry} from './message-history.ts';
 export {Monitor, type MonitorOptions} from './monitor.ts';
-export type {MonitorReport} from './monitor-report.ts';
-export type {MonitorSnapshot} from './monitor-store.ts';
-export type {OpenFailure, Session, SessionOptions, SubmitResult} from './session.ts';
+export type {MonitorReport, ReplicaReport} from './monitor-report.ts';
+export type {Agreement, MonitoredReplica, MonitorSnapshot, MonitorStore} from './monitor-store.ts';
+export type {OpenFailure, Session, SessionClient, SessionOptions, SubmitResult} from './session.ts';
 export type {SubscriptionStart} from './subscription.ts';

@@ -54,6 +54,12 @@ try {
 		cpSync(path, target, {recursive: true});
 	}
 
+	// Pages about the chat stay behind, so links to them become text.
+	const protocol = join(directory, 'docs/protocol.md');
+	writeFileSync(
+		protocol,
+		readFileSync(protocol, 'utf8').replaceAll(/\[([^\]]+)\]\([\w-]+\.md[^)]*\)/g, '$1'),
+	);
 	writeFileSync(join(directory, 'README.md'), readme);
 	const pick = (from: Record<string, string>, keys: Iterable<string>) =>
 		Object.fromEntries(Array.from(keys, key => [key, from[key]]));
