@@ -25,11 +25,11 @@ const node = await startNode({
 });
 
 const server = createServer(async (request, response) => {
-	const key = decodeURIComponent(request.url.slice(1));
 	const answer = (status, body = '') => {
 		response.writeHead(status, {'content-length': Buffer.byteLength(body) + 1}).end(`${body}\n`);
 	};
 	try {
+		const key = decodeURIComponent(request.url.slice(1));
 		if (key === '') answer(200, JSON.stringify(node.status(), null, 2));
 		else if (request.method === 'PUT') {
 			await node.submit({key, value: await text(request)});
@@ -41,7 +41,7 @@ const server = createServer(async (request, response) => {
 			answer(value === undefined ? 404 : 200, value);
 		}
 	} catch (error) {
-		answer(500, error.message);
+		answer(error instanceof URIError ? 400 : 500, error.message);
 	}
 });
 server.listen(port, '127.0.0.1');
