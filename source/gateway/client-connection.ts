@@ -87,7 +87,7 @@ export class ClientConnection {
 	 * Bytes that went to many connections at once, since the last call of `advanceTime` and in the interval before. They take
 	 * no places yet: most receivers read them soon, and otherwise each long message would close hundreds of connections.
 	 */
-	#broadcastBytes = {recent: 0, earlier: 0};
+	readonly #broadcastBytes = {recent: 0, earlier: 0};
 	/** How long packets have been waiting without any being sent. */
 	#stalledMs = 0;
 	#onDrained: (() => void) | undefined;
@@ -202,7 +202,8 @@ export class ClientConnection {
 		this.ageMs += elapsedMs;
 		this.#stalledMs = this.#queuedPackets > 0 ? this.#stalledMs + elapsedMs : 0;
 		if (this.#stalledMs > this.#limits.stallMs) this.destroy();
-		this.#broadcastBytes = {recent: 0, earlier: this.#broadcastBytes.recent};
+		this.#broadcastBytes.earlier = this.#broadcastBytes.recent;
+		this.#broadcastBytes.recent = 0;
 		this.#resize();
 	}
 
@@ -236,7 +237,11 @@ export class ClientConnection {
 
 	#onSent(): void {
 		this.#inFlightBytes = 0;
-		if (this.#queuedPackets === 0) this.#broadcastBytes = {recent: 0, earlier: 0};
+		if (this.#queuedPackets === 0) {
+			this.#broadcastBytes.earlier = 0;
+			this.#broadcastBytes.recent = 0;
+		}
+
 		this.#resize();
 		if (this.#queuedPackets > 0 || this.#onDrained === undefined) return;
 		const callback = this.#onDrained;

@@ -1,5 +1,4 @@
 import type {Server as HttpServer, IncomingMessage} from 'node:http';
-import type {Duplex} from 'node:stream';
 import type {BroadcastOperator} from 'socket.io';
 import {noChange} from '../chat/replica-list.ts';
 import type {ReplicatedState} from '../chat/replicated-state.ts';
@@ -51,7 +50,7 @@ import {
 } from './client-connection.ts';
 import {allRoles, createEventHandler, type EventHandler} from './event-handler.ts';
 import {shareOf} from './fair-share.ts';
-import {acceptInTurns, refuseUpgrade} from './http-server.ts';
+import {acceptInTurns, refuseOtherPaths, refuseUpgrade} from './http-server.ts';
 import {defaultGatewayLimits, type GatewayLimits} from './limits.ts';
 import {type LogHandlers, LogReader} from './log-reader.ts';
 import {limitPackets, readInTurns, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
@@ -286,10 +285,7 @@ export class ClientGateway {
 				void closeEngineConnection(conn);
 			});
 		});
-		// Each engine ignores foreign paths, so a connection to any other path would stay open.
-		httpServer.on('upgrade', ({url = ''}: IncomingMessage, socket: Duplex) => {
-			if (!Object.values(paths).some(path => url.startsWith(path))) socket.destroy();
-		});
+		refuseOtherPaths(httpServer);
 	}
 
 	#validateConnection(request: IncomingMessage): string | undefined {
@@ -374,7 +370,7 @@ export class ClientGateway {
 	 * Decides whose places a connection takes, none if it has proved the secret, and how long its packets may be. To be
 	 * repeated, as people become regulars and gateways.
 	 */
-	#sharePlace(connection: ClientConnection): void {
+	#sharePlace(connection: ClientConnection, isRepeated = false): void {
 		const {socket, visitor} = connection;
 		if (!visitor) return;
 		const {places} = this.#options;
@@ -382,7 +378,10 @@ export class ClientGateway {
 		const tcp = socket.conn.request.socket;
 		connection.isGateway = mayBringMany(visitor, members);
 		setMaxPacketBytes(socket.conn, connection.isGateway ? this.#limits.packetBytes : strangerPacketBytes);
-		connection.sharePath = shareOf(visitor, connection, members);
+		const sharePath = shareOf(visitor, connection, members);
+		// Nearly always, and there may be thousands of connections.
+		if (isRepeated && sharePath[0] === connection.sharePath[0]) return;
+		connection.sharePath = sharePath;
 		if (visitor.isTrusted) places.free(tcp);
 		else places.assign(tcp, connection.sharePath, reason => connection.refuse(reason));
 	}
@@ -459,7 +458,7 @@ export class ClientGateway {
 
 	#sweep(): void {
 		for (const connection of this.#connections.values()) {
-			this.#sharePlace(connection);
+			this.#sharePlace(connection, true);
 			connection.advanceTime(this.#limits.sweepIntervalMs);
 			if (connection.role === null && connection.ageMs > this.#limits.helloTimeoutMs)
 				connection.refuse(`no hello within ${this.#limits.helloTimeoutMs / 1000} s`);

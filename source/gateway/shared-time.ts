@@ -21,6 +21,9 @@ type Work = {
  */
 export class SharedTime {
 	readonly #waiting = new Turns<Work>();
+	readonly #forMany: Work[] = [];
+	/** The time that those in `#waiting` get before the next work for many. */
+	#owedMs = 0;
 	#count = 0;
 	#isScheduled = false;
 	#pausedUntil = 0;
@@ -38,21 +41,22 @@ export class SharedTime {
 	 * resolves. People do not wait for each network: all strangers have as many turns as they.
 	 */
 	add(path: readonly string[], run: Work['run'], laterMs = 0): void {
-		this.#add([isNetwork(path[0] ?? '') ? 'strangers' : 'people', ...path], run, laterMs);
+		const group = isNetwork(path[0] ?? '') ? 'strangers' : 'people';
+		this.#waiting.add([group, ...path], `${this.#count++}`, {run, laterMs});
+		this.#schedule();
 	}
 
-	/** The same for what is sent to many clients, which has as many turns again. */
+	/**
+	 * The same for what is sent to many clients. After it, the others get as much time, not just one turn: else a crowd's answers to
+	 * pings would wait until its connections time out.
+	 */
 	addForMany(run: Work['run']): void {
-		this.#add(['many'], run);
-	}
-
-	#add(path: readonly string[], run: Work['run'], laterMs = 0): void {
-		this.#waiting.add(path, `${this.#count++}`, {run, laterMs});
+		this.#forMany.push({run, laterMs: 0});
 		this.#schedule();
 	}
 
 	#schedule(): void {
-		if (this.#isScheduled || this.#waiting.size === 0) return;
+		if (this.#isScheduled || this.#waiting.size + this.#forMany.length === 0) return;
 		this.#isScheduled = true;
 		const pauseMs = this.#pausedUntil - performance.now();
 		const work = () => void this.#work();
@@ -66,13 +70,16 @@ export class SharedTime {
 		let laterMs = 0;
 		let workedMs = 0;
 		while (workedMs < workMs) {
-			const next = this.#waiting.take();
+			const forMany = this.#owedMs <= 0 || this.#waiting.size === 0 ? this.#forMany.shift() : undefined;
+			const next = forMany ?? this.#waiting.take();
 			if (!next) break;
 			await next.run();
 			// The library handles a packet in the tick after the one that received it.
 			await new Promise<void>(resolve => process.nextTick(resolve));
 			laterMs += next.laterMs;
-			workedMs = performance.now() - start + laterMs;
+			const turnMs = performance.now() - start + laterMs - workedMs;
+			this.#owedMs = forMany ? turnMs : this.#owedMs - turnMs;
+			workedMs += turnMs;
 		}
 
 		// Not for longer: other processes may have had the processor meanwhile.

@@ -1,10 +1,36 @@
 import {setImmediate as nextTurn} from 'node:timers/promises';
-import {expect, test} from '@jest/globals';
+import {afterEach, expect, jest, test} from '@jest/globals';
 import {SharedTime} from '../../source/gateway/shared-time.ts';
 
 const spin = (ms: number) => {
 	for (const end = performance.now() + ms; performance.now() < end; );
 };
+
+/** Stops the clock, so that a busy machine changes nothing. Returns the function by which it goes on. */
+function simulateClock(): (ms: number) => void {
+	let now = 0;
+	jest.spyOn(performance, 'now').mockImplementation(() => now);
+	return ms => {
+		now += ms;
+	};
+}
+afterEach(() => {
+	jest.restoreAllMocks();
+});
+
+test('gives many short turns as much time as a long one for a crowd', async () => {
+	const advance = simulateClock();
+	const time = new SharedTime();
+	let order = '';
+	const work = (name: string, ms: number) => () => {
+		advance(ms);
+		order += name;
+	};
+	for (let count = 0; count < 4; count++) time.addForMany(work('M', 2));
+	for (let count = 0; count < 6; count++) time.add(['10.0.0.1'], work('s', 0.5));
+	while (order.length < 10) await nextTurn();
+	expect(order).toBe('MssssMssMM');
+});
 
 test('leaves half of the time for other things, a few milliseconds after each other', async () => {
 	const time = new SharedTime(0);
@@ -26,15 +52,17 @@ test('leaves half of the time for other things, a few milliseconds after each ot
 });
 
 test('makes no pause for a crowd that comes at once, after a calm', async () => {
+	const advance = simulateClock();
+	const pause = jest.spyOn(globalThis, 'setTimeout');
 	const time = new SharedTime(100);
-	const idleMsOf = async (count: number) => {
-		const start = performance.eventLoopUtilization();
-		for (let left = count; left > 1; left--) time.add(['10.0.0.1'], () => spin(2));
+	const work = async (count: number) => {
+		for (let left = count; left > 1; left--) time.add(['10.0.0.1'], () => advance(2));
 		await new Promise<void>(done => time.add(['10.0.0.1'], done));
-		return performance.eventLoopUtilization(start).idle;
 	};
-	expect(await idleMsOf(40)).toBeLessThan(20);
-	expect(await idleMsOf(100)).toBeGreaterThan(50);
+	await work(40);
+	expect(pause).not.toHaveBeenCalled();
+	await work(100);
+	expect(pause.mock.calls.reduce((sum, [, ms]) => sum + ms!, 0)).toBeGreaterThan(50);
 });
 
 test('counts what is done after the call', async () => {
