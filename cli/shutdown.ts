@@ -1,6 +1,6 @@
 import {getEventListeners} from 'node:events';
 import {constants} from 'node:os';
-import {setFlagsFromString} from 'node:v8';
+import {getHeapStatistics, setFlagsFromString} from 'node:v8';
 
 const controller = new AbortController();
 
@@ -11,12 +11,24 @@ const controller = new AbortController();
 export const shutdownSignal: AbortSignal = controller.signal;
 
 let isService = false;
+let heapGrowthPercent = 0;
+/** More than a busy replica needs, unless it has thousands of connections. */
+const largeHeapBytes = 150_000_000;
+
+/**
+ * V8 would let the heap grow to several times of what is in use before it collects the rest. With less than twice, busy replicas
+ * need a tenth more time for that, so only a large heap grows by less.
+ */
+function limitHeapGrowth(): void {
+	const percent = getHeapStatistics().used_heap_size > largeHeapBytes ? 30 : 85;
+	if (percent !== heapGrowthPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
+	heapGrowthPercent = percent;
+}
 
 /** For commands that systemd and its like run: they end them with SIGTERM, and take only exit code 0 for a success. */
 export function runAsService(): void {
-	// V8 would let the heap grow to several times of what is in use before it collects the rest. With less than twice, busy
-	// replicas need a tenth more time for that.
-	setFlagsFromString('--heap-growing-percent=85');
+	limitHeapGrowth();
+	new PerformanceObserver(limitHeapGrowth).observe({type: 'gc'});
 	// New objects are collected within milliseconds. Several threads take more time for that, together.
 	setFlagsFromString('--no-parallel-scavenge');
 	isService = true;
