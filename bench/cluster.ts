@@ -1,4 +1,4 @@
-import {readFileSync, rmSync} from 'node:fs';
+import {readdirSync, readFileSync, rmSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import type {ClusterConfig} from '../source/cluster.ts';
 import {readConfig} from '../source/config.ts';
@@ -45,6 +45,17 @@ export class BenchCluster extends TestDirectory {
 			const status = readFileSync(`/proc/${pid}/status`, 'utf8');
 			return Math.round(Number(/VmHWM:\s+(\d+)/.exec(status)?.[1]) / 1000);
 		});
+	}
+
+	/** The processor time that each replica has taken so far, with all its threads, in milliseconds. */
+	async cpuMs(): Promise<readonly number[]> {
+		return (await this.#running()).map(({pid}) =>
+			readdirSync(`/proc/${pid}/task`).reduce(
+				(sum, task) =>
+					sum + Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'), 10) / 1e6,
+				0,
+			),
+		);
 	}
 
 	/** False if the replica does not run. */

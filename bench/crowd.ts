@@ -11,29 +11,34 @@ import {BenchCluster} from './cluster.ts';
  * it takes until readers have them, and the memory of that replica.
  */
 const readers = Number(process.argv[2] ?? 10_000);
-const seconds = 20;
+/** They make their author a regular. */
+const earlierLines = 8;
+const lines = 300;
 const lineMs = 200;
 
 const bench = await BenchCluster.launch({open: true, connections: readers + 500});
 const client = new Client({cluster: bench.cluster, credentials: newCredentials()});
 const session = client.session('speaker');
-for (let count = 0; count < 8; count++) await session.submit('hello');
+for (let count = 0; count < earlierLines; count++) await session.submit('hello');
+const [memoryBefore] = await bench.peakMemory();
 const start = performance.now();
 const script = fileURLToPath(new URL('reader-process.ts', import.meta.url));
-const crowd = fork(script, [bench.configPath, String(readers)]);
+const crowd = fork(script, [bench.configPath, String(readers), String(earlierLines + lines)]);
 await once(crowd, 'message');
 const joined = performance.now() - start;
 
 const delivered: number[] = [];
-crowd.on('message', ms => delivered.push(Number(ms)));
+const isComplete = new Promise(resolve => {
+	crowd.on('message', ms => (ms === 'complete' ? resolve(true) : delivered.push(Number(ms))));
+});
 const acknowledged: number[] = [];
-for (let count = 0; count < (1000 * seconds) / lineMs; count++) {
+for (let count = 0; count < lines; count++) {
 	const sent = performance.now();
 	void session.submit('hello').then(() => acknowledged.push(performance.now() - sent));
 	await pause(lineMs);
 }
 
-await pause(1000);
+const haveAll = await Promise.race([isComplete, pause(30_000, false)]);
 const print = (text: string) => process.stdout.write(`${text}\n`);
 const printTimes = (name: string, times: number[]) => {
 	times.sort((one, other) => one - other);
@@ -43,8 +48,12 @@ const printTimes = (name: string, times: number[]) => {
 print(`${readers} readers joined in ${Math.round(joined / 1000)} s`);
 printTimes('acknowledged', acknowledged);
 printTimes('delivered', delivered);
-print(`memory: ${(await bench.peakMemory()).join(' ')} MB`);
+print(haveAll ? 'each reader has all lines, in order' : 'LINES ARE MISSING');
+const [memory] = await bench.peakMemory();
+print(
+	`memory: ${memory} MB, ${((1000 * (memory! - memoryBefore!)) / readers).toFixed(1)} kB for each reader`,
+);
 crowd.kill();
 client.close();
 await bench.cleanUp();
-process.exit(0);
+process.exit(haveAll ? 0 : 1);

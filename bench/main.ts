@@ -3,6 +3,7 @@ import {existsSync} from 'node:fs';
 import {cpus} from 'node:os';
 import {resolve} from 'node:path';
 import {text} from 'node:stream/consumers';
+import {setTimeout as sleep} from 'node:timers/promises';
 import {parseArgs} from 'node:util';
 import {runScenario} from '../source/demo/harness/runner.ts';
 import type {Scenario} from '../source/demo/harness/scenario.ts';
@@ -97,6 +98,18 @@ async function measureThroughput(): Promise<void> {
 	}
 }
 
+/** Replicas without clients, after a minute in which their start is over. */
+async function measureIdle(): Promise<void> {
+	process.stdout.write('\nidle replicas, for two minutes: ');
+	const cluster = await BenchCluster.launch();
+	await sleep(60_000);
+	const before = await cluster.cpuMs();
+	await sleep(60_000);
+	const percents = (await cluster.cpuMs()).map((ms, at) => format((ms - before[at]!) / 600));
+	process.stdout.write(`${percents.join(', ')} % of a core\n`);
+	await cluster.cleanUp();
+}
+
 /** Runs a scenario and prints what it has seen. */
 async function measureScenario(scenario: Scenario, repetitions: number) {
 	const {seen} = await runScenario(scenario, repetitions, {log: () => {}});
@@ -122,4 +135,5 @@ await measureThroughput();
 if (flags.against.length === 0 && !flags.load) {
 	await measureScenario(failover, 30);
 	await measureScenario(farBehind, 50);
+	await measureIdle();
 }

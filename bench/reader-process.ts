@@ -1,30 +1,37 @@
+import assert from 'node:assert/strict';
 import {readConfig} from '../source/config.ts';
 import {decodeMessagePage} from '../source/protocol/client-codec.ts';
 import {emit, join} from './raw-client.ts';
 
 /**
  * Many people who read the chat at the first replica, and write nothing. Tells its parent when all of them get new messages
- * at once, and then how long each message has taken to one in a hundred, in milliseconds.
+ * at once, then how long each message has taken to one in a hundred, in milliseconds, and when all have each message.
  */
-const [, , configPath, count] = process.argv;
+const [, , configPath, count, lastPosition] = process.argv;
 const {certificate, port} = readConfig(configPath!).replicas[0]!;
 /** Handshakes at the same time. */
 const concurrency = 50;
 let left = Number(count);
 let live = 0;
+let complete = 0;
 
 async function read(index: number): Promise<void> {
 	const socket = await join({port, certificate, network: `127.0.${index % 250}.1`});
-	socket.on('close', () => process.exit(1));
+	socket.on('close', () => assert.fail('a reader has lost its connection'));
 	await new Promise<void>(resolve => {
 		let isLive = false;
+		let position = 0;
 		socket.on('message', data => {
-			if (isLive && index % 100 > 0) return;
 			const frame = String(data);
 			if (!frame.startsWith('42["messages"')) return;
 			const page = decodeMessagePage(JSON.parse(frame.slice(2))[1])!;
-			if (isLive) for (const {at} of page.messages) process.send!(Date.now() - at);
-			else if (page.isLive) resolve();
+			for (const message of page.messages) {
+				assert.equal(message.position, ++position);
+				if (isLive && index % 100 === 0) process.send!(Date.now() - message.at);
+				if (position === Number(lastPosition) && ++complete === Number(count)) process.send!('complete');
+			}
+
+			if (page.isLive) resolve();
 			else emit(socket, 'subscribe', {after: page.end});
 			({isLive} = page);
 		});
