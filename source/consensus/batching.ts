@@ -1,12 +1,14 @@
 import type {CommandFunctions, Value} from './types.ts';
 
-/** About how many bytes a value takes in a message. */
+const sizes = new WeakMap<Value<unknown>, number>();
+
+/** About how many bytes a value takes in a message. Computed once, so that old values need not be read again. */
 export function sizeOfValue<Command>(
 	value: Value<Command>,
 	{sizeOf}: Pick<CommandFunctions<Command>, 'sizeOf'>,
 ): number {
-	let size = 50;
-	for (const command of value.requests) size += sizeOf(command);
+	const size = sizes.get(value) ?? value.requests.reduce((sum, command) => sum + sizeOf(command), 50);
+	sizes.set(value, size);
 	return size;
 }
 

@@ -1,5 +1,5 @@
 import {isCount} from '../common/checks.ts';
-import type {Accept, CommandFunctions, Message, Proposal, Slot, Value, View} from '../consensus/index.ts';
+import type {CommandFunctions, Message, Proposal, Slot, Value, View} from '../consensus/index.ts';
 import type {ValueCodec} from './create-value-codec.ts';
 
 /** What crosses a socket between replicas in one event: a row for each message. */
@@ -44,14 +44,6 @@ export function createPacketCodec<Command, Other extends {readonly type: string}
 	other: OtherMessages<Other>,
 ): PacketCodec<Message<Command> | Other> {
 	type Sent = Message<Command> | Other;
-	/** A proposal may go to the slower follower after it is decided, when `values` keeps its text no longer. */
-	const proposedTexts = new WeakMap<Accept<Command>, string>();
-
-	function textOf(accept: Accept<Command>): string {
-		const text = proposedTexts.get(accept) ?? values.encode(accept.value);
-		proposedTexts.set(accept, text);
-		return text;
-	}
 
 	function encodeMessage(sent: Sent): readonly unknown[] {
 		const message = sent as Message<Command>;
@@ -73,7 +65,7 @@ export function createPacketCodec<Command, Other extends {readonly type: string}
 				return [type, message.view, message.fromSlot, message.untilSlot, accepted, message.unknownThrough];
 			}
 			case 'accept':
-				return [type, message.view, message.slot, textOf(message)];
+				return [type, message.view, message.slot, values.encode(message.value)];
 			case 'accepted':
 				return [type, message.view, message.slot];
 			case 'request':
@@ -166,7 +158,7 @@ export function createPacketCodec<Command, Other extends {readonly type: string}
 		const message = sent as Message<Command>;
 		switch (message.type) {
 			case 'accept':
-				return textOf(message).length;
+				return textLengthOf(message.value);
 			case 'logEntries':
 				return message.values.reduce((length, value) => length + textLengthOf(value), 0);
 			case 'promise':

@@ -19,11 +19,12 @@ export type ValueCodec<Command> = {
 	readonly parse: (text: string) => Value<Command> | undefined;
 	/** The same for a value that will soon be sent or written again: keeps its text. */
 	readonly decode: (text: string) => Value<Command> | undefined;
-	/** Drops the cached text, which doubles the memory that a value takes. */
-	readonly stopCachingText: (value: Value<Command>) => void;
+	/**
+	 * For a value that is kept and rarely read again: only its text stays, and `requests` parses that each time. As objects, the
+	 * requests since the last checkpoint would be most of the work of the garbage collector.
+	 */
+	readonly keepTextOnly: (value: Value<Command>) => void;
 };
-
-const uncached = Symbol('uncached');
 
 /**
  * The leader encodes a value once; the same text is sent to all peers and written to the journal:
@@ -35,14 +36,14 @@ export function createValueCodec<Command>({
 	decode: decodeCommand,
 	mayStandWithVoters = requests => requests.length === 0,
 }: CommandCodec<Command>): ValueCodec<Command> {
-	const encodedValues = new WeakMap<Value<Command>, string | typeof uncached>();
+	const encodedValues = new WeakMap<Value<Command>, string>();
 
 	function encode(value: Value<Command>): string {
 		const cached = encodedValues.get(value);
-		if (typeof cached === 'string') return cached;
+		if (cached !== undefined) return cached;
 		const {at, requests, next} = value;
 		const text = JSON.stringify({at, requests: requests.map(encodeCommand), next});
-		if (cached !== uncached) encodedValues.set(value, text);
+		encodedValues.set(value, text);
 		return text;
 	}
 
@@ -78,5 +79,19 @@ export function createValueCodec<Command>({
 		return value;
 	}
 
-	return {encode, parse, decode, stopCachingText: value => void encodedValues.set(value, uncached)};
+	const requestsFromText = {
+		enumerable: true,
+		get(this: Value<Command>) {
+			return parse(encode(this))!.requests;
+		},
+	};
+
+	function keepTextOnly(value: Value<Command>): void {
+		// There is nothing to gain, and all no-ops are one object.
+		if (value.requests.length === 0) return;
+		encode(value);
+		Object.defineProperty(value, 'requests', requestsFromText);
+	}
+
+	return {encode, parse, decode, keepTextOnly};
 }

@@ -6,7 +6,7 @@ import {Replica, type ReplicaId} from '../consensus/index.ts';
 import {CatchUpFlowControl} from '../peers/catch-up-flow-control.ts';
 import type {KnownReplicas, ReportedEvent} from '../protocol/events.ts';
 import type {LogMessage, Message} from '../protocol/messages.ts';
-import {stopCachingText} from '../protocol/value-codec.ts';
+import {keepTextOnly} from '../protocol/value-codec.ts';
 import type {ChatLog} from '../storage/chat-log.ts';
 import {realFileSystem} from '../storage/file-system.ts';
 import {openStorage} from '../storage/open-storage.ts';
@@ -127,9 +127,9 @@ export class ChatMachine implements ReplicaMachine<Request, LogMessage> {
 	}
 
 	onMessages(_from: ReplicaId, messages: readonly Message[]): void {
-		// Behind a hole, values may wait for long: their text would take memory twice.
+		// Behind a hole, values may wait for long: as text and as objects they would take memory twice.
 		if (this.service.replica.hole !== null)
-			for (const message of messages) if (message.type === 'accept') stopCachingText(message.value);
+			for (const message of messages) if (message.type === 'accept') keepTextOnly(message.value);
 	}
 
 	isCompactionDue(journalBytes: number): boolean {

@@ -5,7 +5,7 @@ import type {ChatMessage, Decision, JournalEntry, Request, RequestResult, Value}
 import type {ProtocolEvent, Replica, ReplicaId, Slot} from '../consensus/index.ts';
 import type {Transport} from '../peers/transport.ts';
 import type {LogMessage, Message} from '../protocol/messages.ts';
-import {stopCachingText} from '../protocol/value-codec.ts';
+import {keepTextOnly} from '../protocol/value-codec.ts';
 import type {LogPart} from '../storage/chat-log.ts';
 import type {DurableLog} from '../storage/durable-log.ts';
 import {type DriverCallbacks, ReplicaDriver, type StepObserver} from './driver.ts';
@@ -186,13 +186,15 @@ export class ReplicaService implements DriverCallbacks<Request, LogMessage> {
 		const results: RequestResult[] = [];
 		for (const {slot, value} of decisions) {
 			// A peer may have sent the log up to here before.
-			const result = slot > this.chat.appliedSlot ? this.chat.apply(slot, value) : undefined;
-			stopCachingText(value);
-			if (!result) continue;
-			slots.push({text: result.logText, end: this.chat.end});
-			messages.push(...result.messages);
-			results.push(...result.results);
-			callbacks.onApplied(slot, value, result, this.chat);
+			if (slot > this.chat.appliedSlot) {
+				const result = this.chat.apply(slot, value);
+				slots.push({text: result.logText, end: this.chat.end});
+				messages.push(...result.messages);
+				results.push(...result.results);
+				callbacks.onApplied(slot, value, result, this.chat);
+			}
+
+			keepTextOnly(value);
 		}
 
 		this.#append(slots, () => callbacks.onResults(messages, results));

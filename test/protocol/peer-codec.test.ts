@@ -6,7 +6,7 @@ import type {Request, Value} from '../../source/chat/types.ts';
 import {noOp} from '../../source/consensus/index.ts';
 import type {Message} from '../../source/protocol/messages.ts';
 import {decodePacket, encodePacket, splitIntoPackets} from '../../source/protocol/peer-codec.ts';
-import {encodeValue} from '../../source/protocol/value-codec.ts';
+import {encodeValue, keepTextOnly} from '../../source/protocol/value-codec.ts';
 
 const request: Request = {
 	client: 'ab'.repeat(16),
@@ -116,6 +116,16 @@ describe('encodePacket and decodePacket', () => {
 		const [decoded] = decodePacket(viaJson([row])) as [Message & {type: 'accept'}];
 		expect(encodeValue(decoded.value)).toBe(text);
 	});
+});
+
+test('a value of which only the text is kept is equal to what it was, and holds none of its requests', () => {
+	const value = {at: 5, requests: [{client: 'c', session: 1, sequence: 2, nick: 'n', text: '"é\n'}]};
+	const [request] = value.requests;
+	const [text, json] = [encodeValue(structuredClone(value)), JSON.stringify(value)];
+	keepTextOnly(value);
+	keepTextOnly(value);
+	expect(value.requests[0]).not.toBe(request);
+	expect([encodeValue(value), JSON.stringify(value)]).toEqual([text, json]);
 });
 
 describe('decodePacket', () => {
