@@ -1,4 +1,5 @@
 import {isCount} from '../common/checks.ts';
+import {rememberLast} from '../common/remember-last.ts';
 import type {Slot} from '../consensus/index.ts';
 import {decodeTarget} from './requests.ts';
 import type {ChatMessage, Target} from './types.ts';
@@ -10,8 +11,14 @@ import type {ChatMessage, Target} from './types.ts';
  */
 export const encodeChatMessage = (message: ChatMessage): string => {
 	const {position, slot, client, sequence, nick, text, at, target} = message;
-	return `{"position":${position},"slot":${slot},"client":"${escapeText(client)}","sequence":${sequence},"nick":"${escapeText(nick)}"${target ? encodeTarget(target) : ''},"text":"${escapeText(text)}","at":${at}}\n`;
+	return `{"position":${position}${slotPart(slot)}${escapeText(client)}","sequence":${sequence}${nickPart(nick)}${targetPart(target)}${escapeText(text)}${timePart(at)}`;
 };
+
+// What follows each other in a slot has these parts in common. `join` makes one string of each; `+` would only link the pieces.
+const slotPart = rememberLast((slot: Slot) => [',"slot":', slot, ',"client":"'].join(''));
+const nickPart = rememberLast((nick: string) => [',"nick":"', escapeText(nick), '"'].join(''));
+const targetPart = rememberLast((target?: Target) => [target && encodeTarget(target), ',"text":"'].join(''));
+const timePart = rememberLast((at: number) => ['","at":', at, '}\n'].join(''));
 
 function encodeTarget({room, readers, salt, isTopic, isNotice}: Target): string {
 	let text = room === undefined ? '' : `,"room":"${escapeText(room)}"`;
@@ -73,8 +80,8 @@ export function decodeMessageRow(row: readonly unknown[]): ChatMessage | undefin
 	return target && {...message, target};
 }
 
-/** Most texts have none of these, and need no escape: quotes, backslashes, and what is not printable ASCII. */
-const unusual = /[^ !#-[\]-~]/;
+/** Most texts need no escape: printable ASCII, without quotes and backslashes. */
+const plainText = /^[ !#-[\]-~]*$/;
 
 /**
  * Characters that are invisible or change how others are shown: control characters, soft hyphen, joiners, fillers,
@@ -94,7 +101,7 @@ export const encodeVisibly = (data: object): string =>
 	JSON.stringify(data).replace(escapedInJson, escapeCharacter);
 
 function escapeText(text: string): string {
-	return unusual.test(text) ? text.replace(escapedInText, escapeCharacter) : text;
+	return plainText.test(text) ? text : text.replace(escapedInText, escapeCharacter);
 }
 
 /** Escapes each UTF-16 code unit as `\u` and four hex digits. Quotes and backslashes get a backslash. */

@@ -4,11 +4,27 @@ import {type CommandFunctions, type Slot, sizeOfValue} from '../consensus/index.
 import {latestLogVersion} from './log-version.ts';
 import type {ClientRequest, Opener, Opening, Request, Target, Value} from './types.ts';
 
+/** The key of the latest message of each client. A leader needs it three times, and each new string would have to be hashed. */
+const latestKeys = new Map<
+	string,
+	{readonly session: Slot; readonly sequence: number; readonly key: string}
+>();
+const maxLatestKeys = 4096;
+
+function keyOf({client, session, sequence, text}: Request): string {
+	// An opening has the nonce in its text: a replica that repeats an earlier one must not keep the next one away.
+	if (session === 0) return `${client}/${text}`;
+	const latest = latestKeys.get(client);
+	if (latest?.session === session && latest.sequence === sequence) return latest.key;
+	if (latestKeys.size >= maxLatestKeys) latestKeys.clear();
+	const key = `${client}/${session}/${sequence}`;
+	latestKeys.set(client, {session, sequence, key});
+	return key;
+}
+
 /** How the consensus core identifies and measures requests. */
 export const requestFunctions: CommandFunctions<Request> = {
-	/** An opening has the nonce in its text: a replica that repeats an earlier one must not keep the next one away. */
-	keyOf: ({client, session, sequence, text}) =>
-		session === 0 ? `${client}/${text}` : `${client}/${session}/${sequence}`,
+	keyOf,
 	// The constant stands for the other fields.
 	sizeOf: ({text}) => text.length + 100,
 };
