@@ -12,15 +12,14 @@ export const shutdownSignal: AbortSignal = controller.signal;
 
 let isService = false;
 let heapGrowthPercent = 0;
-/** More than a busy replica needs, unless it has thousands of connections. */
-const largeHeapBytes = 150_000_000;
 
 /**
- * V8 would let the heap grow to several times of what is in use before it collects the rest. With less than twice, busy replicas
- * need a tenth more time for that, so only a large heap grows by less.
+ * V8 would let the heap grow to four times of what is in use before it collects the rest. Each collection stalls a busy replica,
+ * so a small heap may grow by much. A large one is that of a replica with thousands of connections.
  */
 function limitHeapGrowth(): void {
-	const percent = getHeapStatistics().used_heap_size > largeHeapBytes ? 30 : 85;
+	const megabytes = getHeapStatistics().used_heap_size / 1e6;
+	const percent = megabytes < 100 ? 150 : megabytes < 150 ? 85 : 30;
 	if (percent !== heapGrowthPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
 	heapGrowthPercent = percent;
 }
