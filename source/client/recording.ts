@@ -15,7 +15,7 @@ import {
 	reason,
 	replicaIds,
 } from '../protocol/client-codec.ts';
-import type {MessagePage, PeopleList, Redactions, ReplicaEvent, ServiceState} from '../protocol/events.ts';
+import type {ReplicaEvent} from '../protocol/events.ts';
 import {decodePeople} from '../protocol/presence-codec.ts';
 import {type ClientSnapshot, ClientStore} from './client-store.ts';
 import {indexOfPosition, isMessage, isOmission, isUnloaded} from './message-history.ts';
@@ -29,19 +29,6 @@ const format = 1;
 
 /** Messages and events that whoever begins to follow gets from before. */
 export const earlierEntries = 200;
-
-/** What a demonstration says about the cluster. */
-export type DemoText = {
-	readonly title: string;
-	readonly phase: string;
-	readonly paragraphs: ReadonlyArray<{
-		readonly label: string;
-		readonly tone: (typeof demoTones)[number];
-		readonly text: string;
-	}>;
-	readonly progress: string;
-};
-const demoTones = ['plain', 'accent', 'good', 'warn', 'bad'] as const;
 
 /** Writes what has changed in the stores since its last line. Private messages are left out. */
 export class RecordingEncoder {
@@ -62,10 +49,10 @@ export class RecordingEncoder {
 			...(redacted.size > 0 && {redacted: [...redacted]}),
 		};
 		const changed = Object.entries(parts).flatMap(([name, value]) => {
-			const text = JSON.stringify(value);
-			if (text === this.#written.get(name)) return [];
-			this.#written.set(name, text);
-			return `"${name}":${text}`;
+			const json = JSON.stringify(value);
+			if (json === this.#written.get(name)) return [];
+			this.#written.set(name, json);
+			return `"${name}":${json}`;
 		});
 		const messages = this.#newMessages(client);
 		if (messages) changed.push(`"messages":${JSON.stringify(encodeMessagePage(messages))}`);
@@ -103,90 +90,73 @@ const decodedBy = <T>(decode: (value: unknown) => T | undefined) =>
 	);
 /** In milliseconds. */
 const time = v.pipe(v.number(), v.minValue(0), v.maxValue(maxCount));
+/** Made safe for the screen. */
+const text: v.GenericSchema<unknown, string> = reason;
+
+const connection = v.object({
+	state: v.picklist(['connecting', 'online', 'electing', 'no quorum', 'waiting', 'offline']),
+	sinceMs: time,
+	replica: v.nullable(id),
+	address: v.nullable(text),
+	roundTripMs: v.nullable(time),
+	retryAt: v.nullable(time),
+	description: text,
+	isDenied: v.exactOptional(v.boolean()),
+	isOutdated: v.exactOptional(v.boolean()),
+});
+const replica = v.object({
+	id,
+	address: text,
+	state: v.picklist(['unknown', 'up', 'electing', 'behind', 'down']),
+	sinceMs: time,
+	status: v.nullable(decodedBy(decodeStatus)),
+	lastSeenAt: v.nullable(time),
+	roundTripMs: v.nullable(time),
+	isConnected: v.boolean(),
+	reachedBy: replicaIds,
+	description: text,
+	killedBy: v.nullable(text),
+	isStarting: v.boolean(),
+});
+const agreement = v.object({
+	state: v.picklist(['identical', 'diverged', 'unknown']),
+	comparedAt: v.nullable(count),
+	hashes: v.array(v.object({id, hash: text})),
+	leftOut: replicaIds,
+	description: text,
+});
+const tone = v.picklist(['plain', 'accent', 'good', 'warn', 'bad']);
+const paragraphs = v.pipe(v.array(v.object({label: text, tone, text})), v.readonly());
+const demo = v.object({title: text, phase: text, paragraphs, progress: text});
+/** What a demonstration says about the cluster. */
+export type DemoText = v.InferOutput<typeof demo>;
 
 /** What a line says. New messages and events are added to those before; each other part replaces the one before. */
-export type RecordedChange = Partial<
-	Pick<ClientSnapshot, 'connection' | 'rooms'> &
-		MonitorSnapshot & {
-			/** A recording begins here, perhaps after another one. */
-			readonly recording: typeof format;
-			readonly demo: DemoText;
-			readonly serviceState: ServiceState;
-			readonly people: PeopleList;
-			readonly redacted: Redactions;
-			readonly messages: MessagePage;
-		}
->;
-const change: v.GenericSchema<unknown, RecordedChange> = v.object({
-	recording: v.exactOptional(v.literal(format)),
-	connection: v.exactOptional(
-		v.object({
-			state: v.picklist(['connecting', 'online', 'electing', 'no quorum', 'waiting', 'offline']),
-			sinceMs: time,
-			replica: v.nullable(id),
-			address: v.nullable(reason),
-			roundTripMs: v.nullable(time),
-			retryAt: v.nullable(time),
-			description: reason,
-			isDenied: v.exactOptional(v.boolean()),
-			isOutdated: v.exactOptional(v.boolean()),
-		}),
-	),
-	demo: v.exactOptional(
-		v.object({
-			title: reason,
-			phase: reason,
-			paragraphs: v.array(v.object({label: reason, tone: v.picklist(demoTones), text: reason})),
-			progress: reason,
-		}),
-	),
-	serviceState: v.exactOptional(decodedBy(decodeServiceState)),
-	people: v.exactOptional(decodedBy(decodePeople)),
-	rooms: v.exactOptional(decodedBy(decodeRooms)),
-	redacted: v.exactOptional(decodedBy(decodeRedactions)),
-	messages: v.exactOptional(decodedBy(decodeMessagePage)),
-	replicas: v.exactOptional(
-		v.pipe(
-			v.array(
-				v.object({
-					id,
-					address: reason,
-					state: v.picklist(['unknown', 'up', 'electing', 'behind', 'down']),
-					sinceMs: time,
-					status: v.nullable(decodedBy(decodeStatus)),
-					lastSeenAt: v.nullable(time),
-					roundTripMs: v.nullable(time),
-					isConnected: v.boolean(),
-					reachedBy: replicaIds,
-					description: reason,
-					killedBy: v.nullable(reason),
-					isStarting: v.boolean(),
-				}),
-			),
-			v.minLength(1),
-			v.maxLength(100),
-		),
-	),
-	agreement: v.exactOptional(
-		v.object({
-			state: v.picklist(['identical', 'diverged', 'unknown']),
-			comparedAt: v.nullable(count),
-			hashes: v.array(v.object({id, hash: reason})),
-			leftOut: replicaIds,
-			description: reason,
-		}),
-	),
-	throughput: v.exactOptional(v.object({perSecond: count, history: v.pipe(v.array(count), v.maxLength(60))})),
-	events: v.exactOptional(decodedBy(decodeEvents)),
-});
+const change = v.partial(
+	v.object({
+		/** A recording begins here, perhaps after another one. */
+		recording: v.literal(format),
+		connection,
+		demo,
+		serviceState: decodedBy(decodeServiceState),
+		people: decodedBy(decodePeople),
+		rooms: decodedBy(decodeRooms),
+		redacted: decodedBy(decodeRedactions),
+		messages: decodedBy(decodeMessagePage),
+		replicas: v.pipe(v.array(replica), v.minLength(1), v.maxLength(100)),
+		agreement,
+		throughput: v.object({perSecond: count, history: v.pipe(v.array(count), v.maxLength(60))}),
+		events: decodedBy(decodeEvents),
+	}),
+);
 const decodeLine = createDecoder(v.strictTuple([count, change]));
 
-export type RecordedLine = {readonly at: number; readonly change: RecordedChange};
+export type RecordedLine = {readonly at: number; readonly change: v.InferOutput<typeof change>};
 
 /** Decodes untrusted text. Undefined if it is no line of a recording of this version. */
-export function decodeRecordedLine(text: string): RecordedLine | undefined {
+export function decodeRecordedLine(json: string): RecordedLine | undefined {
 	try {
-		const line = decodeLine(JSON.parse(text));
+		const line = decodeLine(JSON.parse(json));
 		return line && {at: line[0], change: line[1]};
 	} catch {
 		return undefined;
@@ -197,7 +167,7 @@ export function decodeRecordedLine(text: string): RecordedLine | undefined {
 export class RecordedCluster {
 	readonly #client = new ClientStore();
 	#connection = this.#client.getSnapshot().connection;
-	#monitor = new MonitorStore([], 0).getSnapshot();
+	monitor = new MonitorStore([], 0).getSnapshot();
 	/** Only of a demonstration. */
 	demo: DemoText | undefined;
 
@@ -205,23 +175,8 @@ export class RecordedCluster {
 		return {...this.#client.getSnapshot(), connection: this.#connection};
 	}
 
-	get monitor(): MonitorSnapshot {
-		return this.#monitor;
-	}
-
-	apply(change: RecordedChange): void {
-		const {
-			recording: _,
-			demo,
-			connection,
-			serviceState,
-			people,
-			rooms,
-			redacted,
-			messages,
-			events,
-			...rest
-		} = change;
+	apply(change: RecordedLine['change']): void {
+		const {connection, demo, events, messages, people, redacted, rooms, serviceState} = change;
 		const client = this.#client;
 		if (demo) this.demo = demo;
 		if (connection) this.#connection = connection;
@@ -230,7 +185,11 @@ export class RecordedCluster {
 		if (rooms) client.setRooms(rooms);
 		if (messages) client.append(messages);
 		if (redacted) client.onServerEvent({name: 'redacted', redactions: redacted});
-		const all = events ? [...this.#monitor.events, ...events].slice(-keptEvents) : this.#monitor.events;
-		this.#monitor = {...this.#monitor, ...rest, events: all};
+		this.monitor = {
+			replicas: change.replicas ?? this.monitor.replicas,
+			agreement: change.agreement ?? this.monitor.agreement,
+			throughput: change.throughput ?? this.monitor.throughput,
+			events: events ? [...this.monitor.events, ...events].slice(-keptEvents) : this.monitor.events,
+		};
 	}
 }
