@@ -16,15 +16,10 @@ const {outputFiles} = await build({
 	write: false,
 	format: 'esm',
 	platform: 'browser',
-	target: ['chrome122', 'firefox128', 'safari18'],
+	target: ['chrome123', 'firefox128', 'safari18'],
 	alias: {'node:crypto': node, 'node:perf_hooks': node},
-	inject: [pathOf('globals.ts')],
-	define: {
-		'Date.now': 'dateNow',
-		'Math.random': 'randomNumber',
-		'performance.now': 'steadyNow',
-		'process.hrtime.bigint': 'steadyNanoseconds',
-	},
+	// What these files export takes the place of the globals with the same names, in all other files.
+	inject: [node, pathOf('simulation/virtual-time.ts')],
 });
 const script = outputFiles[0]!.text.replaceAll('</script', '<\\/script');
 const style = readFileSync(pathOf('style.css'), 'utf8');

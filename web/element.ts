@@ -1,18 +1,13 @@
+export const find = <Type extends HTMLElement>(selector: string): Type =>
+	document.querySelector<Type>(selector)!;
+
 /** Creates an element. Texts of people become text, and never markup. */
 export function createElement<Tag extends keyof HTMLElementTagNameMap>(
 	tag: Tag,
-	className: string,
+	properties: Partial<Pick<HTMLElement, 'className' | 'title' | 'onclick'>>,
 	...content: ReadonlyArray<Node | string>
 ): HTMLElementTagNameMap[Tag] {
-	const element = document.createElement(tag);
-	element.className = className;
+	const element = Object.assign(document.createElement(tag), properties);
 	element.append(...content);
 	return element;
-}
-
-export function createButton(text: string, title: string, onClick: () => void): HTMLButtonElement {
-	const button = createElement('button', '', text);
-	button.title = title;
-	button.addEventListener('click', onClick);
-	return button;
 }

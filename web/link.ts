@@ -1,5 +1,19 @@
 import {hash} from 'node:crypto';
-import type {Script} from './playground.ts';
+import type {UserAction} from '../cli/tui/user-actions.ts';
+
+/** What changes the log. It is recorded with its time, so that others can see the same. */
+export type Action =
+	| UserAction
+	| {readonly type: 'packet'; readonly id: number; readonly to: 'hold' | 'release' | 'lose'};
+
+/** Everything that a run of the playground follows from. */
+export type Script = {
+	readonly seed: number;
+	readonly replicas: 3 | 5;
+	/** Index in `tour`; null: no scenario. */
+	readonly scenario: number | null;
+	readonly actions: ReadonlyArray<readonly [atMs: number, action: Action]>;
+};
 
 /** What stands behind `#` in the address: a script, how far it was seen, and the hash of the log at that time. */
 export type Link = {readonly script: Script; readonly atMs: number; readonly log: string};

@@ -1,9 +1,17 @@
-/** What the address asks for: a recording, the cluster behind `paxos-chat web`, or the playground. */
-const isRecording = (): boolean => location.hash === '#recording';
-const wasRecording = isRecording();
-addEventListener('hashchange', () => {
-	if (isRecording() !== wasRecording) location.reload();
-});
+import {find} from './element.ts';
+import {addressedMode} from './page.ts';
 
-if (wasRecording || document.documentElement.dataset.events) await import('./viewer-page.ts');
-else await import('./playground-page.ts');
+const mode = addressedMode();
+addEventListener('hashchange', () => {
+	if (addressedMode() !== mode) location.reload();
+});
+document.title = `Paxos ${mode}`;
+find('h1').textContent = document.title;
+for (const element of document.querySelectorAll<HTMLElement>('[data-modes]'))
+	element.hidden = !element.dataset.modes!.includes(mode);
+find('#other').textContent = mode === 'playground' ? 'Recording' : 'Playground';
+find('#other').onclick = () =>
+	location.assign({playground: '#recording', recording: '#', live: 'playground'}[mode]);
+
+if (mode === 'playground') await import('./playground-page.ts');
+else await import('./viewer-page.ts');

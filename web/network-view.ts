@@ -1,16 +1,12 @@
-import {currentLeader, isIsolated, stateOf} from '../cli/tui/cluster-view.ts';
-import type {ReplicaId} from '../source/consensus/index.ts';
+import {currentLeader, isIsolated} from '../cli/tui/cluster-view.ts';
+import type {MonitoredReplica} from '../source/client/monitor-store.ts';
 import {viewName} from '../source/consensus/index.ts';
-import {createButton, createElement} from './element.ts';
+import {createElement, find} from './element.ts';
+import type {Action} from './link.ts';
 import type {Packet, Place} from './simulation/packet-network.ts';
 import type {SimulatedCluster} from './simulation/simulated-cluster.ts';
 
 type Point = {readonly x: number; readonly y: number};
-
-export type NetworkActions = {
-	readonly onReplica: (id: ReplicaId, isUp: boolean) => void;
-	readonly onPacket: (id: number, to: 'hold' | 'release' | 'lose') => void;
-};
 
 /** What each type of message says, in words that need no Paxos. The last ones are shown only if there is nothing else. */
 const meanings = [
@@ -37,126 +33,103 @@ const maxShown = 120;
 
 /** The replicas, and what travels between them. Everything in it can be clicked, and reached with the Tab key. */
 export class NetworkView {
-	readonly #element: HTMLElement;
-	readonly #actions: NetworkActions;
-	readonly #replicas = new Map<ReplicaId, HTMLButtonElement>();
-	readonly #packets = new Map<number, HTMLElement>();
-	#cluster: SimulatedCluster | null = null;
+	readonly #element = find('#network');
+	readonly #cluster: SimulatedCluster;
+	readonly #act: (action: Action) => void;
+	/** By id. */
+	readonly #replicas: readonly HTMLElement[];
+	readonly #packets = new Map<Packet, HTMLElement>();
 
-	constructor(element: HTMLElement, actions: NetworkActions) {
-		this.#element = element;
-		this.#actions = actions;
+	constructor(cluster: SimulatedCluster, act: (action: Action) => void) {
+		this.#cluster = cluster;
+		this.#act = act;
+		this.#replicas = cluster.ids.map(id => {
+			const onclick = () =>
+				act({type: 'fault', fault: {kind: cluster.replica(id) ? 'kill' : 'restart', ids: [id]}});
+			const rows = [`r${id}`, '', ''].map(text => createElement('span', {}, text));
+			return createElement('button', {className: 'replica', onclick}, ...rows);
+		});
+		const clients = createElement('div', {className: 'clients'}, 'you and other clients');
+		this.#element.replaceChildren(clients, ...this.#replicas);
 	}
 
 	/** `now` may be between two milliseconds of the simulation, so that packets move smoothly. */
-	draw(cluster: SimulatedCluster, now: number): void {
-		if (cluster !== this.#cluster) this.#open(cluster);
+	draw(now: number): void {
+		const {ids, monitor, network} = this.#cluster;
 		const {clientWidth: width, clientHeight: height} = this.#element;
 		const placeOf = (place: Place): Point => {
 			if (place === 'clients') return {x: width / 2, y: height - 12};
-			const angle = (2 * Math.PI * place) / cluster.ids.length - Math.PI / 2;
+			const angle = (2 * Math.PI * place) / ids.length - Math.PI / 2;
 			const [right, down] = [Math.cos(angle), Math.sin(angle)];
 			return {x: width / 2 + (width / 2 - 64) * right, y: (height - 20) / 2 + (height / 2 - 44) * down};
 		};
-		this.#drawReplicas(cluster, placeOf);
-		const shown = [...cluster.network.packets].filter(({labels}) => labels.length > 0).slice(-maxShown);
-		const ids = new Set(shown.map(({id}) => id));
-		for (const [id, element] of this.#packets)
-			if (!ids.has(id)) {
+		for (const replica of monitor.getSnapshot().replicas) this.#drawReplica(replica, placeOf(replica.id));
+		const shown = network.visible.slice(-maxShown);
+		for (const [packet, element] of this.#packets)
+			if (!shown.includes(packet)) {
 				element.remove();
-				this.#packets.delete(id);
+				this.#packets.delete(packet);
 			}
 
 		const words = shown.filter(({labels}) => labels.some(label => label !== 'heartbeat')).length;
 		this.#element.dataset.words = words <= maxExplained ? 'all' : words <= maxLabelled ? 'few' : 'none';
-		for (const packet of shown) this.#drawPacket(packet, now, placeOf);
-	}
-
-	#open(cluster: SimulatedCluster): void {
-		this.#cluster = cluster;
-		this.#element.replaceChildren();
-		this.#packets.clear();
-		this.#replicas.clear();
-		this.#element.append(createElement('div', 'clients', 'you and other clients'));
-		for (const id of cluster.ids) {
-			const button = createButton('', '', () =>
-				this.#actions.onReplica(id, cluster.replica(id) !== undefined),
-			);
-			button.className = 'replica';
-			button.append(...['name', 'state', 'slots'].map(name => createElement('span', name)));
-			this.#replicas.set(id, button);
-			this.#element.append(button);
+		for (const packet of shown) {
+			const {from, to, sentAt, arrivesAt} = packet;
+			const [a, b] = [placeOf(from), placeOf(to)];
+			const passed = arrivesAt === undefined ? 0.5 : (now - sentAt) / (arrivesAt - sentAt);
+			// From the edge of one box to that of the other.
+			const share = 0.15 + 0.7 * Math.min(1, Math.max(0, passed));
+			const element = this.#packets.get(packet) ?? this.#addPacket(packet);
+			moveTo(element, {x: a.x + share * (b.x - a.x), y: a.y + share * (b.y - a.y)});
 		}
 	}
 
-	#drawReplicas(cluster: SimulatedCluster, placeOf: (place: Place) => Point): void {
-		const monitor = cluster.monitor.getSnapshot();
-		const leader = currentLeader(monitor);
-		for (const replica of monitor.replicas) {
-			const {id, status} = replica;
-			const button = this.#replicas.get(id)!;
-			const isDown = cluster.replica(id) === undefined;
-			const state = isDown
-				? 'down'
-				: isIsolated(replica)
-					? 'isolated'
-					: leader.id === id
-						? 'leader'
-						: status?.role === 'candidate'
-							? 'candidate'
-							: status?.isSuspecting
-								? 'suspects'
-								: stateOf(replica) === 'electing'
-									? 'no leader'
-									: 'follower';
-			const slots = status ? `slot ${status.appliedSlot}, view ${viewName(Math.max(0, status.view))}` : '';
-			setText(button.children[0]!, `r${id}`);
-			setText(button.children[1]!, state);
-			setText(button.children[2]!, slots);
-			button.dataset.state = state;
-			button.title = isDown ? `Start r${id} again` : `Kill r${id}`;
-			const {x, y} = placeOf(id);
-			button.style.transform = `translate(${x}px, ${y}px) translate(-50%, -50%)`;
-		}
+	#drawReplica(replica: MonitoredReplica, point: Point): void {
+		const {id, status} = replica;
+		const button = this.#replicas[id]!;
+		const state = this.#stateOf(replica);
+		const slots = status ? `slot ${status.appliedSlot}, view ${viewName(Math.max(0, status.view))}` : '';
+		setText(button.children[1]!, state);
+		setText(button.children[2]!, slots);
+		button.dataset.state = state;
+		button.title = state === 'down' ? `Start r${id} again` : `Kill r${id}`;
+		moveTo(button, point);
 	}
 
-	#drawPacket(packet: Packet, now: number, placeOf: (place: Place) => Point): void {
-		const {id, from, to, sentAt, arrivesAt, labels} = packet;
-		let element = this.#packets.get(id);
-		const isHeld = arrivesAt === undefined;
-		if (!element || (element.dataset.held !== undefined) !== isHeld) {
-			element?.remove();
-			element = this.#createPacket(id, labels, isHeld);
-			this.#packets.set(id, element);
-			this.#element.append(element);
-		}
-
-		const [a, b] = [placeOf(from), placeOf(to)];
-		// From the edge of one box to that of the other.
-		const passed = isHeld ? 0.5 : Math.min(1, Math.max(0, (now - sentAt) / (arrivesAt - sentAt)));
-		const share = 0.15 + 0.7 * passed;
-		const place = `translate(${a.x + share * (b.x - a.x)}px, ${a.y + share * (b.y - a.y)}px)`;
-		element.style.transform = `${place} translate(-50%, -50%)`;
+	#stateOf(replica: MonitoredReplica): string {
+		if (!this.#cluster.replica(replica.id)) return 'down';
+		if (isIsolated(replica)) return 'isolated';
+		if (currentLeader(this.#cluster.monitor.getSnapshot()).id === replica.id) return 'leader';
+		if (replica.status?.role === 'candidate') return 'candidate';
+		if (replica.status?.isSuspecting) return 'suspects';
+		return replica.state === 'electing' ? 'no leader' : 'follower';
 	}
 
-	#createPacket(id: number, labels: readonly string[], isHeld: boolean): HTMLElement {
-		const [label = ''] = labels.toSorted((one, other) => rankOf(one) - rankOf(other));
+	#addPacket(packet: Packet): HTMLElement {
+		const [label = ''] = packet.labels.toSorted((one, other) => rankOf(one) - rankOf(other));
 		const [type, meaning] = meanings[rankOf(label)] ?? [label, ''];
-		const element = createElement('div', 'packet');
+		const element = createElement('div', {className: 'packet'});
 		element.dataset.type = type;
-		const add = (text: string, title: string, to: 'hold' | 'release' | 'lose') =>
-			element.append(createButton(text, title, () => this.#actions.onPacket(id, to)));
-		if (isHeld) {
+		const add = (
+			to: 'hold' | 'release' | 'lose',
+			title: string,
+			...content: ReadonlyArray<Node | string>
+		) => {
+			const onclick = () => this.#act({type: 'packet', id: packet.id, to});
+			element.append(createElement('button', {title, onclick}, ...content));
+		};
+		if (packet.arrivesAt === undefined) {
 			element.dataset.held = '';
-			add(`${label} ▸`, 'Let it go on', 'release');
-			add('✕', 'Lose it', 'lose');
-		} else {
-			add(label, `“${meaning}”: click to hold it back`, 'hold');
-			element.firstElementChild!.append(createElement('span', '', meaning));
-		}
-
-		return element;
+			add('release', 'Let it go on', `${label} ▸`);
+			add('lose', 'Lose it', '✕');
+		} else add('hold', `“${meaning}”: click to hold it back`, label, createElement('span', {}, meaning));
+		this.#packets.set(packet, element);
+		return this.#element.appendChild(element);
 	}
+}
+
+function moveTo({style}: HTMLElement, {x, y}: Point): void {
+	style.transform = `translate(${x}px, ${y}px) translate(-50%, -50%)`;
 }
 
 function setText(element: Element, text: string): void {

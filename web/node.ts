@@ -1,5 +1,8 @@
 import {sha256} from '@noble/hashes/sha2.js';
+import {Buffer} from 'buffer';
 import {randomNumber} from './simulation/virtual-time.ts';
+
+export {Buffer};
 
 /** What the shared code needs of `node:crypto` and `node:perf_hooks`. The bundle has this file in their place. */
 export const hash = (_algorithm: 'sha256', data: string | Uint8Array): string =>

@@ -1,70 +1,43 @@
 import {FaultExecution, outcome} from '../cli/tui/fault-execution.ts';
-import {ScreenController, type SnapshotSource} from '../cli/tui/screen-controller.ts';
-import {type Effect, initialUiState} from '../cli/tui/state.ts';
-import type {ThemeName} from '../cli/tui/theme.ts';
-import {isUserAction, type UserAction, UserActions} from '../cli/tui/user-actions.ts';
+import type {Effect, UiEvent} from '../cli/tui/state.ts';
+import {isUserAction, UserActions} from '../cli/tui/user-actions.ts';
 import {messageOf} from '../source/common/errors.ts';
 import {safeLine} from '../source/common/safe-text.ts';
 import type {Caption} from '../source/demo/harness/presenter.ts';
 import {tour} from '../source/demo/tour.ts';
+import {find} from './element.ts';
+import type {Action, Script} from './link.ts';
+import {NetworkView} from './network-view.ts';
+import {explain, type Page} from './page.ts';
 import {SimulatedClient} from './simulation/simulated-client.ts';
 import {SimulatedCluster, type SimulatedSettings} from './simulation/simulated-cluster.ts';
 import {SimulatedScenarioCluster, startSimulatedLoad} from './simulation/simulated-scenario.ts';
-import {advanceTime, resetTime} from './simulation/virtual-time.ts';
+import {passMillisecond, resetTime, settle} from './simulation/virtual-time.ts';
 
-/** What changes the log. It is recorded with its time, so that others can see the same. */
-export type Action =
-	| UserAction
-	| {readonly type: 'packet'; readonly id: number; readonly to: 'hold' | 'release' | 'lose'};
-
-/** Everything that a run follows from. */
-export type Script = {
-	readonly seed: number;
-	readonly replicas: 3 | 5;
-	/** Index in `tour`; null: no scenario. */
-	readonly scenario: number | null;
-	readonly actions: ReadonlyArray<readonly [atMs: number, action: Action]>;
-};
-
-/** What stands beside the cluster: a caption of a scenario, or its result. */
-export type Explanation =
-	| (Caption & {readonly type: 'caption'})
-	| {readonly type: 'result'; readonly isOk: boolean; readonly text: string};
-
-export type PlaygroundOptions = {
+type PlaygroundOptions = {
+	readonly page: Page;
 	readonly script: Script;
-	readonly theme: ThemeName;
-	readonly size: () => {readonly columns: number; readonly rows: number};
-	/** Effects of the screen that concern the browser. */
-	readonly runEffect: (effect: Effect) => void;
-	/** The scenario waits until `goOn` is called, if this is a caption. */
-	readonly onExplanation: (explanation: Explanation) => void;
-	readonly onError: (error: unknown) => void;
+	/** Begins another playground, with this scenario of `tour`. */
+	readonly startCase: (index: number) => void;
+	readonly showCases: () => void;
 };
-
-/** Lets everything happen that waits for promises. */
-const channel = new MessageChannel();
-const settling: Array<() => void> = [];
-channel.port1.onmessage = () => settling.shift()!();
-const settle = () =>
-	new Promise<void>(resolve => {
-		settling.push(resolve);
-		channel.port2.postMessage(null);
-	});
 
 /** A simulated cluster with the screen of one user, in a time of its own. The same script always leads to the same log. */
 export class Playground {
 	cluster!: SimulatedCluster;
 	client!: SimulatedClient;
-	screen!: ScreenController;
-	/** A caption is shown, and time stands still. */
-	isExplaining = false;
+	networkView!: NetworkView;
+	/** Time passes by itself. */
+	isPlaying = true;
+	/** `advance` has not ended. After an exception it stays so, and the simulation has stopped. */
+	isBusy = false;
 	#isClosed = false;
 	readonly #options: PlaygroundOptions;
 	readonly #done: Array<readonly [number, Action]> = [];
 	#future: Script['actions'];
 	#actions!: UserActions;
-	#goOn = () => {};
+	/** Lets the scenario go on, while it waits at a caption. */
+	#endCaption: (() => void) | undefined;
 
 	constructor(options: PlaygroundOptions) {
 		this.#options = options;
@@ -73,6 +46,7 @@ export class Playground {
 		resetTime(seed);
 		if (scenario === null) this.#open((replicas - 1) / 2);
 		else void this.#runScenario(scenario);
+		void this.#observe();
 	}
 
 	get now(): number {
@@ -84,173 +58,177 @@ export class Playground {
 		return {...this.#options.script, actions: this.#done};
 	}
 
-	/** Runs up to a time, or to the next caption. `isOver` ends it earlier. */
+	get isExplaining(): boolean {
+		return this.#endCaption !== undefined;
+	}
+
+	/** Runs up to a time, past all captions, unless `isOver` ends it earlier. Then draws the state. */
 	async advance(until: number, isOver = () => false): Promise<void> {
-		const go = async () => {
-			await settle();
-			return !this.isExplaining && !isOver();
-		};
-		while (!this.#isClosed && !this.isExplaining && !isOver() && this.now < until) {
+		this.isBusy = true;
+		while (!this.#isClosed) {
 			const [next] = this.#future;
-			await advanceTime(Math.min(until, next?.[0] ?? until), go);
-			if (next === undefined || this.now < next[0]) continue;
-			this.#future = this.#future.slice(1);
-			this.#perform(next[1]);
-			await settle();
+			if (next && next[0] <= this.now) {
+				this.#perform(next[1], this.#future.slice(1));
+				await settle();
+			} else if (this.now >= until || isOver()) {
+				await this.#observe();
+				break;
+			} else await (this.isExplaining ? this.#goOn() : passMillisecond());
 		}
+
+		this.isBusy = false;
+	}
+
+	/** Stops time, or lets it go on. */
+	toggle(): void {
+		if (this.isExplaining) void this.#goOn();
+		else this.isPlaying = !this.isPlaying;
 	}
 
 	/** Another one begins, which needs the time for itself. */
 	close(): void {
 		this.#isClosed = true;
-		this.screen.close();
 	}
 
-	/** Something that the user does now. What was to follow in the script does not happen any more. */
-	act(action: Action): void {
-		this.#future = [];
-		this.#perform(action);
-	}
-
-	/** Goes on after a caption. */
-	async goOn(): Promise<void> {
-		this.isExplaining = false;
-		this.#goOn();
-		await settle();
-	}
-
-	/** Draws the present state. */
-	async observe(): Promise<void> {
+	async #observe(): Promise<void> {
 		await this.cluster.observe();
 		this.client.observe();
-		this.screen.dispatch({type: 'news'});
+		this.#dispatch({type: 'news'});
 	}
 
+	readonly #dispatch = (event: UiEvent): void => this.#options.page.screen!.dispatch(event);
+
 	#open(f: number, settings?: SimulatedSettings): void {
-		const {theme, size, onError} = this.#options;
-		const cluster = new SimulatedCluster(f, settings, onError);
+		const cluster = new SimulatedCluster(f, settings);
 		const client = new SimulatedClient(cluster, 0, 'you');
 		this.cluster = cluster;
 		this.client = client;
-		for (const id of cluster.ids) cluster.start(id);
+		this.networkView = new NetworkView(cluster, action => this.#perform(action));
+		find<HTMLSelectElement>('#replicas').value = `${cluster.ids.length}`;
 		const session = client.session('you', {
-			onRenamed: (nick, takenNick) => this.screen.dispatch({type: 'renamed', nick, takenNick}),
+			onRenamed: (nick, takenNick) => this.#dispatch({type: 'renamed', nick, takenNick}),
 		});
 		void session.open();
 		const faults = new FaultExecution({
 			monitor: cluster.monitor,
 			restartAll: async ids => {
-				for (const id of ids) cluster.start(id);
+				for (const id of ids) cluster.restart(id);
 			},
 			send: (id, command) => cluster.execute(id, {...command, by: session.nick}),
 		});
 		this.#actions = new UserActions({
 			client,
 			session,
-			dispatch: event => this.screen.dispatch(event),
 			faults,
+			dispatch: this.#dispatch,
 			startLoad: load => startSimulatedLoad(cluster, load),
 		});
 		client.observe();
-		this.screen?.close();
-		this.screen = new ScreenController({
-			client: drawnByFrames(client.store),
-			monitor: drawnByFrames(cluster.monitor),
-			info: {
-				replicaCount: cluster.ids.length,
-				client: session.client,
-				hasChat: true,
-				isReadOnly: false,
-				isAscii: false,
-				ownsReplicas: false,
-				faultsDisabledReason: null,
-				startupStatus: null,
-				startAdvice: '/restart starts them again',
-			},
-			initialState: initialUiState({nick: 'you', view: 'split', theme, inputHistory: []}),
-			size,
-			runEffect: effect => this.#onEffect(effect),
-			onError,
+		const startAdvice = '/restart starts them again';
+		this.#options.page.openScreen({
+			client: client.store.getSnapshot,
+			monitor: cluster.monitor.getSnapshot,
+			info: {client: session.client, isReadOnly: false, faultsDisabledReason: null, startAdvice},
+			nick: 'you',
+			view: 'split',
+			runEffect: effect => this.#runEffect(effect),
 		});
-		this.#tellPresence();
+		this.#runEffect({type: 'presence'});
 	}
 
 	async #runScenario(index: number): Promise<void> {
-		const {scenario, repetitions} = tour[index]!;
-		const {onExplanation} = this.#options;
+		const {title, scenario, repetitions} = tour[index]!;
+		const {startCase, showCases} = this.#options;
+		const next = tour[index + 1];
+		const buttons = {...(next && {[next.title]: () => startCase(index + 1)}), 'All cases': showCases};
+		const log = (line: string) => this.#dispatch({type: 'notice', text: safeLine(line)});
 		let acknowledged = 0;
-		// A cluster is there before the first promise is settled.
-		const run = scenario.run(async ({f, tunables}, runPhase) => {
-			this.#open(f, tunables);
-			const present = (caption: Caption) => {
-				this.isExplaining = true;
-				onExplanation({type: 'caption', ...caption});
-				return new Promise<void>(resolve => {
-					this.#goOn = resolve;
-				});
-			};
-			const log = (line: string) => this.screen.dispatch({type: 'notice', text: safeLine(line)});
-			const cluster = new SimulatedScenarioCluster(this.cluster, present, log);
-			await cluster.waitForLeader();
-			const seen = await runPhase(cluster);
-			({acknowledged} = await cluster.finish());
-			return seen;
-		}, repetitions);
+		explain(title, [['NOW ', 'The replicas start.']]);
 		try {
-			const seen = await run;
+			// A cluster is there before the first promise is settled.
+			const seen = await scenario.run(async ({f, tunables}, runPhase) => {
+				this.#open(f, tunables);
+				const cluster = new SimulatedScenarioCluster(
+					this.cluster,
+					caption => this.#present(title, caption),
+					log,
+				);
+				await cluster.waitForLeader();
+				const seenInPhase = await runPhase(cluster);
+				acknowledged = await cluster.finish();
+				return seenInPhase;
+			}, repetitions);
 			const text = `${seen}. All ${acknowledged} acknowledged messages are in the log, each in its place, and the logs of all running replicas are the same.`;
-			onExplanation({type: 'result', isOk: true, text});
+			explain(title, [['PASS ', text]], buttons);
 		} catch (error) {
-			onExplanation({type: 'result', isOk: false, text: messageOf(error)});
+			explain(title, [['FAIL ', messageOf(error)]], buttons);
 		}
 	}
 
-	#onEffect(effect: Effect): void {
-		const {store} = this.client;
-		if (isUserAction(effect)) {
-			this.act(effect);
-			return;
-		}
+	/** Shows a caption. Time stands still until the reader goes on. */
+	#present(title: string, {now, look, proves}: Caption): Promise<void> {
+		const paragraphs = Object.entries({'NOW ': now, 'LOOK ': look, 'PROVES ': proves});
+		explain(title, paragraphs, {'Go on ▸': () => this.toggle()});
+		find('#caption button').focus();
+		return new Promise(resolve => {
+			this.#endCaption = resolve;
+		});
+	}
 
+	async #goOn(): Promise<void> {
+		this.isPlaying = true;
+		find('#caption button')?.remove();
+		this.#options.page.terminal.focus();
+		this.#endCaption!();
+		this.#endCaption = undefined;
+		await settle();
+	}
+
+	#runEffect(effect: Effect): void {
+		const {page, startCase} = this.#options;
+		const {store} = this.client;
 		switch (effect.type) {
-			case 'presence':
-				this.#tellPresence();
+			case 'presence': {
+				const {away, nick, conversations} = page.screen!.state;
+				const rooms = conversations.map(({name}) => name).filter(name => name.startsWith('#'));
+				store.setPeople({people: [{nick, rooms, away}], isComplete: true});
 				break;
+			}
 			case 'lookUp':
 				void store
 					.read({slot: effect.slot, after: 0, by: 1, limit: 1})
-					.then(found => this.screen.dispatch({type: 'slotFound', found}));
+					.then(found => this.#dispatch({type: 'slotFound', found}));
 				break;
 			case 'forget':
 				store.forget(effect.key);
 				break;
 			case 'redact':
 			case 'machines':
-				this.screen.dispatch(outcome(false, 'this needs a real cluster'));
+				this.#dispatch(outcome(false, 'this needs a real cluster'));
+				break;
+			case 'demo': {
+				// Without a name all cases are meant, which begin with the first one.
+				const index = tour.findIndex(({scenario: {name}}) => name === (effect.scenario ?? name));
+				if (index === -1) page.toast('this scenario needs real processes');
+				else startCase(index);
+				break;
+			}
+			case 'suspend':
+				this.toggle();
 				break;
 			default:
-				this.#options.runEffect(effect);
-				break;
+				if (isUserAction(effect)) this.#perform(effect);
+				else page.runEffect(effect);
 		}
 	}
 
-	#perform(action: Action): void {
+	/** `future`: the rest of the script. After something that the user does now, it does not happen any more. */
+	#perform(action: Action, future: Script['actions'] = []): void {
+		this.#future = future;
 		this.#done.push([this.now, action]);
 		// What a message does may depend on the state of the cluster.
 		this.client.observe();
 		if (action.type === 'packet') this.cluster.network[action.to](action.id);
 		else void this.#actions.perform(action);
 	}
-
-	#tellPresence(): void {
-		const {away, nick, conversations} = this.screen.state;
-		const rooms = conversations.map(({name}) => name).filter(name => name.startsWith('#'));
-		this.client.store.setPeople({people: [{nick, rooms, away}], isComplete: true});
-	}
 }
-
-/** Frames of the browser draw the screen, and not changes of the stores: simulated time may stand still. */
-const drawnByFrames = <Snapshot>({getSnapshot}: SnapshotSource<Snapshot>): SnapshotSource<Snapshot> => ({
-	getSnapshot,
-	subscribe: () => () => {},
-});

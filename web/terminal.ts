@@ -1,8 +1,8 @@
 import type {Frame} from '../cli/tui/frame.ts';
-import type {Key} from '../cli/tui/key-names.ts';
+import type {UiEvent} from '../cli/tui/state.ts';
 import {graphemesOf, type Row, widthOf} from '../cli/tui/text-rows.ts';
 import {type Tone, themes} from '../cli/tui/theme.ts';
-import {createElement} from './element.ts';
+import {createElement, find} from './element.ts';
 
 /** Columns and rows of the view that shows everything, for which the font may become smaller. */
 const wantedColumns = 112;
@@ -11,56 +11,41 @@ const fontSizes = {least: 9, most: 16};
 /** Relative to the size of the font. */
 const lineHeight = 1.25;
 
-const keyNames: Readonly<Record<string, string>> = {
-	ArrowUp: 'up',
-	ArrowDown: 'down',
-	ArrowLeft: 'left',
-	ArrowRight: 'right',
-	PageUp: 'pageup',
-	PageDown: 'pagedown',
-	Home: 'home',
-	End: 'end',
-	Enter: 'enter',
-	Escape: 'escape',
-	Tab: 'tab',
-	Backspace: 'backspace',
-	Delete: 'delete',
-};
+/** The screen knows these keys by the same names, in lower case and without `Arrow`. */
+const namedKeys =
+	/^(?:Arrow)?(Up|Down|Left|Right|PageUp|PageDown|Home|End|Enter|Escape|Tab|Backspace|Delete)$/;
 
-/** Letters that every font with fixed widths has. For others, a browser may take them from a wider font. */
-const partPattern = /[ -~\u00a0-\u00ff\u2500-\u259f]+|[^ -~\u00a0-\u00ff\u2500-\u259f]+/gu;
+/** Letters that every font with fixed widths has, or others, which a browser may take from a wider font. */
+const partPattern = /([ -~\u00a0-\u00ff\u2500-\u259f]+)|[^ -~\u00a0-\u00ff\u2500-\u259f]+/gu;
 
 /** A grid of text rows that can be selected, found and read aloud, with the keys of a terminal. */
 export class Terminal {
 	size = {columns: 80, rows: 24};
-	readonly #element: HTMLElement;
-	readonly #screen: HTMLElement;
-	readonly #cursor: HTMLElement;
+	readonly #element = find('#terminal');
+	readonly #screen = find('#terminal .screen');
+	readonly #cursor = find('#terminal .cursor');
 	/** Gets the text, also from input methods and from the keyboards of phones. */
-	readonly #input: HTMLTextAreaElement;
-	readonly #onKey: (key: Key) => void;
+	readonly #input = find<HTMLTextAreaElement>('#terminal textarea');
+	readonly #dispatch: (event: UiEvent) => void;
 	#rows: readonly Row[] = [];
 	#theme = '';
 
-	constructor(element: HTMLElement, onKey: (key: Key) => void, onPaste: (text: string) => void) {
-		this.#element = element;
-		this.#onKey = onKey;
-		this.#screen = element.querySelector('.screen')!;
-		this.#cursor = element.querySelector('.cursor')!;
-		this.#input = element.querySelector('textarea')!;
+	constructor(dispatch: (event: UiEvent) => void) {
+		this.#dispatch = dispatch;
 		this.#input.addEventListener('keydown', event => this.#onKeyDown(event));
 		this.#input.addEventListener('input', event => {
 			if ((event as InputEvent).isComposing) return;
 			const text = this.#input.value;
 			this.#input.value = '';
-			for (const [part] of text.matchAll(/\n|[^\n]+/g)) onKey(part === '\n' ? {name: 'enter'} : {text: part});
+			for (const [part] of text.matchAll(/\n|[^\n]+/g))
+				dispatch({type: 'key', key: part === '\n' ? {name: 'enter'} : {text: part}});
 		});
 		this.#input.addEventListener('compositionend', () => this.#input.dispatchEvent(new InputEvent('input')));
 		this.#input.addEventListener('paste', event => {
 			event.preventDefault();
-			onPaste(event.clipboardData?.getData('text/plain') ?? '');
+			dispatch({type: 'paste', text: event.clipboardData?.getData('text/plain') ?? ''});
 		});
-		element.addEventListener('click', () => {
+		this.#element.addEventListener('click', () => {
 			if (getSelection()?.isCollapsed !== false) this.focus();
 		});
 	}
@@ -108,26 +93,28 @@ export class Terminal {
 		if (isComposing || metaKey || event.getModifierState('AltGraph')) return;
 		// The browser copies what is selected.
 		if (ctrlKey && /^[cv]$/i.test(key) && (key === 'v' || getSelection()?.isCollapsed === false)) return;
-		const special = keyNames[key];
+		const special = namedKeys.exec(key)?.[1]?.toLowerCase();
 		const letter =
 			(ctrlKey || altKey) && key.length === 1 ? key.toLowerCase().replace(' ', 'space') : undefined;
 		const name = special ?? letter;
 		if (name === undefined) return;
 		event.preventDefault();
 		const modifiers = `${ctrlKey ? 'ctrl+' : ''}${altKey ? 'alt+' : ''}${special && shiftKey ? 'shift+' : ''}`;
-		this.#onKey({name: modifiers + name});
+		this.#dispatch({type: 'key', key: {name: modifiers + name}});
 	}
 }
 
 function spansOf(text: string, tone: Tone, theme: Frame['theme']): readonly Node[] {
 	if (text === '') return [];
 	const {color, ...style} = themes[theme][tone];
-	const span = createElement('span', [color ?? '', ...Object.keys(style)].join(' ').trim());
-	for (const part of text.match(partPattern)!) {
-		if (/^[ -~\u00a0-\u00ff\u2500-\u259f]/.test(part)) span.append(part);
+	const span = createElement('span', {className: Object.keys(style).join(' ')});
+	// The style sheet has a bright colour only where it differs.
+	if (color) span.style.color = `var(--${color}, var(--${color.replace('Bright', '')}))`;
+	for (const [part, isCommon] of text.matchAll(partPattern)) {
+		if (isCommon) span.append(part);
 		else
 			for (const grapheme of graphemesOf(part)) {
-				const cell = createElement('i', '', grapheme);
+				const cell = createElement('i', {}, grapheme);
 				cell.style.width = `${widthOf(grapheme)}ch`;
 				span.append(cell);
 			}

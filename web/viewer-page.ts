@@ -1,19 +1,16 @@
 import {drawDemo} from '../cli/tui/demo-frame.ts';
 import {drawFrame} from '../cli/tui/frame.ts';
 import {irregularSlots} from '../cli/tui/panes/log-grid.ts';
-import {ScreenController} from '../cli/tui/screen-controller.ts';
-import type {View} from '../cli/tui/screen-size.ts';
-import {type Effect, initialUiState} from '../cli/tui/state.ts';
+import type {Effect, UiEvent} from '../cli/tui/state.ts';
 import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/client/recording.ts';
 import type {Slot} from '../source/consensus/index.ts';
 import type {MessageRange} from '../source/protocol/events.ts';
-import {createElement} from './element.ts';
-import {explain, find, listenForKeys, runPageEffect, theme} from './page.ts';
-import {Terminal} from './terminal.ts';
+import {find} from './element.ts';
+import {addressedMode, explain, Page, showTime} from './page.ts';
 
 /** Sends the lines of a real cluster: see `paxos-chat web`. Undefined: the page plays files. */
-const address = location.hash === '' ? document.documentElement.dataset.events : undefined;
-const speeds: Readonly<Record<string, number>> = {'1×': 1, '4×': 4, '16×': 16, '1/4': 0.25};
+const address = addressedMode() === 'live' ? document.documentElement.dataset.events : undefined;
+const speeds = {'1×': 1, '4×': 4, '16×': 16, '1/4': 0.25};
 /** After so many, a browser that follows asks for the present state, and forgets what was before. */
 const maxLines = 10_000;
 /** Whoever follows sees changes when they arrive, and between them only the clock. */
@@ -24,125 +21,81 @@ let lines: RecordedLine[] = [];
 let shown = 0;
 let now = 0;
 let cluster = new RecordedCluster();
-let screen: ScreenController | null = null;
-let view: View = 'split';
 let isPlaying = address !== undefined;
 /** Nothing comes from the cluster: the screen shows what was there before. */
 let isLost = false;
-let drawnAt = 0;
 
-const terminal = new Terminal(
-	find('#terminal'),
-	key => {
-		if (!cluster.demo) screen?.dispatch({type: 'key', key});
-		else if ('text' in key ? key.text === ' ' : key.name === 'right') toggle();
-	},
-	text => screen?.dispatch({type: 'paste', text}),
-);
-const timeLine = createElement('input', '');
-const speedSelect = find<HTMLSelectElement>('#speed');
+const clearCaption = () => find('#caption').replaceChildren();
+const page = new Page({speeds, frameMs, onFrame, toggle, step, takeInput, onTextClosed: clearCaption});
+const timeLine = find<HTMLInputElement>('#line');
 
 /** Shows what was there after so many lines. */
 function show(count: number, time = lines[count - 1]?.at ?? 0): void {
-	if (count < shown) shown = 0;
-	for (const {change} of lines.slice(shown, count)) {
-		if (change.recording) {
-			cluster = new RecordedCluster();
-			closeScreen();
-		}
-
+	const before = cluster;
+	for (const {change} of lines.slice(count < shown ? 0 : shown, count)) {
+		if (change.recording) cluster = new RecordedCluster();
 		cluster.apply(change);
 	}
 
 	shown = count;
 	now = time;
+	if (cluster !== before) openScreen();
 	draw();
 }
 
 function draw(): void {
 	timeLine.max = `${lines.length}`;
 	timeLine.value = `${shown}`;
-	find('#play').textContent = isPlaying ? '❚❚ Stop' : '▶ Go on';
-	const [first] = lines;
-	if (!first) return;
-	const seconds = `${((now - first.at) / 1000).toFixed(1)} s`;
+	const seconds = `${((now - (lines[0]?.at ?? 0)) / 1000).toFixed(1)} s`;
 	const clock = isLost ? 'connection lost, trying again' : new Date(now).toLocaleTimeString();
-	find('#time').textContent = address ? clock : seconds;
+	showTime(isPlaying, page.screen ? (address ? clock : seconds) : '');
 	find('.screen').style.opacity = isLost ? '0.5' : '';
-	screen ??= openScreen();
-	screen.dispatch({type: 'news'});
+	page.screen?.dispatch({type: 'news'});
 }
 
-function openScreen(): ScreenController {
-	const opened = new ScreenController({
-		client: {getSnapshot: () => cluster.client, subscribe: () => () => {}},
-		monitor: {getSnapshot: () => cluster.monitor, subscribe: () => () => {}},
-		info: {
-			replicaCount: 0,
-			client: '',
-			hasChat: true,
-			isReadOnly: true,
-			isAscii: false,
-			ownsReplicas: false,
-			startupStatus: null,
-			faultsDisabledReason: 'here you can only watch',
-			startAdvice: 'this page waits for them',
-		},
-		initialState: initialUiState({nick: 'viewer', view, theme: theme(), inputHistory: []}),
-		size: () => terminal.size,
+function openScreen(): void {
+	const faultsDisabledReason = 'here you can only watch';
+	page.openScreen({
+		client: () => cluster.client,
+		monitor: () => cluster.monitor,
+		info: {client: '', isReadOnly: true, faultsDisabledReason, startAdvice: 'this page waits for them'},
+		nick: 'viewer',
+		view: page.screen?.state.view ?? 'split',
 		runEffect,
 		now: () => now,
 		onError: error => {
 			isPlaying = false;
-			explain('This cannot be shown', [['', String(error)]], []);
+			explain('This cannot be shown', [String(error)]);
 		},
 		draw: (state, input) =>
 			cluster.demo
 				? drawDemo({...cluster.demo, secondsLeft: null, isHeld: !isPlaying}, state, input)
 				: drawFrame(state, input),
 	});
-	opened.subscribe(() => terminal.draw(opened.getFrame()));
-	terminal.draw(opened.getFrame());
-	return opened;
 }
 
-function closeScreen(): void {
-	view = screen?.state.view ?? view;
-	screen?.close();
-	screen = null;
+/** A demonstration has only the keys that hold it and let it go on. */
+function takeInput(event: UiEvent): boolean {
+	if (!cluster.demo || event.type !== 'key') return false;
+	if ('text' in event.key ? event.key.text === ' ' : event.key.name === 'right') toggle();
+	return true;
 }
 
 function runEffect(effect: Effect): void {
-	if (effect.type === 'lookUp') screen!.dispatch({type: 'slotFound', found: lookUp(effect.slot)});
-	else runPageEffect(effect, screen!, clearCaption);
+	if (effect.type === 'lookUp') page.screen!.dispatch({type: 'slotFound', found: lookUp(effect.slot)});
+	else page.runEffect(effect);
 }
 
 /** What is known here about a slot. Messages of loads are not sent. */
 function lookUp(slot: Slot): MessageRange {
 	const messages = cluster.client.messages.filter(each => each.slot === slot);
-	const isNoOp = irregularSlots(screen!.state, screen!.input).includes(slot);
+	const noOps = irregularSlots(page.screen!.state, page.screen!.input).filter(each => each === slot);
 	return {
 		after: (messages[0]?.position ?? 1) - 1,
 		end: messages.at(-1)?.position ?? 0,
 		messages,
-		slot: {
-			slot,
-			kinds: [isNoOp ? 'noOp' : 'message'],
-			from: slot,
-			through: slot,
-			noOps: isNoOp ? [slot] : [],
-		},
+		slot: {slot, kinds: [noOps.length > 0 ? 'noOp' : 'message'], from: slot, through: slot, noOps},
 	};
-}
-
-function clearCaption(): void {
-	find('#caption').replaceChildren();
-	fitTerminal();
-}
-
-function fitTerminal(): void {
-	terminal.fit();
-	screen?.refresh();
 }
 
 /** Gets the present state, and then what changes. The browser connects again by itself. */
@@ -152,8 +105,7 @@ function follow(url: string): void {
 	const source = new EventSource(url + location.search);
 	const end = (title: string, text: string) => {
 		source.close();
-		explain(title, [['', text]], []);
-		fitTerminal();
+		explain(title, [text]);
 	};
 	source.onmessage = ({data}) => {
 		const line = decodeRecordedLine(data);
@@ -175,11 +127,10 @@ function follow(url: string): void {
 }
 
 function askForFile(note = 'It was written by paxos-chat record. You can also drop it here.'): void {
-	const input = createElement('input', '');
+	const input = document.createElement('input');
 	input.type = 'file';
 	input.addEventListener('change', () => void play(input.files![0]));
-	explain('Play a recording', [['', note]], [['Choose a file', () => input.click()]]);
-	fitTerminal();
+	explain('Play a recording', [note], {'Choose a file': () => input.click()});
 }
 
 async function play(file: File | undefined): Promise<void> {
@@ -211,56 +162,26 @@ function step(): void {
 	show(Math.min(lines.length, shown + 1));
 }
 
-function onFrame(realMs: number): void {
-	requestAnimationFrame(onFrame);
-	const passedMs = realMs - drawnAt;
-	if (passedMs < frameMs) return;
-	drawnAt = realMs;
+function onFrame(passedMs: number, speed: number): void {
 	if (!isPlaying || isLost || lines.length === 0) return;
 	const next = lines[shown];
 	isPlaying = address !== undefined || next !== undefined;
-	const speed = speeds[speedSelect.value] ?? 1;
 	// Nothing happens between two recordings.
 	const time = next?.change.recording ? next.at : now + Math.min(2 * frameMs, passedMs) * speed;
 	const later = lines.findIndex(({at}, index) => index >= shown && at > time);
 	show(later === -1 ? lines.length : later, time);
 }
 
-for (const selector of [
-	'#network',
-	'#cases',
-	'#share',
-	'label:has(#replicas)',
-	...(address ? ['label:has(#speed)'] : []),
-])
-	find(selector).remove();
-document.title = address ? 'Paxos live' : 'Paxos recording';
-find('h1').textContent = document.title;
-find('#other').textContent = 'Playground';
-find('#other').addEventListener('click', () => {
-	if (address) location.assign('playground');
-	else location.hash = '';
-});
 find('#terminal textarea').inputMode = 'none';
-for (const speed of Object.keys(speeds)) speedSelect.add(new Option(speed));
-timeLine.type = 'range';
-timeLine.min = '1';
-timeLine.ariaLabel = 'Time line';
 timeLine.addEventListener('input', () => {
 	isPlaying = false;
 	show(Number(timeLine.value));
 });
-find('#time').after(timeLine);
-listenForKeys(terminal, toggle, step);
-addEventListener('resize', fitTerminal);
 addEventListener('dragover', event => event.preventDefault());
 addEventListener('drop', event => {
 	event.preventDefault();
 	if (!address) void play(event.dataTransfer?.files[0]);
 });
-fitTerminal();
 if (address) follow(address);
 else askForFile();
 draw();
-terminal.focus();
-requestAnimationFrame(onFrame);

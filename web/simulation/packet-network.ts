@@ -14,8 +14,8 @@ export type Packet = {
 	readonly sentAt: number;
 	/** Undefined: it is held back until somebody lets it go on. */
 	readonly arrivesAt: number | undefined;
+	readonly deliver: () => void;
 };
-type Transit = Packet & {readonly deliver: () => void};
 
 /** Milliseconds that a packet takes. */
 const minLatencyMs = 8;
@@ -23,12 +23,14 @@ const jitterMs = 6;
 
 /** A network whose packets can be seen, held back and lost. Those of one link stay in order, as long as nobody holds one. */
 export class PacketNetwork {
-	readonly #packets = new Map<number, Transit>();
+	/** By id. A packet that is held back or let go is replaced by another object. */
+	readonly #packets = new Map<number, Packet>();
 	readonly #lastArrivals = new Map<string, number>();
 	#lastId = 0;
 
-	get packets(): Iterable<Packet> {
-		return this.#packets.values();
+	/** Those with labels. */
+	get visible(): readonly Packet[] {
+		return [...this.#packets.values()].filter(({labels}) => labels.length > 0);
 	}
 
 	send(from: Place, to: Place, labels: readonly string[], deliver: () => void): void {
@@ -57,7 +59,7 @@ export class PacketNetwork {
 		this.#packets.delete(id);
 	}
 
-	#carry(packet: Transit & {readonly arrivesAt: number}): void {
+	#carry(packet: Packet & {readonly arrivesAt: number}): void {
 		const {id, arrivesAt, deliver} = packet;
 		this.#packets.set(id, packet);
 		setTimeout(() => {

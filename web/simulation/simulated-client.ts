@@ -73,7 +73,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 		if (request === null || to === null || this.#isPaused) return;
 		const {network} = this.#cluster;
 		network.send('clients', to, [request.session === 0 ? 'open' : 'request'], () =>
-			this.#answer(to, this.#cluster.submit(to, request, this.#person)),
+			this.#answer(to, this.#cluster.replica(to)?.submit(request, this.#person) ?? []),
 		);
 		session.onSent(to);
 		setTimeout(() => {
@@ -108,7 +108,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 
 	/** Shows the present state of the connection. */
 	observe(): void {
-		const {config, ids} = this.#cluster;
+		const {alive, config, ids} = this.#cluster;
 		const run = this.#cluster.replica(this.replica);
 		const serviceState = run?.status.serviceState() ?? null;
 		if (serviceState) this.store.setServiceState(serviceState, true);
@@ -125,8 +125,8 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 				isHolePersistent: slot !== null && Date.now() - this.#hole.sinceMs >= minHoleMs,
 				isLeaderless: serviceState?.leader === null,
 				dialing: null,
-				attempts: new Map(ids.map(id => [id, this.#cluster.replica(id) ? null : 'refused'])),
-				hasTriedAll: ids.every(id => !this.#cluster.replica(id)),
+				attempts: new Map(ids.map(id => [id, alive.includes(id) ? null : 'refused'])),
+				hasTriedAll: alive.length === 0,
 				denial: null,
 				retryAt: null,
 			},
@@ -147,9 +147,8 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 	/** To the next replica that runs. */
 	#moveOn(): void {
 		if (!this.#cluster.clients.has(this)) return;
-		const {ids} = this.#cluster;
-		const from = this.replica ?? -1;
-		const next = [...ids.slice(from + 1), ...ids.slice(0, from + 1)].find(id => this.#cluster.replica(id));
+		const {alive} = this.#cluster;
+		const next = alive.find(id => id > (this.replica ?? -1)) ?? alive[0];
 		if (next === undefined) setTimeout(() => this.#moveOn(), redialMs);
 		else this.moveTo(next);
 	}

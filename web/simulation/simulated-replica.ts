@@ -1,23 +1,20 @@
 import {ReplicatedState} from '../../source/chat/replicated-state.ts';
 import {requestFunctions} from '../../source/chat/requests.ts';
-import type {ChatMessage, JournalEntry, RequestResult} from '../../source/chat/types.ts';
+import type {ChatMessage, ClientRequest, JournalEntry, RequestResult} from '../../source/chat/types.ts';
+import type {MonitorStore} from '../../source/client/monitor-store.ts';
 import type {ClusterConfig} from '../../source/cluster.ts';
 import {Replica, type ReplicaId} from '../../source/consensus/index.ts';
+import {completeRequest} from '../../source/gateway/request-completion.ts';
 import {NetworkFaults} from '../../source/peers/fault-injection.ts';
-import type {Transport} from '../../source/peers/transport.ts';
-import {
-	type CommandResult,
-	type FaultRequest,
-	protocolVersion,
-	type ReplicaEvent,
-	type Status,
-} from '../../source/protocol/events.ts';
+import {type CommandResult, type FaultRequest, protocolVersion} from '../../source/protocol/events.ts';
 import type {Message} from '../../source/protocol/messages.ts';
+import {decodePacket, encodePacket} from '../../source/protocol/peer-codec.ts';
 import {coreOptions} from '../../source/replica/core-options.ts';
 import {executeFaultCommand} from '../../source/replica/fault-commands.ts';
 import {ReplicaService} from '../../source/replica/service.ts';
 import {StatusReporter} from '../../source/replica/status.ts';
 import {VoterChanges} from '../../source/replica/voter-changes.ts';
+import type {PacketNetwork} from './packet-network.ts';
 
 /** Milliseconds until a write is on the disk. */
 const writeMs = 2;
@@ -28,61 +25,59 @@ const notNeeded = (): never => {
 	throw new Error('the journal was never truncated');
 };
 
-/** What survives a crash. */
-export type SimulatedDisk = {
-	/** The whole journal: it is never truncated, so no replica needs the chat log of another one. */
-	readonly journal: JournalEntry[];
-	/** Written again from the journal at each start. */
-	chatLog: string;
-};
+export const storageIdOf = (id: ReplicaId): string => `${id}`.padStart(32, '0');
 
-export type SimulatedReplicaOptions = {
-	readonly id: ReplicaId;
-	readonly cluster: ClusterConfig;
-	readonly disk: SimulatedDisk;
-	readonly transport: Transport<Message>;
-	readonly storageIdOf: (id: ReplicaId) => string;
-	readonly clients: () => number;
-	/** The chat log has grown, and these requests have results. */
-	readonly onResults: (results: readonly RequestResult[]) => void;
-	readonly onStatus: (status: Status) => void;
-	readonly onEvents: (events: readonly ReplicaEvent[]) => void;
-	readonly onError: (error: unknown) => void;
-	readonly kill: () => void;
+/** What a replica needs of the cluster around it. */
+type Cluster = {
+	readonly config: ClusterConfig;
+	readonly ids: readonly ReplicaId[];
+	readonly network: PacketNetwork;
+	readonly monitor: MonitorStore;
+	replica(id: ReplicaId): SimulatedReplica | undefined;
+	clientsOf(
+		id: ReplicaId,
+	): ReadonlyArray<{onApplied(id: ReplicaId, results: readonly RequestResult[]): void}>;
+	kill(id: ReplicaId): void;
 };
 
 /** One run of a replica, from its start to a crash: the service of production on a simulated disk and network. */
 export class SimulatedReplica {
+	/** All that survives a crash. It is never truncated, so no replica needs the chat log of another one. */
+	readonly journal: JournalEntry[];
+	/** Written again from the journal at each start. */
+	chatLog = '';
 	/** All that were applied, in order. */
 	readonly messages: ChatMessage[] = [];
 	readonly service: ReplicaService;
 	readonly status: StatusReporter;
-	readonly #options: SimulatedReplicaOptions;
-	readonly #faults: NetworkFaults;
+	/** Gets what arrives from peers. */
+	readonly faults: NetworkFaults;
+	/** Nothing more happens to this run. */
+	isStopped = false;
+	readonly #id: ReplicaId;
+	readonly #cluster: Cluster;
 	readonly #voterChanges: VoterChanges;
-	#deferred: readonly JournalEntry[] = [];
-	readonly #timer: ReturnType<typeof setInterval>;
-	#ticks = 0;
-	#isStopped = false;
+	readonly #deferred: JournalEntry[] = [];
 
-	constructor(options: SimulatedReplicaOptions) {
-		this.#options = options;
-		const {id, cluster, disk, storageIdOf} = options;
-		const chat = new ReplicatedState(cluster);
-		disk.chatLog = '';
+	constructor(cluster: Cluster, id: ReplicaId, journal: JournalEntry[]) {
+		this.#id = id;
+		this.#cluster = cluster;
+		this.journal = journal;
+		const {config, ids, monitor} = cluster;
+		const chat = new ReplicatedState(config);
 		// Nothing waits until the journal is truncated, as it never is.
-		const core = {...coreOptions(cluster, id, storageIdOf(id), []), backlogBytes: Number.POSITIVE_INFINITY};
+		const core = {...coreOptions(config, id, storageIdOf(id), []), backlogBytes: Number.POSITIVE_INFINITY};
 		const start = {slot: chat.appliedSlot, configuration: chat.configuration};
-		const replica = new Replica(core, requestFunctions, disk.journal, start);
+		const replica = new Replica(core, requestFunctions, journal, start);
 		const now = () => performance.now();
-		this.#faults = new NetworkFaults({
+		this.faults = new NetworkFaults({
 			random: Math.random,
 			receive: (from, messages) => this.#onMessages(from, messages),
 			disconnected: peer => this.service.driver.onDisconnected(peer),
 		});
 		this.#voterChanges = new VoterChanges({
-			patienceMs: cluster.patienceMs,
-			cluster: () => cluster,
+			patienceMs: config.patienceMs,
+			cluster: () => config,
 			hasChanged: () => false,
 			driver: () => this.service.driver,
 			senderOf: peer => ({storageId: storageIdOf(peer), version: protocolVersion}),
@@ -92,43 +87,44 @@ export class SimulatedReplica {
 		});
 		this.status = new StatusReporter({
 			id,
-			cluster,
+			cluster: config,
 			service: () => this.service,
 			voterChanges: this.#voterChanges,
 			diskSpace: {fullDisks: [], isLow: false},
-			networkFaults: this.#faults,
+			networkFaults: this.faults,
 			hasFaultInjection: true,
-			clients: options.clients,
+			clients: () => cluster.clientsOf(id).length,
 			log: () => {},
 			hasMonitors: () => true,
-			sendEvents: options.onEvents,
-			sendStatus: options.onStatus,
+			sendEvents: events => monitor.onEvents(events, Date.now()),
+			sendStatus: status => monitor.onStatus(status, Date.now()),
 		});
+		const peers = ids.filter(peer => peer !== id);
 		this.service = new ReplicaService({
 			replica,
 			chat,
 			journal: {
 				append: (entries, done) => {
-					const written = [...this.#deferred, ...entries];
-					this.#deferred = [];
+					const written = [...this.#deferred.splice(0), ...entries];
 					this.#later(() => {
-						disk.journal.push(...written);
+						journal.push(...written);
 						done();
-					});
+					}, writeMs);
 				},
-				defer: entries => {
-					this.#deferred = [...this.#deferred, ...entries];
-				},
+				defer: entries => this.#deferred.push(...entries),
 			},
 			storage: {
 				append: (text, _end, done) => {
-					disk.chatLog += text;
+					this.chatLog += text;
 					this.#later(done, 0);
 				},
 				compact: notNeeded,
 				read: notNeeded,
 			},
-			transport: this.#faults.wrap(options.transport),
+			transport: this.faults.wrap({
+				broadcast: messages => this.#send(peers, messages),
+				send: (to, messages) => this.#send([to], messages),
+			}),
 			time: Date.now,
 			fetcher: {
 				bytesFor: notNeeded,
@@ -143,7 +139,9 @@ export class SimulatedReplica {
 					this.status.counts.retriesAnswered += retries;
 					if (requests.length === 0 && !next) this.status.counts.noOps++;
 				},
-				onResults: (_messages, results) => options.onResults(results),
+				onResults: (_messages, results) => {
+					for (const client of cluster.clientsOf(id)) client.onApplied(id, results);
+				},
 				onRejected: () => {},
 				onFetched: notNeeded,
 				onEvents: events => this.status.report(events),
@@ -151,52 +149,52 @@ export class SimulatedReplica {
 		});
 		Object.assign(this.status.counts, {retriesAnswered: 0, viewsEntered: 0, noOps: 0});
 		this.status.reportStart();
-		this.#timer = setInterval(() => this.handle(() => this.#tick()), cluster.tickMs);
+		this.#later(() => this.#tick(1), config.tickMs);
 	}
 
-	/** Everything that happens to the replica happens here, unless it was killed. */
-	readonly handle = (event: () => void): void => {
-		if (this.#isStopped) return;
-		try {
-			event();
-		} catch (error) {
-			this.#options.onError(error);
-		}
-	};
-
-	receive(from: ReplicaId, messages: readonly Message[]): void {
-		this.handle(() => this.#faults.receive(from, messages));
-	}
-
-	onDisconnected(peer: ReplicaId): void {
-		this.handle(() => this.#faults.disconnected(peer));
+	/** Returns the results that are known already; others come later. */
+	submit(request: ClientRequest, person: string): readonly RequestResult[] {
+		const visitor = {person, isTrusted: true, invitation: null};
+		const completed = completeRequest(request, visitor, this.service.chat, true);
+		const {client, text: nonce} = request;
+		if (typeof completed === 'string')
+			return [{status: 'denied', denial: completed, client, nonce, session: 0, sequence: 0}];
+		const {results} = this.service.submit([completed]);
+		this.status.counts.retriesAnswered += results.length;
+		return results;
 	}
 
 	execute(command: FaultRequest): Promise<CommandResult> {
 		if (command.kind === 'isolate') this.#voterChanges.onIsolated();
-		const {kill} = this.#options;
-		const report = (event: Parameters<StatusReporter['report']>[0][number]) => this.status.report([event]);
-		return new Promise(resolve =>
-			this.handle(() =>
-				resolve(executeFaultCommand(command, this.service.driver, this.#faults, report, kill)),
-			),
+		const kill = () => this.#cluster.kill(this.#id);
+		return executeFaultCommand(
+			command,
+			this.service.driver,
+			this.faults,
+			event => this.status.report([event]),
+			kill,
 		);
 	}
 
-	/** Nothing more happens to this run. */
-	stop(): void {
-		this.#isStopped = true;
-		clearInterval(this.#timer);
-	}
-
-	#tick(): void {
+	#tick(count: number): void {
 		this.service.driver.tick();
 		this.status.onTick();
-		if (++this.#ticks % ticksPerCheck === 0) this.#voterChanges.check();
+		if (count % ticksPerCheck === 0) this.#voterChanges.check();
+		this.#later(() => this.#tick(count + 1), this.#cluster.config.tickMs);
 	}
 
-	#later(run: () => void, ms = writeMs): void {
-		setTimeout(() => this.handle(run), ms);
+	#later(run: () => void, ms: number): void {
+		setTimeout(() => this.isStopped || run(), ms);
+	}
+
+	/** Each message is encoded and decoded as on the wire. */
+	#send(to: readonly ReplicaId[], messages: readonly Message[]): void {
+		const packet = JSON.stringify(encodePacket(messages));
+		const labels = messages.map(each => ('slot' in each ? `${each.type} ${each.slot}` : each.type));
+		for (const peer of to)
+			this.#cluster.network.send(this.#id, peer, labels, () =>
+				this.#cluster.replica(peer)?.faults.receive(this.#id, decodePacket(JSON.parse(packet))!),
+			);
 	}
 
 	#onMessages(from: ReplicaId, messages: readonly Message[]): void {

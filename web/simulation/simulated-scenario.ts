@@ -29,9 +29,9 @@ export const startSimulatedLoad = (
 
 /** What a scenario does on a simulated cluster, with the same steps and expectations as on real processes. */
 export class SimulatedScenarioCluster extends ScenarioCluster {
+	readonly log: (line: string) => void;
 	readonly #cluster: SimulatedCluster;
 	readonly #present: (caption: Caption) => Promise<void>;
-	readonly #log: (line: string) => void;
 	readonly #loads: RunningLoad[] = [];
 	readonly #clients: SimulatedClient[] = [];
 	readonly #operations: Operation[] = [];
@@ -45,7 +45,7 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 		super(() => () => false);
 		this.#cluster = cluster;
 		this.#present = present;
-		this.#log = log;
+		this.log = log;
 	}
 
 	get replicaCount(): number {
@@ -53,7 +53,7 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 	}
 
 	get alive(): readonly ReplicaId[] {
-		return this.#cluster.ids.filter(id => this.#cluster.replica(id));
+		return this.#cluster.alive;
 	}
 
 	get down(): readonly ReplicaId[] {
@@ -127,7 +127,7 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 
 	async restart(id: ReplicaId): Promise<void> {
 		this.log(`replica ${id} starts`);
-		this.#cluster.start(id);
+		this.#cluster.restart(id);
 	}
 
 	async skip(leader: ReplicaId): Promise<Slot> {
@@ -146,12 +146,8 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 		this.#pauseClients(keepsStill);
 	}
 
-	log(line: string): void {
-		this.#log(line);
-	}
-
-	/** Stops the clients, and expects that all replicas have the same log, with everything that was acknowledged in its place. */
-	async finish(): Promise<{readonly acknowledged: number}> {
+	/** Stops the clients, and expects the same log everywhere, with each acknowledged message in its place. Returns their number. */
+	async finish(): Promise<number> {
 		await this.stopClients();
 		for (const id of this.alive) await this.#execute(id, {kind: 'heal'});
 		await this.waitUntil('all running replicas have the same log', () => {
@@ -162,7 +158,7 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 		const acknowledged = this.#operations.filter(({status}) => status === 'ok');
 		const lost = acknowledged.filter(({position, text}) => messages[position! - 1]?.text !== text).length;
 		expect('every acknowledged message is in its place', lost === 0, `${lost} are not`);
-		return {acknowledged: acknowledged.length};
+		return acknowledged.length;
 	}
 
 	protected checkErrors(): void {}

@@ -2,7 +2,7 @@ import {EventQueue} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
 
 /**
- * Time and chance of a simulation, under the names that the code of production uses. A bundler puts these in the place of
+ * Time and chance of a simulation, under the names that the code of production uses. The bundler puts these in the place of
  * `setTimeout`, `Date.now`, `Math.random` and so on, so that the same classes run from a seed, at any speed.
  */
 let queue = new EventQueue();
@@ -16,26 +16,37 @@ export function resetTime(seed: number): void {
 	random = new Random(seed);
 }
 
-/**
- * Runs everything up to a time, one millisecond after the other. After each, `settle` lets promises go on, so that it does
- * not matter how far one call goes. Ends early if `settle` returns false.
- */
-export async function advanceTime(until: number, settle: () => Promise<boolean>): Promise<void> {
-	// Nothing of an earlier simulation goes on.
-	const current = queue;
-	while (current === queue && queue.now < until) {
-		const next = Math.floor(queue.now) + 1;
-		let isBusy = false;
-		while (queue.runNext(next)) isBusy = true;
-		queue.now = next;
-		if (isBusy && !(await settle())) return;
-	}
+const channel = new MessageChannel();
+const settling: Array<() => void> = [];
+channel.port1.onmessage = () => settling.shift()!();
+
+/** Lets everything happen that waits for promises. */
+export const settle = () =>
+	new Promise<void>(resolve => {
+		settling.push(resolve);
+		channel.port2.postMessage(null);
+	});
+
+/** Runs everything of the next millisecond, and what follows from it by promises. So it does not matter when the next one begins. */
+export async function passMillisecond(): Promise<void> {
+	const next = Math.floor(queue.now) + 1;
+	let isBusy = false;
+	while (queue.runNext(next)) isBusy = true;
+	queue.now = next;
+	if (isBusy) await settle();
 }
 
-export const steadyNow = (): number => queue.now;
-export const dateNow = (): number => startTimeMs + Math.floor(queue.now);
-export const steadyNanoseconds = (): bigint => BigInt(Math.round(queue.now * 1e6));
+const steadyNow = (): number => queue.now;
+const dateNow = (): number => startTimeMs + Math.floor(queue.now);
+const steadyNanoseconds = (): bigint => BigInt(Math.round(queue.now * 1e6));
 export const randomNumber = (): number => random.next();
+
+export {
+	dateNow as 'Date.now',
+	randomNumber as 'Math.random',
+	steadyNanoseconds as 'process.hrtime.bigint',
+	steadyNow as 'performance.now',
+};
 
 /** As Node returns it. */
 class Timer {
