@@ -371,6 +371,26 @@ describe('chat view', () => {
 		expect(shown.match(/sure/g)).toHaveLength(1);
 	});
 
+	test('says that a message waits for a hole, and not that it was sent again', () => {
+		const {connection} = screenInputOf().client;
+		const serviceState = {
+			...{view: 6, leader: 1, position: 0, appliedSlot: 4},
+			...{hasQuorum: true, hole: 5, fullDisks: []},
+		};
+		const pending = [pendingOf({sequence: 1, state: 'retried', retries: 1, replicas: [1, 2]})];
+		const shownWhile = (state: typeof connection.state) =>
+			picture(
+				uiStateOf({view: 'chat'}),
+				screenInputOf({
+					now: noon + 2000,
+					client: {connection: {...connection, state}, serviceState, pending},
+				}),
+			);
+		expect(shownWhile('waiting')).toMatch(/alice ↑ on its way +waits for slot 5, 2s/);
+		// Short holes are normal, and are not the reason.
+		expect(shownWhile('online')).toMatch(/alice ↻ on its way +retry 1/);
+	});
+
 	test('keeps the scroll position when new messages arrive', () => {
 		const before = press(uiStateOf({view: 'chat', lastPosition: 200}), 'pageup', wide()).state;
 		const rows = (uiState: typeof before, input: ReturnType<typeof wide>) =>

@@ -243,12 +243,12 @@ export class MessageList {
 	}
 
 	#pendingRows(pending: PendingMessage): readonly Row[] {
-		const {labels, tone} = pendingStatus(pending, this.#input.now);
+		const {glyph = glyphs[pending.state], labels, tone} = pendingStatus(pending, this.#input);
 		const rows = this.#layoutRows({
 			at: pending.sinceMs,
 			nick: safeNick(pending.nick),
 			tone: nickTone(pending.nick),
-			glyph: glyphs[pending.state],
+			glyph,
 			glyphTone: tone,
 			text: safeText(pending.text),
 			textTone: 'plain',
@@ -404,11 +404,18 @@ const decidedLabels = (
 /** Labels for the state of a pending message, from long to short. */
 function pendingStatus(
 	pending: PendingMessage,
-	now: number,
-): {readonly labels: readonly string[]; readonly tone: Tone} {
+	{client: {connection, serviceState}, now}: ScreenInput,
+): {readonly glyph?: string; readonly labels: readonly string[]; readonly tone: Tone} {
 	const age = now - pending.sinceMs;
 	const ageText = age >= 1000 ? `, ${formatDuration(age)}` : '';
 	const last = pending.replicas.at(-1);
+	const hole = connection.state === 'waiting' ? serviceState?.hole : null;
+	// The client repeats a message that waits behind a hole, although nothing was lost.
+	if (hole != null && (pending.state === 'sent' || pending.state === 'retried')) {
+		const reason = `waits for slot ${hole}`;
+		return {glyph: glyphs.sent, labels: [reason + ageText, reason, 'waits'], tone: 'warn'};
+	}
+
 	switch (pending.state) {
 		case 'queued':
 			return {labels: [`queued${ageText}`, 'queued'], tone: 'warn'};
