@@ -40,7 +40,8 @@ export class StatusReporter {
 	/** Since the start of the process. */
 	readonly counts = {retriesAnswered: 0, viewsEntered: 0, noOps: 0};
 	readonly #eventThrottle = new EventThrottle(() => performance.now());
-	#isStarted = false;
+	/** The core runs before the replica listens. Its events wait, so that they follow `started`. Null after that. */
+	#earlyEvents: ReportedEvent[] | null = [];
 	/** From the start until the replica has what the leader had then. `leaderSlot`: null until the leader is found. */
 	#recovery: {readonly ownSlot: Slot; readonly leaderSlot: Slot | null} | null = null;
 	#publishedAtMs = 0;
@@ -64,11 +65,16 @@ export class StatusReporter {
 
 	/** Writes events to the log of this replica, and sends them to the monitors. */
 	report(events: readonly ReportedEvent[]): void {
-		const {id, log, sendEvents} = this.#sources;
-		const at = Date.now();
 		const leading = events.find(event => event.type === 'leading');
 		if (leading) this.#setRecoveryEnd(leading.fromSlot - 1);
 		this.counts.viewsEntered += events.filter(({type}) => type === 'viewEntered').length;
+		if (this.#earlyEvents === null) this.#send(events);
+		else this.#earlyEvents.push(...events);
+	}
+
+	#send(events: readonly ReportedEvent[]): void {
+		const {id, log, sendEvents} = this.#sources;
+		const at = Date.now();
 		const reported = this.#eventThrottle.filter(events);
 		if (reported.length === 0) return;
 		for (const event of reported)
@@ -76,16 +82,20 @@ export class StatusReporter {
 				`view ${viewName(event.view)}${'slot' in event ? ` slot ${event.slot}:` : ''} ${describeEvent(event)}`,
 			);
 		// First, so that monitors show no event beside an older state.
-		if (this.#isStarted) this.#publish();
+		this.#publish();
 		sendEvents(reported.map(event => ({...event, replica: id, at})));
 	}
 
 	reportStart(): void {
-		this.#isStarted = true;
+		const earlyEvents = this.#earlyEvents ?? [];
+		this.#earlyEvents = null;
 		const {replica, chat} = this.#sources.service();
 		const ownSlot = chat.appliedSlot;
 		this.#recovery = {ownSlot, leaderSlot: null};
-		this.report([{type: 'started', view: Math.max(0, replica.view), ownSlot: isNew(ownSlot) ? 0 : ownSlot}]);
+		this.#send([
+			{type: 'started', view: Math.max(0, replica.view), ownSlot: isNew(ownSlot) ? 0 : ownSlot},
+			...earlyEvents,
+		]);
 	}
 
 	/** When `onTick` must be called. */

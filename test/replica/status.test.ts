@@ -89,6 +89,14 @@ describe('StatusReporter', () => {
 		expect(remaining[0]).toBe(10_000);
 	});
 
+	test('reports the start before the view that the core has entered meanwhile', () => {
+		const {reporter, sent} = createReporter();
+		reporter.report([{type: 'viewEntered', view: 0, reason: {type: 'voters', voters: [0, 1, 2]}}]);
+		expect(sent).toEqual([]);
+		reporter.reportStart();
+		expect(sent.filter(each => 'type' in each)).toMatchObject([{type: 'started'}, {type: 'viewEntered'}]);
+	});
+
 	test('reports once after a start where the log came from', () => {
 		const {reporter, chat, sent} = createReporter();
 		reporter.reportStart();
