@@ -1,15 +1,12 @@
 import type {ClusterConfig} from '../source/cluster.ts';
-import {isLoopback} from '../source/common/local-address.ts';
-import {builtInNotice, nickOf, startAdvice} from './cluster-flags.ts';
 import {credentialsOf} from './credentials.ts';
 import type {Flags} from './flags.ts';
 import {withLeanInk} from './lean-ink.ts';
 import {LocalReplicas} from './local-replicas.ts';
 import {log} from './output.ts';
 import {createRecording} from './recording-file.ts';
-import {shutdownSignal} from './shutdown.ts';
+import type {TuiOptions} from './tui/app.tsx';
 import type {DemoScreen, DemoScreenOptions} from './tui/demo-screen.ts';
-import type {TuiOptions} from './tui/options.ts';
 import {TerminalInput} from './tui/terminal-input.ts';
 
 /** The full screen of `paxos-chat demo --watch`. It opens with the first cluster. */
@@ -28,10 +25,10 @@ export async function openDemoScreen(
 export async function openTui(
 	cluster: ClusterConfig,
 	flags: Flags,
-	options: Pick<TuiOptions, 'initialView'> & Partial<TuiOptions>,
+	options: Pick<TuiOptions, 'initialView' | 'load'>,
 ): Promise<number> {
 	const input = new TerminalInput(process.stdin);
-	const {runTui} = await withLeanInk(() => import('./tui/app.tsx'));
+	const {App} = await withLeanInk(() => import('./tui/app.tsx'));
 	const replicas = new LocalReplicas(cluster, flags);
 	const stored = await credentialsOf(cluster, flags);
 	const credentials = {
@@ -41,26 +38,8 @@ export async function openTui(
 			return stored.secret ?? replicas.newSecret;
 		},
 	};
-	// Typed into the chat, a command for a shell would be a message.
-	const canRestart =
-		options.startsReplicas && !flags.readOnly && cluster.replicas.every(({host}) => isLoopback(host));
-	const code = runTui({
-		input,
-		cluster,
-		credentials,
-		replicas,
-		changeMachines: async (change, report) =>
-			(await import('./commands/machines.ts')).changeMachines(change, replicas.flags, report),
-		nick: nickOf(flags, cluster),
-		via: flags.via ?? null,
-		startAdvice: canRestart ? '/restart starts them again' : startAdvice(cluster, flags),
-		notice: flags.isBuiltIn ? builtInNotice : null,
-		isReadOnly: flags.readOnly,
-		...displayOf(flags),
-		shutdownSignal,
-		...options,
-	});
-	return code.finally(async () => {
+	const app = new App({input, cluster, credentials, replicas, ...displayOf(flags), ...options});
+	return app.run().finally(async () => {
 		if (replicas.stopAtEnd) log('stopping the replicas');
 		await replicas.end();
 	});

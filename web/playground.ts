@@ -1,5 +1,5 @@
-import {FaultExecution, outcome} from '../cli/tui/fault-execution.ts';
-import type {Effect, UiEvent} from '../cli/tui/state.ts';
+import type {FaultAccess} from '../cli/tui/fault-execution.ts';
+import {type Effect, outcome, type UiEvent} from '../cli/tui/state.ts';
 import {isUserAction, UserActions} from '../cli/tui/user-actions.ts';
 import {messageOf} from '../source/common/errors.ts';
 import {safeLine} from '../source/common/safe-text.ts';
@@ -109,13 +109,13 @@ export class Playground {
 			onRenamed: (nick, takenNick) => this.#dispatch({type: 'renamed', nick, takenNick}),
 		});
 		void session.open();
-		const faults = new FaultExecution({
+		const faults: FaultAccess = {
 			monitor: cluster.monitor,
 			restartAll: async ids => {
 				for (const id of ids) cluster.restart(id);
 			},
 			send: (id, command) => cluster.execute(id, {...command, by: session.nick}),
-		});
+		};
 		this.#actions = new UserActions({
 			client,
 			session,

@@ -15,7 +15,7 @@ export async function chat(flags: Flags): Promise<number> {
 	const isScreen = isTerminal() && !flags.plain && !flags.json;
 	const cluster = loadCluster(flags, isScreen);
 	// The screen opens first, and shows the progress of the start.
-	if (isScreen) return openTui(cluster, flags, {startsReplicas: true, initialView: 'chat'});
+	if (isScreen) return openTui(cluster, flags, {initialView: 'chat'});
 	const replicas = new LocalReplicas(cluster, flags);
 	try {
 		await replicas.start(log);

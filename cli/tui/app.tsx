@@ -1,30 +1,54 @@
 import {setTimeout as sleep} from 'node:timers/promises';
 import {mainRoom} from '../../source/chat/rooms.ts';
+import {AdminClient} from '../../source/client/admin-client.ts';
 import {Client} from '../../source/client/client.ts';
+import type {Credentials} from '../../source/client/credentials.ts';
 import {readParts} from '../../source/client/log-reads.ts';
 import {Monitor} from '../../source/client/monitor.ts';
 import type {Session} from '../../source/client/session.ts';
+import type {ClusterConfig} from '../../source/cluster.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {runLoad} from '../../source/load/load-generator.ts';
-import {startLoad} from '../../source/load/running-load.ts';
-import {rememberReplicas} from '../cluster-flags.ts';
+import {type RunningLoad, startLoad} from '../../source/load/running-load.ts';
+import {readSecret, secretPath} from '../../source/storage/cluster-secret.ts';
+import {builtInNotice, nickOf, rememberReplicas, startAdvice} from '../cluster-flags.ts';
+import {dataAdvice} from '../cluster-probe.ts';
+import type {LocalReplicas} from '../local-replicas.ts';
 import {log} from '../output.ts';
+import {shutdownSignal} from '../shutdown.ts';
 import {replicaOf, undecidedMessages} from './cluster-view.ts';
 import {ConversationFile} from './conversation-file.ts';
 import {partOf} from './conversations.ts';
-import {FaultConsole, InputHistory, openInEditor, presentDemo, saveFile} from './fault-console.ts';
 import {searchHistory} from './history-search.ts';
+import {InputHistory} from './input-history-file.ts';
 import type {HistorySearch} from './message-search.ts';
-import type {TuiOptions} from './options.ts';
 import {ScreenController} from './screen-controller.ts';
-import {type Effect, initialUiState, startedLoad, type UiEvent, type UiState} from './state.ts';
+import {openInEditor, presentDemo, saveFile} from './side-actions.ts';
+import {type Effect, initialUiState, outcome, startedLoad, type UiEvent, type UiState} from './state.ts';
+import type {TerminalInput} from './terminal-input.ts';
 import {TerminalSession, terminalSize} from './terminal-session.tsx';
 import {conversationsAfterLeaving} from './update/conversations.ts';
 import {readMarksOf} from './update/read-marks.ts';
 import {isUserAction, UserActions} from './user-actions.ts';
+
+export type TuiOptions = {
+	/** What was typed since the start of the program. */
+	readonly input: TerminalInput;
+	readonly cluster: ClusterConfig;
+	readonly credentials: Credentials;
+	/** They have the flags, too. */
+	readonly replicas: LocalReplicas;
+	readonly isAscii: boolean;
+	/** False: bold and dim text only. */
+	readonly hasColor: boolean;
+	/** The chat starts the replicas after its first frame, if none answers. */
+	readonly initialView: 'chat' | 'monitor' | 'batch';
+	/** The load to show. The screen closes when it ends, and does not subscribe to the chat. */
+	readonly load?: RunningLoad;
+};
 
 /** Messages loaded at the start; older ones are loaded when the user scrolls back. */
 const initialMessageCount = 500;
@@ -40,76 +64,69 @@ const isHistoryUnused = ({conversation, conversations}: UiState): boolean =>
 	conversation === mainRoom &&
 	conversations.every(({name, anchor}) => name === conversation || anchor === null);
 
-/** Opens the full screen. Resolves with the exit code when the user quits. */
-export async function runTui(options: TuiOptions): Promise<number> {
-	const app = new App(options);
-	return app.run();
-}
-
-class App {
+/** The full screen on a real cluster: connects it with the terminal, the client, the monitor and the files. */
+export class App {
 	readonly #options: TuiOptions;
 	readonly #client: Client;
 	readonly #monitor: Monitor;
-	readonly #faultConsole: FaultConsole;
 	readonly #inputHistory = new InputHistory();
 	readonly #conversationFile: ConversationFile;
 	readonly #exit = Promise.withResolvers<void>();
 	readonly #session: Session;
 	readonly #actions: UserActions;
+	/** These two exist when `run` has read the input history. */
 	#screen: ScreenController | null = null;
 	#terminal: TerminalSession | null = null;
+	/** For fault commands; null without the cluster secret. */
+	#adminClient: AdminClient | null = null;
 	#search: AbortController | null = null;
 
 	constructor(options: TuiOptions) {
-		const {cluster, credentials, via, nick, replicas} = options;
+		const {cluster, credentials, replicas} = options;
+		const {via} = replicas.flags;
+		const nick = nickOf(replicas.flags, cluster);
 		this.#options = options;
 		this.#conversationFile = new ConversationFile(cluster, nick);
 		this.#client = new Client({
 			cluster,
 			credentials,
-			...(via === null ? {} : {via}),
+			...(via !== undefined && {via}),
 			onConnectionStatus: ({state, description, isDenied}) => {
 				if (state === 'online') void replicas.checkOwner().catch(this.#reportError);
 				if (isDenied && !this.#client.wasReached) this.#exit.reject(new UserError(description));
 			},
 			subscribeFrom: options.initialView === 'batch' ? null : {last: initialMessageCount},
-			onMismatch: reason => this.#screen?.dispatch({type: 'notice', text: safeLine(reason)}),
+			onMismatch: this.#notify,
 			onReplicas: known => rememberReplicas(cluster, known),
 		});
 		this.#session = this.#client.session(nick, {
 			onRenamed: (nick, takenNick) => this.#screen?.dispatch({type: 'renamed', nick, takenNick}),
 		});
 		this.#monitor = new Monitor({cluster, credentials});
-		this.#faultConsole = new FaultConsole({
-			clusterOf: () => this.#monitor.cluster,
-			monitor: this.#monitor.store,
-			replicas,
-			nick: () => this.#screen?.state.nick ?? nick,
-		});
 		this.#actions = new UserActions({
 			client: this.#client,
 			session: this.#session,
 			dispatch: event => this.#screen?.dispatch(event),
-			faults: this.#faultConsole.execution,
+			faults: {
+				monitor: this.#monitor.store,
+				restartAll: (ids, onStarted) => replicas.restartAll(ids, onStarted),
+				send: async (id, command) =>
+					this.#adminClient?.execute(id, command) ?? {
+						ok: false,
+						reason: 'no cluster secret: fault commands are not available',
+					},
+			},
 			startLoad: load =>
 				startLoad({...load, cluster, credentials, messageBytes: 100, timeoutMs: loadTimeoutMs}, runLoad),
 		});
 	}
 
+	/** Opens the screen. Resolves with the exit code when the user quits, or on shutdown. */
 	async run(): Promise<number> {
-		const {
-			cluster,
-			nick,
-			notice,
-			startAdvice,
-			isReadOnly,
-			isAscii,
-			hasColor,
-			initialView,
-			shutdownSignal,
-			startsReplicas,
-			load,
-		} = this.#options;
+		const {cluster, replicas, isAscii, hasColor, initialView, load} = this.#options;
+		const {readOnly: isReadOnly, isBuiltIn} = replicas.flags;
+		// Typed into the chat, a command for a shell would be a message.
+		const canRestart = initialView === 'chat' && !isReadOnly && this.#isOneMachine;
 		const screen = new ScreenController({
 			client: this.#client.store,
 			monitor: this.#monitor.store,
@@ -121,13 +138,13 @@ class App {
 				isAscii,
 				ownsReplicas: false,
 				faultsDisabledReason: 'still starting: try again in a moment',
-				startupStatus: startsReplicas ? 'looking' : null,
-				startAdvice,
+				startupStatus: initialView === 'chat' ? 'looking' : null,
+				startAdvice: canRestart ? '/restart starts them again' : startAdvice(cluster, replicas.flags),
 			},
 			initialState: {
 				...initialUiState({
 					...this.#conversationFile.read(),
-					nick,
+					nick: this.#session.nick,
 					view: initialView === 'chat' ? 'split' : initialView,
 					theme: hasColor ? 'dark' : 'mono',
 					inputHistory: await this.#inputHistory.read(),
@@ -135,12 +152,13 @@ class App {
 				...(load === undefined ? {} : {load: startedLoad(load)}),
 			},
 			size: terminalSize,
-			runEffect: effect => this.#runEffect(effect),
+			// Whatever fails beside the chat is reported there, and ends neither the screen nor the replicas.
+			runEffect: effect => void this.#perform(effect).catch(this.#reportError),
 			readTypedAhead: () => this.#terminal?.readTypedAhead(),
 			onError: error => this.#exit.reject(error),
 		});
 		this.#screen = screen;
-		if (notice !== null) screen.dispatch({type: 'notice', text: safeLine(notice)});
+		if (isBuiltIn) this.#notify(builtInNotice);
 		const quit = () => this.#exit.resolve();
 		shutdownSignal.addEventListener('abort', quit, {once: true});
 		if (shutdownSignal.aborted) quit();
@@ -173,23 +191,39 @@ class App {
 
 	/** Starts replicas if none answers. Rejects if that fails, which closes the screen. */
 	async #startReplicas(screen: ScreenController, opened: Promise<void>): Promise<void> {
-		const {replicas, startsReplicas} = this.#options;
+		const {replicas, initialView} = this.#options;
 		replicas.onChange(() => screen.updateInfo({ownsReplicas: replicas.stopAtEnd}));
 		let started: readonly ReplicaId[] = [];
 		// Also if another process was faster.
 		let isStarting = false;
-		if (startsReplicas) {
+		if (initialView === 'chat') {
 			await opened;
 			started = await replicas.start(line => {
 				isStarting = true;
 				screen.updateInfo({startupStatus: 'starting'});
-				screen.dispatch({type: 'notice', text: safeLine(line)});
+				this.#notify(line);
 			});
 		}
 
-		screen.updateInfo({faultsDisabledReason: await this.#faultConsole.open()});
+		screen.updateInfo({faultsDisabledReason: await this.#openAdminClient().catch(messageOf)});
 		if (isStarting) await this.#untilOnline(started);
 		screen.updateInfo({startupStatus: null});
+	}
+
+	/** Resolves with the reason why fault commands are not available, or null. */
+	async #openAdminClient(): Promise<string | null> {
+		const monitor = this.#monitor;
+		const {data} = this.#options.replicas.flags;
+		const secret = await readSecret(data);
+		if (secret === undefined) return `no ${secretPath(data)}: ${await dataAdvice(monitor.cluster)}`;
+		this.#adminClient = new AdminClient({
+			get cluster() {
+				return monitor.cluster;
+			},
+			secret,
+			nick: () => this.#session.nick,
+		});
+		return null;
 	}
 
 	/** Waits until this client and the monitor are connected to the replicas that were just started. */
@@ -223,55 +257,52 @@ class App {
 		if (sawDivergence) log(this.#monitor.store.agreement.description);
 		this.#client.close('quit before it was acknowledged: it may or may not be in the chat');
 		this.#monitor.close();
-		this.#faultConsole.close();
+		this.#adminClient?.close();
 		await this.#inputHistory.close();
 	}
 
 	/** For other devices of this user. If all replicas are on this machine, there are none. */
 	#tellReadMarks({state, input}: ScreenController): void {
-		if (this.#options.cluster.replicas.every(({host}) => isLoopback(host))) return;
-		this.#client.setReadMarks(readMarksOf(state, input));
+		if (!this.#isOneMachine) this.#client.setReadMarks(readMarksOf(state, input));
 	}
 
-	/** Whatever fails beside the chat is reported there, and ends neither the screen nor the replicas. */
-	#runEffect(effect: Effect): void {
-		void this.#perform(effect).catch(this.#reportError);
+	get #isOneMachine(): boolean {
+		return this.#options.cluster.replicas.every(({host}) => isLoopback(host));
 	}
 
-	readonly #reportError = (error: unknown): void =>
-		this.#screen?.dispatch({type: 'outcome', isOk: false, text: safeLine(messageOf(error))});
+	readonly #notify = (line: string): void => this.#screen?.dispatch({type: 'notice', text: safeLine(line)});
+	readonly #reportError = (error: unknown): void => this.#screen?.dispatch(outcome(false, messageOf(error)));
 
 	async #perform(effect: Effect): Promise<void> {
 		const {store} = this.#client;
+		const {replicas} = this.#options;
+		const screen = this.#screen!;
 		// A user who only watches the replicas is listed as present from the first message on.
-		if (effect.type === 'say') this.#tellPresence(this.#screen!);
+		if (effect.type === 'say') this.#tellPresence(screen);
 		if (isUserAction(effect)) return this.#actions.perform(effect);
 		switch (effect.type) {
 			case 'presence':
-				this.#tellPresence(this.#screen!);
+				this.#tellPresence(screen);
 				return this.#saveConversations();
 			case 'machines': {
-				const report = (line: string) => this.#screen?.dispatch({type: 'notice', text: safeLine(line)});
-				report(await this.#options.changeMachines(effect.change, report));
-				return;
+				const {changeMachines} = await import('../commands/machines.ts');
+				return this.#notify(await changeMachines(effect.change, replicas.flags, this.#notify));
 			}
 			case 'redact': {
 				const failure = await this.#client.changeMembers(effect, this.#session.nick);
 				if (failure) throw new Error(failure.reason);
-				this.#screen?.dispatch({
+				return screen.dispatch({
 					type: 'toast',
 					text: `the text of #${effect.position} is not in this chat any more`,
 				});
-				return;
 			}
 			case 'loadHistory':
-				return store.loadHistory(effect.position, effect.by, partOf(this.#screen!.state));
+				return store.loadHistory(effect.position, effect.by, partOf(screen.state));
 			case 'readMissed':
 				return this.#readMissed(effect);
 			case 'lookUp': {
 				const found = await store.read({slot: effect.slot, after: 0, by: 1, limit: 1});
-				this.#screen?.dispatch({type: 'slotFound', found});
-				return;
+				return screen.dispatch({type: 'slotFound', found});
 			}
 			case 'search':
 				return this.#searchHistory(effect.search);
@@ -280,7 +311,7 @@ class App {
 			case 'atEnd':
 				this.#search?.abort();
 				// Other rooms would have to load theirs again, and would lose their place.
-				if (isHistoryUnused(this.#screen!.state)) store.releaseHistory();
+				if (isHistoryUnused(screen.state)) store.releaseHistory();
 				return;
 			case 'forget':
 				return store.forget(effect.key);
@@ -291,10 +322,9 @@ class App {
 			case 'demo':
 				return this.#lendTerminal(() => presentDemo(effect.scenario, this.#options));
 			case 'save':
-				this.#screen?.dispatch(await saveFile(effect.path, effect.text));
-				return;
+				return screen.dispatch(await saveFile(effect.path, effect.text));
 			case 'quit':
-				if (effect.leavesReplicas) this.#options.replicas.leaveRunning();
+				if (effect.leavesReplicas) replicas.leaveRunning();
 				return this.#exit.resolve();
 			default:
 				return this.#terminal?.runEffect(effect);
@@ -302,7 +332,7 @@ class App {
 	}
 
 	#tellPresence({state: {away, nick, conversations}}: ScreenController): void {
-		if (this.#options.isReadOnly) return;
+		if (this.#options.replicas.flags.readOnly) return;
 		const rooms = conversations.map(({name}) => name).filter(name => name.startsWith('#'));
 		this.#client.setPresence([{nick, rooms, away}]);
 	}

@@ -2,7 +2,7 @@ import {mainRoom} from '../../source/chat/rooms.ts';
 import type {ChatMessage, ClientRequest} from '../../source/chat/types.ts';
 import type {ClientSnapshot} from '../../source/client/client-store.ts';
 import type {MonitorSnapshot} from '../../source/client/monitor-store.ts';
-import type {SafeText} from '../../source/common/safe-text.ts';
+import {type SafeText, safeLine} from '../../source/common/safe-text.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
 import {emptyMetrics, type LoadMetrics} from '../../source/load/load-metrics.ts';
 import type {MessageRange, Presence, ReplicaEvent} from '../../source/protocol/events.ts';
@@ -256,6 +256,13 @@ export type UiEvent =
 	| {readonly type: 'focusChange'; readonly hasFocus: boolean}
 	/** The draft as saved by the external editor. */
 	| {readonly type: 'edited'; readonly text: string};
+
+/** How something has ended that the user has asked for. */
+export const outcome = (isOk: boolean, text: string): UiEvent => ({
+	type: 'outcome',
+	isOk,
+	text: safeLine(text),
+});
 
 export type ConfirmedAction =
 	| {readonly type: 'fault'; readonly fault: Fault}

@@ -1,9 +1,12 @@
 import type {Client} from '../../source/client/client.ts';
 import type {Session} from '../../source/client/session.ts';
+import {messageOf} from '../../source/common/errors.ts';
+import type {Slot} from '../../source/consensus/index.ts';
 import type {RunningLoad} from '../../source/load/running-load.ts';
 import {formatLoadSummary} from '../load-summary.ts';
-import {type FaultExecution, outcome} from './fault-execution.ts';
-import type {Effect, UiEvent} from './state.ts';
+import {describeFault} from './fault-dialogs.ts';
+import {executeFault, type FaultAccess} from './fault-execution.ts';
+import {type Effect, outcome, type UiEvent} from './state.ts';
 
 const actionTypes = ['say', 'unsay', 'rename', 'fault', 'batch', 'stopBatch', 'connect'] as const;
 /** An effect that may change the log. */
@@ -15,7 +18,7 @@ type UserActionsOptions = {
 	readonly client: Pick<Client, 'moveTo' | 'session' | 'store'>;
 	readonly session: Session;
 	readonly dispatch: (event: UiEvent) => void;
-	readonly faults: FaultExecution;
+	readonly faults: FaultAccess;
 	readonly startLoad: (load: Pick<Effect & {type: 'batch'}, 'messages' | 'clients' | 'nick'>) => RunningLoad;
 };
 
@@ -28,6 +31,8 @@ export class UserActions {
 	readonly #options: UserActionsOptions;
 	/** Sends the second message behind a skipped slot: the first one waits, and all others of its session with it. */
 	#secondSession: Session | null = null;
+	/** The slot of the last skip from here that a leader has accepted. */
+	#skippedSlot: Slot | undefined;
 	#load: RunningLoad | null = null;
 
 	constructor(options: UserActionsOptions) {
@@ -40,7 +45,7 @@ export class UserActions {
 			case 'say': {
 				// Only behind the slot that was skipped from here. Any other hole may be the first message, which the second would pass.
 				const hole = client.store.getSnapshot().serviceState?.hole;
-				const isBlocked = hole != null && hole === faults.skippedSlot;
+				const isBlocked = hole != null && hole === this.#skippedSlot;
 				const second = isBlocked && session.hasPendingMessage ? this.#secondSession : null;
 				if (second !== null) this.#secondSession = null;
 				await (second ?? session).submit(action.text, action.target);
@@ -65,7 +70,13 @@ export class UserActions {
 					this.#secondSession = second;
 				}
 
-				return dispatch(await faults.execute(action.fault));
+				return executeFault(action.fault, faults).then(
+					({text, skippedSlot}) => {
+						this.#skippedSlot = skippedSlot ?? this.#skippedSlot;
+						dispatch(outcome(true, text));
+					},
+					error => dispatch(outcome(false, `${describeFault(action.fault)}: ${messageOf(error)}`)),
+				);
 			case 'batch':
 				return this.showLoad(startLoad(action));
 			case 'stopBatch':

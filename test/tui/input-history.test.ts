@@ -2,7 +2,8 @@ import {mkdtempSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:f
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {afterEach, beforeEach, expect, test} from '@jest/globals';
-import {InputHistory, openInEditor, saveFile} from '../../cli/tui/fault-console.ts';
+import {InputHistory} from '../../cli/tui/input-history-file.ts';
+import {openInEditor, saveFile} from '../../cli/tui/side-actions.ts';
 
 let state: string;
 beforeEach(() => {

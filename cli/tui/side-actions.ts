@@ -1,0 +1,64 @@
+import {spawn} from 'node:child_process';
+import {mkdtemp, readFile, rm, writeFile} from 'node:fs/promises';
+import {homedir, tmpdir} from 'node:os';
+import {join} from 'node:path';
+import {countOf} from '../../source/common/count-of.ts';
+import {messageOf} from '../../source/common/errors.ts';
+import {outcome, type UiEvent} from './state.ts';
+
+/** Writes a new file that only its owner can read. Fails if the file exists. */
+export async function saveFile(path: string, text: string): Promise<UiEvent> {
+	const expanded = path.startsWith('~/') ? join(homedir(), path.slice(2)) : path;
+	try {
+		await writeFile(expanded, text, {flag: 'wx', mode: 0o600});
+		return outcome(true, `wrote ${countOf(text.match(/^#/gm)?.length ?? 0, 'message')} to ${expanded}`);
+	} catch (error) {
+		const reason = (error as NodeJS.ErrnoException).code === 'EEXIST' ? 'the file exists' : messageOf(error);
+		return outcome(false, `cannot write ${expanded}: ${reason}`);
+	}
+}
+
+/** Edits a draft in the user's editor, which uses this terminal. Resolves when the editor has exited. */
+export async function openInEditor(
+	text: string,
+	{VISUAL, EDITOR}: Readonly<NodeJS.ProcessEnv> = process.env,
+): Promise<UiEvent> {
+	const editor = VISUAL || EDITOR || 'vi';
+	let directory: string | undefined;
+	try {
+		directory = await mkdtemp(join(tmpdir(), 'paxos-chat-draft-'));
+		const path = join(directory, 'draft.txt');
+		await writeFile(path, text, {mode: 0o600});
+		// Started by a shell, because the variable may contain arguments: EDITOR='code --wait'.
+		const code = await runInTerminal('/bin/sh', ['-c', `${editor} "$1"`, 'sh', path]);
+		if (code !== 0) throw new Error(`exit code ${code}`);
+		return {type: 'edited', text: await readFile(path, 'utf8')};
+	} catch (error) {
+		return outcome(false, `${editor}: ${messageOf(error)}; the draft is unchanged`);
+	} finally {
+		if (directory !== undefined) await rm(directory, {recursive: true, force: true});
+	}
+}
+
+/** `paxos-chat demo --watch`, on a cluster of its own. Resolves when the presentation is over. */
+export async function presentDemo(
+	scenario: string | null,
+	{isAscii, hasColor}: {readonly isAscii: boolean; readonly hasColor: boolean},
+): Promise<UiEvent> {
+	const args = ['demo', '--watch', ...(isAscii ? ['--ascii'] : []), ...(hasColor ? [] : ['--no-color'])];
+	const code = await runInTerminal(process.execPath, [
+		process.argv[1]!,
+		...args,
+		...(scenario === null ? [] : [scenario]),
+	]);
+	// The exit code does not tell FAIL from NOT SHOWN.
+	const notPassed = 'did not pass; the verdicts are in the terminal when you quit';
+	const result = code === 0 ? 'PASS' : code === 1 ? notPassed : 'ended early';
+	return outcome(code !== 1, `demo ${scenario ?? 'of all cases'}: ${result}`);
+}
+
+/** Resolves with the exit code; null after a signal. */
+const runInTerminal = (program: string, args: readonly string[]): Promise<number | null> =>
+	new Promise((resolve, reject) => {
+		spawn(program, args, {stdio: 'inherit'}).once('error', reject).once('exit', resolve);
+	});
