@@ -1,8 +1,8 @@
 import {suggestion} from '../../source/common/suggestion.ts';
+import {choice, replicaNumber} from './slash-commands/arguments.ts';
 import {chatCommands} from './slash-commands/chat.ts';
 import type {
 	Argument,
-	ArgumentKind,
 	Command,
 	CommandContext,
 	LineContext,
@@ -15,14 +15,14 @@ import {machineCommands} from './slash-commands/machines.ts';
 import {loadCommands, requestCommands} from './slash-commands/requests.ts';
 import {roomCommands} from './slash-commands/rooms.ts';
 import {paneCommands, searchCommands, viewCommands} from './slash-commands/views.ts';
-import type {UpdateResult} from './state.ts';
+import type {Completion, UpdateResult} from './state.ts';
 import {openMenu} from './update/display.ts';
 import {showNotice, withEffects} from './update/results.ts';
 
 const helpCommands = {
 	help: {
 		description: 'all commands and keys; or one command',
-		arguments: [{name: 'command', kind: 'command', isOptional: true}],
+		arguments: [{name: 'command', isOptional: true, choices: commandChoices}],
 		example: '/help kill',
 		aliases: ['keys'],
 		keys: {panes: ['?', '/'], anywhere: ['ctrl+g']},
@@ -69,6 +69,10 @@ export const commandOf = (name: SlashName): Command => slashCommands[name];
 export const argumentsOf = (name: SlashName): readonly Argument[] => commandOf(name).arguments ?? [];
 export const exampleOf = (name: SlashName): string => commandOf(name).example ?? `/${name}`;
 
+function commandChoices(): readonly Completion[] {
+	return slashNames.map(name => choice(name, commandOf(name).description));
+}
+
 /** The command with this name or alias, with or without a slash. */
 export function nameOf(text = ''): SlashName | undefined {
 	const word = text.replace(/^\//, '').toLowerCase();
@@ -112,7 +116,7 @@ export type ParsedInput =
 	| {readonly type: 'wrong'; readonly reason: string};
 
 /** Parses an entered line. `//` begins a message that starts with a slash. */
-export function parseInput(line: string, replicas: number): ParsedInput {
+export function parseInput(line: string, idLimit: number): ParsedInput {
 	if (!line.startsWith('/')) return {type: 'text', text: line};
 	if (line.startsWith('//')) return {type: 'text', text: line.slice(1)};
 	const trimmed = line.trim();
@@ -130,14 +134,14 @@ export function parseInput(line: string, replicas: number): ParsedInput {
 
 	const rest = trimmed.slice(word.length).trim();
 	return commandOf(name).asks && rest.endsWith('!')
-		? parseArguments(name, rest.slice(0, -1).trim(), replicas, {isTyped: true, skipConfirmation: true})
-		: parseArguments(name, rest, replicas, {isTyped: true});
+		? parseArguments(name, rest.slice(0, -1).trim(), idLimit, {isTyped: true, skipConfirmation: true})
+		: parseArguments(name, rest, idLimit, {isTyped: true});
 }
 
 function parseArguments(
 	name: SlashName,
 	text: string,
-	replicas: number,
+	idLimit: number,
 	how: Pick<ParsedValues, 'isTyped' | 'skipConfirmation'>,
 ): ParsedInput {
 	const numbers: Record<string, number> = {};
@@ -146,64 +150,27 @@ function parseArguments(
 	let ids: ParsedValues['ids'];
 	let rest = text;
 	for (const argument of argumentsOf(name)) {
-		const isRest = argument.kind === 'text' || argument.kind === 'replicas';
-		const value = isRest ? rest : (/^\S+/.exec(rest)?.[0] ?? '');
+		const value = argument.rest ? rest : (/^\S+/.exec(rest)?.[0] ?? '');
 		rest = rest.slice(value.length).trim();
 		if (value === '') {
 			if (argument.isOptional) continue;
 			return wrong(`${argument.name} is missing, as in ${exampleOf(name)}`);
 		}
 
-		if (argument.kind === 'replicas') {
+		if (argument.rest === 'replicas') {
+			const {expected, parse} = replicaNumber(idLimit);
 			const words = value.toLowerCase().split(/[\s,]+/);
-			const named = words.map(word => parseNumber('replica', word, replicas)!);
-			const wrongWord = words.find((word, index) => word !== 'all' && Number.isNaN(named[index]));
-			if (wrongWord !== undefined)
-				return wrong(`${wrongWord} is not ${expectedValue('replica', replicas)}, or all`);
-			ids = words.includes('all') ? 'all' : [...new Set(named)];
-			continue;
-		}
-
-		const number = parseNumber(argument.kind, value, replicas);
-		if (number === undefined) texts[argument.name] = value;
-		else if (Number.isNaN(number)) return wrong(`${value} is not ${expectedValue(argument.kind, replicas)}`);
-		else numbers[argument.name] = number;
+			const wrongWord = words.find(word => word !== 'all' && parse(word) === undefined);
+			if (wrongWord !== undefined) return wrong(`${wrongWord} is not ${expected}, or all`);
+			ids = words.includes('all') ? 'all' : [...new Set(words.map(word => parse(word)!))];
+		} else if (argument.number) {
+			const {expected, parse} = argument.number(idLimit);
+			const number = parse(value);
+			if (number === undefined) return wrong(`${value} is not ${expected}`);
+			numbers[argument.name] = number;
+		} else texts[argument.name] = value;
 	}
 
 	if (rest !== '') return wrong(`leave this out: ${rest}`);
 	return {type: 'command', name, values: {numbers, texts, ...(ids && {ids}), ...how}};
-}
-
-/** NaN for an invalid value; undefined if the argument is a text. */
-function parseNumber(kind: ArgumentKind, value: string, replicas: number): number | undefined {
-	switch (kind) {
-		case 'replica': {
-			const id = /^r?(\d{1,3})$/i.exec(value)?.[1];
-			return id !== undefined && Number(id) < replicas ? Number(id) : Number.NaN;
-		}
-		case 'slot':
-		case 'message':
-		case 'number':
-			return /^#?[1-9]\d{0,14}$/.test(value) ? Number(value.replace('#', '')) : Number.NaN;
-		case 'share': {
-			const share = /^(?:\d+(?:\.\d*)?|\.\d+)%?$/.test(value)
-				? Number.parseFloat(value) / (value.endsWith('%') ? 100 : 1)
-				: Number.NaN;
-			return share <= 1 ? share : Number.NaN;
-		}
-		case 'nick':
-		case 'room':
-		case 'text':
-		case 'command':
-		case 'scenario':
-		case 'setting':
-		case 'value':
-		case 'replicas':
-			return undefined;
-	}
-}
-
-function expectedValue(kind: ArgumentKind, replicas: number): string {
-	if (kind === 'replica') return `a replica: r0 to r${replicas - 1}`;
-	return kind === 'share' ? 'a share from 0 to 1, or from 0% to 100%' : 'a whole number from 1';
 }

@@ -7,6 +7,7 @@ import {participantsText, transcript} from '../panes/participants.ts';
 import {copySelection, plainChat} from '../update/clipboard.ts';
 import {openDialog} from '../update/confirmations.ts';
 import {say, showError, showNotice, withEffects, withToast} from '../update/results.ts';
+import {nickChoices, replicaChoices, replicaNumber, wholeNumber} from './arguments.ts';
 import type {Command} from './command.ts';
 
 /** Characters of a message in a question. */
@@ -16,7 +17,7 @@ const maxQuoted = 200;
 export const chatCommands = {
 	nick: {
 		description: 'change your nick',
-		arguments: [{name: 'name', kind: 'nick'}],
+		arguments: [{name: 'name', choices: nickChoices}],
 		example: '/nick alice',
 		isWrite: true,
 		run: ({state, input, texts}) => {
@@ -30,7 +31,7 @@ export const chatCommands = {
 	me: {
 		description: 'say what you do',
 		aliases: ['action'],
-		arguments: [{name: 'text', kind: 'text'}],
+		arguments: [{name: 'text', rest: 'text'}],
 		example: '/me waves',
 		isWrite: true,
 		run: ({state, texts}) => withEffects(state, say(state, `* ${state.nick} ${texts.text ?? ''}`)),
@@ -44,7 +45,7 @@ export const chatCommands = {
 	},
 	away: {
 		description: 'tell the others that you are away, until you write or repeat it',
-		arguments: [{name: 'reason', kind: 'text', isOptional: true}],
+		arguments: [{name: 'reason', rest: 'text', isOptional: true}],
 		example: '/away lunch',
 		isWrite: true,
 		run: ({state, input, texts: {reason}}) => {
@@ -60,13 +61,13 @@ export const chatCommands = {
 	edit: {
 		description: 'write in your own editor ($VISUAL, $EDITOR)',
 		keys: {line: ['ctrl+x']},
-		arguments: [{name: 'text', kind: 'text', isOptional: true}],
+		arguments: [{name: 'text', rest: 'text', isOptional: true}],
 		example: '/edit',
 		run: ({state, texts}) => withEffects(state, {type: 'edit', text: texts.text ?? state.line.text}),
 	},
 	save: {
 		description: 'write the loaded messages to a new file',
-		arguments: [{name: 'file', kind: 'text'}],
+		arguments: [{name: 'file', rest: 'text'}],
 		example: '/save chat.txt',
 		run: ({state, input, texts}) =>
 			withEffects(state, {type: 'save', path: texts.file ?? '', text: transcript(messagesIn(state, input))}),
@@ -82,7 +83,7 @@ export const chatCommands = {
 	},
 	redact: {
 		description: 'remove the text of a message from all logs, such as a password',
-		arguments: [{name: 'number', kind: 'number'}],
+		arguments: [{name: 'number', number: wholeNumber}],
 		example: '/redact 123',
 		asks: true,
 		isWrite: true,
@@ -107,7 +108,7 @@ export const chatCommands = {
 	},
 	connect: {
 		description: 'connect to another replica',
-		arguments: [{name: 'replica', kind: 'replica'}],
+		arguments: [{name: 'replica', number: replicaNumber, choices: (_, input) => replicaChoices(input)}],
 		example: '/connect r1',
 		refusal: ({input: {monitor}, numbers: {replica: id}}) =>
 			id === undefined || monitor.replicas.some(each => each.id === id && isUp(each))

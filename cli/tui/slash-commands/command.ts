@@ -2,8 +2,9 @@ import type {MessageKind} from '../../../source/chat/rooms.ts';
 import type {ClientSnapshot} from '../../../source/client/client-store.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import type {ReadRequest} from '../../../source/protocol/events.ts';
+import type {ArgumentType} from '../../argument-types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import type {UiState, UpdateResult} from '../state.ts';
+import type {Completion, UiState, UpdateResult} from '../state.ts';
 
 /**
  * Where a key has a meaning. `line`: views with an input line, where letters write. `panes`: all others, where letters act.
@@ -22,23 +23,20 @@ export type Place =
 	| 'menu'
 	| 'search';
 
-/** Decides how an argument is checked and completed. */
-export type ArgumentKind =
-	| 'replica'
-	/** Several, or `all`. */
-	| 'replicas'
-	| 'slot'
-	| 'share'
-	| 'nick'
-	| 'room'
-	| 'text'
-	| 'command'
-	| 'scenario'
-	| 'setting'
-	| 'value'
-	| 'message'
-	| 'number';
-export type Argument = {readonly name: string; readonly kind: ArgumentKind; readonly isOptional?: true};
+export type Argument = {
+	readonly name: string;
+	readonly isOptional?: true;
+	/** It is the rest of the line, and not one word. `replicas`: several ids, or `all`. */
+	readonly rest?: 'text' | 'replicas';
+	/** Makes it a number. Ids of replicas are below `idLimit`. */
+	readonly number?: (idLimit: number) => ArgumentType<number>;
+	/** What Tab offers. `earlier`: the arguments before this one. */
+	readonly choices?: (
+		state: UiState,
+		input: ScreenInput,
+		earlier: readonly string[],
+	) => readonly Completion[];
+};
 
 export type ParsedValues = {
 	/** Checked values by argument name: ids and slots as numbers, shares from 0 to 1. */

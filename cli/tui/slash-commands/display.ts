@@ -4,6 +4,7 @@ import type {UpdateResult} from '../state.ts';
 import {confirmQuit} from '../update/confirmations.ts';
 import {setMouse} from '../update/display.ts';
 import {showError, showNotice, withEffects, withToast} from '../update/results.ts';
+import {choice} from './arguments.ts';
 import type {Command, CommandContext} from './command.ts';
 
 /** Commands about this screen: settings, notices, quitting. */
@@ -11,8 +12,18 @@ export const displayCommands = {
 	set: {
 		description: `settings until you quit: ${settingNames.join(', ')}`,
 		arguments: [
-			{name: 'setting', kind: 'setting', isOptional: true},
-			{name: 'value', kind: 'value', isOptional: true},
+			{
+				name: 'setting',
+				isOptional: true,
+				choices: () =>
+					settingNames.map(name => ({...choice(name, settingOf(name).description), text: `${name} `})),
+			},
+			{
+				name: 'value',
+				isOptional: true,
+				choices: (_state, _input, [name = '']) =>
+					isSetting(name) ? settingOf(name).values.map(value => choice(value)) : [],
+			},
 		],
 		example: '/set time minutes',
 		run: changeSetting,

@@ -1,10 +1,23 @@
 import type {ReplicaId} from '../../../source/consensus/index.ts';
+import {probability} from '../../argument-types.ts';
 import {isUp, type ScreenInput, stateOf} from '../cluster-view.ts';
 import {type Fault, refusalOf} from '../fault-dialogs.ts';
 import {confirmFault} from '../update/confirmations.ts';
-import type {Command, CommandContext} from './command.ts';
+import {choice, replicaChoices, wholeNumber} from './arguments.ts';
+import type {Argument, Command, CommandContext} from './command.ts';
 
-const replicas = {name: 'replicas', kind: 'replicas', isOptional: true} as const;
+const replicas: Argument = {
+	name: 'replicas',
+	isOptional: true,
+	rest: 'replicas',
+	choices: (_, input) => [...replicaChoices(input), choice('all', 'all replicas')],
+};
+const share: Argument = {
+	name: 'share',
+	isOptional: true,
+	number: () => ({...probability, expected: `a share ${probability.expected}`}),
+	choices: () => [choice('10%'), choice('20%'), choice('50%'), choice('0%', 'none')],
+};
 
 const faultCommand = (
 	key: string,
@@ -48,7 +61,7 @@ export const faultCommands = {
 		'S',
 		{
 			description: 'make the leader skip a slot',
-			arguments: [{name: 'slot', kind: 'slot', isOptional: true}],
+			arguments: [{name: 'slot', number: wholeNumber, isOptional: true}],
 			example: '/skip',
 			hint: 'skip',
 			asks: true,
@@ -83,7 +96,7 @@ export const networkCommands = {
 		'L',
 		{
 			description: 'lose a share of the messages between replicas',
-			arguments: [{name: 'share', kind: 'share', isOptional: true}, replicas],
+			arguments: [share, replicas],
 			example: '/loss 10%',
 			asks: true,
 		},

@@ -3,7 +3,7 @@ import {openDialog} from '../update/confirmations.ts';
 import {withEffects} from '../update/results.ts';
 import type {Argument, Command, CommandContext} from './command.ts';
 
-const list = (name: string): Argument => ({name, kind: 'text'});
+const list = (name: string): Argument => ({name, rest: 'text'});
 const wordsOf = ({texts}: CommandContext, name: string): readonly string[] =>
 	texts[name]!.trim().split(/\s+/);
 

@@ -1,8 +1,10 @@
+import {safeLine} from '../../../source/common/safe-text.ts';
 import {type Effect, startedLoad, type UpdateResult} from '../state.ts';
 import {isRunning} from '../update/confirmations.ts';
 import {showView} from '../update/display.ts';
 import {withEffects, withToast} from '../update/results.ts';
-import type {Command, CommandContext} from './command.ts';
+import {choice, wholeNumber} from './arguments.ts';
+import type {Argument, Command, CommandContext} from './command.ts';
 
 const maxLoadMessages = 1_000_000;
 const maxLoadClients = 1000;
@@ -13,8 +15,8 @@ export const loadCommands = {
 	batch: {
 		description: `send ${defaultLoad.messages} messages from ${defaultLoad.clients} clients, or as many as you say`,
 		arguments: [
-			{name: 'messages', kind: 'number', isOptional: true},
-			{name: 'clients', kind: 'number', isOptional: true},
+			{name: 'messages', number: wholeNumber, isOptional: true},
+			{name: 'clients', number: wholeNumber, isOptional: true},
 		],
 		example: '/batch 20000 16',
 		isWrite: true,
@@ -24,11 +26,22 @@ export const loadCommands = {
 	},
 } as const satisfies Readonly<Record<string, Command>>;
 
+/** The id of an own message. Those in one of these states are offered. */
+const messageId = (...states: readonly string[]): Argument => ({
+	name: 'id',
+	isOptional: true,
+	number: wholeNumber,
+	choices: (_, {client}) =>
+		client.pending
+			.filter(({state}) => states.includes(state))
+			.map(({key, text, state}) => choice(String(key), `${state}: ${safeLine(text).slice(0, 40)}`)),
+});
+
 /** Commands about own messages that wait or have failed. */
 export const requestCommands = {
 	resend: {
 		description: 'send a failed message again, or all of them',
-		arguments: [{name: 'id', kind: 'message', isOptional: true}],
+		arguments: [messageId('failed')],
 		example: '/resend',
 		isWrite: true,
 		refusal: context =>
@@ -48,7 +61,7 @@ export const requestCommands = {
 	},
 	cancel: {
 		description: 'drop a message that was not sent yet, or failed; without an id all that failed',
-		arguments: [{name: 'id', kind: 'message', isOptional: true}],
+		arguments: [messageId('failed', 'queued')],
 		example: '/cancel',
 		refusal: refusalToCancel,
 		run: ({state, input, numbers: {id}}) => {

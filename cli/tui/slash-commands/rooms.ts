@@ -1,17 +1,23 @@
 import {type MessageKind, mainRoom, targetOf, toRoomName} from '../../../source/chat/rooms.ts';
 import {validateTarget} from '../../../source/protocol/target-validation.ts';
-import {roomLines, topicText} from '../conversations.ts';
+import {describeRoom, roomLines, roomNames, topicText} from '../conversations.ts';
 import {noticeLimit} from '../panes/messages.ts';
 import type {UpdateResult} from '../state.ts';
 import {leaveConversation, refusalToLeave, showConversation} from '../update/conversations.ts';
 import {say, showError, showNotice, withEffects} from '../update/results.ts';
+import {choice, nickChoices} from './arguments.ts';
 import type {Command, CommandContext, LineResult, LineState} from './command.ts';
 
 /** Commands about rooms and private conversations. */
 export const roomCommands = {
 	join: {
 		description: 'open a room, or go to it',
-		arguments: [{name: 'room', kind: 'room'}],
+		arguments: [
+			{
+				name: 'room',
+				choices: (_, {client}) => roomNames(client).map(name => choice(name, describeRoom(name, client))),
+			},
+		],
 		example: '/join #ops',
 		run: context => {
 			const {room = ''} = context.texts;
@@ -36,8 +42,8 @@ export const roomCommands = {
 		description: 'write privately; every replica stores it',
 		aliases: ['query'],
 		arguments: [
-			{name: 'nick', kind: 'nick'},
-			{name: 'text', kind: 'text', isOptional: true},
+			{name: 'nick', choices: nickChoices},
+			{name: 'text', rest: 'text', isOptional: true},
 		],
 		example: '/msg bob hello',
 		isWrite: true,
@@ -54,7 +60,7 @@ export const roomCommands = {
 	},
 	topic: {
 		description: 'show or set the topic; - removes it',
-		arguments: [{name: 'text', kind: 'text', isOptional: true}],
+		arguments: [{name: 'text', rest: 'text', isOptional: true}],
 		example: '/topic release on Friday',
 		run: ({state, input, texts: {text}}) => {
 			const {conversation} = state;

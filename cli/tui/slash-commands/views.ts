@@ -9,6 +9,7 @@ import {refusalOfView, searchOverlay, showView, togglePause} from '../update/dis
 import {sortByNextColumn, toggleIrregularOnly} from '../update/navigation.ts';
 import {showError, withEffects} from '../update/results.ts';
 import {find, findNext, jumpToMention, nextUnread} from '../update/scrolling.ts';
+import {choice, wholeNumber} from './arguments.ts';
 import type {Command} from './command.ts';
 
 const viewCommand = (view: View, description: string, more?: Pick<Command, 'aliases'>): Command => ({
@@ -23,14 +24,14 @@ export const viewCommands = {
 	monitor: viewCommand('monitor', 'the state of all replicas', {aliases: ['mon', 'replicas']}),
 	log: {
 		description: 'the logs of all replicas, slot by slot',
-		arguments: [{name: 'slot', kind: 'slot', isOptional: true}],
+		arguments: [{name: 'slot', number: wholeNumber, isOptional: true}],
 		example: '/log 12',
 		run: ({state, numbers}) =>
 			withEffects({...showView(state, 'log'), log: {slot: numbers.slot ?? null, isIrregularOnly: false}}),
 	},
 	events: {
 		description: 'what happened, and why',
-		arguments: [{name: 'filter', kind: 'text', isOptional: true}],
+		arguments: [{name: 'filter', rest: 'text', isOptional: true}],
 		example: '/events view',
 		run: ({state, texts}) =>
 			withEffects({...showView(state, 'events'), events: {filter: texts.filter ?? '', offset: 0}}),
@@ -46,7 +47,7 @@ export const viewCommands = {
 	load: viewCommand('batch', 'progress and result of /batch'),
 	demo: {
 		description: 'present the cases of the assignment, or one scenario, on a cluster of its own',
-		arguments: [{name: 'scenario', kind: 'scenario', isOptional: true}],
+		arguments: [{name: 'scenario', choices: () => scenarioNames.map(name => choice(name)), isOptional: true}],
 		example: '/demo skip-slot',
 		run: ({state, input, texts: {scenario}}) =>
 			scenario === undefined || scenarioNames.some(name => name === scenario)
@@ -101,7 +102,7 @@ export const searchCommands = {
 	},
 	search: {
 		description: 'find text in this conversation; again: the match before',
-		arguments: [{name: 'text', kind: 'text', isOptional: true}],
+		arguments: [{name: 'text', rest: 'text', isOptional: true}],
 		example: '/search leader',
 		keys: {line: ['ctrl+s']},
 		run: ({state, input, texts: {text}}) => {
@@ -119,7 +120,7 @@ export const searchCommands = {
 	},
 	goto: {
 		description: 'the message with this number',
-		arguments: [{name: 'number', kind: 'number'}],
+		arguments: [{name: 'number', number: wholeNumber}],
 		example: '/goto 12',
 		run: ({state, input, numbers}) => find(state, input, {type: 'position', position: numbers.number!}, -1),
 	},

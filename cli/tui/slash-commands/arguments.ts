@@ -1,0 +1,32 @@
+import {type ArgumentType, integer, replicaId} from '../../argument-types.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import type {Completion, UiState} from '../state.ts';
+
+/** A slot, a count, or the number of a message, which the chat shows as `#12`. */
+export const wholeNumber = (): ArgumentType<number> => ({
+	expected: 'a whole number from 1',
+	parse: text => integer(1, Number.MAX_SAFE_INTEGER).parse(text.replace(/^#/, '')),
+});
+
+export const replicaNumber = (idLimit: number): ArgumentType<number> => ({
+	expected: `a replica: r0 to r${idLimit - 1}`,
+	parse: text => replicaId(idLimit - 1).parse(text.toLowerCase()),
+});
+
+/** A completion that is listed as it is written. */
+export const choice = (text: string, description = ''): Completion => ({text, label: text, description});
+
+export const replicaChoices = ({monitor}: ScreenInput): readonly Completion[] =>
+	monitor.replicas.map(({id}) => choice(`r${id}`, `replica ${id}`));
+
+const maxNicks = 50;
+
+/** The people who have written lately, or are present. */
+export function nickChoices({ownNicks}: UiState, {client, info}: ScreenInput): readonly Completion[] {
+	const authors = client.messages
+		.slice(-300)
+		.toReversed()
+		.flatMap(each => (each.client === info.client ? [] : [each.nick]));
+	const present = (client.people ?? []).flatMap(({nick}) => (ownNicks.includes(nick) ? [] : [nick]));
+	return [...new Set([...authors, ...present])].slice(0, maxNicks).map(nick => choice(nick));
+}
