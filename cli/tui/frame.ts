@@ -247,7 +247,7 @@ function withOverlay(state: UiState, input: ScreenInput, base: BaseFrame): BaseF
 		const menu = menuRows(
 			overlay,
 			entriesOf(overlay, state, input),
-			entriesOf({...overlay, filter: ''}, state, input).length,
+			entriesOf({...overlay, query: ''}, state, input).length,
 			columns,
 			rows - 2,
 		);

@@ -1,4 +1,5 @@
 import {searchable} from '../../source/common/searchable.ts';
+import {emptyLine} from './line-editor.ts';
 import type {UiState} from './state.ts';
 
 const maxEntries = 1000;
@@ -7,8 +8,9 @@ const maxEntries = 1000;
 export const historyMatches = ({inputHistory}: UiState, query: string): readonly string[] =>
 	inputHistory.filter(text => searchable(text).includes(searchable(query))).toReversed();
 
-/** Adds an entry as the newest; an equal older one is removed. */
-export function withHistoryEntry(state: UiState, text: string): UiState {
+/** Empties the input line, and makes its text the newest entry; an equal older one is removed. */
+export function withLineInHistory(state: UiState): UiState {
+	const {text, killRing} = state.line;
 	const inputHistory = [...state.inputHistory.filter(each => each !== text), text].slice(-maxEntries);
-	return {...state, inputHistory, historyCursor: null};
+	return {...state, inputHistory, historyCursor: null, line: {...emptyLine, killRing}, popup: null};
 }

@@ -35,7 +35,7 @@ export type MenuEntry = {
  * comes last.
  */
 export function entriesOf(
-	{filter}: Overlay & {type: 'menu'},
+	{query: filter}: Overlay & {type: 'menu'},
 	state: UiState,
 	input: ScreenInput,
 ): readonly MenuEntry[] {

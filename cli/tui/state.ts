@@ -74,11 +74,7 @@ export type Completions = {
 
 export type Overlay =
 	| Dialog
-	| {
-			readonly type: 'menu';
-			readonly filter: string;
-			readonly index: number;
-	  }
+	| {readonly type: 'menu'; readonly query: string; readonly index: number}
 	| {
 			readonly type: 'search';
 			readonly scope: 'history' | 'chat';
@@ -232,7 +228,6 @@ export type UiEvent =
 	| {readonly type: 'paste'; readonly text: string}
 	/** The stores changed, or time passed. */
 	| {readonly type: 'news'}
-	| ConfirmedAction
 	| {readonly type: 'outcome'; readonly isOk: boolean; readonly text: SafeText}
 	/** A note for a few seconds, in the last line. */
 	| {readonly type: 'toast'; readonly text: string}

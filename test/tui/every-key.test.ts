@@ -71,7 +71,7 @@ const statesByPlace: Readonly<Record<Place, UiState>> = {
 	events: {...fullState, view: 'events'},
 	batch: {...fullState, view: 'batch', load},
 	dialog: stateAfter({...fullState, view: 'monitor'}, 'K'),
-	menu: {...fullState, overlay: {type: 'menu', filter: 'r', index: 5}},
+	menu: {...fullState, overlay: {type: 'menu', query: 'r', index: 5}},
 	search: {...fullState, overlay: searching},
 };
 /** Keys that need another state to have an effect. */

@@ -189,7 +189,7 @@ describe('the list of commands', () => {
 		});
 		const {state} = press(uiStateOf(), "ctrl+g 'goto' enter", size);
 		expect([state.overlay, state.toast?.text]).toMatchObject([
-			{filter: 'goto '},
+			{query: 'goto '},
 			'type the rest, as in /goto 12',
 		]);
 	});

@@ -82,7 +82,7 @@ export function menuRows(
 	});
 	// The last entries may be chosen: then the first row gives way.
 	const hiddenRows = menu.index - from > inner / 2 ? Math.max(0, rows.length - inner) : 0;
-	const filter: Row = [span(' > ', 'dim'), span(menu.filter, 'bold'), span(' ', 'inverse')];
+	const filter: Row = [span(' > ', 'dim'), span(menu.query, 'bold'), span(' ', 'inverse')];
 	return drawBox(
 		{
 			title: [span('Commands and keys', 'bold')],

@@ -5,7 +5,7 @@ import {isUp} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
 import {participantsText, transcript} from '../panes/participants.ts';
 import {copySelection, plainChat} from '../update/clipboard.ts';
-import {openDialog} from '../update/confirmations.ts';
+import {ask} from '../update/confirmations.ts';
 import {say, showError, showNotice, withEffects, withToast} from '../update/results.ts';
 import {nickChoices, replicaChoices, replicaNumber, wholeNumber} from './arguments.ts';
 import type {Command} from './command.ts';
@@ -90,20 +90,16 @@ export const chatCommands = {
 		refusal: ({input}) => input.info.faultsDisabledReason,
 		run({state, input, numbers, skipConfirmation}) {
 			const position = numbers.number!;
-			const effect = {type: 'redact', position} as const;
-			if (skipConfirmation) return withEffects(state, effect);
 			const message = input.client.messages.find(each => each.position === position);
-			return openDialog(state, {
-				title: `Remove the text of #${position}?`,
-				lines: [
-					message
-						? `${safeNick(message.nick)}: ${safeLine(message.text).slice(0, maxQuoted)}`
-						: 'This message is not loaded here, or it is private.',
-					'It disappears from all logs and screens. Somebody may have read or copied it: change a password in any case.',
-				],
-				confirmLabel: 'remove',
-				onConfirm: effect,
-			});
+			const title = `Remove the text of #${position}?`;
+			const lines = [
+				message
+					? `${safeNick(message.nick)}: ${safeLine(message.text).slice(0, maxQuoted)}`
+					: 'This message is not loaded here, or it is private.',
+				'It disappears from all logs and screens. Somebody may have read or copied it: change a password in any case.',
+			];
+			const onConfirm = {type: 'redact', position} as const;
+			return ask(state, {title, lines, confirmLabel: 'remove', onConfirm}, input, skipConfirmation);
 		},
 	},
 	connect: {

@@ -1,38 +1,28 @@
 import type {MachineChange} from '../../commands/machines.ts';
-import {openDialog} from '../update/confirmations.ts';
-import {withEffects} from '../update/results.ts';
-import type {Argument, Command, CommandContext} from './command.ts';
-
-const list = (name: string): Argument => ({name, rest: 'text'});
-const wordsOf = ({texts}: CommandContext, name: string): readonly string[] =>
-	texts[name]!.trim().split(/\s+/);
+import {ask} from '../update/confirmations.ts';
+import type {Command} from './command.ts';
 
 /** Asks, and then lets machines come or go; notices tell how far that is. */
 function machineCommand(
 	description: string,
 	example: string,
-	argument: Argument,
+	argumentName: string,
 	question: string,
 	read: (words: readonly string[]) => MachineChange,
 ): Command {
 	return {
 		description,
-		arguments: [argument],
+		arguments: [{name: argumentName, rest: 'text'}],
 		example,
 		asks: true,
 		isWrite: true,
 		refusal: ({input}) => input.info.faultsDisabledReason,
-		run(context) {
-			const {state, skipConfirmation} = context;
-			const words = wordsOf(context, argument.name);
-			const effect = {type: 'machines', change: read(words)} as const;
-			if (skipConfirmation) return withEffects(state, effect);
-			return openDialog(state, {
-				title: `${question} ${words.join(' ')}?`,
-				lines: [description, 'People go on chatting meanwhile.'],
-				confirmLabel: 'yes',
-				onConfirm: effect,
-			});
+		run({state, input, texts, skipConfirmation}) {
+			const words = texts[argumentName]!.split(/\s+/);
+			const title = `${question} ${words.join(' ')}?`;
+			const lines = [description, 'People go on chatting meanwhile.'];
+			const onConfirm = {type: 'machines', change: read(words)} as const;
+			return ask(state, {title, lines, confirmLabel: 'yes', onConfirm}, input, skipConfirmation);
 		},
 	};
 }
@@ -42,21 +32,21 @@ export const machineCommands = {
 	add: machineCommand(
 		'add machines as replicas: two at a time, so that one more may fail',
 		'/add dog.example.org:7100 eel.example.org:7100',
-		list('addresses'),
+		'addresses',
 		'Add',
 		addresses => ({leaving: [], addresses}),
 	),
 	remove: machineCommand(
 		'let replicas leave the cluster, two at a time',
 		'/remove r3 r4',
-		list('replicas'),
+		'replicas',
 		'Remove',
 		leaving => ({leaving, addresses: []}),
 	),
 	replace: machineCommand(
 		'let another machine take the place of a replica',
 		'/replace r2 dog.example.org:7100',
-		list('replica and address'),
+		'replica and address',
 		'Replace',
 		// Also as in a shell: r2=dog.example.org:7100
 		words => {

@@ -1,7 +1,7 @@
 import {otherClientCount, type ScreenInput, undecidedMessages} from '../cluster-view.ts';
 import {confirmationOf, describeFault, type Fault, possiblePart} from '../fault-dialogs.ts';
-import {withHistoryEntry} from '../input-history.ts';
-import {emptyLine, insert} from '../line-editor.ts';
+import {withLineInHistory} from '../input-history.ts';
+import {insert} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
 import {
 	type ConfirmedAction,
@@ -11,33 +11,44 @@ import {
 	type UiState,
 	type UpdateResult,
 } from '../state.ts';
-import {showView} from './display.ts';
-import {maxNotices, showError, withEffects, withNotice, withToast} from './results.ts';
+import {showChat, showView} from './display.ts';
+import {maxNotices, showError, withEffects, withLine, withNotice, withToast} from './results.ts';
 
 const quitConfirmMs = 2000;
 
-/** Opens a dialog with Cancel selected, so that Enter alone does nothing. */
-export const openDialog = (state: UiState, dialog: Omit<Dialog, 'type' | 'selectedButton'>): UpdateResult =>
-	withEffects({
+type Question = Omit<Dialog, 'type' | 'selectedButton'>;
+
+/**
+ * Opens a dialog with Cancel selected, so that Enter alone does nothing. `isConfirmed` runs its action at once instead,
+ * unless the service would stop.
+ */
+export function ask(
+	state: UiState,
+	question: Question,
+	input: ScreenInput,
+	isConfirmed = false,
+): UpdateResult {
+	if (isConfirmed && !question.stopsService) return runConfirmed(state, question.onConfirm, input);
+	return withEffects({
 		...state,
 		toast: null,
-		overlay: {type: 'dialog', selectedButton: 'cancel', ...dialog},
+		overlay: {type: 'dialog', selectedButton: 'cancel', ...question},
 	});
+}
 
 export const cancelDialog = (state: UiState, input: ScreenInput): UpdateResult =>
 	withEffects({...withToast(state, 'cancelled', input), overlay: null});
 
-/** Asks for confirmation of a fault. `skipConfirmation` starts it at once, unless the service would stop. */
+/** Asks about a fault, or says why it cannot be injected. */
 export function confirmFault(
 	state: UiState,
 	fault: Fault,
 	input: ScreenInput,
-	skipConfirmation = false,
+	isConfirmed = false,
 ): UpdateResult {
 	const confirmation = confirmationOf(fault, input);
 	if ('refusal' in confirmation) return showError(state, confirmation.refusal, input);
-	if (skipConfirmation && !confirmation.stopsService) return startFault(state, fault, input);
-	return openDialog(state, {...confirmation, onConfirm: {type: 'fault', fault}});
+	return ask(state, {...confirmation, onConfirm: {type: 'fault', fault}}, input, isConfirmed);
 }
 
 /**
@@ -75,8 +86,7 @@ export function chooseReplicas(
 
 function startFault(state: UiState, asked: Fault, input: ScreenInput): UpdateResult {
 	const fault = possiblePart(asked, input);
-	const text = `${state.nick}: ${describeFault(fault)}`;
-	const withFault = withNotice(state, {at: input.now, text, isError: false});
+	const withFault = withNotice(state, `${state.nick}: ${describeFault(fault)}`, input);
 	const event = {at: input.now, replica: null, kind: 'command', text: describeFault(fault)} as const;
 	const localEvents = [...withFault.localEvents, event].slice(-maxNotices);
 	const next: UiState = {...withFault, localEvents, followsLeader: true};
@@ -88,18 +98,12 @@ function startFault(state: UiState, asked: Fault, input: ScreenInput): UpdateRes
  */
 export function interrupt(state: UiState, input: ScreenInput): UpdateResult {
 	if (state.line.text !== '' && showsChat(state.view)) {
-		const {text} = state.line;
-		const cleared = withHistoryEntry(
-			{...state, line: {...emptyLine, killRing: state.line.killRing}, popup: null},
-			text,
-		);
-		return withEffects(withToast(cleared, 'cleared; ↑ brings it back', input), {type: 'saveInput', text});
+		const cleared = withToast(withLineInHistory(state), 'cleared; ↑ brings it back', input);
+		return withEffects(cleared, {type: 'saveInput', text: state.line.text});
 	}
 
 	if (state.quitArmedUntil > input.now)
-		return dependentClientCount(state, input) === 0
-			? withEffects(state, {type: 'quit'})
-			: confirmQuit(state, input);
+		return ask(state, quitQuestion(state, input), input, dependentClientCount(state, input) === 0);
 	const undecided = undecidedMessages(input.client).length;
 	const stop = input.info.ownsReplicas ? ' and stops the replicas; /quit can leave them running' : '';
 	const warning = undecided === 0 ? stop : ` (${undecided} of your messages not decided yet)`;
@@ -133,11 +137,14 @@ function dependentClientCount({load}: UiState, input: ScreenInput): number {
 
 /** Quits. Asks first if own messages are undecided, or if replicas were started here: they can run on. */
 export const confirmQuit = (state: UiState, input: ScreenInput): UpdateResult =>
-	undecidedMessages(input.client).length === 0 && !input.info.ownsReplicas
-		? withEffects(state, {type: 'quit'})
-		: openDialog(state, quitQuestion(state, input));
+	ask(
+		state,
+		quitQuestion(state, input),
+		input,
+		undecidedMessages(input.client).length === 0 && !input.info.ownsReplicas,
+	);
 
-function quitQuestion(state: UiState, input: ScreenInput): Omit<Dialog, 'type' | 'selectedButton'> {
+function quitQuestion(state: UiState, input: ScreenInput): Question {
 	const undecided = undecidedMessages(input.client).length;
 	const others = dependentClientCount(state, input);
 	const {ownsReplicas} = input.info;
@@ -166,11 +173,10 @@ export function runConfirmed(state: UiState, confirmed: ConfirmedAction, input: 
 	switch (confirmed.type) {
 		case 'fault':
 			return startFault(state, confirmed.fault, input);
-		case 'insert': {
-			const line = insert({...state.line, lastEdit: 'other'}, confirmed.text);
-			const shown = showsChat(state.view) ? state : showView(state, state.chatView);
-			return withEffects({...shown, line, historyCursor: null, popup: null});
-		}
+		case 'insert':
+			return withEffects(
+				withLine(showChat(state), insert({...state.line, lastEdit: 'other'}, confirmed.text)),
+			);
 		case 'machines':
 		case 'redact':
 		case 'quit':

@@ -2,9 +2,9 @@ import {mainRoom} from '../../../source/chat/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser} from '../conversations.ts';
-import {geometry} from '../layout.ts';
 import {mentions} from '../message-search.ts';
 import {unreadCount} from '../panes/messages.ts';
+import {showsChat} from '../screen-size.ts';
 import {
 	type Conversation,
 	newConversation,
@@ -13,8 +13,8 @@ import {
 	type UiState,
 	type UpdateResult,
 } from '../state.ts';
-import {showView} from './display.ts';
-import {showError, stopSearch, withEffects, withToast} from './results.ts';
+import {showChat} from './display.ts';
+import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
 
 /** All conversations, the shown one as it would be after leaving it: what was visible is read. */
 export function conversationsAfterLeaving(state: UiState, input: ScreenInput): readonly Conversation[] {
@@ -39,11 +39,11 @@ export const isReading = (state: UiState, input: ScreenInput): boolean =>
 	state.anchor === null &&
 	state.hasTerminalFocus !== false &&
 	input.now - (state.lastUse?.at ?? input.now) < maxIdleMs &&
-	geometry(state, input).chat !== null;
+	showsChat(state.view);
 
 /** Shows a conversation where it was left, and opens it if it is not open. */
 export function showConversation(state: UiState, name: string, input: ScreenInput): UpdateResult {
-	const visible = geometry(state, input).chat === null ? showView(state, state.chatView) : state;
+	const visible = showChat(state);
 	if (name === state.conversation) return withEffects(visible);
 	const conversations = conversationsAfterLeaving(state, input);
 	const known = conversations.find(each => each.name === name);
@@ -92,11 +92,11 @@ export function refusalToLeave({conversation, ownNicks}: UiState, {client}: Scre
 export function leaveConversation(state: UiState, input: ScreenInput): UpdateResult {
 	const {conversation, conversations} = state;
 	const index = conversations.findIndex(({name}) => name === conversation);
-	const shown = showConversation(state, conversations[index - 1]!.name, input);
-	return withEffects(
-		{...shown.state, conversations: shown.state.conversations.filter(({name}) => name !== conversation)},
-		...shown.effects,
-		{type: 'presence'},
+	return andThen(showConversation(state, conversations[index - 1]!.name, input), shown =>
+		withEffects(
+			{...shown, conversations: shown.conversations.filter(({name}) => name !== conversation)},
+			{type: 'presence'},
+		),
 	);
 }
 

@@ -5,7 +5,7 @@ import {showError, withEffects, withToast} from './results.ts';
 
 export const openMenu = (state: UiState): UiState => ({
 	...state,
-	overlay: {type: 'menu', filter: '', index: 0},
+	overlay: {type: 'menu', query: '', index: 0},
 });
 
 export const searchOverlay = (scope: 'history' | 'chat', {anchor}: UiState): Overlay => ({
@@ -29,6 +29,9 @@ export function showView(state: UiState, view: View): UiState {
 		firstUnread: hasRead ? null : state.firstUnread,
 	};
 }
+
+export const showChat = (state: UiState): UiState =>
+	showsChat(state.view) ? state : showView(state, state.chatView);
 
 /** Why there is nothing to show in a view; null if there is. */
 export function refusalOfView(view: View, {load}: UiState, {info}: ScreenInput): string | null {

@@ -3,7 +3,7 @@ import {acceptCompletion, completionsFor} from '../completion.ts';
 import {historyMatches} from '../input-history.ts';
 import {type Edit, edits, moveRow, withText} from '../line-editor.ts';
 import type {UiState, UpdateResult} from '../state.ts';
-import {withEffects} from './results.ts';
+import {withEffects, withLine} from './results.ts';
 
 /** Offers the completions of the word at the cursor, if there are any. */
 export function withPopup(state: UiState, input: ScreenInput): UiState {
@@ -48,7 +48,7 @@ export function completeInput(state: UiState, input: ScreenInput): UpdateResult 
 	if (popup === null || (state.popup === null && popup.choices.length > 1))
 		return withEffects({...state, popup});
 	const line = acceptCompletion(state.line, popup.start, popup.choices[popup.index]!);
-	const completed: UiState = {...state, line, historyCursor: null, popup: null};
+	const completed = withLine(state, line);
 	const hasMore = line.text.startsWith('/') && line.text.endsWith(' ');
 	return withEffects(hasMore ? withPopup(completed, input) : completed);
 }

@@ -93,11 +93,11 @@ export function openEvent(state: UiState, input: ScreenInput): UpdateResult {
 }
 
 /** Looks up the slot that the log view shows, one at a time: the replicas report only the latest ones. */
-export function lookUpSlot({state, effects}: UpdateResult, input: ScreenInput): UpdateResult {
+export function lookUpSlot(state: UiState, input: ScreenInput): UpdateResult {
 	const slot = shownSlot(state, input);
 	const isShown = state.view === 'log' || state.view === 'monitor' || state.log.slot !== null;
 	const isReading = state.lookup?.found === null;
 	const isApplied = slot > 0 && slot <= (input.client.serviceState?.appliedSlot ?? 0);
-	if (!isShown || isReading || !isApplied || slot === state.lookup?.slot) return {state, effects};
-	return {state: {...state, lookup: {slot, found: null}}, effects: [...effects, {type: 'lookUp', slot}]};
+	if (!isShown || isReading || !isApplied || slot === state.lookup?.slot) return withEffects(state);
+	return withEffects({...state, lookup: {slot, found: null}}, {type: 'lookUp', slot});
 }

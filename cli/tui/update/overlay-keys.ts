@@ -1,4 +1,5 @@
 import {idLimitOf, type ScreenInput} from '../cluster-view.ts';
+import {historyMatches} from '../input-history.ts';
 import {entriesOf, isNamed} from '../menu.ts';
 import type {Place} from '../slash-commands/command.ts';
 import {argumentsOf, commandOf, exampleOf, parseInput} from '../slash-commands.ts';
@@ -8,7 +9,7 @@ import {cancelDialog, runConfirmed} from './confirmations.ts';
 import {acceptSearch, completeInput, moveCompletion} from './input.ts';
 import {type Binding, commandBindings, type KeyTable, plainBindings, toBindings} from './keys.ts';
 import {showError, stopSearch, withEffects, withToast} from './results.ts';
-import {moveSearch, updateSearch} from './scrolling.ts';
+import {editQuery, findNext} from './scrolling.ts';
 import {enterPopup, runCommand, submitInput} from './submit.ts';
 
 /** Keys of what is open above a view. */
@@ -36,16 +37,16 @@ const keyTable: KeyTable = {
 	menu: [
 		[['enter'], 'run', runEntry, 'run'],
 		[['escape', 'ctrl+c', 'ctrl+g'], 'close', state => withEffects({...state, overlay: null}), 'close'],
-		[['up', 'ctrl+p'], 'up', (state, input) => moveInMenu(state, input, -1)],
-		[['down', 'ctrl+n'], 'down', (state, input) => moveInMenu(state, input, 1)],
-		[['pageup'], 'a page up', (state, input) => moveInMenu(state, input, -input.rows / 2)],
-		[['pagedown'], 'a page down', (state, input) => moveInMenu(state, input, input.rows / 2)],
+		[['up', 'ctrl+p'], 'up', (state, input) => moveInList(state, input, -1)],
+		[['down', 'ctrl+n'], 'down', (state, input) => moveInList(state, input, 1)],
+		[['pageup'], 'a page up', (state, input) => moveInList(state, input, -input.rows / 2)],
+		[['pagedown'], 'a page down', (state, input) => moveInList(state, input, input.rows / 2)],
 		[['backspace', 'ctrl+h'], 'delete', deleteCharacter],
 	],
 	search: [
 		[['enter'], 'take it', acceptSearch, 'take it'],
-		[['up', 'ctrl+r', 'ctrl+s'], 'the match before', (state, input) => moveSearch(state, input, 1), 'older'],
-		[['down', 'ctrl+n'], 'the match after', (state, input) => moveSearch(state, input, -1), 'newer'],
+		[['up', 'ctrl+r', 'ctrl+s'], 'the match before', (state, input) => moveInList(state, input, 1), 'older'],
+		[['down', 'ctrl+n'], 'the match after', (state, input) => moveInList(state, input, -1), 'newer'],
 		[['escape', 'ctrl+c', 'ctrl+g'], 'close', closeSearch, 'close'],
 		[['backspace', 'ctrl+h'], 'delete', deleteCharacter],
 	],
@@ -93,20 +94,17 @@ function pressButton(state: UiState, input: ScreenInput): UpdateResult {
 }
 
 function deleteCharacter(state: UiState, input: ScreenInput): UpdateResult {
-	const {overlay} = state;
-	const withoutLast = (text: string) => graphemesOf(text).slice(0, -1).join('');
-	if (overlay?.type === 'menu')
-		return withEffects({...state, overlay: {...overlay, filter: withoutLast(overlay.filter), index: 0}});
-	if (overlay?.type === 'search')
-		return updateSearch(state, {...overlay, query: withoutLast(overlay.query), index: 0}, input);
-	return withEffects(state);
+	return editQuery(state, query => graphemesOf(query).slice(0, -1).join(''), input);
 }
 
-function moveInMenu(state: UiState, input: ScreenInput, by: number): UpdateResult {
+/** Chooses a later entry of the list of commands, or an older match of a search; the other way if `by` is negative. */
+function moveInList(state: UiState, input: ScreenInput, by: number): UpdateResult {
 	const {overlay} = state;
-	if (overlay?.type !== 'menu') return withEffects(state);
-	const last = entriesOf(overlay, state, input).length - 1;
-	const index = Math.max(0, Math.min(last, overlay.index + Math.trunc(by)));
+	if (overlay === null || overlay.type === 'dialog') return withEffects(state);
+	if (overlay.type === 'search' && overlay.scope === 'chat') return findNext(state, input, by > 0 ? -1 : 1);
+	const list =
+		overlay.type === 'menu' ? entriesOf(overlay, state, input) : historyMatches(state, overlay.query);
+	const index = Math.max(0, Math.min(list.length - 1, overlay.index + Math.trunc(by)));
 	return withEffects({...state, overlay: {...overlay, index}});
 }
 
@@ -120,10 +118,10 @@ function runEntry(state: UiState, input: ScreenInput): UpdateResult {
 	if ('binding' in entry.run) return entry.run.binding.run(closed, input);
 	const {name, given} = entry.run;
 	// Somebody who has typed something else did not mean a fault.
-	if (overlay.index === 0 && commandOf(name).asks && !isNamed(overlay.filter, name))
+	if (overlay.index === 0 && commandOf(name).asks && !isNamed(overlay.query, name))
 		return showError(state, `type ${name} to do that`, input);
 	if (given === '' && argumentsOf(name).some(({isOptional}) => !isOptional)) {
-		const next: UiState = {...state, overlay: {...overlay, filter: `${name} `, index: 0}};
+		const next: UiState = {...state, overlay: {...overlay, query: `${name} `, index: 0}};
 		return withEffects(withToast(next, `type the rest, as in ${exampleOf(name)}`, input));
 	}
 

@@ -29,5 +29,5 @@ export function withPeople(state: UiState, {client, now}: ScreenInput): UiState 
 	const notices = isContinued ? state.notices.slice(0, -1) : state.notices;
 	// Somebody who came and went, or left and returned, needs no line.
 	if (text === '') return {...next, notices};
-	return withNotice({...next, notices}, {at: now, text, isError: false, people: {before, sinceMs}});
+	return withNotice({...next, notices}, text, {now}, {people: {before, sinceMs}});
 }

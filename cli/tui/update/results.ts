@@ -1,5 +1,6 @@
 import {type MessageKind, targetOf} from '../../../source/chat/rooms.ts';
 import type {ScreenInput} from '../cluster-view.ts';
+import type {Line} from '../line-editor.ts';
 import type {Effect, Notice, UiState, UpdateResult} from '../state.ts';
 
 const toastMs = 4000;
@@ -9,6 +10,23 @@ export const maxNotices = 300;
 export const withEffects = (state: UiState, ...effects: readonly Effect[]): UpdateResult => ({
 	state,
 	effects,
+});
+
+/** Goes on with the state of a result, and keeps its effects. */
+export function andThen(
+	{state, effects}: UpdateResult,
+	step: (state: UiState) => UpdateResult,
+): UpdateResult {
+	const next = step(state);
+	return {state: next.state, effects: [...effects, ...next.effects]};
+}
+
+/** Changes the input line. That ends the browsing of earlier input, and closes the completions. */
+export const withLine = (state: UiState, line: Line): UiState => ({
+	...state,
+	line,
+	historyCursor: null,
+	popup: null,
 });
 
 export const stopSearch = (state: UiState): UpdateResult =>
@@ -33,16 +51,11 @@ export const showError = (state: UiState, text: string, clock: Clock): UpdateRes
 	withEffects(withToast(state, text, clock, true));
 
 /** Adds a line to the chat that only this screen shows, below the last message. */
-export const withNotice = (
-	state: UiState,
-	notice: Omit<Notice, 'afterPosition' | 'conversation'>,
-): UiState => ({
-	...state,
-	notices: [
-		...state.notices,
-		{...notice, afterPosition: state.lastPosition, conversation: state.conversation},
-	].slice(-maxNotices),
-});
+export function withNotice(state: UiState, text: string, {now}: Clock, more?: Partial<Notice>): UiState {
+	const {lastPosition: afterPosition, conversation} = state;
+	const notice = {afterPosition, conversation, at: now, text, isError: false, ...more};
+	return {...state, notices: [...state.notices, notice].slice(-maxNotices)};
+}
 
-export const showNotice = (state: UiState, text: string, {now}: Clock): UpdateResult =>
-	withEffects(withNotice(state, {at: now, text, isError: false, kind: 'answer'}));
+export const showNotice = (state: UiState, text: string, clock: Clock): UpdateResult =>
+	withEffects(withNotice(state, text, clock, {kind: 'answer'}));

@@ -2,13 +2,12 @@ import {indexOfPosition, isOmission, isUnloaded} from '../../../source/client/me
 import {searchable} from '../../../source/common/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn} from '../conversations.ts';
-import {historyMatches} from '../input-history.ts';
 import {geometry} from '../layout.ts';
 import {type HistorySearch, matches, type SearchGoal} from '../message-search.ts';
 import {MessageList} from '../panes/messages.ts';
-import type {Overlay, UiState, UpdateResult} from '../state.ts';
+import type {UiState, UpdateResult} from '../state.ts';
 import {showConversation} from './conversations.ts';
-import {showError, stopSearch, withEffects, withToast} from './results.ts';
+import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
 
 /** Scrolls the chat by rows or pages. Messages that are not here are loaded before they would be visible. */
 export function scroll(state: UiState, input: ScreenInput, by: number, isPage: boolean): UpdateResult {
@@ -69,16 +68,11 @@ export function nextUnread(state: UiState, input: ScreenInput): number | string 
 	return (unread.find(({isMentioned}) => isMentioned) ?? unread[0])?.name;
 }
 
-/** Scrolls to the next match of `searchText`, up or down from a position. Null: from the end of the chat. */
-export const findNext = (
-	state: UiState,
-	input: ScreenInput,
-	by: -1 | 1,
-	from = state.foundPosition,
-): UpdateResult =>
+/** Scrolls to the next match of `searchText`, up or down from the one that was found, or from the end of the chat. */
+export const findNext = (state: UiState, input: ScreenInput, by: -1 | 1): UpdateResult =>
 	state.searchText === ''
 		? showError(state, 'nothing to find: Ctrl+S first', input)
-		: find(state, input, {type: 'text', text: state.searchText}, by, from);
+		: find(state, input, {type: 'text', text: state.searchText}, by);
 
 /** Scrolls to a message. What is not here is searched in the whole chat: that takes a while, and ends with `found`. */
 export function find(
@@ -165,25 +159,12 @@ function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
 const privateText = (position: number): string =>
 	`#${position} is a private message between others, or from before this log`;
 
-type SearchOverlay = Overlay & {type: 'search'};
-
-/** Applies a changed query. The chat is searched on every keystroke. */
-export function updateSearch(state: UiState, overlay: SearchOverlay, input: ScreenInput): UpdateResult {
-	if (overlay.scope === 'history') return withEffects({...state, overlay});
+/** Changes the query of the list of commands, or of a search. The chat is searched on every keystroke. */
+export function editQuery(state: UiState, edit: (query: string) => string, input: ScreenInput): UpdateResult {
+	if (state.overlay === null || state.overlay.type === 'dialog') return withEffects(state);
+	const overlay = {...state.overlay, query: edit(state.overlay.query), index: 0};
+	if (overlay.type === 'menu' || overlay.scope === 'history') return withEffects({...state, overlay});
 	const searchText = searchable(overlay.query);
-	const {state: stopped, effects} = stopSearch({...state, overlay, searchText, foundPosition: null});
-	if (searchText === '') return {state: stopped, effects};
-	const found = findNext(stopped, input, -1, null);
-	return {state: found.state, effects: [...effects, ...found.effects]};
-}
-
-export function moveSearch(state: UiState, input: ScreenInput, by: -1 | 1): UpdateResult {
-	const {overlay} = state;
-	if (overlay?.type !== 'search') return withEffects(state);
-	if (overlay.scope === 'chat') return findNext(state, input, by > 0 ? -1 : 1);
-	const count = historyMatches(state, overlay.query).length;
-	return withEffects({
-		...state,
-		overlay: {...overlay, index: Math.max(0, Math.min(count - 1, overlay.index + by))},
-	});
+	const stopped = stopSearch({...state, overlay, searchText, foundPosition: null});
+	return searchText === '' ? stopped : andThen(stopped, next => findNext(next, input, -1));
 }

@@ -15,13 +15,13 @@ import {
 	stateOf,
 } from '../cluster-view.ts';
 import {entriesIn, isByUser, messagesIn} from '../conversations.ts';
-import {geometry} from '../layout.ts';
+import {showsChat} from '../screen-size.ts';
 import type {Effect, LocalEvent, UiState, UpdateResult} from '../state.ts';
 import {followQuestion} from './confirmations.ts';
 import {findMention, isReading, withMissed, withUnread} from './conversations.ts';
 import {withPeople} from './people.ts';
 import {withReadElsewhere} from './read-marks.ts';
-import {maxNotices, withNotice} from './results.ts';
+import {andThen, maxNotices, withNotice} from './results.ts';
 import {beginWaitingSearch} from './scrolling.ts';
 
 /** Earlier messages are loaded until they fill the screen, or up to this number, with those of other rooms. */
@@ -53,10 +53,9 @@ export function onStoreUpdate(state: UiState, input: ScreenInput): UpdateResult 
 	next = withReadElsewhere(next, input);
 	next = withReplicaStates(withReplicaEvents(withLogEnd(next, input), input), input);
 	if (input.monitor.agreement.state === 'diverged' && !state.sawDivergence) {
-		next = withNotice(
-			{...next, sawDivergence: true},
-			{at: input.now, text: input.monitor.agreement.description, isError: true},
-		);
+		next = withNotice({...next, sawDivergence: true}, input.monitor.agreement.description, input, {
+			isError: true,
+		});
 		effects.push({type: 'bell'});
 	}
 
@@ -69,11 +68,8 @@ export function onStoreUpdate(state: UiState, input: ScreenInput): UpdateResult 
 	)
 		effects.push({type: 'loadHistory', position: gap.position + 1, by: -1});
 	if (next.followsLeader) next = {...next, selectedReplica: leaderOrOther(next.selectedReplica, input)};
-	const begun = beginWaitingSearch(
-		withPeople(withConnection(followQuestion(next, input), input), input),
-		input,
-	);
-	return {state: begun.state, effects: [...effects, ...begun.effects]};
+	next = withPeople(withConnection(followQuestion(next, input), input), input);
+	return andThen({state: next, effects}, updated => beginWaitingSearch(updated, input));
 }
 
 /** The leader; without one this replica if it is up, or else another one that is. */
@@ -105,8 +101,8 @@ function withLogEnd(state: UiState, {client, monitor, now}: ScreenInput): UiStat
  * When the terminal loses the focus, the visible chat counts as read, and later messages as unread. When it
  * gets the focus back, the unread line stays until the user submits something.
  */
-export function onFocusChange(state: UiState, hasFocus: boolean, input: ScreenInput): UiState {
-	const hasRead = !hasFocus && state.anchor === null && geometry(state, input).chat !== null;
+export function onFocusChange(state: UiState, hasFocus: boolean): UiState {
+	const hasRead = !hasFocus && state.anchor === null && showsChat(state.view);
 	return {...state, hasTerminalFocus: hasFocus, firstUnread: hasRead ? null : state.firstUnread};
 }
 
@@ -191,9 +187,6 @@ function withConnection(state: UiState, {client, info, now}: ScreenInput): UiSta
 	if (state.lastConnectionDescription === '' && connectionState !== 'online' && isExpected) return state;
 	const next = {...state, lastConnectionDescription: reported};
 	if (state.lastConnectionDescription === '' && !isOffline) return next;
-	return withNotice(next, {
-		at: now,
-		text: isOffline && !isDenied ? `${description}; ${info.startAdvice}` : description,
-		isError: connectionState === 'no quorum' || isOffline,
-	});
+	const text = isOffline && !isDenied ? `${description}; ${info.startAdvice}` : description;
+	return withNotice(next, text, {now}, {isError: connectionState === 'no quorum' || isOffline});
 }

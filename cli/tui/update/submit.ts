@@ -1,6 +1,5 @@
 import {idLimitOf, type ScreenInput} from '../cluster-view.ts';
-import {withHistoryEntry} from '../input-history.ts';
-import {emptyLine} from '../line-editor.ts';
+import {withLineInHistory} from '../input-history.ts';
 import type {ParsedValues} from '../slash-commands/command.ts';
 import {commandOf, parseInput, refusalOfCommand, type SlashName} from '../slash-commands.ts';
 import type {Effect, UiState, UpdateResult} from '../state.ts';
@@ -28,7 +27,8 @@ export function enterPopup(state: UiState, input: ScreenInput): UpdateResult {
 /** Sends the line as a message, or runs it as a command. If it is refused, it stays in the line to be corrected. */
 export function submitInput(state: UiState, input: ScreenInput): UpdateResult {
 	const {text} = state.line;
-	const refused = withHistoryEntry({...state, line: {...state.line, lastEdit: 'refused'}}, text);
+	const cleared = withLineInHistory(state);
+	const refused: UiState = {...cleared, line: {...state.line, lastEdit: 'refused'}, popup: state.popup};
 	if (text.trim() === '')
 		return state.anchor === null ? withEffects({...state, firstUnread: null}) : scrollToEnd(state);
 	// Readers see no empty rows above or below a message.
@@ -38,10 +38,6 @@ export function submitInput(state: UiState, input: ScreenInput): UpdateResult {
 		return showError(refused, 'no chat is shown with --batch: only commands can be entered', input);
 	if (parsed.type === 'text' && input.info.isReadOnly)
 		return showError(refused, 'read-only: leave --read-only out to send messages', input);
-	const cleared = withHistoryEntry(
-		{...state, line: {...emptyLine, killRing: state.line.killRing}, popup: null},
-		text,
-	);
 	const storeInput: Effect = {type: 'saveInput', text};
 	if (parsed.type === 'text')
 		return withEffects(

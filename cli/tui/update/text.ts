@@ -7,11 +7,11 @@ import {insert} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
 import type {Dialog, UiState, UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
-import {chooseReplicas, openDialog, runConfirmed} from './confirmations.ts';
+import {ask, chooseReplicas} from './confirmations.ts';
 import {withPopup} from './input.ts';
 import {bindingOf} from './overlay-keys.ts';
-import {withEffects, withToast} from './results.ts';
-import {updateSearch} from './scrolling.ts';
+import {andThen, withEffects, withLine, withToast} from './results.ts';
+import {editQuery} from './scrolling.ts';
 
 /** A larger paste needs confirmation. */
 const maxPasteLines = 5;
@@ -20,23 +20,18 @@ const maxPasteCharacters = 1000;
 /** Printable characters that one read of the terminal returned. Where there is no input line, each of them is a key. */
 export function onText(state: UiState, text: string, input: ScreenInput): UpdateResult {
 	const {overlay} = state;
-	if (overlay?.type === 'menu')
-		return withEffects({...state, overlay: {...overlay, filter: overlay.filter + text, index: 0}});
 	if (overlay?.type === 'dialog') return onDialogText(state, overlay, text, input);
-	if (overlay?.type === 'search')
-		return updateSearch(state, {...overlay, query: overlay.query + text, index: 0}, input);
+	if (overlay !== null) return editQuery(state, query => query + text, input);
 	if (showsChat(state.view)) {
 		const line = insert(state.line, text);
 		const isCompletable = /^\/(?!\/)|(?:^|\s)@\S*$/.test(line.text.slice(0, line.cursor));
-		const next: UiState = {...state, line, historyCursor: null, popup: null};
+		const next = withLine(state, line);
 		return withEffects(isCompletable ? withPopup(next, input) : next);
 	}
 
 	const [key = '', ...rest] = graphemesOf(text);
 	const first = bindingOf(key, placesOf(state))?.run(state, input) ?? withEffects(state);
-	if (rest.length === 0) return first;
-	const next = onText(first.state, rest.join(''), input);
-	return {state: next.state, effects: [...first.effects, ...next.effects]};
+	return rest.length === 0 ? first : andThen(first, next => onText(next, rest.join(''), input));
 }
 
 export function onPaste(state: UiState, text: string, input: ScreenInput): UpdateResult {
@@ -44,11 +39,7 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 		return onText(state, safeLine(text.trim().split(/[\r\n]/)[0] ?? ''), input);
 	const pasted = text.replace(/[\r\n]+$/, '');
 	const lines = pasted.split(/\r\n?|\n/).length;
-	// A paste closes a dialog, and never confirms it.
-	const current: UiState = {...state, overlay: null};
-	if (lines <= maxPasteLines && pasted.length <= maxPasteCharacters)
-		return runConfirmed(current, {type: 'insert', text: pasted}, input);
-	return openDialog(current, {
+	const question = {
 		title: `Paste ${lines} lines?`,
 		lines: [
 			`${lines} lines, ${pasted.length} characters go into the line as one message.`,
@@ -60,8 +51,11 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 			'It is sent when you press Enter, not before.',
 		],
 		confirmLabel: 'paste',
-		onConfirm: {type: 'insert', text: pasted},
-	});
+		onConfirm: {type: 'insert', text: pasted} as const,
+	};
+	const isSmall = lines <= maxPasteLines && pasted.length <= maxPasteCharacters;
+	// A paste closes a dialog, and never confirms it.
+	return ask({...state, overlay: null}, question, input, isSmall);
 }
 
 /** Letters never confirm. In a question about replicas, a number chooses one of them. */

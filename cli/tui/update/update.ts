@@ -1,15 +1,16 @@
 import {safeLine} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import type {Key} from '../key-names.ts';
-import {geometry, placesOf} from '../layout.ts';
+import {placesOf} from '../layout.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
+import {showsChat} from '../screen-size.ts';
 import type {Effect, UiEvent, UiState, UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
-import {followQuestion, runConfirmed} from './confirmations.ts';
+import {followQuestion} from './confirmations.ts';
 import {onMissed} from './conversations.ts';
 import {lookUpSlot} from './navigation.ts';
 import {bindingOf} from './overlay-keys.ts';
-import {withEffects, withNotice, withToast} from './results.ts';
+import {andThen, withEffects, withLine, withNotice, withToast} from './results.ts';
 import {endSearch} from './scrolling.ts';
 import {onFocusChange, onStoreUpdate} from './store-updates.ts';
 import {onPaste, onText} from './text.ts';
@@ -18,7 +19,7 @@ import {onPaste, onText} from './text.ts';
 export function update(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
 	const isUse = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
 	const used = isUse ? {...state, lastUse: {at: input.now, position: state.lastPosition}} : state;
-	return lookUpSlot(react(used, event, input), input);
+	return andThen(react(used, event, input), next => lookUpSlot(next, input));
 }
 
 function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
@@ -29,17 +30,9 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			return onPaste(state, event.text, input);
 		case 'news':
 			return onStoreUpdate(state, input);
-		case 'fault':
-		case 'insert':
-		case 'machines':
-		case 'redact':
-		case 'quit':
-			return runConfirmed(state, event, input);
 		case 'outcome': {
-			const isError = !event.isOk;
-			return withEffects(
-				withNotice(withToast(state, event.text, input, isError), {at: input.now, text: event.text, isError}),
-			);
+			const {text, isOk} = event;
+			return withEffects(withNotice(withToast(state, text, input, !isOk), text, input, {isError: !isOk}));
 		}
 		case 'toast':
 			return withEffects(withToast(state, event.text, input));
@@ -50,27 +43,22 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			const tell: Effect = {type: 'presence'};
 			if (takenNick === null) return withEffects(withToast(renamed, `you are ${nick} now`, input), tell);
 			const text = safeLine(`${takenNick} belongs to somebody else: you are ${nick}; /nick NAME changes it`);
-			return withEffects(withNotice(renamed, {at: input.now, text, isError: false}), tell);
+			return withEffects(withNotice(renamed, text, input), tell);
 		}
 		case 'missed':
 			return onMissed(state, event, input);
 		case 'notice': {
-			const next = withNotice(state, {at: input.now, text: event.text, isError: false});
+			const next = withNotice(state, event.text, input);
 			// A toast as well if the chat is not visible.
-			return withEffects(geometry(state, input).chat === null ? withToast(next, event.text, input) : next);
+			return withEffects(showsChat(state.view) ? next : withToast(next, event.text, input));
 		}
 		case 'edited': {
 			// Editors add a line break at the end.
 			const text = sanitizeInput(event.text).replace(/\n$/, '');
-			return withEffects({
-				...state,
-				line: withText(state.line, text),
-				historyCursor: null,
-				popup: null,
-			});
+			return withEffects(withLine(state, withText(state.line, text)));
 		}
 		case 'focusChange':
-			return withEffects(onFocusChange(state, event.hasFocus, input));
+			return withEffects(onFocusChange(state, event.hasFocus));
 		case 'searched':
 			return withEffects(
 				state.search === null ? state : {...state, search: {...state.search, reached: event.reached}},
@@ -101,11 +89,11 @@ function onNamedKey(state: UiState, name: string, input: ScreenInput): UpdateRes
 	if (binding !== undefined) return binding.run(state, input);
 	// tmux and others report Esc, and a key soon after it, as one key with Alt.
 	if (name.startsWith('alt+')) {
-		const first = onNamedKey(state, 'escape', input);
-		const closed: UiState = {...first.state, toast: null};
 		const key = name.slice(4).replace('space', ' ');
-		const next = graphemesOf(key).length === 1 ? onText(closed, key, input) : onNamedKey(closed, key, input);
-		return {state: next.state, effects: [...first.effects, ...next.effects]};
+		const onRest = graphemesOf(key).length === 1 ? onText : onNamedKey;
+		return andThen(onNamedKey(state, 'escape', input), closed =>
+			onRest({...closed, toast: null}, key, input),
+		);
 	}
 
 	// Any other key than those of a question selects Cancel again.
