@@ -142,6 +142,16 @@ export function otherClientCount({client, monitor}: ScreenInput): number {
 export const replicaNames = (ids: readonly ReplicaId[]): string =>
 	ids.map(id => `r${id}`).join(' ') || 'none';
 
+/** The ids of replicas by what they have in common, in order of the first one. Those without a key are left out. */
+export function groupReplicas<Key>(
+	{replicas}: MonitorSnapshot,
+	keyOf: (replica: MonitoredReplica) => Key | undefined,
+): ReadonlyArray<readonly [Key, readonly ReplicaId[]]> {
+	return [...Map.groupBy(replicas, keyOf)].flatMap(([key, group]) =>
+		key === undefined ? [] : [[key, group.map(({id}) => id)]],
+	);
+}
+
 /** `340ms`, `12s`, `3m`, `2h` */
 export function formatDuration(ms: number): string {
 	if (ms < 1000) return `${Math.max(0, Math.round(ms))}ms`;
@@ -163,21 +173,18 @@ export function requestedSkipText({replicas}: MonitorSnapshot, slot?: Slot): str
 	return '';
 }
 
-const twoDigits = (value: number) => String(value).padStart(2, '0');
 /** Local time. */
-export function formatTime(at: number, withSeconds = true): string {
-	const date = new Date(at);
-	return `${twoDigits(date.getHours())}:${twoDigits(date.getMinutes())}${withSeconds ? `:${twoDigits(date.getSeconds())}` : ''}`;
-}
+export const formatTime = (at: number, withSeconds = true): string =>
+	new Date(at).toTimeString().slice(0, withSeconds ? 8 : 5);
 
 export const formatTimeMs = (at: number): string =>
 	`${formatTime(at)}.${String(Math.floor(at) % 1000).padStart(3, '0')}`;
-export const formatDate = (at: number): string => {
-	const date = new Date(at);
-	return `${days[date.getDay()]} ${date.getDate()} ${months[date.getMonth()]} ${date.getFullYear()}`;
-};
-const days = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
-const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
+
+/** `Mon 2 Nov 2026` */
+export function formatDate(at: number): string {
+	const [weekday, month, day, year] = new Date(at).toDateString().split(' ');
+	return `${weekday} ${Number(day)} ${month} ${year}`;
+}
 
 /** Events that the chat shows, too. A replica that has nothing on its disk joins a new cluster. */
 export const isShownInChat = (event: ReplicaEvent): boolean =>

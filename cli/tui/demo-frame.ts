@@ -3,11 +3,11 @@ import type {ScreenInput} from './cluster-view.ts';
 import type {Frame} from './frame.ts';
 import {toAscii} from './glyphs.ts';
 import {eventRows} from './panes/events.ts';
-import {separator} from './panes/header.ts';
+import {labeledRows} from './panes/lists.ts';
 import {briefLegend, logRows} from './panes/log-grid.ts';
 import {monitorRows} from './panes/pane.ts';
 import type {UiState} from './state.ts';
-import {drawBox, fitWidth, justify, type Row, span, truncate, wrapText} from './text-rows.ts';
+import {drawBox, fitHeight, fitWidth, justify, type Row, separator, span, truncate} from './text-rows.ts';
 import type {Tone} from './theme.ts';
 
 /** What the screen of `paxos-chat demo --watch` shows besides the cluster. */
@@ -35,7 +35,9 @@ const minTextRows = 6;
 
 export function drawDemo(content: DemoContent, state: UiState, input: ScreenInput): Frame {
 	const {columns, rows, info} = input;
-	const text = content.paragraphs.flatMap(paragraph => paragraphRows(paragraph, columns - 4));
+	const text = content.paragraphs.flatMap(({label, tone, text}) =>
+		labeledRows(span(label.padEnd(labelWidth), tone), span(safeLine(text)), columns - 4),
+	);
 	const boxHeight = Math.min(rows - 1, Math.max(minTextRows, text.length) + 2);
 	const box = drawBox(
 		{
@@ -53,20 +55,8 @@ export function drawDemo(content: DemoContent, state: UiState, input: ScreenInpu
 		columns,
 	);
 	const cluster = clusterRows(state, input, Math.max(0, rows - 1 - boxHeight));
-	const drawn = [head, ...cluster, ...box].slice(0, rows).map(row => fitWidth(row, columns));
-	return {
-		rows: info.isAscii ? toAscii(drawn) : drawn,
-		columns,
-		cursor: null,
-		theme: state.theme,
-	};
-}
-
-function paragraphRows({label, tone, text}: Paragraph, width: number): readonly Row[] {
-	return wrapText(safeLine(text), Math.max(10, width - labelWidth)).map((line, index) => [
-		span((index === 0 ? label : '').padEnd(labelWidth), tone),
-		span(line),
-	]);
+	const drawn = fitHeight([head, ...cluster, ...box], rows).map(row => fitWidth(row, columns));
+	return {rows: info.isAscii ? toAscii(drawn) : drawn, columns, cursor: null, theme: state.theme};
 }
 
 function keyHints({secondsLeft, isHeld}: DemoContent): Row {
@@ -98,5 +88,5 @@ function clusterRows(state: UiState, input: ScreenInput, height: number): readon
 			: []),
 		...(rest > 0 ? [separator(columns, [span('events')]), ...eventRows(state, input, columns, rest)] : []),
 	];
-	return Array.from({length: height}, (_, index) => rows[index] ?? []);
+	return fitHeight(rows, height);
 }

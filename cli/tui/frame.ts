@@ -8,15 +8,26 @@ import {entriesOf} from './menu.ts';
 import {conversationBar, conversationColumn} from './panes/conversation-list.ts';
 import {dialogRows, menuRows} from './panes/dialogs.ts';
 import {eventRows} from './panes/events.ts';
-import {connectionProblemSpans, header, separator} from './panes/header.ts';
+import {connectionProblemSpans, header} from './panes/header.ts';
 import {hintBar, unreadKey} from './panes/hints.ts';
 import {briefLegend, logRows} from './panes/log-grid.ts';
 import {MessageList, unreadCount} from './panes/messages.ts';
 import {monitorRows, paneRows, titleOf} from './panes/pane.ts';
 import {clusterStrip, detailRows} from './panes/replicas.ts';
 import {searchRow} from './panes/search.ts';
+import {isTiny} from './screen-size.ts';
 import type {Pane, UiState} from './state.ts';
-import {drawBox, fill, fitWidth, joinColumns, overlayRows, type Row, rowWidth, span} from './text-rows.ts';
+import {
+	drawBox,
+	fitHeight,
+	fitWidth,
+	joinColumns,
+	overlayRows,
+	type Row,
+	rowWidth,
+	separator,
+	span,
+} from './text-rows.ts';
 import type {ThemeName} from './theme.ts';
 
 /** The content of the whole terminal. Every row is exactly `columns` wide. */
@@ -31,17 +42,11 @@ export function drawFrame(state: UiState, input: ScreenInput): Frame {
 	const displayed = state.paused === null ? input : {...input, monitor: state.paused.monitor};
 	const {columns, rows} = input;
 	const layout = geometry(state, displayed);
-	const base =
-		layout.screenSize.breakpoint === 'tiny' ? drawTiny(state, displayed) : drawView(state, displayed, layout);
-	const frame = base.rows.slice(0, rows).map(row => fitWidth(row, columns));
-	while (frame.length < rows) frame.push([fill(columns)]);
-	const shown = withOverlay(state, displayed, {...base, rows: withDivergenceWarning(frame, displayed)});
-	return {
-		columns,
-		theme: state.theme,
-		...shown,
-		rows: input.info.isAscii ? toAscii(shown.rows) : shown.rows,
-	};
+	const draw = isTiny(input) ? drawTiny : layout.view === 'split' ? drawSplit : drawSingle;
+	const base = draw(state, displayed, layout);
+	const fitted = fitHeight(base.rows, rows).map(row => fitWidth(row, columns));
+	const shown = withOverlay(state, displayed, {...base, rows: withDivergenceWarning(fitted, displayed)});
+	return {columns, theme: state.theme, ...shown, rows: input.info.isAscii ? toAscii(shown.rows) : shown.rows};
 }
 
 type BaseFrame = Pick<Frame, 'rows' | 'cursor'>;
@@ -56,22 +61,15 @@ function drawTiny(state: UiState, input: ScreenInput): BaseFrame {
 	return {rows: lines.map(text => [span(text)]), cursor: null};
 }
 
-function drawView(state: UiState, input: ScreenInput, layout: Geometry): BaseFrame {
-	return layout.screenSize.view === 'split'
-		? drawSplit(state, input, layout)
-		: drawSingle(state, input, layout);
-}
-
 function drawSingle(state: UiState, input: ScreenInput, layout: Geometry): BaseFrame {
 	const {columns, rows} = input;
-	const {screenSize, input: inputArea, popup} = layout;
-	const isChat = screenSize.view === 'chat';
+	const {view, input: inputArea, popup} = layout;
+	const isChat = view === 'chat';
 	const head: Row[] = [header(state, input, columns)];
-	if (isChat || screenSize.view === 'batch')
-		head.push(fitWidth(clusterStrip(state, input, columns, !isChat), columns));
+	if (isChat || view === 'batch') head.push(fitWidth(clusterStrip(state, input, columns, !isChat), columns));
 	const [title, status] = isChat
 		? [conversationBar(state, input, columns - 8, layout.listWidth === 0), []]
-		: titleOf(state, input, screenSize.view as Pane);
+		: titleOf(state, input, view as Pane);
 	head.push(separator(columns, title, status));
 	const bottom: Row[] = [];
 	const chat = isChat ? drawChat(state, input, layout) : null;
@@ -83,15 +81,12 @@ function drawSingle(state: UiState, input: ScreenInput, layout: Geometry): BaseF
 
 	bottom.push(hintRow(state, input));
 	const height = Math.max(0, rows - head.length - popup.length - bottom.length);
-	const body = chat?.rows ?? paneRows(state, input, screenSize.view as Pane, columns, height);
-	const padded = isChat
-		? [...blankRows(height - body.length), ...body]
-		: [...body.slice(0, height), ...blankRows(height - body.length)];
+	const body = fitHeight(chat?.rows ?? paneRows(state, input, view as Pane, columns, height), height);
 	const cursor =
 		inputArea === null || state.overlay !== null
 			? null
 			: {x: inputArea.cursor.x, y: head.length + height + popup.length + 1 + inputArea.cursor.y};
-	return {rows: [...head, ...padded, ...popup, ...bottom], cursor};
+	return {rows: [...head, ...body, ...popup, ...bottom], cursor};
 }
 
 function drawSplit(state: UiState, input: ScreenInput, layout: Geometry): BaseFrame {
@@ -163,7 +158,7 @@ function drawChat(
 ): ReturnType<MessageList['visibleRows']> {
 	const {width, height} = chat!;
 	const {rows, ...range} = new MessageList(state, input, width).visibleRows(state.anchor, height);
-	const padded = [...blankRows(height - rows.length), ...rows];
+	const padded = [...fitHeight([], height - rows.length), ...rows];
 	if (listWidth === 0) return {rows: padded, ...range};
 	const list = conversationColumn(state, input, listWidth, height);
 	return {
@@ -174,8 +169,6 @@ function drawChat(
 		...range,
 	};
 }
-
-const blankRows = (rows: number): readonly Row[] => Array.from({length: Math.max(0, rows)}, () => []);
 
 /** How much is below the messages that are shown, and how much of it is unread; or, at the end of the chat, how much above them is unread. */
 function moreLabel(
@@ -225,7 +218,7 @@ function withDivergenceWarning(rows: readonly Row[], {monitor, columns}: ScreenI
 function withOverlay(state: UiState, input: ScreenInput, base: BaseFrame): BaseFrame {
 	const {columns, rows} = input;
 	const {overlay} = state;
-	if (rows < 10 || columns < 40) return base;
+	if (isTiny(input)) return base;
 	if (overlay === null || overlay.type === 'search') {
 		if (!state.showsDetail) return base;
 		const detail = detailRows(state, input);
@@ -240,28 +233,21 @@ function withOverlay(state: UiState, input: ScreenInput, base: BaseFrame): BaseF
 			width,
 			Math.min(rows - 2, detail.length + 2),
 		);
-		return centered(base, box, columns, rows);
+		return centered(base, box, input);
 	}
 
-	if (overlay.type === 'menu') {
-		const menu = menuRows(
-			overlay,
-			entriesOf(overlay, state, input),
-			entriesOf({...overlay, query: ''}, state, input).length,
-			columns,
-			rows - 2,
-		);
-		return centered({...base, cursor: null}, menu, columns, rows);
-	}
-
-	return centered({...base, cursor: null}, dialogRows(overlay, input), columns, rows);
+	const entries = (query: string) => entriesOf(query, state, input);
+	const box =
+		overlay.type === 'menu'
+			? menuRows(overlay, entries(overlay.query), entries('').length, columns, rows - 2)
+			: dialogRows(overlay, input);
+	return centered({...base, cursor: null}, box, input);
 }
 
 function centered(
 	{rows: base, cursor}: BaseFrame,
 	box: readonly Row[],
-	columns: number,
-	rows: number,
+	{columns, rows}: ScreenInput,
 ): BaseFrame {
 	const width = Math.max(...box.map(rowWidth));
 	const x = Math.max(0, Math.floor((columns - width) / 2));

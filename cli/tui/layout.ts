@@ -1,6 +1,6 @@
 import type {ScreenInput} from './cluster-view.ts';
 import {type InputBox, inputBox, popupRows} from './panes/input.ts';
-import {type ScreenSize, screenSizeOf, showsChat} from './screen-size.ts';
+import {shownView, showsChat, type View} from './screen-size.ts';
 import type {Place} from './slash-commands/command.ts';
 import type {UiState} from './state.ts';
 import type {Row} from './text-rows.ts';
@@ -9,7 +9,7 @@ type Size = {readonly width: number; readonly height: number};
 
 /** Sizes of the parts of the screen. The reducer uses them to scroll by pages. */
 export type Geometry = {
-	readonly screenSize: ScreenSize;
+	readonly view: View;
 	readonly input: InputBox | null;
 	/** Size of the chat without its border, and without the list beside it; null if it is not visible. */
 	readonly chat: Size | null;
@@ -27,9 +27,9 @@ const headerRows = 3;
 
 export function geometry(state: UiState, input: ScreenInput): Geometry {
 	const {columns, rows} = input;
-	const screenSize = screenSizeOf(columns, rows, state.view);
-	const isFramed = screenSize.view === 'split';
-	const isChat = showsChat(screenSize.view);
+	const view = shownView(state.view, input);
+	const isFramed = view === 'split';
+	const isChat = showsChat(view);
 	const inputArea = isChat ? inputBox(state, input, columns - (isFramed ? 2 : 0)) : null;
 	const inputRows = inputArea === null ? 0 : inputArea.rows.length + (isFramed ? 2 : 1);
 	const popup = state.popup === null ? [] : popupRows(state.popup, columns, rows - inputRows - 7);
@@ -37,7 +37,7 @@ export function geometry(state: UiState, input: ScreenInput): Geometry {
 	const listWidth = state.conversations.length > 1 && chatWidth >= minWidthWithList ? listColumns : 0;
 	const height = rows - headerRows - inputRows - 1 - (isFramed ? 0 : popup.length);
 	return {
-		screenSize,
+		view,
 		input: inputArea,
 		chat: isChat ? {width: chatWidth - listWidth, height: Math.max(1, height)} : null,
 		listWidth,

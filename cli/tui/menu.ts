@@ -13,7 +13,7 @@ import {
 	slashNames,
 	usageOf,
 } from './slash-commands.ts';
-import type {Overlay, UiState} from './state.ts';
+import type {UiState} from './state.ts';
 import {type Binding, plainBindings} from './update/keys.ts';
 
 /** An entry of the list of commands: a command, or a key that writes, edits or moves. */
@@ -34,11 +34,7 @@ export type MenuEntry = {
  * the view behind the list; in views where letters act, what has a key there comes first. What --read-only refuses
  * comes last.
  */
-export function entriesOf(
-	{query: filter}: Overlay & {type: 'menu'},
-	state: UiState,
-	input: ScreenInput,
-): readonly MenuEntry[] {
+export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
 	const places = placesOf({...state, overlay: null, popup: null});
 	const labelOf = (keys: readonly string[]) => keys.map(key => formatKey(key)).join('  ');
 	const commands = slashNames.map((name): MenuEntry => {

@@ -1,24 +1,14 @@
 export type View = 'chat' | 'monitor' | 'split' | 'log' | 'events' | 'batch';
-export type ScreenSize = {
-	readonly columns: number;
-	readonly rows: number;
-	/** `tiny`: only an explanation fits. `large`: the split view fits. */
-	readonly breakpoint: 'tiny' | 'medium' | 'large';
-	/** The view that is shown: instead of a split view that does not fit, the chat. */
-	readonly view: View;
-};
+type Size = {readonly columns: number; readonly rows: number};
 
 export const showsChat = (view: View): view is 'chat' | 'split' => view === 'chat' || view === 'split';
 
 /** The least columns and rows of the split view. */
 export const splitSize = [110, 28] as const;
 
-export function screenSizeOf(columns: number, rows: number, view: View): ScreenSize {
-	const breakpoint = breakpointOf(columns, rows);
-	return {columns, rows, breakpoint, view: view === 'split' && breakpoint !== 'large' ? 'chat' : view};
-}
+/** The view that is shown: instead of a split view that does not fit, the chat. */
+export const shownView = (view: View, {columns, rows}: Size): View =>
+	view === 'split' && (columns < splitSize[0] || rows < splitSize[1]) ? 'chat' : view;
 
-function breakpointOf(columns: number, rows: number): ScreenSize['breakpoint'] {
-	if (columns < 40 || rows < 10) return 'tiny';
-	return columns >= splitSize[0] && rows >= splitSize[1] ? 'large' : 'medium';
-}
+/** Only an explanation fits. */
+export const isTiny = ({columns, rows}: Size): boolean => columns < 40 || rows < 10;

@@ -55,6 +55,10 @@ export function fitWidth(row: Row, width: number): Row {
 		: [...cut, fill(width - used, cut.at(-1)?.tone === 'inverse' ? 'inverse' : 'plain')];
 }
 
+/** Cuts or pads a block to exactly `height` rows. */
+export const fitHeight = (rows: readonly Row[], height: number): readonly Row[] =>
+	Array.from({length: height}, (_, index) => rows[index] ?? []);
+
 /** Puts two rows at the left and right end of `width` columns. If they do not fit, the left one is cut. */
 export function justify(left: Row, right: Row, width: number, gap: Span = span(' ')): Row {
 	const rightWidth = Math.min(rowWidth(right), width);
@@ -159,6 +163,18 @@ export function wrapText(text: string, width: number): readonly string[] {
 	return lines;
 }
 
+/** A horizontal line with a label near each end. */
+export function separator(
+	width: number,
+	left: Row = [],
+	right: Row = [],
+	line: Span = span('─', 'dim'),
+): Row {
+	const label: Row = left.length === 0 ? [] : [line, line, span(' '), ...left, span(' ')];
+	const end: Row = right.length === 0 ? [] : [span(' '), ...right, span(' '), line, line];
+	return justify(label, end, width, line);
+}
+
 /** Draws a frame around rows, exactly `width` by `height`. The frame of the focused pane has double lines. */
 export function drawBox(
 	frame: {
@@ -173,36 +189,15 @@ export function drawBox(
 	width: number,
 	height: number,
 ): readonly Row[] {
-	const edge = boxCharacters(frame.isFocused === true);
 	const tone = frame.tone ?? (frame.isFocused ? 'accent' : 'dim');
-	const border = (left: string, right: string, from: Row, to: Row): Row => {
-		const inner = width - 4;
-		const label: Row = from.length === 0 ? [] : [span(' ', tone), ...from, span(' ', tone)];
-		const end: Row = to.length === 0 ? [] : [span(' ', tone), ...to, span(' ', tone)];
-		return [
-			span(left + edge.line, tone),
-			...justify(label, end, inner, span(edge.line, tone)),
-			span(edge.line + right, tone),
-		];
-	};
-	const body = Array.from(
-		{length: Math.max(0, height - 2)},
-		(_, index): Row => [
-			span(edge.side, tone),
-			...fitWidth(rows[index] ?? [], width - 2),
-			span(edge.side, tone),
-		],
-	);
-	return [
-		border(edge.topLeft, edge.topRight, frame.title, frame.right ?? []),
-		...body,
-		border(edge.bottomLeft, edge.bottomRight, frame.foot ?? [], frame.footRight ?? []),
-	];
-}
-
-function boxCharacters(isDouble: boolean) {
 	const [topLeft, topRight, bottomLeft, bottomRight, line, side] = Array.from(
-		isDouble ? '╔╗╚╝═║' : '╭╮╰╯─│',
-	) as [string, string, string, string, string, string];
-	return {topLeft, topRight, bottomLeft, bottomRight, line, side};
+		frame.isFocused ? '╔╗╚╝═║' : '╭╮╰╯─│',
+		character => span(character, tone),
+	);
+	const border = (left?: Row, right?: Row) => sliceRow(separator(width, left, right, line), 1, width - 1).row;
+	return [
+		[topLeft!, ...border(frame.title, frame.right), topRight!],
+		...fitHeight(rows, height - 2).map(row => [side!, ...fitWidth(row, width - 2), side!]),
+		[bottomLeft!, ...border(frame.foot, frame.footRight), bottomRight!],
+	];
 }

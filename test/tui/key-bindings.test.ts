@@ -4,7 +4,7 @@ import type {Key as InkKey} from 'ink';
 import {drawFrame} from '../../cli/tui/frame.ts';
 import {formatKey, parseKeys} from '../../cli/tui/key-names.ts';
 import {entriesOf} from '../../cli/tui/menu.ts';
-import {screenSizeOf} from '../../cli/tui/screen-size.ts';
+import {isTiny, shownView} from '../../cli/tui/screen-size.ts';
 import type {Place} from '../../cli/tui/slash-commands/command.ts';
 import {commandOf, exampleOf, nameOf, parseInput, slashNames, usageOf} from '../../cli/tui/slash-commands.ts';
 import {textOf} from '../../cli/tui/text-rows.ts';
@@ -135,16 +135,16 @@ describe('parseInput', () => {
 });
 
 test.each([
-	[120, 36, 'split', 'large', 'split'],
-	[110, 28, 'split', 'large', 'split'],
-	[109, 28, 'split', 'medium', 'chat'],
-	[80, 24, 'monitor', 'medium', 'monitor'],
-	[60, 20, 'split', 'medium', 'chat'],
-	[40, 10, 'chat', 'medium', 'chat'],
+	[120, 36, 'split', 'usable', 'split'],
+	[110, 28, 'split', 'usable', 'split'],
+	[109, 28, 'split', 'usable', 'chat'],
+	[80, 24, 'monitor', 'usable', 'monitor'],
+	[60, 20, 'split', 'usable', 'chat'],
+	[40, 10, 'chat', 'usable', 'chat'],
 	[39, 40, 'chat', 'tiny', 'chat'],
 	[120, 9, 'chat', 'tiny', 'chat'],
-] as const)('%dx%d: %s is %s, and shown as %s', (columns, rows, view, breakpoint, shown) => {
-	expect(screenSizeOf(columns, rows, view)).toMatchObject({breakpoint, view: shown});
+] as const)('%dx%d: %s is %s, and shown as %s', (columns, rows, view, size, shown) => {
+	expect([isTiny({columns, rows}), shownView(view, {columns, rows})]).toEqual([size === 'tiny', shown]);
 });
 
 test('no name or alias means two commands', () => {
@@ -223,7 +223,7 @@ describe('the list of commands', () => {
 		const {state} = press(uiStateOf(), `ctrl+g ${'down '.repeat(count)}`, size);
 		const {overlay} = state;
 		if (overlay?.type !== 'menu') throw new Error('no menu');
-		const {description} = entriesOf(overlay, state, size)[overlay.index]!;
+		const {description} = entriesOf(overlay.query, state, size)[overlay.index]!;
 		const rows = drawFrame(state, size).rows.map(textOf);
 		const at = rows.findIndex(row => row.includes('▸'));
 		const words = rows

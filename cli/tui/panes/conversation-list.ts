@@ -4,7 +4,7 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import type {Conversation, UiState} from '../state.ts';
-import {fitWidth, type Row, rowWidth, span, truncate} from '../text-rows.ts';
+import {fitHeight, fitWidth, type Row, rowWidth, span, truncate} from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
 import {windowOf} from './lists.ts';
 import {participantsText, peopleIn} from './participants.ts';
@@ -53,7 +53,7 @@ export function conversationColumn(
 	const heading: Row = [span(present === null ? '' : count, 'dim')];
 	const all = [...list, [], heading, ...windowOf(people, 0, height - list.length - 2)];
 	const edge = span(' │ ', 'dim');
-	return Array.from({length: height}, (_, index) => fitWidth([edge, ...(all[index] ?? [])], width));
+	return fitHeight(all, height).map(row => fitWidth([edge, ...row], width));
 }
 
 /** The shown conversation stays visible, then those with unread messages. */

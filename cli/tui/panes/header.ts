@@ -16,7 +16,7 @@ import {
 import {glyphs} from '../glyphs.ts';
 import {showsChat} from '../screen-size.ts';
 import type {LoadState, UiState} from '../state.ts';
-import {fill, justify, type Row, rowWidth, span, truncate} from '../text-rows.ts';
+import {justify, type Row, rowWidth, span, truncate} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 
 /** True until enough replicas have answered to know the state of the cluster. */
@@ -114,12 +114,6 @@ export function header(state: UiState, input: ScreenInput, width: number): Row {
 	}
 
 	return justify([...left.values()].flat(), [...[...right.values()].flat(), span(' ')], width);
-}
-
-export function separator(width: number, left: Row = [], right: Row = []): Row {
-	const label: Row = left.length === 0 ? [] : [fill(2, 'dim', glyphs.line), span(' '), ...left, span(' ')];
-	const end: Row = right.length === 0 ? [] : [span(' '), ...right, span(' '), fill(2, 'dim', glyphs.line)];
-	return justify(label, end, width, span(glyphs.line, 'dim'));
 }
 
 /** What the chat is waiting for, in at most `width` columns; empty if the connection is fine. */

@@ -2,7 +2,17 @@ import {mainRoom} from '../../../source/chat/rooms.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
 import type {UiState} from '../state.ts';
-import {fill, fitWidth, graphemesOf, type Row, rowWidth, span, truncate, widthOf} from '../text-rows.ts';
+import {
+	fill,
+	fitWidth,
+	graphemesOf,
+	type Row,
+	rowWidth,
+	separator,
+	span,
+	truncate,
+	widthOf,
+} from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
 
 export type InputBox = {
@@ -74,18 +84,6 @@ export function popupRows(
 				width,
 			),
 	);
-	const label = title === '' ? '' : ` ${title} `;
-	const counter = ` ${selectedIndex + 1} of ${choices.length} `;
-	const between = width - widthOf(label) - widthOf(counter) - 4;
-	const head: Row = fitWidth(
-		[
-			fill(2, 'dim', glyphs.line),
-			span(label, 'bold'),
-			fill(between, 'dim', glyphs.line),
-			span(counter, 'dim'),
-			fill(2, 'dim', glyphs.line),
-		],
-		width,
-	);
-	return [head, ...rows];
+	const counter = span(`${selectedIndex + 1} of ${choices.length}`, 'dim');
+	return [separator(width, title === '' ? [] : [span(title, 'bold')], [counter]), ...rows];
 }

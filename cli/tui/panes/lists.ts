@@ -1,5 +1,5 @@
 import {glyphs} from '../glyphs.ts';
-import {type Row, rowWidth, sliceRow, span, widthOf, wrapText} from '../text-rows.ts';
+import {fill, type Row, rowWidth, type Span, sliceRow, span, widthOf, wrapText} from '../text-rows.ts';
 
 /** At most `height` rows with the selected one. If some are left out, the last row counts them. */
 export function windowOf(rows: readonly Row[], selected: number, height: number): readonly Row[] {
@@ -36,3 +36,10 @@ export function firstRows(rows: readonly Row[], count: number, width: number): r
 	if (rows.length <= count || last === undefined) return rows.slice(0, Math.max(0, count));
 	return [...rows.slice(0, count - 1), [...sliceRow(last, 0, width - 1).row, span(glyphs.more, 'dim')]];
 }
+
+/** A wrapped text behind a label. Its later rows are indented as far. */
+export const labeledRows = (label: Span, {text, tone}: Span, width: number): readonly Row[] =>
+	wrapText(text, Math.max(10, width - label.text.length)).map((line, index) => [
+		index === 0 ? label : fill(label.text.length),
+		span(line, tone),
+	]);

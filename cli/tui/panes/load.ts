@@ -3,10 +3,9 @@ import {formatDuration, formatTime, isUp, type ScreenInput} from '../cluster-vie
 import {eventsOf, type FeedEvent} from '../event-feed.ts';
 import {glyphs} from '../glyphs.ts';
 import type {LoadState, UiState} from '../state.ts';
-import {fill, justify, type Row, rowWidth, span, widthOf} from '../text-rows.ts';
+import {fill, justify, type Row, rowWidth, separator, span, widthOf} from '../text-rows.ts';
 import {barChart, downsample} from './charts.ts';
 import {lastRows} from './events.ts';
-import {separator} from './header.ts';
 
 const maxChartRows = 6;
 const maxBarRows = 4;

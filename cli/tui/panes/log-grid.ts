@@ -8,6 +8,7 @@ import {
 	currentLeader,
 	formatTime,
 	formatTimeMs,
+	groupReplicas,
 	holesOf,
 	isOutdated,
 	isUp,
@@ -19,9 +20,9 @@ import {conversationOf} from '../conversations.ts';
 import {allReplicaEvents, sourceLabel} from '../event-feed.ts';
 import {glyphs} from '../glyphs.ts';
 import type {UiState} from '../state.ts';
-import {fill, type Row, span, truncate, wrapText} from '../text-rows.ts';
+import {fill, type Row, span, truncate} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
-import {flow, windowOf} from './lists.ts';
+import {flow, labeledRows, windowOf} from './lists.ts';
 import {stateMark} from './replicas.ts';
 
 /** What a replica can have in a slot, in the order of the legend. */
@@ -93,16 +94,11 @@ export const shownSlot = ({log}: UiState, input: ScreenInput): Slot =>
 
 /** Slots that are a hole or a no-op on some replica, in order, as far as they are known here. */
 export const irregularSlots = (state: UiState, input: ScreenInput): readonly Slot[] =>
-	[...new Set([...slotsIn(['hole'], input), ...noOpsOf(state, input)])].sort((one, other) => one - other);
+	slotsIn(['hole', 'noOp'], input, state.lookup?.found?.slot?.noOps);
 
-const noOpsOf = ({lookup}: UiState, input: ScreenInput): readonly Slot[] =>
-	[...new Set([...(lookup?.found?.slot?.noOps ?? []), ...slotsIn(['noOp'], input)])].sort(
-		(one, other) => one - other,
-	);
-
-/** Slots for which some replica reports one of these states, in order. */
-function slotsIn(states: readonly CellState[], input: ScreenInput): readonly Slot[] {
-	const found = new Set<Slot>();
+/** Slots for which some replica reports one of these states, in order. `known` ones are added. */
+function slotsIn(states: readonly CellState[], input: ScreenInput, known?: readonly Slot[]): readonly Slot[] {
+	const found = new Set(known);
 	for (const {status} of input.monitor.replicas) {
 		if (status?.slotStates === undefined) continue;
 		for (let index = 0; index < status.slotStates.states.length; index++) {
@@ -285,17 +281,13 @@ function viewRows({monitor}: ScreenInput, {slots, width}: SlotColumns): readonly
 function slotDetailRows(state: UiState, input: ScreenInput, slot: Slot, width: number): readonly Row[] {
 	const rows = slotStateRows(state, input, slot, width);
 	if (slot < 1 || slot > lastSlot(input)) return rows;
-	const cells = input.monitor.replicas.map(replica => ({
-		id: replica.id,
-		cell: shownCell(state, replica, slot),
-	}));
 	return [
 		...rows,
-		...labeledRows(' value  ', describeValue(state, input, slot), width),
-		...labeledRows(' votes  ', votesOf(cells, slot, input), width),
+		...factRows('value', describeValue(state, input, slot), width),
+		...factRows('votes', votesOf(input, slot), width),
 		...eventsOfSlot(input, slot).flatMap(({at, replicas, kind, text}) =>
-			labeledRows(
-				' why    ',
+			factRows(
+				'why',
 				`${formatTimeMs(at)} ${sourceLabel(replicas, input.info.replicaCount)} ${kind}: ${text}`,
 				width,
 			),
@@ -345,27 +337,18 @@ const eventsOfSlot = (input: ScreenInput, slot: Slot) =>
 		.filter(event => event.slot === slot)
 		.slice(-maxSlotEvents);
 
-function labeledRows(name: string, text: string, width: number, tone: Tone = 'plain'): readonly Row[] {
-	return wrapText(text, Math.max(10, width - name.length - 1)).map(
-		(row, index): Row => [span(index === 0 ? name : ' '.repeat(name.length), 'dim'), span(row, tone)],
-	);
-}
+const factRows = (name: string, text: string, width: number, tone?: Tone): readonly Row[] =>
+	labeledRows(span(` ${name}`.padEnd(8), 'dim'), span(text, tone), width - 1);
 
 /** Votes by view: a value is decided when a majority has accepted it in one view. */
-function votesOf(
-	cells: ReadonlyArray<{readonly id: number; readonly cell: Cell}>,
-	slot: Slot,
-	{info, monitor}: ScreenInput,
-): string {
-	const views = new Map<number, number[]>();
-	for (const {id, cell} of cells)
-		if (cell.view !== null) views.set(cell.view, [...(views.get(cell.view) ?? []), id]);
-	if (views.size === 0)
+function votesOf({info, monitor}: ScreenInput, slot: Slot): string {
+	const views = groupReplicas(monitor, ({status}) => cellOf(status, slot, false).view ?? undefined);
+	if (views.length === 0)
 		return slot > lastAppliedSlot(monitor)
 			? 'no replica reports a vote'
 			: 'not kept: replicas report only those for the latest slots';
-	const votes = [...views]
-		.sort(([one], [other]) => other - one)
+	const votes = views
+		.toSorted(([one], [other]) => other - one)
 		.map(
 			([view, ids]) =>
 				`in view ${viewName(view)} by ${replicaNames(ids)} (${ids.length} of ${info.replicaCount})`,
@@ -383,12 +366,8 @@ const openSlots = (input: ScreenInput): readonly Slot[] =>
 	});
 
 function summaryRows(state: UiState, input: ScreenInput, width: number): readonly Row[] {
-	const holes = new Map<string, number[]>();
-	for (const replica of input.monitor.replicas) {
-		const slots = holesOf(replica).slice(0, 4).join(' ');
-		if (slots !== '') holes.set(slots, [...(holes.get(slots) ?? []), replica.id]);
-	}
-
+	const holes = groupReplicas(input.monitor, replica => holesOf(replica).join(' ') || undefined);
+	const noOps = slotsIn(['noOp'], input, state.lookup?.found?.slot?.noOps);
 	const open = openSlots(input);
 	const silent = input.monitor.replicas.flatMap(replica => {
 		if (isUp(replica) || replica.status === null) return [];
@@ -399,16 +378,16 @@ function summaryRows(state: UiState, input: ScreenInput, width: number): readonl
 		slots.length <= maxListedSlots
 			? slots.join(' ')
 			: `${slots.slice(-maxListedSlots).join(' ')} and ${slots.length - maxListedSlots} more`;
-	const holesText = [...holes].map(([slots, ids]) => `${slots} on ${replicaNames(ids)}`).join(', ');
+	const holesText = holes.map(([slots, ids]) => `${slots} on ${replicaNames(ids)}`).join(', ');
 	return [
-		...labeledRows(' holes  ', holesText || 'none', width, holesText === '' ? 'plain' : 'bad'),
-		...labeledRows(' no-ops ', listSlots(noOpsOf(state, input)) || 'none in the slots shown', width),
-		...labeledRows(
-			' open   ',
+		...factRows('holes', holesText || 'none', width, holesText === '' ? 'plain' : 'bad'),
+		...factRows('no-ops', listSlots(noOps) || 'none in the slots shown', width),
+		...factRows(
+			'open',
 			open.length === 0 ? 'none' : `${listSlots(open)}: proposed, not known to be decided`,
 			width,
 		),
-		...(silent.length === 0 ? [] : labeledRows(' silent ', silent.join(', '), width, 'bad')),
+		...(silent.length === 0 ? [] : factRows('silent', silent.join(', '), width, 'bad')),
 	];
 }
 

@@ -21,6 +21,7 @@ import {
 	justify,
 	type Row,
 	rowWidth,
+	separator,
 	span,
 	truncate,
 	widthOf,
@@ -194,9 +195,8 @@ export class MessageList {
 			rows.push(...this.#introductionRows());
 		const date = formatDate(entry.at);
 		if (before === undefined || isOmission(before) || formatDate(before.at) !== date)
-			rows.push(this.#separator(date, glyphs.line));
-		if (this.#state.firstUnread === entry.position)
-			rows.push(this.#separator('unread', glyphs.dotted, 'accent'));
+			rows.push(separator(this.#width, [span(date, 'dim')]));
+		if (this.#state.firstUnread === entry.position) rows.push(unreadRow(this.#width));
 		return [...rows, ...this.#messageRows(entry), ...notices];
 	}
 
@@ -343,16 +343,12 @@ export class MessageList {
 			);
 		});
 	}
+}
 
-	#separator(text: string, line: string, tone: Tone = 'dim'): Row {
-		const label = ` ${text} `;
-		const before = text === 'unread' ? Math.floor((this.#width - label.length) / 2) : 2;
-		return [
-			fill(before, tone, line),
-			span(label, tone),
-			fill(this.#width - before - label.length, tone, line),
-		];
-	}
+function unreadRow(width: number): Row {
+	const label = ' unread ';
+	const before = glyphs.dotted.repeat(Math.floor((width - label.length) / 2));
+	return [span((before + label).padEnd(width, glyphs.dotted), 'accent')];
 }
 
 /** How many answers to commands are shown at one place of the chat. */

@@ -1,9 +1,8 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {eventsOf} from '../event-feed.ts';
 import type {Pane, UiState} from '../state.ts';
-import {type Row, span} from '../text-rows.ts';
+import {type Row, separator, span} from '../text-rows.ts';
 import {eventRows} from './events.ts';
-import {separator} from './header.ts';
 import {loadRows} from './load.ts';
 import {lastSlot, logRows} from './log-grid.ts';
 import {agreementRow, replicaTable, throughputRow, warningRows} from './replicas.ts';
@@ -30,20 +29,14 @@ export function paneRows(
 			const hasDetails = left >= replicaCount + 21;
 			const logHeight = hasDetails ? replicaCount + 14 : left >= replicaCount + 8 ? replicaCount + 2 : 0;
 			const eventsHeight = left - (logHeight === 0 ? 0 : logHeight + 1) - 1;
+			const below = (pane: Pane, rows: readonly Row[]) => [
+				separator(width, ...titleOf(state, input, pane)),
+				...rows,
+			];
 			return [
 				...table,
-				...(logHeight === 0
-					? []
-					: [
-							separator(width, [span('log')], logState(state, input)),
-							...logRows(state, input, width, logHeight, hasDetails),
-						]),
-				...(eventsHeight < 1
-					? []
-					: [
-							separator(width, [span('events')], eventsState(state, input)),
-							...eventRows(state, input, width, eventsHeight),
-						]),
+				...(logHeight === 0 ? [] : below('log', logRows(state, input, width, logHeight, hasDetails))),
+				...(eventsHeight < 1 ? [] : below('events', eventRows(state, input, width, eventsHeight))),
 			];
 		}
 	}

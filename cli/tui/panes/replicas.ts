@@ -1,4 +1,4 @@
-import type {Agreement, MonitoredReplica} from '../../../source/client/monitor-store.ts';
+import type {MonitoredReplica} from '../../../source/client/monitor-store.ts';
 import {neededVoters} from '../../../source/client/needed-voters.ts';
 import {countOf} from '../../../source/common/count-of.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
@@ -8,6 +8,7 @@ import {
 	currentLeader,
 	describeProblem,
 	formatDuration,
+	groupReplicas,
 	hasQuorum,
 	holesOf,
 	isIsolated,
@@ -40,12 +41,12 @@ const stateTones: Readonly<Record<ReplicaState, Tone>> = {
 	unseen: 'warn',
 };
 
-const isStarting = (replica: MonitoredReplica, {info}: Pick<ScreenInput, 'monitor' | 'info'>): boolean =>
+const isStarting = (replica: MonitoredReplica, {info}: ScreenInput): boolean =>
 	replica.isStarting || (replica.state === 'unknown' && info.startupStatus === 'starting');
 
 /** The symbol for the state of a replica, with its tone. */
-export function stateMark(replica: MonitoredReplica, {monitor, info}: ScreenInput): readonly [string, Tone] {
-	if (isNonVoting(replica) || isStarting(replica, {monitor, info})) return [glyphs.electing, 'warn'];
+export function stateMark(replica: MonitoredReplica, input: ScreenInput): readonly [string, Tone] {
+	if (isNonVoting(replica) || isStarting(replica, input)) return [glyphs.electing, 'warn'];
 	if (isIsolated(replica)) return [glyphs.behind, 'warn'];
 	const state = stateOf(replica);
 	return [glyphs[state], stateTones[state]];
@@ -60,13 +61,7 @@ type Column = {
 	readonly isReported?: true;
 	/** Columns with the highest priority are dropped first if the table is too wide; 0 is never dropped. */
 	readonly dropPriority: number;
-	readonly cell: (replica: MonitoredReplica, context: ColumnContext) => readonly [text: string, tone?: Tone];
-};
-type ColumnContext = {
-	readonly input: ScreenInput;
-	readonly agreement: Agreement;
-	readonly leader: number | null;
-	readonly applied: number;
+	readonly cell: (replica: MonitoredReplica, input: ScreenInput) => readonly [text: string, tone?: Tone];
 };
 
 const countCell = (value: number | undefined): readonly [string] => [
@@ -82,7 +77,7 @@ const tableColumns = (comparedAt: number | null): readonly Column[] => [
 		width: stateWidth,
 		isLeftAligned: true,
 		dropPriority: 0,
-		cell: (replica, context) => [stateLabel(replica, context), stateMark(replica, context.input)[1]],
+		cell: (replica, input) => [stateLabel(replica, input), stateMark(replica, input)[1]],
 	},
 	{
 		name: 'VIEW',
@@ -94,7 +89,7 @@ const tableColumns = (comparedAt: number | null): readonly Column[] => [
 		name: 'LDR',
 		isReported: true,
 		dropPriority: 4,
-		cell: (replica, {input}) => {
+		cell: (replica, input) => {
 			const leader = replica.status?.leader;
 			if (leader === undefined || leader === null) return [leader === null ? '?' : '-'];
 			const isGone = !isOutdated(replica) && isOutdated(replicaOf(input.monitor, leader) ?? replica);
@@ -107,10 +102,11 @@ const tableColumns = (comparedAt: number | null): readonly Column[] => [
 		isLeftAligned: true,
 		dropPriority: 3,
 		// An isolated leader believes that it leads, and one of an older view, too.
-		cell: (replica, {leader}) => {
+		cell: (replica, {monitor}) => {
 			if (isOutdated(replica)) return ['-'];
 			const {role} = replica.status!;
-			if (role === 'leader') return replica.id === leader ? [roleLabels.leader, 'accent'] : ['-'];
+			if (role === 'leader')
+				return replica.id === currentLeader(monitor).id ? [roleLabels.leader, 'accent'] : ['-'];
 			return [roleLabels[role]];
 		},
 	},
@@ -122,8 +118,8 @@ const tableColumns = (comparedAt: number | null): readonly Column[] => [
 		isReported: true,
 		dropPriority: 2,
 		// Replicas report at different times, so under load there is a gap without a delay.
-		cell: ({status, state}, {applied}) => [
-			status === null ? '-' : String(applied - status.appliedSlot),
+		cell: ({status, state}, {monitor}) => [
+			status === null ? '-' : String(lastAppliedSlot(monitor) - status.appliedSlot),
 			state === 'behind' ? 'warn' : 'plain',
 		],
 	},
@@ -144,7 +140,7 @@ const tableColumns = (comparedAt: number | null): readonly Column[] => [
 	},
 ];
 
-function stateLabel(replica: MonitoredReplica, {input}: ColumnContext): string {
+function stateLabel(replica: MonitoredReplica, input: ScreenInput): string {
 	const state = stateOf(replica);
 	const {sinceMs} = replica;
 	if (isStarting(replica, input)) return `${glyphs.electing} starting`;
@@ -157,7 +153,7 @@ function stateLabel(replica: MonitoredReplica, {input}: ColumnContext): string {
 	return state === 'up' || age < 1000 || widthOf(labelWithAge) > stateWidth ? label : labelWithAge;
 }
 
-function hashCell({id}: MonitoredReplica, {agreement}: ColumnContext): readonly [string, Tone?] {
+function hashCell({id}: MonitoredReplica, {monitor: {agreement}}: ScreenInput): readonly [string, Tone?] {
 	const hash = agreement.hashes.find(each => each.id === id)?.hash;
 	if (hash === undefined) return ['--------', 'dim'];
 	const isDifferent = agreement.state === 'diverged' && hash !== agreement.hashes[0]?.hash;
@@ -197,16 +193,9 @@ export function replicaTable(
 	isFocused: boolean,
 ): readonly Row[] {
 	const {monitor} = input;
-	const {agreement} = monitor;
-	const context: ColumnContext = {
-		input,
-		agreement,
-		leader: currentLeader(monitor).id,
-		applied: lastAppliedSlot(monitor),
-	};
 	const replicas = sortedReplicas(state, monitor);
-	let columns = tableColumns(agreement.comparedAt).map(column => {
-		const cells = replicas.map(replica => cellOf(replica, column, context));
+	let columns = tableColumns(monitor.agreement.comparedAt).map(column => {
+		const cells = replicas.map(replica => cellOf(replica, column, input));
 		const widths = [column.name, ...cells.map(({text}) => text)].map(widthOf);
 		return {...column, cells, width: Math.max(column.width ?? 0, ...widths)};
 	});
@@ -242,8 +231,8 @@ export function replicaTable(
 }
 
 /** Figures that may be out of date are dim and in parentheses. */
-function cellOf(replica: MonitoredReplica, column: Column, context: ColumnContext): Span {
-	const [text, tone = 'plain'] = column.cell(replica, context);
+function cellOf(replica: MonitoredReplica, column: Column, input: ScreenInput): Span {
+	const [text, tone = 'plain'] = column.cell(replica, input);
 	const isOld = column.isReported && replica.status !== null && isOutdated(replica);
 	return isOld ? span(`(${text})`, 'dim') : span(text, tone);
 }
@@ -294,13 +283,7 @@ export function warningRows(input: ScreenInput, width: number, height: number): 
 }
 
 function holeSpans({monitor}: ScreenInput): Row {
-	const waiting = new Map<number, number[]>();
-	for (const replica of monitor.replicas) {
-		const [hole] = holesOf(replica);
-		if (hole !== undefined) waiting.set(hole, [...(waiting.get(hole) ?? []), replica.id]);
-	}
-
-	return [...waiting].map(([slot, ids]) =>
+	return groupReplicas(monitor, replica => holesOf(replica)[0]).map(([slot, ids]) =>
 		span(`${glyphs.hole} hole at ${slot}${requestedSkipText(monitor, slot)} on ${replicaNames(ids)}`, 'bad'),
 	);
 }

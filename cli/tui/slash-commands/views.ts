@@ -3,7 +3,7 @@ import {searchable} from '../../../source/common/searchable.ts';
 import {suggestion} from '../../../source/common/suggestion.ts';
 import {scenarioNames} from '../../../source/demo/scenario-names.ts';
 import {irregularSlots} from '../panes/log-grid.ts';
-import {screenSizeOf, splitSize, type View} from '../screen-size.ts';
+import {shownView, splitSize, type View} from '../screen-size.ts';
 import {showConversation} from '../update/conversations.ts';
 import {refusalOfView, searchOverlay, showView, togglePause} from '../update/display.ts';
 import {sortByNextColumn, toggleIrregularOnly} from '../update/navigation.ts';
@@ -40,7 +40,7 @@ export const viewCommands = {
 	split: {
 		...viewCommand('split', 'chat, monitor, log and events side by side'),
 		refusal: ({state, input}) =>
-			screenSizeOf(input.columns, input.rows, 'split').view === 'split'
+			shownView('split', input) === 'split'
 				? refusalOfView('split', state, input)
 				: `the window is too small: it needs ${splitSize.join('x')}`,
 	},

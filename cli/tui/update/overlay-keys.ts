@@ -103,7 +103,7 @@ function moveInList(state: UiState, input: ScreenInput, by: number): UpdateResul
 	if (overlay === null || overlay.type === 'dialog') return withEffects(state);
 	if (overlay.type === 'search' && overlay.scope === 'chat') return findNext(state, input, by > 0 ? -1 : 1);
 	const list =
-		overlay.type === 'menu' ? entriesOf(overlay, state, input) : historyMatches(state, overlay.query);
+		overlay.type === 'menu' ? entriesOf(overlay.query, state, input) : historyMatches(state, overlay.query);
 	const index = Math.max(0, Math.min(list.length - 1, overlay.index + Math.trunc(by)));
 	return withEffects({...state, overlay: {...overlay, index}});
 }
@@ -112,7 +112,7 @@ function moveInList(state: UiState, input: ScreenInput, by: number): UpdateResul
 function runEntry(state: UiState, input: ScreenInput): UpdateResult {
 	const {overlay} = state;
 	if (overlay?.type !== 'menu') return withEffects(state);
-	const entry = entriesOf(overlay, state, input)[overlay.index];
+	const entry = entriesOf(overlay.query, state, input)[overlay.index];
 	if (entry === undefined) return withEffects(state);
 	const closed: UiState = {...state, overlay: null};
 	if ('binding' in entry.run) return entry.run.binding.run(closed, input);
