@@ -18,6 +18,8 @@ export type Geometry = {
 	readonly popup: readonly Row[];
 };
 
+/** Width of the chat in the split view. */
+const chatPercent = 55;
 const listColumns = 22;
 /** Columns that the chat and the list beside it need together. */
 const minWidthWithList = 100;
@@ -33,7 +35,7 @@ export function geometry(state: UiState, input: ScreenInput): Geometry {
 	const inputArea = isChat ? inputBox(state, input, columns - (isFramed ? 2 : 0)) : null;
 	const inputRows = inputArea === null ? 0 : inputArea.rows.length + (isFramed ? 2 : 1);
 	const popup = state.popup === null ? [] : popupRows(state.popup, columns, rows - inputRows - 7);
-	const chatWidth = isFramed ? Math.floor((columns * state.splitPercent) / 100) - 2 : columns;
+	const chatWidth = isFramed ? Math.floor((columns * chatPercent) / 100) - 2 : columns;
 	const listWidth = state.conversations.length > 1 && chatWidth >= minWidthWithList ? listColumns : 0;
 	const height = rows - headerRows - inputRows - 1 - (isFramed ? 0 : popup.length);
 	return {

@@ -2,7 +2,7 @@ import type {ClientSnapshot} from '../../source/client/client-store.ts';
 import type {MonitorSnapshot} from '../../source/client/monitor-store.ts';
 import {beforeStart, type ScreenInput, type SessionInfo} from './cluster-view.ts';
 import {drawFrame, type Frame} from './frame.ts';
-import type {Effect, UiEvent, UiState} from './state.ts';
+import {type Effect, refreshHz, type UiEvent, type UiState} from './state.ts';
 import {type Row, textOf} from './text-rows.ts';
 import {update} from './update/update.ts';
 
@@ -154,7 +154,7 @@ export class ScreenController {
 
 	readonly #scheduleRefresh = (): void => {
 		if (this.#refreshTimer !== undefined) return;
-		const waitMs = Math.max(0, this.#refreshedAt + 1000 / this.#state.refreshHz - performance.now());
+		const waitMs = Math.max(0, this.#refreshedAt + 1000 / refreshHz - performance.now());
 		this.#refreshTimer = setTimeout(() => {
 			this.#refreshTimer = undefined;
 			this.#refreshedAt = performance.now();
@@ -180,12 +180,8 @@ export class ScreenController {
 		return {
 			client: client.getSnapshot(),
 			monitor: this.#info.startupStatus === null ? snapshot : beforeStart(snapshot),
-			info: {
-				...this.#info,
-				// Machines come and go.
-				replicaCount: snapshot.replicas.length,
-				isAscii: this.#state.isAscii ?? this.#info.isAscii,
-			},
+			// Machines come and go.
+			info: {...this.#info, replicaCount: snapshot.replicas.length},
 			...size(),
 			now: this.#now(),
 		};

@@ -110,11 +110,8 @@ export const startedLoad = ({
 	summary: null,
 });
 
-export const timeFormats = ['auto', 'seconds', 'minutes'] as const;
-export type TimeFormat = (typeof timeFormats)[number];
-
-/** Columns by which the monitor sorts the replicas. */
-export type SortColumn = 'ID' | 'STATE' | 'VIEW' | 'APPLIED' | 'RTT';
+/** Most frames per second for changes that the user did not cause. */
+export const refreshHz = 5;
 
 /** A room or a private conversation that is open. */
 export type Conversation = {
@@ -166,9 +163,6 @@ export type UiState = {
 	readonly selectedReplica: ReplicaId;
 	/** The user has selected no replica: the leader is selected. */
 	readonly followsLeader: boolean;
-	readonly sortColumn: SortColumn;
-	/** Maximum refreshes per second for changes that the user did not cause. */
-	readonly refreshHz: number;
 	/** Mouse reports are on: the wheel scrolls, and the terminal selects text only with Shift. */
 	readonly isMouseOn: boolean;
 	readonly isMuted: boolean;
@@ -207,11 +201,6 @@ export type UiState = {
 	readonly paused: {readonly monitor: MonitorSnapshot; readonly at: number} | null;
 	readonly load: LoadState | null;
 	readonly theme: ThemeName;
-	readonly timeFormat: TimeFormat;
-	/** Null: as detected from the terminal. */
-	readonly isAscii: boolean | null;
-	/** Width of the chat in the split view, in percent. */
-	readonly splitPercent: number;
 	readonly toast: {readonly text: string; readonly isError: boolean; readonly expiresAt: number} | null;
 	/** Until this time another Ctrl+C quits. */
 	readonly quitArmedUntil: number;
@@ -355,8 +344,6 @@ export const initialUiState = ({
 	overlay: null,
 	selectedReplica: 0,
 	followsLeader: true,
-	sortColumn: 'ID',
-	refreshHz: 5,
 	isMouseOn: false,
 	showsDetail: false,
 	lastPosition: 0,
@@ -372,9 +359,6 @@ export const initialUiState = ({
 	events: {filter: '', offset: 0},
 	paused: null,
 	load: null,
-	timeFormat: 'auto',
-	isAscii: null,
-	splitPercent: 55,
 	toast: null,
 	quitArmedUntil: 0,
 	sawDivergence: false,

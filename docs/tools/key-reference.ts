@@ -46,9 +46,8 @@ export function keyReference(): string {
 		return `| ${inlineCode(usageOf(name))} | ${shownKeys.join(', ')} | ${description}${asks ? ' (asks first)' : ''}${also} | ${inlineCode(exampleOf(name))} |`;
 	});
 	const settings = settingNames.map(name => {
-		const {description, values, range} = settingOf(name);
-		const allowed = range === undefined ? values.map(inlineCode).join(' ') : `${range[0]} … ${range[1]}`;
-		return `| ${inlineCode(name)} | ${description} | ${allowed} |`;
+		const {description, values} = settingOf(name);
+		return `| ${inlineCode(name)} | ${description} | ${values.map(inlineCode).join(' ')} |`;
 	});
 	return [
 		'# Commands and keys of the full screen\n',

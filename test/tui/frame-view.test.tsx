@@ -1,6 +1,6 @@
 import {afterEach, expect, test} from '@jest/globals';
 import {renderScreen} from '../../cli/tui/frame-view.tsx';
-import {frameText, ScreenController} from '../../cli/tui/screen-controller.ts';
+import {ScreenController} from '../../cli/tui/screen-controller.ts';
 import {type Effect, initialUiState} from '../../cli/tui/state.ts';
 import type {ClientSnapshot} from '../../source/client/client-store.ts';
 import {FakeTerminal} from './fake-terminal.ts';
@@ -201,24 +201,4 @@ test('reports an internal error to its owner', () => {
 	isBroken = true;
 	screen.dispatch({type: 'news'});
 	expect(errors).toEqual([new Error('broken')]);
-});
-
-test('redraws every row after /set ascii', () => {
-	const input = screenInputOf();
-	const screen = new ScreenController({
-		client: {getSnapshot: () => input.client, subscribe: () => () => {}},
-		monitor: {getSnapshot: () => input.monitor, subscribe: () => () => {}},
-		info: input.info,
-		initialState: initialUiState({nick: 'alice', view: 'split', theme: 'dark', inputHistory: []}),
-		size: () => ({columns: 120, rows: 36}),
-		runEffect: () => {},
-	});
-	open.push(() => screen.close());
-	const type = (text: string) => {
-		screen.dispatch({type: 'key', key: {text}});
-		screen.dispatch({type: 'key', key: {name: 'enter'}});
-		return frameText(screen.getFrame());
-	};
-	expect(type('/set ascii on')).toMatch(/^[\n -~]*$/);
-	expect(type('/set ascii off')).toContain('╭─ chat');
 });

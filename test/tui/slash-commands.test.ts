@@ -8,7 +8,6 @@ import {
 	chatMessageOf,
 	downReplica,
 	monitoredReplicaOf,
-	noon,
 	pendingOf,
 	press,
 	screenInputOf,
@@ -116,27 +115,6 @@ test('scrolls the chat by three rows per wheel step', () => {
 });
 
 describe('replica table', () => {
-	const replicas = [
-		monitoredReplicaOf(0, {status: statusOf(0, {appliedSlot: 20}), roundTripMs: 2}),
-		monitoredReplicaOf(1, {status: statusOf(1, {appliedSlot: 7}), roundTripMs: 9}),
-		downReplica(2),
-	];
-	const input = screenInputOf({monitor: {replicas}, columns: 120, rows: 36});
-	const order = (text: string) => [...text.matchAll(/^\W*r(\d) +\S/gm)].map(([, id]) => id).join('');
-
-	test('sorts by the next column with s, and moves the selection in that order', () => {
-		let {state} = press(uiStateOf({view: 'monitor'}), '', input);
-		const orders = ['ID', 'STATE', 'VIEW', 'APPLIED', 'RTT'].map(sorting => {
-			expect(state.sortColumn).toBe(sorting);
-			const seen = order(shown(state, input).split('msg/s')[0]!);
-			({state} = press(state, 's', input));
-			return seen;
-		});
-		expect(orders).toEqual(['012', '201', '012', '102', '210']);
-		const sorted = uiStateOf({view: 'monitor', sortColumn: 'APPLIED', selectedReplica: 1});
-		expect(press(sorted, 'j', input).state.selectedReplica).toBe(0);
-	});
-
 	test('distinguishes down, silent and unseen replicas', () => {
 		const text = (change: Partial<ReturnType<typeof downReplica>>) =>
 			shown(
@@ -306,14 +284,11 @@ describe('/set', () => {
 		press({...press(uiState, `'${line}'`, screenInputOf()).state, popup: null}, 'enter', screenInputOf());
 
 	test('shows all settings or one, and changes one', () => {
-		expect(set('/set').state.notices.at(-1)?.text).toMatch(
-			/^theme dark, time auto, ascii off, split 55, rate 5, notices on, bell on, mouse off;/,
-		);
+		expect(set('/set').state.notices.at(-1)?.text).toMatch(/^theme dark, notices on, bell on, mouse off;/);
 		expect(set('/set theme').state.notices.at(-1)?.text).toBe(
 			'theme dark (dark, light, contrast, mono): colours',
 		);
 		expect(set('/set theme contrast').state.theme).toBe('contrast');
-		expect(set('/set rate 3').state.refreshHz).toBe(3);
 		expect(set('/set bell off').state.isMuted).toBe(true);
 		expect(set('/set mouse on')).toMatchObject({
 			state: {isMouseOn: true},
@@ -322,26 +297,12 @@ describe('/set', () => {
 	});
 
 	test.each([
-		['/set rate 11', 'rate is a whole number from 1 to 10'],
 		['/set themes dark', 'themes is no setting; did you mean theme?; /set lists them'],
 		['/set theme pink', 'theme is dark, light, contrast or mono'],
-		['/set split 90', 'split is a whole number from 35 to 75'],
 		['/set __proto__ 1', '__proto__ is no setting; /set lists them'],
 	])('refuses %s, and keeps the input', (line, why) => {
 		const {state} = set(line);
 		expect([state.toast?.text, state.line.text]).toEqual([why, line]);
-	});
-
-	test('applies a setting to the screen', () => {
-		const messages = [chatMessageOf(1, {at: noon})];
-		const input = screenInputOf({client: {messages}});
-		expect(shown(set('/set time minutes').state, input)).toMatch(/│12:00 +bob/);
-		expect(shown(uiStateOf(), input)).toMatch(/│12:00:00 +bob/);
-		const border = (split: string) =>
-			shown(set(`/set split ${split}`).state, input)
-				.split('\n')[1]!
-				.indexOf('╮');
-		expect([border('40'), border('70')]).toEqual([47, 83]);
 	});
 
 	test('completes settings and values with Tab', () => {

@@ -14,7 +14,7 @@ import {formatDate, formatDuration, formatTime, type ScreenInput} from '../clust
 import {conversationOf, entriesIn, isByUser, messagesIn, noteOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {mentions} from '../message-search.ts';
-import type {Anchor, Notice, TimeFormat, UiState} from '../state.ts';
+import type {Anchor, Notice, UiState} from '../state.ts';
 import {
 	fill,
 	graphemesOf,
@@ -51,7 +51,7 @@ export class MessageList {
 		this.#input = input;
 		this.#width = width;
 		this.#entries = entriesIn(state, input);
-		this.#columns = columnsOf(width, state.timeFormat);
+		this.#columns = columnsOf(width);
 		const last = input.client.entries.at(-1)?.position ?? 0;
 		const latestNotices: Notice[] = [];
 		// The last message from before the notice. Others may have wrong times.
@@ -220,7 +220,7 @@ export class MessageList {
 		const isOwn = pending !== undefined || message.client === this.#input.info.client;
 		const isFound = this.#state.foundPosition === message.position;
 		const note = noteOf(message, this.#input.client.redacted);
-		const key = `${this.#width} ${note} ${this.#state.timeFormat} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
+		const key = `${this.#width} ${note} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
 		const cached = rowCache.get(message);
 		if (cached?.key === key) return cached.rows;
 		const {nick, at, position} = message;
@@ -378,11 +378,10 @@ type MessageColumns = {
 	readonly hasSeconds: boolean;
 };
 
-function columnsOf(width: number, time: TimeFormat): MessageColumns {
+function columnsOf(width: number): MessageColumns {
 	const isWide = width > 60;
-	const hasSeconds = time === 'auto' ? isWide : time === 'seconds';
 	const nickWidth = isWide ? 8 : 6;
-	return {nickWidth, hasSeconds, prefixWidth: (hasSeconds ? 9 : 6) + nickWidth + 3};
+	return {nickWidth, hasSeconds: isWide, prefixWidth: (isWide ? 9 : 6) + nickWidth + 3};
 }
 
 /** Until a new message is here, in a cluster that works. */

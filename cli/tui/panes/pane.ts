@@ -1,6 +1,6 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {eventsOf} from '../event-feed.ts';
-import type {Pane, UiState} from '../state.ts';
+import {type Pane, refreshHz, type UiState} from '../state.ts';
 import {type Row, separator, span} from '../text-rows.ts';
 import {eventRows} from './events.ts';
 import {loadRows} from './load.ts';
@@ -49,10 +49,7 @@ export function titleOf(state: UiState, input: ScreenInput, pane: Pane): readonl
 		case 'events':
 			return [[span('events')], eventsState(state, input)];
 		case 'monitor':
-			return [
-				[span('replicas')],
-				[span(state.paused === null ? `live ${state.refreshHz}Hz` : 'paused', 'dim')],
-			];
+			return [[span('replicas')], [span(state.paused === null ? `live ${refreshHz}Hz` : 'paused', 'dim')]];
 		case 'batch':
 			return [
 				[span('load')],

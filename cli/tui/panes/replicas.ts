@@ -25,7 +25,7 @@ import {
 	waitingText,
 } from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
-import type {SortColumn, UiState} from '../state.ts';
+import type {UiState} from '../state.ts';
 import {fill, type Row, rowWidth, type Span, span, truncate, widthOf} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {sparkline} from './charts.ts';
@@ -160,27 +160,6 @@ function hashCell({id}: MonitoredReplica, {monitor: {agreement}}: ScreenInput): 
 	return [hash.slice(0, 8), isDifferent ? 'alarm' : agreement.state === 'identical' ? 'good' : 'plain'];
 }
 
-/** Columns to sort by. Except for the id, replicas with problems come first. */
-const sortKeys = {
-	ID: ({id}) => id,
-	STATE: ({state}) => ['down', 'unknown', 'electing', 'behind', 'up'].indexOf(state),
-	VIEW: ({status}) => status?.view ?? -1,
-	APPLIED: ({status}) => status?.appliedSlot ?? -1,
-	RTT: ({roundTripMs}) => -(roundTripMs ?? Number.POSITIVE_INFINITY),
-} as const satisfies Readonly<Record<SortColumn, (replica: MonitoredReplica) => number>>;
-export const sortColumns = Object.keys(sortKeys) as readonly SortColumn[];
-
-export function sortedReplicas(
-	{sortColumn}: UiState,
-	{replicas}: ScreenInput['monitor'],
-): readonly MonitoredReplica[] {
-	const rank = sortKeys[sortColumn];
-	return replicas.toSorted((one, other) => rank(one) - rank(other) || one.id - other.id);
-}
-
-const isSortedBy = (name: string, {sortColumn}: UiState): boolean =>
-	name === sortColumn && sortColumn !== 'ID';
-
 /**
  * The table of the replicas with its header, in at most `height` rows: it scrolls with the selected replica. Columns
  * that do not fit are dropped.
@@ -193,7 +172,7 @@ export function replicaTable(
 	isFocused: boolean,
 ): readonly Row[] {
 	const {monitor} = input;
-	const replicas = sortedReplicas(state, monitor);
+	const {replicas} = monitor;
 	let columns = tableColumns(monitor.agreement.comparedAt).map(column => {
 		const cells = replicas.map(replica => cellOf(replica, column, input));
 		const widths = [column.name, ...cells.map(({text}) => text)].map(widthOf);
@@ -209,12 +188,7 @@ export function replicaTable(
 		const padding = fill(column.width - widthOf(cell.text));
 		return column.isLeftAligned ? [cell, padding, span(' ')] : [padding, cell, span(' ')];
 	};
-	const head: Row = [
-		span('  '),
-		...columns.flatMap(column =>
-			padded(span(column.name, isSortedBy(column.name, state) ? 'inverse' : 'dim'), column),
-		),
-	];
+	const head: Row = [span('  '), ...columns.flatMap(column => padded(span(column.name, 'dim'), column))];
 	const rows = replicas.map((replica, index): Row => {
 		const isSelected = replica.id === state.selectedReplica;
 		const mark = isSelected ? glyphs.selected : ' ';

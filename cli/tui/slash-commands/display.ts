@@ -1,5 +1,6 @@
 import {suggestion} from '../../../source/common/suggestion.ts';
-import {isSetting, type SettingName, settingNames, settingOf, validateSetting} from '../settings.ts';
+import {oneOf} from '../../argument-types.ts';
+import {isSetting, type SettingName, settingNames, settingOf} from '../settings.ts';
 import type {UpdateResult} from '../state.ts';
 import {confirmQuit} from '../update/confirmations.ts';
 import {setMouse} from '../update/display.ts';
@@ -25,7 +26,7 @@ export const displayCommands = {
 					isSetting(name) ? settingOf(name).values.map(value => choice(value)) : [],
 			},
 		],
-		example: '/set time minutes',
+		example: '/set theme light',
 		run: changeSetting,
 	},
 	clear: {
@@ -42,7 +43,7 @@ export const displayCommands = {
 
 /** Changes a setting. Without a value it is shown; without a name all settings are. */
 function changeSetting({state, input, texts: {setting: name, value}}: CommandContext): UpdateResult {
-	const show = (each: SettingName) => `${each} ${settingOf(each).get(state, input.info)}`;
+	const show = (each: SettingName) => `${each} ${settingOf(each).get(state)}`;
 	if (name === undefined)
 		return showNotice(
 			state,
@@ -54,8 +55,7 @@ function changeSetting({state, input, texts: {setting: name, value}}: CommandCon
 	const {values, description, set} = settingOf(name);
 	if (value === undefined)
 		return showNotice(state, `${show(name)} (${values.join(', ')}): ${description}`, input);
-	const problem = validateSetting(name, value);
-	if (problem !== null) return showError(state, problem, input);
+	if (!values.includes(value)) return showError(state, `${name} is ${oneOf(...values).expected}`, input);
 	if (name === 'mouse') return setMouse(state, value === 'on', input);
 	const place = name === 'bell' ? ` in ${state.conversation}` : '';
 	return withEffects(withToast({...state, ...set(state, value)}, `${name}: ${value}${place}`, input));

@@ -6,7 +6,7 @@ import {irregularSlots} from '../panes/log-grid.ts';
 import {shownView, splitSize, type View} from '../screen-size.ts';
 import {showConversation} from '../update/conversations.ts';
 import {refusalOfView, searchOverlay, showView, togglePause} from '../update/display.ts';
-import {sortByNextColumn, toggleIrregularOnly} from '../update/navigation.ts';
+import {toggleIrregularOnly} from '../update/navigation.ts';
 import {showError, withEffects} from '../update/results.ts';
 import {find, findNext, jumpToMention, nextUnread} from '../update/scrolling.ts';
 import {choice, wholeNumber} from './arguments.ts';
@@ -66,11 +66,6 @@ export const paneCommands = {
 		description: 'pause the monitor, or resume it',
 		keys: {panes: ['p', ' ']},
 		run: ({state, input}) => withEffects(togglePause(state, input)),
-	},
-	sort: {
-		description: 'sort the replicas by the next column',
-		keys: {monitor: ['s']},
-		run: ({state, input}) => withEffects(sortByNextColumn(state, input)),
 	},
 	holes: {
 		description: 'only holes and no-ops in the log, or all slots',

@@ -1,18 +1,12 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {eventsOf} from '../event-feed.ts';
 import {irregularSlots, lastSlot, shownSlot} from '../panes/log-grid.ts';
-import {sortColumns, sortedReplicas} from '../panes/replicas.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {showView} from './display.ts';
-import {showError, withEffects, withToast} from './results.ts';
+import {showError, withEffects} from './results.ts';
 import {find, scroll} from './scrolling.ts';
 
 const slotsPerPage = 20;
-
-export function sortByNextColumn(state: UiState, input: ScreenInput): UiState {
-	const sortColumn = sortColumns[(sortColumns.indexOf(state.sortColumn) + 1) % sortColumns.length]!;
-	return withToast({...state, sortColumn}, `sorted by ${sortColumn}`, input);
-}
 
 /** Moves by rows or pages in the view: scrolls, or selects another replica or slot. */
 export function moveSelection(
@@ -32,7 +26,7 @@ export function moveSelection(
 			return withEffects(selectReplica(state, input.monitor.replicas, by));
 		case 'batch':
 		case 'monitor':
-			return withEffects(selectReplica(state, sortedReplicas(state, input.monitor), by));
+			return withEffects(selectReplica(state, input.monitor.replicas, by));
 		case 'events': {
 			const maxOffset = Math.max(0, eventsOf(state, input).length - 3);
 			const offset = state.events.offset - by * (isPage ? Math.max(1, Math.floor(input.rows / 2)) : 1);
