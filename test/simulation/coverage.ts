@@ -1,8 +1,8 @@
 import type {JournalEntry, Value} from '../../source/chat/types.ts';
 import type {Configuration, ProtocolEvent, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import type {Message} from '../../source/protocol/messages.ts';
-import type {SimulatedFileSystem} from '../storage/simulated-file-system.ts';
-import {type Image, type Node, storageIdOf} from './node.ts';
+import type {Image, SimulatedFileSystem} from '../storage/simulated-file-system.ts';
+import {type Node, storageIdOf} from './node.ts';
 import {paths, type ReplicaRun} from './replica-run.ts';
 import type {Simulation} from './simulation.ts';
 

@@ -1,6 +1,6 @@
 import type {Random} from '../../source/simulation/random.ts';
 import {headerBytes, recordAt} from '../../source/storage/journal/record.ts';
-import type {Image} from './node.ts';
+import type {Image} from '../storage/simulated-file-system.ts';
 
 const sectorBytes = 512;
 

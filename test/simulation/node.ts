@@ -4,7 +4,7 @@ import type {UserError} from '../../source/common/errors.ts';
 import type {Replica, ReplicaId, Slot} from '../../source/consensus/index.ts';
 import type {Message} from '../../source/protocol/messages.ts';
 import type {JournalStart} from '../../source/storage/journal/journal.ts';
-import {type DiskFaultPlan, SimulatedFileSystem} from '../storage/simulated-file-system.ts';
+import {type DiskFaultPlan, type Image, SimulatedFileSystem} from '../storage/simulated-file-system.ts';
 import {loseStorage} from './fault-schedule.ts';
 import {ReplicaRun} from './replica-run.ts';
 import type {Simulation} from './simulation.ts';
@@ -24,8 +24,6 @@ type DirectoryCopy = Pick<DataDirectory, 'notedRecords'> & {
 	readonly contents: Image;
 	readonly durableRecords: number;
 };
-/** The content of each file. */
-export type Image = ReadonlyMap<string, Buffer>;
 
 /** Interval at which the lengths of journals are saved. */
 const saveLengthsUnits = 500;
@@ -87,11 +85,6 @@ export class Node {
 	/** Whether this storage is in use here, with everything that it knew. */
 	hasStorage(storageId: string): boolean {
 		return storageId === this.storageId && !this.isStorageUnusable && !this.isOlderCopy;
-	}
-
-	/** It runs with storage to which the log gives no vote. */
-	get isNonVoting(): boolean {
-		return this.replica?.voters.isVoting === false && !this.isOlderCopy;
 	}
 
 	loseStorage(): void {

@@ -1,29 +1,21 @@
-import {cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs';
+import {existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import {expect, jest, test} from '@jest/globals';
 import {requestFunctions} from '../../source/chat/requests.ts';
+import type {Request} from '../../source/chat/types.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {defaultOptions, Replica} from '../../source/consensus/index.ts';
 import {Random} from '../../source/simulation/random.ts';
-import {JournalLengths} from '../../source/storage/journal-lengths.ts';
-import {openStorage} from '../../source/storage/open-storage.ts';
-import {openReplicaDirectory} from '../../source/storage/replica-directory.ts';
 import {verify} from '../../source/storage/verify.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
-import {createSampleReplica} from './sample-replica.ts';
+import {createSampleReplica, openJournalLengths, replaceDirectory, startStorage} from './sample-replica.ts';
 
 /** Number of bits to flip, for example BIT_FLIPS=2000. */
 const flipCount = Number(process.env.BIT_FLIPS ?? 200);
 jest.setTimeout(60_000 + flipCount * 100);
 
 const peers = [1, 2].map(peer => ({storageId: String(peer).repeat(32), durableRecords: 5}));
-
-async function writeJournalLengths(path: string): Promise<void> {
-	const lengths = await JournalLengths.open({path, onError: () => {}, log: () => {}});
-	for (const peer of peers) lengths.update(peer);
-	await lengths.save();
-}
 
 type StartResult = {
 	/** All but the votes. */
@@ -39,56 +31,49 @@ type StartResult = {
 
 /** Does all that a replica does before it serves messages. Throws a UserError if the start is refused. */
 async function start(dataDirectory: string): Promise<StartResult> {
-	let isTorn = false;
-	const warnings: string[] = [];
-	const log = (line: string) => {
-		if (line.startsWith('the last write before this start was unfinished')) isTorn = true;
-		else warnings.push(line);
-	};
-	const paths = await openReplicaDirectory({dataDirectory, id: 0});
-	const opened = [paths.unlock];
-	try {
-		const onError = (error: Error) => {
-			throw error;
-		};
-		const storage = await openStorage({paths, segmentBytes: 4096, sessions: 100, onError, log});
-		const {journalLengths, journal, entries, chat, chatLog} = storage;
-		opened.push(
-			() => journal.close(),
-			() => chatLog.close(),
-		);
+	let replica!: Replica<Request>;
+	const storage = await startStorage(dataDirectory, 0, async ({entries, chat, chatLog}) => {
 		for (const _ of chatLog.marks) await chatLog.checkNext();
-		const replica = new Replica(
-			{...defaultOptions, id: 0, storageId: '0'.repeat(32)},
-			requestFunctions,
-			entries,
-			{slot: chat.appliedSlot, configuration: chat.configuration},
-		);
+		const options = {...defaultOptions, id: 0, storageId: '0'.repeat(32)};
+		const {appliedSlot: slot, configuration} = chat;
+		replica = new Replica(options, requestFunctions, entries, {slot, configuration});
 		for (const decision of replica.step({type: 'tick', now: 0}).decisions) {
 			const {logText} = chat.apply(decision.slot, decision.value);
 			await new Promise<void>(resolve => chatLog.append(logText, chat.end, resolve));
 		}
-
-		const chatLogText = readFileSync(paths.chatLog, 'utf8');
-		const lengths = peers.map(({storageId: peer}) => journalLengths.of(peer));
-		const {clusterId, storageId} = paths;
-		return {
-			state: [clusterId, storageId, replica.view, chat.state(), chatLogText],
-			votes: [...replica.acceptor.accepted.values()].map(vote => JSON.stringify(vote)),
-			entries: entries.map(entry => JSON.stringify(entry)),
-			lengths,
-			isTorn,
-			warnings,
-		};
-	} finally {
-		for (const close of opened.reverse()) await close();
-	}
+	});
+	const {paths, chat, entries, journalLengths, logged} = storage;
+	const warnings = logged.filter(line => !line.startsWith('the last write before this start was unfinished'));
+	return {
+		state: [
+			paths.clusterId,
+			paths.storageId,
+			replica.view,
+			chat.state(),
+			readFileSync(paths.chatLog, 'utf8'),
+		],
+		votes: [...replica.acceptor.accepted.values()].map(vote => JSON.stringify(vote)),
+		entries: entries.map(entry => JSON.stringify(entry)),
+		lengths: peers.map(({storageId}) => journalLengths.of(storageId)),
+		isTorn: warnings.length < logged.length,
+		warnings,
+	};
 }
 
-function filesOf(directory: string): string[] {
-	return readdirSync(directory, {recursive: true, encoding: 'utf8'})
-		.map(name => join(directory, name))
-		.filter(path => statSync(path).isFile() && readFileSync(path).some(byte => byte !== 0));
+/** The files of a replica in `data`, the names of those with content, and a start with them. `restore` undoes all changes. */
+async function createFiles(isKilled: boolean) {
+	const [original, data] = [temporaryDirectory(), temporaryDirectory()];
+	const {journalLengths} = await createSampleReplica(original, 0, 40, [10, 20], isKilled);
+	const lengths = await openJournalLengths(journalLengths);
+	for (const peer of peers) lengths.update(peer);
+	await lengths.save();
+	const hasContent = (path: string) => statSync(path).isFile() && readFileSync(path).some(byte => byte !== 0);
+	const names = readdirSync(original, {recursive: true, encoding: 'utf8'}).filter(name =>
+		hasContent(join(original, name)),
+	);
+	const restore = () => replaceDirectory(original, data);
+	restore();
+	return {data, names, restore, healthy: await start(data)};
 }
 
 /**
@@ -131,21 +116,8 @@ async function outcomeOf(data: string, name: string, healthy: StartResult): Prom
 	}
 }
 
-function replaceDirectory(from: string, to: string): void {
-	rmSync(to, {recursive: true, force: true});
-	cpSync(from, to, {recursive: true});
-}
-
 test('a missing file is refused, unless another one holds the same data', async () => {
-	const parent = temporaryDirectory();
-	const healthyData = join(parent, 'healthy');
-	const {journalLengths} = await createSampleReplica(healthyData, 0, 40, [10, 20]);
-	await writeJournalLengths(journalLengths);
-	const names = filesOf(healthyData).map(file => file.slice(healthyData.length + 1));
-	const data = join(parent, 'data');
-	const restore = () => replaceDirectory(healthyData, data);
-	restore();
-	const healthy = await start(data);
+	const {data, names, restore, healthy} = await createFiles(false);
 	const outcomes: Record<string, Outcome> = {};
 	for (const name of names) {
 		restore();
@@ -171,21 +143,9 @@ test.each([
 ])(
 	`no flipped bit in the files of a replica that was $how is overlooked, in ${flipCount / 2} trials`,
 	async ({isKilled}) => {
-		const parent = temporaryDirectory();
-		const healthyData = join(parent, 'healthy');
-		const {journalLengths, secret, path} = await createSampleReplica(healthyData, 0, 40, [10, 20], isKilled);
-		await writeJournalLengths(journalLengths);
-		expect(secret.length).toBe(32);
-		const names = filesOf(healthyData).map(file => file.slice(healthyData.length + 1));
-		for (const file of ['secret', 'meta', 'peers', 'snapshot', 'chat.log'])
+		const {data, names, restore, healthy} = await createFiles(isKilled);
+		for (const file of ['secret', 'meta', 'peers', 'snapshot', 'chat.log', '.segment'])
 			expect(names.some(name => name.endsWith(file))).toBe(true);
-		expect(names.some(name => name.endsWith('.segment'))).toBe(true);
-		expect(path.startsWith(healthyData)).toBe(true);
-
-		const data = join(parent, 'data');
-		const restore = () => replaceDirectory(healthyData, data);
-		restore();
-		const healthy = await start(data);
 		const random = new Random(isKilled ? 1 : 2);
 		const outcomes: Partial<Record<Outcome, number>> = {};
 		const silent: string[] = [];

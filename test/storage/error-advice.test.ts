@@ -2,11 +2,10 @@ import {chmodSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFil
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {UserError} from '../../source/common/errors.ts';
-import {openStorage} from '../../source/storage/open-storage.ts';
 import {ensureDataDirectory} from '../../source/storage/private-files.ts';
-import {openReplicaDirectory, replaceStorage} from '../../source/storage/replica-directory.ts';
+import {replaceStorage} from '../../source/storage/replica-directory.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
-import {createSampleReplica} from './sample-replica.ts';
+import {createSampleReplica, replaceDirectory, startStorage} from './sample-replica.ts';
 
 let home: string;
 let healthy: string;
@@ -22,35 +21,20 @@ beforeAll(async () => {
 });
 
 function restore(): void {
-	rmSync(dataDirectory, {recursive: true, force: true});
-	cpSync(healthy, dataDirectory, {recursive: true});
+	replaceDirectory(healthy, dataDirectory);
 	for (const directory of [dataDirectory, pathOf('replica-0'), pathOf('replica-0/journal')])
 		chmodSync(directory, 0o700);
 }
 
 /** Starts the storage of the replica; `refusal` is empty if that works. */
-async function start(): Promise<{logged: readonly string[]; refusal: string; storageId?: string}> {
-	const logged: string[] = [];
-	const log = (line: string) => logged.push(line);
-	const opened: (() => Promise<void>)[] = [];
-	const onError = (error: Error) => {
-		throw error;
-	};
+async function start(): Promise<{logged?: readonly string[]; refusal: string; storageId?: string}> {
 	try {
-		const paths = await openReplicaDirectory({dataDirectory, id: 0});
-		opened.push(paths.unlock);
-		const {journal, chatLog} = await openStorage({paths, segmentBytes: 4096, sessions: 100, onError, log});
-		opened.push(
-			() => journal.close(),
-			() => chatLog.close(),
-		);
+		const {logged, paths} = await startStorage(dataDirectory, 0);
 		return {logged, refusal: '', storageId: paths.storageId};
 	} catch (error) {
 		if (!(error instanceof UserError)) throw error;
 		expect(error.message).not.toContain('\n');
-		return {logged, refusal: error.message};
-	} finally {
-		for (const close of opened.reverse()) await close();
+		return {refusal: error.message};
 	}
 }
 
@@ -93,7 +77,12 @@ describe('advice in storage errors', () => {
 			);
 			// A refused start changes nothing.
 			expect((await start()).refusal).toBe(refusal);
-			await expectNewStorage();
+			await replaceStorage({dataDirectory, id: 0});
+			expect(await start()).toEqual({
+				logged: [],
+				refusal: '',
+				storageId: expect.not.stringMatching(healthyId),
+			});
 		},
 	);
 
@@ -109,13 +98,6 @@ describe('advice in storage errors', () => {
 			expect(await start()).toEqual({logged: [], refusal: '', storageId: healthyId});
 		}
 	});
-
-	async function expectNewStorage(): Promise<void> {
-		await replaceStorage({dataDirectory, id: 0});
-		const {storageId, ...started} = await start();
-		expect(started).toEqual({logged: [], refusal: ''});
-		expect(storageId).not.toBe(healthyId);
-	}
 
 	test('the error for a lost secret advises to put it back, and that repairs it', async () => {
 		for (const how of ['damaged', 'gone'] as const) {

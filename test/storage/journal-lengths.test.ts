@@ -1,4 +1,4 @@
-import {existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync} from 'node:fs';
+import {existsSync, mkdirSync, statSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {UserError} from '../../source/common/errors.ts';
@@ -26,6 +26,9 @@ const open = () =>
 describe('JournalLengths', () => {
 	test('recognizes an older copy, also after a restart, but allows for one record that a crash may have torn', async () => {
 		const lengths = await open();
+		// Nothing is written without growth.
+		await lengths.save();
+		expect(existsSync(path)).toBe(false);
 		lengths.update({storageId: storageA, durableRecords: 20});
 		lengths.update({storageId: storageA, durableRecords: 12});
 		await lengths.save();
@@ -36,17 +39,6 @@ describe('JournalLengths', () => {
 			expect([18, 19, 20, 21].map(isCurrent)).toEqual([false, true, true, true]);
 			expect(each.isCurrent({storageId: storageB, durableRecords: 0})).toBe(true);
 		}
-	});
-
-	test('saves the growth now and then, and writes nothing without growth', async () => {
-		const lengths = await open();
-		await lengths.save();
-		expect(existsSync(path)).toBe(false);
-		for (let records = 1; records <= 50; records++)
-			lengths.update({storageId: storageA, durableRecords: records});
-		const savedRecords = () => JSON.parse(readFileSync(path, 'utf8')).journals[storageA];
-		await lengths.save();
-		expect(savedRecords()).toBe(50);
 	});
 
 	test('reports once that the disk fails', async () => {

@@ -3,11 +3,9 @@ import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {logStart} from '../../source/chat/log-walk.ts';
 import type {Value} from '../../source/chat/types.ts';
-import {JournalLengths} from '../../source/storage/journal-lengths.ts';
-import {openStorage} from '../../source/storage/open-storage.ts';
 import {readStateCache, writeStateCache} from '../../source/storage/state-cache.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
-import {createSampleReplica, sampleValue} from './sample-replica.ts';
+import {createSampleReplica, openJournalLengths, sampleValue, startStorage} from './sample-replica.ts';
 
 test('a missing, damaged, older, later or foreign snapshot never changes the state, and a cut journal is refused', async () => {
 	const data = temporaryDirectory();
@@ -23,13 +21,8 @@ test('a missing, damaged, older, later or foreign snapshot never changes the sta
 	const own = readFileSync(paths.snapshot);
 	const cache = (await readStateCache(paths.snapshot))!;
 	const start = async () => {
-		const logged: string[] = [];
-		const onError = (error: Error) => logged.push(error.message);
-		const log = (line: string) => logged.push(line);
-		const opened = await openStorage({paths, segmentBytes: 4096, sessions: 100, onError, log});
-		await opened.chatLog.close();
-		await opened.journal.close();
-		expect(opened.chat.state()).toEqual(cache.state);
+		const {chat, logged} = await startStorage(data, 0);
+		expect(chat.state()).toEqual(cache.state);
 		// So the next start does not read the whole log again.
 		expect(readFileSync(paths.snapshot)).toEqual(own);
 		return logged;
@@ -51,7 +44,7 @@ test('a missing, damaged, older, later or foreign snapshot never changes the sta
 		]);
 	}
 
-	const lengths = await JournalLengths.open({path: paths.journalLengths, onError: () => {}, log: () => {}});
+	const lengths = await openJournalLengths(paths.journalLengths);
 	lengths.updateOwn({number: 999, checksum: 0}, true);
 	await lengths.save();
 	await expect(start()).rejects.toThrow('record 999 was on disk once and is gone');

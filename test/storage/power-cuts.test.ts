@@ -1,7 +1,7 @@
 import {basename, join} from 'node:path';
 import {setImmediate as turn} from 'node:timers/promises';
 import {isDeepStrictEqual} from 'node:util';
-import {afterAll, expect, test} from '@jest/globals';
+import {expect, test} from '@jest/globals';
 import {logStart} from '../../source/chat/log-walk.ts';
 import {ReplicatedState, type StateSnapshot} from '../../source/chat/replicated-state.ts';
 import {createOpener, requestFunctions} from '../../source/chat/requests.ts';
@@ -20,7 +20,7 @@ import {replicaPath} from '../../source/storage/process-file.ts';
 import {markerPath, replicaPaths} from '../../source/storage/replica-directory.ts';
 import {readReplicaIdentity} from '../../source/storage/replica-identity.ts';
 import {redactLog} from '../support/redact-log.ts';
-import {type DiskFaultPlan, SimulatedFileSystem} from './simulated-file-system.ts';
+import {type DiskFaultPlan, type Image, SimulatedFileSystem} from './simulated-file-system.ts';
 
 /** Number of crash states to check, for example CRASH_STATES=1000000. */
 const stateCount = Number(process.env.CRASH_STATES ?? 4000);
@@ -43,7 +43,6 @@ const {storageId} = voters[id]!;
 /** The first slot of each log. Storage is created with it. */
 const founding: Value = {at: 0, requests: [], next: {epoch: 0, voters}};
 
-type Image = ReadonlyMap<string, Buffer>;
 /** What a crash must not lose, because others may rely on it already. */
 type Guarantees = {
 	readonly isCreated: boolean;
@@ -64,7 +63,6 @@ type Guarantees = {
 
 const counts = {
 	states: 0,
-	runs: 0,
 	uncreated: 0,
 	compactions: 0,
 	fetches: 0,
@@ -193,7 +191,6 @@ class CrashHistory {
 
 	async play(): Promise<void> {
 		for (let runs = this.random.between(2, 4); runs > 0; runs--) {
-			counts.runs++;
 			await this.#run();
 			for (const {image, guarantees} of this.#images) await this.#check(image, guarantees);
 			this.#images = [];
@@ -579,5 +576,3 @@ class RunningReplica {
 		}
 	}
 }
-
-if (process.env.CRASH_COUNTS) afterAll(() => void process.stderr.write(`${JSON.stringify(counts)}\n`));

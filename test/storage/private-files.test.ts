@@ -1,7 +1,7 @@
 import * as files from 'node:fs/promises';
-import {tmpdir} from 'node:os';
 import {join} from 'node:path';
-import {afterAll, beforeAll, expect, jest, test} from '@jest/globals';
+import {expect, jest, test} from '@jest/globals';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 /** As on a disk of Windows in WSL: modes have no effect, and setting them is no error. */
 jest.unstable_mockModule('node:fs/promises', () => ({
@@ -14,14 +14,8 @@ jest.unstable_mockModule('node:fs/promises', () => ({
 }));
 const {ensureDataDirectory} = await import('../../source/storage/private-files.ts');
 
-let parent: string;
-beforeAll(async () => {
-	parent = await files.mkdtemp(join(tmpdir(), 'paxos-chat-files-'));
-});
-afterAll(() => files.rm(parent, {recursive: true}));
-
 test('ensureDataDirectory asks for another disk where permissions have no effect', async () => {
-	const data = join(parent, 'data');
+	const data = join(temporaryDirectory(), 'data');
 	for (let start = 1; start <= 2; start++)
 		await expect(ensureDataDirectory(data)).rejects.toThrow(
 			/data is on a disk without permissions, .*: name a directory on another disk, such as --data /,

@@ -26,7 +26,6 @@ import {chatValues} from '../../source/protocol/value-codec.ts';
 import {encodeChecksummed} from '../../source/storage/checksummed-json.ts';
 import {lockName} from '../../source/storage/directory-lock.ts';
 import {ensureFounded, found} from '../../source/storage/founding.ts';
-import {Journal} from '../../source/storage/journal/journal.ts';
 import {recoverJournal} from '../../source/storage/journal/recovery.ts';
 import {openReplicaDirectory, replaceStorage} from '../../source/storage/replica-directory.ts';
 import {onCleanup} from '../support/cleanup.ts';
@@ -91,6 +90,7 @@ describe('openReplicaDirectory', () => {
 		for (const path of [dataDirectory, first.path, first.journal]) expect(modeOf(path)).toBe(0o700);
 		for (const name of ['secret', 'replica-0.used', 'replica-0/meta'])
 			expect(modeOf(join(dataDirectory, name))).toBe(0o600);
+		expect(readdirSync(first.journal).map(name => modeOf(join(first.journal, name)))).toEqual([0o600]);
 		const again = await openAndUnlock();
 		expect(again).toEqual({...first, unlock: again.unlock});
 		expect(again.clusterId).toBe(clusterIdOf(again.secret));
@@ -106,15 +106,10 @@ describe('openReplicaDirectory', () => {
 		expect(readdirSync(dataDirectory).filter(name => name.endsWith('.new'))).toEqual([]);
 	});
 
-	test('refuses a directory that is in use', async () => {
-		const directory = await open();
-		expect(await refusal(() => open(), 1)).toContain('in use by another process');
-		await directory.unlock();
-		await open();
-	});
-
 	const refuseUntilHolderIsKilled = async (commandPrefix: readonly string[]) => {
-		await openAndUnlock();
+		const {unlock} = await open();
+		expect(await refusal(() => open(), 1)).toContain('in use by another process');
+		await unlock();
 		const lockHolder = fileURLToPath(new URL('lock-holder-process.ts', import.meta.url));
 		const [command = '', ...args] = [...commandPrefix, process.execPath, lockHolder, dataDirectory];
 		const child = spawn(command, args, {
@@ -198,26 +193,6 @@ describe('openReplicaDirectory', () => {
 		expect(existsSync(path)).toBe(false);
 		await open(0);
 		await open(2);
-	});
-
-	test('refuses storage without a journal, and Journal.open refuses an empty one', async () => {
-		const {path, journal} = await openAndUnlock();
-		renameSync(journal, `${path}/elsewhere`);
-		expect(await refusal(() => open(), 6)).toContain('this replica does not vote');
-		mkdirSync(journal);
-		const {unlock} = await open();
-		const options = {directory: journal, segmentBytes: 4096, onError: () => {}};
-		expect(await refusal(() => Journal.open({values: chatValues, ...options}), 6)).toContain(
-			'this replica does not vote',
-		);
-		await unlock();
-	});
-
-	test('creates storage again if a crash interrupted its creation', async () => {
-		mkdirSync(join(dataDirectory, 'replica-0.new', 'journal'), {recursive: true, mode: 0o700});
-		chmodSync(dataDirectory, 0o700);
-		const {journal} = await open();
-		expect(readdirSync(journal)).toHaveLength(1);
 	});
 
 	test('refuses storage of another replica, cluster size or cluster', async () => {

@@ -22,13 +22,11 @@ import {ensureCertificate, serverCertificate} from '../../source/storage/certifi
 import {readSecret} from '../../source/storage/cluster-secret.ts';
 import {Journal} from '../../source/storage/journal/journal.ts';
 import {recoverJournal} from '../../source/storage/journal/recovery.ts';
-import {JournalLengths} from '../../source/storage/journal-lengths.ts';
-import {openStorage} from '../../source/storage/open-storage.ts';
 import {openReplicaDirectory} from '../../source/storage/replica-directory.ts';
 import {type RestoreOptions, restore} from '../../source/storage/restore.ts';
 import {verify} from '../../source/storage/verify.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
-import {createSampleReplica, replicas} from './sample-replica.ts';
+import {createSampleReplica, openJournalLengths, replicas, startStorage} from './sample-replica.ts';
 
 let parent: string;
 let source: string;
@@ -50,14 +48,7 @@ const logOf = (data: string, id: number) => readFileSync(join(data, `replica-${i
 const copyOf = (data: string) => logOf(data, 0).replace(/.*\n$/, '');
 
 /** Starts a replica of the new cluster, which has nothing but its log. */
-async function start(id: number, data = target) {
-	const {unlock, ...paths} = await openReplicaDirectory({dataDirectory: data, id});
-	const options = {paths, segmentBytes: 4096, sessions: 100, onError: () => {}, log: () => {}};
-	const {chat, journal, chatLog} = await openStorage(options);
-	await Promise.all([journal.close(), chatLog.close()]);
-	await unlock();
-	return chat;
-}
+const start = async (id: number, data = target) => (await startStorage(data, id)).chat;
 
 /** The state that was stored with the log of a replica is the one that follows from the log. */
 async function expectSnapshot(data: string) {
@@ -284,7 +275,7 @@ test('copies a log that is further than its journal, and completes a slot that w
 test('an older copy counts as absent, and the source has one cluster', async () => {
 	const {storageId} = await createSampleReplica(source, 0, 5);
 	const {journalLengths: path} = await createSampleReplica(source, 1, 7);
-	const lengths = await JournalLengths.open({path, onError: () => {}, log: () => {}});
+	const lengths = await openJournalLengths(path);
 	lengths.update({storageId, durableRecords: 100});
 	await lengths.save();
 	expect(await restoreFrom(source)).toEqual({...whole, messages: 10, absentReplicas: [0, 2]});

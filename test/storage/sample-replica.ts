@@ -1,19 +1,15 @@
-import {existsSync} from 'node:fs';
-import {logStart} from '../../source/chat/log-walk.ts';
-import {ReplicatedState} from '../../source/chat/replicated-state.ts';
+import {cpSync, existsSync, rmSync} from 'node:fs';
 import type {JournalEntry, Value} from '../../source/chat/types.ts';
 import {clusterIdOf} from '../../source/protocol/authentication.ts';
 import {chatValues} from '../../source/protocol/value-codec.ts';
-import {ChatLog} from '../../source/storage/chat-log.ts';
 import {newSecret, readSecret, writeSecret} from '../../source/storage/cluster-secret.ts';
 import {createStorage} from '../../source/storage/create-storage.ts';
-import {Journal} from '../../source/storage/journal/journal.ts';
 import {JournalLengths} from '../../source/storage/journal-lengths.ts';
+import {openStorage, type RecoveredStorage} from '../../source/storage/open-storage.ts';
 import {ensureDataDirectory} from '../../source/storage/private-files.ts';
 import {replicaPath} from '../../source/storage/process-file.ts';
 import {openReplicaDirectory} from '../../source/storage/replica-directory.ts';
 import {writeStateCache} from '../../source/storage/state-cache.ts';
-import {CrashableFiles} from './journal-fixture.ts';
 
 export const replicas = [0, 1, 2].map(id => ({id, host: '127.0.0.1', port: 7100 + id, bind: '127.0.0.1'}));
 
@@ -44,6 +40,15 @@ export async function ensureSecret(dataDirectory: string): Promise<void> {
 	if (!(await readSecret(dataDirectory))) await writeSecret(dataDirectory, newSecret());
 }
 
+const storageOptions = {
+	segmentBytes: 4096,
+	sessions: 100,
+	onError(error: Error) {
+		throw error;
+	},
+	log: () => {},
+};
+
 /** Writes the directory of a replica that applied `slots` slots, and let its journal begin anew after `compactedSlots`. */
 export async function createSampleReplica(
 	dataDirectory: string,
@@ -58,37 +63,56 @@ export async function createSampleReplica(
 	const path = replicaPath(dataDirectory, id);
 	if (!existsSync(path)) await createStorage(chatValues, path, {...identity, storageId: storageIdOf(id)});
 	const directory = await openReplicaDirectory({dataDirectory, id});
-	const onError = (error: Error) => {
-		throw error;
-	};
-	const files = new CrashableFiles();
-	const {journal} = await Journal.open({
-		values: chatValues,
-		directory: directory.journal,
-		segmentBytes: 4096,
-		onError,
-		lengths: await JournalLengths.open({path: directory.journalLengths, onError, log: () => {}}),
-		files,
-		...(isKilled && {idleMs: 1_000_000}),
+	const {chat, journal, journalLengths, chatLog} = await openStorage({
+		...storageOptions,
+		paths: directory,
+		sessions,
+		...(isKilled && {timing: {idleMs: 1_000_000}}),
 	});
-	const log = await ChatLog.open(directory.chatLog, {marks: [logStart], end: logStart}, onError);
-	const chat = new ReplicatedState({sessions});
 	for (let slot = 1; slot <= slots; slot++) {
 		const entries: JournalEntry[] = [
 			{type: 'accepted', view: 0, slot, value: decide(slot)},
 			{type: 'decided', slot},
 		];
 		await new Promise<void>(done => journal.append(entries, done));
-		log.append(chat.apply(slot, decide(slot)).logText, chat.end, () => {});
+		chatLog.append(chat.apply(slot, decide(slot)).logText, chat.end, () => {});
 		if (compactedSlots.includes(slot)) {
-			await log.sync();
+			await chatLog.sync();
 			await journal.rotate({start: chat.end, entries: [{type: 'view', view: 0}]});
-			await writeStateCache(directory.snapshot, {state: chat.state(), marks: log.marks});
+			await writeStateCache(directory.snapshot, {state: chat.state(), marks: chatLog.marks});
 		}
 	}
-	await log.close();
-	if (isKilled) await files.crash();
+	await chatLog.close();
+	// A killed replica leaves its journal open.
+	if (isKilled) await journal.readyToRotate().then(() => journalLengths.save());
 	else await journal.close();
 	await directory.unlock();
 	return {chat, ...directory};
+}
+
+/** Opens the storage of a replica as a start does, lets `use` work with it, and closes it. Throws a UserError if it is refused. */
+export async function startStorage(
+	dataDirectory: string,
+	id: number,
+	use: (storage: RecoveredStorage) => Promise<void> = async () => {},
+) {
+	const paths = await openReplicaDirectory({dataDirectory, id});
+	const logged: string[] = [];
+	let storage: RecoveredStorage | undefined;
+	try {
+		storage = await openStorage({...storageOptions, paths, log: line => logged.push(line)});
+		await use(storage);
+		return {...storage, paths, logged};
+	} finally {
+		await storage?.chatLog.close();
+		await storage?.journal.close();
+		await paths.unlock();
+	}
+}
+
+export const openJournalLengths = (path: string) => JournalLengths.open({path, onError() {}, log() {}});
+
+export function replaceDirectory(from: string, to: string): void {
+	rmSync(to, {recursive: true, force: true});
+	cpSync(from, to, {recursive: true});
 }

@@ -11,6 +11,9 @@ import type {
 
 const sectorBytes = 512;
 
+/** The content of each file. */
+export type Image = ReadonlyMap<string, Buffer>;
+
 type SimulatedFile = {
 	diskContent: Buffer;
 	/** Content as the operating system shows it. */
@@ -85,7 +88,7 @@ export class SimulatedFileSystem implements FileOperations, FileReader, LogFileS
 	#nextHandle = 3;
 
 	/** A path that ends with a slash is an empty directory. */
-	constructor(random: Random, contents: ReadonlyMap<string, Buffer>) {
+	constructor(random: Random, contents: Image) {
 		this.#random = random;
 		for (const [path, content] of contents) {
 			const directory = this.#parentDirectory(path);

@@ -15,12 +15,11 @@ import type {Request, Value} from '../../source/chat/types.ts';
 import {chatValues} from '../../source/protocol/value-codec.ts';
 import {headerBytes} from '../../source/storage/journal/record.ts';
 import {recoverJournal} from '../../source/storage/journal/recovery.ts';
-import {JournalLengths} from '../../source/storage/journal-lengths.ts';
 import {openReplicaDirectory} from '../../source/storage/replica-directory.ts';
 import {readReplicaIdentity} from '../../source/storage/replica-identity.ts';
 import {verify} from '../../source/storage/verify.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
-import {createSampleReplica, ensureSecret, sampleValue} from './sample-replica.ts';
+import {createSampleReplica, ensureSecret, openJournalLengths, sampleValue} from './sample-replica.ts';
 
 jest.setTimeout(30_000);
 
@@ -31,9 +30,6 @@ beforeEach(async () => {
 
 const createReplica = (id: number, slots: number, ...compactedSlots: number[]) =>
 	createSampleReplica(dataDirectory, id, slots, compactedSlots);
-
-const openLengths = (directory: string) =>
-	JournalLengths.open({path: join(directory, 'peers'), onError: () => {}, log: () => {}});
 
 const problemsOf = async () => {
 	const {replicas, problems, ok} = await verify(dataDirectory);
@@ -77,18 +73,12 @@ describe('verify', () => {
 		expect([readdirSync(path), contents()]).toEqual(before);
 	});
 
-	test('reports that a replica is running, and no problem', async () => {
-		await createReplica(0, 12, 8);
-		const {unlock} = await openReplicaDirectory({dataDirectory, id: 0});
-		expect(await verify(dataDirectory)).toMatchObject({ok: true, replicas: [{id: 0, isRunning: true}]});
-		await unlock();
-	});
-
-	test('keeps no replica from starting meanwhile', async () => {
+	test('keeps no replica from starting meanwhile, and reports that one is running', async () => {
 		await createReplica(0, 12, 8);
 		const verification = verify(dataDirectory);
 		const {unlock} = await openReplicaDirectory({dataDirectory, id: 0});
 		expect(await verification).toMatchObject({ok: true});
+		expect(await verify(dataDirectory)).toMatchObject({ok: true, replicas: [{id: 0, isRunning: true}]});
 		await unlock();
 	});
 
@@ -160,7 +150,7 @@ describe('verify with damaged files', () => {
 
 	test('reports damage to the lengths of journals', async () => {
 		const {path} = await createReplica(0, 20);
-		const lengths = await openLengths(path);
+		const lengths = await openJournalLengths(join(path, 'peers'));
 		lengths.update({storageId: 'ab'.repeat(16), durableRecords: 5});
 		await lengths.save();
 		expect(await problemsOf()).toEqual([]);
@@ -175,7 +165,7 @@ describe('verify with damaged files', () => {
 		const {path: other, journal} = await createReplica(1, 20);
 		const {storageId} = await readReplicaIdentity(other);
 		const records = (await recoverJournal(chatValues, journal)).lastRecord.number;
-		const lengths = await openLengths(path);
+		const lengths = await openJournalLengths(join(path, 'peers'));
 		lengths.update({storageId, durableRecords: records + 1});
 		await lengths.save();
 		// One missing record may have been torn by a crash.
