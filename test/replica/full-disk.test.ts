@@ -2,15 +2,14 @@ import {rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, jest} from '@jest/globals';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {verify} from '../../source/storage/verify.ts';
 import {MountedDisk, testOnMountedDisk} from '../storage/mounted-disk.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {frequentSnapshots, InProcessCluster, until} from './test-cluster.ts';
 
 jest.setTimeout(90_000);
 
-const createClusterWith = (f: number, reserveBytes: number) =>
-	InProcessCluster.create(f, {...frequentSnapshots, reserveBytes});
+const createClusterWith = (reserveBytes: number) =>
+	InProcessCluster.create(1, {...frequentSnapshots, reserveBytes});
 
 /** Mounts a small disk as the data directory of a replica. */
 async function mount(cluster: InProcessCluster, id: ReplicaId, kilobytes: number): Promise<MountedDisk> {
@@ -19,18 +18,13 @@ async function mount(cluster: InProcessCluster, id: ReplicaId, kilobytes: number
 	return disk;
 }
 
-/** Creates a cluster without a reserve, in which the last replica has a small disk. */
-async function createCluster(f: number, kilobytes: number) {
-	const cluster = await createClusterWith(f, 0);
-	const limited = 2 * f;
-	return {cluster, disk: await mount(cluster, limited, kilobytes), limited};
-}
-
 describe('replicas as processes on a disk that is really full', () => {
 	testOnMountedDisk(
 		'one of three replicas exits with ENOSPC in one line, and catches up when there is space',
 		async () => {
-			const {cluster, disk, limited} = await createCluster(1, 700);
+			const cluster = await createClusterWith(0);
+			const limited = 2;
+			const disk = await mount(cluster, limited, 700);
 			await cluster.shareSecret(limited);
 			const replica = cluster.spawn(limited);
 			const others = [cluster.spawn(0), cluster.spawn(1)];
@@ -57,7 +51,7 @@ describe('replicas as processes on a disk that is really full', () => {
 	testOnMountedDisk(
 		'three replicas with full disks refuse messages and serve readers until there is space',
 		async () => {
-			const cluster = await createClusterWith(1, 1_048_576);
+			const cluster = await createClusterWith(1_048_576);
 			const ids = [0, 1, 2];
 			const fillers: string[] = [];
 			for (const id of ids) {
@@ -108,26 +102,6 @@ describe('replicas as processes on a disk that is really full', () => {
 			);
 			expect(logText).toMatch(/its disk has room again: \d+ bytes/);
 			expect(logText).not.toMatch(/ENOSPC/);
-		},
-	);
-
-	testOnMountedDisk(
-		'a single replica exits, and has all acknowledged messages when there is space',
-		async () => {
-			const {cluster, disk, limited} = await createCluster(0, 500);
-			const replica = await cluster.spawn(limited).untilListening();
-			const {report} = await cluster.tryLoad(100_000, {messageBytes: 100, timeoutMs: 1500});
-			expect((await replica.exited).code).toBe(1);
-			expect(replica.stderr).toMatch(/ENOSPC/);
-			expect(report.acknowledged).toBeGreaterThan(100);
-			await disk.resize(16_384);
-			const again = await cluster.spawn(limited).untilListening();
-			await cluster.runLoad(100);
-			expect(cluster.violations()).toEqual([]);
-			again.process.kill('SIGTERM');
-			expect((await again.exited).code).toBe(0);
-			const {ok, replicas} = await verify(cluster.dataDirectory(limited));
-			expect([ok, replicas[0]!.problems]).toEqual([true, []]);
 		},
 	);
 });

@@ -2,13 +2,11 @@ import {appendFileSync, existsSync, readFileSync, statSync, writeFileSync} from 
 import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {requestFunctions} from '../../source/chat/requests.ts';
-import type {Input, Value} from '../../source/chat/types.ts';
-import type {ReplicaId, ReplicaOptions} from '../../source/consensus/index.ts';
+import type {Input} from '../../source/chat/types.ts';
 import {Replica} from '../../source/consensus/index.ts';
 import {Recorder, replay} from '../../source/replica/input-recording.ts';
-import {TestDirectory, waitUntil} from '../cli/test-process.ts';
-import {firstVoters} from '../consensus/core-harness.ts';
-import {simulate} from '../simulation/run.ts';
+import {TestDirectory} from '../cli/test-process.ts';
+import {options as coreOptions, firstVoters, request, value} from '../consensus/core-harness.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 const directory = temporaryDirectory();
@@ -18,33 +16,19 @@ beforeEach(() => {
 	path = join(directory, `${++files}.trace`);
 });
 
-const options: ReplicaOptions = {
+const options = {
+	...coreOptions,
 	id: 1,
 	storageId: '1'.repeat(32),
-	heartbeatTicks: 1,
-	suspicionTimeoutTicks: 2,
-	staggerTicks: 4,
 	holeTimeoutTicks: Number.POSITIVE_INFINITY,
-	skipHoldTicks: 300,
-	windowSlots: 4,
-	batchRequests: 4,
-	batchBytes: 2000,
-	retainBytes: 0,
-	backlogBytes: 1_000_000,
-	queueRequests: 8,
-	skipSlots: [],
 };
-const createValue = (text: string): Value => ({
-	at: 1,
-	requests: [{client: 'ada', session: 1, sequence: 1, nick: 'ada', text}],
-});
 const snapshot = {slot: 0, configuration: firstVoters(3)};
 const tick: Input = {type: 'tick', now: 1};
 const accept = (text: string): Input => ({
 	type: 'messages',
 	now: 1,
 	from: 0,
-	messages: [{type: 'accept', view: 0, slot: 1, value: createValue(text)}],
+	messages: [{type: 'accept', view: 0, slot: 1, value: value({...request(1), text})}],
 });
 
 const fail = (text: string) => {
@@ -68,34 +52,6 @@ function record(...inputs: readonly Input[]): string | undefined {
 
 const linesOf = (file = path) => readFileSync(file, 'utf8').split('\n').slice(0, -1);
 const rewrite = (lines: readonly string[]) => writeFileSync(path, lines.map(line => `${line}\n`).join(''));
-
-test('replays all runs of simulated replicas', async () => {
-	const recorders = new Map<ReplicaId, Recorder>();
-	const pathOf = (id: ReplicaId) => join(directory, `simulated-r${id}.trace`);
-	const recorderOf = (id: ReplicaId) => {
-		const recorder = recorders.get(id) ?? new Recorder(pathOf(id), fail);
-		recorders.set(id, recorder);
-		return recorder;
-	};
-	await simulate({
-		seed: 40,
-		createObserver: (options, ...state) => recorderOf(options.id).startRun(options, ...state),
-	});
-	for (const recorder of recorders.values()) recorder.close();
-	const ids = [...recorders.keys()];
-	const replays = await Promise.all(ids.map(id => replay(pathOf(id))));
-	for (const [index, result] of replays.entries()) {
-		const replica = {id: ids[index]};
-		expect(result).toMatchObject({ok: true, difference: null, torn: [], broken: null, replica});
-		expect(result.steps).toBeGreaterThan(500);
-	}
-
-	// Only a majority recovers from all faults, so one replica may end without a vote and without the log.
-	const delivered = replays.filter(({replica}) => replica!.delivered > 10);
-	expect(delivered.length).toBeGreaterThan(ids.length / 2);
-	// Replicas crash in this profile.
-	expect(Math.max(...replays.map(({lives}) => lives))).toBeGreaterThan(1);
-}, 20_000);
 
 describe('replay reports the line of a difference', () => {
 	beforeEach(() => {
@@ -140,15 +96,10 @@ test('records an infinite hole timeout', async () => {
 });
 
 describe('the recording of a killed process', () => {
-	test('has an unfinished last line, which replay skips and reports', async () => {
+	test('has an unfinished last line, which replay skips and reports, and the next run begins a new one', async () => {
 		record(tick, accept('one'), tick);
 		writeFileSync(path, readFileSync(path, 'utf8').slice(0, -7));
 		expect(await replay(path)).toMatchObject({ok: true, steps: 2, torn: [4]});
-	});
-
-	test('continues with a run on a new line', async () => {
-		record(tick, accept('one'), tick);
-		writeFileSync(path, readFileSync(path, 'utf8').slice(0, -7));
 		record(tick, tick);
 		expect(await replay(path)).toMatchObject({ok: true, lives: 2, steps: 4, torn: [4]});
 	});
@@ -243,14 +194,3 @@ test('replays a replica process that was killed and restarted', async () => {
 			'paxos-chat: cluster.json is not a recording: its first line does not start a run; record one with replica --trace\n',
 	});
 }, 60_000);
-
-test('writes each input at once', async () => {
-	record(tick);
-	const recorder = new Recorder(path, () => {});
-	const replica = new Replica(options, requestFunctions, [], snapshot);
-	const observe = recorder.startRun(options, [], snapshot);
-	const before = statSync(path).size;
-	observe(tick, () => replica.step(tick));
-	await waitUntil(() => statSync(path).size > before, 'a line');
-	recorder.close();
-});

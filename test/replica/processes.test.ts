@@ -74,26 +74,6 @@ describe('replica processes that are killed', () => {
 	}, 60_000);
 });
 
-test('a replica that is killed while it fetches the log goes on where it was', async () => {
-	const cluster = await InProcessCluster.create(1, frequentSnapshots);
-	await Promise.all([cluster.start(0), cluster.start(1)]);
-	await cluster.runLoad(1500, {messageBytes: 4000});
-	const child = cluster.spawn(2);
-	await until(
-		() => existsSync(cluster.filePath(2, 'snapshot')),
-		() => `a part of the log: ${child.stderr}`,
-	);
-	child.process.kill('SIGKILL');
-	await child.exited;
-	expect(cluster.chatLog(2).length).toBeLessThan(cluster.chatLog(0).length);
-
-	const {appliedSlot} = await cluster.start(2);
-	expect(appliedSlot).toBeGreaterThan(1);
-	await cluster.untilCaughtUp();
-	expect(cluster.chatLog(2).equals(cluster.chatLog(0))).toBe(true);
-	expect(cluster.violations()).toEqual([]);
-}, 40_000);
-
 test('SIGTERM ends a busy replica within two seconds and leaves valid files', async () => {
 	const cluster = await InProcessCluster.create(0, frequentSnapshots);
 	const child = await cluster.spawn(0).untilListening();

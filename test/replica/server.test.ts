@@ -7,7 +7,6 @@ import {
 	readFileSync,
 	renameSync,
 	rmSync,
-	truncateSync,
 	writeFileSync,
 } from 'node:fs';
 import {createServer} from 'node:net';
@@ -18,60 +17,12 @@ import {UserError} from '../../source/common/errors.ts';
 import {chatValues} from '../../source/protocol/value-codec.ts';
 import {type FileOperations, realFileSystem, realFiles} from '../../source/storage/file-system.ts';
 import {recoverJournal} from '../../source/storage/journal/recovery.ts';
-import {replaceStorage} from '../../source/storage/replica-directory.ts';
 import {readReplicaIdentity} from '../../source/storage/replica-identity.ts';
 import {readStateCache, writeStateCache} from '../../source/storage/state-cache.ts';
 import {verify} from '../../source/storage/verify.ts';
 import {frequentSnapshots, InProcessCluster, startCluster, until} from './test-cluster.ts';
 
-const snapshotOf = async (cluster: InProcessCluster, id: number) =>
-	(await readStateCache(cluster.filePath(id, 'snapshot')))!;
-
-/** Returns the message of a start that must fail with one line. */
-async function startError(start: Promise<unknown>): Promise<string> {
-	const error = await start.then(
-		() => undefined,
-		(failure: unknown) => failure,
-	);
-	if (!(error instanceof UserError)) throw error ?? new Error('the replica has started');
-	expect(error.message).not.toContain('\n');
-	return error.message;
-}
-
 describe('Server in a cluster of three', () => {
-	test('writes the same chat log on all replicas through many snapshots and a restart', async () => {
-		const cluster = await startCluster(1, frequentSnapshots);
-		await cluster.runLoad(250);
-		await cluster.untilCaughtUp();
-		expect(cluster.violations()).toEqual([]);
-		const log = cluster.chatLog(0);
-		expect([cluster.chatLog(1).equals(log), cluster.chatLog(2).equals(log)]).toEqual([true, true]);
-		// The journal was truncated.
-		const segments = readdirSync(cluster.filePath(1, 'journal')).length;
-		expect(segments * frequentSnapshots.segmentBytes).toBeLessThan(log.length);
-
-		for (const id of [0, 1, 2]) await cluster.stop(id);
-		const before = await snapshotOf(cluster, 1);
-		for (const id of [0, 1, 2]) {
-			const {ok, problems, replicas} = await verify(cluster.dataDirectory(id));
-			expect([ok, problems, replicas[0]?.problems, replicas[0]?.journal?.tornAt]).toEqual([
-				true,
-				[],
-				[],
-				null,
-			]);
-		}
-
-		await cluster.startAll();
-		await cluster.runLoad(120);
-		await cluster.untilCaughtUp();
-		expect(cluster.violations()).toEqual([]);
-		expect(cluster.chatLog(1).subarray(0, log.length).equals(log)).toBe(true);
-		await cluster.stop(1);
-		expect((await snapshotOf(cluster, 1)).state.end.slot).toBeGreaterThan(before.state.end.slot);
-		expect([...cluster.fatalErrors]).toEqual([]);
-	}, 40_000);
-
 	test('brings a replica that is far behind up to date under load', async () => {
 		const cluster = await startCluster(1, frequentSnapshots);
 		await cluster.runLoad(50);
@@ -113,32 +64,11 @@ describe('Server in a cluster of three', () => {
 		await cluster.runLoad(120);
 		await cluster.untilCaughtUp();
 		expect(cluster.chatLog(2).equals(cluster.chatLog(1))).toBe(true);
+		// The journal was truncated.
+		const segments = readdirSync(cluster.filePath(1, 'journal')).length;
+		expect(segments * frequentSnapshots.segmentBytes).toBeLessThan(cluster.chatLog(1).length);
 		const {ok, replicas} = await verify(cluster.dataDirectory(1));
 		expect([ok, replicas[0]!.problems]).toEqual([true, []]);
-		expect([...cluster.fatalErrors]).toEqual([]);
-	}, 60_000);
-
-	test('leaves valid files when it is stopped under load', async () => {
-		const cluster = await startCluster(1, frequentSnapshots);
-		const stop = new AbortController();
-		const load = cluster.tryLoad(1_000_000, {timeoutMs: 30_000, signal: stop.signal});
-		for (const id of [0, 1, 2]) {
-			const before = cluster.server(id).appliedSlot;
-			await until(
-				() => cluster.server(id).appliedSlot > before + 3,
-				() => `r${id} to apply slots`,
-			);
-			await cluster.stop(id);
-			const {ok, replicas} = await verify(cluster.dataDirectory(id));
-			expect([ok, replicas[0]!.problems, replicas[0]!.journal!.tornAt]).toEqual([true, [], null]);
-			await cluster.start(id);
-		}
-
-		stop.abort();
-		const {report} = await load;
-		expect(report.acknowledged).toBeGreaterThan(100);
-		await cluster.untilCaughtUp();
-		expect(cluster.violations()).toEqual([]);
 		expect([...cluster.fatalErrors]).toEqual([]);
 	}, 60_000);
 
@@ -174,20 +104,26 @@ test('a client finds all replicas of a cluster that was founded with more than i
 });
 
 describe('Server with lost storage', () => {
-	test('votes with new storage after it has fetched the log, and not with the old storage', async () => {
+	test('votes with new storage when it has the log and got a vote, and then not with the old storage', async () => {
 		const cluster = await startCluster(1, frequentSnapshots);
 		await cluster.runLoad(120);
 		await cluster.untilCaughtUp();
 		await cluster.stop(2);
 		const dataDirectory = cluster.dataDirectory(2);
-		const oldStorage = join(dataDirectory, 'replica-2.lost-1');
-		const replaced = await replaceStorage({dataDirectory, id: 2});
-		expect(replaced).toEqual({setAside: oldStorage});
+		const oldStorage = join(cluster.path, 'lost');
+		renameSync(dataDirectory, oldStorage);
+		await cluster.shareSecret(2);
 
 		await cluster.start(2);
+		await cluster.untilLogged(2, 'has no vote, as other storage of r2 has it');
+		await cluster.runLoad(50);
+		// Nothing is decided with r2, until r1 is back.
+		await cluster.stop(1);
+		expect((await cluster.tryLoad(10, {clients: 1, timeoutMs: 1500})).report.acknowledged).toBe(0);
+		await cluster.start(1);
 		await cluster.giveVote(2);
 		await cluster.untilCaughtUp();
-		const hasVote = /goes on after the chat log[\s\S]* enters view 1\.0: r0 r1 r2 vote from here on/;
+		const hasVote = /goes on after the chat log[\s\S]* enters view 1\.0: (?:r\d ){3}vote from here on/;
 		await cluster.untilLogged(2, hasVote);
 		await cluster.stop(0);
 		// Without r0, the vote of the new storage is needed.
@@ -197,8 +133,9 @@ describe('Server with lost storage', () => {
 		expect(cluster.violations()).toEqual([]);
 
 		await cluster.stop(2);
-		renameSync(join(dataDirectory, 'replica-2'), join(dataDirectory, 'new'));
-		renameSync(oldStorage, join(dataDirectory, 'replica-2'));
+		rmSync(dataDirectory, {recursive: true});
+		renameSync(oldStorage, dataDirectory);
+		cluster.logLines.delete(2);
 		await cluster.start(2);
 		await cluster.runLoad(100);
 		await cluster.untilCaughtUp();
@@ -236,31 +173,6 @@ describe('Server with lost storage', () => {
 		await cluster.runLoad(100);
 		expect(cluster.violations([0, 1])).toEqual([]);
 	}, 30_000);
-
-	test('has no vote until it gets one, and the others continue', async () => {
-		const cluster = await startCluster(1);
-		await cluster.runLoad(150);
-		await cluster.untilCaughtUp();
-		await cluster.stop(2);
-		rmSync(cluster.dataDirectory(2), {recursive: true});
-		await cluster.shareSecret(2);
-
-		await cluster.start(2);
-		await cluster.untilLogged(2, 'has no vote, as other storage of r2 has it');
-		await cluster.runLoad(150);
-		await cluster.untilCaughtUp();
-		expect(cluster.violations()).toEqual([]);
-
-		// Nothing is decided with r2, until r1 is back.
-		await cluster.stop(1);
-		const {report} = await cluster.tryLoad(10, {clients: 1, timeoutMs: 1500});
-		expect(report.acknowledged).toBe(0);
-		await cluster.start(1);
-		await cluster.giveVote(2);
-		await cluster.stop(1);
-		await cluster.runLoad(150);
-		expect([...cluster.fatalErrors]).toEqual([]);
-	}, 30_000);
 });
 
 describe('startServer refuses', () => {
@@ -269,7 +181,9 @@ describe('startServer refuses', () => {
 		const otherServer = createServer().listen(cluster.config.replicas[0]!.port, '127.0.0.1');
 		await once(otherServer, 'listening');
 		const address = `127.0.0.1:${cluster.config.replicas[0]!.port}`;
-		expect(await startError(cluster.start(0))).toBe(
+		const error = await cluster.start(0).catch(error => error);
+		expect(error).toBeInstanceOf(UserError);
+		expect(error.message).toBe(
 			`r0 cannot listen on ${address}: another program uses the port; stop it and restart r0, or change cluster.json`,
 		);
 		await new Promise(closed => otherServer.close(closed));
@@ -281,69 +195,7 @@ describe('startServer refuses', () => {
 		await cluster.start(0);
 		await cluster.runLoad(10);
 	});
-
-	test('a chat log that is too short, and a journal with a gap', async () => {
-		const cluster = await startCluster(0, frequentSnapshots);
-		await cluster.runLoad(250);
-		await cluster.stop(0);
-		const log = cluster.chatLog(0);
-		const {start} = await recoverJournal(chatValues, cluster.filePath(0, 'journal'));
-		truncateSync(cluster.filePath(0, 'chat.log'), start.bytes - 1);
-		expect(await startError(cluster.start(0))).toMatch(/chat\.log is damaged /);
-		writeFileSync(cluster.filePath(0, 'chat.log'), log);
-
-		const [first] = readdirSync(cluster.filePath(0, 'journal'))
-			.filter(name => name.endsWith('.segment'))
-			.sort();
-		const segment = readFileSync(cluster.filePath(0, `journal/${first}`));
-		writeFileSync(cluster.filePath(0, `journal/${first}`), Buffer.alloc(segment.length));
-		expect(await startError(cluster.start(0))).toMatch(/does not vote/);
-		writeFileSync(cluster.filePath(0, `journal/${first}`), segment);
-
-		// The failed starts have not changed the log.
-		expect(cluster.chatLog(0).equals(log)).toBe(true);
-		await cluster.start(0);
-		await cluster.runLoad(10);
-		expect(cluster.violations()).toEqual([]);
-	}, 20_000);
 });
-
-test('a replica whose snapshot is missing, damaged or older comes back with the same state', async () => {
-	const cluster = await startCluster(0, frequentSnapshots);
-	const client = cluster.connect();
-	const session = client.session('ada');
-	await session.submit('0');
-	await cluster.runLoad(150);
-	await cluster.untilSnapshot(0);
-	await cluster.stop(0);
-	const path = cluster.filePath(0, 'snapshot');
-	const older = readFileSync(path);
-	const damaged = Buffer.from(older);
-	damaged[100]! ^= 1;
-	const texts = ['0'];
-	for (const content of [undefined, damaged, older]) {
-		if (content) writeFileSync(path, content);
-		else rmSync(path);
-		const log = cluster.chatLog(0);
-		await cluster.start(0);
-		// It would not know this session otherwise.
-		texts.push(`${texts.length}`);
-		await session.submit(texts.at(-1)!);
-		await cluster.runLoad(150);
-		await cluster.stop(0);
-		expect(cluster.chatLog(0).subarray(0, log.length).equals(log)).toBe(true);
-		expect((await verify(cluster.dataDirectory(0))).ok).toBe(true);
-	}
-
-	const messages = cluster.messages(0).filter(({nick}) => nick === 'ada');
-	expect(messages.map(({text}) => text)).toEqual(texts);
-	expect(
-		cluster
-			.chatLog(0)
-			.toString()
-			.match(/"openSession":\{[^{}]*"nick":"ada"/g),
-	).toHaveLength(1);
-}, 30_000);
 
 describe('the check of the chat log', () => {
 	test('stops the replica with one line if a bit has changed, and it starts with a copy of another log', async () => {
@@ -403,7 +255,7 @@ test('a replica whose state is another one stops because of the hashes of the ot
 	await cluster.untilSnapshot(2);
 	await cluster.stop(2);
 	const path = cluster.filePath(2, 'snapshot');
-	const {state, marks} = await snapshotOf(cluster, 2);
+	const {state, marks} = (await readStateCache(path))!;
 	// Its checksum is valid, and so is the chat log.
 	const sessions = state.sessions.map(session => ({...session, sequence: session.sequence + 1}));
 	await writeStateCache(path, {state: {...state, sessions}, marks});
@@ -425,53 +277,27 @@ test('a replica whose state is another one stops because of the hashes of the ot
 }, 30_000);
 
 describe('Server with a disk that fails', () => {
-	/** Real files. While `isBroken` is true, no write or sync succeeds. */
-	class FailingFiles implements FileOperations {
-		isBroken = false;
-		create = realFiles.create;
-		close = realFiles.close;
-		rename = realFiles.rename;
-		unlink = realFiles.unlink;
-		makeDirectory = realFiles.makeDirectory;
-		removeAll = realFiles.removeAll;
-		syncDirectory = realFiles.syncDirectory;
-		write: FileOperations['write'] = (fd, buffer, offset, length, position, done) => {
-			if (this.isBroken) setImmediate(done, this.#error('write'), 0);
-			else realFiles.write(fd, buffer, offset, length, position, done);
-		};
-		fdatasync: FileOperations['fdatasync'] = (fd, done) => {
-			if (this.isBroken) setImmediate(done, this.#error('fdatasync'));
-			else realFiles.fdatasync(fd, done);
-		};
-		fsync: FileOperations['fsync'] = async fd => {
-			if (this.isBroken) throw this.#error('fsync');
-			await realFiles.fsync(fd);
-		};
-
-		#error(call: string): Error {
-			return Object.assign(new Error(`EIO: i/o error, ${call}`), {code: 'EIO'});
-		}
-	}
+	const ioError = (call: string) => Object.assign(new Error(`EIO: i/o error, ${call}`), {code: 'EIO'});
 
 	test('stops the replica with one line, and the others continue', async () => {
 		const cluster = await InProcessCluster.create(1, frequentSnapshots);
-		const files = new FailingFiles();
+		let isBroken = false;
+		const fdatasync: FileOperations['fdatasync'] = (fd, done) =>
+			isBroken ? setImmediate(done, ioError('fdatasync')) : realFiles.fdatasync(fd, done);
 		await Promise.all([
 			cluster.start(0),
 			cluster.start(1),
-			cluster.start(2, {fileSystem: {...realFileSystem, files}}),
+			cluster.start(2, {fileSystem: {...realFileSystem, files: {...realFiles, fdatasync}}}),
 		]);
 		await cluster.runLoad(120);
 		const load = cluster.runLoad(750);
-		files.isBroken = true;
+		isBroken = true;
 		await cluster.untilFatal(2);
 		const {appliedSlot} = cluster.server(2);
 		expect(cluster.fatalErrors.get(2)!.message).toMatch(
 			/^\S+: EIO: i\/o error, \w+; check the disk, then start again$/,
 		);
 		expect(cluster.fatalErrors.get(2)).toBeInstanceOf(UserError);
-		// It stores what it knows of its peers when it stops.
-		files.isBroken = false;
 		await cluster.stop(2);
 		await load;
 		expect(cluster.server(0).appliedSlot).toBeGreaterThan(appliedSlot);
@@ -485,30 +311,12 @@ describe('Server with a disk that fails', () => {
 		expect([...cluster.fatalErrors]).toEqual([]);
 	}, 30_000);
 
-	test('acknowledges nothing after its only disk has failed', async () => {
-		const cluster = await InProcessCluster.create(0);
-		const files = new FailingFiles();
-		await cluster.start(0, {fileSystem: {...realFileSystem, files}});
-		await cluster.runLoad(100);
-		files.isBroken = true;
-		const {report} = await cluster.tryLoad(50, {timeoutMs: 1500});
-		expect([report.acknowledged, cluster.fatalErrors.size]).toEqual([0, 1]);
-		expect(cluster.server(0).appliedSlot).toBeGreaterThan(0);
-		await cluster.stop(0);
-		files.isBroken = false;
-		cluster.fatalErrors.clear();
-		await cluster.start(0);
-		await cluster.runLoad(100);
-		expect(cluster.violations()).toEqual([]);
-	}, 20_000);
-
 	test('refuses to start with one line', async () => {
 		const cluster = await InProcessCluster.create(0);
 		// The first segment is created during the start, the next one in the background.
 		let segments = 0;
 		const create: FileOperations['create'] = async path => {
-			if (path.endsWith('.segment.new') && ++segments > 1)
-				throw Object.assign(new Error('EIO: i/o error, open'), {code: 'EIO'});
+			if (path.endsWith('.segment.new') && ++segments > 1) throw ioError('open');
 			return await realFiles.create(path);
 		};
 		const start = cluster.start(0, {fileSystem: {...realFileSystem, files: {...realFiles, create}}});

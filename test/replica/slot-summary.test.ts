@@ -1,30 +1,12 @@
 import {expect, test} from '@jest/globals';
-import {requestFunctions} from '../../source/chat/requests.ts';
-import type {JournalEntry, Value} from '../../source/chat/types.ts';
-import {noOp, Replica, type ReplicaOptions, type Slot} from '../../source/consensus/index.ts';
+import type {JournalEntry} from '../../source/chat/types.ts';
+import {noOp, type Slot} from '../../source/consensus/index.ts';
 import {decodeStatus} from '../../source/protocol/client-codec.ts';
 import {slotSummaryOf} from '../../source/replica/slot-summary.ts';
 import {statusOf} from '../client/fake-replica.ts';
-import {firstVoters} from '../consensus/core-harness.ts';
+import {value as batchOf, CoreHarness, request} from '../consensus/core-harness.ts';
 
-const options: ReplicaOptions = {
-	id: 1,
-	storageId: '1'.repeat(32),
-	heartbeatTicks: 10,
-	suspicionTimeoutTicks: 100,
-	staggerTicks: 25,
-	holeTimeoutTicks: 300,
-	skipHoldTicks: 300,
-	windowSlots: 64,
-	batchRequests: 1000,
-	batchBytes: 131_072,
-	retainBytes: 1_000_000,
-	backlogBytes: 1_000_000,
-	queueRequests: 1000,
-	skipSlots: [],
-};
-const message: Value = {at: 1, requests: [{client: 'a', session: 1, sequence: 1, nick: 'a', text: 'hi'}]};
-const accepted = (view: number, slot: Slot, value = message): JournalEntry => ({
+const accepted = (view: number, slot: Slot, value = batchOf(request(1))): JournalEntry => ({
 	type: 'accepted',
 	view,
 	slot,
@@ -33,15 +15,8 @@ const accepted = (view: number, slot: Slot, value = message): JournalEntry => ({
 const decided = (slot: Slot): JournalEntry => ({type: 'decided', slot});
 
 /** Summarizes the slots of a replica with these journal entries after a snapshot. */
-function statesOf(entries: readonly JournalEntry[], snapshotSlot = 0) {
-	const journal = [{type: 'view', view: 3} as const, ...entries];
-	const replica = new Replica(options, requestFunctions, journal, {
-		slot: snapshotSlot,
-		configuration: firstVoters(3),
-	});
-	replica.step({type: 'tick', now: 0});
-	return slotSummaryOf(replica);
-}
+const statesOf = (entries: readonly JournalEntry[], snapshotSlot = 0) =>
+	slotSummaryOf(new CoreHarness(1, {}, [{type: 'view', view: 3}, ...entries], snapshotSlot).tick().replica);
 
 test('returns a letter and the view of the vote for each slot', () => {
 	const entries = [
