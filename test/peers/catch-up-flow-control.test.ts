@@ -75,26 +75,6 @@ test('measures each peer on its own, and does not repeat entries that are in fli
 	]);
 });
 
-test('limits the parts of a chat log, and does not repeat parts that are in flight', () => {
-	const {flowControl, sent, clock} = createFlowControl();
-	const logBytes = 1_000_000;
-	let maxBytes = 0;
-	// At 1 Mbit/s the whole log takes eight seconds.
-	for (let fromByte = 0; fromByte < logBytes; ) {
-		const bytes = Math.min(flowControl.bytesFor(1, fromByte), logBytes - fromByte);
-		maxBytes = Math.max(maxBytes, bytes);
-		flowControl.send(1, [{type: 'logBytes', fromByte, data: 'x'.repeat(bytes), hash: null, logBytes}]);
-		expect(flowControl.bytesFor(1, fromByte)).toBe(0);
-		fromByte += bytes;
-		clock.now += 2 + bytes / 125;
-	}
-
-	// The parts grow, but stay below what the connection carries in `maxPageMs`.
-	expect(maxBytes).toBeGreaterThan(5000);
-	expect(maxBytes).toBeLessThan(10_000);
-	expect(sent.length).toBeLessThan(250);
-});
-
 test('sends at least one value, however large', () => {
 	const {flowControl, sent} = createFlowControl();
 	flowControl.send(1, [

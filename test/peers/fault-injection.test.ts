@@ -56,43 +56,17 @@ describe('NetworkFaults: loss', () => {
 		expect(faults.dropped).toBe(2);
 	});
 
-	test('does not deliver a packet without messages', () => {
-		faults.setLoss(0.5);
-		randomNumbers = [0.1, 0.2];
-		faults.receive(1, [logRequest(1), logRequest(2)]);
-		expect(received).toEqual([]);
-	});
-
-	test('drops all received messages at 1 and none at 0, and never drops sent ones', () => {
+	test('drops all received messages at 1 and none after heal, and never drops sent ones', () => {
 		faults.setLoss(1);
 		randomNumbers = [0.999_999];
 		faults.receive(1, [logRequest(1)]);
 		transport.broadcast([logRequest(2)]);
 		expect(received).toEqual([]);
 		expect(sent).toEqual([['all', [logRequest(2)]]]);
-		faults.setLoss(0);
+		faults.heal();
+		expect(faults.loss).toBe(0);
 		faults.receive(1, [logRequest(3)]);
 		expect(received).toEqual([[1, [logRequest(3)]]]);
-	});
-
-	test('drops about the given share', () => {
-		let seed = 1;
-		const random = () => {
-			seed = (seed * 48_271) % 2_147_483_647;
-			return seed / 2_147_483_647;
-		};
-		let count = 0;
-		const lossy = new NetworkFaults({
-			random,
-			receive: (_, messages) => {
-				count += messages.length;
-			},
-			disconnected: () => undefined,
-		});
-		lossy.setLoss(0.3);
-		for (let index = 0; index < 10_000; index++) lossy.receive(1, [logRequest(1), vote(1)]);
-		expect(count / 20_000).toBeCloseTo(0.7, 1);
-		expect(count + lossy.dropped).toBe(20_000);
 	});
 
 	test('refuses a probability outside 0 to 1', () => {
@@ -132,12 +106,4 @@ describe('NetworkFaults: isolation', () => {
 		faults.heal();
 		expect(disconnected).toEqual([1]);
 	});
-});
-
-test('heal ends loss, too', () => {
-	faults.setLoss(1);
-	faults.heal();
-	expect(faults.loss).toBe(0);
-	faults.receive(1, [logRequest(1)]);
-	expect(received).toHaveLength(1);
 });

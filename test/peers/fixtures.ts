@@ -11,7 +11,6 @@ import type {ClusterIdentity, PeerPeople, PeopleReadMarks} from '../../source/pr
 import type {Message, StorageClaim} from '../../source/protocol/messages.ts';
 import {chatPackets} from '../../source/protocol/peer-codec.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
-import type {ReceivedMessages} from './transport.contract.ts';
 
 export const secret = Buffer.from('5e'.repeat(32), 'hex');
 /** The storage of a replica that never lost it. */
@@ -29,7 +28,7 @@ export class TestPeer {
 	readonly port: number;
 	readonly http: HttpServer;
 	readonly connections = new Set<TcpSocket>();
-	readonly received: ReceivedMessages = [];
+	readonly received: Array<{readonly from: ReplicaId; readonly message: Message}> = [];
 	readonly disconnected: ReplicaId[] = [];
 	/** Peers that know a longer journal of this one. */
 	readonly storageLostFor: ReplicaId[] = [];

@@ -1,8 +1,10 @@
 import {once} from 'node:events';
+import type {AddressInfo} from 'node:net';
 import {WebSocket, WebSocketServer} from 'ws';
 import {type Handshake, proofOf} from '../../source/protocol/authentication.ts';
 import {type Challenge, paths, protocolVersion} from '../../source/protocol/events.ts';
 import {newNonce} from '../../source/protocol/nonce.ts';
+import {onCleanup} from '../support/cleanup.ts';
 import {identity, secret, storageClaimOf} from './fixtures.ts';
 
 /** A client for single frames, including those that no library would send. */
@@ -101,28 +103,20 @@ export function helloTo(challenge: Challenge, id: number, storage = storageClaim
 }
 
 /** A server for single frames at the address of a peer. */
-export class RawServer {
-	readonly #server: WebSocketServer;
-	connectionCount = 0;
-
-	constructor(onConnection: (socket: WebSocket) => void) {
-		this.#server = new WebSocketServer({port: 0, host: '127.0.0.1'});
-		this.#server.on('connection', socket => {
-			this.connectionCount++;
-			socket.on('error', () => {});
-			onConnection(socket);
-		});
-	}
-
-	async port(): Promise<number> {
-		if (this.#server.address() === null) await once(this.#server, 'listening');
-		return (this.#server.address() as {port: number}).port;
-	}
-
-	async close(): Promise<void> {
-		for (const client of this.#server.clients) client.terminate();
-		await new Promise(resolve => this.#server.close(resolve));
-	}
+export async function rawServer(onConnection: (socket: WebSocket) => void) {
+	const listener = new WebSocketServer({port: 0, host: '127.0.0.1'});
+	onCleanup(() => {
+		for (const client of listener.clients) client.terminate();
+		return new Promise(resolve => listener.close(resolve));
+	});
+	await once(listener, 'listening');
+	const server = {port: (listener.address() as AddressInfo).port, connectionCount: 0};
+	listener.on('connection', socket => {
+		server.connectionCount++;
+		socket.on('error', () => {});
+		onConnection(socket);
+	});
+	return server;
 }
 
 export const openFrame = `0${JSON.stringify({sid: 'x', upgrades: [], pingInterval: 5000, pingTimeout: 5000, maxPayload: 1000})}`;

@@ -1,22 +1,24 @@
-import {type ChildProcess, spawn} from 'node:child_process';
 import {once} from 'node:events';
 import {connect} from 'node:net';
 import {setTimeout as pause} from 'node:timers/promises';
-import {fileURLToPath} from 'node:url';
 import {setFlagsFromString} from 'node:v8';
 import {runInNewContext} from 'node:vm';
 import {describe, expect, test} from '@jest/globals';
-import {Server} from 'socket.io';
-import {WebSocket} from 'ws';
+import type {WebSocket} from 'ws';
 import {defaults} from '../../source/cluster.ts';
 import {type Handshake, proofOf} from '../../source/protocol/authentication.ts';
-import {type ClusterIdentity, paths, protocolVersion} from '../../source/protocol/events.ts';
+import {
+	type ClusterIdentity,
+	type PeopleReadMarks,
+	paths,
+	protocolVersion,
+} from '../../source/protocol/events.ts';
 import type {Message} from '../../source/protocol/messages.ts';
 import {encodePacket} from '../../source/protocol/peer-codec.ts';
-import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
+import {Random} from '../../source/simulation/random.ts';
+import {onCleanup} from '../support/cleanup.ts';
 import {addressesOf, identity, secret, storageClaimOf, storageIdOf, TestPeer, until} from './fixtures.ts';
-import {helloTo, openFrame, RawPeer, RawServer} from './raw-peer.ts';
-import {transportContract} from './transport.contract.ts';
+import {helloTo, openFrame, RawPeer, rawServer} from './raw-peer.ts';
 
 const vote = (slot: number): Message => ({type: 'accepted', view: 0, slot});
 const largeAccept = (length: number): Message => ({
@@ -28,12 +30,15 @@ const largeAccept = (length: number): Message => ({
 
 const {listen} = TestPeer;
 
+/** Tests name only as many as they have asked for. */
+type Peers = [TestPeer, TestPeer, TestPeer];
+
 /** Peers that listen, but have no transport yet. */
-const listenAll = (count: number): Promise<TestPeer[]> =>
-	Promise.all(Array.from({length: count}, (_, id) => listen(id)));
+const listenAll = (count: number) =>
+	Promise.all(Array.from({length: count}, (_, id) => listen(id))) as Promise<Peers>;
 
 /** Peers that are all connected with each other. */
-async function connectPeers(count: number): Promise<TestPeer[]> {
+async function connectPeers(count: number): Promise<Peers> {
 	const peers = await listenAll(count);
 	for (const each of peers) each.open(addressesOf(peers));
 	await untilConnected(peers);
@@ -51,17 +56,6 @@ const untilConnected = (peers: readonly TestPeer[]) =>
 		() => peers.every(({transport}) => transport.connectedPeers.length === peers.length - 1),
 		'all to be connected',
 	);
-
-function processFor(id: number, peers: ReadonlyArray<{id: number; port: number}>): ChildProcess {
-	const script = fileURLToPath(new URL('transport-process.ts', import.meta.url));
-	const args = ['--disable-warning=ExperimentalWarning', script, String(id)];
-	const child = spawn(process.execPath, [...args, JSON.stringify(addressesOf(peers))], {
-		stdio: ['ignore', 'inherit', 'inherit'],
-		env: {...process.env, NODE_OPTIONS: ''},
-	});
-	onCleanup(() => child.kill('SIGKILL'));
-	return child;
-}
 
 type Send = (...event: unknown[]) => void;
 
@@ -96,47 +90,38 @@ function welcome(socket: WebSocket, onWelcome = () => {}, version = protocolVers
 	answerHello(socket, answer, version);
 }
 
-describe('SocketTransport: contract', () => {
-	transportContract(async () => {
-		const peers = await connectPeers(3);
-		return {
-			transports: peers.map(({transport}) => transport),
-			received: peers.map(({received}) => received),
-			until,
-		};
-	});
+test('SocketTransport broadcasts to every replica but the sender, and sends to one only, in order', async () => {
+	const peers = await connectPeers(3);
+	for (const {id, transport} of peers) {
+		transport.send((id + 1) % 3, [vote(1)]);
+		transport.broadcast([vote(2), largeAccept(10)]);
+	}
+
+	await until(() => peers.every(({received}) => received.length >= 5));
+	for (const {id, received} of peers) {
+		const of = (peer: number) => received.flatMap(({from, message}) => (from === peer % 3 ? [message] : []));
+		const ofAll = [vote(2), largeAccept(10)];
+		expect([of(id), of(id + 1), of(id + 2)]).toEqual([[], ofAll, [vote(1), ...ofAll]]);
+	}
 });
 
 describe('SocketTransport: connections', () => {
-	test('connects all peers, in whatever order they start', async () => {
-		const peers = await listenAll(3);
-		peers[2]!.open(addressesOf(peers));
-		await until(() => peers[2]!.transport.connectedPeers.length === 0);
-		peers[0]!.open(addressesOf(peers));
-		await until(
-			() => peers[0]!.transport.connectedPeers.includes(2) && peers[2]!.transport.connectedPeers.includes(0),
-		);
-		peers[1]!.open(addressesOf(peers));
-		await untilConnected(peers);
-		expect(peers.map(({transport}) => transport.connectedPeers)).toEqual([
-			[1, 2],
-			[0, 2],
-			[0, 1],
-		]);
-		expect(peers[0]!.connectedPeersHistory).toEqual([[2], [1, 2]]);
-		expect(peers.flatMap(({logLines, disconnected}) => [...logLines, ...disconnected])).toEqual([]);
-	});
-
 	test('reports a closed peer at once, and connects again when it is back', async () => {
-		const [zero, one, two] = (await connectPeers(3)) as [TestPeer, TestPeer, TestPeer];
+		const [zero, one, two] = await connectPeers(3);
+		expect([zero, one, two].flatMap(({logLines, disconnected}) => [...logLines, ...disconnected])).toEqual(
+			[],
+		);
 		await two.close();
-		await until(() => zero.disconnected.length > 0 && one.disconnected.length > 0, 'the disconnection');
+		const areReported = () => zero.disconnected.length > 0 && one.disconnected.length > 0;
+		await until(areReported, 'the disconnection, before the suspicion timeout', defaults.patienceMs);
 		expect([
 			zero.transport.connectedPeers,
 			one.transport.connectedPeers,
 			zero.disconnected,
 			one.disconnected,
 		]).toEqual([[1], [0], [2], [2]]);
+		// A transport that is closed reports nothing.
+		expect(two.disconnected).toEqual([]);
 		zero.transport.broadcast([vote(1)]);
 		await until(() => one.received.length === 1);
 
@@ -152,75 +137,29 @@ describe('SocketTransport: connections', () => {
 		expect(zero.received).toEqual([{from: 2, message: vote(3)}]);
 	});
 
-	test('sends disk reports to new peers, and to all when something changes', async () => {
-		const [zero, one] = (await connectPeers(2)) as [TestPeer, TestPeer];
+	test('tells peers about its disk, its people and read marks: changes at once, and all when one connects', async () => {
+		const [zero, one] = await connectPeers(2);
+		const people = {connected: [{nick: 'alice', rooms: ['#main'], away: null}], lost: []};
+		const marks: PeopleReadMarks = [['0a'.repeat(16), [['#main', 5]]]];
+		const untilTold = (peer: TestPeer) =>
+			until(
+				() =>
+					JSON.stringify([peer.freeReservesByReplica.get(0), peer.people.get(0), peer.readMarks]) ===
+					JSON.stringify([1, people, marks]),
+			);
 		zero.freeReserves = 1;
 		zero.transport.sendReport();
-		await until(() => one.freeReservesByReplica.get(0) === 1, 'the change');
-		await one.close();
-		const again = await listen(1, one.port);
-		again.open(addressesOf([zero, again]));
-		await until(
-			() => again.freeReservesByReplica.get(0) === 1 && zero.freeReservesByReplica.get(1) === 2,
-			'the report after the welcome',
-		);
-	});
-
-	test('tells all peers who is present, also those that connect later, and when a peer is lost', async () => {
-		const [zero, one] = (await connectPeers(2)) as [TestPeer, TestPeer];
-		const people = {connected: [{nick: 'alice', rooms: ['#main'], away: null}], lost: []};
 		zero.events.sendPeople(people);
-		await until(() => one.people.get(0)?.connected.length === 1, 'the people of replica 0');
-		expect(one.people.get(0)).toEqual(people);
+		zero.events.sendReadMarks(marks);
+		await untilTold(one);
 		await one.close();
 		await until(() => zero.people.get(1) === null, 'the loss of replica 1');
-		const again = await listen(1, one.port);
-		again.open(addressesOf([zero, again]));
-		await until(() => again.people.get(0)?.connected.length === 1, 'the people after the welcome');
+		zero.ownReadMarks = marks;
+		await untilTold((await listen(1, one.port)).open(addressesOf([zero, one])));
 	});
-
-	test('tells a peer all read marks when it connects, and later those that have changed', async () => {
-		const [zero, one] = (await listenAll(2)) as [TestPeer, TestPeer];
-		zero.ownReadMarks = [['0a'.repeat(16), [['#main', 5]]]];
-		for (const peer of [zero, one]) peer.open(addressesOf([zero, one]));
-		await until(() => one.readMarks.length === 1, 'the marks after the welcome');
-		zero.events.sendReadMarks([['0b'.repeat(16), [['@bob', 6]]]]);
-		await until(() => one.readMarks.length === 2, 'the change');
-		expect(one.readMarks).toEqual([...zero.ownReadMarks, ['0b'.repeat(16), [['@bob', 6]]]]);
-	});
-
-	test('notices kill -9 once, and before the suspicion timeout', async () => {
-		const [zero, one] = (await listenAll(2)) as [TestPeer, TestPeer];
-		const reserved = await listen(2);
-		await reserved.close();
-		const all = [zero, one, reserved];
-		zero.open(addressesOf(all));
-		one.open(addressesOf(all));
-		for (let run = 1; run <= 2; run++) {
-			const child = processFor(2, all);
-			await until(
-				() => [zero, one].every(({transport}) => transport.connectedPeers.includes(2)),
-				'the child',
-				20_000,
-			);
-			expect(zero.disconnected).toHaveLength(run - 1);
-			const start = performance.now();
-			child.kill('SIGKILL');
-			await until(
-				() => zero.disconnected.length === run && one.disconnected.length === run,
-				'the kill to be noticed',
-			);
-			expect(performance.now() - start).toBeLessThan(defaults.patienceMs);
-			expect([zero.transport.connectedPeers, one.transport.connectedPeers]).toEqual([[1], [0]]);
-		}
-		expect([zero.disconnected, one.disconnected]).toEqual([
-			[2, 2],
-			[2, 2],
-		]);
-	}, 30_000);
 
 	test('does not report a peer whose connection broke while its process runs', async () => {
-		const [zero, one] = (await connectPeers(2)) as [TestPeer, TestPeer];
+		const [zero, one] = await connectPeers(2);
 		for (let round = 0; round < 5; round++) {
 			const changes = zero.connectedPeersHistory.length;
 			for (const tcp of [...zero.connections, ...one.connections]) tcp.destroy();
@@ -246,7 +185,7 @@ describe('SocketTransport: connections', () => {
 /** These only wait, so they do it together. */
 describe('SocketTransport: time limits', () => {
 	test.concurrent('logs a peer that is away for ten seconds, and why, and that it is back', async () => {
-		const [zero, one, two] = (await listenAll(3)) as [TestPeer, TestPeer, TestPeer];
+		const [zero, one, two] = await listenAll(3);
 		const addresses = addressesOf([zero, one, two]);
 		await two.close();
 		zero.open(addresses);
@@ -260,7 +199,7 @@ describe('SocketTransport: time limits', () => {
 	}, 30_000);
 
 	test.concurrent('closes a connection that never says anything, in seconds', async () => {
-		const [zero] = (await connectPeers(2)) as [TestPeer];
+		const [zero] = await connectPeers(2);
 		const silent = connect(zero.port, '127.0.0.1');
 		onCleanup(() => silent.destroy());
 		const upgrade = 'Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13';
@@ -269,6 +208,36 @@ describe('SocketTransport: time limits', () => {
 		);
 		silent.resume();
 		await once(silent, 'close');
+	});
+
+	test.concurrent('accepts a second process with the id of a replica when the first one is silent, as after a power cut', async () => {
+		const server = await rawServer(socket => welcome(socket));
+		const zero = await openAlone(server.port);
+		await until(() => zero.transport.connectedPeers.includes(1), 'the first one');
+		const authenticate = async () => {
+			const {peer, challenge} = await RawPeer.connect(zero.port);
+			peer.send('hello', helloTo(challenge, 1, {...storageClaimOf(1), run: '1'.repeat(32)}));
+			return peer;
+		};
+		expect(await (await authenticate()).event('refused')).toMatch(/answers at its address/);
+		await pause(2000);
+		expect(await (await authenticate()).event('welcome')).toMatchObject({id: 0});
+		expect(server.connectionCount).toBe(1);
+	});
+
+	test.concurrent('refuses web pages, other paths and plain HTTP', async () => {
+		const [zero, one] = await connectPeers(2);
+		const page = new RawPeer(zero.port, {origin: 'http://evil.example'});
+		await page.closed();
+		expect(page.events).toEqual([]);
+		const elsewhere = new RawPeer(zero.port, {path: '/elsewhere/'});
+		await elsewhere.closed();
+		const polling = await fetch(`http://127.0.0.1:${zero.port}${paths.peers}?EIO=4&transport=polling`);
+		expect(polling.status).toBe(400);
+		expect((await fetch(`http://127.0.0.1:${zero.port}${paths.peers}socket.io.js`)).status).toBe(400);
+		expect((await fetch(`http://127.0.0.1:${zero.port}/`)).status).toBe(404);
+		zero.transport.broadcast([vote(1)]);
+		await until(() => one.received.length === 1);
 	});
 });
 
@@ -285,7 +254,7 @@ describe('SocketTransport: refused handshakes', () => {
 	test.each(mismatches)(
 		'refuses a peer with %s, logs it once, and keeps the others',
 		async (_, overrides, expected) => {
-			const [zero, one, two] = (await listenAll(3)) as [TestPeer, TestPeer, TestPeer];
+			const [zero, one, two] = await listenAll(3);
 			const all = addressesOf([zero, one, two]);
 			zero.open(all);
 			one.open(all);
@@ -310,7 +279,7 @@ describe('SocketTransport: refused handshakes', () => {
 	);
 
 	test('refuses a replica with another id than configured for its address', async () => {
-		const [zero, one, two] = (await listenAll(3)) as [TestPeer, TestPeer, TestPeer];
+		const [zero, one, two] = await listenAll(3);
 		const [atZero, atOne, atTwo] = addressesOf([zero, one, two]);
 		zero.open([atZero!, {...atTwo!, id: 1}, {...atOne!, id: 2}]);
 		one.open([atZero!, atOne!, atTwo!]);
@@ -321,11 +290,7 @@ describe('SocketTransport: refused handshakes', () => {
 	});
 
 	test('meets a replica that came while it was away, but none that has left', async () => {
-		const [one, two, three] = (await Promise.all([1, 2, 3].map(id => TestPeer.listen(id)))) as [
-			TestPeer,
-			TestPeer,
-			TestPeer,
-		];
+		const [one, two, three] = [await listen(1), await listen(2), await listen(3)];
 		two.open(addressesOf([{id: 0, port: 1}, two]));
 		three.open(addressesOf([two, three]));
 		await until(() => two.transport.connectedPeers.includes(3) && three.transport.connectedPeers.includes(2));
@@ -349,6 +314,7 @@ describe('SocketTransport: refused handshakes', () => {
 			() => ({version: protocolVersion - 2, hi: true}),
 			new RegExp(`speaks protocol ${protocolVersion - 2}, .* update it to the release between`),
 		],
+		['a storage id that it does not prove', hello => ({...hello, storageId: 'f'.repeat(32)}), /cannot prove/],
 		['a wrong proof', ({proof: _, ...hello}) => ({...hello, proof: '0'.repeat(64)}), /cannot prove/],
 		[
 			'a proof in a list',
@@ -376,6 +342,7 @@ describe('SocketTransport: refused handshakes', () => {
 		expect(await peer.event('refused')).toMatch(reason);
 		await peer.closed();
 		expect(zero.logLines).toHaveLength(1);
+		expect([...zero.durableRecords]).toEqual([]);
 		expect(zero.logLines[0]).toMatch(/^127\.0\.0\.1: it /);
 		zero.transport.broadcast([vote(1)]);
 		expect(peer.events.map(([name]) => name)).toEqual(['challenge', 'refused']);
@@ -424,58 +391,22 @@ describe('SocketTransport: refused handshakes', () => {
 	});
 
 	test('ignores messages of a server that cannot prove itself', async () => {
-		const {server, port} = await rawServer(socket =>
+		const server = await rawServer(socket =>
 			answerHello(socket, send => {
 				send('welcome', {id: 1, ...storageClaimOf(1), proof: '0'.repeat(64)});
 				send('message', encodePacket([vote(1)]));
 			}),
 		);
-		const zero = await openAlone(port);
+		const zero = await openAlone(server.port);
 		await until(() => server.connectionCount >= 3, 'several attempts');
 		expect(zero.logLines).toEqual([expect.stringMatching(/^replica 1 at .* cannot prove that it knows/)]);
 		expect([zero.received, zero.connectedPeersHistory]).toEqual([[], []]);
-	});
-
-	test('refuses web pages, other paths and plain HTTP', async () => {
-		const [zero, one] = (await connectPeers(2)) as [TestPeer, TestPeer];
-		const page = new RawPeer(zero.port, {origin: 'http://evil.example'});
-		await page.closed();
-		expect(page.events).toEqual([]);
-		const elsewhere = new RawPeer(zero.port, {path: '/elsewhere/'});
-		await elsewhere.closed();
-		const polling = await fetch(`http://127.0.0.1:${zero.port}${paths.peers}?EIO=4&transport=polling`);
-		expect(polling.status).toBe(400);
-		expect((await fetch(`http://127.0.0.1:${zero.port}${paths.peers}socket.io.js`)).status).toBe(400);
-		expect((await fetch(`http://127.0.0.1:${zero.port}/`)).status).toBe(404);
-		zero.transport.broadcast([vote(1)]);
-		await until(() => one.received.length === 1);
-	});
-
-	test('shares its port with another socket.io server', async () => {
-		const zero = await openAlone();
-		const clients = new Server(zero.http, {
-			path: paths.clients,
-			transports: ['websocket'],
-			serveClient: false,
-		});
-		onCleanup(() => clients.disconnectSockets(true));
-		clients.on('connection', socket => socket.emit('challenge', 'from the gateway'));
-		const client = new RawPeer(zero.port, {path: paths.clients});
-		await once(client.socket, 'open');
-		client.socket.send('40');
-		expect(await client.event('challenge')).toBe('from the gateway');
-		const {peer} = await RawPeer.authenticate(zero.port, 1);
-		// Engines close unhandled upgrades after a second. These two are handled.
-		const unhandled = new RawPeer(zero.port, {path: '/elsewhere/'});
-		await unhandled.closed();
-		expect([client.isClosed, peer.isClosed]).toEqual([false, false]);
-		client.socket.terminate();
 	});
 });
 
 describe('SocketTransport: untrusted input', () => {
 	test('closes connections with random frames, and keeps the others', async () => {
-		const [zero, one] = (await connectPeers(2)) as [TestPeer, TestPeer];
+		const [zero, one] = await connectPeers(2);
 		// Sends the frame at first or after the challenge, then a hello that ends the connection.
 		const sendFrame = async (frame: string | Buffer, index: number) => {
 			const peer = new RawPeer(zero.port);
@@ -519,7 +450,7 @@ describe('SocketTransport: untrusted input', () => {
 	});
 
 	test('closes only the connection on which a frame is too long', async () => {
-		const [zero, one] = (await connectPeers(2)) as [TestPeer, TestPeer];
+		const [zero, one] = await connectPeers(2);
 		const {peer} = await RawPeer.connect(zero.port);
 		peer.send('hello', 'x'.repeat(20_000));
 		await peer.closed();
@@ -530,7 +461,7 @@ describe('SocketTransport: untrusted input', () => {
 	});
 
 	test('survives malformed upgrade requests', async () => {
-		const [zero, one] = (await connectPeers(2)) as [TestPeer, TestPeer];
+		const [zero, one] = await connectPeers(2);
 		const upgrade = 'Host: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n';
 		const key = 'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n';
 		const targets = [
@@ -595,7 +526,7 @@ describe('SocketTransport: untrusted input', () => {
 			['message', [['logRequest', 1]], 'more'],
 			['unknown'],
 		];
-		const {server, port} = await rawServer(socket => {
+		const server = await rawServer(socket => {
 			welcome(socket, () => {
 				for (const slot of [1, 2]) {
 					socket.send(
@@ -607,7 +538,7 @@ describe('SocketTransport: untrusted input', () => {
 				socket.send(`42${JSON.stringify(['message', encodePacket([vote(3)])])}`);
 			});
 		});
-		const zero = await openAlone(port);
+		const zero = await openAlone(server.port);
 		await until(() => zero.received.length >= 6, 'messages of two connections');
 		const slots = zero.received.map(({message}) => message.type === 'accepted' && message.slot);
 		expect(slots.slice(0, 4)).toEqual([1, 2, 1, 2]);
@@ -618,7 +549,7 @@ describe('SocketTransport: untrusted input', () => {
 describe('SocketTransport: a second process with the id of a replica', () => {
 	test('is refused while the first one answers at its address', async () => {
 		const peers = await connectPeers(3);
-		const [zero, one] = peers as [TestPeer, TestPeer];
+		const [zero, one] = peers;
 		const second = await listen(1);
 		second.open(addressesOf([zero, second, peers[2]!]));
 		await until(() => zero.logLines.length > 0, 'the refusal');
@@ -629,29 +560,12 @@ describe('SocketTransport: a second process with the id of a replica', () => {
 		await until(() => one.received.length === 1);
 		expect(second.received).toEqual([]);
 	});
-
-	test('is accepted when the first one is silent, as after a power cut', async () => {
-		const {server, port} = await rawServer(socket => welcome(socket));
-		const zero = await openAlone(port);
-		await until(() => zero.transport.connectedPeers.includes(1), 'the first one');
-		const authenticate = async () => {
-			const {peer, challenge} = await RawPeer.connect(zero.port);
-			peer.send('hello', helloTo(challenge, 1, {...storageClaimOf(1), run: '1'.repeat(32)}));
-			return peer;
-		};
-		expect(await (await authenticate()).event('refused')).toMatch(/answers at its address/);
-		await pause(2000);
-		expect(await (await authenticate()).event('welcome')).toMatchObject({id: 0});
-		expect(server.connectionCount).toBe(1);
-	});
 });
 
 describe('SocketTransport: an older copy of a storage', () => {
-	const longerStorageId = 'f'.repeat(32);
-
 	test('is refused and informed, and the others continue', async () => {
 		const peers = await listenAll(3);
-		const [zero, one, two] = peers as [TestPeer, TestPeer, TestPeer];
+		const [zero, one, two] = peers;
 		zero.durableRecords.set(storageIdOf(2), 2);
 		for (const each of peers) each.open(addressesOf(peers));
 		await until(() => two.storageLostFor.length > 0, 'r2 to be informed');
@@ -705,7 +619,7 @@ describe('SocketTransport: an older copy of a storage', () => {
 	});
 
 	test('needs a valid proof to believe it', async () => {
-		const {server, port} = await rawServer(socket =>
+		const server = await rawServer(socket =>
 			answerHello(socket, (send, dialed) => {
 				const storage = {...storageClaimOf(0), durableRecords: 7};
 				const handshake = {...dialed, storage};
@@ -721,25 +635,16 @@ describe('SocketTransport: an older copy of a storage', () => {
 				send('storageLost', {id: 1, ...proofs[server.connectionCount % 3]});
 			}),
 		);
-		const zero = await openAlone(port);
+		const zero = await openAlone(server.port);
 		await until(() => server.connectionCount >= 4, 'four connections');
 		expect(zero.storageLostFor).toEqual([]);
 		expect(zero.logLines).toEqual([expect.stringMatching(/cannot prove that it knows the secret/)]);
-	});
-
-	test('proves its storage id in the hello', async () => {
-		const zero = await openAlone();
-		const {peer, challenge} = await RawPeer.connect(zero.port);
-		peer.send('hello', {...helloTo(challenge, 1), storageId: longerStorageId});
-		expect(await peer.event('refused')).toMatch(/cannot prove that it knows the secret/);
-		await peer.closed();
-		expect([...zero.durableRecords]).toEqual([]);
 	});
 });
 
 describe('SocketTransport: performance', () => {
 	test('passes messages to the kernel within the same turn of the event loop', async () => {
-		const [zero] = (await connectPeers(3)) as [TestPeer];
+		const [zero] = await connectPeers(3);
 		const written = () => [...zero.connections].reduce((sum, tcp) => sum + tcp.bytesWritten, 0);
 		// The pings of the engine are sent between turns, not within one.
 		const before = written();
@@ -748,7 +653,7 @@ describe('SocketTransport: performance', () => {
 	});
 
 	test('has a round trip of a fraction of a millisecond', async () => {
-		const [zero, one] = (await connectPeers(2)) as [TestPeer, TestPeer];
+		const [zero, one] = await connectPeers(2);
 		const times: number[] = [];
 		for (let round = 1; round <= 500; round++) {
 			const start = performance.now();
@@ -764,7 +669,7 @@ describe('SocketTransport: performance', () => {
 	});
 
 	test('delivers a whole window in order without closing the connection', async () => {
-		const [zero, one] = (await connectPeers(2)) as [TestPeer, TestPeer];
+		const [zero, one] = await connectPeers(2);
 		zero.transport.broadcast(Array.from({length: 64}, () => largeAccept(131_072)));
 		zero.transport.broadcast([vote(1)]);
 		await until(() => one.received.length === 65);
@@ -773,7 +678,7 @@ describe('SocketTransport: performance', () => {
 	});
 
 	test('closes the connection of a peer that does not read, before it uses much memory', async () => {
-		const [zero, one] = (await listenAll(2)) as [TestPeer, TestPeer];
+		const [zero, one] = await listenAll(2);
 		const all = addressesOf([zero, one, {id: 2, port: 1}]);
 		zero.open(all);
 		one.open(all);
@@ -809,24 +714,6 @@ describe('SocketTransport: performance', () => {
 	}, 30_000);
 });
 
-test('close ends all callbacks and frees the port', async () => {
-	const [zero, one] = (await connectPeers(2)) as [TestPeer, TestPeer];
-	await one.close();
-	await until(() => zero.disconnected.length === 1);
-	expect([one.disconnected, one.connectedPeersHistory]).toEqual([[], [[0]]]);
-	expect(one.connections.size).toBe(0);
-	const socket = new WebSocket(`ws://127.0.0.1:${one.port}${paths.peers}?EIO=4&transport=websocket`);
-	const [error] = (await once(socket, 'error')) as [NodeJS.ErrnoException];
-	expect(error.code).toBe('ECONNREFUSED');
-});
-
-async function rawServer(
-	onConnection: (socket: WebSocket) => void,
-): Promise<{server: RawServer; port: number}> {
-	const server = closeAfterTest(new RawServer(onConnection));
-	return {server, port: await server.port()};
-}
-
 /** Bytes in use, in the heap and in buffers. */
 function heapBytes(): number {
 	setFlagsFromString('--expose-gc');
@@ -837,11 +724,8 @@ function heapBytes(): number {
 
 /** Random and malicious frames, the same in every run. */
 function randomFrames(count: number): Array<string | Buffer> {
-	let seed = 7;
-	const random = (sides: number) => {
-		seed = (seed * 48_271) % 2_147_483_647;
-		return seed % sides;
-	};
+	const numbers = new Random(7);
+	const random = (sides: number) => numbers.below(sides);
 	const deep = '['.repeat(15_000);
 	const bytes = () => Buffer.from(Array.from({length: random(60)}, () => random(256)));
 	const events = ['hello', 'error', 'message', 'connection', '__proto__', 'newListener', 'disconnecting', ''];

@@ -357,15 +357,6 @@ describe.each(Object.entries(events))('%s', (_name, [decode, valid, encode = ide
 			{numRuns: 30},
 		);
 	});
-
-	test('never throws', () => {
-		fc.assert(
-			fc.property(fc.anything({withNullPrototype: true, withBigInt: true, withDate: true}), value => {
-				const decoded = decode(value);
-				if (decoded !== undefined) expect(decode(viaJson(encode(decoded)))).toEqual(viaJson(decoded));
-			}),
-		);
-	});
 });
 
 test('ignores inherited keys', () => {

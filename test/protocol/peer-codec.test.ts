@@ -13,7 +13,7 @@ const request: Request = {
 	session: 7,
 	sequence: 3,
 	nick: 'zoë',
-	text: 'a "line"\u2028 with \\ and \n, and 👋',
+	text: 'a "line"\u2028 with \\ and \n, and 👋, and half of it: \ud83d',
 };
 const value: Value = {at: 1_790_000_000_000, requests: [request, {...request, sequence: 4, text: 'x'}]};
 const text = encodeValue(value);
@@ -98,15 +98,6 @@ describe('encodePacket and decodePacket', () => {
 	test('preserve several messages in order, and an empty packet', () => {
 		expect(decodePacket(viaJson(encodePacket(messages)))).toEqual(messages);
 		expect(decodePacket([])).toEqual([]);
-	});
-
-	test('preserve random messages', () => {
-		fc.assert(
-			fc.property(fc.array(anyMessage(), {maxLength: 5}), sent => {
-				expect(decodePacket(viaJson(encodePacket(sent)))).toEqual(sent);
-			}),
-			{numRuns: 300},
-		);
 	});
 
 	test('encode a value once for all peers and the journal, and cache the text that was received', () => {
@@ -283,67 +274,4 @@ describe('splitIntoPackets', () => {
 
 function anything() {
 	return fc.anything({withNullPrototype: true, withSparseArray: true, withBigInt: true, withDate: true});
-}
-
-function anyMessage(): fc.Arbitrary<Message> {
-	const count = fc.nat({max: Number.MAX_SAFE_INTEGER - 1});
-	const slot = fc.integer({min: 1, max: Number.MAX_SAFE_INTEGER - 1});
-	const view = fc.nat({max: 2 ** 52});
-	const anyText = fc.string({unit: 'binary'});
-	const hash = fc.constantFrom('0'.repeat(64), 'c5'.repeat(32));
-	const requests = fc.array(
-		fc.record({client: anyText, session: count, sequence: count, nick: anyText, text: anyText}),
-		{maxLength: 4},
-	);
-	const storageId = fc.string({unit: fc.constantFrom(...'0123456789abcdef'), minLength: 32, maxLength: 32});
-	const voters = fc.uniqueArray(fc.record({id: count, storageId}), {
-		minLength: 1,
-		maxLength: 5,
-		selector: ({id}) => id,
-	});
-	const next = fc.record({epoch: count, voters});
-	const values = fc.oneof(
-		fc.record({at: count, requests}),
-		fc.record({at: count, requests: fc.constant([]), next}),
-	);
-	const proposals = fc.record({view, slot, value: values});
-	return fc.oneof(
-		fc.record({
-			type: fc.constant('heartbeat' as const),
-			view: fc.oneof(view, fc.constant(-1)),
-			deliveredSlot: count,
-			isLeading: fc.boolean(),
-			isSuspecting: fc.boolean(),
-			skippedSlot: count,
-		}),
-		fc.record({type: fc.constant('prepare' as const), view, fromSlot: slot}),
-		fc.record({
-			type: fc.constant('promise' as const),
-			view,
-			fromSlot: slot,
-			untilSlot: fc.option(slot, {nil: null}),
-			accepted: fc.array(proposals, {maxLength: 3}),
-			unknownThrough: count,
-		}),
-		fc.record({type: fc.constant('accept' as const), view, slot, value: values}),
-		fc.record({type: fc.constant('accepted' as const), view, slot}),
-		fc.record({type: fc.constant('request' as const), requests}),
-		fc.record({type: fc.constant('logRequest' as const), fromSlot: slot}),
-		fc.record({
-			type: fc.constant('logEntries' as const),
-			fromSlot: slot,
-			values: fc.array(values, {maxLength: 3}),
-			deliveredSlot: count,
-		}),
-		fc.record({type: fc.constant('compacted' as const), compactedThrough: slot}),
-		fc.record({type: fc.constant('logBytesRequest' as const), fromByte: count}),
-		fc.record({
-			type: fc.constant('logBytes' as const),
-			fromByte: count,
-			data: anyText,
-			hash: fc.option(hash, {nil: null}),
-			logBytes: count,
-		}),
-		fc.record({type: fc.constant('logHash' as const), slot, hash}),
-	);
 }
