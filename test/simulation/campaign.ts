@@ -50,8 +50,6 @@ export type CampaignOptions = {
 	/** An endless campaign ends with the first failure. */
 	readonly runs: number;
 	readonly minutes?: number | undefined;
-	/** Default: all processors. 0 uses the current thread. */
-	readonly threads?: number;
 	/** Called after the first run, and then every ten seconds. */
 	readonly onProgress?: (report: CampaignReport) => void;
 };
@@ -68,7 +66,7 @@ export async function campaign(options: CampaignOptions): Promise<CampaignReport
 	const startedAt = performance.now();
 	const summary = new CampaignSummary(seed);
 	let progressAt = startedAt;
-	for await (const run of simulateAll(configs(seed, runs), options.threads ?? availableParallelism())) {
+	for await (const run of simulateAll(configs(seed, runs), availableParallelism())) {
 		summary.add(run);
 		const now = performance.now();
 		if ((!run.ok && runs === Number.POSITIVE_INFINITY) || now > startedAt + minutes * 60_000) break;

@@ -6,7 +6,7 @@ import {type Settings, Simulation} from './simulation.ts';
 
 /**
  * A short run with a given fault, tried with several seeds. It fails if a client waits too long for a
- * result, or if the view changes more often than necessary.
+ * result, or if the view changes more often than necessary. Crashes and isolation are in `test/consensus/scripts`.
  */
 export type DirectedRun = {
 	readonly name: string;
@@ -53,7 +53,6 @@ const allIds = (n: number) => Array.from({length: n}, (_, id) => id);
 
 export const directedRuns: readonly DirectedRun[] = [
 	...[3, 5].flatMap(n => [
-		...leaderCrashes(n),
 		...[0, 1, n - 1].flatMap(at => unresponsiveLeader(n, at)),
 		// The next in line, and the last one.
 		...(n === 3 ? [1, 2] : [4]).flatMap(id => weakFollower(n, id)),
@@ -69,45 +68,6 @@ function directedRun(name: string, n: number, bounds: Bounds, run: DirectedRun['
 	return {name, n, run, ...bounds};
 }
 
-function leaderCrashes(n: number): DirectedRun[] {
-	const f = (n - 1) / 2;
-	return [
-		directedRun('kill the leader', n, {at: [n - 1], wait: 13, views: 1}, async simulation => {
-			simulation.crash(0);
-			await chat(simulation, 2 * unitsPerSecond);
-			expectView(simulation, 1);
-		}),
-		directedRun('kill the leader, unnoticed', n, {at: [n - 1], wait: 30, views: 1}, async simulation => {
-			simulation.crash(0, false);
-			await chat(simulation, 2 * unitsPerSecond);
-		}),
-		directedRun('kill f leaders at once', n, {at: [n - 1], wait: 13 + 8 * f, views: f}, async simulation => {
-			for (let id = 0; id < f; id++) simulation.crash(id);
-			await chat(simulation, 2 * unitsPerSecond);
-		}),
-		directedRun(
-			'kill f leaders, one after the other',
-			n,
-			{at: [n - 1], wait: 13, views: f},
-			async simulation => {
-				for (let id = 0; id < f; id++) {
-					simulation.crash(id);
-					await chat(simulation, 2 * unitsPerSecond);
-				}
-			},
-		),
-		directedRun('restart all replicas repeatedly', n, {at: [1], views: 5}, async simulation => {
-			for (let round = 1; round <= 5; round++) {
-				await chat(simulation, unitsPerSecond);
-				for (const id of simulation.ids) simulation.crash(id, false);
-				for (const node of simulation.nodes) node.start();
-				await simulation.advance(unitsPerSecond);
-				expectView(simulation, round);
-			}
-		}),
-	];
-}
-
 /** A leader that runs but does not do its work, with all clients at one replica. */
 function unresponsiveLeader(n: number, at: ReplicaId): DirectedRun[] {
 	const f = (n - 1) / 2;
@@ -119,8 +79,6 @@ function unresponsiveLeader(n: number, at: ReplicaId): DirectedRun[] {
 			expectThat(at === 0 || answerCount(simulation) >= 10, 'too few answers');
 		});
 	return [
-		withFault('leader receives nothing', ({network, ids}) => network.cut(ids, [0])),
-		withFault('leader sends nothing', ({network, ids}) => network.cut([0], ids)),
 		withFault('leader sends only heartbeats', ({network}) => network.heartbeatsOnly.add(0)),
 		withFault('leader with a stalled disk', ({nodes}) => nodes[0]!.stallDisk()),
 		withFault('leader receives from f-1 only', ({network, ids}) => network.cut(ids.slice(f), [0])),
@@ -135,12 +93,6 @@ function weakFollower(n: number, id: ReplicaId): DirectedRun[] {
 		const quiet = {at, views: 0};
 		const unaffected = {...quiet, ...(at.includes(id) ? {} : {wait: 13})};
 		return [
-			directedRun(`${id} is isolated and returns, ${name}`, n, quiet, async simulation => {
-				simulation.network.isolate(id);
-				await chat(simulation, 15 * unitsPerSecond);
-				simulation.network.cutLinks.clear();
-				await expectSameLogsWhenQuiet(simulation);
-			}),
 			directedRun(`${id} receives nothing, ${name}`, n, unaffected, async simulation => {
 				simulation.network.cut(simulation.ids, [id]);
 				await chat(simulation, 15 * unitsPerSecond);
@@ -160,12 +112,6 @@ function weakFollower(n: number, id: ReplicaId): DirectedRun[] {
 					await chat(simulation, simulation.random.below(2 * unitsPerSecond));
 				}
 
-				await expectSameLogsWhenQuiet(simulation);
-			}),
-			directedRun(`the disk of ${id} stalls for 10 s, ${name}`, n, quiet, async simulation => {
-				simulation.nodes[id]!.stallDisk();
-				await chat(simulation, 10 * unitsPerSecond);
-				simulation.nodes[id]!.resumeDisk();
 				await expectSameLogsWhenQuiet(simulation);
 			}),
 			directedRun(`${id} loses its connections, ${name}`, n, {at, views: 0, wait: 13}, async simulation => {
@@ -214,12 +160,6 @@ function suspicions(n: number): DirectedRun[] {
 
 function returningReplicas(n: number): DirectedRun[] {
 	return [
-		directedRun('the leader is isolated and returns', n, {at: [0, 1], views: 1}, async simulation => {
-			simulation.network.isolate(0);
-			await chat(simulation, 15 * unitsPerSecond);
-			simulation.network.cutLinks.clear();
-			await expectSameLogsWhenQuiet(simulation);
-		}),
 		directedRun('an isolated candidate returns', n, {at: [0], views: 1, wait: 20}, async simulation => {
 			// All others suspect the leader, and replica 1 makes view 1 durable, but its messages are lost.
 			const {network, ids, nodes} = simulation;
@@ -240,16 +180,10 @@ function returningReplicas(n: number): DirectedRun[] {
 
 function pendingWork(n: number): DirectedRun[] {
 	const f = (n - 1) / 2;
-	const withHole = {skip: [3], options: {skipHoldTicks: 12}, at: [0], views: 1, wait: 60};
 	const withLastingHole = {skip: [4], options: {holeTimeoutTicks: Number.POSITIVE_INFINITY}, at: [0, 1]};
-	const manyClients = allIds(f).flatMap(id => Array.from({length: 20}, () => id));
+	const manyClients = Array.from({length: 20}, (_, index) => index % f);
 	const overloaded = {at: manyClients, options: {queueRequests: 8}, views: 1};
 	return [
-		directedRun('a hole, no requests at other replicas', n, withHole, async simulation => {
-			clientsOf(simulation)[0]!.chat(5, 300);
-			await simulation.advance(10 * unitsPerSecond);
-			expectThat(answerCount(simulation) === 5, 'not closed');
-		}),
 		directedRun('a hole that stays until the leader crashes', n, withLastingHole, async simulation => {
 			await chat(simulation, 20 * unitsPerSecond);
 			expectView(simulation, 0);
@@ -318,6 +252,7 @@ function brokenLinks(n: number): DirectedRun[] {
 		directedRun(`no link ${a}-${b}`, n, served, async simulation => {
 			simulation.network.disconnect(a, b);
 			await chat(simulation, 20 * unitsPerSecond);
+			expectView(simulation, 0);
 		}),
 		...[[a, b] as const, [b, a] as const].map(([from, to]) =>
 			directedRun(`no link ${from}>${to}`, n, served, async simulation => {

@@ -1,18 +1,10 @@
 import {expect, test} from '@jest/globals';
 import {ReplicatedState} from '../../source/chat/replicated-state.ts';
-import type {Request, Value} from '../../source/chat/types.ts';
+import type {Value} from '../../source/chat/types.ts';
 import {firstViewOf} from '../../source/consensus/index.ts';
-import {firstVoters} from '../consensus/core-harness.ts';
+import {firstVoters, request, value} from '../consensus/core-harness.ts';
 import {InvariantChecker, InvariantViolation} from './invariant-checker.ts';
 
-const request = (sequence: number, text = `ada ${sequence}`): Request => ({
-	client: 'ada',
-	session: 1,
-	sequence,
-	nick: 'ada',
-	text,
-});
-const value = (...requests: readonly Request[]): Value => ({at: 1, requests});
 const chatMessage = (position: number, text: string, at = 1) => ({
 	position,
 	slot: position,
@@ -22,6 +14,7 @@ const chatMessage = (position: number, text: string, at = 1) => ({
 	text,
 	at,
 });
+const acknowledged = {status: 'ok', client: 'ada', session: 1, sequence: 1, position: 1, slot: 1} as const;
 const slotResult = (text: string, hash = text, position = 1) => ({text, hash, position});
 
 /** Three replicas that have durable votes for these values. */
@@ -71,14 +64,7 @@ const violations: Record<string, () => void> = {
 		const checker = withVotes(value(request(1)));
 		checker.onDecided(0, 0, 1, value(request(1)));
 		checker.onApplied(0, 1, [chatMessage(1, 'ada 1')], slotResult('a'));
-		checker.onAnswered(request(1), {
-			status: 'ok',
-			client: 'ada',
-			session: 1,
-			sequence: 1,
-			position: 1,
-			slot: 1,
-		});
+		checker.onAnswered(request(1), acknowledged);
 		checker.onSubmitted(request(2));
 		checker.realTimeOrder(1, 'ada 2', 1);
 	},
@@ -89,15 +75,7 @@ const violations: Record<string, () => void> = {
 		checker.onApplied(0, 1, [chatMessage(1, 'ada 1')], slotResult('ada 1'));
 	},
 	'acknowledged messages are in the log'() {
-		const checker = withVotes(value(request(1)));
-		checker.onAnswered(request(1), {
-			status: 'ok',
-			client: 'ada',
-			session: 1,
-			sequence: 1,
-			position: 1,
-			slot: 1,
-		});
+		withVotes(value(request(1))).onAnswered(request(1), acknowledged);
 	},
 	'identical logs'() {
 		const checker = withVotes();
@@ -155,12 +133,7 @@ const violations: Record<string, () => void> = {
 		const checker = withVotes();
 		checker.onSent(0, 1, {type: 'prepare', view: 0, fromSlot: 1});
 		for (const sequence of [1, 2]) {
-			checker.onSent(0, 1, {
-				type: 'accept',
-				view: 0,
-				slot: 1,
-				value: value(request(sequence)),
-			});
+			checker.onSent(0, 1, {type: 'accept', view: 0, slot: 1, value: value(request(sequence))});
 		}
 	},
 };

@@ -26,8 +26,8 @@ export class SimulatedNetwork {
 	/** Delay factors per link, written 'from>to'. */
 	readonly slowdowns = new Map<string, number>();
 	messageFaults: MessageFault[] = [];
-	#heldMessages: (Omit<MessageFault, 'effect'> & {readonly deliver: () => void})[] = [];
-	readonly sentCounts = new Map<Message['type'], number>();
+	readonly #heldMessages: (() => void)[] = [];
+	sentCount = 0;
 	readonly #simulation: Simulation;
 	/** Names of links by sender and receiver. They are needed for every message, so they are built once. */
 	readonly #linkNames: ReadonlyArray<readonly string[]>;
@@ -72,22 +72,10 @@ export class SimulatedNetwork {
 		for (const [a, b] of links) this.connect(a, b);
 	}
 
-	broadcast(from: ReplicaId, runNumber: number, messages: readonly Message[]): void {
-		this.send(
-			from,
-			runNumber,
-			this.#simulation.ids.filter(id => id !== from),
-			messages,
-		);
-	}
-
 	send(from: ReplicaId, runNumber: number, to: readonly ReplicaId[], messages: readonly Message[]): void {
 		const {checker, trace} = this.#simulation;
-		for (const message of messages) {
-			checker.onSent(from, runNumber, message);
-			this.sentCounts.set(message.type, (this.sentCounts.get(message.type) ?? 0) + 1);
-		}
-
+		for (const message of messages) checker.onSent(from, runNumber, message);
+		this.sentCount += messages.length;
 		this.#simulation.coverageTracker.onSent(to, messages);
 		trace.add(
 			'message',
@@ -144,11 +132,9 @@ export class SimulatedNetwork {
 		}
 	}
 
-	/** Delivers the held messages, or those that match `isMeant`. */
-	release(isMeant: (held: Omit<MessageFault, 'effect'>) => boolean = () => true): void {
-		const released = this.#heldMessages.filter(isMeant);
-		this.#heldMessages = this.#heldMessages.filter(held => !released.includes(held));
-		for (const {deliver} of released) deliver();
+	/** Delivers the held messages. */
+	release(): void {
+		for (const deliver of this.#heldMessages.splice(0)) deliver();
 	}
 
 	#applyMessageFault(
@@ -163,8 +149,7 @@ export class SimulatedNetwork {
 		if (!fault) return false;
 		if (fault.effect !== 'always lost')
 			this.messageFaults = this.messageFaults.filter(each => each !== fault);
-		if (fault.effect === 'held')
-			this.#heldMessages.push({type, from, to, deliver: () => this.#deliver(from, runNumber, to, copy, 1)});
+		if (fault.effect === 'held') this.#heldMessages.push(() => this.#deliver(from, runNumber, to, copy, 1));
 		this.#simulation.trace.add('replica', () => `${type} from r${from} to r${to} is ${fault.effect}`);
 		return true;
 	}

@@ -204,13 +204,14 @@ export class ReplicaRun {
 		simulation.checker.statesAreEqual(id, chat.state());
 		const observer = simulation.createObserver?.(options, entries, start);
 		const {network, faults} = simulation;
+		const peers = simulation.ids.filter(peer => peer !== id);
 		this.#service = new ReplicaService({
 			replica,
 			chat,
 			journal: this.#observe(journal),
 			storage: this.#serviceStorage(storage),
 			transport: {
-				broadcast: (messages: readonly Message[]) => network.broadcast(id, this.number, messages),
+				broadcast: (messages: readonly Message[]) => network.send(id, this.number, peers, messages),
 				send: (to: ReplicaId, messages: readonly Message[]) => {
 					if (messages.some(({type}) => type === 'logBytesRequest')) this.#onLogBytesRequest(to);
 					network.send(id, this.number, [to], messages);

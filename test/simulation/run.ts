@@ -1,5 +1,5 @@
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {epochOf, firstViewOf, type View} from '../../source/consensus/index.ts';
+import {viewsBetween} from '../../source/consensus/views.ts';
 import {unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
 import {diskFaultChances} from './disk-faults.ts';
@@ -182,11 +182,10 @@ export type RunReport = {
 	readonly messages: number;
 	readonly slots: number;
 	readonly lines: number;
-	/** View changes in all, during recovery, and afterwards. */
-	readonly views: {readonly all: number; readonly healing: number; readonly later: number};
+	/** View changes during recovery, and afterwards. */
+	readonly views: {readonly healing: number; readonly later: number};
 	/** The longest wait for a result after recovery, in ticks. */
 	readonly slowest: number;
-	readonly busy: number;
 	/** Hash of the trace, if `isHashed` was set. */
 	readonly hash: string | null;
 	/** How often each coverage point was reached. */
@@ -223,12 +222,6 @@ export function simulate(config: RunConfig): Promise<RunReport> {
 
 type ObserverOption = 'reader' | 'isHashed' | 'createObserver';
 type ResolvedRunConfig = Required<Omit<RunConfig, ObserverOption>> & Pick<RunConfig, ObserverOption>;
-
-/** At least so many views were entered from one view to a later one. */
-const viewsBetween = (from: View, to: View): number => {
-	const epochs = epochOf(to) - epochOf(from);
-	return epochs > 0 ? epochs + to - firstViewOf(epochOf(to)) : to - from;
-};
 
 class SimulationRun {
 	readonly #config: ResolvedRunConfig;
@@ -283,16 +276,14 @@ class SimulationRun {
 			core: this.#healthyReplicas,
 			wrong: this.#permanentFaults,
 			events: simulation.eventCount,
-			messages: [...simulation.network.sentCounts.values()].reduce((sum, count) => sum + count, 0),
+			messages: simulation.network.sentCount,
 			slots: simulation.checker.decided.size,
 			lines: simulation.checker.messageTexts.length - 1,
 			views: {
-				all: viewsBetween(0, highestView),
 				healing: viewsBetween(this.#viewAtRecoveryStart, this.#viewAfterRecovery),
 				later: viewsBetween(this.#viewAfterRecovery, highestView),
 			},
 			slowest: Math.max(...this.#clients.map(({longestAnsweredWait}) => longestAnsweredWait)) / unitsPerTick,
-			busy: simulation.rejectedCount,
 			hash: simulation.trace.hash,
 			sights: Object.fromEntries(simulation.coverage),
 		};

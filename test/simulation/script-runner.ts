@@ -21,17 +21,15 @@ export class ScriptError extends Error {
  *
  *   replicas N [with SETTING VALUE …]   always first; VALUE may be `never`
  *   skip SLOT            replica 0 skips this slot in the first view that it leads
- *   client NAME at ID    a client of this replica; `move NAME to ID` changes the replica
+ *   client NAME at ID    a client of this replica
  *   say NAME TEXT        submits a message; starts the cluster if it is not running
  *   run N ticks
  *   crash ID [unnoticed] · restart ID · stall ID · resume ID
  *   wipe ID              deletes the storage; `replace storage ID` creates another, `restore storage ID` brings it back
- *   cut A>B · cut A-B · mend A>B · mend A-B · isolate ID · rejoin ID · heal
+ *   cut A>B · cut A-B · isolate ID · rejoin ID · heal
  *   lose TYPE A>B        loses the next message of this type on this link; `lose every TYPE A>B`: all until `heal`
- *   hold TYPE A>B        holds the next one until `release` or `release TYPE A>B`
- *   loss P %             of all messages
- *   leader skip SLOT     tells the leader to skip this slot
- *   leader voters ID …   tells it that these replicas shall decide, with the storage that they use now
+ *   hold TYPE A>B        holds the next one until `release`
+ *   leader voters ID …   tells the leader that these replicas shall decide, with the storage that they use now
  *   show KIND · hide KIND   KIND is message or disk; the other kinds are always shown
  *   expect view N · expect leader ID · expect no leader · expect NAME answered N
  *   expect ID voting · expect ID nonVoting · expect ID dead
@@ -63,7 +61,6 @@ const commands: readonly ScriptCommand[] = [
 	[/^replicas (\d)(?: with (.+))?$/, (runner, replicas, rest) => runner.configure(Number(replicas), rest)],
 	[/^skip (\d+)$/, (runner, slot) => runner.skipSlots.push(Number(slot))],
 	[/^client (\w+) at (\d)$/, (runner, name, id) => runner.addClient(name!, Number(id))],
-	[/^move (\w+) to (\d)$/, (runner, name, id) => (runner.client(name!).chooseReplica = () => Number(id))],
 	[/^say (\w+) (.+)$/, (runner, name, text) => runner.submit(name!, text!)],
 	[/^run (\d+) ticks?$/, (runner, ticks) => runner.simulation.advance(Number(ticks) * unitsPerTick)],
 	[/^crash (\d)$/, (runner, id) => runner.simulation.crash(Number(id))],
@@ -75,9 +72,7 @@ const commands: readonly ScriptCommand[] = [
 	[/^stall (\d)$/, (runner, id) => runner.node(id).stallDisk()],
 	[/^resume (\d)$/, (runner, id) => runner.node(id).resumeDisk()],
 	[/^cut (\d)>(\d)$/, (runner, a, b) => runner.simulation.network.cut([Number(a)], [Number(b)])],
-	[/^mend (\d)>(\d)$/, (runner, a, b) => runner.simulation.network.mend([Number(a)], [Number(b)])],
 	[/^cut (\d)-(\d)$/, (runner, a, b) => runner.simulation.network.disconnect(Number(a), Number(b))],
-	[/^mend (\d)-(\d)$/, (runner, a, b) => runner.simulation.network.connect(Number(a), Number(b))],
 	[/^isolate (\d)$/, (runner, id) => runner.simulation.network.isolate(Number(id))],
 	[/^rejoin (\d)$/, (runner, id) => runner.simulation.network.rejoin(Number(id))],
 	[/^heal$/, runner => runner.heal()],
@@ -85,14 +80,7 @@ const commands: readonly ScriptCommand[] = [
 	[/^lose every (\w+) (\d)>(\d)$/, (runner, ...link) => runner.addMessageFault('always lost', link)],
 	[/^hold (\w+) (\d)>(\d)$/, (runner, ...link) => runner.addMessageFault('held', link)],
 	[/^release$/, runner => runner.simulation.network.release()],
-	[
-		/^release (\w+) (\d)>(\d)$/,
-		({simulation}, type, from, to) =>
-			simulation.network.release(held => held.type === type && `${held.from}>${held.to}` === `${from}>${to}`),
-	],
-	[/^loss (\d+) %$/, (runner, percent) => runner.changeFaults({loss: Number(percent) / 100})],
 	[/^leader voters((?: \d)+)$/, (runner, ids) => runner.changeVoters(ids!.trim().split(' ').map(Number))],
-	[/^leader skip (\d+)$/, (runner, slot) => runner.leader().driver.skip(Number(slot))],
 	[/^(show|hide) (message|disk)$/, (runner, verb, kind) => runner.show(kind as TraceKind, verb === 'show')],
 	[/^expect view (\d+)$/, (runner, view) => expectEqual('view', runner.simulation.highestView, Number(view))],
 	[/^expect leader (\d)$/, (runner, id) => expectEqual('leader', runner.simulation.leader, Number(id))],
@@ -175,10 +163,6 @@ class ScriptRunner {
 			if (!this.#hiddenKinds.has(kind)) this.output.push(line);
 		};
 		this.#simulation = simulation;
-	}
-
-	changeFaults(faults: {readonly loss: number}) {
-		this.simulation.faults = {...this.simulation.faults, ...faults};
 	}
 
 	show(kind: TraceKind, isShown: boolean) {

@@ -1,9 +1,5 @@
 import {parentPort} from 'node:worker_threads';
-import {type RunConfig, type RunReport, simulate} from './run.ts';
+import {type RunConfig, simulate} from './run.ts';
 
-/** Worker thread of a campaign: receives a list of run configurations and returns their reports. */
-parentPort?.on('message', async (choices: readonly RunConfig[]) => {
-	const reports: RunReport[] = [];
-	for (const choice of choices) reports.push(await simulate(choice));
-	parentPort?.postMessage(reports);
-});
+/** Worker thread of a campaign: receives the configuration of a run and returns its report. */
+parentPort?.on('message', async (config: RunConfig) => parentPort?.postMessage(await simulate(config)));
