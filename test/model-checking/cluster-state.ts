@@ -3,7 +3,7 @@ import type {Configuration, ReplicaOptions, Slot} from '../../source/consensus/i
 import {epochOf, firstViewOf} from '../../source/consensus/index.ts';
 import {findViolation} from './invariants.ts';
 import type {Scope} from './scopes.ts';
-import {type NodeState, StateSpace} from './state-space.ts';
+import {type NodeState, StateSpace, type StepResult} from './state-space.ts';
 import type {Step} from './stepped-replica.ts';
 
 export const clientNames = ['ada', 'bob'] as const;
@@ -61,9 +61,6 @@ export type Transition = {
 	/** The packet that it receives. */
 	readonly packet?: number;
 };
-export type TransitionResult =
-	| {readonly next: NodeState; readonly sent: readonly number[]; readonly broken?: undefined}
-	| {readonly broken: string};
 
 /** Enumerates the transitions of a state within the bounds of a scope, and their results. */
 export class Transitions {
@@ -116,7 +113,7 @@ export class Transitions {
 	}
 
 	/** All transitions of a state, with their results. */
-	*transitionsFrom(state: ClusterState): Generator<readonly [Transition, TransitionResult]> {
+	*transitionsFrom(state: ClusterState): Generator<readonly [Transition, StepResult]> {
 		for (const first of this.#firstTransitions(state)) yield* this.#completeWrites(state, first);
 	}
 
@@ -177,13 +174,10 @@ export class Transitions {
 	 * If the scope has `writes: 'first'`, a transition continues until all writes are done, or until a crash
 	 * during one of them.
 	 */
-	*#completeWrites(
-		state: ClusterState,
-		first: Transition,
-	): Generator<readonly [Transition, TransitionResult]> {
+	*#completeWrites(state: ClusterState, first: Transition): Generator<readonly [Transition, StepResult]> {
 		let transition = first;
 		const [step, ...steps] = transition.steps;
-		let result: TransitionResult = this.space.resultOf(state.nodeStates[transition.owner]!, step!);
+		let result: StepResult = this.space.resultOf(state.nodeStates[transition.owner]!, step!);
 		for (const next of steps) if (result.broken === undefined) result = this.#continueWith(result, next);
 		const crashes = first.costs.includes('crashes') ? 1 : 0;
 		const mayCrash = state.remaining[indexOf('crashes')]! > crashes && this.#scope.writes === 'first';
@@ -203,7 +197,7 @@ export class Transitions {
 		yield [transition, result];
 	}
 
-	#continueWith({next, sent}: Exclude<TransitionResult, {broken: string}>, step: number): TransitionResult {
+	#continueWith({next, sent}: Exclude<StepResult, {broken: string}>, step: number): StepResult {
 		const result = this.space.resultOf(next, step);
 		return result.broken === undefined ? {next: result.next, sent: [...sent, ...result.sent]} : result;
 	}
@@ -212,7 +206,7 @@ export class Transitions {
 	nextState(
 		state: ClusterState,
 		{owner, costs, packet}: Transition,
-		result: TransitionResult,
+		result: StepResult,
 	): ClusterState | undefined {
 		if (result.broken !== undefined) return undefined;
 		const {next, sent} = result;
@@ -252,7 +246,7 @@ export class Transitions {
 	}
 
 	/** An invariant that held before can only be violated by what this transition added. */
-	findViolation({nodeStates}: ClusterState, owner: number, result: TransitionResult): string | undefined {
+	findViolation({nodeStates}: ClusterState, owner: number, result: StepResult): string | undefined {
 		if (result.broken !== undefined) return result.broken;
 		const before = nodeStates[owner]!.observations;
 		const {voted, proposed, applied} = result.next.observations;

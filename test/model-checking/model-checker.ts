@@ -6,9 +6,6 @@ export type ModelCheckReport = {
 	/** Distinct cluster states, and the distinct replica states in them. */
 	readonly states: number;
 	readonly machines: number;
-	/** Transitions tried, and steps for which the real code had to run. */
-	readonly acts: number;
-	readonly taken: number;
 	/** All states that are fewer transitions than this away from the initial state were visited. */
 	readonly depth: number;
 	/** Types of all messages that were received. */
@@ -43,7 +40,6 @@ export class ModelChecker {
 	readonly #transitionNumbers: Int32Array;
 	readonly #knownTransitions: Transition[] = [];
 	readonly #transitionsByText = new Map<string, number>();
-	#transitionCount = 0;
 	#violation: ModelCheckReport['violation'] = null;
 
 	constructor(scope: Scope, maxStates: number, onProgress?: (states: number) => void) {
@@ -74,8 +70,6 @@ export class ModelChecker {
 		return {
 			states: this.#states.length,
 			machines: this.#transitions.space.nodeStates.length,
-			acts: this.#transitionCount,
-			taken: this.#transitions.space.executedStepCount,
 			depth,
 			messages: this.#receivedMessageTypes,
 			isComplete: !this.#isDone,
@@ -102,7 +96,6 @@ export class ModelChecker {
 	#expand(at: number) {
 		const state = this.#decode(this.#states[at]!);
 		for (const [transition, result] of this.#transitions.transitionsFrom(state)) {
-			this.#transitionCount++;
 			const broken = result.broken ?? this.#transitions.findViolation(state, transition.owner, result);
 			if (broken !== undefined) {
 				this.#violation = {theorem: broken, script: this.#scriptTo(at, transition)};

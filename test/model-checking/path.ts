@@ -5,9 +5,9 @@ import {
 	clientNames,
 	openingOf,
 	type Transition,
-	type TransitionResult,
 	type Transitions,
 } from './cluster-state.ts';
+import type {StepResult} from './state-space.ts';
 import {nameOf, type Step} from './stepped-replica.ts';
 
 /** The first line of a script that gives every step: its nodes, and behind `|` those without a vote. See `StepScript`. */
@@ -38,7 +38,7 @@ export class Path {
 		this.header = `steps ${names.slice(0, votes).join(' ')}${others}`;
 	}
 
-	takeStep(owner: number, step: Step, packet?: number): TransitionResult | undefined {
+	takeStep(owner: number, step: Step, packet?: number): StepResult | undefined {
 		return this.#takeStep(owner, this.transitions.space.numberOf(step), packet);
 	}
 
@@ -46,7 +46,7 @@ export class Path {
 		for (const step of steps) this.#takeStep(owner, step, packet);
 	}
 
-	receive(packet: number): TransitionResult | undefined {
+	receive(packet: number): StepResult | undefined {
 		return this.#takeStep(
 			this.transitions.space.packets[packet]!.to,
 			this.transitions.receiveStepOf(packet),
@@ -111,7 +111,7 @@ export class Path {
 		return this.transitions.space.packets[packet]!.messages.map(describeMessage).join(' | ');
 	}
 
-	#takeStep(owner: number, stepNumber: number, packet?: number): TransitionResult | undefined {
+	#takeStep(owner: number, stepNumber: number, packet?: number): StepResult | undefined {
 		if (this.broken !== undefined) return undefined;
 		const step = this.transitions.space.steps[stepNumber]!;
 		const {nodeStates, packets} = this.state;

@@ -61,8 +61,6 @@ export class StateSpace {
 	readonly nodeStates: NodeState[] = [];
 	readonly packets: Packet[] = [];
 	readonly steps: Step[] = [];
-	/** Steps for which the real code ran. */
-	executedStepCount = 0;
 	/**
 	 * A sample of the states that were reached on a second path: the predecessor and the step on that path.
 	 */
@@ -155,7 +153,6 @@ export class StateSpace {
 
 	#execute(nodeState: NodeState, step: number): StepResult {
 		const replica = this.#replicaAt(nodeState);
-		this.executedStepCount++;
 		try {
 			const sent = replica
 				.takeStep(this.steps[step]!)
@@ -183,10 +180,8 @@ export class StateSpace {
 	#cache(nodeState: NodeState, replica: SteppedReplica) {
 		this.#cachedReplicas.set(nodeState, replica);
 		if (this.#cachedReplicas.size <= maxCachedReplicas) return;
-		for (const oldest of this.#cachedReplicas.keys()) {
-			this.#cachedReplicas.delete(oldest);
-			return;
-		}
+		const [oldest] = this.#cachedReplicas.keys();
+		this.#cachedReplicas.delete(oldest!);
 	}
 
 	#internNodeState(

@@ -2,17 +2,10 @@ import type {Slot} from '../../source/consensus/index.ts';
 import {viewName} from '../../source/consensus/index.ts';
 import {decodeValue} from '../../source/protocol/value-codec.ts';
 import {describeValue} from '../simulation/trace-format.ts';
-import {
-	type ClientName,
-	clientNames,
-	openingOf,
-	parseVoters,
-	type TransitionResult,
-	Transitions,
-} from './cluster-state.ts';
+import {type ClientName, clientNames, openingOf, parseVoters, Transitions} from './cluster-state.ts';
 import {Path, stepScriptHeader} from './path.ts';
 import {scopes} from './scopes.ts';
-import type {NodeState} from './state-space.ts';
+import type {NodeState, StepResult} from './state-space.ts';
 import type {Step} from './stepped-replica.ts';
 
 /**
@@ -122,7 +115,7 @@ export class StepScript {
 		return obstacle === undefined ? nodeState : cannotFollow(`${nodeState.name} ${obstacle}`);
 	}
 
-	#report(before: NodeState, result: TransitionResult | undefined) {
+	#report(before: NodeState, result: StepResult | undefined) {
 		if (result === undefined || result.broken !== undefined) return;
 		const {next, sent} = result;
 		const {name, view, observations} = next;

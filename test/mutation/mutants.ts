@@ -1,4 +1,4 @@
-import {spawn} from 'node:child_process';
+import {execFile} from 'node:child_process';
 import {cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
@@ -35,7 +35,7 @@ const consensusMutants: readonly Mutant[] = [
 		'source/consensus/views.ts',
 		[
 			'a majority is one replica too small',
-			'script highest-view-wins',
+			['script highest-view-wins', 'scope message'],
 			'Math.floor(voters / 2) + 1;',
 			'Math.max(1, Math.floor(voters / 2));',
 		],
@@ -49,7 +49,11 @@ const consensusMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/consensus/acceptor.ts',
 		['views are not written', 'script accept-lost', "this.#output.write({type: 'view', view});"],
-		['votes are not written', 'script accept-lost', "this.#output.write({type: 'accepted', ...proposal});"],
+		[
+			'votes are not written',
+			['script accept-lost', 'scope message'],
+			"this.#output.write({type: 'accepted', ...proposal});",
+		],
 		[
 			'a promise omits the first slot',
 			'script highest-view-wins',
@@ -153,7 +157,7 @@ const consensusMutants: readonly Mutant[] = [
 		],
 		[
 			'holes are skipped',
-			'script leader-isolated',
+			['script leader-isolated', 'scope race'],
 			'if (!value) return delivered;',
 			`if (!value && this.highestDecidedSlot <= this.deliveredSlot + 1) return delivered;
 			if (!value) {
@@ -234,7 +238,7 @@ const consensusMutants: readonly Mutant[] = [
 		],
 		[
 			'any reported proposal is chosen, not that of the highest view',
-			'script highest-view-wins',
+			['script highest-view-wins', 'scope vote'],
 			'(!known || view > known.view)',
 			'!known',
 		],
@@ -314,7 +318,7 @@ const consensusMutants: readonly Mutant[] = [
 		],
 		[
 			'proposals of older views are accepted',
-			'script vote-without-value',
+			['script vote-without-value', 'scope vote'],
 			'if (message.view === this.view) return true;',
 			"if (message.view === this.view || message.type === 'accept') return true;",
 			'const isLeader = from === this.expectedLeader;',
@@ -342,12 +346,12 @@ const consensusMutants: readonly Mutant[] = [
 		],
 		[
 			'a new journal omits the view',
-			'test consensus/acceptor',
+			['test consensus/acceptor', 'scope checkpoint'],
 			"if (this.view !== noView) entries.push({type: 'view', view: this.view});",
 		],
 		[
 			'a new journal omits the votes',
-			'test consensus/acceptor',
+			['test consensus/acceptor', 'scope endAndCheckpoints'],
 			"for (const proposal of acceptor.accepted.values()) entries.push({type: 'accepted', ...proposal});",
 		],
 		[
@@ -388,7 +392,7 @@ const consensusMutants: readonly Mutant[] = [
 	),
 	{
 		name: 'a restarted leader continues its view',
-		caughtBy: ['simulation', 'test consensus/voters'],
+		caughtBy: ['simulation', 'test consensus/voters', 'scope message'],
 		edits: [
 			[
 				'source/consensus/replica.ts',
@@ -521,7 +525,7 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 	'source/chat/replicated-state.ts',
 	[
 		'a request is applied each time that it is decided',
-		'script chain-partition',
+		['script chain-partition', 'scope again'],
 		"known.position > 0) return 'retry';",
 		"known.position > 0) return 'next';",
 	],
@@ -576,7 +580,7 @@ const replicaMutants: readonly Mutant[] = [
 		'source/replica/driver.ts',
 		[
 			'messages are sent before the journal is durable',
-			'script accept-lost',
+			['script accept-lost', 'scope message'],
 			'this.#log.append(entries, () => {\n\t\t\t\t\tthis.#isWriting = false;\n\t\t\t\t\tthis.#sendMessages(outputs);',
 			'this.#sendMessages(outputs);\n\t\t\t\tthis.#log.append(entries, () => {\n\t\t\t\t\tthis.#isWriting = false;',
 		],
@@ -1067,34 +1071,20 @@ export class ProjectCopy {
 		const args = check?.startsWith('test ')
 			? [join(scripts, 'run-test-file.ts'), ...check.split(' ').slice(1)]
 			: [join(scripts, 'run-all-checks.ts'), ...(check === undefined ? [] : [check])];
+		const env = {
+			...process.env,
+			NODE_OPTIONS: '',
+			// Starts take a third of the time. The cache depends on the paths, so it is useless elsewhere.
+			NODE_COMPILE_CACHE: join(this.#directory, 'cache'),
+			CRASH_STATES: '10000',
+			BIT_FLIPS: '60',
+		};
 		return new Promise((resolve, reject) => {
-			const child = spawn(process.execPath, args, {
-				env: {
-					...process.env,
-					NODE_OPTIONS: '',
-					// Starts take a third of the time. The cache depends on the paths, so it is useless elsewhere.
-					NODE_COMPILE_CACHE: join(this.#directory, 'cache'),
-					CRASH_STATES: '10000',
-					BIT_FLIPS: '60',
-				},
-				stdio: ['ignore', 'pipe', 'pipe'],
-				timeout: timeoutMs,
-				killSignal: 'SIGKILL',
-			});
-			let output = '';
-			let errors = '';
-			child.stdout.on('data', (data: Buffer) => {
-				output += data.toString();
-			});
-			child.stderr.on('data', (data: Buffer) => {
-				errors += data.toString();
-			});
-			child.on('error', reject);
-			child.on('close', code => {
-				if (code === 0) resolve(undefined);
-				else if (code === 1 && output !== '') resolve(output.trim());
-				else if (code === null) resolve(`does not end within ${timeoutMs / 1000} s`);
-				else reject(new Error(errors));
+			execFile(process.execPath, args, {env, timeout: timeoutMs, killSignal: 'SIGKILL'}, (error, output) => {
+				if (!error) resolve(undefined);
+				else if (error.code === 1 && output !== '') resolve(output.trim());
+				else if (error.signal) resolve(`does not end within ${timeoutMs / 1000} s`);
+				else reject(error);
 			});
 		});
 	}

@@ -26,13 +26,14 @@ const failureOf = async (script: string): Promise<string | undefined> => {
 	}
 };
 
-/** Returns the script of the violation, if running it leads to the violation, too. */
+/** Returns the script of the violation. Throws unless running it leads to the violation, too. */
 const checkScope = async (name: string): Promise<string | undefined> => {
 	const {violation} = checkModel(scopes[name as ScopeName], maxStates);
 	if (!violation) return undefined;
 	const {script, theorem} = violation;
 	const failure = await failureOf(script);
-	return failure?.endsWith(theorem) ? script : `its script ends otherwise: ${failure}\n${script}`;
+	if (!failure?.endsWith(theorem)) throw new Error(`its script ends otherwise: ${failure}\n${script}`);
+	return script;
 };
 
 /** Tries seeds until one fails. Which one that is changes with the program. */

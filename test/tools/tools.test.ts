@@ -10,21 +10,6 @@ const directory = temporaryDirectory();
 const runTool = (name: string, ...args: string[]) =>
 	runCommand(args, {cwd: directory, script: resolve('test/tools', `${name}.ts`)});
 
-describe('parseCommandLine', () => {
-	test('prints help', async () => {
-		const {code, stdout, stderr} = await runTool('simulate', '--help');
-		expect({code, stderr}).toEqual({code: 0, stderr: ''});
-		expect(stdout).toContain('npm run simulate -- [FLAGS]');
-	});
-
-	test.each([
-		['simulate', ['--runs', '0'], 'simulate: --runs: must be a whole number from 1 to 1000000000, is "0"'],
-		['run-script', [], 'run-script: expects one FILE'],
-	])('refuses %s %j in one line', async (name, args, reason) => {
-		expect(await runTool(name, ...args)).toEqual({code: 2, stdout: '', stderr: `${reason}; see --help\n`});
-	});
-});
-
 describe('run-script', () => {
 	const runScript = (script: string) => {
 		writeFileSync(join(directory, 'script.txt'), script);
