@@ -1,6 +1,6 @@
 import {writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeAll, describe, expect, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import {defaults, rulesHash, tunables} from '../source/cluster.ts';
 import {UserError} from '../source/common/errors.ts';
 import {parseConfig, readConfig, testSettings} from '../source/config.ts';
@@ -157,32 +157,16 @@ describe('parseConfig refuses an invalid file in one line with the path of the v
 		});
 });
 
-describe('readConfig', () => {
-	let directory: string;
-	beforeAll(() => {
-		directory = temporaryDirectory();
-	});
-
-	test('names a file that is missing or a directory', () => {
-		const path = join(directory, 'no.json');
-		expect(() => readConfig(path)).toThrow(`${path}: no such file; name the file with --config FILE`);
-		expect(() => readConfig(directory)).toThrow(
-			`${directory}: is a directory; name the file with --config FILE`,
-		);
-	});
-
-	test('refuses a file that is too long', () => {
-		const path = join(directory, 'long.json');
-		writeFileSync(path, ' '.repeat(1_048_577));
-		const why = 'is longer than 1048576 bytes; name the file with --config FILE';
-		expect(() => readConfig(path)).toThrow(`${path}: ${why}`);
-	});
-
-	test('reads a valid file', () => {
-		const path = join(directory, 'yes.json');
-		writeFileSync(path, JSON.stringify(validFile));
-		expect(readConfig(path).f).toBe(1);
-	});
+test('readConfig reads a file, and names one that is missing, a directory or too long', () => {
+	const directory = temporaryDirectory();
+	const path = join(directory, 'cluster.json');
+	const advice = 'name the file with --config FILE';
+	expect(() => readConfig(path)).toThrow(`${path}: no such file; ${advice}`);
+	expect(() => readConfig(directory)).toThrow(`${directory}: is a directory; ${advice}`);
+	writeFileSync(path, ' '.repeat(1_048_577));
+	expect(() => readConfig(path)).toThrow(`${path}: is longer than 1048576 bytes; ${advice}`);
+	writeFileSync(path, JSON.stringify(validFile));
+	expect(readConfig(path).f).toBe(1);
 });
 
 test('rulesHash changes only with settings that change the replicated state', () => {

@@ -2,8 +2,8 @@ import {execFileSync} from 'node:child_process';
 import {existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {expect, test} from '@jest/globals';
+import {freePorts} from '../source/demo/harness/cluster-files.ts';
 import {root, textOf} from './source-files.ts';
-import {freePorts} from './support/free-ports.ts';
 import {temporaryDirectory} from './support/temporary-directory.ts';
 
 const {exports: entries} = JSON.parse(textOf('package.json')) as {exports: Record<string, string>};

@@ -1,21 +1,8 @@
 import {describe, expect, test} from '@jest/globals';
 import {Devices, type DevicesFile, setRoom} from '../../source/irc/devices.ts';
+import {createDevicesFile} from './devices-file.ts';
 
 const message = {position: 7, slot: 9, client: 'zoe', sequence: 1, nick: 'zoe', text: 'hi', at: 1000};
-
-function createFile() {
-	const file = {
-		text: '',
-		read: () => file.text,
-		write(text: string) {
-			file.text = text;
-		},
-		append(text: string) {
-			file.text += text;
-		},
-	};
-	return file;
-}
 
 async function createDevices(file: DevicesFile, isSameChat = true) {
 	const devices = new Devices(file);
@@ -28,7 +15,7 @@ async function createDevices(file: DevicesFile, isSameChat = true) {
 
 /** Creates the file that a killed gateway leaves: a phone was connected, and a laptop had left. */
 async function createSavedFile() {
-	const file = createFile();
+	const file = createDevicesFile();
 	const devices = await createDevices(file);
 	devices.setSent(7, message);
 	const [laptop, phone] = [devices.get('laptop'), devices.get('phone')];
@@ -60,7 +47,7 @@ describe('Devices', () => {
 	});
 
 	test('are known again if the gateway was killed before anybody had written', async () => {
-		const file = createFile();
+		const file = createDevicesFile();
 		const devices = await createDevices(file);
 		devices.setSent(0);
 		const phone = devices.get('phone');
@@ -121,7 +108,7 @@ describe('Devices', () => {
 	});
 
 	test('begin anew with a file that is damaged', async () => {
-		const file = createFile();
+		const file = createDevicesFile();
 		for (const text of ['', '{', 'null\n', '{"sent":1}\n', '{"sent":1,"knownMessage":{"position":null}}\n'])
 			expect(await loadFrom({...file, read: () => text})).toEqual([undefined, undefined]);
 	});

@@ -15,6 +15,7 @@ import {TestClient} from '../gateway/fixtures.ts';
 import {startCluster} from '../replica/test-cluster.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {createDevicesFile} from './devices-file.ts';
 
 /** An IRC client that sends and collects lines. */
 class TestIrcClient {
@@ -523,20 +524,6 @@ async function startRealIrc(
 		gateway,
 		open: () => new TestIrcClient(port, options.certificate !== undefined),
 	};
-}
-
-function createDevicesFile(text = '') {
-	const file = {
-		text,
-		read: () => file.text,
-		write(text: string) {
-			file.text = text;
-		},
-		append(text: string) {
-			file.text += text;
-		},
-	};
-	return file;
 }
 
 /** A gateway that can be restarted, and a client of the cluster that writes. */

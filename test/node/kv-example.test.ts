@@ -3,7 +3,7 @@ import {cpSync, mkdirSync, readFileSync, symlinkSync} from 'node:fs';
 import {join} from 'node:path';
 import {promisify} from 'node:util';
 import {expect} from '@jest/globals';
-import {freePorts} from '../support/free-ports.ts';
+import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {testWithTools} from '../support/tools.ts';
 

@@ -5,11 +5,11 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {fileURLToPath} from 'node:url';
 import {expect, test} from '@jest/globals';
 import {monotonicMs} from '../../source/common/monotonic.ts';
+import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {checkHistories, type Read} from '../../source/load/history-checker.ts';
 import type {Operation} from '../../source/load/operation-log.ts';
 import type {NodeStatus} from '../../source/node/index.ts';
 import {onCleanup} from '../support/cleanup.ts';
-import {freePorts} from '../support/free-ports.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 const program = fileURLToPath(new URL('log-node.ts', import.meta.url));

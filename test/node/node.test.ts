@@ -2,11 +2,11 @@ import {existsSync, readdirSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {beforeEach, describe, expect, test} from '@jest/globals';
+import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {CommandError, type Node, type NodeOptions, startNode} from '../../source/node/index.ts';
 import {ownCertificate} from '../../source/storage/certificate.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
-import {freePorts} from '../support/free-ports.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 type Command = {readonly key: string; readonly value: number};
