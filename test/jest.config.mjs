@@ -66,8 +66,8 @@ export default {
 	rootDir: fileURLToPath(new URL('..', import.meta.url)),
 	testMatch: isSlowRun ? slow.map(patternOf) : ['<rootDir>/test/**/*.test.{ts,tsx}'],
 	testPathIgnorePatterns: ['/node_modules/', ...(isSlowRun || hasPath ? [] : slow)],
-	// Also for files that start processes: they wait for events, and not for times.
-	maxWorkers: 2,
+	// Tests wait for a third of their time, so three files keep two cores busy. Slow ones start busy processes of their own.
+	maxWorkers: isSlowRun ? 2 : 3,
 	// Node keeps the modules of each test file for ever, and a large heap slows all later files down. So a new worker takes over.
 	workerIdleMemoryLimit: '400MB',
 	// For slow and busy machines.
