@@ -1,7 +1,7 @@
 import {spawn} from 'node:child_process';
 import {appendFileSync, existsSync, readdirSync, readFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
-import {expect, jest} from '@jest/globals';
+import {expect, jest, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {TestDirectory, type TestProcess, waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
@@ -10,37 +10,42 @@ import {testWithTools} from '../support/tools.ts';
 
 jest.setTimeout(90_000);
 
-let directory: TestDirectory;
+/** The tests mostly wait for their clients, so they do it together, each with a cluster of its own. */
+const testWithClients = (...tools: readonly string[]) => testWithTools(tools, undefined, test.concurrent);
 
-async function startReplicas(f: number): Promise<void> {
-	directory = await TestDirectory.create(f);
+async function startReplicas(f: number) {
+	const directory = await TestDirectory.create(f);
 	await directory.start(['cluster']).waitForLog(new RegExp(`r${2 * f} running`));
+	return {
+		directory,
+		async startGateway(port: string): Promise<TestProcess> {
+			const gateway = directory.start(['irc', '--listen', `127.0.0.1:${port}`]);
+			await gateway.waitForLog(/port \d+/);
+			return gateway;
+		},
+		startClient(program: string, ...args: readonly string[]): void {
+			const client = spawn(program, args, {cwd: directory.path, stdio: 'ignore'});
+			onCleanup(() => client.kill('SIGKILL'));
+		},
+		contentOf(...path: readonly string[]): string {
+			const file = join(directory.path, ...path);
+			return existsSync(file) ? readFileSync(file, 'utf8') : '';
+		},
+	};
 }
-
-async function startGateway(port: string): Promise<TestProcess> {
-	const gateway = directory.start(['irc', '--listen', `127.0.0.1:${port}`]);
-	await gateway.waitForLog(/port \d+/);
-	return gateway;
-}
-
-function startClient(program: string, ...args: readonly string[]): void {
-	const client = spawn(program, args, {cwd: directory.path, stdio: 'ignore'});
-	onCleanup(() => client.kill('SIGKILL'));
-}
-
-const contentOf = (...path: readonly string[]): string => {
-	const file = join(directory.path, ...path);
-	return existsSync(file) ? readFileSync(file, 'utf8') : '';
-};
 
 /** Texts of the test in a log or on a screen: phase, number of the speaker, and where it was said. */
 const textsIn = (log: string, place: string): readonly string[] =>
 	log.match(new RegExp(`(?:before|during|after) \\d in ${place}\\b`, 'g')) ?? [];
 
-testWithTools(['ii', 'weechat-headless', 'tmux'])(
+testWithClients(
+	'ii',
+	'weechat-headless',
+	'tmux',
+)(
 	'ii, WeeChat and the screen see every message once, in the same order, in two rooms and privately, while the leader dies',
 	async () => {
-		await startReplicas(1);
+		const {directory, startGateway, startClient, contentOf} = await startReplicas(1);
 		const port = String((await freePorts(1))[0]);
 		const gateway = await startGateway(port);
 		const startIi = () =>
@@ -160,10 +165,14 @@ testWithTools(['ii', 'weechat-headless', 'tmux'])(
 	},
 );
 
-testWithTools(['irssi', 'sic', 'tmux'])(
+testWithClients(
+	'irssi',
+	'sic',
+	'tmux',
+)(
 	'irssi and sic talk in a room and privately, and nothing comes twice after the gateway was killed',
 	async () => {
-		await startReplicas(0);
+		const {directory, startGateway} = await startReplicas(0);
 		const port = String((await freePorts(1))[0]);
 		const gateway = await startGateway(port);
 		const irssi = new Tmux(directory.path, `irssi --home=irssi -c 127.0.0.1 -p ${port} -n irina`);
@@ -204,10 +213,10 @@ testWithTools(['irssi', 'sic', 'tmux'])(
 	},
 );
 
-testWithTools(['catgirl', 'tmux'])(
+testWithClients('catgirl', 'tmux')(
 	'catgirl talks through TLS with the password of an invitation, and gets what it has missed',
 	async () => {
-		await startReplicas(0);
+		const {directory, contentOf} = await startReplicas(0);
 		const gateway = directory.start(['irc', '--listen', '0.0.0.0:0']);
 		await gateway.waitForLog(/fingerprint/);
 		const server = `-h 127.0.0.1 -p ${/port (\d+)/.exec(gateway.stderr)![1]!}`;

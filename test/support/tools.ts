@@ -18,10 +18,14 @@ export const findTool = (name: string): string | undefined =>
  * `test` for tests that need programs of the system. If one is missing the tests are skipped, or fail if
  * tools are required. They are also skipped if this machine does not permit what they do: `forbidden` is the reason.
  */
-export function testWithTools(tools: readonly string[], forbidden?: string): DefineTest {
+export function testWithTools(
+	tools: readonly string[],
+	forbidden?: string,
+	define: DefineTest = test,
+): DefineTest {
 	const missing = tools.filter(tool => findTool(tool) === undefined);
 	const reason = missing.length > 0 ? `not installed: ${missing.join(', ')}` : forbidden;
-	if (reason === undefined) return test;
+	if (reason === undefined) return define;
 	if (missing.length > 0 && areToolsRequired)
 		return name => test(name, () => Promise.reject(new Error(reason)));
 	return (name, run) => test.skip(`${name} (skipped: ${reason})`, run);
