@@ -64,8 +64,7 @@ export function checkOptions(options: NodeOptions<never, unknown, unknown>): voi
 	if (found && join) throw new TypeError('a node either founds a cluster or joins one');
 	for (const name of ['apply', 'snapshot', 'restore'] as const) {
 		if (typeof options[name] !== 'function') throw new TypeError(`a node needs the function \`${name}\``);
-		if (isAsyncFunction(options[name]))
-			throw new TypeError(`\`${name}\` cannot be async: the next command follows as soon as it returns`);
+		if (isAsyncFunction(options[name])) throw asyncError(name);
 	}
 
 	// Check the snapshot at the start: the first real one comes only after megabytes of commands.
@@ -79,6 +78,15 @@ export function checkOptions(options: NodeOptions<never, unknown, unknown>): voi
 			`${reachable} can be reached from other machines: give all nodes the same \`secret\``,
 		);
 }
+
+/** Returns what a function of the state machine has returned, and throws a TypeError for a promise. Only a call shows that. */
+export function refusePromise<Result>(name: 'apply' | 'restore', result: Result): Result {
+	if (typeof (result as Partial<PromiseLike<unknown>> | null)?.then === 'function') throw asyncError(name);
+	return result;
+}
+
+const asyncError = (name: string): TypeError =>
+	new TypeError(`\`${name}\` cannot be async: the next command follows as soon as it returns`);
 
 /** Throws an error that says what is wrong. */
 export function parseAddress(address: string): {readonly host: string; readonly port: number} {

@@ -1,7 +1,7 @@
 import {chainStart, nextHash} from '../chat/hash-chain.ts';
 import {RecentHashes} from '../chat/recent-hashes.ts';
 import {type Configuration, noVoters, type ReplicaId, type Slot, type Value} from '../consensus/index.ts';
-import type {NodeOptions} from './options.ts';
+import {type NodeOptions, refusePromise} from './options.ts';
 import type {Change, Member, Request} from './requests.ts';
 import {toJson} from './to-json.ts';
 
@@ -129,7 +129,7 @@ export class ReplicatedState {
 	/** Takes over a state, perhaps that of another node. */
 	restore(encoded: string): void {
 		const {slot, hash, configuration, members, nextId, sessions, state}: Content = JSON.parse(encoded);
-		this.#machine.restore(state);
+		refusePromise('restore', this.#machine.restore(state));
 		this.#slot = slot;
 		this.#hash = hash;
 		this.#hashes.add(slot, hash);
@@ -154,7 +154,7 @@ export class ReplicatedState {
 		try {
 			const value =
 				typeof change === 'string'
-					? this.#machine.apply(JSON.parse(change), context)
+					? refusePromise('apply', this.#machine.apply(JSON.parse(change), context))
 					: 'join' in change
 						? this.#join(change.join)
 						: this.#remove(change.remove);

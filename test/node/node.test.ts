@@ -1,9 +1,11 @@
 import {existsSync, readdirSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {beforeEach, describe, expect, test} from '@jest/globals';
+import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {defaultOptions} from '../../source/consensus/index.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {CommandError, type Node, type NodeOptions, startNode} from '../../source/node/index.ts';
+import {ReplicaDriver} from '../../source/replica/driver.ts';
 import {ownCertificate} from '../../source/storage/certificate.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
@@ -99,6 +101,16 @@ describe('startNode', () => {
 		await expect(node.submit(tooLong)).rejects.toThrow('at most 1048576 are possible');
 	});
 
+	test('a command fails if a plain `apply` returns a promise', async () => {
+		const [port] = await freePorts(1);
+		const apply = ({value}: Command) => (value === 0 ? Promise.resolve(value) : value);
+		const {node} = await start(port!, {found: true, apply: apply as never});
+		const refused = node.submit({key: 'a', value: 0});
+		await expect(refused).rejects.toThrow(CommandError);
+		await expect(refused).rejects.toThrow('`apply` cannot be async');
+		expect(await node.submit({key: 'a', value: 1})).toBe(1);
+	});
+
 	test('what JSON or the journal would lose is refused, and the node starts again', async () => {
 		const [port] = await freePorts(1);
 		const {node} = await start(port!, {found: true});
@@ -138,6 +150,27 @@ describe('startNode', () => {
 		while (!node.status().hasQuorum) await sleep(10);
 		expect(await node.read(() => 1)).toBe(1);
 	}, 60_000);
+
+	test('a read behind a hole fails with that reason, and the next one succeeds when it is filled', async () => {
+		// A node has no fault commands, and fills a hole long before a read gives up.
+		const hold = jest.replaceProperty(defaultOptions, 'skipHoldTicks', 1_000_000);
+		const tick = jest.spyOn(ReplicaDriver.prototype, 'tick');
+		onCleanup(() => hold.restore());
+		onCleanup(() => tick.mockRestore());
+		const [port] = await freePorts(1);
+		const {node, values} = await start(port!, {found: true});
+		await node.submit({key: 'a', value: 1});
+		await waitUntil(() => tick.mock.contexts.length > 0, 'a tick of the driver');
+		const driver = tick.mock.contexts.at(-1) as ReplicaDriver<unknown, never>;
+		const hole = node.status().slot + 1;
+		driver.skip(hole);
+		const submitted = node.submit({key: 'a', value: 2});
+		await waitUntil(() => driver.replica.hole === hole, 'the hole');
+		await expect(node.read(() => 1)).rejects.toThrow(`cannot read: slot ${hole} is a hole`);
+		driver.heal();
+		expect(await submitted).toBe(1);
+		expect(await node.read(() => values().get('a'))).toBe(2);
+	});
 
 	test('says why it cannot join yet', async () => {
 		const [one, two] = (await freePorts(2)) as [number, number];

@@ -51,6 +51,11 @@ test('applies each request once, also after its state was taken over from a snap
 	expect(copy.outcomesFor(0, 1)).toEqual(new Map([1, 2].map(each => [each, {result: `${each}`}])));
 });
 
+test('refuses a `restore` that returns a promise', () => {
+	const state = new ReplicatedState({apply() {}, snapshot: () => 0, restore: () => Promise.resolve()});
+	expect(() => state.restore(found().encode())).toThrow('`restore` cannot be async');
+});
+
 test('forgets outcomes that their node has, but never applies their requests again', () => {
 	const state = found();
 	applyTo(state, request(1), request(2), request(3, '"add"', {answered: 2}));
