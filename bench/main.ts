@@ -8,7 +8,7 @@ import {parseArgs} from 'node:util';
 import {runScenario} from '../source/demo/harness/runner.ts';
 import type {Scenario} from '../source/demo/harness/scenario.ts';
 import {failover} from '../source/demo/scenarios/failover.ts';
-import type {LoadReport} from '../source/load/closed-loop.ts';
+import type {LoadReport} from '../source/load/running-load.ts';
 import {farBehind} from '../test/soak/scenarios/far-behind.ts';
 import {BenchCluster} from './cluster.ts';
 

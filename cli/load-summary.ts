@@ -1,5 +1,5 @@
 import {countOf} from '../source/common/count-of.ts';
-import type {LoadReport} from '../source/load/closed-loop.ts';
+import type {LoadReport} from '../source/load/running-load.ts';
 
 export function formatLoadSummary(report: LoadReport): readonly string[] {
 	const {acknowledged, requested, unknown, failed, clients, retried, seconds, throughput, viewChanges} =

@@ -1,10 +1,9 @@
 import type {ClusterConfig} from '../../source/cluster.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {viewName} from '../../source/consensus/index.ts';
-import type {LoadProgress, LoadResult} from '../../source/load/closed-loop.ts';
-import {runLoad} from '../../source/load/load-generator.ts';
+import {startLoad} from '../../source/load/load-generator.ts';
 import {OperationLog} from '../../source/load/operation-log.ts';
-import {startLoad} from '../../source/load/running-load.ts';
+import type {LoadResult, RunningLoad} from '../../source/load/running-load.ts';
 import {clusterError, loadCluster, nickOf, timeoutMsOf} from '../cluster-flags.ts';
 import {credentialsOf} from '../credentials.ts';
 import type {Flags} from '../flags.ts';
@@ -25,8 +24,7 @@ export async function batch(flags: Flags): Promise<number> {
 	const cluster = loadCluster(flags, isScreen);
 	const timeoutMs = timeoutMsOf(flags, defaultTimeoutSeconds);
 	const history = flags.history === undefined ? undefined : await openOperationLog(flags.history);
-	const progress = isScreen ? null : new ProgressLine();
-	const options: Parameters<typeof startLoad>[0] = {
+	const load = startLoad({
 		cluster,
 		credentials: await credentialsOf(cluster, flags),
 		messages: flags.batch ?? 1,
@@ -35,10 +33,9 @@ export async function batch(flags: Flags): Promise<number> {
 		nick: nickOf(flags, cluster),
 		...(flags.via === undefined ? {} : {via: flags.via}),
 		timeoutMs,
-		onProgress: current => progress?.show(current),
 		...(history === undefined ? {} : {onOperation: operation => history.append(operation)}),
-	};
-	const load = startLoad(options, runLoad);
+	});
+	const progress = isScreen ? null : new ProgressLine(load);
 	shutdownSignal.addEventListener('abort', load.stop, {once: true});
 	if (shutdownSignal.aborted) load.stop();
 	let screenExitCode = 0;
@@ -82,12 +79,19 @@ function exitCodeOf(
 /** Rewrites one line on a terminal. Elsewhere logs a new line whenever the progress has changed. */
 class ProgressLine {
 	readonly #isTerminal = process.stderr.isTTY;
+	readonly #timer: NodeJS.Timeout;
 	#lastLine = '';
 
-	show({acknowledged, requested, perSecond, view, description}: LoadProgress): void {
-		const reason = perSecond === 0 ? `; ${description}` : '';
+	constructor(load: RunningLoad) {
+		this.#timer = setInterval(() => this.#show(load), 1000);
+	}
+
+	#show(load: RunningLoad): void {
+		const {acknowledged, currentRate, progress} = load.getMetrics();
+		const {description, view} = progress!;
+		const reason = currentRate === 0 ? `; ${description}` : '';
 		const where = view === null ? '' : `, view ${viewName(view)}`;
-		const line = `${acknowledged} of ${requested} acknowledged, ${perSecond} a second${where}${reason}`;
+		const line = `${acknowledged} of ${load.messages} acknowledged, ${currentRate} a second${where}${reason}`;
 		if (this.#isTerminal)
 			process.stderr.write(`\r\u001B[K${line.slice(0, (process.stderr.columns ?? 80) - 1)}`);
 		else if (line !== this.#lastLine) log(line);
@@ -95,6 +99,7 @@ class ProgressLine {
 	}
 
 	clear(): void {
+		clearInterval(this.#timer);
 		if (this.#isTerminal) process.stderr.write('\r\u001B[K');
 	}
 }

@@ -11,8 +11,8 @@ import {messageOf, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {runLoad} from '../../source/load/load-generator.ts';
-import {type RunningLoad, startLoad} from '../../source/load/running-load.ts';
+import {startLoad} from '../../source/load/load-generator.ts';
+import type {RunningLoad} from '../../source/load/running-load.ts';
 import {readSecret, secretPath} from '../../source/storage/cluster-secret.ts';
 import {builtInNotice, nickOf, rememberReplicas, startAdvice} from '../cluster-flags.ts';
 import {dataAdvice} from '../cluster-probe.ts';
@@ -117,7 +117,7 @@ export class App {
 					},
 			},
 			startLoad: load =>
-				startLoad({...load, cluster, credentials, messageBytes: 100, timeoutMs: loadTimeoutMs}, runLoad),
+				startLoad({...load, cluster, credentials, messageBytes: 100, timeoutMs: loadTimeoutMs}),
 		});
 	}
 

@@ -96,9 +96,7 @@ export class UserActions {
 		);
 		const {report} = await load.ended.finally(() => clearInterval(refresh));
 		const summary = formatLoadSummary(report).join('\n');
-		const metrics = load.getMetrics();
-		const progress = metrics.progress && {...metrics.progress, retried: report.retried, inFlight: 0};
-		dispatch({type: 'batch', load: {metrics: {...metrics, progress}, summary, endedAt: Date.now()}});
+		dispatch({type: 'batch', load: {metrics: load.getMetrics(), summary, endedAt: Date.now()}});
 	}
 
 	stopLoad(): void {

@@ -1,9 +1,9 @@
-import type {LoadProgress} from './closed-loop.ts';
 import {LatencyHistogram} from './latency-histogram.ts';
 import {
 	initialIntervalMs,
 	type Latency,
 	type LoadMetrics,
+	type LoadProgress,
 	latencyBucketsMs,
 	type RequestTiming,
 } from './load-metrics.ts';
@@ -23,7 +23,6 @@ export class LoadMeter {
 	#intervalCounts: number[] = [];
 	#lastAckAt: number;
 	#longestPause: LoadMetrics['longestPause'] = null;
-	#progress: LoadProgress | null = null;
 
 	constructor(startedAt: number) {
 		this.#startedAt = startedAt;
@@ -48,11 +47,12 @@ export class LoadMeter {
 		this.#lastAckAt = Math.max(this.#lastAckAt, end);
 	}
 
-	setProgress(progress: LoadProgress): void {
-		this.#progress = progress;
+	/** The time of the last acknowledgement, or of the start. */
+	get lastAckAt(): number {
+		return this.#lastAckAt;
 	}
 
-	metricsAt(now: number): LoadMetrics {
+	metricsAt(now: number, progress: LoadProgress | null = null): LoadMetrics {
 		// The current interval has no rate yet.
 		const full = this.#intervalAt(now);
 		const rates = Array.from({length: full}, (_, index) => this.#rate(this.#intervalCounts[index] ?? 0, 1));
@@ -71,7 +71,7 @@ export class LoadMeter {
 			longestPause: this.#longestPause,
 			elapsedMs: Math.max(0, now - this.#startedAt),
 			sinceLastAckMs: Math.max(0, now - this.#lastAckAt),
-			progress: this.#progress,
+			progress,
 		};
 	}
 

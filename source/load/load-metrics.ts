@@ -1,4 +1,4 @@
-import type {LoadProgress} from './closed-loop.ts';
+import type {View} from '../consensus/index.ts';
 
 /** Latencies of all acknowledged messages, in milliseconds; 0 if there are none. */
 export type Latency = {
@@ -15,6 +15,16 @@ export type RequestTiming = {
 	readonly start: number;
 	readonly end: number | null;
 	readonly status: 'ok' | 'unknown' | 'failed';
+};
+
+/** What the clients of a load know now. */
+export type LoadProgress = {
+	readonly view: View | null;
+	/** State of the first connection, for people. */
+	readonly description: string;
+	readonly inFlight: number;
+	/** Messages with a result that were sent more than once. */
+	readonly retried: number;
 };
 
 export type LoadMetrics = {

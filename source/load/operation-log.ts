@@ -1,15 +1,5 @@
 import {once} from 'node:events';
-import {
-	closeSync,
-	createReadStream,
-	createWriteStream,
-	existsSync,
-	openSync,
-	readSync,
-	statSync,
-	type WriteStream,
-} from 'node:fs';
-import {createInterface} from 'node:readline';
+import {closeSync, createWriteStream, existsSync, openSync, readSync, type WriteStream} from 'node:fs';
 import {finished} from 'node:stream/promises';
 import * as v from 'valibot';
 
@@ -35,48 +25,40 @@ const operationSchema = v.strictObject({
 export type Operation = Readonly<v.InferOutput<typeof operationSchema>>;
 
 /**
- * Reads a `--history` file, line by line.
- * @throws Error with file and line if a line is not an operation, because an
- * incomplete history proves nothing.
+ * Follows a `--history` file, which need not exist yet. Each call returns the operations added since the last one. An incomplete last
+ * line is read later, unless the file `isFinished`.
+ * @throws Error with file and line if a line is not an operation, because an incomplete history proves nothing.
  */
-export async function* readOperations(path: string): AsyncGenerator<Operation> {
-	const lines = createInterface({input: createReadStream(path), crlfDelay: Number.POSITIVE_INFINITY});
-	let number = 0;
-	for await (const line of lines) {
-		number++;
-		const operation = parseOperation(line);
-		if (operation === undefined) throw new Error(`${path}, line ${number}: not an operation`);
-		yield operation;
-	}
-}
-
-/**
- * Follows a `--history` file that is being written. Each call returns the
- * operations added since the last one. The file need not exist yet; an
- * incomplete last line is read later.
- */
-export function tailOperations(path: string): () => Operation[] {
+export function tailOperations(path: string): (isFinished?: boolean) => Operation[] {
 	// Longer than the longest line: a message of full size with all characters escaped.
 	const buffer = Buffer.alloc(1 << 16);
-	let offset = existsSync(path) ? statSync(path).size : 0;
-	return () => {
+	let offset = 0;
+	let number = 0;
+	return (isFinished = false) => {
 		const operations: Operation[] = [];
-		if (!existsSync(path)) return operations;
+		if (!isFinished && !existsSync(path)) return operations;
 		const file = openSync(path, 'r');
 		try {
 			for (;;) {
 				const length = readSync(file, buffer, 0, buffer.length, offset);
-				const end = buffer.subarray(0, length).lastIndexOf('\n') + 1;
+				const end = buffer.subarray(0, length).lastIndexOf('\n') + 1 || (isFinished ? length : 0);
 				if (end === 0) return operations;
 				offset += end;
-				const lines = buffer.toString('utf8', 0, end - 1).split('\n');
-				operations.push(...lines.map(parseOperation).filter(operation => operation !== undefined));
+				for (const line of buffer.toString('utf8', 0, end).replace(/\n$/, '').split('\n')) {
+					number++;
+					const operation = parseOperation(line);
+					if (operation === undefined) throw new Error(`${path}, line ${number}: not an operation`);
+					operations.push(operation);
+				}
 			}
 		} finally {
 			closeSync(file);
 		}
 	};
 }
+
+/** All operations of a finished file. */
+export const readOperations = (path: string): Operation[] => tailOperations(path)(true);
 
 function parseOperation(line: string): Operation | undefined {
 	try {

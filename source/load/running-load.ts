@@ -1,46 +1,259 @@
+import {loadRoom} from '../chat/rooms.ts';
+import type {Client} from '../client/client.ts';
+import type {ClientOptions} from '../client/client-options.ts';
+import type {Credentials} from '../client/credentials.ts';
+import type {Session, SubmitResult} from '../client/session.ts';
+import type {ClusterConfig} from '../cluster.ts';
 import {monotonicMs} from '../common/monotonic.ts';
-import type {LoadOptions, LoadResult} from './closed-loop.ts';
+import {type ReplicaId, type View, viewsBetween} from '../consensus/index.ts';
 import {LoadMeter} from './load-meter.ts';
 import type {LoadMetrics} from './load-metrics.ts';
+import type {Operation} from './operation-log.ts';
 
-export type RunningLoad = {
+export type LoadOptions = {
+	readonly cluster: ClusterConfig;
+	/** Identity and rights of the writers. Default: a new identity. */
+	readonly credentials?: Credentials;
+	/** Total number of messages. */
+	readonly messages: number;
+	/** Number of sessions, each with one message in flight at a time. */
+	readonly clients: number;
+	readonly messageBytes: number;
+	readonly nick: string;
+	/**
+	 * The replica to try first. Default 0. Clients of the leader need a quarter less CPU of the
+	 * cluster than clients of all three replicas, whose requests are forwarded (64 sockets).
+	 */
+	readonly via?: ReplicaId;
+	/** Ends the load if no message is acknowledged for this long. */
+	readonly timeoutMs: number;
+	/** Default 1. */
+	readonly sessionsPerConnection?: number;
+	/** How long messages in flight have to get their results after `stop`. */
+	readonly drainMs?: number;
+	/** Called with the result of each message. */
+	readonly onOperation?: (operation: Operation) => void;
+};
+
+/** Output of `--batch --json`. */
+export type LoadReport = {
+	readonly requested: number;
+	readonly acknowledged: number;
+	/** Messages that may or may not be in the log. */
+	readonly unknown: number;
+	readonly failed: number;
+	readonly clients: number;
+	/** Messages that were sent more than once. */
+	readonly retried: number;
+	/** From the start to the last acknowledgement. */
+	readonly seconds: number;
+	readonly throughput: number;
+	/** From submission to acknowledgement. The first message of a session includes opening the session. */
+	readonly latencyMs: {
+		readonly p50: number | null;
+		readonly p95: number | null;
+		readonly p99: number | null;
+		readonly max: number | null;
+	};
+	/** By how much the view grew during the load. */
+	readonly viewChanges: number;
+};
+export type LoadResult = {
+	readonly report: LoadReport;
+	/** `silent`: no message was acknowledged for `timeoutMs`. */
+	readonly reason: 'done' | 'silent' | 'aborted';
+	/** At least one replica accepted a connection. */
+	readonly wasReached: boolean;
+	readonly firstError: string | null;
+	/** Final state of the first connection, for people. */
+	readonly description: string;
+};
+
+const target = {room: loadRoom};
+const defaultDrainMs = 1500;
+/**
+ * Connections that are opened at the same time. A thousand at once would wait for each other until they give up, and try
+ * other replicas than the leader.
+ */
+const maxConnecting = 64;
+
+/** What a load needs of its connections. */
+export type LoadClient = Pick<Client, 'close' | 'remove' | 'session' | 'wasReached'> & {
+	readonly store: Pick<Client['store'], 'getSnapshot'>;
+};
+
+/** Sends messages in a closed loop per session, the next one after the result of the last, and measures them. */
+export class RunningLoad {
 	readonly messages: number;
 	readonly clients: number;
 	/** In Unix milliseconds. */
-	readonly startedAt: number;
-	readonly getMetrics: () => LoadMetrics;
+	readonly startedAt = Date.now();
+	/** Never rejects. */
 	readonly ended: Promise<LoadResult>;
-	/** Sends no new messages; `ended` resolves when those in flight have their results. */
-	readonly stop: () => void;
-};
+	readonly #options: LoadOptions;
+	readonly #connect: (options: ClientOptions) => LoadClient;
+	readonly #clients: LoadClient[] = [];
+	/** Those without a result yet. */
+	readonly #connecting = new Set<LoadClient>();
+	/** Sessions that will be opened. Each sends at least one message. */
+	#unopened: number;
+	readonly #meter = new LoadMeter(monotonicMs());
+	#submitted = 0;
+	#completed = 0;
+	#retried = 0;
+	#firstView: View | null = null;
+	#firstError: string | null = null;
+	#isStopping = false;
+	#drain: NodeJS.Timeout | undefined;
+	readonly #end = Promise.withResolvers<LoadResult['reason']>();
 
-/** Runs a load with `run`, and measures it. */
-export function startLoad(
-	options: Omit<LoadOptions, 'signal'>,
-	run: (options: LoadOptions) => Promise<LoadResult>,
-): RunningLoad {
-	const startedAt = Date.now();
-	const meter = new LoadMeter(monotonicMs());
-	const controller = new AbortController();
-	const ended = run({
-		...options,
-		signal: controller.signal,
-		onOperation: operation => {
-			meter.add(operation);
-			options.onOperation?.(operation);
-		},
-		onProgress: progress => {
-			meter.setProgress(progress);
-			options.onProgress?.(progress);
-		},
-	});
-	const {messages, clients} = options;
-	return {
-		messages,
-		clients,
-		startedAt,
-		getMetrics: () => meter.metricsAt(monotonicMs()),
-		ended,
-		stop: () => controller.abort(),
+	constructor(options: LoadOptions, connect: (options: ClientOptions) => LoadClient) {
+		this.messages = options.messages;
+		this.clients = options.clients;
+		this.#options = options;
+		this.#connect = connect;
+		this.#unopened = Math.min(options.clients, options.messages);
+		this.ended = this.#run();
+	}
+
+	/** Sends no new messages; `ended` resolves when those in flight have their results. */
+	readonly stop = (): void => {
+		if (this.#isStopping) return;
+		this.#isStopping = true;
+		this.#finishIfDone();
+		this.#drain = setTimeout(() => this.#end.resolve('aborted'), this.#options.drainMs ?? defaultDrainMs);
 	};
+
+	getMetrics(): LoadMetrics {
+		return this.#meter.metricsAt(monotonicMs(), {
+			view: this.#highestView(),
+			description: this.#description(),
+			inFlight: this.#submitted - this.#completed,
+			retried: this.#retried,
+		});
+	}
+
+	async #run(): Promise<LoadResult> {
+		const {timeoutMs} = this.#options;
+		const silence = setInterval(
+			() => {
+				if (monotonicMs() - this.#meter.lastAckAt > timeoutMs) this.#end.resolve('silent');
+			},
+			Math.min(100, timeoutMs / 4),
+		);
+		while (this.#unopened > 0 && this.#connecting.size < maxConnecting) this.#openConnection();
+		const reason = await this.#end.promise;
+		this.#isStopping = true;
+		clearInterval(silence);
+		clearTimeout(this.#drain);
+		const description = this.#description();
+		const wasReached = this.#clients.some(client => client.wasReached);
+		// Messages in flight end as unknown now, and are part of the report.
+		for (const client of this.#clients) client.close();
+		return {report: this.#createReport(), reason, wasReached, firstError: this.#firstError, description};
+	}
+
+	#openConnection(): void {
+		const {cluster, credentials, sessionsPerConnection = 1, via} = this.#options;
+		const client = this.#connect({
+			cluster,
+			...(credentials && {credentials}),
+			via: via ?? 0,
+			subscribeFrom: null,
+			onConnectionStatus: ({description, isDenied}) => {
+				if (!isDenied) return;
+				this.#firstError ??= description;
+				this.#end.resolve('done');
+			},
+		});
+		this.#clients.push(client);
+		this.#connecting.add(client);
+		const own = Math.min(sessionsPerConnection, this.#unopened);
+		this.#unopened -= own;
+		for (let count = 0; count < own; count++) this.#submitNext(client, this.#newSession(client));
+	}
+
+	/** Many clients share the name, which belongs to nobody afterwards. */
+	#newSession(client: LoadClient): Session {
+		return client.session(this.#options.nick, {claimsName: false});
+	}
+
+	#submitNext(client: LoadClient, session: Session): void {
+		const {messages, messageBytes} = this.#options;
+		if (this.#isStopping || this.#submitted + this.#unopened >= messages) return;
+		// Each text is another one, for those who compare what was sent with the log.
+		const text = `${(this.#submitted++).toString(36)} ${session.client} `
+			.padEnd(messageBytes, 'x')
+			.slice(0, messageBytes);
+		const start = monotonicMs();
+		const onResult = (result: SubmitResult) => {
+			this.#onResult({client: session.client, text, start}, result);
+			// After an error the next sequence is uncertain: continue with a new session.
+			if (result.status !== 'ok') client.remove(session);
+			if (this.#connecting.delete(client) && this.#unopened > 0 && !this.#isStopping) this.#openConnection();
+			this.#submitNext(client, result.status === 'ok' ? session : this.#newSession(client));
+			this.#finishIfDone();
+		};
+		session.submitUntracked(text, onResult, target);
+	}
+
+	#onResult(
+		{client, text, start}: {client: string; text: string; start: number},
+		result: SubmitResult,
+	): void {
+		this.#completed++;
+		if (result.retries > 0) this.#retried++;
+		if (result.status === 'ok') this.#firstView ??= this.#highestView();
+		else this.#firstError ??= result.reason;
+		const {sequence, status} = result;
+		const answer =
+			result.status === 'ok'
+				? {end: monotonicMs(), position: result.position, slot: result.slot}
+				: {end: null, position: null, slot: null};
+		const operation = {client, sequence, text, start, ...answer, status};
+		this.#meter.add(operation);
+		this.#options.onOperation?.(operation);
+	}
+
+	#finishIfDone(): void {
+		if (this.#completed < this.#submitted) return;
+		if (this.#submitted === this.#options.messages) this.#end.resolve('done');
+		else if (this.#isStopping) this.#end.resolve('aborted');
+	}
+
+	#highestView(): View | null {
+		const views = this.#clients.flatMap(client => client.store.getSnapshot().serviceState?.view ?? []);
+		return views.length === 0 ? null : Math.max(...views);
+	}
+
+	#viewChanges(): number {
+		const view = this.#highestView();
+		return view === null || this.#firstView === null ? 0 : viewsBetween(this.#firstView, view);
+	}
+
+	#description(): string {
+		return this.#clients[0]?.store.getSnapshot().connection.description ?? '';
+	}
+
+	#createReport(): LoadReport {
+		const {acknowledged, elapsedMs, failed, latency, sinceLastAckMs, unknown} = this.#meter.metricsAt(
+			monotonicMs(),
+		);
+		const {p50, p95, p99, max} = latency;
+		const seconds = (elapsedMs - sinceLastAckMs) / 1000;
+		return {
+			requested: this.messages,
+			acknowledged,
+			unknown,
+			failed,
+			clients: this.clients,
+			retried: this.#retried,
+			seconds: roundToThousandths(seconds),
+			throughput: seconds > 0 ? roundToThousandths(acknowledged / seconds) : 0,
+			latencyMs: acknowledged > 0 ? {p50, p95, p99, max} : {p50: null, p95: null, p99: null, max: null},
+			viewChanges: this.#viewChanges(),
+		};
+	}
 }
+
+const roundToThousandths = (value: number): number => Math.round(value * 1000) / 1000;

@@ -71,7 +71,7 @@ testWithTools(['ip'], machines ? undefined : 'this user must not create network 
 		const failedAt = monotonicMs();
 		const readHistory = async () => {
 			const operations: Operation[] = [];
-			for await (const operation of readOperations(history)) operations.push(operation);
+			for (const operation of readOperations(history)) operations.push(operation);
 			return operations;
 		};
 		const isLater = ({start, status}: Operation) => start > failedAt && status === 'ok';

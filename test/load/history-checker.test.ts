@@ -437,42 +437,34 @@ describe('OperationLog', () => {
 		const operations = example.histories.flat();
 		for (const operation of operations) file.append(operation);
 		await file.close();
-		const read: Operation[] = [];
-		for await (const operation of readOperations(path)) read.push(operation);
-		expect(read).toEqual(operations);
+		expect(readOperations(path)).toEqual(operations);
 	});
 
 	test('throws an error with file and line for a damaged line', async () => {
 		const directory = temporaryDirectory();
 		const path = join(directory, 'history.jsonl');
 		const line = JSON.stringify(example.histories[0]![0]);
-		const readAll = async () => {
-			for await (const operation of readOperations(path)) expect(operation).toBeDefined();
-		};
 		await writeFile(path, `${line}\n${line.slice(0, 20)}`);
-		await expect(readAll()).rejects.toThrow(`${path}, line 2: not an operation`);
+		expect(() => readOperations(path)).toThrow(`${path}, line 2: not an operation`);
 		await writeFile(path, `${line.replace('"ok"', '"maybe"')}\n`);
-		await expect(readAll()).rejects.toThrow('line 1');
+		expect(() => readOperations(path)).toThrow('line 1');
 	});
 
 	test('returns each new operation of a growing file once its line is complete', async () => {
 		const directory = temporaryDirectory();
 		const path = join(directory, 'history.jsonl');
 		const [one, two] = example.histories[0]!.map(operation => `${JSON.stringify(operation)}\n`);
-		const fromStart = tailOperations(path);
-		expect(fromStart()).toEqual([]);
+		const read = tailOperations(path);
+		expect(read()).toEqual([]);
 		await writeFile(path, one!);
-		const afterFirst = tailOperations(path);
 		await appendFile(path, two!.slice(0, 20));
-		const fromMiddle = tailOperations(path);
-		expect(fromStart()).toEqual([example.histories[0]![0]]);
-		expect(afterFirst()).toEqual([]);
+		expect(read()).toEqual([example.histories[0]![0]]);
+		expect(read()).toEqual([]);
 		await appendFile(path, two!.slice(20));
-		for (const read of [fromStart, afterFirst]) expect(read()).toEqual([example.histories[0]![1]]);
-		expect(fromMiddle()).toEqual([]);
+		expect(read()).toEqual([example.histories[0]![1]]);
 		// More than one read returns.
 		await appendFile(path, two!.repeat(2000));
-		for (const read of [fromStart, afterFirst, fromMiddle]) expect(read()).toHaveLength(2000);
+		expect(read()).toHaveLength(2000);
 	});
 
 	test('throws at once if its file cannot be written', async () => {

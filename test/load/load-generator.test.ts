@@ -5,9 +5,9 @@ import type {ClusterConfig} from '../../source/cluster.ts';
 import {monotonicMs} from '../../source/common/monotonic.ts';
 import {parseConfig} from '../../source/config.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
-import type {LoadOptions} from '../../source/load/closed-loop.ts';
-import {runLoad} from '../../source/load/load-generator.ts';
+import {startLoad} from '../../source/load/load-generator.ts';
 import {type Operation, readOperations} from '../../source/load/operation-log.ts';
+import type {LoadOptions} from '../../source/load/running-load.ts';
 import {runCommand, TestProcess} from '../cli/test-process.ts';
 import {type InProcessCluster, startCluster} from '../replica/test-cluster.ts';
 
@@ -22,9 +22,10 @@ beforeAll(async () => {
 	unreachable = parseConfig(JSON.stringify({f: 1, replicas}), 'unreachable.json');
 });
 
-const run = async (options: Partial<LoadOptions> = {}) => {
+/** `stopAfter`: a number of results. */
+const run = async (options: Partial<LoadOptions> = {}, stopAfter?: number) => {
 	const operations: Operation[] = [];
-	const end = await runLoad({
+	const load = startLoad({
 		cluster: cluster.config,
 		// What others may write is limited.
 		credentials: await cluster.operator(),
@@ -33,9 +34,12 @@ const run = async (options: Partial<LoadOptions> = {}) => {
 		messageBytes: 100,
 		nick: 'batch',
 		timeoutMs: 20_000,
-		onOperation: operation => operations.push(operation),
+		onOperation(operation) {
+			if (operations.push(operation) === stopAfter) load.stop();
+		},
 		...options,
 	});
+	const end = await load.ended;
 	// Every message in the logs must be one of them.
 	if (!options.cluster) cluster.operations.push(...operations);
 	return {...end, operations};
@@ -88,17 +92,7 @@ describe('runLoad', () => {
 	});
 
 	test('sends no new messages after an abort, and waits for those in flight', async () => {
-		const controller = new AbortController();
-		let seen = 0;
-		const {report, reason, operations} = await run({
-			messages: 1_000_000,
-			signal: controller.signal,
-			onOperation: operation => {
-				cluster.operations.push(operation);
-				if (++seen === 50) controller.abort();
-			},
-		});
-		expect(operations).toEqual([]);
+		const {report, reason} = await run({messages: 1_000_000}, 50);
 		expect(reason).toBe('aborted');
 		expect(report.acknowledged).toBeGreaterThanOrEqual(50);
 		expect(report).toMatchObject({requested: 1_000_000, unknown: 0, failed: 0});
@@ -133,7 +127,7 @@ describe('paxos-chat --batch', () => {
 		);
 		expect(JSON.parse(stdout)).toMatchObject({requested: 50, acknowledged: 50});
 		const operations: Operation[] = [];
-		for await (const operation of readOperations(path)) operations.push(operation);
+		for (const operation of readOperations(path)) operations.push(operation);
 		cluster.operations.push(...operations);
 		expect(operations).toHaveLength(50);
 		expect(Object.keys(JSON.parse(readFileSync(path, 'utf8').split('\n')[0]!))).toEqual(
@@ -149,7 +143,7 @@ describe('paxos-chat --batch', () => {
 		const {code, stdout} = await load.stop('SIGINT');
 		expect(code).toBe(130);
 		expect(stdout).toMatch(/^\d+ of 1000000 messages acknowledged by 1 client in /);
-		for await (const operation of readOperations(path)) cluster.operations.push(operation);
+		for (const operation of readOperations(path)) cluster.operations.push(operation);
 		await cluster.untilCaughtUp();
 		expect(cluster.violations()).toEqual([]);
 	});

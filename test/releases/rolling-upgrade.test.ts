@@ -117,7 +117,7 @@ test('a chat under load moves to this release, back to the last one, and here fo
 	const histories: Operation[][] = [];
 	for (const {history} of loads) {
 		const operations: Operation[] = [];
-		for await (const operation of readOperations(history)) operations.push(operation);
+		for (const operation of readOperations(history)) operations.push(operation);
 		expect(operations.length).toBeGreaterThan(100);
 		histories.push(operations);
 	}

@@ -11,10 +11,10 @@ import type {ClusterConfig} from '../../source/cluster.ts';
 import {parseConfig} from '../../source/config.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
-import type {LoadOptions, LoadReport, LoadResult} from '../../source/load/closed-loop.ts';
 import {checkHistories, parseLog} from '../../source/load/history-checker.ts';
-import {runLoad} from '../../source/load/load-generator.ts';
+import {startLoad} from '../../source/load/load-generator.ts';
 import type {Operation} from '../../source/load/operation-log.ts';
+import type {LoadOptions, LoadReport, LoadResult} from '../../source/load/running-load.ts';
 import {type Server, startServer} from '../../source/replica/server.ts';
 import type {ServerOptions} from '../../source/replica/server-options.ts';
 import {readSecret} from '../../source/storage/cluster-secret.ts';
@@ -184,9 +184,12 @@ export class InProcessCluster {
 		return report;
 	}
 
-	/** Sends messages, of which some may fail. */
-	async tryLoad(messages: number, options: Partial<LoadOptions> = {}): Promise<LoadResult> {
-		return runLoad({
+	/** Sends messages, of which some may fail, until `signal` stops it. */
+	async tryLoad(
+		messages: number,
+		{signal, ...options}: Partial<LoadOptions> & {readonly signal?: AbortSignal} = {},
+	): Promise<LoadResult> {
+		const load = startLoad({
 			cluster: this.config,
 			credentials: {...newCredentials(), secret: await readSecret(this.dataDirectory(0))},
 			messages,
@@ -199,6 +202,9 @@ export class InProcessCluster {
 			onOperation: operation => this.operations.push(operation),
 			...options,
 		});
+		if (signal?.aborted) load.stop();
+		signal?.addEventListener('abort', load.stop);
+		return load.ended;
 	}
 
 	/** Checks the chat logs of these replicas against all operations. */

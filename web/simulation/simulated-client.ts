@@ -5,7 +5,7 @@ import {ClientStore} from '../../source/client/client-store.ts';
 import {describeConnection} from '../../source/client/connection-state.ts';
 import {Session, type SessionClient, type SessionOptions} from '../../source/client/session.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import type {LoadClient} from '../../source/load/closed-loop.ts';
+import type {LoadClient} from '../../source/load/running-load.ts';
 import type {MessageRange, ReadRequest} from '../../source/protocol/events.ts';
 import {clientIdOf} from '../../source/protocol/nonce.ts';
 import type {ClusterClient, SimulatedCluster} from './simulated-cluster.ts';

@@ -4,9 +4,8 @@ import {expect} from '../../source/demo/harness/expectations.ts';
 import type {Answer, LoadClientsOptions} from '../../source/demo/harness/load-clients.ts';
 import type {Caption} from '../../source/demo/harness/presenter.ts';
 import {type ClientGroup, ScenarioCluster, type Witness} from '../../source/demo/harness/scenario-cluster.ts';
-import {ClosedLoop} from '../../source/load/closed-loop.ts';
 import type {Operation} from '../../source/load/operation-log.ts';
-import {type RunningLoad, startLoad} from '../../source/load/running-load.ts';
+import {type LoadOptions, RunningLoad} from '../../source/load/running-load.ts';
 import type {FaultCommand, ReplicaEvent, Status} from '../../source/protocol/events.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import type {SimulatedCluster} from './simulated-cluster.ts';
@@ -14,17 +13,16 @@ import type {SimulatedCluster} from './simulated-cluster.ts';
 /** Runs a load on a simulated cluster. `onClient` gets each of its connections. */
 export const startSimulatedLoad = (
 	cluster: SimulatedCluster,
-	options: Omit<Parameters<typeof startLoad>[0], 'cluster' | 'messageBytes' | 'timeoutMs'>,
+	options: Omit<LoadOptions, 'cluster' | 'messageBytes' | 'timeoutMs'>,
 	onClient: (client: SimulatedClient) => void = () => {},
 ): RunningLoad =>
-	startLoad(
+	new RunningLoad(
 		{cluster: cluster.config, messageBytes: 100, timeoutMs: Number.POSITIVE_INFINITY, ...options},
-		load =>
-			new ClosedLoop(load, ({via}) => {
-				const client = new SimulatedClient(cluster, Number(via ?? 0), load.nick);
-				onClient(client);
-				return client;
-			}).run(),
+		({via}) => {
+			const client = new SimulatedClient(cluster, Number(via ?? 0), options.nick);
+			onClient(client);
+			return client;
+		},
 	);
 
 /** What a scenario does on a simulated cluster, with the same steps and expectations as on real processes. */
