@@ -1,13 +1,11 @@
-import {type ChildProcess, spawn} from 'node:child_process';
 import {appendFileSync, existsSync, readFileSync} from 'node:fs';
 import {delimiter, join} from 'node:path';
-import {createInterface} from 'node:readline';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {loadRoom} from '../../chat/rooms.ts';
 import type {Operation} from '../../load/operation-log.ts';
-import {cliScript} from '../../supervisor/replica-process.ts';
 import type {ClusterFiles} from './cluster-files.ts';
 import {expect} from './expectations.ts';
+import type {Programs} from './programs.ts';
 import type {ScenarioCluster, Witness} from './scenario-cluster.ts';
 
 const host = '127.0.0.1';
@@ -18,39 +16,33 @@ const host = '127.0.0.1';
  */
 export class IrcWitness implements Witness {
 	readonly #directory: string;
-	readonly #gateway: ChildProcess;
-	#client: ChildProcess | undefined;
 	#hasJoined = false;
 
 	/** Undefined if ii is not installed. */
 	static async start(
-		cluster: ScenarioCluster & {readonly files: ClusterFiles; readonly cleanups: Set<() => Promise<void>>},
+		cluster: ScenarioCluster & {readonly files: ClusterFiles; readonly programs: Programs},
 	): Promise<IrcWitness | undefined> {
 		const isInstalled = (process.env.PATH ?? '')
 			.split(delimiter)
 			.some(folder => existsSync(join(folder, 'ii')));
 		if (!isInstalled) return undefined;
-		const witness = new IrcWitness(cluster.files);
-		cluster.cleanups.add(async () => witness.#close());
+		const witness = new IrcWitness(join(cluster.files.directory, 'irc'), cluster.programs);
 		await cluster.waitUntil('an IRC client listens', () => witness.#isListening, {seconds: 30});
 		return witness;
 	}
 
-	private constructor({configPath, dataDirectory, directory: parent}: ClusterFiles) {
-		const directory = join(parent, 'irc');
+	private constructor(directory: string, programs: Programs) {
 		this.#directory = directory;
-		const flags = ['--listen', `${host}:0`, '--config', configPath, '--data', dataDirectory];
-		const args = [cliScript, 'irc', ...flags];
-		this.#gateway = spawn(process.execPath, args, {
-			stdio: ['ignore', 'ignore', 'pipe'],
+		let isStarted = false;
+		programs.startCommand(['irc', '--listen', `${host}:0`], {
 			// Its state ends with the cluster.
-			env: {...process.env, XDG_STATE_HOME: directory},
-		});
-		createInterface(this.#gateway.stderr!).on('line', line => {
-			const port = /port (\d+)/.exec(line)?.[1];
-			if (port === undefined || this.#client) return;
-			const clientArgs = ['-i', directory, '-s', host, '-p', port, '-n', 'ii'];
-			this.#client = spawn('ii', clientArgs, {stdio: 'ignore'});
+			environment: {XDG_STATE_HOME: directory},
+			onLine(line) {
+				const port = /port (\d+)/.exec(line)?.[1];
+				if (port === undefined || isStarted) return;
+				isStarted = true;
+				programs.start('ii', ['ii', '-i', directory, '-s', host, '-p', port, '-n', 'ii']);
+			},
 		});
 	}
 
@@ -86,11 +78,6 @@ export class IrcWitness implements Witness {
 			difference === -1 && received.length === expected.length,
 			`${received.length} messages, not ${expected.length}, or another one after ${difference}`,
 		);
-	}
-
-	#close(): void {
-		this.#client?.kill('SIGKILL');
-		this.#gateway.kill('SIGKILL');
 	}
 
 	#read(...path: readonly string[]): string {

@@ -1,10 +1,7 @@
-import {type ChildProcess, spawn} from 'node:child_process';
-import {once} from 'node:events';
-import {createInterface} from 'node:readline';
 import {monotonicMs} from '../../common/monotonic.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {type Operation, readOperations, tailOperations} from '../../load/operation-log.ts';
-import {cliScript} from '../../supervisor/replica-process.ts';
+import {type Operation, tailOperations} from '../../load/operation-log.ts';
+import type {Program, Programs} from './programs.ts';
 
 export type LoadClientsOptions = {
 	/** 2 by default. */
@@ -16,9 +13,8 @@ export type LoadClientsOptions = {
 	/** Bytes of each message; 100 by default. */
 	readonly size?: number;
 };
-type LoadPaths = {
-	readonly configPath: string;
-	readonly dataDirectory: string;
+type LoadContext = {
+	readonly programs: Programs;
 	readonly replicaCount: number;
 	/** The clients exit if nothing was acknowledged for this time. */
 	readonly timeoutSeconds: number;
@@ -37,32 +33,26 @@ const unlimitedMessages = 1_000_000_000;
 
 /** Client processes: `paxos-chat --batch … --history FILE`. */
 export class LoadClients {
-	readonly #processes: ReadonlyArray<{
-		process: ChildProcess;
-		exited: Promise<string>;
-		history: string;
-		readNewOperations: () => readonly Operation[];
-		lastLine: string;
-	}>;
+	readonly #processes: ReadonlyArray<
+		Program & {readonly readNewOperations: ReturnType<typeof tailOperations>}
+	>;
 	/** In order of time. */
-	readonly #batches: Array<{readonly readAt: number; readonly answers: readonly Answer[]}> = [];
+	readonly #batches: Array<{readonly readAt: number; readonly operations: readonly Operation[]}> = [];
 
-	constructor({processes = 2, clients = 4, via, size = 100}: LoadClientsOptions, paths: LoadPaths) {
+	constructor({processes = 2, clients = 4, via, size = 100}: LoadClientsOptions, context: LoadContext) {
 		this.#processes = Array.from({length: processes}, (_, index) => {
-			const history = paths.historyPath(index);
+			const history = context.historyPath(index);
 			const flags = {
 				batch: unlimitedMessages,
 				clients,
 				size,
-				via: via ?? index % paths.replicaCount,
-				config: paths.configPath,
-				data: paths.dataDirectory,
+				via: via ?? index % context.replicaCount,
 				nick: `client-${index}`,
 				history,
-				timeout: paths.timeoutSeconds,
+				timeout: context.timeoutSeconds,
 			};
 			const args = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, String(value)]);
-			return this.#start(args, history);
+			return {...context.programs.startCommand(args), readNewOperations: tailOperations(history)};
 		});
 	}
 
@@ -72,12 +62,13 @@ export class LoadClients {
 
 	/** Answers that have come after this moment, whenever their requests were sent. */
 	answersSince(moment: number): readonly Answer[] {
-		const answers = this.#processes
-			.flatMap(({readNewOperations}) => readNewOperations())
-			.flatMap(({client, start, end}) => (end === null ? [] : [{client, start, end}]));
-		if (answers.length > 0) this.#batches.push({readAt: monotonicMs(), answers});
+		this.#readHistories(false);
 		const first = this.#batches.findLastIndex(({readAt}) => readAt <= moment) + 1;
-		return this.#batches.slice(first).flatMap(batch => batch.answers.filter(({end}) => end > moment));
+		return this.#batches
+			.slice(first)
+			.flatMap(({operations}) =>
+				operations.filter((each): each is Operation & Answer => each.end !== null && each.end > moment),
+			);
 	}
 
 	/** How many clients have had an answer since this moment. */
@@ -85,41 +76,20 @@ export class LoadClients {
 		return new Set(this.answersSince(since).map(({client}) => client)).size;
 	}
 
-	/** Sends no more requests, and waits for answers to those in flight, as after Ctrl+C. */
-	async stop(): Promise<void> {
-		for (const {process} of this.#processes) process.kill('SIGINT');
-		for (const client of this.#processes) {
-			const exitStatus = await client.exited;
-			if (exitStatus !== 'exit code 130')
-				throw new Error(`a client ended by ${exitStatus}, not by exit code 130: ${client.lastLine}`);
-		}
+	/** Sends no more requests, and waits for answers to those in flight, as after Ctrl+C. Returns all requests. */
+	async stop(): Promise<readonly Operation[]> {
+		this.signal('SIGINT');
+		for (const client of this.#processes) await client.expectExit(130);
+		this.#readHistories(true);
+		return this.#batches.flatMap(({operations}) => operations);
 	}
 
 	signal(signal: NodeJS.Signals): void {
 		for (const each of this.#processes) each.process.kill(signal);
 	}
 
-	/** All requests. To be called when the clients have stopped. */
-	async operations(): Promise<readonly Operation[]> {
-		const operations: Operation[] = [];
-		for (const {history} of this.#processes)
-			for await (const operation of readOperations(history)) operations.push(operation);
-		return operations;
-	}
-
-	#start(args: readonly string[], history: string) {
-		const child = spawn(process.execPath, [cliScript, ...args], {stdio: ['ignore', 'ignore', 'pipe']});
-		const exited = once(child, 'close').then(([code, signal]) => String(signal ?? `exit code ${code}`));
-		const client = {
-			process: child,
-			exited,
-			history,
-			readNewOperations: tailOperations(history),
-			lastLine: '',
-		};
-		createInterface(child.stderr).on('line', line => {
-			client.lastLine = line;
-		});
-		return client;
+	#readHistories(areFinished: boolean): void {
+		const operations = this.#processes.flatMap(({readNewOperations}) => readNewOperations(areFinished));
+		if (operations.length > 0) this.#batches.push({readAt: monotonicMs(), operations});
 	}
 }

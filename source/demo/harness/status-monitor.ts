@@ -19,11 +19,12 @@ export class StatusMonitor {
 	/** Counts the processes of each replica: a killed one may have had a longer log than the next. */
 	readonly #runs = new Map<ReplicaId, number>();
 	readonly #views = new Map<ReplicaId, View>();
-	#unsubscribe: () => void = () => {};
+	readonly #unsubscribe: () => void;
 
 	constructor(cluster: ClusterConfig, onViolation: (error: Error) => void) {
 		this.#monitor = new Monitor({cluster});
 		this.#onViolation = onViolation;
+		this.#unsubscribe = this.store.subscribe(() => this.#readStatuses());
 	}
 
 	/** With the replicas that there are now. */
@@ -33,10 +34,6 @@ export class StatusMonitor {
 
 	get store(): MonitorStore {
 		return this.#monitor.store;
-	}
-
-	open(): void {
-		this.#unsubscribe = this.store.subscribe(() => this.#readStatuses());
 	}
 
 	close(): void {

@@ -1,11 +1,13 @@
-import {readFileSync} from 'node:fs';
+import {appendFileSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {AdminClient} from '../../client/admin-client.ts';
 import type {ClusterConfig} from '../../cluster.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
+import {testSettings} from '../../config.ts';
 import {type ReplicaId, type Slot, type View, viewName} from '../../consensus/index.ts';
 import type {Operation} from '../../load/operation-log.ts';
 import type {FaultCommand, ReplicaEvent, Status} from '../../protocol/events.ts';
+import {ReplicaProcess} from '../../supervisor/replica-process.ts';
 import {stopReplicas} from '../../supervisor/stop-replicas.ts';
 import type {ClusterFiles, ClusterFilesOptions} from './cluster-files.ts';
 import type {WatchProcessors} from './deadline.ts';
@@ -15,15 +17,18 @@ import {type Answer, LoadClients, type LoadClientsOptions} from './load-clients.
 import {checkLogs} from './log-check.ts';
 import type {Caption, Presenter} from './presenter.ts';
 import {watchProcessors} from './processors.ts';
-import {ReplicaProcesses, type ReplicaProcessOptions} from './replica-processes.ts';
+import {Programs} from './programs.ts';
 import {ScenarioCluster} from './scenario-cluster.ts';
 import {StatusMonitor} from './status-monitor.ts';
 
-export type TestClusterOptions = ClusterFilesOptions &
-	ReplicaProcessOptions & {
-		/** For a scenario with several phases: in which situation this one is. */
-		readonly title?: string;
-	};
+export type TestClusterOptions = ClusterFilesOptions & {
+	/** Environment variables of each replica. */
+	readonly environment?: Readonly<Record<string, string>>;
+	/** Heap limit of each replica; by default that of Node. */
+	readonly heapMegabytes?: number;
+	/** For a scenario with several phases: in which situation this one is. */
+	readonly title?: string;
+};
 export type TestClusterContext = {
 	/** Receives progress, line by line. */
 	readonly log: (line: string) => void;
@@ -65,11 +70,13 @@ export class TestCluster extends ScenarioCluster {
 	readonly replicaCount: number;
 	readonly files: ClusterFiles;
 	readonly context: TestClusterContext;
-	/** Run when the phase ends, while the replicas still run. */
-	readonly cleanups = new Set<() => Promise<void>>();
+	readonly programs: Programs;
 	readonly #options: TestClusterOptions;
 	readonly #statusMonitor: StatusMonitor;
-	readonly #processes: ReplicaProcesses;
+	/** The last process of each replica that was ever started, and what it has printed. */
+	readonly #replicas = new Map<ReplicaId, {readonly process: ReplicaProcess; readonly lines: string[]}>();
+	/** Replicas that listen, and have neither been killed nor exited. */
+	readonly #alive = new Set<ReplicaId>();
 	readonly #adminClient: AdminClient;
 	readonly #loadClients: LoadClients[] = [];
 	/** Why the phase cannot go on: a status is wrong, a replica exited unexpectedly, or the scenario was aborted. */
@@ -83,12 +90,11 @@ export class TestCluster extends ScenarioCluster {
 		this.context = context;
 		this.replicaCount = cluster.replicas.length;
 		this.title = options.title ?? `n = ${this.replicaCount}`;
-		const onError = (error: Error) => {
+		const statusMonitor = new StatusMonitor(cluster, error => {
 			this.#unexpectedError ??= error;
-		};
-		const statusMonitor = new StatusMonitor(cluster, onError);
+		});
 		this.#statusMonitor = statusMonitor;
-		this.#processes = new ReplicaProcesses(files, options, onError);
+		this.programs = new Programs(files);
 		this.#adminClient = new AdminClient({
 			get cluster() {
 				return statusMonitor.cluster;
@@ -100,7 +106,6 @@ export class TestCluster extends ScenarioCluster {
 
 	async start(): Promise<void> {
 		this.log(`starts ${this.replicaCount} replicas`);
-		this.#statusMonitor.open();
 		await this.context.presenter?.show(this.cluster, this.#statusMonitor.store, this.title);
 		await Promise.all(this.cluster.replicas.map(({id}) => this.restart(id)));
 		await this.waitForLeader();
@@ -114,15 +119,15 @@ export class TestCluster extends ScenarioCluster {
 	}
 
 	get alive(): readonly ReplicaId[] {
-		return [...this.#processes.alive].sort((a, b) => a - b);
+		return [...this.#alive].sort((a, b) => a - b);
 	}
 
 	get down(): readonly ReplicaId[] {
-		return this.#processes.ids.filter(id => !this.#processes.alive.has(id));
+		return [...this.#replicas.keys()].filter(id => !this.#alive.has(id));
 	}
 
 	status(id: ReplicaId): Status | undefined {
-		return this.#processes.alive.has(id) ? this.#statusMonitor.status(id) : undefined;
+		return this.#alive.has(id) ? this.#statusMonitor.status(id) : undefined;
 	}
 
 	get view(): View {
@@ -143,7 +148,7 @@ export class TestCluster extends ScenarioCluster {
 
 	/** What a replica has printed since its start. */
 	linesOf(id: ReplicaId): readonly string[] {
-		return this.#processes.linesOf(id);
+		return this.#replicas.get(id)?.lines ?? [];
 	}
 
 	chatLog(id: ReplicaId): string {
@@ -152,9 +157,8 @@ export class TestCluster extends ScenarioCluster {
 
 	/** @throws Error if the replica does not run. */
 	pidOf(id: ReplicaId): number {
-		const pid = this.#processes.pid(id);
-		if (pid === null || !this.#processes.alive.has(id)) throw new Error(`replica ${id} does not run`);
-		return pid;
+		if (!this.#alive.has(id)) throw new Error(`replica ${id} does not run`);
+		return this.#replicas.get(id)!.process.pid!;
 	}
 
 	// What it does
@@ -162,8 +166,7 @@ export class TestCluster extends ScenarioCluster {
 	startClients(options: LoadClientsOptions = {}): LoadClients {
 		const group = this.#loadClients.length;
 		const loadClients = new LoadClients(options, {
-			configPath: this.files.configPath,
-			dataDirectory: this.files.dataDirectory,
+			programs: this.programs,
 			replicaCount: this.replicaCount,
 			timeoutSeconds: this.context.presenter === undefined ? 120 : maxPresentationSeconds,
 			historyPath: index => join(this.files.directory, `history-${group}-${index}.jsonl`),
@@ -174,8 +177,7 @@ export class TestCluster extends ScenarioCluster {
 	}
 
 	async stopClients(): Promise<readonly Operation[]> {
-		await Promise.all(this.#loadClients.map(each => each.stop()));
-		return (await Promise.all(this.#loadClients.map(each => each.operations()))).flat();
+		return (await Promise.all(this.#loadClients.map(each => each.stop()))).flat();
 	}
 
 	/** An IRC client, if there is an audience. */
@@ -185,9 +187,10 @@ export class TestCluster extends ScenarioCluster {
 
 	/** kill -9. */
 	async kill(id: ReplicaId): Promise<number> {
-		expect(`replica ${id} runs`, this.#processes.alive.has(id), 'it does not');
+		expect(`replica ${id} runs`, this.#alive.has(id), 'it does not');
 		const status = this.status(id);
-		const exited = this.#processes.kill(id);
+		this.#alive.delete(id);
+		const exited = this.#replicas.get(id)!.process.kill('SIGKILL');
 		const at = monotonicMs();
 		const role = status?.role === 'leader' ? `, leader of view ${viewName(status.view)}` : '';
 		this.log(`kill -9 of replica ${id}${role}`);
@@ -198,16 +201,23 @@ export class TestCluster extends ScenarioCluster {
 
 	async restart(id: ReplicaId): Promise<void> {
 		this.checkErrors();
-		await this.#processes.launch(id).catch(error => {
-			throw this.#unexpectedError ?? error;
-		});
+		const replica = this.#launch(id);
+		if (!(await replica.ready)) {
+			this.checkErrors();
+			throw new Error(`replica ${id} did not start: ${replica.failure ?? (await replica.exited)}`);
+		}
+
+		this.#alive.add(id);
 		this.#statusMonitor.onStarted(id);
 		await this.waitUntil(`replica ${id} reports its status`, () => this.status(id));
 	}
 
-	/** Replicas that a command has started would run on without this process. Starts them again. */
-	async takeOver(): Promise<void> {
-		const isOther = ({id}: {readonly id: ReplicaId}) => !this.#processes.alive.has(id);
+	/** Changes the machines with `paxos-chat add`, `remove` or `replace`, as people do. */
+	async changeMachines(command: 'add' | 'remove' | 'replace', ...args: readonly string[]): Promise<void> {
+		this.log(`paxos-chat ${command} ${args.join(' ')}`);
+		await this.programs.startCommand([command, ...args], {onLine: line => this.log(line)}).expectExit(0);
+		// Replicas that the command has started would run on without this process, so they are started again.
+		const isOther = ({id}: {readonly id: ReplicaId}) => !this.#alive.has(id);
 		const ids = await stopReplicas(this.files.dataDirectory, 0, isOther);
 		await Promise.all(ids.map(id => this.restart(id)));
 	}
@@ -259,11 +269,9 @@ export class TestCluster extends ScenarioCluster {
 	async startExpectingExit(id: ReplicaId): Promise<Exit> {
 		this.log(`starts replica ${id}, which must refuse to run`);
 		let exitStatus: string | undefined;
-		this.#processes.onExit(id, status => {
+		void this.#launch(id).exited.then(status => {
 			exitStatus = status;
 		});
-		// It may listen before it exits.
-		await this.#processes.launch(id).catch(() => {});
 		const status = await this.waitUntil(`replica ${id} exits`, () => exitStatus);
 		await this.#waitUntilDisconnected(id);
 		return {exitStatus: status, lines: this.linesOf(id)};
@@ -309,7 +317,7 @@ export class TestCluster extends ScenarioCluster {
 		await this.close();
 		this.checkErrors();
 		const {reads} = this.#statusMonitor;
-		const report = checkLogs({files: this.files, ids: this.#processes.ids, alive, operations, reads});
+		const report = checkLogs({files: this.files, ids: [...this.#replicas.keys()], alive, operations, reads});
 		return {
 			messages: report.logLength,
 			acknowledged: report.acknowledged,
@@ -324,23 +332,51 @@ export class TestCluster extends ScenarioCluster {
 	/** Makes everything that waits for this cluster throw, and kills its processes. */
 	abort(error: Error): void {
 		this.#unexpectedError ??= error;
-		this.#signalClients('SIGKILL');
-		void this.#processes.stop('SIGKILL');
+		this.programs.killAll();
+		void this.#stopReplicas('SIGKILL');
 	}
 
 	/** Ends all processes. May be called at any time, and more than once. */
 	async close(): Promise<void> {
 		this.#statusMonitor.close();
-		this.#signalClients('SIGKILL');
-		await Promise.all([...this.cleanups].map(cleanup => cleanup()));
+		this.programs.killAll();
 		this.#adminClient.close();
 		// After an error nothing is checked, so the replicas need no graceful shutdown.
-		await this.#processes.stop(this.#unexpectedError === undefined ? 'SIGTERM' : 'SIGKILL');
+		await this.#stopReplicas(this.#unexpectedError === undefined ? 'SIGTERM' : 'SIGKILL');
 		await stopReplicas(this.files.dataDirectory, 0);
 		this.#options.proxies?.close();
 	}
 
-	#signalClients(signal: 'SIGSTOP' | 'SIGCONT' | 'SIGKILL'): void {
+	#launch(id: ReplicaId): ReplicaProcess {
+		const {environment, heapMegabytes} = this.#options;
+		const nodeOptions = `--max-old-space-size=${heapMegabytes} ${environment?.NODE_OPTIONS ?? ''}`;
+		const lines: string[] = [];
+		const replica = new ReplicaProcess({
+			id,
+			configPath: this.files.replicaConfigPath(id),
+			dataDirectory: this.files.replicaDataDirectory(id),
+			extraArguments: ['--faults'],
+			environment: {...environment, [testSettings]: '1', ...(heapMegabytes && {NODE_OPTIONS: nodeOptions})},
+			output: line => {
+				lines.push(line);
+				// Kept in the directory of a scenario that fails.
+				appendFileSync(join(this.files.directory, `replica-${id}.txt`), `${line}\n`);
+			},
+		});
+		this.#replicas.set(id, {process: replica, lines});
+		void replica.exited.then(exitStatus => {
+			if (this.#alive.delete(id))
+				this.#unexpectedError ??= new Error(`replica ${id} exited unexpectedly: ${exitStatus}`);
+		});
+		return replica;
+	}
+
+	async #stopReplicas(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+		this.#alive.clear();
+		await Promise.all(Array.from(this.#replicas.values(), replica => replica.process.kill(signal)));
+	}
+
+	#signalClients(signal: 'SIGSTOP' | 'SIGCONT'): void {
 		for (const loadClients of this.#loadClients) loadClients.signal(signal);
 	}
 

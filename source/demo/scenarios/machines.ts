@@ -2,7 +2,6 @@ import {epochOf} from '../../consensus/index.ts';
 import {freePorts} from '../harness/cluster-files.ts';
 import {expect} from '../harness/expectations.ts';
 import {longestWaitMs} from '../harness/load-clients.ts';
-import {changeMachines} from '../harness/machine-changes.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 import type {TestCluster} from '../harness/test-cluster.ts';
 
@@ -26,7 +25,7 @@ export const replaceMachine = singleClusterScenario({
 			});
 			await cluster.kill(leader);
 			await cluster.waitForLeader();
-			await changeMachines(cluster, 'replace', `${leader}=${await newAddress()}`);
+			await cluster.changeMachines('replace', `${leader}=${await newAddress()}`);
 		}
 
 		expectVoterChanges(cluster, repetitions);
@@ -49,7 +48,7 @@ export const leaderLeaves = singleClusterScenario({
 				look: 'The new replica catches up first. In one slot of the log the voters change.',
 				proves: 'Nobody waits for long, and nothing is lost or written twice.',
 			});
-			await changeMachines(cluster, 'replace', `${leader}=${await newAddress()}`);
+			await cluster.changeMachines('replace', `${leader}=${await newAddress()}`);
 			await cluster.kill(leader);
 			await cluster.waitForMessages(1000);
 		}
@@ -74,12 +73,12 @@ export const growUnderLoad = singleClusterScenario({
 				look: '"can lose" becomes 2. Then two replicas are killed at once.',
 				proves: 'The number of replicas is not fixed: it stands in the log, like everything else.',
 			});
-			await changeMachines(cluster, 'add', await newAddress(), await newAddress());
+			await cluster.changeMachines('add', await newAddress(), await newAddress());
 			await Promise.all([cluster.kill(first), cluster.kill(second)]);
 			await cluster.waitForLeader();
 			await cluster.waitForMessages(100);
 			await cluster.restartAll();
-			await changeMachines(cluster, 'remove', `${first}`, `${second}`);
+			await cluster.changeMachines('remove', `${first}`, `${second}`);
 			await Promise.all([cluster.kill(first), cluster.kill(second)]);
 		}
 

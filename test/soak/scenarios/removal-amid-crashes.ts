@@ -1,4 +1,3 @@
-import {changeMachines} from '../../../source/demo/harness/machine-changes.ts';
 import type {Scenario} from '../../../source/demo/harness/scenario.ts';
 
 /** Two replicas are removed at different times after the crashes have begun. */
@@ -21,7 +20,7 @@ export const removalAmidCrashes: Scenario = {
 				await cluster.waitForMessages(100);
 				await cluster.isolate(0);
 				await cluster.waitForMessages(100);
-				const removal = changeMachines(cluster, 'remove', '3', '4').then(
+				const removal = cluster.changeMachines('remove', '3', '4').then(
 					() => true,
 					() => false,
 				);

@@ -1,0 +1,66 @@
+import {type ChildProcess, spawn} from 'node:child_process';
+import {once} from 'node:events';
+import {createInterface} from 'node:readline';
+import {cliScript} from '../../supervisor/replica-process.ts';
+import type {ClusterFiles} from './cluster-files.ts';
+
+type ProgramOptions = {
+	readonly environment?: Readonly<Record<string, string>>;
+	/** Gets what it prints on stderr. */
+	readonly onLine?: (line: string) => void;
+};
+
+export type Program = {
+	readonly process: ChildProcess;
+	/** Waits for its end, and throws with its last line unless it has this exit code. */
+	expectExit(code: number): Promise<void>;
+};
+
+/** The processes of a scenario besides the replicas: clients, and the commands that people type. */
+export class Programs {
+	readonly #files: ClusterFiles;
+	readonly #processes: ChildProcess[] = [];
+
+	constructor(files: ClusterFiles) {
+		this.#files = files;
+	}
+
+	/** `paxos-chat ARGS`, for this cluster. */
+	startCommand(args: readonly string[], options?: ProgramOptions): Program {
+		const paths = ['--config', this.#files.configPath, '--data', this.#files.dataDirectory];
+		return this.start(args[0]!, [process.execPath, cliScript, ...args, ...paths], options);
+	}
+
+	/** `name`: for errors. */
+	start(
+		name: string,
+		[file, ...args]: readonly string[],
+		{environment, onLine}: ProgramOptions = {},
+	): Program {
+		const child = spawn(file!, args, {
+			stdio: ['ignore', 'ignore', 'pipe'],
+			env: {...process.env, ...environment},
+		});
+		this.#processes.push(child);
+		const closed = once(child, 'close');
+		let lastLine = '';
+		createInterface(child.stderr).on('line', line => {
+			lastLine = line;
+			onLine?.(line);
+		});
+		return {
+			process: child,
+			async expectExit(expected) {
+				const [code, signal] = await closed;
+				if (code !== expected)
+					throw new Error(
+						`${name} ended by ${signal ?? `exit code ${code}`}, not by exit code ${expected}: ${lastLine}`,
+					);
+			},
+		};
+	}
+
+	killAll(): void {
+		for (const child of this.#processes) child.kill('SIGKILL');
+	}
+}
