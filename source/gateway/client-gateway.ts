@@ -58,7 +58,6 @@ import {PresenceExchange, type PresenceHandlers} from './presence-exchange.ts';
 import {ReadMarkExchange, type ReadMarkHandlers} from './read-mark-exchange.ts';
 import {RoomPublisher} from './room-publisher.ts';
 import {hasLogGrown, hasServiceStateChanged} from './service-state.ts';
-import {SessionAttachment} from './session-attachment.ts';
 import {SessionRouter} from './session-routing.ts';
 import {SharedTime} from './shared-time.ts';
 import {SubscriberGroups} from './subscriber-groups.ts';
@@ -116,13 +115,12 @@ export class ClientGateway {
 	readonly #connections = new Map<EngineConnection, ClientConnection>();
 	/** All open connections, including those that have not joined a namespace. */
 	readonly #engineConnections = new Set<EngineConnection>();
-	readonly #sessionRouter = new SessionRouter();
+	readonly #sessionRouter: SessionRouter;
 	readonly #subscriptions: SubscriberGroups;
 	readonly #logReader: LogReader;
 	readonly presence: PresenceExchange;
 	readonly readMarks: ReadMarkExchange;
 	readonly #rooms: RoomPublisher;
-	readonly #attachment: SessionAttachment;
 	/** The accepted events: allowed roles, decoder and handler of each. */
 	readonly #eventHandlers = new Map<unknown, EventHandler>(
 		Object.entries({
@@ -132,10 +130,10 @@ export class ClientGateway {
 				(connection, hello) => this.#onHello(connection, hello),
 			),
 			attachSessions: createEventHandler(['client'], decodeAttachSessions, (connection, sessions) =>
-				this.#attachment.attach(connection, sessions),
+				this.#sessionRouter.attach(connection, sessions),
 			),
 			detachSessions: createEventHandler(['client'], decodeDetachSessions, (connection, indexes) =>
-				this.#attachment.detach(connection, indexes),
+				this.#sessionRouter.detach(connection, indexes),
 			),
 			submit: createEventHandler(
 				['client'],
@@ -204,11 +202,7 @@ export class ClientGateway {
 		});
 		this.readMarks = new ReadMarkExchange(options.handlers);
 		this.#rooms = new RoomPublisher(this.#server, this.#handlers.chat);
-		this.#attachment = new SessionAttachment({
-			limits: this.#limits,
-			admission: this.#admission,
-			sessionRouter: this.#sessionRouter,
-		});
+		this.#sessionRouter = new SessionRouter(this.#limits, this.#admission);
 		this.#restrictEngine(options.httpServer);
 		this.#server.on('connection', socket => this.#onConnection(socket));
 		this.#sweepTimer = setInterval(() => this.#sweep(), this.#limits.sweepIntervalMs).unref();
@@ -321,7 +315,7 @@ export class ClientGateway {
 		this.#connections.delete(socket.conn);
 		this.#subscriptions.unsubscribe(connection);
 		this.presence.loseClient(connection);
-		this.#sessionRouter.detachAll(connection);
+		this.#sessionRouter.detach(connection);
 		if (role === 'client') this.#clients--;
 		// A client that left its namespace may not join again on the same connection.
 		socket.conn.close();
@@ -394,8 +388,7 @@ export class ClientGateway {
 			const completed =
 				validateRequest(request, visitor.isTrusted) ?? this.#admission.complete(request, visitor);
 			if (typeof completed === 'string') rejected.push(createRejection(request, 'refused', completed));
-			else if (this.#sessionRouter.trackRequest(connection, request, this.#limits.requestsPerConnection))
-				accepted.push(completed);
+			else if (this.#sessionRouter.trackRequest(connection, request)) accepted.push(completed);
 			else
 				rejected.push(createRejection(request, 'busy', 'too many requests of this connection are pending'));
 		}

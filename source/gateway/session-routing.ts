@@ -1,7 +1,10 @@
 import type {ClientRequest, RequestResult} from '../chat/types.ts';
 import {encodeResult} from '../protocol/client-codec.ts';
-import type {Rejection} from '../protocol/events.ts';
+import type {AttachSessions, Rejection} from '../protocol/events.ts';
+import {clientIdOf} from '../protocol/nonce.ts';
+import type {Admission} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
+import type {GatewayLimits} from './limits.ts';
 
 /** Without the text, as those that were superseded may stay for as long as the connection. */
 type PendingRequest = Pick<ClientRequest, 'session' | 'sequence'>;
@@ -17,30 +20,56 @@ type SessionRoute = {
 const maxPendingRequests = 16;
 
 /**
- * Routes results to the connections of clients. A client may reconnect before this replica notices that the
- * old connection is broken, so results go to the connection that attached the client, or sent a request for
- * it, last.
+ * Knows which sessions each connection uses, and routes results to it. A client may reconnect before this replica
+ * notices that the old connection is broken, so results go to the connection that attached the client, or sent a
+ * request for it, last.
  */
 export class SessionRouter {
 	readonly #routes = new Map<string, SessionRoute>();
+	readonly #limits: GatewayLimits;
+	readonly #admission: Admission;
 
-	/** Attaches a client whose secret the connection has sent. */
-	attach(connection: ClientConnection, client: string): void {
-		const index = connection.attachmentCount++;
-		// Of a secret that is sent again, only the last index counts.
-		connection.clientIds.delete(connection.clientIndexes.get(client) ?? index);
-		connection.clientIds.set(index, client);
-		connection.clientIndexes.set(client, index);
-		this.#setRoute(connection, client);
+	constructor(limits: GatewayLimits, admission: Admission) {
+		this.#limits = limits;
+		this.#admission = admission;
+	}
+
+	/** Attaches the clients whose secrets the connection has sent, or refuses the connection. */
+	attach(connection: ClientConnection, {secrets, person}: AttachSessions): void {
+		const limit = this.#limits.clientsPerConnection;
+		if (connection.clientIds.size + secrets.length > limit) {
+			connection.refuse(`a connection can attach at most ${limit} clients`);
+			return;
+		}
+
+		// A gateway has many people, and room for more.
+		if (person && !connection.isGateway) connection.forgetAbsentPeople();
+		const owner = person ? this.#admission.addPerson(connection, person) : null;
+		if (typeof owner === 'string') {
+			connection.refuse(owner);
+			return;
+		}
+
+		for (const secret of secrets) {
+			const client = clientIdOf(secret);
+			const index = connection.attachmentCount++;
+			// Of a secret that is sent again, only the last index counts.
+			connection.clientIds.delete(connection.clientIndexes.get(client) ?? index);
+			connection.clientIds.set(index, client);
+			connection.clientIndexes.set(client, index);
+			connection.setOwner(client, owner);
+			this.#setRoute(connection, client);
+		}
 	}
 
 	/** Waits for the result of a request of an attached client. False if too many requests are pending. */
-	trackRequest(connection: ClientConnection, request: ClientRequest, limit: number): boolean {
+	trackRequest(connection: ClientConnection, request: ClientRequest): boolean {
 		const {client, session, sequence} = request;
 		const current = this.#routes.get(client);
 		const {pendingRequests} =
 			current?.connection === connection ? current : this.#setRoute(connection, client);
 		if (pendingRequests.some(each => isSameRequest(each, request))) return true;
+		const limit = this.#limits.requestsPerConnection;
 		if (connection.pendingRequestCount >= limit || pendingRequests.length >= maxPendingRequests) return false;
 		pendingRequests.push({session, sequence});
 		connection.pendingRequestCount++;
@@ -65,19 +94,19 @@ export class SessionRouter {
 		}
 	}
 
-	/** The connection does not use this client any more. Results that are on their way are dropped. */
-	detach(connection: ClientConnection, client: string): void {
-		connection.clientIds.delete(connection.clientIndexes.get(client)!);
-		connection.clientIndexes.delete(client);
-		const route = this.#routes.get(client);
-		if (route?.connection !== connection) return;
-		connection.pendingRequestCount -= route.pendingRequests.length;
-		this.#routes.delete(client);
-	}
-
-	/** The same for all of its clients. */
-	detachAll(connection: ClientConnection): void {
-		for (const client of connection.clientIndexes.keys()) this.detach(connection, client);
+	/** The connection does not use these clients any more, by default all. Results that are on their way are dropped. */
+	detach(connection: ClientConnection, clientIndexes: Iterable<number> = connection.clientIds.keys()): void {
+		for (const index of clientIndexes) {
+			const client = connection.clientIds.get(index);
+			if (client === undefined) continue;
+			connection.clientIds.delete(index);
+			connection.clientIndexes.delete(client);
+			connection.setOwner(client, null);
+			const route = this.#routes.get(client);
+			if (route?.connection !== connection) continue;
+			connection.pendingRequestCount -= route.pendingRequests.length;
+			this.#routes.delete(client);
+		}
 	}
 
 	#setRoute(connection: ClientConnection, client: string): SessionRoute {
