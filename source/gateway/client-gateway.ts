@@ -1,6 +1,4 @@
 import type {Server as HttpServer, IncomingMessage} from 'node:http';
-import type {BroadcastOperator} from 'socket.io';
-import {noChange} from '../chat/replica-list.ts';
 import type {ReplicatedState} from '../chat/replicated-state.ts';
 import type {ChatMessage, ClientRequest, Denial, Request, RequestResult} from '../chat/types.ts';
 import type {AccessLog} from '../common/access-log.ts';
@@ -27,11 +25,8 @@ import {
 	type ClusterIdentity,
 	type CommandResult,
 	type HashResponse,
-	type KnownReplicas,
 	paths,
 	type Rejection,
-	type ReplicaEvent,
-	type ServerToClient,
 	type ServiceState,
 	type Status,
 } from '../protocol/events.ts';
@@ -48,16 +43,14 @@ import {
 	closeEngineConnection,
 	type EngineConnection,
 } from './client-connection.ts';
-import {allRoles, createEventHandler, type EventHandler} from './event-handler.ts';
 import {shareOf} from './fair-share.ts';
 import {acceptInTurns, refuseOtherPaths, refuseUpgrade} from './http-server.ts';
 import {defaultGatewayLimits, type GatewayLimits} from './limits.ts';
 import {type LogHandlers, LogReader} from './log-reader.ts';
 import {limitPackets, readInTurns, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
 import {PresenceExchange, type PresenceHandlers} from './presence-exchange.ts';
+import {Publisher} from './publisher.ts';
 import {ReadMarkExchange, type ReadMarkHandlers} from './read-mark-exchange.ts';
-import {RoomPublisher} from './room-publisher.ts';
-import {hasLogGrown, hasServiceStateChanged} from './service-state.ts';
 import {SessionRouter} from './session-routing.ts';
 import {SharedTime} from './shared-time.ts';
 import {SubscriberGroups} from './subscriber-groups.ts';
@@ -75,7 +68,7 @@ export type GatewayHandlers = LogHandlers &
 		/** Part of the replicated state. */
 		readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'redacted' | 'rooms'>;
 		readonly serviceState: () => ServiceState;
-		/** The first status for a new monitor. Later ones are sent with `sendStatus`. */
+		/** The first status for a new monitor. Later ones are sent with `Publisher.sendStatus`. */
 		readonly status: () => Status;
 	};
 
@@ -98,7 +91,24 @@ export type GatewayOptions = {
 	readonly accessLog?: AccessLog;
 };
 
-const maxRecentEvents = 100;
+/** Returns what is wrong with an event; otherwise handles it. */
+type EventHandler = (connection: ClientConnection, payload: unknown) => string | undefined;
+const allRoles: ReadonlyArray<ClientConnection['role']> = ['client', 'monitor', 'administrator'];
+
+/** Handles an event that only these roles may send. What `decode` does not know is malformed. */
+function createEventHandler<Event>(
+	roles: ReadonlyArray<ClientConnection['role']>,
+	decode: (payload: unknown, connection: ClientConnection) => Event | undefined,
+	handle: (connection: ClientConnection, event: Event) => void,
+): EventHandler {
+	return (connection, payload) => {
+		if (!roles.includes(connection.role)) return 'an unexpected event';
+		const event = decode(payload, connection);
+		if (event === undefined) return 'a malformed event';
+		handle(connection, event);
+		return undefined;
+	};
+}
 
 /**
  * The server for clients, monitors and administrators. Everything that it receives is untrusted: events are
@@ -120,7 +130,7 @@ export class ClientGateway {
 	readonly #logReader: LogReader;
 	readonly presence: PresenceExchange;
 	readonly readMarks: ReadMarkExchange;
-	readonly #rooms: RoomPublisher;
+	readonly publisher: Publisher;
 	/** The accepted events: allowed roles, decoder and handler of each. */
 	readonly #eventHandlers = new Map<unknown, EventHandler>(
 		Object.entries({
@@ -162,12 +172,6 @@ export class ClientGateway {
 	);
 	readonly #sweepTimer: NodeJS.Timeout;
 	#clients = 0;
-	#replicas: KnownReplicas = noChange;
-	/** Sent to new monitors. */
-	#recentEvents: readonly ReplicaEvent[] = [];
-	/** The last state that was sent, and the latest one. */
-	#lastSentServiceState: ServiceState | undefined;
-	#serviceState: ServiceState | undefined;
 	#isClosed = false;
 
 	constructor(options: GatewayOptions) {
@@ -201,7 +205,7 @@ export class ClientGateway {
 			subscribers: () => this.#subscriptions.connections,
 		});
 		this.readMarks = new ReadMarkExchange(options.handlers);
-		this.#rooms = new RoomPublisher(this.#server, this.#handlers.chat);
+		this.publisher = new Publisher({...this.#handlers, server: this.#server, connections: this.#connections});
 		this.#sessionRouter = new SessionRouter(this.#limits, this.#admission);
 		this.#restrictEngine(options.httpServer);
 		this.#server.on('connection', socket => this.#onConnection(socket));
@@ -213,10 +217,6 @@ export class ClientGateway {
 		return this.#clients;
 	}
 
-	get hasMonitors(): boolean {
-		return this.#server.sockets.adapter.rooms.has('monitors');
-	}
-
 	/** Sends each connection the results of its clients in one event. */
 	sendResults(results: ReadonlyArray<RequestResult | Rejection>): void {
 		this.#sessionRouter.sendResults(results);
@@ -225,32 +225,6 @@ export class ClientGateway {
 	/** Publishes newly applied messages, in order. They must be in the log on disk. */
 	publishMessages(messages: readonly ChatMessage[]): void {
 		if (!this.#isClosed) this.#subscriptions.publish(messages);
-	}
-
-	/** Tells everybody who is connected, and everybody who comes later, where the replicas are. */
-	sendReplicas(replicas: KnownReplicas): void {
-		this.#replicas = replicas;
-		if (!this.#isClosed) this.#server.to(['clients', 'monitors']).emit('replicas', replicas);
-	}
-
-	/** Informs clients at once if the state changed, and monitors at the next sweep if only the log grew. */
-	setServiceState(state: ServiceState): void {
-		this.#serviceState = state;
-		this.#rooms.sendRedactions();
-		if (hasServiceStateChanged(this.#lastSentServiceState, state))
-			this.#sendServiceState(state, ['clients', 'monitors']);
-	}
-
-	/** To monitors. Slow ones are skipped, because the next status replaces this one. */
-	sendStatus(status: Status): void {
-		this.#responsiveMonitors().emit('status', status);
-	}
-
-	/** To monitors, except slow ones. */
-	sendEvents(events: readonly ReplicaEvent[]): void {
-		if (events.length === 0) return;
-		this.#recentEvents = [...this.#recentEvents, ...events].slice(-maxRecentEvents);
-		this.#responsiveMonitors().emit('events', events);
 	}
 
 	/** Closes all connections and refuses new ones. */
@@ -345,19 +319,10 @@ export class ClientGateway {
 		connection.visitor = visitor;
 		this.#sharePlace(connection);
 		if (role === 'client') this.#clients++;
-		if (role !== 'administrator') void socket.join(role === 'client' ? 'clients' : 'monitors');
-
 		const serviceState = this.#handlers.serviceState();
 		socket.emit('welcome', {id, proof, serviceState, hasFaultInjection, canRead: true});
-		if (this.#replicas.slot > 0) socket.emit('replicas', this.#replicas);
-		if (role === 'client') {
-			this.#rooms.send(connection);
-			this.readMarks.send(connection);
-		}
-
-		if (role !== 'monitor') return;
-		socket.emit('status', this.#handlers.status());
-		if (this.#recentEvents.length > 0) socket.emit('events', this.#recentEvents);
+		this.publisher.greet(connection);
+		if (role === 'client') this.readMarks.send(connection);
 	}
 
 	/**
@@ -468,24 +433,6 @@ export class ClientGateway {
 		this.#subscriptions.retry();
 		this.presence.publish();
 		this.readMarks.publish(this.#connections.values());
-		this.#rooms.sendChanges(this.#clients);
-		if (this.#serviceState && hasLogGrown(this.#lastSentServiceState, this.#serviceState))
-			this.#sendServiceState(this.#serviceState, ['monitors']);
-	}
-
-	#sendServiceState(state: ServiceState, rooms: string[]): void {
-		this.#lastSentServiceState = state;
-		if (!this.#isClosed) this.#server.to(rooms).emit('serviceState', state);
-	}
-
-	/**
-	 * The monitors that keep up. (The `volatile` flag of socket.io would drop all but the first packet of a
-	 * turn, and so the events that are sent with a status.)
-	 */
-	#responsiveMonitors(): BroadcastOperator<ServerToClient, unknown> {
-		const slow: string[] = [];
-		for (const {isSlow, role, socket} of this.#connections.values())
-			if (role === 'monitor' && isSlow) slow.push(socket.id);
-		return this.#server.to('monitors').except(slow);
+		this.publisher.sendChanges(this.#clients);
 	}
 }

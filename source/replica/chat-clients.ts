@@ -54,9 +54,9 @@ export class ChatClients implements ReplicaPart {
 			voterChanges: membership.voterChanges,
 			networkFaults: run.faults,
 			clients: () => this.#gateway.clients,
-			hasMonitors: () => this.#gateway.hasMonitors,
-			sendEvents: events => this.#gateway.sendEvents(events),
-			sendStatus: status => this.#gateway.sendStatus(status),
+			hasMonitors: () => this.#gateway.publisher.hasMonitors,
+			sendEvents: events => this.#gateway.publisher.sendEvents(events),
+			sendStatus: status => this.#gateway.publisher.sendStatus(status),
 		});
 		this.accessLog = new AccessLog(log, network =>
 			this.#status.report([{type: 'connectionRefused', view: run.replica.view, network}]),
@@ -75,7 +75,7 @@ export class ChatClients implements ReplicaPart {
 		);
 		this.#intake = this.#createIntake();
 		this.#gateway = this.#createGateway();
-		if (cluster.listed) this.#gateway.sendReplicas(foundedWith(cluster));
+		if (cluster.listed) this.#gateway.publisher.sendReplicas(foundedWith(cluster));
 		this.#subscribe();
 	}
 
@@ -101,7 +101,7 @@ export class ChatClients implements ReplicaPart {
 
 	onDue(): void {
 		this.#intake.submitSoon();
-		this.#gateway.setServiceState(this.#status.serviceState());
+		this.#gateway.publisher.setServiceState(this.#status.serviceState());
 		this.#status.onTick();
 	}
 
@@ -127,7 +127,7 @@ export class ChatClients implements ReplicaPart {
 		});
 		events.on('rejected', requests => this.#intake.reject(requests, `the queue of r${id} is full`));
 		events.on('report', reported => this.#status.report(reported));
-		events.on('replicas', replicas => this.#gateway.sendReplicas(replicas));
+		events.on('replicas', replicas => this.#gateway.publisher.sendReplicas(replicas));
 	}
 
 	#createIntake(): RequestIntake {

@@ -127,7 +127,7 @@ describe('ClientGateway: handshake', () => {
 		client.socket.emit('hello', {role: 'replica', version: protocolVersion});
 		await client.waitForServer();
 		expect(client.unreadCount('welcome')).toBe(0);
-		gateway.sendStatus({} as Status);
+		gateway.publisher.sendStatus({} as Status);
 		await client.waitForServer();
 		expect(client.unreadCount('status')).toBe(0);
 		client.socket.emit('hello', {role: 'replica', version: protocolVersion});
@@ -632,7 +632,7 @@ describe('ClientGateway: protocol errors', () => {
 		members = new Members({...noMembers, members: [[person, 0, 'team']], gateways: [person]});
 		// The second one is sent with the next sweep.
 		for (const position of [1, 2]) {
-			gateway.setServiceState({...healthyState, position});
+			gateway.publisher.setServiceState({...healthyState, position});
 			await monitor.next('serviceState');
 		}
 
@@ -730,11 +730,12 @@ describe('ClientGateway: broadcasts', () => {
 		const client = await connectClient(port);
 		const monitor = await connectMonitor(port);
 		const nextStates = () => Promise.all([client, monitor].map(each => each.next('serviceState')));
-		gateway.setServiceState(healthyState);
+		gateway.publisher.setServiceState(healthyState);
 		expect(await nextStates()).toEqual([healthyState, healthyState]);
-		for (let position = 1; position < 100; position++) gateway.setServiceState({...healthyState, position});
+		for (let position = 1; position < 100; position++)
+			gateway.publisher.setServiceState({...healthyState, position});
 		const noQuorum = {...healthyState, position: 100, hasQuorum: false};
-		gateway.setServiceState(noQuorum);
+		gateway.publisher.setServiceState(noQuorum);
 		expect(await nextStates()).toEqual([noQuorum, noQuorum]);
 		await Promise.all([client.waitForServer(), monitor.waitForServer()]);
 		expect(client.unreadCount('serviceState') + monitor.unreadCount('serviceState')).toBe(0);
@@ -742,8 +743,8 @@ describe('ClientGateway: broadcasts', () => {
 		const swept = await startGateway();
 		const other = await connectClient(swept.port);
 		const otherMonitor = await connectMonitor(swept.port);
-		swept.gateway.setServiceState(healthyState);
-		swept.gateway.setServiceState({...healthyState, position: 5});
+		swept.gateway.publisher.setServiceState(healthyState);
+		swept.gateway.publisher.setServiceState({...healthyState, position: 5});
 		expect(await otherMonitor.next('serviceState')).toEqual(healthyState);
 		expect(await otherMonitor.next('serviceState')).toEqual({...healthyState, position: 5});
 		await other.waitForServer();
@@ -764,10 +765,10 @@ describe('ClientGateway: broadcasts', () => {
 			replica: 1,
 			at: 1,
 		} as const;
-		gateway.sendStatus({id: 1} as Status);
-		gateway.sendEvents([event]);
-		gateway.sendEvents([]);
-		gateway.sendEvents([event, event]);
+		gateway.publisher.sendStatus({id: 1} as Status);
+		gateway.publisher.sendEvents([event]);
+		gateway.publisher.sendEvents([]);
+		gateway.publisher.sendEvents([event, event]);
 		expect(await monitor.next('status')).toEqual({id: 1});
 		expect(await monitor.next('events')).toEqual([event]);
 		expect(await monitor.next('events')).toEqual([event, event]);
@@ -781,11 +782,11 @@ describe('ClientGateway: broadcasts', () => {
 		});
 		const event = (at: number) =>
 			({type: 'viewEntered', view: at, reason: {type: 'voters', voters: [0, 1, 2]}, replica: 0, at}) as const;
-		for (let at = 1; at <= 130; at++) gateway.sendEvents([event(at)]);
+		for (let at = 1; at <= 130; at++) gateway.publisher.sendEvents([event(at)]);
 		const late = await connectMonitor(port);
 		expect(await late.next('status')).toEqual({id: 0, appliedSlot: 7});
 		expect(await late.next('events')).toEqual(Array.from({length: 100}, (_, index) => event(31 + index)));
-		gateway.sendEvents([event(131)]);
+		gateway.publisher.sendEvents([event(131)]);
 		expect(await late.next('events')).toEqual([event(131)]);
 	});
 
@@ -872,7 +873,7 @@ describe('ClientGateway: connections that do not read', () => {
 		const monitor = await connectMonitor(port);
 		const hash = 'f'.repeat(100_000);
 		const show = async (now: number) => {
-			gateway.sendStatus({now, hash} as Status);
+			gateway.publisher.sendStatus({now, hash} as Status);
 			expect((await monitor.next('status')).now).toBe(now);
 		};
 
@@ -898,8 +899,8 @@ describe('ClientGateway: close', () => {
 		await connected[0]!.next('messages');
 		const closing = gateway.close();
 		gateway.publishMessages(log.write(1));
-		gateway.setServiceState({...healthyState, view: 3});
-		gateway.sendStatus({} as Status);
+		gateway.publisher.setServiceState({...healthyState, view: 3});
+		gateway.publisher.sendStatus({} as Status);
 		await closing;
 		await Promise.all([...connected.map(each => each.closed), isClosed]);
 		expect(connected[0]!.unreadCount('messages') + connected[0]!.unreadCount('serviceState')).toBe(0);

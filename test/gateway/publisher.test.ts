@@ -1,7 +1,8 @@
 import {expect, test} from '@jest/globals';
 import {type Room, Rooms} from '../../source/chat/rooms.ts';
 import type {ClientServer} from '../../source/gateway/client-connection.ts';
-import {RoomPublisher} from '../../source/gateway/room-publisher.ts';
+import {Publisher} from '../../source/gateway/publisher.ts';
+import {statusOf} from '../client/fake-replica.ts';
 
 test('many clients receive a long list of rooms seldom, and in the end the latest one', () => {
 	const sent: Array<readonly Room[]> = [];
@@ -10,10 +11,12 @@ test('many clients receive a long list of rooms seldom, and in the end the lates
 		return {name: `#r${index}`, topic: 'x'.repeat(400), topicBy: 'eve', topicAt: 1};
 	});
 	const rooms = new Rooms(list);
-	const publisher = new RoomPublisher(server as unknown as ClientServer, () => ({
-		rooms,
-		redacted: new Map(),
-	}));
+	const publisher = new Publisher({
+		server: server as unknown as ClientServer,
+		connections: new Map(),
+		chat: () => ({rooms, redacted: new Map()}),
+		status: () => statusOf(0),
+	});
 	const message = {position: 1, slot: 1, client: 'c', sequence: 1, nick: 'eve', at: 1};
 	for (let second = 0; second < 60; second++) {
 		rooms.apply({...message, text: `topic ${second}`, target: {room: '#r0', isTopic: true}});
