@@ -25,14 +25,15 @@ import {
 	type ClusterIdentity,
 	type CommandResult,
 	type HashResponse,
+	type PeopleReadMarks,
 	paths,
 	type Rejection,
 	type ServiceState,
 	type Status,
 } from '../protocol/events.ts';
 import {newNonce} from '../protocol/nonce.ts';
-import {decodePresence} from '../protocol/presence-codec.ts';
-import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
+import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
+import {decodePeopleReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadRequest} from '../protocol/reading-codec.ts';
 import {createSocketServer} from '../protocol/socket-server.ts';
 import {Admission, mayBringMany} from './admission.ts';
@@ -48,29 +49,30 @@ import {acceptInTurns, refuseOtherPaths, refuseUpgrade} from './http-server.ts';
 import {defaultGatewayLimits, type GatewayLimits} from './limits.ts';
 import {type LogHandlers, LogReader} from './log-reader.ts';
 import {limitPackets, readInTurns, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
-import {PresenceExchange, type PresenceHandlers} from './presence-exchange.ts';
+import {PresenceExchange} from './presence-exchange.ts';
 import {Publisher} from './publisher.ts';
-import {ReadMarkExchange, type ReadMarkHandlers} from './read-mark-exchange.ts';
+import {ReadMarkExchange} from './read-mark-exchange.ts';
 import {SessionRouter} from './session-routing.ts';
 import {SharedTime} from './shared-time.ts';
 import {SubscriberGroups} from './subscriber-groups.ts';
 
 /** The replica behind the gateway. A handler that throws because of what a client sent has a bug. */
-export type GatewayHandlers = LogHandlers &
-	PresenceHandlers &
-	ReadMarkHandlers & {
-		/** Valid requests of authenticated clients. */
-		readonly submit: (requests: readonly Request[], connection: ClientConnection) => void;
-		readonly hash: (slot: Slot) => HashResponse;
-		readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
-		/** See AdmissionOptions. */
-		readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
-		/** Part of the replicated state. */
-		readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'redacted' | 'rooms'>;
-		readonly serviceState: () => ServiceState;
-		/** The first status for a new monitor. Later ones are sent with `Publisher.sendStatus`. */
-		readonly status: () => Status;
-	};
+export type GatewayHandlers = LogHandlers & {
+	/** Valid requests of authenticated clients. */
+	readonly submit: (requests: readonly Request[], connection: ClientConnection) => void;
+	readonly hash: (slot: Slot) => HashResponse;
+	readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
+	/** See AdmissionOptions. */
+	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
+	/** Part of the replicated state. */
+	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'redacted' | 'rooms'>;
+	readonly serviceState: () => ServiceState;
+	/** The first status for a new monitor. Later ones are sent with `Publisher.sendStatus`. */
+	readonly status: () => Status;
+	/** To all peers, which pass it to their `peerEvents`. */
+	readonly sendToPeers: (event: string, data: unknown) => void;
+	readonly saveReadMarks: (marks: PeopleReadMarks) => Promise<void>;
+};
 
 export type GatewayOptions = {
 	readonly id: ReplicaId;
@@ -128,7 +130,7 @@ export class ClientGateway {
 	readonly #sessionRouter: SessionRouter;
 	readonly #subscriptions: SubscriberGroups;
 	readonly #logReader: LogReader;
-	readonly presence: PresenceExchange;
+	readonly #presence: PresenceExchange;
 	readonly readMarks: ReadMarkExchange;
 	readonly publisher: Publisher;
 	/** The accepted events: allowed roles, decoder and handler of each. */
@@ -157,7 +159,7 @@ export class ClientGateway {
 				void this.#logReader.answer(connection, request);
 			}),
 			presence: createEventHandler(['client'], decodePresence, (connection, people) =>
-				this.presence.setClient(connection, people),
+				this.#presence.setClient(connection, people),
 			),
 			readMarks: createEventHandler(['client'], decodeReadMarks, ({visitor}, marks) =>
 				this.readMarks.add([[visitor!.person, marks]]),
@@ -170,6 +172,22 @@ export class ClientGateway {
 			}),
 		}),
 	);
+	/** What the replicas of a chat tell each other besides the protocol: who is there, and what people have read. See `OtherEvents`. */
+	readonly peerEvents = {
+		greeting: () =>
+			[
+				['people', this.#presence.own],
+				['readMarks', this.readMarks.all],
+			] as const,
+		receive: (peer: ReplicaId, event: unknown, data: unknown): boolean => {
+			const people = event === 'people' ? decodePeerPeople(data) : undefined;
+			const readMarks = event === 'readMarks' ? decodePeopleReadMarks(data) : undefined;
+			if (people) this.#presence.setPeer(peer, people);
+			if (readMarks) this.readMarks.add(readMarks);
+			return Boolean(people ?? readMarks);
+		},
+		onGone: (peer: ReplicaId): void => this.#presence.setPeer(peer, null),
+	};
 	readonly #sweepTimer: NodeJS.Timeout;
 	#clients = 0;
 	#isClosed = false;
@@ -197,7 +215,7 @@ export class ClientGateway {
 			limits: this.#limits,
 		});
 		this.#logReader = new LogReader({...this.#handlers, time: this.#time, limits: this.#limits});
-		this.presence = new PresenceExchange({
+		this.#presence = new PresenceExchange({
 			...options.handlers,
 			server: this.#server,
 			time: this.#time,
@@ -288,7 +306,7 @@ export class ClientGateway {
 		const {role, socket} = connection;
 		this.#connections.delete(socket.conn);
 		this.#subscriptions.unsubscribe(connection);
-		this.presence.loseClient(connection);
+		this.#presence.loseClient(connection);
 		this.#sessionRouter.detach(connection);
 		if (role === 'client') this.#clients--;
 		// A client that left its namespace may not join again on the same connection.
@@ -431,7 +449,7 @@ export class ClientGateway {
 		}
 
 		this.#subscriptions.retry();
-		this.presence.publish();
+		this.#presence.publish();
 		this.readMarks.publish(this.#connections.values());
 		this.publisher.sendChanges(this.#clients);
 	}

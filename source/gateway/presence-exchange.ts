@@ -7,12 +7,8 @@ import {type GatewayLimits, maxListCharactersPerMs} from './limits.ts';
 import {charactersOf, PresenceTable} from './presence-table.ts';
 import type {SharedTime} from './shared-time.ts';
 
-export type PresenceHandlers = {
-	/** The people of this replica have changed. */
-	readonly sendPeople: (people: PeerPeople) => void;
-};
-
-type PresenceExchangeOptions = PresenceHandlers & {
+type PresenceExchangeOptions = {
+	readonly sendToPeers: (event: 'people', people: PeerPeople) => void;
 	/** Knows whose a name is. */
 	readonly chat: () => {readonly members: Members};
 	readonly server: ClientServer;
@@ -29,6 +25,8 @@ const maxPeopleOfOthers = 20;
 export class PresenceExchange {
 	readonly #options: PresenceExchangeOptions;
 	readonly #table: PresenceTable;
+	/** The people of this replica, as its peers know them. */
+	own: PeerPeople = {connected: [], lost: []};
 	/** In JSON, to find out whether they have changed. */
 	#ownText = '';
 	#allText = '';
@@ -64,7 +62,8 @@ export class PresenceExchange {
 		const now = performance.now();
 		const {all, own} = this.#table.lists(now);
 		const ownText = JSON.stringify(own);
-		if (ownText !== this.#ownText) this.#options.sendPeople(own);
+		if (ownText !== this.#ownText) this.#options.sendToPeers('people', own);
+		this.own = own;
 		this.#ownText = ownText;
 		const allText = JSON.stringify(all);
 		if (allText !== this.#allText) this.#all = all;

@@ -6,12 +6,13 @@ import type {ClientConnection} from './client-connection.ts';
 
 const publishIntervalMs = 3000;
 
-export type ReadMarkHandlers = {
-	/** These have changed, which is to be sent to the peers and stored. Not called again before the promise resolves. */
-	readonly onReadMarks: (marks: PeopleReadMarks) => void | Promise<void>;
+type ReadMarkExchangeOptions = {
+	/** Those that have changed. */
+	readonly sendToPeers: (event: 'readMarks', marks: PeopleReadMarks) => void;
+	/** All of them. Not called again before the promise resolves. */
+	readonly saveReadMarks: (marks: PeopleReadMarks) => Promise<void>;
+	readonly chat: () => {readonly members: Members};
 };
-
-type ReadMarkExchangeOptions = ReadMarkHandlers & {readonly chat: () => {readonly members: Members}};
 
 /**
  * Knows what people have read, on all their devices. Marks only grow, so it does not matter in which order and how often
@@ -53,10 +54,9 @@ export class ReadMarkExchange {
 		this.#publishedAt = now;
 		const marks = this.all.filter(([person]) => this.#changed.has(person));
 		this.#changed.clear();
-		const stored = this.#options.onReadMarks(marks);
-		if (!stored) return;
+		this.#options.sendToPeers('readMarks', marks);
 		this.#isPublishing = true;
-		void stored.finally(() => {
+		void this.#options.saveReadMarks(this.all).finally(() => {
 			this.#isPublishing = false;
 		});
 	}

@@ -6,7 +6,6 @@ import type {Heartbeat, ReplicaId} from '../consensus/index.ts';
 import {ClientGateway} from '../gateway/client-gateway.ts';
 import type {ConnectionLimits} from '../gateway/connection-limits.ts';
 import {createReplicaHttpServer} from '../gateway/http-server.ts';
-import {PeerEvents} from '../gateway/peer-events.ts';
 import {clientLimitReasons} from '../protocol/event-text.ts';
 import type {AdminRequest, ClusterIdentity, CommandResult} from '../protocol/events.ts';
 import type {ServerCertificate} from '../storage/certificate.ts';
@@ -37,7 +36,7 @@ export class ChatClients implements ReplicaPart {
 	readonly httpServer: HttpServer;
 	readonly places: SharedPlaces;
 	readonly accessLog: AccessLog;
-	readonly peerEvents: PeerEvents;
+	readonly peerEvents: ClientGateway['peerEvents'];
 	readonly #options: ChatClientsOptions;
 	readonly #status: StatusReporter;
 	readonly #intake: RequestIntake;
@@ -69,12 +68,9 @@ export class ChatClients implements ReplicaPart {
 		);
 		this.httpServer = httpServer;
 		this.places = places;
-		this.peerEvents = new PeerEvents(
-			() => this.#gateway,
-			(...event) => run.peers.sendEvent(...event),
-		);
 		this.#intake = this.#createIntake();
 		this.#gateway = this.#createGateway();
+		this.peerEvents = this.#gateway.peerEvents;
 		if (cluster.listed) this.#gateway.publisher.sendReplicas(foundedWith(cluster));
 		this.#subscribe();
 	}
@@ -173,11 +169,8 @@ export class ChatClients implements ReplicaPart {
 				hash: slot => this.#status.hashAt(slot),
 				executeCommand: command => this.#execute(command),
 				readDenial: (person, invitation) => state.members.readDenial(person, invitation, clock.now()),
-				sendPeople: people => this.peerEvents.sendPeople(people),
-				onReadMarks: marks => {
-					this.peerEvents.sendReadMarks(marks);
-					return saveReadMarks(directory.readMarks, this.#gateway.readMarks.all);
-				},
+				sendToPeers: (event, data) => run.peers.sendEvent(event, data),
+				saveReadMarks: marks => saveReadMarks(directory.readMarks, marks),
 				chat: () => state,
 				serviceState: () => this.#status.serviceState(),
 				status: () => this.#status.status(),

@@ -203,14 +203,19 @@ describe('PresenceExchange', () => {
 
 	test('tells the subscribers and the peers who is present', async () => {
 		const sent: PeerPeople[] = [];
-		fixture = await startGateway({handlers: {sendPeople: people => sent.push(people)}});
+		fixture = await startGateway({
+			handlers: {sendToPeers: (_event, people) => sent.push(people as PeerPeople)},
+		});
 		const [reader, silent] = [await connect(), await connect()];
 		reader.socket.emit('subscribe', {after: 0});
 		expect((await reader.next('people')).people).toEqual([]);
 		silent.socket.emit('presence', [here('alice')]);
 		expect(await reader.next('people')).toEqual({people: [here('alice')], isComplete: false});
 		expect(sent.at(-1)).toEqual({connected: [here('alice')], lost: []});
-		fixture.gateway.presence.setPeer(0, {connected: [here('bob')], lost: []});
+		const {peerEvents} = fixture.gateway;
+		expect(peerEvents.greeting()).toContainEqual(['people', sent.at(-1)]);
+		expect(peerEvents.receive(0, 'people', {connected: 'bob'})).toBe(false);
+		expect(peerEvents.receive(0, 'people', {connected: [here('bob')], lost: []})).toBe(true);
 		expect(nicksOf((await reader.next('people')).people)).toBe('alice bob');
 		// Nothing is sent without a change, and nothing to those who do not follow the chat.
 		for (let round = 0; round < 5; round++) await silent.waitForServer();

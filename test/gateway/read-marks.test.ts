@@ -1,3 +1,4 @@
+import {setImmediate} from 'node:timers/promises';
 import {expect, test} from '@jest/globals';
 import {ReplicatedState} from '../../source/chat/replicated-state.ts';
 import {newCredentials} from '../../source/client/credentials.ts';
@@ -11,7 +12,8 @@ const createExchange = (chat = new ReplicatedState({sessions: 1})) => {
 	const sent: PeopleReadMarks[] = [];
 	const exchange = new ReadMarkExchange({
 		chat: () => chat,
-		onReadMarks: marks => void sent.push(marks),
+		sendToPeers: (_event, marks) => sent.push(marks),
+		saveReadMarks: async () => {},
 	});
 	return {exchange, sent};
 };
@@ -20,11 +22,12 @@ const createExchange = (chat = new ReplicatedState({sessions: 1})) => {
 const marksOf = (text: string): ReadMarks =>
 	Array.from(text.matchAll(/(\S+) (\d+)/g), ([, room, position]) => [room!, Number(position)] as const);
 
-test('read marks only grow, and the peers are told what is new', () => {
+test('read marks only grow, and the peers are told what is new', async () => {
 	const {exchange, sent} = createExchange();
 	exchange.add([['ann', marksOf('#main 5 #ops 3')]]);
 	exchange.add([['ann', marksOf('#main 4 @bob 8')]]);
 	exchange.publish([], 0);
+	await setImmediate();
 	expect(sent).toEqual([[['ann', marksOf('@bob 8 #main 5 #ops 3')]]]);
 	// In another order, and by way of another replica.
 	const other = createExchange();
@@ -49,7 +52,8 @@ test('marks are not stored again before the last ones are on disk', async () => 
 	const sent: PeopleReadMarks[] = [];
 	const exchange = new ReadMarkExchange({
 		chat: () => new ReplicatedState({sessions: 1}),
-		onReadMarks(marks) {
+		sendToPeers() {},
+		saveReadMarks(marks) {
 			sent.push(marks);
 			return stored.promise;
 		},
@@ -83,7 +87,7 @@ test('the conversations with the latest messages stay, and strangers displace no
 	expect([people.has('eve500'), people.has('eve700'), people.has('eve1500')]).toEqual([false, true, true]);
 });
 
-test('replicas that know more people than they keep do not go on telling each other', () => {
+test('replicas that know more people than they keep do not go on telling each other', async () => {
 	const [one, other] = [createExchange(), createExchange()];
 	for (let position = 1; position <= maxReaders; position++) {
 		one.exchange.add([[`ann${position}`, [['#main', position]]]]);
@@ -92,6 +96,7 @@ test('replicas that know more people than they keep do not go on telling each ot
 
 	for (let round = 1; round <= 5; round++) {
 		for (const {exchange} of [one, other]) exchange.publish([], round * 10_000);
+		await setImmediate();
 		for (const marks of one.sent.splice(0)) other.exchange.add(marks);
 		for (const marks of other.sent.splice(0)) one.exchange.add(marks);
 	}
@@ -105,7 +110,11 @@ test('replicas that know more people than they keep do not go on telling each ot
 test('a person may tell the replica what was read as often as the connection lasts', async () => {
 	const sent: PeopleReadMarks[] = [];
 	const fixture: GatewayFixture = await startGateway({
-		handlers: {onReadMarks: marks => void sent.push(marks)},
+		handlers: {
+			sendToPeers(event, marks) {
+				if (event === 'readMarks') sent.push(marks as PeopleReadMarks);
+			},
+		},
 	});
 	const credentials = newCredentials();
 	const connect = (who = credentials) => new TestClient(fixture.port).hello('client', who);
@@ -120,4 +129,12 @@ test('a person may tell the replica what was read as often as the connection las
 	expect(stranger.unreadCount('readMarks')).toBe(0);
 	expect(sent[0]!.map(([person]) => person)).toEqual([personIdOf(credentials.identity.publicKey)]);
 	expect(fixture.requests).toEqual([]);
+});
+
+test('a peer that connects is told all read marks', async () => {
+	const {peerEvents} = (await startGateway()).gateway;
+	const marks = [['0a'.repeat(16), marksOf('#main 5')]];
+	expect(peerEvents.receive(0, 'readMarks', [['ann']])).toBe(false);
+	expect(peerEvents.receive(0, 'readMarks', marks)).toBe(true);
+	expect(peerEvents.greeting()).toContainEqual(['readMarks', marks]);
 });

@@ -5,9 +5,9 @@ import {firstLogVersion} from '../../source/chat/log-version.ts';
 import {defaults, type ReplicaAddress} from '../../source/cluster.ts';
 import {AccessLog} from '../../source/common/access-log.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {PeerEvents} from '../../source/gateway/peer-events.ts';
+import type {OtherEvents} from '../../source/peers/peer-connection.ts';
 import {SocketTransport} from '../../source/peers/socket-transport.ts';
-import type {ClusterIdentity, PeerPeople, PeopleReadMarks} from '../../source/protocol/events.ts';
+import type {ClusterIdentity} from '../../source/protocol/events.ts';
 import type {Message, StorageClaim} from '../../source/protocol/messages.ts';
 import {chatPackets} from '../../source/protocol/peer-codec.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
@@ -35,10 +35,8 @@ export class TestPeer {
 	/** The lengths of journals, by storage id. */
 	readonly durableRecords = new Map<string, number>();
 	readonly freeReservesByReplica = new Map<ReplicaId, number>();
-	readonly people = new Map<ReplicaId, PeerPeople | null>();
-	/** What it knows when a peer connects, and what it has received. */
-	ownReadMarks: PeopleReadMarks = [];
-	readonly readMarks: Array<PeopleReadMarks[number]> = [];
+	/** The last other event of each peer; null if it is gone. */
+	readonly notes = new Map<ReplicaId, unknown>();
 	logVersion = firstLogVersion;
 	/** Free space on its own disk. */
 	freeReserves = 2;
@@ -67,13 +65,11 @@ export class TestPeer {
 		return closeAfterTest(new TestPeer(id, http));
 	}
 
-	readonly events = new PeerEvents(
-		() => ({
-			presence: {setPeer: (peer, people) => this.people.set(peer, people)},
-			readMarks: {all: this.ownReadMarks, add: marks => this.readMarks.push(...marks)},
-		}),
-		(event, data) => this.transport.sendEvent(event, data),
-	);
+	readonly events: OtherEvents = {
+		greeting: () => [['note', 'hello']],
+		receive: (peer, event, data) => event === 'note' && Boolean(this.notes.set(peer, data)),
+		onGone: peer => this.notes.set(peer, null),
+	};
 
 	get transport(): SocketTransport<Message> {
 		if (this.#transport === undefined) throw new Error('not open');

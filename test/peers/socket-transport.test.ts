@@ -137,25 +137,17 @@ describe('SocketTransport: connections', () => {
 		expect(zero.received).toEqual([{from: 2, message: vote(3)}]);
 	});
 
-	test('tells peers about its disk, its people and read marks: changes at once, and all when one connects', async () => {
+	test('sends its disk report and other events at once, and to each peer that connects', async () => {
 		const [zero, one] = await connectPeers(2);
-		const people = {connected: [{nick: 'alice', rooms: ['#main'], away: null}], lost: []};
-		const marks: PeopleReadMarks = [['0a'.repeat(16), [['#main', 5]]]];
-		const untilTold = (peer: TestPeer) =>
-			until(
-				() =>
-					JSON.stringify([peer.freeReservesByReplica.get(0), peer.people.get(0), peer.readMarks]) ===
-					JSON.stringify([1, people, marks]),
-			);
+		await until(() => one.notes.get(0) === 'hello', 'the greeting');
 		zero.freeReserves = 1;
 		zero.transport.sendReport();
-		zero.events.sendPeople(people);
-		zero.events.sendReadMarks(marks);
-		await untilTold(one);
+		zero.transport.sendEvent('note', 'news');
+		await until(() => one.freeReservesByReplica.get(0) === 1 && one.notes.get(0) === 'news', 'the changes');
 		await one.close();
-		await until(() => zero.people.get(1) === null, 'the loss of replica 1');
-		zero.ownReadMarks = marks;
-		await untilTold((await listen(1, one.port)).open(addressesOf([zero, one])));
+		await until(() => zero.notes.get(1) === null, 'the loss of replica 1');
+		const again = (await listen(1, one.port)).open(addressesOf([zero, one]));
+		await until(() => again.freeReservesByReplica.get(0) === 1 && again.notes.get(0) === 'hello');
 	});
 
 	test('does not report a peer whose connection broke while its process runs', async () => {
