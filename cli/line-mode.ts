@@ -273,7 +273,7 @@ class LineMode {
 		const messages = this.#isInteractive
 			? all.filter(message => isPrivate(message) || this.#state.rooms.includes(message.room))
 			: all;
-		const {redacted} = this.#client.store.getSnapshot();
+		const {redacted} = this.#client.store;
 		print(
 			messages
 				.map(message => {

@@ -230,6 +230,11 @@ export class ClientStore extends Store<ClientSnapshot> {
 		return this.#history.lastPosition;
 	}
 
+	/** As in a snapshot, which would copy the whole history after each message. */
+	get redacted(): ClientSnapshot['redacted'] {
+		return this.#redacted;
+	}
+
 	setConnection(connection: ConnectionStatus): void {
 		const isSameState = connection.state === this.#connection.state;
 		this.#connection = isSameState ? {...connection, sinceMs: this.#connection.sinceMs} : connection;
