@@ -5,6 +5,7 @@ import {type Handshake, isValidProof, proofOf} from '../protocol/authentication.
 import type {CommandResult, FaultCommand, ReplaceCommand} from '../protocol/events.ts';
 import {newNonce} from '../protocol/nonce.ts';
 import {connectTimeoutAfter, ReplicaConnection} from './connection.ts';
+import {signedPartOf} from './credentials.ts';
 
 /** `isReached`: the replica accepted the connection, and both ends proved that they have the secret. */
 export type AdminCommandResult = CommandResult & {readonly isReached: boolean};
@@ -55,21 +56,12 @@ export class AdminClient {
 				address,
 				// There is only one attempt, so it gets the longest timeout.
 				connectTimeoutMs: Math.min(timeoutMs, connectTimeoutAfter(Number.POSITIVE_INFINITY)),
-				hello: ({version, cluster: identity, rules, nonce: serverNonce}) => {
+				hello: challenge => {
 					const nonce = newNonce();
-					handshake = {
-						version,
-						cluster: identity,
-						rules,
-						role: 'administrator',
-						server: id,
-						serverNonce,
-						dialer: null,
-						dialerNonce: nonce,
-						certificate: address.certificate,
-					};
+					const signed = signedPartOf(challenge, address.certificate);
+					handshake = {...signed, role: 'administrator', dialer: null, dialerNonce: nonce};
 					const proof = proofOf(secret, 'dialer', handshake);
-					return {role: 'administrator', version, nonce, proof};
+					return {role: 'administrator', version: challenge.version, nonce, proof};
 				},
 				// Without this proof, any program at that address could report success.
 				validateReplica: (_, welcome) =>
@@ -83,7 +75,7 @@ export class AdminClient {
 					else end({ok: false, reason: `replica ${id} accepts no fault commands: start it with --faults`});
 				},
 				onServerEvent: event => {
-					if (event.name === 'commandResult') end(event.commandResult);
+					if (event.name === 'commandResult') end(event.data);
 				},
 				onClosed: reason => {
 					// A process that kills itself sends no result.

@@ -255,10 +255,10 @@ export class ClientStore extends Store<ClientSnapshot> {
 
 	/** What the replica says beside the messages. */
 	onServerEvent(event: ServerEvent): void {
-		if (event.name === 'people') this.setPeople(event.list);
-		else if (event.name === 'readMarks') this.setReadMarks(event.marks);
-		else if (event.name === 'rooms') this.setRooms(event.rooms);
-		else if (event.name === 'redacted') this.#redact(event.redactions);
+		if (event.name === 'people') this.setPeople(event.data);
+		else if (event.name === 'readMarks') this.setReadMarks(event.data);
+		else if (event.name === 'rooms') this.setRooms(event.data);
+		else if (event.name === 'redacted') this.#redact(event.data);
 	}
 
 	#redact(redactions: Redactions): void {

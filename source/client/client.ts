@@ -235,36 +235,36 @@ export class Client implements SessionClient {
 	#onServerEvent(event: ServerEvent): void {
 		switch (event.name) {
 			case 'results':
-				this.#onResults(event.results);
+				this.#onResults(event.data);
 				break;
 			case 'messages':
-				this.#subscription?.onMessages(event.page);
+				this.#subscription?.onMessages(event.data);
 				break;
 			case 'read':
-				this.#reads.onAnswer(event.page);
+				this.#reads.onAnswer(event.data);
 				break;
 			case 'serviceState':
-				this.#onServiceState(event.serviceState);
+				this.#onServiceState(event.data);
 				break;
 			case 'peopleDenied':
-				this.#options.onPeopleDenied?.(event.people);
+				this.#options.onPeopleDenied?.(event.data);
 				break;
 			case 'replicas':
 				// A replica that is behind, or has left long ago, knows only earlier ones.
-				if (event.replicas.slot < this.#replicasSlot) break;
-				this.#replicasSlot = event.replicas.slot;
-				this.#cluster = withReplicas(this.#options.cluster, event.replicas);
+				if (event.data.slot < this.#replicasSlot) break;
+				this.#replicasSlot = event.data.slot;
+				this.#cluster = withReplicas(this.#options.cluster, event.data);
 				this.#selector.onReplicasChanged();
-				this.#options.onReplicas?.(event.replicas);
+				this.#options.onReplicas?.(event.data);
 				break;
 			case 'hash':
-				this.#onLogGrown(event.hash);
-				if (this.#probe?.slot !== event.hash.slot) return;
+				this.#onLogGrown(event.data);
+				if (this.#probe?.slot !== event.data.slot) return;
 				this.#roundTrip.add(performance.now() - this.#probe.at);
 				this.#probe = null;
 				break;
 			default:
-				if (event.name === 'redacted') this.#options.onRedacted?.(event.redactions);
+				if (event.name === 'redacted') this.#options.onRedacted?.(event.data);
 				this.store.onServerEvent(event);
 		}
 	}

@@ -1,6 +1,5 @@
 import type {Socket} from 'socket.io-client';
 import type {RequestRow} from '../chat/requests.ts';
-import type {Room} from '../chat/rooms.ts';
 import type {ReplicaAddress} from '../cluster.ts';
 import {noAnswer} from '../protocol/address.ts';
 import {
@@ -21,24 +20,7 @@ import {
 } from '../protocol/client-codec.ts';
 import {describeDialError, dial} from '../protocol/dial.ts';
 import {describeDenial, isDenial} from '../protocol/event-text.ts';
-import {
-	type Challenge,
-	type ClientToServer,
-	type CommandResult,
-	type HashResponse,
-	type Hello,
-	type IndexedResults,
-	type KnownReplicas,
-	type MessagePage,
-	type PeopleList,
-	paths,
-	type ReadMarks,
-	type Redactions,
-	type ReplicaEvent,
-	type ServiceState,
-	type Status,
-	type Welcome,
-} from '../protocol/events.ts';
+import {type Challenge, type ClientToServer, type Hello, paths, type Welcome} from '../protocol/events.ts';
 import {filterFrames} from '../protocol/frame-filter.ts';
 import {decodePeople} from '../protocol/presence-codec.ts';
 import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
@@ -46,22 +28,29 @@ import {decodeReadAnswer} from '../protocol/reading-codec.ts';
 import {describeMismatch, isSpoken} from '../protocol/versions.ts';
 import {type Credentials, signedPersonOf} from './credentials.ts';
 
+/** The events that a replica sends after its welcome. */
+const decoders = {
+	results: decodeResults,
+	messages: decodeMessagePage,
+	read: decodeReadAnswer,
+	people: decodePeople,
+	serviceState: decodeServiceState,
+	peopleDenied: decodePeopleDenied,
+	readMarks: decodeReadMarks,
+	rooms: decodeRooms,
+	redacted: decodeRedactions,
+	replicas: decodeReplicas,
+	status: decodeStatus,
+	events: decodeEvents,
+	hash: decodeHashResponse,
+	commandResult: decodeCommandResult,
+};
+type Decoders = typeof decoders;
+
 /** An event of a replica, validated and decoded. */
-export type ServerEvent =
-	| {readonly name: 'results'; readonly results: IndexedResults}
-	| {readonly name: 'messages'; readonly page: MessagePage}
-	| {readonly name: 'read'; readonly page: MessagePage}
-	| {readonly name: 'people'; readonly list: PeopleList}
-	| {readonly name: 'serviceState'; readonly serviceState: ServiceState}
-	| {readonly name: 'peopleDenied'; readonly people: readonly string[]}
-	| {readonly name: 'readMarks'; readonly marks: ReadMarks}
-	| {readonly name: 'rooms'; readonly rooms: readonly Room[]}
-	| {readonly name: 'redacted'; readonly redactions: Redactions}
-	| {readonly name: 'replicas'; readonly replicas: KnownReplicas}
-	| {readonly name: 'status'; readonly status: Status}
-	| {readonly name: 'events'; readonly events: readonly ReplicaEvent[]}
-	| {readonly name: 'hash'; readonly hash: HashResponse}
-	| {readonly name: 'commandResult'; readonly commandResult: CommandResult};
+export type ServerEvent = {
+	[Name in keyof Decoders]: {readonly name: Name; readonly data: NonNullable<ReturnType<Decoders[Name]>>};
+}[keyof Decoders];
 
 export type ReplicaConnectionOptions = {
 	readonly address: ReplicaAddress;
@@ -121,23 +110,10 @@ export class ReplicaConnection {
 			if (isDenial(reason)) this.#fail(describeDenial(reason), true);
 			else this.#fail(`rejected: ${reason}`);
 		});
-		this.#forward('results', decodeResults, results => ({name: 'results', results}));
-		this.#forward('messages', decodeMessagePage, page => ({name: 'messages', page}));
-		this.#forward('read', decodeReadAnswer, page => ({name: 'read', page}));
-		this.#forward('people', decodePeople, list => ({name: 'people', list}));
-		this.#forward('serviceState', decodeServiceState, serviceState => ({name: 'serviceState', serviceState}));
-		this.#forward('peopleDenied', decodePeopleDenied, people => ({name: 'peopleDenied', people}));
-		this.#forward('readMarks', decodeReadMarks, marks => ({name: 'readMarks', marks}));
-		this.#forward('rooms', decodeRooms, rooms => ({name: 'rooms', rooms}));
-		this.#forward('redacted', decodeRedactions, redactions => ({name: 'redacted', redactions}));
-		this.#forward('replicas', decodeReplicas, replicas => ({name: 'replicas', replicas}));
-		this.#forward('status', decodeStatus, status => ({name: 'status', status}));
-		this.#forward('events', decodeEvents, events => ({name: 'events', events}));
-		this.#forward('hash', decodeHashResponse, hash => ({name: 'hash', hash}));
-		this.#forward('commandResult', decodeCommandResult, commandResult => ({
-			name: 'commandResult',
-			commandResult,
-		}));
+		for (const [name, decode] of Object.entries(decoders))
+			this.#listen<unknown>(name, decode, data => {
+				if (this.#state === 'open') options.onServerEvent({name, data} as ServerEvent);
+			});
 	}
 
 	/** Attaches sessions, which belong to somebody else than this connection if there are `credentials`. */
@@ -223,16 +199,6 @@ export class ReplicaConnection {
 			if (decoded === undefined) return;
 			this.eventCount++;
 			handle(decoded);
-		});
-	}
-
-	#forward<T>(
-		name: string,
-		decode: (value: unknown) => T | undefined,
-		wrap: (value: T) => ServerEvent,
-	): void {
-		this.#listen(name, decode, value => {
-			if (this.#state === 'open') this.#options.onServerEvent(wrap(value));
 		});
 	}
 

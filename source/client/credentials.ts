@@ -14,13 +14,23 @@ export type Credentials = {
 /** A new identity without rights. */
 export const newCredentials = (): Credentials => ({identity: createIdentity()});
 
-/** Shows who somebody is to the replica that sent this challenge. `certificate`: of its address in cluster.json. */
+/** What a signature or proof covers of a challenge. `certificate`: of the address of the replica in cluster.json. */
+export const signedPartOf = ({version, cluster, rules, id, nonce}: Challenge, certificate?: string) => ({
+	version,
+	cluster,
+	rules,
+	server: id,
+	serverNonce: nonce,
+	certificate,
+});
+
+/** Shows who somebody is to the replica that sent this challenge. */
 export function signedPersonOf(
 	{identity, invitation}: Credentials,
-	{version, cluster, rules, id: server, nonce: serverNonce}: Challenge,
+	challenge: Challenge,
 	certificate?: string,
 ): SignedPerson {
-	const signature = signHello(identity, {version, cluster, rules, server, serverNonce, certificate});
+	const signature = signHello(identity, signedPartOf(challenge, certificate));
 	return {publicKey: identity.publicKey, signature, invitation: invitation ?? null};
 }
 
@@ -32,9 +42,9 @@ export function helloOf(
 	certificate?: string,
 ): Hello {
 	const person = signedPersonOf(credentials, challenge, certificate);
-	const {version, cluster, rules, id: server, nonce: serverNonce} = challenge;
+	const {version, cluster} = challenge;
 	const {secret} = credentials;
-	const hello = {version, cluster, rules, server, serverNonce, certificate};
+	const hello = signedPartOf(challenge, certificate);
 	return {
 		role,
 		version,

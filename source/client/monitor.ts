@@ -379,24 +379,24 @@ class ReplicaMonitor {
 	#onServerEvent(event: ServerEvent): void {
 		switch (event.name) {
 			case 'status':
-				if (event.status.id !== this.id) return;
-				this.#store.onStatus(event.status, now());
+				if (event.data.id !== this.id) return;
+				this.#store.onStatus(event.data, now());
 				this.#callbacks.onStatus();
 				break;
 			case 'events':
 				this.#store.onEvents(
-					event.events.filter(({replica}) => replica === this.id),
+					event.data.filter(({replica}) => replica === this.id),
 					now(),
 				);
 				break;
 			case 'hash':
-				this.#onHash(event.hash);
+				this.#onHash(event.data);
 				break;
 			case 'serviceState':
-				this.serviceState = event.serviceState;
+				this.serviceState = event.data;
 				break;
 			case 'replicas':
-				this.#callbacks.onReplicas(event.replicas);
+				this.#callbacks.onReplicas(event.data);
 				break;
 			default:
 		}

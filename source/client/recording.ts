@@ -184,7 +184,7 @@ export class RecordedCluster {
 		if (people) client.setPeople(people);
 		if (rooms) client.setRooms(rooms);
 		if (messages) client.append(messages);
-		if (redacted) client.onServerEvent({name: 'redacted', redactions: redacted});
+		if (redacted) client.onServerEvent({name: 'redacted', data: redacted});
 		this.monitor = {
 			replicas: change.replicas ?? this.monitor.replicas,
 			agreement: change.agreement ?? this.monitor.agreement,

@@ -164,9 +164,8 @@ export class ReplicaSelector {
 			validateReplica: ({cluster}) =>
 				this.#clusterId === null || this.#clusterId === cluster ? undefined : 'it belongs to another cluster',
 			onWelcome: welcome => this.#onWelcome(connection, welcome),
-			onServerEvent: event => {
-				if (this.connection === connection) this.#options.onServerEvent(event);
-			},
+			// Only the current connection is open: each other one is closed at its welcome, or when the next takes its place.
+			onServerEvent: this.#options.onServerEvent,
 			onClosed: (reason, isDenied) => {
 				if (isDenied) this.#denials.set(connection.id, reason);
 				else this.#denials.delete(connection.id);

@@ -53,7 +53,7 @@ describe('a recording', () => {
 		compare();
 		monitor.onDisconnected(0, 'refused', now + 30);
 		monitor.onEvents([{...event, replica: 1, view: 1}], now + 40);
-		client.onServerEvent({name: 'redacted', redactions: [[12, 'alice']]});
+		client.onServerEvent({name: 'redacted', data: [[12, 'alice']]});
 		compare();
 		const {length} = lines;
 		write();

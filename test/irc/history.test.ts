@@ -12,7 +12,7 @@ test('a removed text is not sent to IRC clients that come later', () => {
 		{...message, position: 2, text: 'hunter2'},
 	];
 	store.append({after: 0, end: 2, messages});
-	store.onServerEvent({name: 'redacted', redactions: [[2, 'root']]});
+	store.onServerEvent({name: 'redacted', data: [[2, 'root']]});
 	const tags = {hasTime: true, hasIds: false, batch: undefined};
 	const lines = history.latest(0)!.map(each => toHistoryLines(each, tags, 'ann!ann@chat'));
 	expect(lines.map(line => line.replace(/^.* PRIVMSG /, ''))).toEqual([
