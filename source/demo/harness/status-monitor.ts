@@ -55,6 +55,8 @@ export class StatusMonitor {
 
 	/** Other storage has another log and other views. */
 	onStorageChanged(id: ReplicaId): void {
+		// The store may not have announced the last status of the old storage yet.
+		this.#readStatuses();
 		this.#beginRun(id);
 		this.#views.delete(id);
 	}
@@ -65,9 +67,10 @@ export class StatusMonitor {
 
 	#readStatuses(): void {
 		const at = monotonicMs();
-		const {replicas, agreement} = this.store.getSnapshot();
+		const {agreement} = this.store;
 		if (agreement.state === 'diverged') this.#onViolation(new Error(agreement.description));
-		for (const {id, status, lastSeenAt} of replicas) {
+		for (const {id} of this.cluster.replicas) {
+			const {status, lastSeenAt} = this.store.replica(id)!;
 			if (status === null || lastSeenAt === null || lastSeenAt === this.#lastSeenAt.get(id)) continue;
 			this.#lastSeenAt.set(id, lastSeenAt);
 			this.highestMessageCount = Math.max(this.highestMessageCount, status.messages);
