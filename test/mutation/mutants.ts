@@ -612,8 +612,8 @@ const replicaMutants: readonly Mutant[] = [
 		[
 			'decisions that a fetched log covers are applied again',
 			'test replica/service',
-			'slot > this.chat.appliedSlot ? this.chat.apply(slot, value) : undefined;',
-			'this.chat.apply(slot, value);',
+			'if (slot > this.chat.appliedSlot) {',
+			'{',
 		],
 	),
 	...mutantsOf('source/replica/file-storage.ts', [

@@ -7,12 +7,7 @@ import {describe, expect, test} from '@jest/globals';
 import type {WebSocket} from 'ws';
 import {defaults} from '../../source/cluster.ts';
 import {type Handshake, proofOf} from '../../source/protocol/authentication.ts';
-import {
-	type ClusterIdentity,
-	type PeopleReadMarks,
-	paths,
-	protocolVersion,
-} from '../../source/protocol/events.ts';
+import {type ClusterIdentity, paths, protocolVersion} from '../../source/protocol/events.ts';
 import type {Message} from '../../source/protocol/messages.ts';
 import {encodePacket} from '../../source/protocol/peer-codec.ts';
 import {Random} from '../../source/simulation/random.ts';
