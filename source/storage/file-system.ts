@@ -1,5 +1,5 @@
 import {randomBytes} from 'node:crypto';
-import {close, constants, fdatasync, fsync, open as openFile, writeSync} from 'node:fs';
+import {close, constants, fdatasync, fsync, open as openFile, write, writeSync} from 'node:fs';
 import {link, mkdir, open, readdir, rename, rm, statfs, unlink} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {promisify} from 'node:util';
@@ -69,9 +69,13 @@ export type LogFileSystem = {
 	syncDirectory(path: string): Promise<void>;
 };
 
+/** To copy less into the page cache takes less time than a round trip to a thread. */
+const longWriteBytes = 65_536;
+
 export const realFiles: FileOperations = {
-	/** Synchronous, because copying into the page cache takes less time than a round trip to a thread. */
+	/** Synchronous, unless it is long: the zeros of a new segment would stop the replica until all are written. */
 	write(fd, buffer, offset, length, position, done) {
+		if (length >= longWriteBytes) return write(fd, buffer, offset, length, position, done);
 		let written: number;
 		try {
 			written = writeSync(fd, buffer, offset, length, position);
