@@ -10,6 +10,7 @@ import type {Scenario} from '../source/demo/harness/scenario.ts';
 import {failover} from '../source/demo/scenarios/failover.ts';
 import type {LoadReport} from '../source/load/running-load.ts';
 import {farBehind} from '../test/soak/scenarios/far-behind.ts';
+import {TestTerminal} from '../test/support/terminal.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**
@@ -27,6 +28,7 @@ const {values: flags} = parseArgs({
 	},
 });
 const rounds = Number(flags.rounds ?? (flags.against.length > 0 ? 7 : 3));
+const idleMinutes = 6;
 
 /** By the number of clients, and of their sockets if they share them. */
 const loads = new Map([
@@ -98,16 +100,24 @@ async function measureThroughput(): Promise<void> {
 	}
 }
 
-/** Replicas without clients, after a minute in which their start is over. */
+/** Three replicas and a screen at which nobody types, minute by minute: in the first ones, Node still compiles their code. */
 async function measureIdle(): Promise<void> {
-	process.stdout.write('\nidle replicas, for two minutes: ');
 	const cluster = await BenchCluster.launch();
-	await sleep(60_000);
-	const before = await cluster.cpuMs();
-	await sleep(60_000);
-	const percents = (await cluster.cpuMs()).map((ms, at) => format((ms - before[at]!) / 600));
-	process.stdout.write(`${percents.join(', ')} % of a core\n`);
-	await cluster.cleanUp();
+	const screen = new TestTerminal(['--nick', 'bench'], {cwd: cluster.path});
+	try {
+		await screen.waitUntil(/up 3\/3/);
+		printRow();
+		printRow('idle, % of a core', 'r0', 'r1', 'r2', 'screen');
+		const cpuMs = async () => [...(await cluster.cpuMs()), screen.cpuMs];
+		for (let minute = 1; minute <= idleMinutes; minute++) {
+			const before = await cpuMs();
+			await sleep(60_000);
+			printRow(`minute ${minute}`, ...(await cpuMs()).map((ms, at) => format((ms - before[at]!) / 600)));
+		}
+	} finally {
+		await screen.dispose();
+		await cluster.cleanUp();
+	}
 }
 
 /** Runs a scenario and prints what it has seen. */
