@@ -1,10 +1,11 @@
 import {describe, expect, test} from '@jest/globals';
 import {AdminClient} from '../../source/client/admin-client.ts';
-import {type ClusterConfig, defaults} from '../../source/cluster.ts';
+import type {ClusterConfig} from '../../source/cluster.ts';
 import type {AdminRequest, CommandResult} from '../../source/protocol/events.ts';
 import {secret, startGateway} from '../gateway/fixtures.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {startFakeCluster} from './fake-replica.ts';
+import {clusterAt} from './fixtures.ts';
 
 /** Starts a real gateway that records fault commands. */
 async function startReplica(
@@ -17,13 +18,7 @@ async function startReplica(
 	};
 	const {hasFaultInjection = true} = options;
 	const {port, close} = await startGateway({id: 0, hasFaultInjection, handlers: {executeCommand}});
-	const cluster: ClusterConfig = {
-		...defaults,
-		open: true,
-		f: 0,
-		replicas: [{id: 0, host: '127.0.0.1', bind: '127.0.0.1', port}],
-	};
-	return {cluster, commands, close};
+	return {cluster: clusterAt(port), commands, close};
 }
 
 function createAdminClient(
@@ -32,6 +27,12 @@ function createAdminClient(
 ): AdminClient {
 	return closeAfterTest(new AdminClient({cluster, secret, nick: () => 'ta', ...options}));
 }
+
+const unreached = (reason: string) => ({
+	ok: false,
+	isReached: false,
+	reason: expect.stringContaining(reason),
+});
 
 describe('AdminClient', () => {
 	test('executes a command and returns its result after mutual authentication', async () => {
@@ -48,49 +49,29 @@ describe('AdminClient', () => {
 		expect(result).toEqual({ok: false, reason, slot: 9, isReached: true});
 	});
 
-	test('takes a lost connection as the success of a kill', async () => {
-		const gateway = await startReplica({
-			execute: () => {
-				void gateway.close();
-				return new Promise(() => {});
-			},
-		});
-		expect(await createAdminClient(gateway.cluster).execute(0, {kind: 'kill'})).toEqual({
-			ok: true,
-			isReached: true,
-		});
-	});
-
-	test('takes a lost connection as the failure of any other command', async () => {
-		const gateway = await startReplica({
-			execute: () => {
-				void gateway.close();
-				return new Promise(() => {});
-			},
-		});
-		const result = await createAdminClient(gateway.cluster).execute(0, {kind: 'isolate'});
-		expect(result).toMatchObject({ok: false, reason: expect.stringContaining('connection lost')});
+	test.each([
+		['the success of a kill', 'kill', {ok: true, isReached: true}],
+		[
+			'the failure of any other command',
+			'isolate',
+			expect.objectContaining({ok: false, reason: expect.stringContaining('connection lost')}),
+		],
+	] as const)('takes a lost connection as %s', async (_what, kind, result) => {
+		const gateway = await startReplica({execute: () => new Promise(() => void gateway.close())});
+		expect(await createAdminClient(gateway.cluster).execute(0, {kind})).toEqual(result);
 	});
 
 	test('is rejected with another secret, and executes nothing', async () => {
 		const {cluster, commands} = await startReplica();
 		const result = await createAdminClient(cluster, {secret: Buffer.alloc(32, 8)}).execute(0, {kind: 'kill'});
-		expect(result).toMatchObject({
-			ok: false,
-			isReached: false,
-			reason: expect.stringContaining('the secret differs from that of replica 0'),
-		});
+		expect(result).toMatchObject(unreached('the secret differs from that of replica 0'));
 		expect(commands).toEqual([]);
 	});
 
 	test('rejects a replica that cannot prove that it has the secret', async () => {
 		const {cluster, replicas} = await startFakeCluster(1);
 		const result = await createAdminClient(cluster).execute(0, {kind: 'heal'});
-		expect(result).toMatchObject({
-			ok: false,
-			isReached: false,
-			reason: expect.stringContaining('it does not know the secret of this cluster'),
-		});
+		expect(result).toMatchObject(unreached('it does not know the secret of this cluster'));
 		expect(replicas[0]!.hellos).toHaveLength(1);
 	});
 

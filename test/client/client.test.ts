@@ -1,24 +1,38 @@
-import {describe, expect, jest, test} from '@jest/globals';
-import type {ClientRequest, Request} from '../../source/chat/types.ts';
+import {describe, expect, test} from '@jest/globals';
+import type {ClientRequest} from '../../source/chat/types.ts';
 import type {Client} from '../../source/client/client.ts';
+import type {ClientOptions} from '../../source/client/client-options.ts';
 import type {SubmitResult} from '../../source/client/session.ts';
 import {protocolVersion} from '../../source/protocol/events.ts';
-import {type FakeResult, startFakeCluster, until} from './fake-replica.ts';
+import {
+	type FakeBehavior,
+	type FakeResult,
+	okOf,
+	refusedOf,
+	startFakeCluster,
+	until,
+} from './fake-replica.ts';
 import {createClient} from './fixtures.ts';
 
-const okOf = ({client, session, sequence}: Request, position: number): FakeResult => ({
-	status: 'ok',
-	client,
-	session,
-	sequence,
-	position,
-	slot: position,
-});
+const down = {isDown: true} as const;
+
+/** Fake replicas, a client with a session of alice, and what the client reports. It connects in a later turn. */
+async function startClient(count: number, options: Partial<ClientOptions> = {}, behaviors?: FakeBehavior[]) {
+	const fakes = await startFakeCluster(count, behaviors);
+	const descriptions: string[] = [];
+	const timeouts: string[] = [];
+	const client = createClient({
+		cluster: fakes.cluster,
+		onConnectionStatus: ({description}) => descriptions.push(description),
+		onTimeout: reason => timeouts.push(reason),
+		...options,
+	});
+	return {...fakes, client, session: client.session('alice'), descriptions, timeouts};
+}
 
 describe('Session', () => {
 	test('opens a session through the log, then numbers its messages from 1', async () => {
-		const {cluster, replicas, chat} = await startFakeCluster(3);
-		const session = createClient({cluster}).session('alice');
+		const {replicas, r0, chat, session} = await startClient(3);
 		const submitted = Promise.all([session.submit('one'), session.submit('two')]);
 		void session.open('bob');
 		const results = [...(await submitted), await session.submit('three')];
@@ -32,7 +46,7 @@ describe('Session', () => {
 			'alice: two',
 			'bob: three',
 		]);
-		expect(replicas[0]!.submissions[0]).toEqual([
+		expect(r0.submissions[0]).toEqual([
 			{
 				client: session.client,
 				session: 0,
@@ -51,38 +65,31 @@ describe('Session', () => {
 	});
 
 	test('is opened in advance, so that the first message is the next request', async () => {
-		const {cluster, replicas} = await startFakeCluster(1);
-		const onTimeout = jest.fn();
-		const client = createClient({cluster, timeoutMs: 100, onTimeout});
-		const session = client.session('alice');
+		const {r0, client, session, timeouts} = await startClient(1, {timeoutMs: 100});
 		await Promise.all([session.open(), session.open()]);
-		expect(replicas[0]!.submissions.flat().map(({sequence}) => sequence)).toEqual([0]);
+		expect(r0.submissions.flat().map(({sequence}) => sequence)).toEqual([0]);
 		expect(await session.submit('one')).toMatchObject({status: 'ok', sequence: 1});
 		await session.open();
 		// A message does not wait for another opening.
 		const eager = client.session('bob');
 		void eager.open();
 		expect(await eager.submit('two')).toMatchObject({status: 'ok', sequence: 1});
-		expect(replicas[0]!.submissions.flat().map(({sequence}) => sequence)).toEqual([0, 1, 0, 1]);
-		expect(onTimeout).not.toHaveBeenCalled();
+		expect(r0.submissions.flat().map(({sequence}) => sequence)).toEqual([0, 1, 0, 1]);
+		expect(timeouts).toEqual([]);
 	});
 
 	test('is not overdue while it is only opened in advance', async () => {
-		const {cluster, replicas} = await startFakeCluster(1);
-		replicas[0]!.behavior.submit = () => {};
-		const reasons: string[] = [];
-		const client = createClient({cluster, timeoutMs: 50, onTimeout: reason => reasons.push(reason)});
-		const session = client.session('alice');
+		const {r0, session, timeouts} = await startClient(1, {timeoutMs: 50});
+		r0.behavior.submit = () => {};
 		void session.open();
-		await until('three attempts', () => replicas[0]!.submissions.length >= 3);
-		expect(reasons).toEqual([]);
+		await until('three attempts', () => r0.submissions.length >= 3);
+		expect(timeouts).toEqual([]);
 		session.submitUntracked('hello', () => {});
-		await until('the timeout', () => reasons.length === 1);
+		await until('the timeout', () => timeouts.length === 1);
 	});
 
 	test('sends the requests of all sessions of one turn in one event', async () => {
-		const {cluster, replicas} = await startFakeCluster(1);
-		const client = createClient({cluster, requestTimeoutMs: 10_000});
+		const {r0, client} = await startClient(1, {requestTimeoutMs: 10_000});
 		const sessions = Array.from({length: 500}, (_, index) => client.session(`n${index}`));
 		await new Promise<void>(resolve => {
 			let left = sessions.length;
@@ -93,22 +100,21 @@ describe('Session', () => {
 				});
 		});
 		// All openings, then all messages, because the results of the openings arrived in one event.
-		expect(replicas[0]!.submissions.map(requests => requests.length)).toEqual([500, 500]);
+		expect(r0.submissions.map(requests => requests.length)).toEqual([500, 500]);
 	});
 
 	test('splits a large batch into several events', async () => {
-		const {cluster, replicas} = await startFakeCluster(1);
-		const client = createClient({cluster});
+		const {r0, client} = await startClient(1);
 		const results = Array.from({length: 300}, (_, index) =>
 			client.session(`n${index}`).submit('x'.repeat(4096)),
 		);
 		expect((await Promise.all(results)).every(({status}) => status === 'ok')).toBe(true);
-		const sizes = replicas[0]!.submissions.map(requests => JSON.stringify(requests).length);
+		const sizes = r0.submissions.map(requests => JSON.stringify(requests).length);
 		expect(Math.max(...sizes)).toBeLessThan(500_000);
 	});
 
 	test('takes a similar name if its own belongs to somebody else, and keeps it if a new one does', async () => {
-		const {cluster, replicas, chat} = await startFakeCluster(1);
+		const {replicas, chat, client} = await startClient(1);
 		const [replica] = replicas;
 		replica!.behavior.submit = (requests, socket) => {
 			const [request] = requests;
@@ -120,7 +126,6 @@ describe('Session', () => {
 					{status: 'denied', client, nonce, session: 0, sequence: 0, denial: 'nameTaken'},
 				]);
 		};
-		const client = createClient({cluster});
 		const renamed: unknown[] = [];
 		const session = client.session('alice', {onRenamed: (...names) => renamed.push(names)});
 		expect(await session.submit('one')).toMatchObject({status: 'ok'});
@@ -138,9 +143,7 @@ describe('Session', () => {
 	});
 
 	test('fails invalid messages without sending them, and without using a sequence', async () => {
-		const {cluster, replicas} = await startFakeCluster(1);
-		const client = createClient({cluster});
-		const session = client.session('alice');
+		const {r0, client, session} = await startClient(1);
 		const [tooLong, noNick, fine] = await Promise.all([
 			session.submit('é'.repeat(2049)),
 			client.session('no such nick').submit('hi'),
@@ -154,13 +157,11 @@ describe('Session', () => {
 		});
 		expect(noNick).toMatchObject({status: 'failed', reason: expect.stringContaining('a nick is')});
 		expect(fine).toMatchObject({status: 'ok', sequence: 1});
-		expect(replicas[0]!.messageRequests).toHaveLength(1);
+		expect(r0.messageRequests).toHaveLength(1);
 	});
 
 	test('continues after the last sequence if it is created with the same secret', async () => {
-		const {cluster} = await startFakeCluster(1);
-		const first = createClient({cluster});
-		const session = first.session('alice');
+		const {cluster, client: first, session} = await startClient(1);
 		await session.submit('one');
 		await session.submit('two');
 		first.close();
@@ -172,10 +173,9 @@ describe('Session', () => {
 
 describe('Client, retries', () => {
 	test('sends the same sequence to the next replica after a lost connection', async () => {
-		const {cluster, r0, r1, chat} = await startFakeCluster(3);
+		const {r0, r1, chat, client, session} = await startClient(3);
 		r0.onMessage(() => void r0.stop());
-		const client = createClient({cluster});
-		const result = await client.session('alice').submit('hello');
+		const result = await session.submit('hello');
 		expect(result).toMatchObject({status: 'ok', sequence: 1, retries: 1});
 		expect(r1.messageRequests).toEqual(r0.messageRequests);
 		expect(chat.messages).toHaveLength(1);
@@ -183,12 +183,11 @@ describe('Client, retries', () => {
 	});
 
 	test('does not duplicate a message whose result was lost', async () => {
-		const {cluster, r0, chat} = await startFakeCluster(3);
+		const {r0, chat, session} = await startClient(3);
 		r0.onMessage(request => {
 			chat.apply(request);
 			void r0.stop();
 		});
-		const session = createClient({cluster}).session('alice');
 		const results = [await session.submit('one'), await session.submit('two')];
 		expect(results).toMatchObject([
 			{status: 'ok', position: 1, retries: 1},
@@ -198,14 +197,8 @@ describe('Client, retries', () => {
 	});
 
 	test('skips a replica that is down, and reports it', async () => {
-		const {cluster, r0, r1} = await startFakeCluster(3);
-		await r0.stop();
-		const descriptions: string[] = [];
-		const client = createClient({
-			cluster,
-			onConnectionStatus: ({description}) => descriptions.push(description),
-		});
-		expect(await client.session('alice').submit('hello')).toMatchObject({status: 'ok', retries: 0});
+		const {r0, r1, session, descriptions} = await startClient(3, {}, [down]);
+		expect(await session.submit('hello')).toMatchObject({status: 'ok', retries: 0});
 		expect(r1.messageRequests).toHaveLength(1);
 		const [p0, p1] = [r0, r1].map(({port}) => `127.0.0.1:${port}`);
 		expect(descriptions).toContain(`cannot reach r0 (${p0}): refused; trying r1 (${p1})`);
@@ -213,8 +206,8 @@ describe('Client, retries', () => {
 	});
 
 	test('skips a replica that sends no challenge', async () => {
-		const {cluster, replicas} = await startFakeCluster(3, [{sendsChallenge: false}]);
-		const result = await createClient({cluster}).session('alice').submit('hello');
+		const {replicas, session} = await startClient(3, {}, [{sendsChallenge: false}]);
+		const result = await session.submit('hello');
 		expect(result).toMatchObject({status: 'ok', retries: 0});
 		expect(replicas[1]!.messageRequests).toHaveLength(1);
 	});
@@ -223,18 +216,16 @@ describe('Client, retries', () => {
 		['falls silent', false],
 		['sends no result for a message', true],
 	])('leaves a replica that %s', async (_how, answersRequests) => {
-		const {cluster, r0, r1} = await startFakeCluster(3);
+		const {r0, r1, session} = await startClient(3);
 		r0.onMessage(() => {});
 		r0.behavior.answersRequests = answersRequests;
-		const result = await createClient({cluster}).session('alice').submit('hello');
+		const result = await session.submit('hello');
 		expect(result).toMatchObject({status: 'ok', sequence: 1, retries: 1});
 		expect(r1.messageRequests).toEqual(r0.messageRequests);
 	});
 
 	test('says of no other replica that it does not answer', async () => {
-		const {cluster} = await startFakeCluster(3, [{answersRequests: false}]);
-		const descriptions: string[] = [];
-		createClient({cluster, onConnectionStatus: ({description}) => descriptions.push(description)});
+		const {descriptions} = await startClient(3, {}, [{answersRequests: false}]);
 		await until('it uses another one', () => /online via r[12]/.test(descriptions.at(-1) ?? ''));
 		expect(descriptions.filter(text => text.includes('does not answer'))).toEqual([
 			'waiting: r0 does not answer; trying others',
@@ -242,26 +233,19 @@ describe('Client, retries', () => {
 	});
 
 	test('uses the same replica if no other one is available', async () => {
-		const {cluster, replicas, r0} = await startFakeCluster(3);
-		await Promise.all(replicas.slice(1).map(replica => replica.stop()));
+		const {r0, session} = await startClient(3, {requestTimeoutMs: 150}, [{}, down, down]);
 		let times = 0;
 		r0.onMessage((request, socket) => {
 			if (++times === 2) r0.applyRequests([request], socket);
 		});
-		const result = await createClient({cluster, requestTimeoutMs: 150}).session('alice').submit('hello');
+		const result = await session.submit('hello');
 		expect(result).toMatchObject({status: 'ok', sequence: 1, retries: 1});
 		expect(r0.hellos).toHaveLength(1);
 	});
 
 	test('continues after a pause if no replica can be reached', async () => {
-		const {cluster, replicas} = await startFakeCluster(3);
-		await Promise.all(replicas.map(replica => replica.stop()));
-		const descriptions: string[] = [];
-		const client = createClient({
-			cluster,
-			onConnectionStatus: ({state, description}) => state === 'offline' && descriptions.push(description),
-		});
-		const result = client.session('alice').submit('hello');
+		const {replicas, client, session, descriptions} = await startClient(3, {}, [down, down, down]);
+		const result = session.submit('hello');
 		await until('the client is offline', () => client.store.getSnapshot().connection.state === 'offline');
 		expect(client.store.getSnapshot().connection.retryAt).toBeGreaterThan(0);
 		expect(client.store.getSnapshot().pending).toMatchObject([
@@ -273,20 +257,20 @@ describe('Client, retries', () => {
 			'more rounds have failed',
 			() => rounds.add(client.store.getSnapshot().connection.retryAt).size > 3,
 		);
-		expect(descriptions).toEqual(['offline: no replica can be reached (r0 refused, r1 refused, r2 refused)']);
+		expect(descriptions.filter(text => text.startsWith('offline'))).toEqual([
+			'offline: no replica can be reached (r0 refused, r1 refused, r2 refused)',
+		]);
 		await replicas[2]!.start();
 		expect(await result).toMatchObject({status: 'ok', retries: 0});
 	});
 
 	test('repeats a busy request later on the same connection', async () => {
-		const {cluster, r0} = await startFakeCluster(3);
+		const {r0, session} = await startClient(3, {requestTimeoutMs: 1000});
 		let times = 0;
 		r0.onMessage((request, socket) => {
-			const {client, session, sequence} = request;
 			if (++times > 3) r0.applyRequests([request], socket);
-			else r0.sendResults(socket, [{status: 'busy', client, session, sequence, reason: 'full'}]);
+			else r0.sendResults(socket, [{...refusedOf(request, 'full'), status: 'busy'}]);
 		});
-		const session = createClient({cluster, requestTimeoutMs: 1000}).session('alice');
 		const results = await Promise.all([session.submit('one'), session.submit('two')]);
 		expect(results).toMatchObject([
 			{status: 'ok', sequence: 1, retries: 3},
@@ -299,7 +283,7 @@ describe('Client, retries', () => {
 
 describe('Session, results', () => {
 	test('returns one result per message, even if results arrive repeatedly and in any order', async () => {
-		const {cluster, r0} = await startFakeCluster(1);
+		const {r0, session} = await startClient(1);
 		const answers: FakeResult[] = [];
 		r0.onMessage((request, socket) => {
 			const {client, session, sequence} = request;
@@ -316,7 +300,6 @@ describe('Session, results', () => {
 			r0.sendResults(socket, [...answers].reverse());
 			r0.sendResults(socket, answers);
 		});
-		const session = createClient({cluster}).session('alice');
 		const counts = new Map<string, number>();
 		const results = await Promise.all(
 			Array.from({length: 20}, (_, index) => {
@@ -339,9 +322,7 @@ describe('Session, results', () => {
 	});
 
 	test('sends a message again after its session has ended, if it cannot be in the log', async () => {
-		const {cluster, r0, chat} = await startFakeCluster(1);
-		const client = createClient({cluster});
-		const session = client.session('alice');
+		const {r0, chat, client, session} = await startClient(1);
 		await session.submit('one');
 		chat.expire(session.client);
 		chat.unknownThrough = chat.slot;
@@ -360,9 +341,8 @@ describe('Session, results', () => {
 	});
 
 	test('returns unknown after it expired, and opens a new session for the next message', async () => {
-		const {cluster, r0, chat} = await startFakeCluster(1);
+		const {r0, chat, session} = await startClient(1);
 		chat.unknownThrough = 1000;
-		const session = createClient({cluster}).session('alice');
 		await session.submit('one');
 		const {client} = session;
 		chat.expire(client);
@@ -384,9 +364,8 @@ describe('Session, results', () => {
 	});
 
 	test('ignores a late result of the opening of an expired session', async () => {
-		const {cluster, r0, chat} = await startFakeCluster(1);
+		const {r0, chat, session} = await startClient(1);
 		chat.unknownThrough = 1000;
-		const session = createClient({cluster}).session('alice');
 		await session.submit('one');
 		const old = r0.messageRequests[0]!.session;
 		chat.expire(session.client);
@@ -403,8 +382,7 @@ describe('Session, results', () => {
 	});
 
 	test('returns failed after a gap, and finds its sequence again', async () => {
-		const {cluster, chat} = await startFakeCluster(1);
-		const session = createClient({cluster}).session('alice');
+		const {chat, session} = await startClient(1);
 		await session.submit('one');
 		await session.submit('two');
 		chat.setSequence(session.client, 1);
@@ -416,30 +394,25 @@ describe('Session, results', () => {
 	});
 
 	test('returns failed after a refusal, and gives the sequence to the next message', async () => {
-		const {cluster, r0} = await startFakeCluster(1);
+		const {r0, session} = await startClient(1);
 		r0.onMessage((request, socket) => {
-			const {client, session, sequence, text} = request;
-			if (text === 'fine') r0.applyRequests([request], socket);
-			else
-				r0.sendResults(socket, [{status: 'refused', client, session, sequence, reason: 'not\u001b[2J here'}]);
+			if (request.text === 'fine') r0.applyRequests([request], socket);
+			else r0.sendResults(socket, [refusedOf(request, 'not\u001b[2J here')]);
 		});
-		const session = createClient({cluster}).session('alice');
 		expect(await session.submit('bad')).toMatchObject({status: 'failed', sequence: 1, reason: 'not here'});
 		expect(await session.submit('fine')).toMatchObject({status: 'ok', sequence: 1});
 	});
 
 	test('returns unknown after the refusal of a retry, and does not use the sequence again', async () => {
-		const {cluster, r0, r1, chat} = await startFakeCluster(3);
+		const {r0, r1, chat, session} = await startClient(3);
 		r0.onMessage(request => {
 			chat.apply(request);
 			void r0.stop();
 		});
 		r1.onMessage((request, socket) => {
-			const {client, session, sequence, text} = request;
-			if (text === 'two') r1.applyRequests([request], socket);
-			else r1.sendResults(socket, [{status: 'refused', client, session, sequence, reason: 'not entered'}]);
+			if (request.text === 'two') r1.applyRequests([request], socket);
+			else r1.sendResults(socket, [refusedOf(request, 'not entered')]);
 		});
-		const session = createClient({cluster}).session('alice');
 		expect(await session.submit('one')).toMatchObject({
 			status: 'unknown',
 			sequence: 1,
@@ -450,10 +423,8 @@ describe('Session, results', () => {
 	});
 
 	test('returns unknown for sent and failed for unsent messages when the client closes', async () => {
-		const {cluster, r0} = await startFakeCluster(1);
+		const {r0, client, session} = await startClient(1);
 		r0.onMessage(() => {});
-		const client = createClient({cluster});
-		const session = client.session('alice');
 		const results = Promise.all([session.submit('one'), session.submit('two')]);
 		await until('the first is sent', () => r0.messageRequests.length === 1);
 		client.close();
@@ -468,15 +439,12 @@ describe('Session, results', () => {
 
 describe('Client, validation', () => {
 	test('drops invalid events', async () => {
-		const {cluster, r0} = await startFakeCluster(1);
 		const positions: number[] = [];
-		const client = createClient({
+		const {r0, session} = await startClient(1, {
 			requestTimeoutMs: 10_000,
-			cluster,
 			subscribeFrom: {after: 0},
 			onMessages: each => positions.push(...each.map(message => message.position)),
 		});
-		const session = client.session('alice');
 		await session.submit('one');
 		const events = [
 			'challenge',
@@ -514,8 +482,7 @@ describe('Client, validation', () => {
 	test.each(['0{', '44', '2', '51-["x",{"_placeholder":true,"num":0}]', '4{}'])(
 		'closes the connection after an invalid frame (%s)',
 		async frame => {
-			const {cluster, r0, r1} = await startFakeCluster(3);
-			const session = createClient({cluster}).session('alice');
+			const {r0, r1, session} = await startClient(3);
 			await session.submit('one');
 			for (const socket of r0.sockets) socket.conn.write(frame);
 			expect(await session.submit('two')).toMatchObject({status: 'ok', sequence: 2});
@@ -525,8 +492,7 @@ describe('Client, validation', () => {
 	);
 
 	test('closes the connection to a replica that sends more than any replica queues', async () => {
-		const {cluster, r0, r1} = await startFakeCluster(3);
-		const session = createClient({cluster, requestTimeoutMs: 10_000}).session('alice');
+		const {r0, r1, session} = await startClient(3, {requestTimeoutMs: 10_000});
 		await session.submit('one');
 		for (const socket of r0.sockets) socket.conn.write(`2["x","${'x'.repeat(4_200_000)}"]`);
 		expect(await session.submit('two')).toMatchObject({status: 'ok', sequence: 2});
@@ -578,9 +544,8 @@ describe('Client', () => {
 	});
 
 	test('moves to a replica with a quorum', async () => {
-		const {cluster, r0, r1} = await startFakeCluster(3);
-		const client = createClient({cluster});
-		await client.session('alice').submit('one');
+		const {r0, r1, client, session} = await startClient(3);
+		await session.submit('one');
 		r0.setServiceState({hasQuorum: false});
 		await until('it is at r1', () => connectionOf(client).replica === 1);
 		expect(connectionOf(client)).toMatchObject({state: 'online', description: 'online via r1'});
@@ -589,9 +554,7 @@ describe('Client', () => {
 	});
 
 	test('stays without any quorum, reports how many replicas are up, and continues later', async () => {
-		const {cluster, replicas, r0, r1} = await startFakeCluster(3);
-		const client = createClient({cluster});
-		const session = client.session('alice');
+		const {replicas, r0, r1, client, session} = await startClient(3);
 		await session.submit('one');
 		await Promise.all(replicas.slice(1).map(replica => replica.stop()));
 		r0.setServiceState({hasQuorum: false});
@@ -607,12 +570,7 @@ describe('Client', () => {
 	});
 
 	test('reports full disks until there is space again', async () => {
-		const {cluster, r0} = await startFakeCluster(3);
-		const descriptions: string[] = [];
-		const client = createClient({
-			cluster,
-			onConnectionStatus: ({description}) => descriptions.push(description),
-		});
+		const {r0, client, descriptions} = await startClient(3);
 		await until('it is online', () => connectionOf(client).state === 'online');
 		r0.setServiceState({fullDisks: [0, 2]});
 		await until('it waits', () => connectionOf(client).state === 'waiting');
@@ -628,8 +586,7 @@ describe('Client', () => {
 	});
 
 	test.concurrent('reports a persistent hole and a view without a leader', async () => {
-		const {cluster, r0} = await startFakeCluster(1);
-		const client = createClient({cluster});
+		const {r0, client} = await startClient(1);
 		await until('it is online', () => connectionOf(client).state === 'online');
 		r0.setServiceState({hole: 12});
 		await until('it waits', () => connectionOf(client).state === 'waiting');
@@ -642,39 +599,31 @@ describe('Client', () => {
 	});
 
 	test('times out as unreachable, or as no quorum if a replica has answered', async () => {
-		const {cluster, replicas, r0} = await startFakeCluster(3);
-		await Promise.all(replicas.slice(1).map(replica => replica.stop()));
+		const {cluster, r0, client, session, timeouts} = await startClient(3, {timeoutMs: 300}, [{}, down, down]);
 		r0.behavior.submit = () => {};
-		const reasons: string[] = [];
-		const client = createClient({cluster, timeoutMs: 300, onTimeout: reason => reasons.push(reason)});
-		client.session('alice').submitUntracked('hello', () => {});
-		await until('it times out', () => reasons.length > 0);
-		expect(reasons).toEqual(['no quorum']);
+		session.submitUntracked('hello', () => {});
+		await until('it times out', () => timeouts.length > 0);
+		expect(timeouts).toEqual(['no quorum']);
 		await r0.stop();
-		const unconnected = createClient({cluster, timeoutMs: 300, onTimeout: reason => reasons.push(reason)});
+		const unconnected = createClient({cluster, timeoutMs: 300, onTimeout: reason => timeouts.push(reason)});
 		unconnected.session('alice').submitUntracked('hello', () => {});
-		await until('it times out', () => reasons.length > 1);
-		expect(reasons).toEqual(['no quorum', 'unreachable']);
+		await until('it times out', () => timeouts.length > 1);
+		expect(timeouts).toEqual(['no quorum', 'unreachable']);
 		expect([client.wasReached, unconnected.wasReached]).toEqual([true, false]);
 	});
 
 	test.concurrent('waits longer for the welcome after a failed round', async () => {
-		const {cluster, replicas} = await startFakeCluster(1);
+		const {r0, session} = await startClient(1);
 		// With a constant timeout of a second it would never connect.
-		replicas[0]!.behavior.challengeDelayMs = 1200;
-		await createClient({cluster}).session('alice').submit('hello');
-		expect(replicas[0]!.messageRequests).toHaveLength(1);
+		r0.behavior.challengeDelayMs = 1200;
+		await session.submit('hello');
+		expect(r0.messageRequests).toHaveLength(1);
 	}, 15_000);
 
 	test('notices that the log shows another message than the one that was acknowledged', async () => {
-		const {cluster, r0, chat} = await startFakeCluster(1);
 		const mismatches: string[] = [];
-		const client = createClient({
-			cluster,
-			subscribeFrom: 'now',
-			onMismatch: reason => mismatches.push(reason),
-		});
-		const session = client.session('alice');
+		const onMismatch = (reason: string) => mismatches.push(reason);
+		const {r0, chat, session} = await startClient(1, {subscribeFrom: 'now', onMismatch});
 		const publishLast = () => r0.publish(chat.messages.slice(-1));
 		await session.submit('one');
 		publishLast();
@@ -694,8 +643,7 @@ describe('Client', () => {
 	});
 
 	test.concurrent('learns from the answer to a probe that the log has grown, and requests what was lost', async () => {
-		const {cluster, r0, chat} = await startFakeCluster(1);
-		const client = createClient({cluster, requestTimeoutMs: 200, subscribeFrom: 'now'});
+		const {r0, chat, client} = await startClient(1, {requestTimeoutMs: 200, subscribeFrom: 'now'});
 		const {store} = client;
 		await until('it follows the chat', () => r0.subscriptions.length === 1);
 		chat.add('bob', 'lost');
@@ -705,27 +653,22 @@ describe('Client', () => {
 	});
 
 	test('does not time out without pending messages', async () => {
-		const {cluster} = await startFakeCluster(1);
-		const reasons: string[] = [];
-		const client = createClient({cluster, timeoutMs: 100, onTimeout: reason => reasons.push(reason)});
-		const session = client.session('alice');
+		const {session, timeouts} = await startClient(1, {timeoutMs: 100});
 		await session.submit('one');
 		await new Promise(resolve => setTimeout(resolve, 300));
 		await session.submit('two');
-		expect(reasons).toEqual([]);
+		expect(timeouts).toEqual([]);
 	});
 
 	test('shows a message as queued, sent, retried and decided', async () => {
-		const {cluster, r0} = await startFakeCluster(3);
+		const {r0, client, session} = await startClient(3);
 		r0.onMessage(() => {});
-		const client = createClient({cluster});
 		const seen: string[] = [];
 		const recordState = () => {
 			const pending = client.store.getSnapshot().pending[0];
 			if (pending && seen.at(-1) !== pending.state) seen.push(pending.state);
 		};
 		client.store.subscribe(recordState);
-		const session = client.session('alice');
 		await session.submit('hello');
 		await until('the last state is shown', () => seen.includes('decided'));
 		expect(seen).toEqual(['queued', 'sent', 'retried', 'decided']);
@@ -744,11 +687,9 @@ describe('Client', () => {
 	});
 
 	test('withdraws a message that was not sent yet', async () => {
-		const {cluster, r0} = await startFakeCluster(1);
+		const {r0, client, session} = await startClient(1, {requestTimeoutMs: 10_000});
 		const delayed: Array<() => void> = [];
 		r0.onMessage((request, socket) => delayed.push(() => r0.applyRequests([request], socket)));
-		const client = createClient({cluster, requestTimeoutMs: 10_000});
-		const session = client.session('alice');
 		const results = ['one', 'two', 'three'].map(text => session.submit(text));
 		await until('the first is in flight', () => delayed.length === 1);
 		const [one, two] = client.store.getSnapshot().pending;
@@ -768,34 +709,28 @@ describe('Client', () => {
 	});
 
 	test('withdraws the first message before a replica is reached', async () => {
-		const {cluster, replicas} = await startFakeCluster(1);
-		await replicas[0]!.stop();
-		const client = createClient({cluster});
-		const session = client.session('alice');
+		const {r0, client, session} = await startClient(1, {}, [down]);
 		const results = ['one', 'two'].map(text => session.submit(text));
 		expect(session.withdraw(client.store.getSnapshot().pending[0]!.key)).toBe(true);
-		await replicas[0]!.start();
+		await r0.start();
 		expect(await Promise.all(results)).toMatchObject([{status: 'failed'}, {status: 'ok', sequence: 1}]);
-		expect(replicas[0]!.messageRequests.map(({text}) => text)).toEqual(['two']);
+		expect(r0.messageRequests.map(({text}) => text)).toEqual(['two']);
 	});
 
 	test('does not show untracked messages in the store', async () => {
-		const {cluster} = await startFakeCluster(1);
-		const client = createClient({cluster});
-		await new Promise(resolve => client.session('alice').submitUntracked('hello', resolve));
+		const {client, session} = await startClient(1);
+		await new Promise(resolve => session.submitUntracked('hello', resolve));
 		expect(client.store.getSnapshot().pending).toEqual([]);
 	});
 
 	test('measures the round trip time', async () => {
-		const {cluster} = await startFakeCluster(1);
-		const client = createClient({cluster});
+		const {client} = await startClient(1);
 		await until('it is known', () => connectionOf(client).roundTripMs !== null);
 		expect(connectionOf(client).roundTripMs).toBeGreaterThan(0);
 	});
 
 	test('moves to a replica on request, and back if that one fails at once', async () => {
-		const {cluster, replicas} = await startFakeCluster(3, [{}, {sendsChallenge: false}]);
-		const client = createClient({cluster});
+		const {replicas, client} = await startClient(3, {}, [{}, {sendsChallenge: false}]);
 		const at = () => connectionOf(client).state === 'online' && connectionOf(client).replica;
 		await until('it is online', () => at() === 0);
 		// Replica 1 accepts nobody. Meanwhile the old connection is used.
@@ -811,8 +746,8 @@ describe('Client', () => {
 	}, 10_000);
 
 	test('connects first to the replica of `via`', async () => {
-		const {cluster, replicas} = await startFakeCluster(3);
-		await createClient({cluster, via: 2}).session('alice').submit('hello');
+		const {replicas, session} = await startClient(3, {via: 2});
+		await session.submit('hello');
 		expect(replicas.map(({messageRequests}) => messageRequests.length)).toEqual([0, 0, 1]);
 	});
 });

@@ -2,7 +2,6 @@ import {createServer, type Server as HttpServer} from 'node:http';
 import type {AddressInfo} from 'node:net';
 import {Server, type Socket} from 'socket.io';
 import type {ChatMessage, Request, RequestResult} from '../../source/chat/types.ts';
-import {type ClusterConfig, defaults} from '../../source/cluster.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {decodeRequests, encodeMessagePage, encodeResult} from '../../source/protocol/client-codec.ts';
 import {
@@ -21,10 +20,27 @@ import {clientIdOf, newNonce} from '../../source/protocol/nonce.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {rangeOf} from '../support/message-range.ts';
 import {readFrom} from '../support/message-reader.ts';
+import {clusterAt, messageAt} from './fixtures.ts';
 
 export type FakeSocket = Socket<ClientToServer, ServerToClient>;
 /** A result with the client id instead of the client index. */
 export type FakeResult = RequestResult | Rejection;
+
+export const healthyState: ServiceState = {
+	view: 0,
+	leader: 0,
+	position: 0,
+	appliedSlot: 0,
+	hasQuorum: true,
+	hole: null,
+	fullDisks: [],
+};
+
+export const okOf = ({client, session, sequence}: Request, position = 1) =>
+	({status: 'ok', client, session, sequence, position, slot: position}) as const;
+
+export const refusedOf = ({client, session, sequence}: Request, reason: string) =>
+	({status: 'refused', client, session, sequence, reason}) as const;
 
 /** The chat that all fake replicas of a test share, in place of consensus. */
 export class FakeChat {
@@ -58,16 +74,7 @@ export class FakeChat {
 	/** Adds a message; returns its position. */
 	add(nick: string, text: string, client = clientIdOf(nick), sequence = this.messages.length + 1): number {
 		const position = this.messages.length + 1;
-		const message = {
-			position,
-			slot: Math.max(1, this.slot),
-			client,
-			sequence,
-			nick,
-			text,
-			at: 1_790_000_000_000,
-		};
-		this.messages.push(message);
+		this.messages.push(messageAt(position, {slot: Math.max(1, this.slot), client, sequence, nick, text}));
 		return position;
 	}
 
@@ -87,6 +94,8 @@ export type FakeBehavior = {
 	submit?: (requests: readonly Request[], socket: FakeSocket) => void;
 	subscribe?: (request: Subscribe, socket: FakeSocket) => void;
 	read?: (request: ReadRequest, socket: FakeSocket) => void;
+	/** It has an address, and refuses connections until it is started. */
+	isDown?: true;
 	/** False: like a replica of the release before. */
 	canRead?: false;
 	/** False: it accepts connections and sends nothing, like a stopped process. */
@@ -106,7 +115,7 @@ export class FakeReplica {
 	readonly id: ReplicaId;
 	readonly chat: FakeChat;
 	readonly behavior: FakeBehavior;
-	serviceState: ServiceState;
+	serviceState = healthyState;
 	status: Status;
 	readonly hellos: Hello[] = [];
 	readonly submissions: Array<readonly Request[]> = [];
@@ -114,7 +123,7 @@ export class FakeReplica {
 	readonly sockets = new Set<FakeSocket>();
 	/** Client ids of each connection, by client index. */
 	readonly #clients = new Map<FakeSocket, string[]>();
-	readonly pageMessages = 10;
+	pageMessages = 10;
 	port = 0;
 	readonly #replicas: number;
 	readonly #identity: string;
@@ -133,15 +142,6 @@ export class FakeReplica {
 		this.#replicas = replicas;
 		this.chat = chat;
 		this.behavior = behavior;
-		this.serviceState = {
-			view: 0,
-			leader: 0,
-			position: 0,
-			appliedSlot: 0,
-			hasQuorum: true,
-			hole: null,
-			fullDisks: [],
-		};
 		this.status = statusOf(id);
 	}
 
@@ -183,6 +183,12 @@ export class FakeReplica {
 	publish(messages: readonly ChatMessage[]): void {
 		for (const socket of this.sockets)
 			socket.emit('messages', encodeMessagePage({...rangeOf(messages), isLive: true}));
+	}
+
+	/** Adds a message of somebody else to the chat, and sends it to all connections. */
+	say(text: string): void {
+		this.chat.add('bob', text);
+		this.publish(this.chat.messages.slice(-1));
 	}
 
 	/** All requests received, without session openings. */
@@ -313,8 +319,8 @@ export async function startFakeCluster(
 	);
 	onCleanup(() => Promise.all(replicas.map(replica => replica.stop())));
 	await Promise.all(replicas.map(replica => replica.start()));
-	const addresses = replicas.map(({id, port}) => ({id, host: '127.0.0.1', bind: '127.0.0.1', port}));
-	const cluster: ClusterConfig = {...defaults, open: true, f: (count - 1) / 2, replicas: addresses};
+	await Promise.all(replicas.map(replica => replica.behavior.isDown && replica.stop()));
+	const cluster = clusterAt(...replicas.map(({port}) => port));
 	return {cluster, replicas, r0: replicas[0]!, r1: replicas[1]!, chat};
 }
 

@@ -9,6 +9,7 @@ type FakeLog = {
 	readonly letter?: string;
 	readonly isSilent?: boolean;
 };
+const farAhead: FakeLog = {appliedSlot: 20_000, from: 10_001};
 const hashOf = (letter: string, slot: number): string => letter + slot.toString(16).padStart(63, '0');
 
 function requestHashOf(logs: readonly FakeLog[], requests: string[] = []) {
@@ -23,6 +24,10 @@ function requestHashOf(logs: readonly FakeLog[], requests: string[] = []) {
 
 const at = (...slots: number[]): ComparableReplica[] => slots.map((appliedSlot, id) => ({id, appliedSlot}));
 
+/** Compares replicas that are where they have reported to be. */
+const compare = (...logs: readonly FakeLog[]) =>
+	compareLogs(at(...logs.map(({appliedSlot}) => appliedSlot)), requestHashOf(logs));
+
 describe('compareLogs', () => {
 	test('compares the highest slot that all replicas have applied', async () => {
 		const logs = [{appliedSlot: 130}, {appliedSlot: 125}, {appliedSlot: 118}];
@@ -36,8 +41,7 @@ describe('compareLogs', () => {
 	});
 
 	test('names a replica with another chat', async () => {
-		const logs = [{appliedSlot: 50}, {appliedSlot: 50}, {appliedSlot: 50, letter: 'b'}];
-		const agreement = await compareLogs(at(50, 50, 50), requestHashOf(logs));
+		const agreement = await compare({appliedSlot: 50}, {appliedSlot: 50}, {appliedSlot: 50, letter: 'b'});
 		expect(agreement).toMatchObject({
 			state: 'diverged',
 			comparedAt: 50,
@@ -46,12 +50,7 @@ describe('compareLogs', () => {
 	});
 
 	test('leaves out a replica that is too far behind', async () => {
-		const logs = [
-			{appliedSlot: 20_000, from: 10_001},
-			{appliedSlot: 400},
-			{appliedSlot: 19_990, from: 9_991},
-		];
-		expect(await compareLogs(at(20_000, 400, 19_990), requestHashOf(logs))).toMatchObject({
+		expect(await compare(farAhead, {appliedSlot: 400}, {appliedSlot: 19_990, from: 9_991})).toMatchObject({
 			state: 'identical',
 			comparedAt: 19_990,
 			leftOut: [1],
@@ -68,23 +67,15 @@ describe('compareLogs', () => {
 	});
 
 	test('ignores a replica that does not answer', async () => {
-		const logs = [{appliedSlot: 50}, {appliedSlot: 40, isSilent: true}, {appliedSlot: 50}];
-		const agreement = await compareLogs(at(50, 40, 50), requestHashOf(logs));
+		const agreement = await compare({appliedSlot: 50}, {appliedSlot: 40, isSilent: true}, {appliedSlot: 50});
 		expect(agreement).toMatchObject({state: 'identical', leftOut: []});
 		expect(agreement.hashes.map(({id}) => id)).toEqual([0, 2]);
 	});
 
 	test('returns unknown with fewer than two comparable replicas', async () => {
-		expect(await compareLogs([], requestHashOf([]))).toMatchObject({state: 'unknown', comparedAt: null});
-		expect(await compareLogs(at(50), requestHashOf([{appliedSlot: 50}]))).toMatchObject({
-			state: 'unknown',
-			comparedAt: null,
-		});
-		const distantLogs = [{appliedSlot: 20_000, from: 10_001}, {appliedSlot: 5}];
-		expect(await compareLogs(at(20_000, 5), requestHashOf(distantLogs))).toMatchObject({
-			state: 'unknown',
-			leftOut: [1],
-		});
+		expect(await compare()).toMatchObject({state: 'unknown', comparedAt: null});
+		expect(await compare({appliedSlot: 50})).toMatchObject({state: 'unknown', comparedAt: null});
+		expect(await compare(farAhead, {appliedSlot: 5})).toMatchObject({state: 'unknown', leftOut: [1]});
 	});
 
 	test('requests no hashes for empty logs', async () => {

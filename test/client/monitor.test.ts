@@ -1,12 +1,12 @@
 import {once} from 'node:events';
 import {type AddressInfo, connect, createServer} from 'node:net';
-import {describe, expect, jest, test} from '@jest/globals';
+import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {Monitor, type MonitorOptions} from '../../source/client/monitor.ts';
 import {MonitorStore} from '../../source/client/monitor-store.ts';
 import type {ServiceState, Status} from '../../source/protocol/events.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
-import {startFakeCluster, statusOf, until} from './fake-replica.ts';
-import {placesOf} from './fixtures.ts';
+import {type FakeBehavior, startFakeCluster, statusOf, until} from './fake-replica.ts';
+import {placesOf, viewEntered} from './fixtures.ts';
 
 const createMonitor = (options: MonitorOptions) => closeAfterTest(new Monitor(options));
 
@@ -17,6 +17,21 @@ const progress = (slot: number) => ({
 	appliedSlot: slot,
 	hashSlot: slot,
 });
+
+/** Fake replicas that have applied all slots up to this one. */
+async function startAt(slot: number, count = 3, behaviors?: readonly FakeBehavior[], identity?: string) {
+	const fakes = await startFakeCluster(count, behaviors, identity);
+	for (const replica of fakes.replicas) replica.setStatus(progress(slot));
+	return fakes;
+}
+
+/** The report about a cluster in which a replica of another one uses the address of r2. */
+async function reportWithForeigner(...behaviors: readonly FakeBehavior[]) {
+	const {cluster} = await startAt(7, 3, behaviors);
+	const foreign = await startAt(7, 3, [{}, {}, {hash: () => 'b'.repeat(64)}], 'other');
+	const replicas = cluster.replicas.with(2, foreign.cluster.replicas[2]!);
+	return createMonitor({cluster: {...cluster, replicas}}).once();
+}
 
 describe('Monitor.once', () => {
 	test('reports the state of each replica and compares them at one slot', async () => {
@@ -50,8 +65,7 @@ describe('Monitor.once', () => {
 	}, 10_000);
 
 	test('includes everything that a majority has accepted before', async () => {
-		const {cluster, replicas} = await startFakeCluster(3);
-		for (const replica of replicas) replica.setStatus(progress(40));
+		const {cluster, replicas} = await startAt(40);
 		// Acknowledged by replicas 1 and 2, and not yet applied anywhere.
 		for (const replica of replicas.slice(1)) replica.setStatus({accepted: 41});
 		const asked = new Set<number>();
@@ -71,9 +85,7 @@ describe('Monitor.once', () => {
 	test('says that it may be out of date if the slot stays undecided, or too few voters answer', async () => {
 		const hole = await startFakeCluster(3);
 		for (const replica of hole.replicas) replica.setStatus({...progress(40), accepted: 42});
-		const minority = await startFakeCluster(3);
-		for (const replica of minority.replicas) replica.setStatus(progress(40));
-		for (const replica of minority.replicas.slice(1)) await replica.stop();
+		const minority = await startAt(40, 3, [{}, {isDown: true}, {isDown: true}]);
 		const reports = [hole, minority].map(({cluster}) => createMonitor({cluster}).once());
 		expect((await Promise.all(reports)).map(({freshThrough}) => freshThrough)).toEqual([null, null]);
 	}, 10_000);
@@ -100,9 +112,7 @@ describe('Monitor.once', () => {
 	});
 
 	test('reports unreachable and silent replicas as down, with null for unknown values', async () => {
-		const {cluster, replicas} = await startFakeCluster(5, [{}, {}, {}, {answersRequests: false}]);
-		await replicas[2]!.stop();
-		for (const replica of replicas) replica.setStatus(progress(7));
+		const {cluster} = await startAt(7, 5, [{}, {}, {isDown: true}, {answersRequests: false}]);
 		const start = performance.now();
 		const report = await createMonitor({cluster}).once();
 		expect(performance.now() - start).toBeLessThan(3500);
@@ -189,31 +199,19 @@ describe('Monitor.once', () => {
 	}, 10_000);
 
 	test('does not compare a replica of another cluster that uses the address of one', async () => {
-		const own = await startFakeCluster(3);
-		const foreign = await startFakeCluster(3, [], 'other');
-		for (const {behavior} of foreign.replicas) behavior.hash = () => 'b'.repeat(64);
-		for (const replica of [...own.replicas, ...foreign.replicas]) replica.setStatus(progress(7));
 		// The foreign one answers first.
-		for (const {behavior} of own.replicas) behavior.challengeDelayMs = 100;
-		const replicas = [...own.cluster.replicas.slice(0, 2), foreign.cluster.replicas[2]!];
-		const report = await createMonitor({cluster: {...own.cluster, replicas}}).once();
+		const report = await reportWithForeigner({challengeDelayMs: 100}, {challengeDelayMs: 100});
 		expect(report).toMatchObject({state: 'degraded', agreement: 'identical'});
 		expect(report.replicas[2]).toMatchObject({state: 'down', why: 'belongs to another cluster'});
 	});
 
 	test('does not take the answer of another cluster for a vote', async () => {
-		const own = await startFakeCluster(3);
-		const foreign = await startFakeCluster(3, [], 'other');
-		for (const replica of [...own.replicas, ...foreign.replicas]) replica.setStatus(progress(7));
-		await own.replicas[1]!.stop();
-		const replicas = [...own.cluster.replicas.slice(0, 2), foreign.cluster.replicas[2]!];
-		const report = await createMonitor({cluster: {...own.cluster, replicas}}).once();
+		const report = await reportWithForeigner({}, {isDown: true});
 		expect(report).toMatchObject({freshThrough: null, agreement: 'unknown'});
 	});
 
 	test('reports an unknown agreement if all replicas are down', async () => {
-		const {cluster, replicas} = await startFakeCluster(3);
-		await Promise.all(replicas.map(replica => replica.stop()));
+		const {cluster} = await startFakeCluster(3, [{isDown: true}, {isDown: true}, {isDown: true}]);
 		const report = await createMonitor({cluster}).once();
 		expect(report).toMatchObject({agreement: 'unknown', comparedAt: null});
 		expect(report.replicas.map(({state}) => state)).toEqual(['down', 'down', 'down']);
@@ -261,11 +259,8 @@ describe('Monitor.once', () => {
 	}, 10_000);
 
 	test('keeps reporting a divergence', async () => {
-		const {cluster, replicas} = await startFakeCluster(3);
-		for (const replica of replicas) {
-			replica.setStatus(progress(9));
-			replica.behavior.hash = () => (replica.id === 1 ? 'b' : 'a').repeat(64);
-		}
+		const {cluster, replicas} = await startAt(9);
+		for (const {id, behavior} of replicas) behavior.hash = () => (id === 1 ? 'b' : 'a').repeat(64);
 
 		const monitor = createMonitor({cluster, compareIntervalMs: 50});
 		const report = await monitor.once();
@@ -278,8 +273,7 @@ describe('Monitor.once', () => {
 
 describe('Monitor', () => {
 	test('follows a replica through a restart, and collects its events', async () => {
-		const {cluster, replicas, r0} = await startFakeCluster(3);
-		for (const replica of replicas) replica.setStatus(progress(3));
+		const {cluster, r0} = await startAt(3);
 		const {store} = createMonitor({cluster, compareIntervalMs: 100});
 		const states = () => store.getSnapshot().replicas.map(({state}) => state);
 		await until('all are up', () => states().every(state => state === 'up'));
@@ -293,11 +287,7 @@ describe('Monitor', () => {
 		expect(store.getSnapshot().replicas[0]!.status?.appliedSlot).toBe(3);
 		await r0.start();
 		await until('it is up', () => states()[0] === 'up');
-		for (const socket of r0.sockets)
-			socket.emit('events', [
-				{type: 'viewEntered', view: 1, reason: {type: 'voters', voters: [0, 1, 2]}, replica: 0, at: 1},
-				{type: 'viewEntered', view: 2, reason: {type: 'voters', voters: [0, 1, 2]}, replica: 2, at: 1},
-			]);
+		for (const socket of r0.sockets) socket.emit('events', [viewEntered(1, 0, 1), viewEntered(2, 2, 1)]);
 		await until('the event is here', () => store.getSnapshot().events.length > 0);
 		expect(store.getSnapshot().events).toMatchObject([{view: 1, replica: 0}]);
 	}, 10_000);
@@ -367,9 +357,12 @@ test('Monitor follows the system clock after the machine has slept', async () =>
 
 describe('MonitorStore', () => {
 	const start = 1_790_000_000_000;
+	let store: MonitorStore;
+	beforeEach(() => {
+		store = new MonitorStore(placesOf('a b'), start);
+	});
 
 	test('reports a replica as down after a second without a status', () => {
-		const store = new MonitorStore(placesOf('a b'), start);
 		expect(store.getSnapshot().replicas[0]).toMatchObject({
 			state: 'unknown',
 			description: 'no status received yet',
@@ -383,7 +376,6 @@ describe('MonitorStore', () => {
 	});
 
 	test('reports a replica as behind after 1,000 slots or two seconds', () => {
-		const store = new MonitorStore(placesOf('a b'), start);
 		const stateAfter = (ms: number, first: number, second: number) => {
 			store.onStatus(statusOf(0, {appliedSlot: first}), start + ms);
 			store.onStatus(statusOf(1, {appliedSlot: second}), start + ms);
@@ -400,7 +392,6 @@ describe('MonitorStore', () => {
 	});
 
 	test('names who killed a replica until it answers again', () => {
-		const store = new MonitorStore(placesOf('a b'), start);
 		store.onStatus(statusOf(0), start);
 		store.onEvents([{type: 'faultInjected', fault: 'kill', by: 'ta', view: 0, replica: 0, at: start}], start);
 		expect(store.replica(0)).toMatchObject({state: 'down', killedBy: 'ta'});
@@ -416,7 +407,6 @@ describe('MonitorStore', () => {
 	});
 
 	test('names peers that reach a replica only if an attempt from here has failed since', () => {
-		const store = new MonitorStore(placesOf('a b'), start);
 		const reachedBy = () => store.replica(0)!.reachedBy;
 		const onPeerStatus = (at: number) => store.onStatus(statusOf(1, {connectedPeers: [0]}), at);
 		store.onStatus(statusOf(0), start);
@@ -436,7 +426,6 @@ describe('MonitorStore', () => {
 	});
 
 	test('does not report a replica as down that has only not answered yet', () => {
-		const store = new MonitorStore(placesOf('a b'), start);
 		store.onDisconnected(0, 'no answer', start + 1000);
 		store.onDisconnected(1, 'refused', start + 1000);
 		expect(store.getSnapshot().replicas.map(({state}) => state)).toEqual(['unknown', 'down']);
@@ -445,7 +434,6 @@ describe('MonitorStore', () => {
 	});
 
 	test('does not take its own pause for the silence of the replicas', () => {
-		const store = new MonitorStore(placesOf('a'), start);
 		store.onStatus(statusOf(0), start);
 		store.onResumed(start + 60_000);
 		store.refresh(start + 60_000);
@@ -462,7 +450,6 @@ describe('MonitorStore', () => {
 	});
 
 	test('does not count old messages of a replica that answers later as new', () => {
-		const store = new MonitorStore(placesOf('a b'), start);
 		store.onStatus(statusOf(0, {messages: 10}), start);
 		store.onStatus(statusOf(1, {messages: 9000}), start + 100);
 		store.refresh(start + 1000);
@@ -472,7 +459,6 @@ describe('MonitorStore', () => {
 	});
 
 	test('keeps the messages per second of the last minute', () => {
-		const store = new MonitorStore(placesOf('a'), start);
 		for (let second = 0; second <= 90; second++)
 			store.onStatus(statusOf(0, {messages: 500 + second * 10}), start + second * 1000);
 		expect(store.getSnapshot().throughput.perSecond).toBe(10);
@@ -480,9 +466,7 @@ describe('MonitorStore', () => {
 	});
 
 	test('keeps an event once that is received again', () => {
-		const store = new MonitorStore(placesOf('a b'), start);
-		const event = (replica: number, at: number) =>
-			({type: 'viewEntered', view: 1, reason: {type: 'voters', voters: [0, 1, 2]}, replica, at}) as const;
+		const event = (replica: number, at: number) => viewEntered(1, replica, at);
 		store.onEvents([event(0, 1), event(0, 2)], start);
 		const before = store.getSnapshot();
 		store.onEvents([event(0, 1), event(0, 2)], start);
@@ -497,7 +481,6 @@ describe('MonitorStore', () => {
 	});
 
 	test('keeps 2,000 events', () => {
-		const store = new MonitorStore(placesOf('a'), start);
 		for (let page = 0; page < 30; page++)
 			store.onEvents(
 				Array.from({length: 100}, (_, index) => ({

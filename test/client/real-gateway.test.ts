@@ -1,8 +1,7 @@
 import {expect, test} from '@jest/globals';
 import {ReplicatedState} from '../../source/chat/replicated-state.ts';
-import {defaults} from '../../source/cluster.ts';
 import {startGateway} from '../gateway/fixtures.ts';
-import {createClient} from './fixtures.ts';
+import {clusterAt, createClient} from './fixtures.ts';
 
 test('a client uses any number of sessions one after the other', async () => {
 	const chat = new ReplicatedState({sessions: 100});
@@ -15,7 +14,7 @@ test('a client uses any number of sessions one after the other', async () => {
 	});
 	const states: string[] = [];
 	const client = createClient({
-		cluster: {...defaults, open: true, f: 0, replicas: [{id: 0, host: '127.0.0.1', bind: '127.0.0.1', port}]},
+		cluster: clusterAt(port),
 		onConnectionStatus: ({state}) => states.push(state),
 	});
 	const lasting = client.session('lasting');

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import type {ChatMessage, Target} from '../../source/chat/types.ts';
+import type {Target} from '../../source/chat/types.ts';
 import {ClientStore} from '../../source/client/client-store.ts';
 import {MonitorStore} from '../../source/client/monitor-store.ts';
 import {ClusterRecorder} from '../../source/client/recorder.ts';
@@ -7,13 +7,12 @@ import {decodeRecordedLine, RecordedCluster, RecordingEncoder} from '../../sourc
 import {onCleanup} from '../support/cleanup.ts';
 import {rangeOf} from '../support/message-range.ts';
 import {startFakeCluster, statusOf, until} from './fake-replica.ts';
+import {messageAt, placesOf} from './fixtures.ts';
 
 const now = 1_790_000_000_000;
-const replicas = [0, 1, 2].map(id => ({id, host: '127.0.0.1', port: 7100 + id}));
-const message = (position: number, text: string, target?: Target): ChatMessage => ({
-	...{position, slot: position, client: 'a'.repeat(32), sequence: 1, nick: 'alice', text, at: now},
-	...(target && {target}),
-});
+const replicas = placesOf('a b c');
+const message = (position: number, text: string, target?: Target) =>
+	messageAt(position, {text, ...(target && {target})});
 
 /** Stores of a screen, and those of whoever reads the recording. */
 function record() {

@@ -5,17 +5,7 @@ import {type ClientSnapshot, ClientStore} from '../../source/client/client-store
 import {isUnloaded, type Omission} from '../../source/client/message-history.ts';
 import {rangeOf} from '../support/message-range.ts';
 import {readFrom} from '../support/message-reader.ts';
-
-const createMessages = (first: number, count: number): ChatMessage[] =>
-	Array.from({length: count}, (_, index) => ({
-		position: first + index,
-		slot: first + index,
-		client: 'a'.repeat(32),
-		sequence: 1,
-		nick: 'alice',
-		text: 'hi',
-		at: 1_790_000_000_000,
-	}));
+import {messagesFrom} from './fixtures.ts';
 
 describe('Store', () => {
 	beforeEach(() => {
@@ -30,7 +20,7 @@ describe('Store', () => {
 		let callCount = 0;
 		store.subscribe(() => callCount++);
 		const before = store.getSnapshot();
-		store.append(rangeOf(createMessages(1, 3)));
+		store.append(rangeOf(messagesFrom(1, 3)));
 		expect(store.getSnapshot()).toBe(before);
 		jest.runAllTimers();
 		expect(callCount).toBe(1);
@@ -44,7 +34,7 @@ describe('Store', () => {
 		const times: number[] = [];
 		store.subscribe(() => times.push(performance.now()));
 		for (let position = 1; position <= 450; position++) {
-			store.append(rangeOf(createMessages(position, 1)));
+			store.append(rangeOf(messagesFrom(position, 1)));
 			jest.advanceTimersByTime(1);
 		}
 
@@ -57,7 +47,7 @@ describe('Store', () => {
 		const store = new ClientStore();
 		let callCount = 0;
 		store.subscribe(() => callCount++);
-		store.append(rangeOf(createMessages(1, 1)));
+		store.append(rangeOf(messagesFrom(1, 1)));
 		const key = store.addPending('a'.repeat(32), 'alice', 'hi');
 		store.markSent(key, {client: 'a'.repeat(32), sequence: 1}, 0);
 		store.complete(key, {state: 'decided', position: 1, slot: 1});
@@ -72,11 +62,11 @@ describe('Store', () => {
 
 	test('returns the latest state without listeners', () => {
 		const store = new ClientStore();
-		store.append(rangeOf(createMessages(1, 2)));
+		store.append(rangeOf(messagesFrom(1, 2)));
 		expect(store.getSnapshot().messages).toHaveLength(2);
 		const unsubscribe = store.subscribe(() => {});
 		unsubscribe();
-		store.append(rangeOf(createMessages(3, 2)));
+		store.append(rangeOf(messagesFrom(3, 2)));
 		expect(store.getSnapshot().messages).toHaveLength(4);
 	});
 });
@@ -84,7 +74,7 @@ describe('Store', () => {
 describe('ClientStore', () => {
 	test('keeps about the last 5,000 messages, and says what is missing', () => {
 		const store = new ClientStore();
-		for (let page = 0; page < 130; page++) store.append(rangeOf(createMessages(1 + page * 100, 100)));
+		for (let page = 0; page < 130; page++) store.append(rangeOf(messagesFrom(1 + page * 100, 100)));
 		const {messages, entries} = store.getSnapshot();
 		const [gap] = entries as [Omission];
 		expect(messages.length).toBeGreaterThan(4990);
@@ -95,9 +85,9 @@ describe('ClientStore', () => {
 	});
 
 	test('loads the history on request, and drops it when it is released', async () => {
-		const all = createMessages(1, 30_500);
+		const all = messagesFrom(1, 30_500);
 		const store = new ClientStore(async request => readFrom(all, request));
-		store.append(rangeOf(createMessages(30_001, 500)));
+		store.append(rangeOf(messagesFrom(30_001, 500)));
 		const loading = store.loadHistory(30_001, -1);
 		expect(store.getSnapshot().isLoading).toBe(true);
 		await loading;
@@ -125,7 +115,7 @@ describe('ClientStore', () => {
 
 	test('loads the history of one room without that of the others', async () => {
 		// One message in a hundred is in #ops.
-		const all = createMessages(1, 30_000).map(message =>
+		const all = messagesFrom(1, 30_000).map(message =>
 			message.position % 100 === 0 ? {...message, target: {room: '#ops'}} : message,
 		);
 		const store = new ClientStore(async request => readFrom(all, request));
@@ -149,8 +139,8 @@ describe('ClientStore', () => {
 	});
 
 	test('has the messages of loads only if somebody reads their room', async () => {
-		const load = createMessages(3, 12_998).map(message => ({...message, target: {room: loadRoom}}));
-		const all = [...createMessages(1, 2), ...load, ...createMessages(13_001, 1)];
+		const load = messagesFrom(3, 12_998).map(message => ({...message, target: {room: loadRoom}}));
+		const all = [...messagesFrom(1, 2), ...load, ...messagesFrom(13_001, 1)];
 		const store = new ClientStore(async request => readFrom(all, request));
 		store.append({...rangeOf(all), messages: all.filter(message => !isLoad(message))});
 		const unsent = {omitted: 'unsent', first: 3, position: 13_000};

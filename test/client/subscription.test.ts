@@ -4,23 +4,25 @@ import type {ChatMessage} from '../../source/chat/types.ts';
 import {Subscription, type SubscriptionStart} from '../../source/client/subscription.ts';
 import type {ClusterConfig} from '../../source/cluster.ts';
 import {rangeOf} from '../support/message-range.ts';
-import {startFakeCluster, until} from './fake-replica.ts';
-import {createClient} from './fixtures.ts';
+import {type FakeBehavior, startFakeCluster, until} from './fake-replica.ts';
+import {createClient, messagesFrom} from './fixtures.ts';
 
-const messageAt = (position: number): ChatMessage => ({
-	position,
-	slot: position,
-	client: 'a'.repeat(32),
-	sequence: position,
-	nick: 'alice',
-	text: `m${position}`,
-	at: 1_790_000_000_000,
-});
-/** Messages from position `first` to `last`. */
-const messagesBetween = (first: number, last: number): ChatMessage[] =>
-	Array.from({length: Math.max(0, last - first + 1)}, (_, index) => messageAt(first + index));
 const upTo = (last: number): number[] => Array.from({length: last}, (_, index) => index + 1);
 const positions = (messages: readonly ChatMessage[]): number[] => messages.map(({position}) => position);
+
+/** Fake replicas whose chat has so many messages. */
+async function startWithHistory(replicas: number, messages: number, behaviors?: readonly FakeBehavior[]) {
+	const fakes = await startFakeCluster(replicas, behaviors);
+	for (let count = 0; count < messages; count++) fakes.chat.add('alice', `m${count}`);
+	return fakes;
+}
+
+/** A client that has the last five messages. */
+async function followEnd(cluster: ClusterConfig) {
+	const client = createClient({cluster, subscribeFrom: {last: 5}});
+	await until('the end is here', () => client.store.getSnapshot().messages.length === 5);
+	return client;
+}
 
 /** Returns the positions that a new client receives. */
 function follow(cluster: ClusterConfig, subscribeFrom: SubscriptionStart): readonly number[] {
@@ -31,8 +33,7 @@ function follow(cluster: ClusterConfig, subscribeFrom: SubscriptionStart): reado
 
 describe('Client with a subscription', () => {
 	test('continues after the last message at the next replica', async () => {
-		const {cluster, r0, r1, chat} = await startFakeCluster(3);
-		for (let count = 0; count < 25; count++) chat.add('alice', `m${count}`);
+		const {cluster, r0, r1, chat} = await startWithHistory(3, 25);
 		const received = follow(cluster, {after: 0});
 		await until('all history is here', () => received.length === 25);
 		// One request per page of ten.
@@ -41,15 +42,13 @@ describe('Client with a subscription', () => {
 		chat.add('bob', 'meanwhile');
 		await until('the next is here', () => received.length === 26);
 		expect(r1.subscriptions).toEqual([25]);
-		chat.add('bob', 'live');
-		r1.publish(chat.messages.slice(-1));
+		r1.say('live');
 		await until('the live one is here', () => received.length === 27);
 		expect(received).toEqual(upTo(27));
 	});
 
 	test('receives no message twice from a replica that is behind', async () => {
-		const {cluster, r0, r1, chat} = await startFakeCluster(3, [{}, {lastPosition: () => 4}]);
-		for (let count = 0; count < 8; count++) chat.add('alice', `m${count}`);
+		const {cluster, r0, r1, chat} = await startWithHistory(3, 8, [{}, {lastPosition: () => 4}]);
 		const received = follow(cluster, {after: 0});
 		await until('all is here', () => received.length === 8);
 		await r0.stop();
@@ -79,42 +78,34 @@ describe('Client with a subscription', () => {
 	});
 
 	test('begins with the next message, with the last ones, or does not subscribe', async () => {
-		const {cluster, r0, chat} = await startFakeCluster(1);
-		for (let count = 0; count < 8; count++) chat.add('alice', `m${count}`);
+		const {cluster, r0} = await startWithHistory(1, 8);
 		const now = follow(cluster, 'now');
 		const last = follow(cluster, {last: 3});
 		createClient({cluster, subscribeFrom: null});
 		await until('all are connected', () => r0.hellos.length === 3);
 		await until('the last messages are here', () => last.length === 3);
-		chat.add('bob', 'new');
-		r0.publish(chat.messages.slice(-1));
+		r0.say('new');
 		await until('the new one is here', () => now.length === 1 && last.length === 4);
 		expect([now, last]).toEqual([[9], [6, 7, 8, 9]]);
 		expect(r0.subscriptions.toSorted()).toEqual([5, 8]);
 	});
 
 	test('loads older messages on request while new ones arrive', async () => {
-		const {cluster, r0, chat} = await startFakeCluster(1);
-		for (let count = 0; count < 40; count++) chat.add('alice', `m${count}`);
-		const {store} = createClient({cluster, subscribeFrom: {last: 5}});
-		await until('the end is here', () => store.getSnapshot().messages.length === 5);
+		const {cluster, r0} = await startWithHistory(1, 40);
+		const {store} = await followEnd(cluster);
 		void store.loadHistory(36, -1);
 		expect(store.getSnapshot().isLoading).toBe(true);
-		chat.add('bob', 'new');
-		r0.publish(chat.messages.slice(-1));
+		r0.say('new');
 		await until('all is here', () => store.getSnapshot().messages.length === 41);
 		expect(positions(store.getSnapshot().messages)).toEqual(upTo(41));
 		expect(store.getSnapshot().isLoading).toBe(false);
-		chat.add('bob', 'newer');
-		r0.publish(chat.messages.slice(-1));
+		r0.say('newer');
 		await until('the newer one is here', () => store.getSnapshot().messages.length === 42);
 	});
 
 	test('continues to read older messages at the next replica', async () => {
-		const {cluster, r0, chat} = await startFakeCluster(3);
-		for (let count = 0; count < 40; count++) chat.add('alice', `m${count}`);
-		const client = createClient({cluster, subscribeFrom: {last: 5}});
-		await until('the end is here', () => client.store.getSnapshot().messages.length === 5);
+		const {cluster, r0} = await startWithHistory(3, 40);
+		const client = await followEnd(cluster);
 		r0.behavior.read = () => void r0.stop();
 		const pages = await Promise.all([
 			client.read({before: 36, limit: 40}),
@@ -124,10 +115,8 @@ describe('Client with a subscription', () => {
 	});
 
 	test('waits with reading while its replica is of the release before, and says so', async () => {
-		const {cluster, replicas, chat} = await startFakeCluster(3, [{canRead: false}]);
-		for (let count = 0; count < 40; count++) chat.add('alice', `m${count}`);
-		const client = createClient({cluster, subscribeFrom: {last: 5}});
-		await until('the end is here', () => client.store.getSnapshot().messages.length === 5);
+		const {cluster, replicas} = await startWithHistory(3, 40, [{canRead: false}]);
+		const client = await followEnd(cluster);
 		const found = client.read({text: 'm7', limit: 1});
 		expect(client.store.getSnapshot().connection.description).toBe(
 			'online via r0; no history and no search until this replica is updated',
@@ -138,8 +127,7 @@ describe('Client with a subscription', () => {
 
 	test('asks again for messages that its replica does not have yet', async () => {
 		let lastPosition = 4;
-		const {cluster, r0, chat} = await startFakeCluster(1, [{lastPosition: () => lastPosition}]);
-		for (let count = 0; count < 8; count++) chat.add('alice', `m${count}`);
+		const {cluster, r0} = await startWithHistory(1, 8, [{lastPosition: () => lastPosition}]);
 		r0.behavior.read = (request, socket) => {
 			r0.answerRead(request, socket);
 			lastPosition = 8;
@@ -149,18 +137,15 @@ describe('Client with a subscription', () => {
 	});
 
 	test('receives new messages while the whole history is read', async () => {
-		const {cluster, r0, chat} = await startFakeCluster(1);
-		for (let count = 0; count < 400; count++) chat.add('alice', `m${count}`);
-		const client = createClient({cluster, subscribeFrom: {last: 5}});
+		const {cluster, r0} = await startWithHistory(1, 400);
+		const client = await followEnd(cluster);
 		const {store} = client;
-		await until('the end is here', () => store.getSnapshot().messages.length === 5);
 		let isReading = true;
 		const reading = (async () => {
 			while (isReading) expect(await client.read({before: 100, limit: 100})).toHaveLength(99);
 		})();
 		for (let count = 1; count <= 5; count++) {
-			chat.add('bob', 'new');
-			r0.publish(chat.messages.slice(-1));
+			r0.say('new');
 			await until('the new one is here', () => store.getSnapshot().messages.length === 5 + count);
 		}
 
@@ -189,7 +174,7 @@ describe('Subscription', () => {
 				subscription.onConnected(30);
 				for (const {first, length, isLive} of arrivals) {
 					const hasGap = first > subscription.position + 1 && length > 0;
-					subscription.onMessages({...rangeOf(messagesBetween(first, first + length - 1)), isLive});
+					subscription.onMessages({...rangeOf(messagesFrom(first, length)), isLive});
 					// It never waits for a message without a request.
 					if (hasGap)
 						expect(subscription.isRequesting && requests.at(-1) === subscription.position).toBe(true);
@@ -199,7 +184,10 @@ describe('Subscription', () => {
 				subscription.resubscribe();
 				expect(requests.at(-1)).toBe(subscription.position);
 				subscription.onMessages({
-					...rangeOf(messagesBetween(subscription.position + 1, 40), subscription.position),
+					...rangeOf(
+						messagesFrom(subscription.position + 1, 40 - subscription.position),
+						subscription.position,
+					),
 					isLive: true,
 				});
 				expect(received.at(-1)).toBe(40);
