@@ -69,13 +69,8 @@ testWithTools(['ip'], machines ? undefined : 'this user must not create network 
 		machines!.unplug(0);
 		await servers[0]!.stop('SIGKILL');
 		const failedAt = monotonicMs();
-		const readHistory = async () => {
-			const operations: Operation[] = [];
-			for (const operation of readOperations(history)) operations.push(operation);
-			return operations;
-		};
 		const isLater = ({start, status}: Operation) => start > failedAt && status === 'ok';
-		await waitUntil(async () => (await readHistory()).filter(isLater).length > 10, 'new answers');
+		await waitUntil(() => readOperations(history).filter(isLater).length > 10, 'new answers');
 
 		copySecret(spareMachine);
 		const spare = start(spareMachine, ['cluster']);
@@ -91,7 +86,7 @@ testWithTools(['ip'], machines ? undefined : 'this user must not create network 
 			const bytes = readFileSync(join(directory, `machine-${machine}/replica-${replica}/chat.log`));
 			return {replica, bytes: bytes.subarray(0, bytes.lastIndexOf('\n') + 1)};
 		});
-		expect(checkHistories([await readHistory()], logs).violations).toEqual([]);
+		expect(checkHistories([readOperations(history)], logs).violations).toEqual([]);
 	},
 	90_000,
 );

@@ -11,6 +11,7 @@ import {
 	readOperations,
 	tailOperations,
 } from '../../source/load/operation-log.ts';
+import {messageAt} from '../client/fixtures.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 /** Consistent histories, logs and reads. `logLengths` are the lengths of further logs. */
@@ -31,7 +32,7 @@ const rulesBroken = (
 	histories: readonly Operation[][],
 	logs: readonly ReplicaLog[],
 	reads: readonly Read[] = [],
-): Set<Rule> => new Set(checkHistories(histories, logs, reads).violations.map(({rule}) => rule));
+): Rule[] => [...new Set(checkHistories(histories, logs, reads).violations.map(({rule}) => rule))].sort();
 
 /**
  * Clients that send one request at a time. Each operation takes effect at a moment between its start and its
@@ -77,29 +78,14 @@ const runs: fc.Arbitrary<Run> = fc
 			const position = lines.length + 1;
 			const slot = 3 + Math.ceil(position / batch);
 			if (isApplied) {
-				lines.push({
-					position,
-					slot,
-					client: request.client,
-					sequence,
-					nick: 'n',
-					text: request.text,
-					at: moment,
-				});
+				lines.push({position, slot, ...request, nick: 'n', at: moment});
 				moments.push(moment);
 			}
 
 			histories[client]!.push(
 				outcome === 'ok'
 					? {...request, start, end, position, slot, status: 'ok'}
-					: {
-							...request,
-							start,
-							end: null,
-							position: null,
-							slot: null,
-							status: outcome === 'failed' ? 'failed' : 'unknown',
-						},
+					: {...request, start, ...unanswered, status: outcome === 'failed' ? 'failed' : 'unknown'},
 			);
 		}
 
@@ -114,6 +100,8 @@ const runs: fc.Arbitrary<Run> = fc
 			}));
 		return {histories, lines, logLengths: logLengths.map(length => Math.min(length, lines.length)), reads};
 	});
+
+const unanswered = {end: null, position: null, slot: null} as const;
 
 /** A run to forge: three clients, thirty messages, batches of two. */
 const example: Run = (() => {
@@ -162,7 +150,7 @@ describe('checkHistories', () => {
 	});
 
 	test('counts operations by status', () => {
-		const histories = withOperation(2, 9, {status: 'unknown', end: null, position: null, slot: null});
+		const histories = withOperation(2, 9, {status: 'unknown', ...unanswered});
 		const report = checkHistories(histories, logsOf(example));
 		expect(report).toMatchObject({
 			ok: true,
@@ -211,8 +199,8 @@ describe('checkHistories', () => {
 });
 
 describe('checkHistories with a forged history or log', () => {
+	const {histories, lines} = example;
 	test('finds logs that differ at an equal position', () => {
-		const {histories, lines} = example;
 		const other = lines.map((line, index) => (index === 11 ? {...line, text: 'text 99'} : line));
 		const report = checkHistories(histories, [logOf(lines), logOf(other.slice(0, 12), 1)]);
 		expect(report.violations).toEqual([
@@ -221,87 +209,62 @@ describe('checkHistories with a forged history or log', () => {
 	});
 
 	test('finds a message that is missing in one log', () => {
-		const {histories, lines} = example;
 		expect(rulesBroken(histories, [logOf(lines), logOf(lines.toSpliced(4, 1), 1)])).toContain('prefixes');
 	});
 
-	test('finds a message that is missing in every log, with the rest renumbered', () => {
-		const log = logOf(renumbered(example.lines.toSpliced(4, 1)));
-		const broken = rulesBroken(example.histories, [log]);
-		expect(broken).toContain('positions');
-		expect(broken).toContain('session-order');
+	const last = lines[29]!;
+	const only = (...rules: readonly Rule[]) => rules.toSorted();
+	const among = (...rules: readonly Rule[]) => expect.arrayContaining([...rules]);
+	test.each<[string, ChatMessage[], unknown]>([
+		[
+			'a missing message, with the rest renumbered',
+			renumbered(lines.toSpliced(4, 1)),
+			among('positions', 'session-order'),
+		],
+		['an acknowledged message that is missing at the end', lines.slice(0, -1), only('positions')],
+		['a message that is there twice', renumbered([...lines, last]), only('executed-once', 'session-order')],
+		['two messages in the wrong order', renumbered(swapped(lines, 8, 9)), among('positions')],
+		['messages of a session in the wrong order', renumbered(swapped(lines, 0, 3)), among('session-order')],
+		[
+			'a message that no client sent',
+			[...lines, {...last, position: 31, client: 'unknown', sequence: 1}],
+			only('invoked'),
+		],
+		['positions that decrease', lines.with(5, {...lines[5]!, position: 7}), among('well-formed')],
+		['slots that decrease', lines.with(20, {...lines[20]!, slot: 2}), among('well-formed')],
+	])('finds in a log %s', (_what, forged, rules) => {
+		expect(rulesBroken(histories, [logOf(forged)])).toEqual(rules);
 	});
 
-	test('finds an acknowledged message that is missing at the end', () => {
-		expect(rulesBroken(example.histories, [logOf(example.lines.slice(0, -1))])).toEqual(
-			new Set(['positions']),
-		);
-	});
-
-	test('finds a message that is in the log twice', () => {
-		const lines = renumbered(example.lines.toSpliced(30, 0, example.lines[29]!));
-		const broken = rulesBroken(example.histories, [logOf(lines)]);
-		expect(broken).toEqual(new Set(['executed-once', 'session-order']));
-	});
-
-	test('finds two messages in the wrong order', () => {
-		const lines = renumbered(swapped(example.lines, 8, 9));
-		expect(rulesBroken(example.histories, [logOf(lines)])).toContain('positions');
-	});
-
-	test('finds an acknowledgement of a message that is not in the log', () => {
-		const invented: Operation = {
-			...example.histories[0]!.at(-1)!,
-			sequence: 11,
-			text: 'invented',
-			start: 400,
-			end: 410,
-			position: 31,
-		};
-		expect(rulesBroken([...example.histories, [invented]], logsOf(example))).toEqual(new Set(['positions']));
-	});
-
-	test('finds an acknowledgement with a wrong slot', () => {
-		expect(rulesBroken(withOperation(1, 3, {slot: 99}), logsOf(example))).toEqual(new Set(['positions']));
-	});
-
-	test('finds an acknowledgement without an answer', () => {
-		expect(rulesBroken(withOperation(1, 3, {end: null}), logsOf(example))).toContain('named-once');
-	});
-
-	test('finds a message that no client sent', () => {
-		const {lines} = example;
-		const invented = {...lines.at(-1)!, position: 31, client: 'unknown', sequence: 1};
-		expect(rulesBroken(example.histories, [logOf([...lines, invented])])).toEqual(new Set(['invoked']));
-	});
-
-	test('finds a message with a different text', () => {
-		expect(rulesBroken(withOperation(0, 0, {text: 'text 00'}), logsOf(example))).toEqual(
-			new Set(['invoked']),
-		);
-	});
-
-	test('finds a failed operation in the log', () => {
-		const histories = withOperation(0, 9, {status: 'failed', end: null, position: null, slot: null});
-		expect(rulesBroken(histories, logsOf(example))).toEqual(new Set(['failed-absent']));
-	});
-
-	test('finds a failed message in the log, but not a later one with its number and another text', () => {
-		const failed: Operation = {
-			...example.histories[0]![3]!,
-			text: 'refused',
-			end: null,
-			position: null,
-			slot: null,
-			status: 'failed',
-		};
-		expect(
-			rulesBroken([...example.histories, [failed, {...failed, sequence: null}]], logsOf(example)),
-		).toEqual(new Set());
-		const executed = {...failed, text: example.histories[0]![3]!.text};
-		expect(rulesBroken([...example.histories, [executed]], logsOf(example))).toEqual(
-			new Set(['failed-absent']),
-		);
+	const invented = {
+		...histories[0]!.at(-1)!,
+		sequence: 11,
+		text: 'invented',
+		start: 400,
+		end: 410,
+		position: 31,
+	};
+	const failed: Operation = {...histories[0]![3]!, ...unanswered, status: 'failed'};
+	const refused = {...failed, text: 'refused'};
+	test.each<[string, Operation[][], unknown]>([
+		['an acknowledgement of a message that is not in the log', [...histories, [invented]], only('positions')],
+		['an acknowledgement with a wrong slot', withOperation(1, 3, {slot: 99}), only('positions')],
+		['an acknowledgement without an answer', withOperation(1, 3, {end: null}), among('named-once')],
+		['a message with a different text', withOperation(0, 0, {text: 'text 00'}), only('invoked')],
+		['an operation that is there twice', [...histories, [histories[0]![0]!]], only('named-once')],
+		[
+			'a failed operation that is in the log',
+			withOperation(0, 9, {status: 'failed', ...unanswered}),
+			only('failed-absent'),
+		],
+		['a failed attempt whose text is in the log', [...histories, [failed]], only('failed-absent')],
+		[
+			'nothing if a later text has the number of a failed one',
+			[...histories, [refused, {...refused, sequence: null}]],
+			[],
+		],
+	])('finds in the histories %s', (_what, forged, rules) => {
+		expect(rulesBroken(forged, logsOf(example))).toEqual(rules);
 	});
 
 	test('finds a message before one that was acknowledged earlier', () => {
@@ -328,43 +291,15 @@ describe('checkHistories with a forged history or log', () => {
 			sequence: 1,
 			text: 'a',
 			start: 50,
-			end: null,
-			position: null,
-			slot: null,
+			...unanswered,
 			status: 'unknown',
 		};
 		const second: Operation = {...first, client: 'b', start: 0, end: 10, position: 2, slot: 2, status: 'ok'};
-		const lineOf = ({client, text}: Operation, position: number): ChatMessage => ({
-			position,
-			slot: 2,
-			client,
-			sequence: 1,
-			nick: 'n',
-			text,
-			at: 1,
-		});
+		const lineOf = ({client, text}: Operation, position: number) =>
+			messageAt(position, {slot: 2, client, sequence: 1, text});
 		const log = logOf([lineOf(first, 1), lineOf(second, 2)]);
-		expect(rulesBroken([[first], [second]], [log])).toEqual(new Set(['real-time']));
-		expect(rulesBroken([[first], [{...second, end: 60}]], [log])).toEqual(new Set());
-	});
-
-	test('finds messages of a session in the wrong order', () => {
-		const lines = renumbered(swapped(example.lines, 0, 3));
-		expect(rulesBroken(example.histories, [logOf(lines)])).toContain('session-order');
-	});
-
-	test('finds an operation that is in the histories twice', () => {
-		expect(rulesBroken([...example.histories, [example.histories[0]![0]!]], logsOf(example))).toEqual(
-			new Set(['named-once']),
-		);
-	});
-
-	test.each([
-		['positions', 5, {position: 7}],
-		['slots', 20, {slot: 2}],
-	])('finds %s that decrease in a log', (_, index, change) => {
-		const lines = example.lines.map((line, at) => (at === index ? {...line, ...change} : line));
-		expect(rulesBroken(example.histories, [logOf(lines)])).toContain('well-formed');
+		expect(rulesBroken([[first], [second]], [log])).toEqual(['real-time']);
+		expect(rulesBroken([[first], [{...second, end: 60}]], [log])).toEqual([]);
 	});
 
 	test('finds an incomplete last line', () => {
@@ -379,23 +314,15 @@ describe('checkHistories with a forged history or log', () => {
 	test('finds stale, future and shrinking reads', () => {
 		const read = {reader: 'subscriber', start: 100, end: 101, length: 9, isFresh: true};
 		// Position 9 (start 80, end 95) was acknowledged before 100; position 12 was first sent at 110.
-		expect(rulesBroken(example.histories, logsOf(example), [read])).toEqual(new Set());
-		expect(rulesBroken(example.histories, logsOf(example), [{...read, length: 8}])).toEqual(
-			new Set(['fresh-reads']),
-		);
-		expect(rulesBroken(example.histories, logsOf(example), [{...read, length: 8, isFresh: false}])).toEqual(
-			new Set(),
-		);
-		expect(rulesBroken(example.histories, logsOf(example), [{...read, length: 12}])).toEqual(
-			new Set(['future-reads']),
-		);
-		expect(rulesBroken(example.histories, logsOf(example), [{...read, length: 31, end: 900}])).toEqual(
-			new Set(['future-reads']),
-		);
-		const later = {...read, start: 102, end: 103, length: 8, isFresh: false};
-		expect(rulesBroken(example.histories, logsOf(example), [read, later])).toEqual(
-			new Set(['shrinking-reads']),
-		);
+		const brokenBy = (...reads: readonly Read[]) => rulesBroken(histories, logsOf(example), reads);
+		expect(brokenBy(read)).toEqual([]);
+		expect(brokenBy({...read, length: 8})).toEqual(['fresh-reads']);
+		expect(brokenBy({...read, length: 8, isFresh: false})).toEqual([]);
+		expect(brokenBy({...read, length: 12})).toEqual(['future-reads']);
+		expect(brokenBy({...read, length: 31, end: 900})).toEqual(['future-reads']);
+		expect(brokenBy(read, {...read, start: 102, end: 103, length: 8, isFresh: false})).toEqual([
+			'shrinking-reads',
+		]);
 	});
 
 	test('finds any message that is removed, duplicated or swapped in a random run', () => {
@@ -431,8 +358,7 @@ describe('checkHistories with a forged history or log', () => {
 
 describe('OperationLog', () => {
 	test('reads back what was written', async () => {
-		const directory = temporaryDirectory();
-		const path = join(directory, 'history.jsonl');
+		const path = join(temporaryDirectory(), 'history.jsonl');
 		const file = await OperationLog.create(path);
 		const operations = example.histories.flat();
 		for (const operation of operations) file.append(operation);
@@ -441,8 +367,7 @@ describe('OperationLog', () => {
 	});
 
 	test('throws an error with file and line for a damaged line', async () => {
-		const directory = temporaryDirectory();
-		const path = join(directory, 'history.jsonl');
+		const path = join(temporaryDirectory(), 'history.jsonl');
 		const line = JSON.stringify(example.histories[0]![0]);
 		await writeFile(path, `${line}\n${line.slice(0, 20)}`);
 		expect(() => readOperations(path)).toThrow(`${path}, line 2: not an operation`);
@@ -451,8 +376,7 @@ describe('OperationLog', () => {
 	});
 
 	test('returns each new operation of a growing file once its line is complete', async () => {
-		const directory = temporaryDirectory();
-		const path = join(directory, 'history.jsonl');
+		const path = join(temporaryDirectory(), 'history.jsonl');
 		const [one, two] = example.histories[0]!.map(operation => `${JSON.stringify(operation)}\n`);
 		const read = tailOperations(path);
 		expect(read()).toEqual([]);

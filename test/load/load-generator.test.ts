@@ -126,8 +126,7 @@ describe('paxos-chat --batch', () => {
 			),
 		);
 		expect(JSON.parse(stdout)).toMatchObject({requested: 50, acknowledged: 50});
-		const operations: Operation[] = [];
-		for (const operation of readOperations(path)) operations.push(operation);
+		const operations = readOperations(path);
 		cluster.operations.push(...operations);
 		expect(operations).toHaveLength(50);
 		expect(Object.keys(JSON.parse(readFileSync(path, 'utf8').split('\n')[0]!))).toEqual(

@@ -6,6 +6,7 @@ import {ClientStore} from '../../source/client/client-store.ts';
 import {MonitorStore} from '../../source/client/monitor-store.ts';
 import {decodeRecordedLine, RecordedCluster, RecordingEncoder} from '../../source/client/recording.ts';
 import {TestDirectory, waitUntil} from '../cli/test-process.ts';
+import {messageAt, placesOf} from '../client/fixtures.ts';
 import {root} from '../source-files.ts';
 import {rangeOf} from '../support/message-range.ts';
 import {TestTerminal} from '../support/terminal.ts';
@@ -89,13 +90,10 @@ testInBrowser(
 	'a recording is played forwards and back, unless it is damaged',
 	async () => {
 		const client = new ClientStore();
-		const places = [0, 1, 2].map(id => ({id, host: '127.0.0.1', port: 7100 + id}));
-		const monitor = new MonitorStore(places, Date.now());
+		const monitor = new MonitorStore(placesOf('a b c'), Date.now());
 		const encoder = new RecordingEncoder();
 		const lines = ['<b>first</b>', 'second'].map((text, index) => {
-			const position = index + 1;
-			const head = {position, slot: position, client: 'a'.repeat(32), sequence: position};
-			client.append(rangeOf([{...head, nick: 'alice', text, at: Date.now()}]));
+			client.append(rangeOf([messageAt(index + 1, {text, at: Date.now()})]));
 			return encoder.encode(client.getSnapshot(), monitor.getSnapshot())!;
 		});
 		const page = await open(`${playground}#recording`);
