@@ -2,6 +2,7 @@ import {existsSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {createSampleReplica} from '../storage/sample-replica.ts';
+import {failure} from './results.ts';
 import {TestDirectory} from './test-process.ts';
 
 describe('paxos-chat backup, while the other replicas do not answer', () => {
@@ -23,11 +24,9 @@ describe('paxos-chat backup, while the other replicas do not answer', () => {
 		const log = readFileSync(chatLog);
 		const at = log.indexOf('{"position":4,');
 		writeFileSync(chatLog, log.fill(0, at, at + 200));
-		expect(await directory.run(['backup', 'copy'])).toMatchObject({
-			code: 6,
-			stdout: '',
-			stderr: expect.stringContaining('data does not have the whole chat: '),
-		});
+		expect(await directory.run(['backup', 'copy'])).toEqual(
+			failure(6, /data does not have the whole chat: /),
+		);
 		expect(existsSync(join(directory.path, 'copy'))).toBe(false);
 	});
 });

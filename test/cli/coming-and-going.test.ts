@@ -3,7 +3,8 @@ import {join} from 'node:path';
 import {beforeEach, expect, jest, test} from '@jest/globals';
 import {runningReplicas} from '../../source/storage/process-file.ts';
 import {TestTerminal} from '../support/terminal.ts';
-import {runCommand, TestDirectory, waitUntil} from './test-process.ts';
+import {failure, success} from './results.ts';
+import {runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';
 
 /** These tests start real replicas, which takes long on a busy machine. */
 jest.setTimeout(60_000);
@@ -17,6 +18,12 @@ async function openScreen(args: readonly string[]): Promise<TestTerminal> {
 	const screen = new TestTerminal(args, {cwd: directory.path, columns: 80, rows: 24});
 	await screen.waitUntil(/up \d\/3/, 30_000);
 	return screen;
+}
+
+async function startCluster(): Promise<TestProcess> {
+	const cluster = directory.start(['cluster']);
+	await cluster.waitForLog(/Ctrl\+C stops them$/m);
+	return cluster;
 }
 
 const untilStopped = () => waitUntil(async () => !(await directory.hasReplicas()), 'all replicas to exit');
@@ -45,25 +52,20 @@ test('the replicas run on if /quit is answered so, and somebody else can restart
 	await bob.type('still here\r');
 	await bob.waitUntil(/bob ✓ still here/);
 
-	expect(await directory.run(['stop'])).toMatchObject({
-		code: 0,
-		stdout: 'stopped: r0 r1 r2\n',
-	});
+	expect(await directory.run(['stop'])).toEqual(success('stopped: r0 r1 r2\n'));
 	expect(await directory.hasReplicas()).toBe(false);
-	expect(await directory.run(['stop'])).toMatchObject({
-		code: 1,
-		stderr: 'paxos-chat: no replica runs from data; is it the right --data?\n',
-	});
+	expect(await directory.run(['stop'])).toEqual(
+		failure(1, 'no replica runs from data; is it the right --data?'),
+	);
 	await bob.waitUntil(/up 0\/3/);
 	await bob.waitUntil(/\/restart\s+starts\s+them\s+again/);
 	await bob.type('/restart\r');
 	await bob.waitUntil(/started again: r0 r1 r2/);
 	await bob.type('and again\r');
 	await bob.waitUntil(/bob ✓ and again/);
-	expect(await directory.run(['kill', 'all'])).toMatchObject({
-		code: 0,
-		stdout: 'r0 was killed\nr1 was killed\nr2 was killed\n',
-	});
+	expect(await directory.run(['kill', 'all'])).toEqual(
+		success('r0 was killed\nr1 was killed\nr2 was killed\n'),
+	);
 	const {stderr} = await directory.run(['monitor', '--once']);
 	const [, advice = ''] = /; start one: npx paxos-chat (.*)\n/.exec(stderr) ?? [];
 	const cluster = directory.start([...advice.split(' '), '1']);
@@ -119,8 +121,7 @@ test('none is started again when the screen that has started the replicas ends m
 });
 
 test('replicas that a command has restarted stop with the cluster command', async () => {
-	const cluster = directory.start(['cluster']);
-	await cluster.waitForLog(/Ctrl\+C stops them$/m);
+	const cluster = await startCluster();
 	expect(await directory.run(['restart', 'all'])).toMatchObject({code: 0});
 	expect(await directory.run(['--nick', 'ann'], 'hello\n')).toMatchObject({code: 0});
 	expect((await cluster.stop('SIGINT')).code).toBe(130);
@@ -128,8 +129,7 @@ test('replicas that a command has restarted stop with the cluster command', asyn
 });
 
 test('the cluster command ends with stop, and not before, whoever has restarted its replicas', async () => {
-	const cluster = directory.start(['cluster']);
-	await cluster.waitForLog(/Ctrl\+C stops them$/m);
+	const cluster = await startCluster();
 	expect(await directory.run(['restart', '0', '1'])).toMatchObject({code: 0});
 	const [, , lastChild] = await runningReplicas(join(directory.path, 'data'));
 	process.kill(lastChild!.pid, 'SIGTERM');
@@ -140,8 +140,7 @@ test('the cluster command ends with stop, and not before, whoever has restarted 
 });
 
 test('stop also ends a cluster command whose replicas were all killed', async () => {
-	const cluster = directory.start(['cluster']);
-	await cluster.waitForLog(/Ctrl\+C stops them$/m);
+	const cluster = await startCluster();
 	for (const {pid} of await runningReplicas(join(directory.path, 'data'))) process.kill(pid, 'SIGKILL');
 	await cluster.waitForLog(/(exited \(SIGKILL\).*){3}/s);
 	expect(await directory.run(['stop'])).toMatchObject({code: 0, stdout: 'all replicas were down already\n'});
@@ -152,10 +151,7 @@ test('--leave-running outlives a killed screen, and restart needs none of them',
 	const screen = await openScreen(['--nick', 'alice', '--leave-running']);
 	screen.kill('SIGKILL');
 	await screen.exited;
-	expect(await directory.run(['--nick', 'bob'], 'hello\n')).toMatchObject({
-		code: 0,
-		stdout: '#1 bob: hello\n',
-	});
+	expect(await directory.run(['--nick', 'bob'], 'hello\n')).toEqual(success('#1 bob: hello\n'));
 	await directory.run(['stop']);
 	for (const ids of [['2'], ['0', '1']]) {
 		const {code, stdout} = await directory.run(['restart', ...ids]);
@@ -166,10 +162,7 @@ test('--leave-running outlives a killed screen, and restart needs none of them',
 		});
 	}
 
-	expect(await directory.run(['--nick', 'bob'], 'again\n')).toMatchObject({
-		code: 0,
-		stdout: '#2 bob: again\n',
-	});
+	expect(await directory.run(['--nick', 'bob'], 'again\n')).toEqual(success('#2 bob: again\n'));
 });
 
 test('two screens that open together share their replicas, and are not told that they are offline', async () => {
@@ -184,20 +177,20 @@ test('nobody chats in another cluster by mistake, if it runs at the same address
 	expect(await directory.run(['--nick', 'bob'], 'mine\n')).toMatchObject({code: 0});
 	directory.start(['cluster', '--data', 'other']);
 	await waitUntil(() => directory.hasReplicas(), 'the other cluster');
-	expect(await directory.run(['--nick', 'bob'], 'again\n')).toMatchObject({
-		code: 1,
-		stdout: '',
-		stderr: `paxos-chat: another cluster than the one in data runs at these addresses: use --data ${join(directory.path, 'other')} to chat there or to stop it; a second cluster needs a cluster.json with other ports\n`,
-	});
+	expect(await directory.run(['--nick', 'bob'], 'again\n')).toEqual(
+		failure(
+			1,
+			`another cluster than the one in data runs at these addresses: use --data ${join(directory.path, 'other')} to chat there or to stop it; a second cluster needs a cluster.json with other ports`,
+		),
+	);
 	expect(await directory.run(['restart', '0'])).toMatchObject({
 		code: 1,
 		// Nothing runs on.
 		stderr: expect.stringMatching(/^paxos-chat: r0 did not start: .* another program uses the port; .*\n$/),
 	});
-	expect(await directory.run(['--nick', 'bob', '--data', 'new'], 'hello\n')).toMatchObject({
-		code: 0,
-		stdout: '#1 bob: hello\n',
-	});
+	expect(await directory.run(['--nick', 'bob', '--data', 'new'], 'hello\n')).toEqual(
+		success('#1 bob: hello\n'),
+	);
 });
 
 test('a chat that is joined from another folder says where its replicas run, and can restart them', async () => {
@@ -225,19 +218,18 @@ test('a chat that is joined from another folder says where its replicas run, and
 });
 
 test('restart names the machine of the replica, and starts none without its storage', async () => {
-	expect(await directory.run(['restart', '0'])).toMatchObject({
-		code: 1,
-		stderr:
-			'paxos-chat: r0 has no storage in data; start the replicas, or name their directory with --data\n',
-	});
+	expect(await directory.run(['restart', '0'])).toEqual(
+		failure(1, 'r0 has no storage in data; start the replicas, or name their directory with --data'),
+	);
 	const hosts = ['ant.invalid', '127.0.0.1', '127.0.0.1'];
 	const replicas = hosts.map((host, id) => ({id, host, port: directory.ports[id]}));
 	writeFileSync(join(directory.path, 'other.json'), JSON.stringify({f: 1, replicas}));
 	// Connections between machines need a certificate.
 	expect(await directory.run(['secret', '--config', 'other.json'])).toMatchObject({code: 0});
-	expect(await directory.run(['restart', '0', '--config', 'other.json', '--data', 'its own'])).toMatchObject({
-		code: 1,
-		stderr:
-			"paxos-chat: r0 lives on ant.invalid: type there: npx paxos-chat restart 0 --config other.json --data 'its own'\n",
-	});
+	expect(await directory.run(['restart', '0', '--config', 'other.json', '--data', 'its own'])).toEqual(
+		failure(
+			1,
+			"r0 lives on ant.invalid: type there: npx paxos-chat restart 0 --config other.json --data 'its own'",
+		),
+	);
 });

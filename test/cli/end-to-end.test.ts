@@ -8,6 +8,7 @@ import {Monitor} from '../../source/client/monitor.ts';
 import {readConfig} from '../../source/config.ts';
 import {describeEvent} from '../../source/protocol/event-text.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
+import {failure, success} from './results.ts';
 import {isListening, runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';
 
 /** These tests start real replicas, which takes long on a busy machine. */
@@ -65,17 +66,7 @@ describe('paxos-chat cluster', () => {
 
 	const readMonitor = async () => {
 		const {code, stdout} = await directory.run(['monitor', '--once', '--json']);
-		const report = JSON.parse(stdout) as {
-			state: 'ok' | 'degraded' | 'unavailable';
-			agreement: string;
-			replicas: Array<{
-				id: number;
-				state: string;
-				leader: number | null;
-				messages: number;
-				faults: {loss: number; isIsolated: boolean};
-			}>;
-		};
+		const report = JSON.parse(stdout) as Awaited<ReturnType<Monitor['once']>>;
 		expect(code).toBe({ok: 0, degraded: 1, unavailable: 4}[report.state]);
 		return report;
 	};
@@ -117,27 +108,21 @@ describe('paxos-chat cluster', () => {
 		const line = /^\d{4}-\d\d-\d\d \d\d:\d\d alice: hello\n$/;
 		expect(await directory.run(['export'])).toMatchObject({code: 0, stdout: expect.stringMatching(line)});
 		expect(await directory.run(['export', 'ops'])).toMatchObject({code: 0, stdout: ''});
-		expect(await directory.run(['export', 'on call', '--timeout', '2'])).toMatchObject({
-			code: 2,
-			stderr: expect.stringContaining('ROOM: must be 1 to 31 letters'),
-		});
+		expect(await directory.run(['export', 'on call', '--timeout', '2'])).toEqual(
+			failure(2, /ROOM: must be 1 to 31 letters/),
+		);
 	});
 
 	test('refuses a second process of a replica', async () => {
-		expect(await directory.run(['cluster'])).toMatchObject({
-			code: 1,
-			stderr: 'paxos-chat: r0 r1 r2 run already; to stop them: npx paxos-chat stop\n',
-		});
-		expect(await directory.run(['replica', '1'])).toMatchObject({
-			code: 1,
-			stderr: 'paxos-chat: data/replica-1 is in use by another process: replica 1 runs already\n',
-		});
-		expect(await directory.run(['replica', '1', '--data', 'elsewhere'])).toMatchObject({
-			code: 1,
-			stderr: expect.stringMatching(
-				/^paxos-chat: r1 cannot listen on .*: another program uses the port; .*\n$/,
-			),
-		});
+		expect(await directory.run(['cluster'])).toEqual(
+			failure(1, 'r0 r1 r2 run already; to stop them: npx paxos-chat stop'),
+		);
+		expect(await directory.run(['replica', '1'])).toEqual(
+			failure(1, 'data/replica-1 is in use by another process: replica 1 runs already'),
+		);
+		expect(await directory.run(['replica', '1', '--data', 'elsewhere'])).toEqual(
+			failure(1, /^paxos-chat: r1 cannot listen on .*: another program uses the port; .*\n$/),
+		);
 		expect(existsSync(join(directory.path, 'elsewhere'))).toBe(false);
 	});
 
@@ -164,12 +149,12 @@ describe('paxos-chat cluster', () => {
 	test('refuses a backup on a machine whose replica is behind the others', async () => {
 		expect(await directory.run(['--nick', 'alice'], 'after the backup\n')).toMatchObject({code: 0});
 		cpSync(join(directory.path, 'data/secret'), join(directory.path, 'behind/secret'));
-		expect(await directory.run(['backup', 'late', '--data', 'behind'])).toMatchObject({
-			code: 1,
-			stderr: expect.stringMatching(
+		expect(await directory.run(['backup', 'late', '--data', 'behind'])).toEqual(
+			failure(
+				1,
 				/^paxos-chat: behind has (\d+) messages?, and r\d on 127\.0\.0\.1 has (?!\1:)\d+: make the backup there, /,
 			),
-		});
+		);
 		expect(existsSync(join(directory.path, 'late'))).toBe(false);
 	});
 
@@ -193,10 +178,7 @@ describe('paxos-chat cluster', () => {
 		expect(stdout).toMatch(new RegExp(`^r${leader} +\\S+ +up +\\d+ +(-|follower) `, 'm'));
 		// Another one leads soon, and gets the next command.
 		expect((await directory.run(['skip'])).stderr).not.toContain(`r${leader} `);
-		expect(await directory.run(['heal'])).toMatchObject({
-			code: 0,
-			stdout: expect.stringMatching(/^(r[012] .*\n){3}$/),
-		});
+		expect(await directory.run(['heal'])).toEqual(success(/^(r[012] .*\n){3}$/));
 		expect((await readMonitor()).replicas[leader]!.faults).toMatchObject({loss: 0, isIsolated: false});
 		const refused = await Promise.all(
 			[['2', '--data', 'elsewhere/else'], ['2', '--read-only'], ['3']].map(args =>
@@ -219,11 +201,9 @@ describe('paxos-chat cluster', () => {
 		expect(code).toBe(0);
 		const slot = Number(stdout);
 		expect(slot).toBeGreaterThan(1);
-		expect(await directory.run(['skip', '1'])).toMatchObject({
-			code: 1,
-			stdout: '',
-			stderr: expect.stringMatching(/^paxos-chat: slot 1 is proposed already; the next free slot is \d+\n$/),
-		});
+		expect(await directory.run(['skip', '1'])).toEqual(
+			failure(1, /^paxos-chat: slot 1 is proposed already; the next free slot is \d+\n$/),
+		);
 	});
 
 	test('leaves a killed replica down until restart, while the chat continues', async () => {
@@ -231,18 +211,14 @@ describe('paxos-chat cluster', () => {
 		const monitor = closeAfterTest(new Monitor({cluster: readConfig(join(directory.path, 'cluster.json'))}));
 		const {store} = monitor;
 		await waitUntil(() => store.replica(leader)!.state === 'up', 'the monitor');
-		expect(await directory.run(['kill', String(leader), '--nick', 'ta'])).toMatchObject({
-			code: 0,
-			stdout: `r${leader} was killed\n`,
-		});
+		expect(await directory.run(['kill', String(leader), '--nick', 'ta'])).toEqual(
+			success(`r${leader} was killed\n`),
+		);
 		await waitUntil(() => store.replica(leader)!.killedBy === 'ta', 'who killed it');
 		await cluster.waitForLog(
 			new RegExp(`^r${leader} exited \\(SIGKILL\\); to restart it: npx paxos-chat restart ${leader}$`, 'm'),
 		);
-		expect(await directory.run(['kill', String(leader)])).toMatchObject({
-			code: 3,
-			stderr: expect.stringContaining('refused'),
-		});
+		expect(await directory.run(['kill', String(leader)])).toEqual(failure(3, /refused/));
 		expect((await readMonitor()).replicas[leader]!.state).toBe('down');
 		const chat = await directory.run(['--nick', 'carol'], 'still here\n');
 		expect(chat).toMatchObject({code: 0, stdout: '#3 carol: still here\n'});

@@ -22,32 +22,6 @@ test('splits lines across any chunks', async () => {
 	expect(await linesIn([...bytes].map(byte => Uint8Array.of(byte)))).toEqual(expected);
 });
 
-test('accepts a last line without a newline', async () => {
-	expect(await linesIn(['a\nb'])).toEqual([
-		{number: 1, text: 'a'},
-		{number: 2, text: 'b'},
-	]);
-	expect(await linesIn([])).toEqual([]);
-	expect(await linesIn(['\n'])).toEqual([{number: 1, text: ''}]);
-});
-
-test('removes a carriage return only at the end of a line', async () => {
-	expect(await linesIn(['a\rb\r\n', '\r\n'])).toEqual([
-		{number: 1, text: 'a\rb'},
-		{number: 2, text: ''},
-	]);
-	expect(await linesIn(['1234567890\r\n'])).toEqual([{number: 1, text: '1234567890'}]);
-});
-
-test('refuses a line that is one byte too long', async () => {
-	expect(await linesIn(['1234567890\n12345', '678901\n', 'ok\n'])).toEqual([
-		{number: 1, text: '1234567890'},
-		{number: 2, problem: 'has 11 bytes, the limit is 10'},
-		{number: 3, text: 'ok'},
-	]);
-	expect(await linesIn(['öööööö'])).toEqual([{number: 1, problem: 'has 12 bytes, the limit is 10'}]);
-});
-
 test('does not buffer an endless line', async () => {
 	const chunk = Buffer.alloc(1_048_576, 0x61);
 	const chunks = Array.from({length: 256}, () => chunk);
@@ -57,20 +31,30 @@ test('does not buffer an endless line', async () => {
 	expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1_048_576);
 });
 
-test('refuses a line that is not UTF-8', async () => {
-	expect(await linesIn([Uint8Array.of(0x61, 0xff, 0x0a), 'b\n'])).toEqual([
-		{number: 1, problem: 'is not UTF-8'},
-		{number: 2, text: 'b'},
-	]);
-});
+const tooLong = (bytes: number) => ({problem: `has ${bytes} bytes, the limit is 10`});
+const zero = {problem: 'has a zero byte, like UTF-16 and binary files'};
 
-test('removes byte order marks, and refuses UTF-16', async () => {
-	expect(await linesIn(['\uFEFFone\n', '\uFEFFtwo'])).toEqual([
-		{number: 1, text: 'one'},
-		{number: 2, text: 'two'},
-	]);
-	expect(await linesIn([Buffer.from('a\nb', 'utf16le')])).toEqual([
-		{number: 1, problem: 'has a zero byte, like UTF-16 and binary files'},
-		{number: 2, problem: 'has a zero byte, like UTF-16 and binary files'},
-	]);
+test.each<[string, Array<string | Uint8Array>, Array<string | object>]>([
+	['accepts a last line without a newline', ['a\nb'], ['a', 'b']],
+	['finds no line in nothing', [], []],
+	['finds one line in a newline', ['\n'], ['']],
+	['removes a carriage return only at the end of a line', ['a\rb\r\n', '\r\n'], ['a\rb', '']],
+	['does not count that carriage return', ['1234567890\r\n'], ['1234567890']],
+	[
+		'refuses a line that is one byte too long',
+		['1234567890\n12345', '678901\n', 'ok\n'],
+		['1234567890', tooLong(11), 'ok'],
+	],
+	['counts bytes, not characters', ['öööööö'], [tooLong(12)]],
+	[
+		'refuses a line that is not UTF-8',
+		[Uint8Array.of(0x61, 0xff, 0x0a), 'b\n'],
+		[{problem: 'is not UTF-8'}, 'b'],
+	],
+	['removes byte order marks', ['\uFEFFone\n', '\uFEFFtwo'], ['one', 'two']],
+	['refuses UTF-16', [Buffer.from('a\nb', 'utf16le')], [zero, zero]],
+])('%s', async (_what, chunks, lines) => {
+	expect(await linesIn(chunks)).toEqual(
+		lines.map((line, index) => ({number: index + 1, ...(typeof line === 'string' ? {text: line} : line)})),
+	);
 });

@@ -1,10 +1,10 @@
 import {execFileSync} from 'node:child_process';
-import {mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync} from 'node:fs';
-import {tmpdir} from 'node:os';
+import {mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {fileURLToPath} from 'node:url';
-import {afterAll, beforeAll, describe, expect, test} from '@jest/globals';
+import {beforeAll, describe, expect, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {runCommand, TestProcess} from './test-process.ts';
 
@@ -12,7 +12,7 @@ const textOf = (path: string) => readFileSync(path, 'utf8');
 const notice = 'no cluster.json here: using the built-in one, three replicas on this machine\n';
 
 describe('installed package', () => {
-	const prefix = mkdtempSync(join(tmpdir(), 'paxos-chat-installed-'));
+	const prefix = temporaryDirectory();
 	const modules = join(prefix, 'node_modules');
 	const program = join(modules, 'paxos-chat');
 	const folder = join(prefix, 'empty');
@@ -45,7 +45,6 @@ describe('installed package', () => {
 			.replace('7102', `${port2}`);
 		writeFileSync(config, withFreePorts);
 	}, 20_000);
-	afterAll(() => rmSync(prefix, {recursive: true, force: true, maxRetries: 20, retryDelay: 100}));
 
 	test('contains its license, and no script that npm runs at the installation', () => {
 		const {scripts, license} = JSON.parse(textOf(join(program, 'package.json')));

@@ -7,6 +7,7 @@ import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {credentialsOfPassword} from '../../source/irc/login.ts';
 import {newWord} from '../../source/protocol/identity.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {failure, success} from './results.ts';
 import {runCommand, TestDirectory} from './test-process.ts';
 
 /** These tests start real replicas, which takes long on a busy machine. */
@@ -64,11 +65,9 @@ describe('a closed chat', () => {
 			stderr: '',
 		});
 		expect(await run('bob', [], 'hello\n')).toMatchObject({code: 0, stdout: '#1 bob: hello\n'});
-		expect(await run('eve', ['join'], line)).toEqual({
-			code: 1,
-			stdout: '',
-			stderr: 'paxos-chat: somebody has used this invitation: ask for a new one\n',
-		});
+		expect(await run('eve', ['join'], line)).toEqual(
+			failure(1, 'somebody has used this invitation: ask for a new one'),
+		);
 		expect(existsSync(join(directory.path, 'eve', 'paxos-chat', 'cluster.json'))).toBe(false);
 		expect(await run('eve', ['join', '--nick', 'bob'], await invite('eve'))).toMatchObject({
 			stdout: 'you are a member of the chat, as bob2; to open it, type: npx paxos-chat\n',
@@ -104,19 +103,15 @@ describe('a closed chat', () => {
 			expect(await run(person, ['join'], line)).toMatchObject({
 				stdout: 'you can read the chat; to open it, type: npx paxos-chat --read-only\n',
 			});
-		expect(await run('ann', [], 'hello\n')).toMatchObject({
-			code: 1,
-			stderr: expect.stringContaining('reading only'),
-		});
+		expect(await run('ann', [], 'hello\n')).toEqual(failure(1, /reading only/));
 		expect(await run('ann', ['monitor', '--once'])).toMatchObject({code: 0});
 	});
 
 	test('is closed again for somebody who was revoked', async () => {
 		await run('joe', ['join'], await invite('joe'));
-		expect(await directory.run(['revoke', 'joe'])).toMatchObject({
-			code: 0,
-			stdout: 'joe is no member any more, and the name is free\n',
-		});
+		expect(await directory.run(['revoke', 'joe'])).toEqual(
+			success('joe is no member any more, and the name is free\n'),
+		);
 		for (const args of [[], ['--batch', '5']])
 			expect(await run('joe', args, 'hello\n')).toMatchObject({
 				code: 1,
@@ -124,10 +119,7 @@ describe('a closed chat', () => {
 					'this invitation was revoked, or never existed here: ask for a new one\n',
 				),
 			});
-		expect(await directory.run(['revoke', 'joe'])).toMatchObject({
-			code: 1,
-			stderr: 'paxos-chat: nobody has this name\n',
-		});
+		expect(await directory.run(['revoke', 'joe'])).toEqual(failure(1, 'nobody has this name'));
 	});
 
 	test('says what is wrong with an invitation', async () => {
@@ -148,11 +140,7 @@ describe('a closed chat', () => {
 				`no replica answers (127.0.0.1:${port} refused); ask whoever has invited you`,
 			],
 		] as const)
-			expect(await run('tim', ['join'], input)).toEqual({
-				code,
-				stdout: '',
-				stderr: `paxos-chat: ${reason}\n`,
-			});
+			expect(await run('tim', ['join'], input)).toEqual(failure(code, reason));
 	});
 
 	test('has the same members and names in a cluster that was restored from it', async () => {
@@ -160,10 +148,7 @@ describe('a closed chat', () => {
 		renameSync(join(directory.path, 'data'), join(directory.path, 'old'));
 		expect(await directory.run(['restore', 'old'])).toMatchObject({code: 0, stderr: ''});
 		await directory.start(['cluster']).waitForLog(/leads from slot/);
-		expect(await run('bob', [], 'again\n')).toMatchObject({
-			code: 0,
-			stdout: expect.stringMatching(/^#\d+ bob: again\n$/),
-		});
+		expect(await run('bob', [], 'again\n')).toEqual(success(/^#\d+ bob: again\n$/));
 		expect(await run('eve', ['--nick', 'bob'], 'am I bob?\n')).toMatchObject({
 			stdout: expect.stringMatching(/^#\d+ bob2: am I bob\?\n$/),
 		});
@@ -171,9 +156,11 @@ describe('a closed chat', () => {
 	});
 
 	test('invites and revokes only with the secret', async () => {
-		expect(await run('bob', ['revoke', 'joe'])).toMatchObject({
-			code: 2,
-			stderr: `paxos-chat: revoke: there is no data/secret; the replicas run with --data ${join(directory.path, 'data')}\n`,
-		});
+		expect(await run('bob', ['revoke', 'joe'])).toEqual(
+			failure(
+				2,
+				`revoke: there is no data/secret; the replicas run with --data ${join(directory.path, 'data')}`,
+			),
+		);
 	});
 });

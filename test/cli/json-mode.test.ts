@@ -13,15 +13,17 @@ beforeAll(async () => {
 	await directory.start(['cluster']).waitForLog(/r2 running/);
 });
 
+/** The events of one type among the complete lines of an output. */
+function eventsOf<Event>(stdout: string, type: string): readonly Event[] {
+	const lines = stdout.split('\n').slice(0, -1);
+	return lines.map(line => JSON.parse(line)).filter(event => event.type === type);
+}
+
 test('prints events as JSON, and says what it gets as JSON', async () => {
 	const input = ['{"text":"one\\ntwo"}', 'three', '{"text":4}', '{"text":"five"}'].join('\n');
 	const {code, stdout} = await directory.run(['--json', '--nick', 'robot'], input);
 	expect(code).toBe(1);
-	const events = stdout
-		.split('\n')
-		.slice(0, -1)
-		.map(line => JSON.parse(line) as {type: string});
-	const of = (type: string) => events.filter(event => event.type === type);
+	const of = (type: string) => eventsOf(stdout, type);
 	expect(of('connection').at(-1)).toMatchObject({state: 'online'});
 	expect(of('message')).toMatchObject([
 		{position: 1, nick: 'robot', text: 'one\ntwo'},
@@ -39,17 +41,12 @@ test('prints events as JSON, and says what it gets as JSON', async () => {
 test('prints who is present, whenever that changes', async () => {
 	const first = directory.start(['--json', '--nick', 'alice']);
 	const lists = () =>
-		first.stdout
-			.split('\n')
-			.slice(0, -1)
-			.map(line => JSON.parse(line) as {type: string; people: ReadonlyArray<{nick: string}>})
-			.filter(({type}) => type === 'people')
-			.map(({people}) =>
-				people
-					.filter(({nick}) => nick !== 'robot')
-					.map(({nick}) => nick)
-					.join(' '),
-			);
+		eventsOf<{people: ReadonlyArray<{nick: string}>}>(first.stdout, 'people').map(({people}) =>
+			people
+				.filter(({nick}) => nick !== 'robot')
+				.map(({nick}) => nick)
+				.join(' '),
+		);
 	await waitUntil(() => lists().at(-1) === 'alice', 'alice');
 	// Without --json these are lines of a script.
 	const script = directory.start(['--nick', 'script']);
@@ -107,12 +104,7 @@ test('says who is away, and sets topics', async () => {
 
 test('shows where a message was written, and writes there', async () => {
 	const bob = directory.start(['--json', '--nick', 'bob']);
-	const messages = () =>
-		bob.stdout
-			.split('\n')
-			.slice(0, -1)
-			.map(line => JSON.parse(line) as {type: string; text: string})
-			.filter(({type}) => type === 'message');
+	const messages = () => eventsOf(bob.stdout, 'message');
 	const say = (text: string, room?: string) => bob.process.stdin!.write(`${JSON.stringify({text, room})}\n`);
 	say('here', '#Ops');
 	await waitUntil(() => messages().length === 1, 'the message in #ops');

@@ -5,6 +5,7 @@ import {join} from 'node:path';
 import {beforeAll, expect, jest, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {longestLog, parseLog} from '../../source/load/history-checker.ts';
+import {failure, success} from './results.ts';
 import {TestDirectory, waitUntil} from './test-process.ts';
 
 /** These tests start real replicas, which takes long on a busy machine. */
@@ -57,11 +58,9 @@ test('refuses a change that would leave no majority, and others that do harm', a
 
 test('changes nothing without a quorum, also not later', async () => {
 	expect(await directory.run(['kill', '1', '2'])).toMatchObject({code: 0});
-	const {code, stderr} = await directory.run(['remove', '1', '2']);
-	expect({code, stderr}).toEqual({
-		code: 4,
-		stderr: expect.stringMatching(/^[^\n]*no quorum[^\n]*; nothing was changed\n$/),
-	});
+	expect(await directory.run(['remove', '1', '2'])).toEqual(
+		failure(4, /^[^\n]*no quorum[^\n]*; nothing was changed\n$/),
+	);
 	expect(await directory.run(['cluster'])).toMatchObject({code: 0});
 	expect(await directory.run(['--nick', 'ann'], 'two\n')).toMatchObject({code: 0});
 	expect(await voterIds()).toEqual([0, 1, 2]);
@@ -78,19 +77,15 @@ test('people chat on while machines come, are replaced and go, until all have ne
 
 	await untilAnswered();
 	const added = await newAddresses(2);
-	expect(await directory.run(['add', ...added])).toMatchObject({
-		code: 0,
-		stdout: 'r3 r4: now with a vote\n',
-	});
+	expect(await directory.run(['add', ...added])).toEqual(success('r3 r4: now with a vote\n'));
 	await untilAnswered();
 	const rows = await replicas();
 	expect(rows.map(({id, state}) => [id, state])).toEqual([0, 1, 2, 3, 4].map(id => [id, 'up']));
 	const leader = rows.find(({role}) => role === 'leader')!.id;
 	const [address = ''] = await newAddresses(1);
-	expect(await directory.run(['replace', `${leader}=${address}`])).toMatchObject({
-		code: 0,
-		stdout: `r5: now with a vote; r${leader}: not in the cluster any more, may be switched off\n`,
-	});
+	expect(await directory.run(['replace', `${leader}=${address}`])).toEqual(
+		success(`r5: now with a vote; r${leader}: not in the cluster any more, may be switched off\n`),
+	);
 	await untilAnswered();
 	const old = [0, 1, 2].filter(id => id !== leader);
 	expect(await directory.run(['remove', ...old.map(String)])).toMatchObject({code: 0});

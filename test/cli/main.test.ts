@@ -1,9 +1,11 @@
 import {spawnSync} from 'node:child_process';
 import {copyFileSync, existsSync, openSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
-import {dirname, join, resolve} from 'node:path';
+import {join} from 'node:path';
 import {describe, expect, jest, test} from '@jest/globals';
 import {scenarios} from '../../source/demo/index.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {packagesOf} from './imports.ts';
+import {failure} from './results.ts';
 import {mainScript, runCommand, TestDirectory} from './test-process.ts';
 
 /** These tests start many processes, which takes long on a busy machine. */
@@ -39,11 +41,9 @@ describe('paxos-chat', () => {
 	test('names the missing step in a checkout without dist', async () => {
 		const script = join(cwd, 'bin.mjs');
 		copyFileSync('cli/bin.js', script);
-		expect(await runCommand([], {cwd, script})).toEqual({
-			code: 2,
-			stdout: '',
-			stderr: 'paxos-chat: parts of the program are missing: run `npm ci` first\n',
-		});
+		expect(await runCommand([], {cwd, script})).toEqual(
+			failure(2, 'parts of the program are missing: run `npm ci` first'),
+		);
 	});
 
 	test('prints help to standard output', async () => {
@@ -59,27 +59,19 @@ describe('paxos-chat', () => {
 	});
 
 	test('reports wrong usage in one line on standard error', async () => {
-		expect(await bin('--bathc', '3')).toEqual({
-			code: 2,
-			stdout: '',
-			stderr: 'paxos-chat: unknown flag --bathc; did you mean --batch?\n',
-		});
+		expect(await bin('--bathc', '3')).toEqual(failure(2, 'unknown flag --bathc; did you mean --batch?'));
 		expect(await bin('kil')).toMatchObject({code: 2, stdout: ''});
 	});
 
 	test('refuses an invalid or missing cluster.json', async () => {
 		writeFileSync(join(cwd, 'bad.json'), '{"f": 1, "replicas": [{"id": 0, "host": "a", "port": "x"}]}');
-		expect(await bin('--config', 'bad.json')).toEqual({
-			code: 2,
-			stdout: '',
-			stderr: 'paxos-chat: bad.json: replicas[0].port: must be a whole number from 1 to 65535, is "x"\n',
-		});
+		expect(await bin('--config', 'bad.json')).toEqual(
+			failure(2, 'bad.json: replicas[0].port: must be a whole number from 1 to 65535, is "x"'),
+		);
 		for (const args of [['monitor', '--once'], ['verify'], ['kill', '0'], ['replica', '0']])
-			expect(await bin(...args, '--config', 'none.json')).toEqual({
-				code: 2,
-				stdout: '',
-				stderr: 'paxos-chat: none.json: no such file; name the file with --config FILE\n',
-			});
+			expect(await bin(...args, '--config', 'none.json')).toEqual(
+				failure(2, 'none.json: no such file; name the file with --config FILE'),
+			);
 	});
 
 	test('says that an IRC gateway without replicas lets nobody in', async () => {
@@ -107,27 +99,9 @@ describe('paxos-chat', () => {
 	});
 });
 
-/** All static imports of a file, directly or not. Types and `import()` do not count. */
-function importsOf(path: string, found = new Set<string>()): Set<string> {
-	const source = readFileSync(path, 'utf8');
-	for (const [, name] of source.matchAll(
-		/^(?:import|export) (?!type )[^;]*?from '([^']+)'|^import '([^']+)'/gm,
-	)) {
-		const target = name!.startsWith('.') ? resolve(dirname(path), name!) : name!;
-		if (found.has(target)) continue;
-		found.add(target);
-		if (name!.startsWith('.')) importsOf(target, found);
-	}
-
-	return found;
-}
-
 describe('imports', () => {
-	const packagesOf = (path: string) =>
-		[...importsOf(resolve(path))].filter(name => !name.startsWith('/') && !name.startsWith('node:')).sort();
-
 	test('load only meow for help', () => {
-		expect(packagesOf('cli/main.ts')).toEqual(['meow']);
+		expect(packagesOf('cli/main.ts').filter(name => !name.startsWith('node:'))).toEqual(['meow']);
 	});
 
 	test('load Ink only for the full screen', () => {

@@ -85,6 +85,7 @@ describe('parseArguments', () => {
 });
 
 describe('parseArguments refuses with exit code 2', () => {
+	const noNick = 'must be 1 to 16 letters and digits, also with _ or -, and not system';
 	const table: ReadonlyArray<readonly [line: string, message: string]> = [
 		['kil 1', 'unknown command "kil"; did you mean kill?'],
 		['hello', 'unknown command "hello"; see npx paxos-chat --help'],
@@ -112,16 +113,9 @@ describe('parseArguments refuses with exit code 2', () => {
 		['--batch 1 --size 4097', '--size: must be a whole number from 16 to 4096, is "4097"'],
 		['--timeout 0', '--timeout: must be a number of seconds above 0, at most 1000000, is "0"'],
 		['--timeout soon', '--timeout: must be a number of seconds above 0, at most 1000000, is "soon"'],
-		[
-			'--nick System',
-			'--nick: must be 1 to 16 letters and digits, also with _ or -, and not system, is "System"',
-		],
-		['--nick __', '--nick: must be 1 to 16 letters and digits, also with _ or -, and not system, is "__"'],
-		['--nick a/b', '--nick: must be 1 to 16 letters and digits, also with _ or -, and not system, is "a/b"'],
-		[
-			'--nick 12345678901234567',
-			'--nick: must be 1 to 16 letters and digits, also with _ or -, and not system, is "12345678901234567"',
-		],
+		...['System', '__', 'a/b', '12345678901234567'].map(
+			nick => [`--nick ${nick}`, `--nick: ${noNick}, is "${nick}"`] as const,
+		),
 		['--color sometimes', '--color: must be auto, always or never, is "sometimes"'],
 		['--color', '--color: WHEN is missing: must be auto, always or never'],
 		['--json=yes --batch 1', '--json: takes no value'],
@@ -148,30 +142,19 @@ describe('parseArguments refuses with exit code 2', () => {
 		['join paxos-chat-1-secret', secretArgument],
 		['paxos-chat-1-secret', secretArgument],
 	];
-	for (const [line, message] of table) {
-		test(`${line}: ${message}`, () => {
-			const error = errorOf(split(line));
-			expect(error.message).toBe(message);
-			expect(error.exitCode).toBe(2);
-		});
-	}
+	test.each(table)('%s: %s', (line, message) => {
+		const parse = () => parseArguments(split(line));
+		expect(parse).toThrow(UserError);
+		expect(parse).toThrow(expect.objectContaining({message, exitCode: 2}));
+	});
 
 	test('an empty command and an empty value', () => {
-		expect(errorOf(['']).message).toBe('unknown command ""; see npx paxos-chat --help');
-		expect(errorOf(['--nick', '']).message).toMatch(/^--nick: NAME is missing/);
+		expect(() => parseArguments([''])).toThrow(
+			new UserError('unknown command ""; see npx paxos-chat --help'),
+		);
+		expect(() => parseArguments(['--nick', ''])).toThrow(/^--nick: NAME is missing/);
 	});
 });
-
-function errorOf(argv: readonly string[]): UserError {
-	try {
-		parseArguments(argv);
-	} catch (error) {
-		if (error instanceof UserError) return error;
-		throw error;
-	}
-
-	throw new Error('the arguments were accepted');
-}
 
 describe('help', () => {
 	const names = Object.keys(commands) as Array<keyof typeof commands>;

@@ -2,6 +2,7 @@ import {readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, expect, jest, test} from '@jest/globals';
 import {filesWith} from '../support/files-with.ts';
+import {failure, success} from './results.ts';
 import {TestDirectory, type TestProcess, waitUntil} from './test-process.ts';
 
 /** These tests start real replicas, which takes long on a busy machine. */
@@ -29,10 +30,9 @@ test('a password is in no file any more, also if all replicas are killed just th
 	const bot = directory.start(['--json', '--nick', 'bot']);
 	await waitUntil(() => bot.stdout.includes('"people"'), 'the bot');
 	const redact = (...args: readonly string[]) => directory.run(['redact', ...args]);
-	expect(await redact('#2', '--nick', 'root')).toMatchObject({
-		code: 0,
-		stdout: 'the text of #2 is not in this chat any more\n',
-	});
+	expect(await redact('#2', '--nick', 'root')).toEqual(
+		success('the text of #2 is not in this chat any more\n'),
+	);
 	for (const replica of replicas) await replica.stop('SIGKILL');
 	const verify = () => directory.run(['verify']);
 	expect(await verify()).toMatchObject({code: 0});
@@ -45,21 +45,12 @@ test('a password is in no file any more, also if all replicas are killed just th
 	);
 	expect((await redact('2')).stderr).toBe('paxos-chat: this message was removed already\n');
 	expect((await redact('4')).stderr).toBe('paxos-chat: there is no message with this number\n');
-	expect(await redact('two')).toMatchObject({
-		code: 2,
-		stderr: expect.stringMatching(/^[^\n]*POSITION[^\n]*\n$/),
-	});
-	expect(await redact('1', '--data', 'other')).toMatchObject({
-		code: 2,
-		stderr: expect.stringMatching(/^[^\n]*secret[^\n]*\n$/),
-	});
+	expect(await redact('two')).toEqual(failure(2, /^[^\n]*POSITION[^\n]*\n$/));
+	expect(await redact('1', '--data', 'other')).toEqual(failure(2, /^[^\n]*secret[^\n]*\n$/));
 
 	expect(await directory.run(['backup', 'copy'])).toMatchObject({code: 0});
 	for (const id of [1, 2]) await replicas[id]!.stop('SIGTERM');
-	expect(await redact('1', '--timeout', '1')).toMatchObject({
-		code: 4,
-		stderr: expect.stringMatching(/^[^\n]*nothing was decided[^\n]*\n$/),
-	});
+	expect(await redact('1', '--timeout', '1')).toEqual(failure(4, /^[^\n]*nothing was decided[^\n]*\n$/));
 	await replicas[0]!.stop('SIGTERM');
 	expect(await verify()).toMatchObject({code: 0});
 	expect(chatLog(1).equals(chatLog(2))).toBe(true);

@@ -1,6 +1,7 @@
 import {existsSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, expect, jest, test} from '@jest/globals';
+import {success} from './results.ts';
 import {TestDirectory, type TestProcess} from './test-process.ts';
 
 /** These tests start real replicas, which takes long on a busy machine. */
@@ -43,10 +44,7 @@ test('gives a replica a vote for new storage, while the others go on', async () 
 	// Now its vote is needed.
 	expect(await directory.run(['kill', '1'])).toMatchObject({code: 0});
 	await say('three');
-	expect(await directory.run(['replace', '2'])).toMatchObject({
-		code: 0,
-		stdout: 'r2 has a vote already, and runs with it\n',
-	});
+	expect(await directory.run(['replace', '2'])).toEqual(success('r2 has a vote already, and runs with it\n'));
 	expect(existsSync(pathOf('replica-2.lost-1'))).toBe(false);
 });
 
@@ -65,8 +63,7 @@ test('names the way out if a majority has lost its storage, and that works', asy
 	);
 	expect((await cluster.stop('SIGTERM')).code).toBe(0);
 	expect(await directory.run(['restore', 'data', '--data', 'data-new'])).toMatchObject({code: 0});
-	expect(await directory.run(['--nick', 'ann', '--data', 'data-new'], 'four\n')).toMatchObject({
-		code: 0,
-		stdout: '#4 ann: four\n',
-	});
+	expect(await directory.run(['--nick', 'ann', '--data', 'data-new'], 'four\n')).toEqual(
+		success('#4 ann: four\n'),
+	);
 });
