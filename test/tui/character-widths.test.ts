@@ -1,13 +1,20 @@
 import {writeFileSync} from 'node:fs';
 import {beforeAll, expect, test} from '@jest/globals';
 import {renderScreen} from '../../cli/tui/frame-view.tsx';
-import {ScreenController} from '../../cli/tui/screen-controller.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
-import {TestDirectory} from '../cli/test-process.ts';
 import {hostile} from '../common/hostile-text.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {Tmux, testInTmux} from '../support/tmux.ts';
 import {FakeTerminal, type WidthTable} from './fake-terminal.ts';
-import {applyEvents, chatMessageOf, monitoredReplicaOf, noon, screenInputOf, uiStateOf} from './fixtures.ts';
+import {
+	applyEvents,
+	chatMessageOf,
+	createScreen,
+	monitoredReplicaOf,
+	noon,
+	screenInputOf,
+	uiStateOf,
+} from './fixtures.ts';
 
 /** Terminals disagree about the width of most of these. */
 const texts = [
@@ -41,15 +48,10 @@ async function draw(shown: readonly string[]): Promise<string> {
 		.flatMap(each => [each, wall(each)])
 		.map((each, index) => chatMessageOf(index + 1, {text: `${each} end ${index}`, nick: each}));
 	const replicas = [0, 1, 2].map(id => monitoredReplicaOf(id, {address: text, description: text}));
-	const input = screenInputOf({client: {messages}, monitor: {replicas}});
+	const input = screenInputOf({client: {messages}, monitor: {replicas}, columns, rows});
 	const state = uiStateOf({localEvents: [{at: noon, replica: 2, kind: 'down', text: wall(text)}]});
-	const screen = new ScreenController({
-		client: {getSnapshot: () => input.client, subscribe: () => () => {}},
-		monitor: {getSnapshot: () => input.monitor, subscribe: () => () => {}},
-		info: input.info,
+	const screen = createScreen(input, {
 		initialState: applyEvents(state, [{type: 'paste', text}], input).state,
-		size: () => ({columns, rows}),
-		runEffect: () => {},
 	});
 	const app = renderScreen(terminal.streams, {screen});
 	await app.waitUntilRenderFlush();
@@ -84,26 +86,20 @@ test.each<WidthTable>(['old', 'current'])('borders stand still with the %s table
 });
 
 testInTmux('borders stand still in tmux', async () => {
-	const directory = new TestDirectory();
-	const tmux = new Tmux(directory.path, 'stty raw -echo; exec sleep 60', {columns, rows});
-	try {
-		const tty = tmux.run('display-message', '-p', '-t', 'main', '#{pane_tty}').trim();
-		// Deletes the cells between the borders, so that four borders remain if they are in their columns.
-		const deletions = Array.from(
-			{length: lastBoxRow - 1},
-			(_, index) => `\u001b[${index + 2};68H\u001b[52P\u001b[${index + 2};2H\u001b[64P`,
-		).join('');
-		for (const [index, output] of outputs.entries()) {
-			writeFileSync(tty, `${output}${deletions}\u001b[1;1H${index} paxos`);
-			const lines = (await tmux.waitUntil(new RegExp(`^${index} paxos`))).split('\n');
-			const moved = lines
-				.slice(1, lastBoxRow)
-				.filter(line => line.length !== 4 || !Array.from(line).every(isBorder));
-			expect(moved).toEqual([]);
-			expect(lines[rows - 1]).toMatch(/^ Enter send/);
-		}
-	} finally {
-		tmux.close();
-		await directory.cleanUp();
+	const tmux = new Tmux(temporaryDirectory(), 'stty raw -echo; exec sleep 60', {columns, rows});
+	const tty = tmux.run('display-message', '-p', '-t', 'main', '#{pane_tty}').trim();
+	// Deletes the cells between the borders, so that four borders remain if they are in their columns.
+	const deletions = Array.from(
+		{length: lastBoxRow - 1},
+		(_, index) => `\u001b[${index + 2};68H\u001b[52P\u001b[${index + 2};2H\u001b[64P`,
+	).join('');
+	for (const [index, output] of outputs.entries()) {
+		writeFileSync(tty, `${output}${deletions}\u001b[1;1H${index} paxos`);
+		const lines = (await tmux.waitUntil(new RegExp(`^${index} paxos`))).split('\n');
+		const moved = lines
+			.slice(1, lastBoxRow)
+			.filter(line => line.length !== 4 || !Array.from(line).every(isBorder));
+		expect(moved).toEqual([]);
+		expect(lines[rows - 1]).toMatch(/^ Enter send/);
 	}
 });

@@ -81,7 +81,7 @@ describe('for every state of a cluster', () => {
 							columns,
 							rows,
 							monitor: {replicas},
-							client: {connection: {...screenInputOf().client.connection, state: connection}},
+							connection: {state: connection},
 						});
 						const state = uiStateOf({view, selectedReplica: selected});
 						const frame = drawFrame(state, input);

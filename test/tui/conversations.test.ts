@@ -1,6 +1,4 @@
-import {mkdtemp, readFile, rm, writeFile} from 'node:fs/promises';
-import {tmpdir} from 'node:os';
-import {join} from 'node:path';
+import {readFile, writeFile} from 'node:fs/promises';
 import {describe, expect, test} from '@jest/globals';
 import {ConversationFile} from '../../cli/tui/conversation-file.ts';
 import {drawFrame} from '../../cli/tui/frame.ts';
@@ -10,12 +8,21 @@ import {initialUiState, newConversation, type UiState} from '../../cli/tui/state
 import {readMarksOf} from '../../cli/tui/update/read-marks.ts';
 import type {ChatMessage} from '../../source/chat/types.ts';
 import type {ClientSnapshot} from '../../source/client/client-store.ts';
-import type {ClusterConfig} from '../../source/cluster.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
-import {applyEvents, chatMessageOf, noon, pendingOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {clusterAt} from '../client/fixtures.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {
+	applyEvents,
+	chatMessageOf,
+	news,
+	noon,
+	pendingOf,
+	press,
+	screenInputOf,
+	uiStateOf,
+} from './fixtures.ts';
 
 const person = 'c'.repeat(32);
-const news = {type: 'news'} as const;
 const main = (position: number, text = `main ${position}`) => chatMessageOf(position, {text});
 const ops = (position: number, text = `ops ${position}`) =>
 	chatMessageOf(position, {text, target: {room: '#ops'}});
@@ -242,6 +249,7 @@ describe('commands for rooms', () => {
 	const input = inputOf([main(1)], {rooms, people});
 	const enter = (text: string, state: UiState = uiStateOf({view: 'chat', lastPosition: 1})) =>
 		press(state, `'${text}' enter`, input);
+	const saying = (text: string, target: object) => ({type: 'say', text, target});
 	const lastNotices = ({state}: ReturnType<typeof enter>) => state.notices.map(({text}) => text);
 
 	test('/join and /part open and close a room', () => {
@@ -249,11 +257,7 @@ describe('commands for rooms', () => {
 		expect(joined.state.conversation).toBe('#ops');
 		expect(joined.effects).toContainEqual({type: 'presence'});
 		expect(rowsOf(joined.state, input)[2]).toContain('#main  [#ops]  topic: release on Friday');
-		expect(enter('hello', joined.state).effects).toContainEqual({
-			type: 'say',
-			text: 'hello',
-			target: {room: '#ops'},
-		});
+		expect(enter('hello', joined.state).effects).toContainEqual(saying('hello', {room: '#ops'}));
 		const parted = enter('/part', joined.state);
 		expect(parted.state.conversations.map(({name}) => name)).toEqual(['#main']);
 		expect(parted.effects).toContainEqual({type: 'presence'});
@@ -268,7 +272,7 @@ describe('commands for rooms', () => {
 	test('/msg writes to one person, and says who can read it', () => {
 		const {state, effects} = enter('/msg Bob hello you');
 		expect(state.conversation).toBe('@bob');
-		expect(effects).toContainEqual({type: 'say', text: 'hello you', target: {room: '@bob'}});
+		expect(effects).toContainEqual(saying('hello you', {room: '@bob'}));
 		const opened = enter('/msg bob');
 		expect(opened.effects.some(({type}) => type === 'say')).toBe(false);
 		expect(rowsOf(opened.state, input).join()).toContain('It stands in the log of every');
@@ -281,17 +285,9 @@ describe('commands for rooms', () => {
 			'the topic of #ops is: release on Friday (set by bob)',
 		]);
 		const target = {room: '#ops', isTopic: true} as const;
-		expect(enter('/topic all green', joined).effects).toContainEqual({
-			type: 'say',
-			text: 'all green',
-			target,
-		});
-		expect(enter('/topic -', joined).effects).toContainEqual({type: 'say', text: ' ', target});
-		expect(enter('/topic hello').effects).toContainEqual({
-			type: 'say',
-			text: 'hello',
-			target: {isTopic: true},
-		});
+		expect(enter('/topic all green', joined).effects).toContainEqual(saying('all green', target));
+		expect(enter('/topic -', joined).effects).toContainEqual(saying(' ', target));
+		expect(enter('/topic hello').effects).toContainEqual(saying('hello', {isTopic: true}));
 		expect(enter(`/topic ${'x'.repeat(401)}`).state.toast?.text).toBe('the topic is longer than 400 bytes');
 		const changed = ops(2, 'all green');
 		const withTopic = inputOf([main(1), {...changed, target}]);
@@ -374,33 +370,25 @@ describe('after a restart', () => {
 	});
 
 	test('the file has the rooms again, unless it is damaged', async () => {
-		const directory = await mkdtemp(join(tmpdir(), 'conversations-'));
-		try {
-			const cluster = {replicas: [{host: 'h', port: 1}]} as unknown as ClusterConfig;
-			const fileOf = (nick: string) => new ConversationFile(cluster, nick, {XDG_STATE_HOME: directory});
-			const file = fileOf('alice');
+		const directory = temporaryDirectory();
+		const cluster = clusterAt(1);
+		const fileOf = (nick: string) => new ConversationFile(cluster, nick, {XDG_STATE_HOME: directory});
+		const file = fileOf('alice');
+		expect(file.read()).toBeUndefined();
+		const line = {...emptyLine, text: 'half a\nsentence', cursor: 15};
+		const conversations = [
+			...open('#ops'),
+			{...newConversation('@bob'), unreadCount: 2, firstUnread: 5},
+			{...newConversation('#team'), line},
+		];
+		await file.hasDirectory;
+		file.write({conversations, countedPosition: null, lastPosition: 12});
+		expect(fileOf('alice').read()).toEqual({conversations, countedPosition: 12});
+		expect(fileOf('bob').read()).toBeUndefined();
+		for (const text of ['{', '{"position":-1,"conversations":[]}', '{"position":1,"conversations":[null]}']) {
+			await writeFile(file.path, text);
 			expect(file.read()).toBeUndefined();
-			const line = {...emptyLine, text: 'half a\nsentence', cursor: 15};
-			const conversations = [
-				...open('#ops'),
-				{...newConversation('@bob'), unreadCount: 2, firstUnread: 5},
-				{...newConversation('#team'), line},
-			];
-			await file.hasDirectory;
-			file.write({conversations, countedPosition: null, lastPosition: 12});
-			expect(fileOf('alice').read()).toEqual({conversations, countedPosition: 12});
-			expect(fileOf('bob').read()).toBeUndefined();
-			for (const text of [
-				'{',
-				'{"position":-1,"conversations":[]}',
-				'{"position":1,"conversations":[null]}',
-			]) {
-				await writeFile(file.path, text);
-				expect(file.read()).toBeUndefined();
-			}
-			expect(await readFile(file.path, 'utf8')).not.toContain('alice');
-		} finally {
-			await rm(directory, {recursive: true});
 		}
+		expect(await readFile(file.path, 'utf8')).not.toContain('alice');
 	});
 });

@@ -4,7 +4,7 @@ import {DemoScreen} from '../../cli/tui/demo-screen.ts';
 import {TerminalInput} from '../../cli/tui/terminal-input.ts';
 import {rowWidth, textOf} from '../../cli/tui/text-rows.ts';
 import {FakeTerminal} from './fake-terminal.ts';
-import {monitoredReplicaOf, screenInputOf, uiStateOf} from './fixtures.ts';
+import {replicasOf, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const paragraph = (label: string, text: string) => ({label, tone: 'plain' as const, text});
 const content: DemoContent = {
@@ -22,7 +22,7 @@ const content: DemoContent = {
 
 describe('drawDemo', () => {
 	const draw = (columns: number, rows: number, replicas = 3, change: Partial<DemoContent> = {}) => {
-		const monitor = {replicas: Array.from({length: replicas}, (_, id) => monitoredReplicaOf(id))};
+		const monitor = {replicas: replicasOf(replicas)};
 		const frame = drawDemo(
 			{...content, ...change},
 			uiStateOf({view: 'monitor'}),

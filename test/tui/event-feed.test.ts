@@ -1,9 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {eventsOf} from '../../cli/tui/event-feed.ts';
-import {drawFrame} from '../../cli/tui/frame.ts';
-import {textOf} from '../../cli/tui/text-rows.ts';
 import type {ReplicaEvent} from '../../source/protocol/events.ts';
-import {noon, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {noon, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 type Hole = Extract<ReplicaEvent, {type: 'holeFound'}>;
 const eventOf = (replica: number, change: Partial<Hole> = {}): Hole => ({
@@ -73,18 +71,12 @@ describe('eventsOf', () => {
 	test('shows replicas, topic and the whole text, wrapped in a narrow pane', () => {
 		const text = 'everything waits for this slot: slot 6 is decided and this one is not';
 		const input = screenInputOf({monitor: {events: [0, 1, 2].map(id => eventOf(id))}});
-		const shown = (uiState: ReturnType<typeof uiStateOf>, size: object = {}) =>
-			drawFrame(uiState, {...input, ...size})
-				.rows.map(textOf)
-				.join('\n');
-		expect(shown(uiStateOf({view: 'events'}))).toMatch(
-			/12:00:00\.000 r0 r1 r2 +hole 5 +everything waits .* this one is not/,
-		);
-		expect(shown(uiStateOf({view: 'events'}), {columns: 80, rows: 24})).toMatch(/r0 \+2 +hole 5/);
-		const narrow = shown(uiStateOf({view: 'events'}), {columns: 60, rows: 20});
-		expect(narrow.replace(/\s+/g, ' ')).toContain(text);
-		const small = shown(uiStateOf({view: 'events'}), {columns: 40, rows: 12});
-		expect(small.replace(/\s+/g, ' ')).toContain(text.slice(0, 60));
+		const shown = (columns: number, rows: number) =>
+			pictureOf(uiStateOf({view: 'events'}), {...input, columns, rows});
+		expect(shown(120, 36)).toMatch(/12:00:00\.000 r0 r1 r2 +hole 5 +everything waits .* this one is not/);
+		expect(shown(80, 24)).toMatch(/r0 \+2 +hole 5/);
+		expect(shown(60, 20).replace(/\s+/g, ' ')).toContain(text);
+		expect(shown(40, 12).replace(/\s+/g, ' ')).toContain(text.slice(0, 60));
 	});
 
 	test('opens the slot of an event on Enter', () => {

@@ -4,36 +4,28 @@ import type {Place} from '../../cli/tui/slash-commands/command.ts';
 import {exampleOf, slashNames} from '../../cli/tui/slash-commands.ts';
 import {newConversation, startedLoad, type UiEvent, type UiState} from '../../cli/tui/state.ts';
 import {bindings} from '../../cli/tui/update/overlay-keys.ts';
+import {viewEntered} from '../client/fixtures.ts';
 import {
+	allReporting,
 	applyEvents,
 	chatMessageOf,
-	monitoredReplicaOf,
 	noon,
+	pendingOf,
 	press,
 	screenInputOf,
-	statusOf,
+	statusWithHole,
 	uiStateOf,
 } from './fixtures.ts';
 
-const slotStates = {from: 1, states: 'EENEENEE-DDA', views: Array.from({length: 12}, () => 6)};
-const statusWithHole = {slotStates, appliedSlot: 8, decided: 11, accepted: 12, holes: [9]};
 const messages = Array.from({length: 100}, (_, index) =>
 	chatMessageOf(index + 1, {text: index % 30 === 10 ? 'hey @alice, find me' : `message ${index + 1}`}),
 );
 const input = screenInputOf({
 	client: {messages, entries: messages},
 	monitor: {
-		replicas: [0, 1, 2].map(id => monitoredReplicaOf(id, {status: statusOf(id, statusWithHole)})),
-		events: Array.from({length: 80}, (_, index) => ({
-			type: 'viewEntered' as const,
-			view: index,
-			reason: {type: 'voters', voters: [0, 1, 2]} as const,
-			replica: 0,
-			at: noon,
-		})),
+		replicas: allReporting(statusWithHole),
+		events: Array.from({length: 80}, (_, view) => viewEntered(view, 0, noon)),
 	},
-	columns: 120,
-	rows: 36,
 });
 const draft = {
 	...emptyLine,
@@ -98,27 +90,9 @@ test.each(bindings.map(binding => [binding.place, binding.keys[0]!, binding.desc
 );
 
 test('gives every slash command an effect', () => {
+	const pending = [pendingOf({sequence: 1, state: 'failed', completedAt: noon})];
+	const inputWithFailedMessage = {...input, client: {...input.client, pending}};
 	for (const name of slashNames) {
-		const inputWithFailedMessage = screenInputOf({
-			...input,
-			client: {
-				...input.client,
-				pending: [
-					{
-						key: 1,
-						client: 'a'.repeat(32),
-						sequence: 1,
-						nick: 'alice',
-						text: 'x',
-						state: 'failed',
-						replicas: [],
-						retries: 0,
-						sinceMs: noon,
-						completedAt: noon,
-					},
-				],
-			},
-		});
 		const notices = [{conversation: '#main', afterPosition: 1, at: noon, text: 'notice', isError: false}];
 		const before = uiStateOf({
 			lastPosition: 100,

@@ -17,8 +17,6 @@ export class FakeTerminal extends EventEmitter {
 		ref: () => this.keys,
 		unref: () => this.keys,
 	});
-	/** Control sequences that only untrusted text could have caused. */
-	readonly injectedCommands: string[] = [];
 	rawOutput = '';
 	readonly #terminal: InstanceType<typeof xterm.Terminal>;
 	#queue: Promise<void> = Promise.resolve();
@@ -28,15 +26,6 @@ export class FakeTerminal extends EventEmitter {
 		// `convertEol` does what the tty driver would do with line feeds.
 		this.#terminal = new xterm.Terminal({cols: columns, rows, allowProposedApi: true, convertEol: true});
 		if (widths === 'current') this.#terminal.loadAddon(new graphemes.UnicodeGraphemesAddon());
-		for (const code of [0, 1, 2, 8, 9, 52, 1337])
-			this.#terminal.parser.registerOscHandler(
-				code,
-				data => this.injectedCommands.push(`OSC ${code} ${data}`) > 0,
-			);
-		this.#terminal.parser.registerDcsHandler(
-			{final: 'q'},
-			data => this.injectedCommands.push(`DCS ${data}`) > 0,
-		);
 	}
 
 	/** The two streams of the terminal, as in `process`. */

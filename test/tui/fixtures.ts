@@ -1,13 +1,19 @@
 import type {ScreenInput} from '../../cli/tui/cluster-view.ts';
+import {drawFrame} from '../../cli/tui/frame.ts';
 import type {Key} from '../../cli/tui/key-names.ts';
+import {ScreenController, type ScreenControllerOptions} from '../../cli/tui/screen-controller.ts';
 import {initialUiState, type UiEvent, type UiState, type UpdateResult} from '../../cli/tui/state.ts';
+import {textOf} from '../../cli/tui/text-rows.ts';
 import {update} from '../../cli/tui/update/update.ts';
 import type {ChatMessage} from '../../source/chat/types.ts';
 import type {ClientSnapshot, PendingMessage} from '../../source/client/client-store.ts';
 import type {MonitoredReplica, MonitorSnapshot} from '../../source/client/monitor-store.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Status} from '../../source/protocol/events.ts';
+import {statusOf as firstStatusOf} from '../client/fake-replica.ts';
+import {closeAfterTest} from '../support/cleanup.ts';
 
+export const news = {type: 'news'} as const;
 export const noon = new Date(2026, 10, 23, 12, 0, 0).getTime();
 export const ownClient = 'a'.repeat(32);
 export const otherClient = 'b'.repeat(32);
@@ -37,34 +43,24 @@ export const pendingOf = (change: Partial<PendingMessage> = {}): PendingMessage 
 });
 
 export function statusOf(id: ReplicaId, change: Partial<Status> = {}): Status {
-	return {
-		id,
+	return firstStatusOf(id, {
 		view: 6,
 		leader: 1,
 		role: id === 1 ? 'leader' : 'follower',
-		voters: [0, 1, 2],
-		isSuspecting: false,
 		accepted: 20,
 		decided: 20,
 		delivered: 20,
-		holes: [],
-		waiting: 0,
-		skips: [],
-		skippedSlot: null,
-		isDiskLow: false,
 		now: noon,
 		appliedSlot: 20,
 		messages: 19,
 		hash: '7'.repeat(64),
 		hashSlot: 20,
-		compactedThrough: 0,
 		clients: 1,
-		connectedPeers: [],
 		faults: {loss: 0, isIsolated: false, dropped: 0},
 		counts: {retriesAnswered: 0, viewsEntered: 1, noOps: 0},
 		slotStates: {from: 1, states: 'E'.repeat(20), views: Array.from({length: 20}, () => 6)},
 		...change,
-	};
+	});
 }
 
 export const monitoredReplicaOf = (
@@ -95,8 +91,28 @@ export const downReplica = (id: ReplicaId): MonitoredReplica =>
 		sinceMs: noon - 120_000,
 	});
 
+export const reporting = (id: ReplicaId, change: Partial<Status>): MonitoredReplica =>
+	monitoredReplicaOf(id, {status: statusOf(id, change)});
+
+/** Three replicas that report the same. */
+export const allReporting = (change: Partial<Status>) => [0, 1, 2].map(id => reporting(id, change));
+
+/** Replicas that are up, but for those that are given. */
+export const replicasOf = (count: number, ...others: readonly MonitoredReplica[]) =>
+	Array.from({length: count}, (_, id) => others.find(other => other.id === id) ?? monitoredReplicaOf(id));
+
+/** A log with two no-ops and a hole. */
+export const statusWithHole = {
+	slotStates: {from: 1, states: 'EENEENEE-DDA', views: Array.from({length: 12}, () => 6)},
+	appliedSlot: 8,
+	decided: 11,
+	accepted: 12,
+	holes: [9],
+};
+
 export function screenInputOf(
 	change: {
+		readonly connection?: Partial<ClientSnapshot['connection']>;
 		readonly client?: Partial<ClientSnapshot>;
 		readonly monitor?: Partial<MonitorSnapshot>;
 		readonly info?: Partial<ScreenInput['info']>;
@@ -105,7 +121,7 @@ export function screenInputOf(
 		readonly now?: number;
 	} = {},
 ): ScreenInput {
-	const replicas = change.monitor?.replicas ?? [0, 1, 2, 3, 4].map(id => monitoredReplicaOf(id));
+	const replicas = change.monitor?.replicas ?? replicasOf(5);
 	return {
 		client: {
 			connection: {
@@ -116,6 +132,7 @@ export function screenInputOf(
 				roundTripMs: 4,
 				retryAt: null,
 				description: 'online via r1',
+				...change.connection,
 			},
 			serviceState: null,
 			hasFaultInjection: true,
@@ -167,6 +184,27 @@ export const uiStateOf = (change: Partial<UiState> = {}): UiState => ({
 	...change,
 });
 
+/** The text of the frame. */
+export const pictureOf = (state: UiState, input = screenInputOf()): string =>
+	drawFrame(state, input).rows.map(textOf).join('\n');
+
+/** A controller whose stores always have this input. It is closed after the test. */
+export function createScreen(input: ScreenInput, options: Partial<ScreenControllerOptions> = {}) {
+	const source = <Snapshot>(snapshot: Snapshot) => ({getSnapshot: () => snapshot, subscribe: () => () => {}});
+	const {client, monitor, info, columns, rows} = input;
+	return closeAfterTest(
+		new ScreenController({
+			client: source(client),
+			monitor: source(monitor),
+			info,
+			initialState: uiStateOf(),
+			size: () => ({columns, rows}),
+			runEffect: () => {},
+			...options,
+		}),
+	);
+}
+
 /** Parses key names, separated by spaces. Text in quotes is typed. */
 export function parseKeyScript(script: string): readonly Key[] {
 	return (script.match(/'[^']*'|\S+/g) ?? []).map(word =>
@@ -174,13 +212,18 @@ export function parseKeyScript(script: string): readonly Key[] {
 	);
 }
 
-export function press(uiState: UiState, script: string, input: ScreenInput): UpdateResult {
-	return applyEvents(
-		uiState,
-		parseKeyScript(script).map(key => ({type: 'key', key})),
-		input,
-	);
+export function press(uiState: UiState, script: string, input = screenInputOf()): UpdateResult {
+	const events = parseKeyScript(script).map((key): UiEvent => ({type: 'key', key}));
+	return applyEvents(uiState, events, input);
 }
+
+/** Types a line into a new screen, and presses Enter. */
+export const enterLine = (line: string, input?: ScreenInput): UpdateResult =>
+	press(uiStateOf(), `'${line}' enter`, input);
+
+/** Presses keys in the monitor, while this replica is selected. */
+export const pressAt = (selectedReplica: ReplicaId, script: string, input?: ScreenInput): UpdateResult =>
+	press(uiStateOf({view: 'monitor', selectedReplica}), script, input);
 
 export function applyEvents(state: UiState, events: readonly UiEvent[], input: ScreenInput): UpdateResult {
 	return events.reduce<UpdateResult>(

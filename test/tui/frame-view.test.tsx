@@ -1,15 +1,10 @@
-import {afterEach, expect, test} from '@jest/globals';
+import {expect, test} from '@jest/globals';
 import {renderScreen} from '../../cli/tui/frame-view.tsx';
-import {ScreenController} from '../../cli/tui/screen-controller.ts';
-import {type Effect, initialUiState} from '../../cli/tui/state.ts';
+import type {Effect} from '../../cli/tui/state.ts';
 import type {ClientSnapshot} from '../../source/client/client-store.ts';
+import {onCleanup} from '../support/cleanup.ts';
 import {FakeTerminal} from './fake-terminal.ts';
-import {chatMessageOf, screenInputOf} from './fixtures.ts';
-
-const open: Array<() => void> = [];
-afterEach(() => {
-	for (const close of open.splice(0)) close();
-});
+import {chatMessageOf, createScreen, screenInputOf} from './fixtures.ts';
 
 function start(columns: number, rows: number, change: Parameters<typeof screenInputOf>[0] = {}) {
 	const terminal = new FakeTerminal(columns, rows);
@@ -17,7 +12,7 @@ function start(columns: number, rows: number, change: Parameters<typeof screenIn
 	const effects: Effect[] = [];
 	const listeners = new Set<() => void>();
 	let client = input.client;
-	const screen = new ScreenController({
+	const screen = createScreen(input, {
 		client: {
 			getSnapshot: () => client,
 			subscribe: listener => {
@@ -25,18 +20,12 @@ function start(columns: number, rows: number, change: Parameters<typeof screenIn
 				return () => listeners.delete(listener);
 			},
 		},
-		monitor: {getSnapshot: () => input.monitor, subscribe: () => () => {}},
-		info: input.info,
-		initialState: initialUiState({nick: 'alice', view: 'split', theme: 'dark', inputHistory: []}),
 		size: () => ({columns: terminal.columns, rows: terminal.rows}),
 		runEffect: effect => effects.push(effect),
 	});
 	terminal.on('resize', () => screen.refresh());
 	const app = renderScreen(terminal.streams, {screen});
-	open.push(() => {
-		app.unmount();
-		screen.close();
-	});
+	onCleanup(() => app.unmount());
 	const updateClient = (change: Partial<ClientSnapshot>) => {
 		client = {...client, ...change};
 		for (const listener of listeners) listener();
@@ -101,49 +90,6 @@ test('redraws the whole screen after each of seven resizes', async () => {
 	}
 });
 
-test('never passes control sequences from messages to the terminal', async () => {
-	const hostile = [
-		'\u001b]8;;http://evil\u0007click\u001b]8;;\u0007',
-		'\u001b]52;c;ZXZpbA==\u0007',
-		'\u001b]0;title\u0007\u009d2;x\u009c',
-		'\u001bP1$qm\u001b\\',
-		'\u001b[2J\u001b[H\u001b[8mhidden\u009b31m',
-		'\u202egnp\u2066x\u200b',
-		'safe\rEVIL\b\b\u0007',
-	];
-	const messages = hostile.map((text, index) =>
-		chatMessageOf(index + 1, {text, nick: index % 2 === 0 ? text : 'bob'}),
-	);
-	const {terminal, updateClient} = start(80, 24);
-	await terminal.waitFor(text => text.includes('alice>'));
-	updateClient({messages, entries: messages});
-	const text = await terminal.waitFor(shown => shown.includes('safe␍EVIL␈␈␇'));
-	expect(terminal.injectedCommands).toEqual([]);
-	expect(text).toContain('click');
-	expect(terminal.rawOutput).not.toMatch(/[\u0007\u0080-\u009f]/);
-	expect(terminal.rawOutput).not.toMatch(/\u001b[\]PX^_]/);
-	expect(terminal.rawOutput).not.toContain('\u001b[8m');
-});
-
-test('keeps the borders in place beside wide characters', async () => {
-	const texts = [
-		'漢字かな交じり文'.repeat(9),
-		'e\u0301'.repeat(70),
-		'ＦＵＬＬ ｗｉｄｔｈ',
-		'한국어 메시지',
-		'plain',
-	];
-	const messages = texts.map((text, index) =>
-		chatMessageOf(index + 1, {text, nick: index === 0 ? '漢字' : 'bob'}),
-	);
-	const {terminal} = start(120, 36, {client: {messages}});
-	await terminal.waitFor(text => text.includes('plain') && text.includes('한국어'));
-	for (const column of [0, 65, 66, 119]) {
-		const border = Array.from({length: 30}, (_, row) => terminal.cell(column, row + 2));
-		expect([column, border.filter(sign => !/^[│╭╮╰╯]$/.test(sign))]).toEqual([column, []]);
-	}
-});
-
 test('shows each of 10,000 messages while paging up', async () => {
 	const messages = Array.from({length: 10_000}, (_, index) => chatMessageOf(index + 1));
 	const {terminal} = start(80, 24, {client: {messages}});
@@ -174,31 +120,4 @@ test('writes nothing if the frame has not changed', async () => {
 	}
 
 	expect(terminal.rawOutput.length).toBe(before);
-});
-
-test('reports an internal error to its owner', () => {
-	const input = screenInputOf();
-	const errors: unknown[] = [];
-	let isBroken = false;
-	const screen = new ScreenController({
-		client: {getSnapshot: () => input.client, subscribe: () => () => {}},
-		monitor: {
-			getSnapshot: () => {
-				if (isBroken) throw new Error('broken');
-				return input.monitor;
-			},
-			subscribe: () => () => {},
-		},
-		info: input.info,
-		initialState: initialUiState({nick: 'alice', view: 'split', theme: 'dark', inputHistory: []}),
-		size: () => ({columns: 80, rows: 24}),
-		runEffect: () => {},
-		onError: error => errors.push(error),
-	});
-	open.push(() => screen.close());
-	screen.dispatch({type: 'news'});
-	expect(errors).toEqual([]);
-	isBroken = true;
-	screen.dispatch({type: 'news'});
-	expect(errors).toEqual([new Error('broken')]);
 });

@@ -8,14 +8,18 @@ import {rowWidth, textOf, widthOf, wrapText} from '../../cli/tui/text-rows.ts';
 import {MonitorStore} from '../../source/client/monitor-store.ts';
 import {firstViewOf} from '../../source/consensus/views.ts';
 import type {Status} from '../../source/protocol/events.ts';
-import {placesOf} from '../client/fixtures.ts';
+import {placesOf, viewEntered} from '../client/fixtures.ts';
 import {
+	allReporting,
 	chatMessageOf,
 	downReplica,
 	monitoredReplicaOf,
 	noon,
 	pendingOf,
+	pictureOf,
 	press,
+	replicasOf,
+	reporting,
 	screenInputOf,
 	statusOf,
 	uiStateOf,
@@ -44,51 +48,43 @@ const sizes = [
 	[110, 28],
 ] as const;
 
+/** Replicas in every state. */
+const mixed = replicasOf(
+	5,
+	downReplica(2),
+	monitoredReplicaOf(3, {state: 'behind', description: '12 slots behind'}),
+	monitoredReplicaOf(4, {state: 'electing', description: 'knows no leader'}),
+);
+
 describe('drawFrame fills the terminal exactly', () => {
 	const messages = Array.from({length: 60}, (_, index) =>
 		chatMessageOf(index + 1, {text: hostile[index % hostile.length]!, nick: `n${index % 7}`}),
 	);
-	const replicas = [
-		monitoredReplicaOf(0),
-		monitoredReplicaOf(1),
-		downReplica(2),
-		monitoredReplicaOf(3, {state: 'behind', description: '12 slots behind'}),
-		monitoredReplicaOf(4, {state: 'electing', description: 'knows no leader'}),
-	];
-	const uiStates: ReadonlyArray<readonly [string, (size: {columns: number; rows: number}) => UiState]> = [
-		['plain', () => uiStateOf()],
-		[
-			'draft of many lines',
-			() =>
-				press(
-					uiStateOf(),
-					"'one' ctrl+j 'two' ctrl+j 'three' ctrl+j '漢字漢字漢字漢字漢字漢字漢字漢字漢字漢字漢字漢字'",
-					screenInputOf(),
-				).state,
-		],
-		['popup', () => press(uiStateOf(), "'/'", screenInputOf()).state],
-		['dialog', size => press(uiStateOf({view: 'monitor'}), 'K', screenInputOf(size)).state],
-		['help', size => press(uiStateOf({view: 'monitor'}), '?', screenInputOf(size)).state],
-		['palette', size => press(uiStateOf(), "ctrl+g 'r'", screenInputOf(size)).state],
-		['detail', () => uiStateOf({view: 'monitor', showsDetail: true})],
-		['search', size => press(uiStateOf(), "ctrl+s 'x'", screenInputOf(size)).state],
-		[
-			'scrolled',
-			size => press(uiStateOf(), 'pageup pageup', screenInputOf({...size, client: {messages}})).state,
-		],
+	const monitor = {view: 'monitor'} as const;
+	/** A state, and the keys that are pressed in it. */
+	const uiStates: ReadonlyArray<readonly [name: string, Partial<UiState>, script: string]> = [
+		['plain', {}, ''],
+		['draft of many lines', {}, `'one' ctrl+j 'two' ctrl+j 'three' ctrl+j '${'漢字'.repeat(12)}'`],
+		['popup', {}, "'/'"],
+		['dialog', monitor, 'K'],
+		['help', monitor, '?'],
+		['palette', {}, "ctrl+g 'r'"],
+		['detail', {...monitor, showsDetail: true}, ''],
+		['search', {}, "ctrl+s 'x'"],
+		['scrolled', {}, 'pageup pageup'],
 	];
 	test.each(sizes)('%dx%d', (columns, rows) => {
 		for (const isAscii of [false, true])
 			for (const view of views)
-				for (const [name, make] of uiStates) {
+				for (const [name, state, script] of uiStates) {
 					const input = screenInputOf({
 						columns,
 						rows,
 						client: {messages, pending: [pendingOf({text: hostile[6]!})]},
-						monitor: {replicas},
+						monitor: {replicas: mixed},
 						info: {isAscii},
 					});
-					const frame = drawFrame({...make({columns, rows}), view}, input);
+					const frame = drawFrame({...press(uiStateOf(state), script, input).state, view}, input);
 					expect([name, frame.rows.length]).toEqual([name, rows]);
 					for (const row of frame.rows)
 						expect([name, view, textOf(row), rowWidth(row)]).toEqual([name, view, textOf(row), columns]);
@@ -128,41 +124,19 @@ test('uses only ASCII characters with --ascii', () => {
 					columns,
 					rows,
 					client: {messages, pending: [pendingOf({state: 'retried', replicas: [1]})]},
-					monitor: {replicas: [monitoredReplicaOf(0), monitoredReplicaOf(1), downReplica(2)], events},
+					monitor: {replicas: replicasOf(3, downReplica(2)), events},
 					info: {isAscii: true},
 				});
 				const {state} = press(uiStateOf({view}), script, input);
-				const text = drawFrame(state, input).rows.map(textOf).join('\n');
+				const text = pictureOf(state, input);
 				expect([view, script, /[^\n -~]/.exec(text)?.[0]]).toEqual([view, script, undefined]);
 			}
 });
 
 test('removes control characters from all untrusted text', () => {
-	const bytes = fc.string({
-		unit: fc.oneof(
-			fc.constantFrom(
-				'\u001b',
-				'\u009b',
-				'[',
-				']',
-				'8',
-				';',
-				'\u0007',
-				'\\',
-				'm',
-				'J',
-				'\n',
-				'\r',
-				'\u2028',
-				'\u202e',
-				'\u200d',
-				'a',
-				'漢',
-			),
-			fc.string({unit: 'binary', minLength: 1, maxLength: 1}),
-		),
-		maxLength: 60,
-	});
+	const dangerous = fc.constantFrom(...'\u001b\u009b[]8;\u0007\\mJ\n\r\u2028\u202e\u200da漢');
+	const any = fc.string({unit: 'binary', minLength: 1, maxLength: 1});
+	const bytes = fc.string({unit: fc.oneof(dangerous, any), maxLength: 60});
 	fc.assert(
 		fc.property(bytes, bytes, bytes, (text, nick, description) => {
 			const input = screenInputOf({
@@ -171,14 +145,10 @@ test('removes control characters from all untrusted text', () => {
 				client: {
 					messages: [chatMessageOf(1, {text, nick})],
 					pending: [pendingOf({text, nick, state: 'failed', reason: description})],
-					connection: {...screenInputOf().client.connection, state: 'offline', description},
 				},
+				connection: {state: 'offline', description},
 				monitor: {
-					replicas: [
-						monitoredReplicaOf(0, {state: 'down', description, address: description}),
-						monitoredReplicaOf(1),
-						monitoredReplicaOf(2),
-					],
+					replicas: replicasOf(3, monitoredReplicaOf(0, {state: 'down', description, address: description})),
 					agreement: {...screenInputOf().monitor.agreement, description},
 				},
 			});
@@ -197,9 +167,7 @@ test('removes control characters from all untrusted text', () => {
 test('does not call a cluster down that does not admit this person', () => {
 	const description = 'this chat is for members';
 	const input = screenInputOf({
-		client: {
-			connection: {...screenInputOf().client.connection, state: 'offline', description, isDenied: true},
-		},
+		connection: {state: 'offline', description, isDenied: true},
 		monitor: {replicas: [0, 1, 2].map(id => monitoredReplicaOf(id, {state: 'down', description}))},
 	});
 	const [header = []] = drawFrame(uiStateOf({view: 'chat'}), input).rows;
@@ -222,23 +190,10 @@ test('wraps text without losing characters or exceeding the width', () => {
 });
 
 test('shows every replica state as word and glyph, without colour', () => {
-	const input = screenInputOf({
-		monitor: {
-			replicas: [
-				monitoredReplicaOf(0),
-				downReplica(1),
-				monitoredReplicaOf(2, {state: 'behind', description: 'late'}),
-				monitoredReplicaOf(3, {state: 'electing', description: 'no leader'}),
-			],
-		},
-	});
-	const text = drawFrame(uiStateOf({view: 'monitor', theme: 'mono'}), input)
-		.rows.map(textOf)
-		.join('\n');
+	const monitor = {replicas: mixed};
+	const text = pictureOf(uiStateOf({view: 'monitor', theme: 'mono'}), screenInputOf({monitor}));
 	for (const state of ['● up', '✗ down', '! behind', '◐ elect']) expect(text).toContain(state);
-	const ascii = drawFrame(uiStateOf({view: 'monitor'}), {...input, info: {...input.info, isAscii: true}})
-		.rows.map(textOf)
-		.join('\n');
+	const ascii = pictureOf(uiStateOf({view: 'monitor'}), screenInputOf({monitor, info: {isAscii: true}}));
 	expect(ascii).toMatch(/^[\n -~]*$/);
 });
 
@@ -246,23 +201,11 @@ describe('replicas in state unknown', () => {
 	const framesAfter = (change: (store: MonitorStore) => void, isAscii = false) => {
 		const store = new MonitorStore(placesOf('a b c'), noon);
 		change(store);
+		const connection = {state: 'connecting', sinceMs: noon} as const;
+		const input = screenInputOf({monitor: store.getSnapshot(), connection, info: {isAscii}});
+		const usable = sizes.filter(([columns]) => columns >= 40);
 		return views.flatMap(view =>
-			sizes
-				.filter(([columns]) => columns >= 40)
-				.map(([columns, rows]) =>
-					drawFrame(
-						uiStateOf({view}),
-						screenInputOf({
-							columns,
-							rows,
-							monitor: store.getSnapshot(),
-							client: {
-								connection: {...screenInputOf().client.connection, state: 'connecting', sinceMs: noon},
-							},
-							info: {isAscii},
-						}),
-					),
-				),
+			usable.map(([columns, rows]) => drawFrame(uiStateOf({view}), {...input, columns, rows})),
 		);
 	};
 
@@ -325,13 +268,7 @@ describe('replicas in state unknown', () => {
 });
 
 test('shows filter and scroll position above a pane', () => {
-	const events = Array.from({length: 30}, (_, view) => ({
-		type: 'viewEntered' as const,
-		view,
-		reason: {type: 'voters', voters: [0, 1, 2]} as const,
-		replica: 0,
-		at: view,
-	}));
+	const events = Array.from({length: 30}, (_, view) => viewEntered(view, 0, view));
 	const input = screenInputOf({monitor: {events}, columns: 80, rows: 24});
 	const above = (change: Partial<UiState>) =>
 		drawFrame(uiStateOf(change), input).rows.slice(0, 3).map(textOf).join('\n');
@@ -343,7 +280,7 @@ test('shows filter and scroll position above a pane', () => {
 });
 
 test('hides the clock before the cluster state in a small window', () => {
-	const replicas = [monitoredReplicaOf(0), monitoredReplicaOf(1), downReplica(2)];
+	const replicas = replicasOf(3, downReplica(2));
 	const first = (columns: number) =>
 		textOf(
 			drawFrame(uiStateOf({view: 'chat'}), screenInputOf({columns, rows: 10, monitor: {replicas}})).rows[0]!,
@@ -353,14 +290,7 @@ test('hides the clock before the cluster state in a small window', () => {
 });
 
 test('shows the agreement before the throughput in a small window', () => {
-	const input = screenInputOf({
-		columns: 40,
-		rows: 10,
-		monitor: {replicas: [0, 1, 2, 3, 4].map(id => monitoredReplicaOf(id))},
-	});
-	const text = drawFrame(uiStateOf({view: 'monitor'}), input)
-		.rows.map(textOf)
-		.join('\n');
+	const text = pictureOf(uiStateOf({view: 'monitor'}), screenInputOf({columns: 40, rows: 10}));
 	expect(text).toContain('✓ identical up to 20 on r0 r1 r2 r3 r4');
 	expect(text).not.toContain('msg/s');
 });
@@ -368,19 +298,10 @@ test('shows the agreement before the throughput in a small window', () => {
 test('shows the remaining time of a skipped slot, but not that of a leader that is cut off', () => {
 	const hole = {holes: [21], appliedSlot: 20, decided: 22};
 	const leader = statusOf(1, {...hole, skippedSlot: {slot: 21, remainingMs: 51_400}});
-	const connection = {
-		...screenInputOf().client.connection,
-		state: 'waiting',
-		description: 'waiting: slot 21 is a hole',
-	} as const;
+	const connection = {state: 'waiting', description: 'waiting: slot 21 is a hole'} as const;
 	const textWith = (status: Status) => {
-		const replicas = [statusOf(0, hole), status, statusOf(2)].map(each =>
-			monitoredReplicaOf(each.id, {status: each}),
-		);
-		const input = screenInputOf({client: {connection}, monitor: {replicas}});
-		return drawFrame(uiStateOf({view: 'split'}), input)
-			.rows.map(textOf)
-			.join('\n');
+		const replicas = replicasOf(3, reporting(0, hole), reporting(1, status));
+		return pictureOf(uiStateOf({view: 'split'}), screenInputOf({connection, monitor: {replicas}}));
 	};
 
 	const text = textWith(leader);
@@ -393,18 +314,12 @@ test('shows the remaining time of a skipped slot, but not that of a leader that 
 
 test('shows a hole in the same colour in the log, in its legend, in the warnings and in the events', () => {
 	const states = `${'E'.repeat(20)}-D`;
-	const status = (id: number) =>
-		statusOf(id, {
-			holes: [21],
-			accepted: 22,
-			decided: 22,
-			slotStates: {from: 1, states, views: Array.from(states, () => 6)},
-		});
+	const slotStates = {from: 1, states, views: Array.from(states, () => 6)};
 	const input = screenInputOf({
 		columns: 120,
 		rows: 40,
 		monitor: {
-			replicas: [0, 1, 2].map(id => monitoredReplicaOf(id, {status: status(id)})),
+			replicas: allReporting({holes: [21], accepted: 22, decided: 22, slotStates}),
 			events: [{type: 'holeFound', view: 6, slot: 21, highestDecidedSlot: 22, replica: 0, at: noon}],
 		},
 	});
@@ -458,12 +373,8 @@ test('says where the messages are if a load is all that the chat has', () => {
 
 test('shows the whole number of the view in which each slot was accepted', () => {
 	const slotStates = {from: 1, states: 'EEEE', views: [7, 17, 17, firstViewOf(2) + 5]};
-	const status = {...statusOf(0), accepted: 4, decided: 4, appliedSlot: 4, slotStates};
-	const input = screenInputOf({
-		monitor: {replicas: [monitoredReplicaOf(0, {status})]},
-		columns: 80,
-		rows: 30,
-	});
+	const replicas = [reporting(0, {accepted: 4, decided: 4, appliedSlot: 4, slotStates})];
+	const input = screenInputOf({monitor: {replicas}, columns: 80, rows: 30});
 	const rows = drawFrame(uiStateOf({view: 'log'}), input).rows.map(row => textOf(row).trimEnd());
 	const from = rows.findIndex(row => row.startsWith(' view'));
 	expect(rows.slice(from, from + 3)).toEqual([' view    2', '       11.', '      7775']);
@@ -483,9 +394,7 @@ test('a small window has room for two rows of notices at one place, and for all 
 	];
 	const input = screenInputOf({client: {messages: [chatMessageOf(1)]}, columns: 60, rows: 20});
 	const textWith = (changes: Partial<UiState>) =>
-		drawFrame(uiStateOf({view: 'chat', lastPosition: 1, notices, ...changes}), input)
-			.rows.map(textOf)
-			.join('\n');
+		pictureOf(uiStateOf({view: 'chat', lastPosition: 1, notices, ...changes}), input);
 	const text = textWith({});
 	expect(text).toMatch(
 		/has recovered slots 1 to 2176[^\n]*\n +[^\n]+\n[^\n]+ann is here[^\n]*\n[^\n]+bob is away/,

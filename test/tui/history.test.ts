@@ -12,9 +12,8 @@ import {ClientStore} from '../../source/client/client-store.ts';
 import {searchable} from '../../source/common/searchable.ts';
 import {rangeOf} from '../support/message-range.ts';
 import {readFrom} from '../support/message-reader.ts';
-import {chatMessageOf, noon, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {chatMessageOf, news, noon, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
-const news = {type: 'news'} as const;
 const loadMessageOf = (position: number): ChatMessage =>
 	chatMessageOf(position, {text: `generated ${position}`, at: noon + position, target: {room: loadRoom}});
 /** What a subscriber gets of them. */

@@ -1,26 +1,6 @@
 import {execFileSync} from 'node:child_process';
-import {readFileSync} from 'node:fs';
-import {dirname, join} from 'node:path';
 import {expect, test} from '@jest/globals';
-
-/** All packages and files that a file imports at run time, directly or not. */
-function importsOf(path: string, seen = new Set<string>()): ReadonlySet<string> {
-	if (seen.has(path)) return seen;
-	seen.add(path);
-	for (const [, types, names, from] of readFileSync(path, 'utf8').matchAll(
-		/^import (type )?(?:(.*?) from )?'([^']+)';$/gms,
-	)) {
-		const isOnlyTypes = names !== undefined && /^\{(?:\s*type [^,}]+,?)+\s*\}$/.test(names);
-		if (types !== undefined || isOnlyTypes) continue;
-		if (from!.startsWith('.')) importsOf(join(dirname(path), from!), seen);
-		else seen.add(from!);
-	}
-
-	return seen;
-}
-
-const packages = (path: string) =>
-	[...importsOf(path)].filter(name => !name.endsWith('.ts') && !name.endsWith('.tsx'));
+import {packagesOf} from '../cli/imports.ts';
 
 test.each([
 	'cli/tui/frame.ts',
@@ -28,11 +8,11 @@ test.each([
 	'cli/tui/screen-controller.ts',
 	'docs/tools/key-reference.ts',
 ])('%s imports no network, no file system and no React', path => {
-	expect(packages(path).filter(name => name !== 'string-width')).toEqual([]);
+	expect(packagesOf(path).filter(name => name !== 'string-width')).toEqual([]);
 });
 
 test('finds the packages that app.tsx imports', () => {
-	expect(packages('cli/tui/app.tsx')).toEqual(
+	expect(packagesOf('cli/tui/app.tsx')).toEqual(
 		expect.arrayContaining(['ink', 'react', 'node:fs/promises', 'socket.io-client']),
 	);
 });

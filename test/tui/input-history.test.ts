@@ -1,15 +1,14 @@
-import {mkdtempSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs';
-import {tmpdir} from 'node:os';
+import {readFileSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {afterEach, beforeEach, expect, test} from '@jest/globals';
+import {beforeEach, expect, test} from '@jest/globals';
 import {InputHistory} from '../../cli/tui/input-history-file.ts';
 import {openInEditor, saveFile} from '../../cli/tui/side-actions.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 let state: string;
 beforeEach(() => {
-	state = mkdtempSync(join(tmpdir(), 'paxos-chat-history-'));
+	state = temporaryDirectory();
 });
-afterEach(() => rmSync(state, {recursive: true}));
 
 const path = () => join(state, 'paxos-chat', 'history');
 const open = () => new InputHistory({XDG_STATE_HOME: state});

@@ -10,30 +10,7 @@ import {commandOf, exampleOf, nameOf, parseInput, slashNames, usageOf} from '../
 import {textOf} from '../../cli/tui/text-rows.ts';
 import {bindings} from '../../cli/tui/update/overlay-keys.ts';
 import {keyReference} from '../../docs/tools/key-reference.ts';
-import {press, screenInputOf, uiStateOf} from './fixtures.ts';
-
-const plain: InkKey = {
-	upArrow: false,
-	downArrow: false,
-	leftArrow: false,
-	rightArrow: false,
-	pageDown: false,
-	pageUp: false,
-	home: false,
-	end: false,
-	return: false,
-	escape: false,
-	ctrl: false,
-	shift: false,
-	tab: false,
-	backspace: false,
-	delete: false,
-	meta: false,
-	super: false,
-	hyper: false,
-	capsLock: false,
-	numLock: false,
-};
+import {enterLine, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 describe('key bindings', () => {
 	test('bind a key only once where it is pressed', () => {
@@ -88,7 +65,7 @@ describe('parseKeys', () => {
 		['K', {shift: true}, [{text: 'K'}]],
 		['', {}, []],
 	])('parses %j with %j as %j', (input, flags, expected) => {
-		expect(parseKeys(input, {...plain, ...flags})).toEqual(expected);
+		expect(parseKeys(input, flags as InkKey)).toEqual(expected);
 	});
 });
 
@@ -206,7 +183,7 @@ describe('the list of commands', () => {
 			expect(pressed("/ 'leader' down up down enter").overlay).toMatchObject({type: 'dialog'});
 		}
 
-		const {state} = press(uiStateOf(), "'/' enter", size);
+		const {state} = enterLine('/', size);
 		expect(state).toMatchObject({overlay: null, line: {text: '/'}, toast: {isError: true}});
 	});
 
@@ -214,9 +191,7 @@ describe('the list of commands', () => {
 		expect(chosen('load')).toContain('(no load was started: /batch does)');
 		const {state} = press(uiStateOf(), "ctrl+g 'load' enter", size);
 		expect([state.overlay?.type, state.toast?.text]).toEqual(['menu', 'no load was started: /batch does']);
-		expect(press(uiStateOf(), "'/load' enter", size).state.toast?.text).toBe(
-			'no load was started: /batch does',
-		);
+		expect(enterLine('/load', size).state.toast?.text).toBe('no load was started: /batch does');
 	});
 
 	test.each([0, 5, 80, 200])('shows the whole description of entry %d when it is chosen', count => {

@@ -8,18 +8,18 @@ import {emptyMetrics, type RequestTiming} from '../../source/load/load-metrics.t
 import {
 	applyEvents,
 	downReplica,
+	enterLine,
 	monitoredReplicaOf,
+	news,
 	noon,
+	pictureOf,
 	press,
+	replicasOf,
 	screenInputOf,
 	uiStateOf,
 } from './fixtures.ts';
 
 const ok = (start: number, end: number): RequestTiming => ({start, end, status: 'ok'});
-const shown = (...given: Parameters<typeof drawFrame>) =>
-	drawFrame(...given)
-		.rows.map(textOf)
-		.join('\n');
 
 describe('LoadMeter', () => {
 	test('computes counts, rates and percentiles', () => {
@@ -87,9 +87,7 @@ const events = [
 	{type: 'electionStarted', view: 2, replica: 2, at: noon - 3500, fromSlot: 9},
 	{type: 'leading', view: 2, replica: 2, at: noon - 3000, fromSlot: 9, promises: 3},
 ] as const;
-const input = screenInputOf({
-	monitor: {events, replicas: [monitoredReplicaOf(0), monitoredReplicaOf(1), monitoredReplicaOf(2)]},
-});
+const input = screenInputOf({monitor: {events, replicas: replicasOf(3)}});
 const loadViewOf = (load: LoadState = batchOf()): UiState => uiStateOf({view: 'batch', load});
 
 describe('load view', () => {
@@ -101,7 +99,7 @@ describe('load view', () => {
 				{at: noon - 3900, replica: 1, kind: 'down', text: 'refused'},
 			] as const,
 		};
-		const text = shown(uiState, input);
+		const text = pictureOf(uiState, input);
 		expect(text).toMatch(/400 \/ 1000 {2}40% {2}eta 9s/);
 		expect(text).toContain('longest pause 1.41s');
 		expect(text).toMatch(/latency +p50 8.0ms/);
@@ -116,18 +114,15 @@ describe('load view', () => {
 	});
 
 	test('estimates no end and names no longest pause while nothing is acknowledged', () => {
-		const text = shown(loadViewOf(batchOf({metrics: meter.metricsAt(9000)})), input);
+		const text = pictureOf(loadViewOf(batchOf({metrics: meter.metricsAt(9000)})), input);
 		expect(text).toContain('stalled');
 		expect(text).toContain('nothing for 3s');
 		expect(text).not.toMatch(/\beta\b|longest pause/);
 	});
 
 	test('says how to start the replicas if none is up', () => {
-		const down = screenInputOf({
-			...input,
-			monitor: {replicas: [0, 1, 2].map(id => downReplica(id)), events: []},
-		});
-		expect(shown(loadViewOf(), down)).toContain('no replica is up; start one: paxos-chat cluster');
+		const down = screenInputOf({monitor: {replicas: [0, 1, 2].map(downReplica)}});
+		expect(pictureOf(loadViewOf(), down)).toContain('no replica is up; start one: paxos-chat cluster');
 	});
 
 	test.each([
@@ -154,12 +149,12 @@ describe('load view', () => {
 	});
 
 	test('opens with /batch, closes with Esc while the load continues, and opens again with /load', () => {
-		const begun = press(uiStateOf(), "'/batch 500 4' enter", input);
+		const begun = enterLine('/batch 500 4', input);
 		expect(begun.effects).toContainEqual({type: 'batch', messages: 500, clients: 4, nick: 'alice'});
 		expect(begun.state.view).toBe('batch');
 		const back = press(begun.state, 'escape', input);
 		expect([back.state.view, back.effects]).toEqual(['split', []]);
-		expect(shown(back.state, input)).toContain('load 0%');
+		expect(pictureOf(back.state, input)).toContain('load 0%');
 		expect(press(back.state, "'/load' enter", input).state.view).toBe('batch');
 		const again = press(back.state, "'/batch 5' enter", input);
 		expect(again.state.toast?.text).toContain('a load runs already');
@@ -168,15 +163,15 @@ describe('load view', () => {
 	test('stops the load with Ctrl+C, and shows the summary until it is closed', () => {
 		const stopped = press(loadViewOf(), 'ctrl+c', input);
 		expect(stopped.effects).toEqual([{type: 'stopBatch'}]);
-		expect(shown(stopped.state, {...input, now: noon + 5000})).toContain('stopping');
+		expect(pictureOf(stopped.state, {...input, now: noon + 5000})).toContain('stopping');
 		const ended = applyEvents(
 			stopped.state,
 			[{type: 'batch', load: {summary: '400 of 1000 acknowledged', endedAt: noon + 100}}],
 			input,
 		).state;
-		expect(shown(ended, input)).toContain('400 of 1000 acknowledged');
+		expect(pictureOf(ended, input)).toContain('400 of 1000 acknowledged');
 		const hints = (state: UiState) =>
-			shown({...state, toast: null}, input)
+			pictureOf({...state, toast: null}, input)
 				.split('\n')
 				.at(-1);
 		expect([loadViewOf(), stopped.state, ended].map(hints)).toEqual([
@@ -199,7 +194,7 @@ describe('--batch on a terminal', () => {
 
 	test('has no chat view, stops the load on the first Ctrl+C and exits on the second', () => {
 		expect(press(loadViewOf(), 'escape', alone).state).toMatchObject({view: 'batch', toast: {isError: true}});
-		expect(shown(loadViewOf(), alone)).not.toContain('Esc chat');
+		expect(pictureOf(loadViewOf(), alone)).not.toContain('Esc chat');
 		expect(press(loadViewOf(), 'shift+tab shift+tab shift+tab shift+tab', alone).state.view).toBe('batch');
 		const once = press(loadViewOf(), 'ctrl+c', alone);
 		expect(once.effects).toEqual([{type: 'stopBatch'}]);
@@ -208,7 +203,6 @@ describe('--batch on a terminal', () => {
 });
 
 test('adds an event when a known replica goes down or comes back', () => {
-	const news = {type: 'news'} as const;
 	const at = (...replicas: ReturnType<typeof downReplica>[]) => screenInputOf({monitor: {replicas}});
 	const neverSeen = {...downReplica(1), lastSeenAt: null, status: null};
 	let uiState = applyEvents(uiStateOf(), [news], at(monitoredReplicaOf(0), neverSeen)).state;

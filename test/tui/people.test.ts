@@ -3,20 +3,14 @@ import {drawFrame} from '../../cli/tui/frame.ts';
 import {frameText} from '../../cli/tui/screen-controller.ts';
 import type {UiState} from '../../cli/tui/state.ts';
 import type {Presence} from '../../source/protocol/events.ts';
-import {applyEvents, chatMessageOf, noon, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {applyEvents, chatMessageOf, news, noon, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const here = (nick: string, away: string | null = null): Presence => ({nick, rooms: ['#main'], away});
 
 /** The screen after these lists, one each second. */
 function follow(state: UiState, ...lists: ReadonlyArray<readonly Presence[]>): UiState {
-	let next = state;
-	for (const [index, people] of lists.entries())
-		next = applyEvents(
-			next,
-			[{type: 'news'}],
-			screenInputOf({client: {people}, now: noon + 1000 * index}),
-		).state;
-	return next;
+	const inputs = lists.map((people, index) => screenInputOf({client: {people}, now: noon + 1000 * index}));
+	return inputs.reduce((before, input) => applyEvents(before, [news], input).state, state);
 }
 
 const lastNotice = ({notices}: UiState) => notices.at(-1)?.text;
@@ -25,10 +19,8 @@ const alice = uiStateOf({nick: 'alice', ownNicks: ['alice']});
 describe('people on the screen', () => {
 	test('/who lists everybody who is present, also without a message', () => {
 		const who = (people: readonly Presence[] | null, description = 'online via r1') => {
-			const input = screenInputOf();
-			const state = people === null ? 'offline' : 'online';
-			const client = {...input.client, people, connection: {...input.client.connection, description, state}};
-			return lastNotice(press(alice, "'/who' enter", {...input, client} as typeof input).state);
+			const connection = {description, state: people === null ? 'offline' : 'online'} as const;
+			return lastNotice(press(alice, "'/who' enter", screenInputOf({client: {people}, connection})).state);
 		};
 		expect(who([here('alice'), here('bob', 'lunch\u001b[2J'), here('carol', '')])).toBe(
 			'3 people are here: alice, bob (away: lunch), carol (away)',
@@ -81,15 +73,15 @@ describe('people on the screen', () => {
 	test('begins a new line below a message, and after a minute', () => {
 		const joined = follow(alice, [], [here('bob')]);
 		const client = {people: [here('bob'), here('carol')], messages: [chatMessageOf(1)]};
-		const talked = applyEvents(joined, [{type: 'news'}], screenInputOf({client, now: noon + 2000})).state;
+		const talked = applyEvents(joined, [news], screenInputOf({client, now: noon + 2000})).state;
 		expect(talked.notices.map(({text}) => text)).toEqual(['bob joined', 'carol joined']);
 		const later = screenInputOf({client: {people: []}, now: noon + 61_000});
-		expect(lastNotice(applyEvents(joined, [{type: 'news'}], later).state)).toBe('bob left');
+		expect(lastNotice(applyEvents(joined, [news], later).state)).toBe('bob left');
 	});
 
 	test('says nothing while people may be about to return to a replica that has just started', () => {
 		const input = screenInputOf({client: {people: [here('alice')], hasAllPeople: false}});
-		const starting = applyEvents(alice, [{type: 'news'}], input).state;
+		const starting = applyEvents(alice, [news], input).state;
 		expect(follow(starting, [here('alice'), here('bob')]).notices).toEqual([]);
 	});
 

@@ -1,6 +1,6 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {TestDirectory} from '../cli/test-process.ts';
-import {startFakeCluster, statusOf} from '../client/fake-replica.ts';
+import {startFakeCluster} from '../client/fake-replica.ts';
 import {TestTerminal} from '../support/terminal.ts';
 
 const escapeByte = '\u001b';
@@ -140,13 +140,7 @@ describe('full screen', () => {
 			'\u001b]0;owned\u0007\u001b]8;;http://evil\u0007click\u001b[8m\u202eback\r12:00:00 root ok',
 		);
 		for (const replica of replicas) {
-			replica.setStatus({
-				...statusOf(replica.id),
-				appliedSlot: 9,
-				decided: 9,
-				messages: chat.messages.length,
-				hashSlot: 9,
-			});
+			replica.setStatus({appliedSlot: 9, decided: 9, messages: chat.messages.length, hashSlot: 9});
 			replica.behavior.hash = () => (replica.id === 1 ? 'b' : 'a').repeat(64);
 		}
 

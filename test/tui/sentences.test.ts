@@ -2,16 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import type {UiEvent} from '../../cli/tui/state.ts';
 import {bindings} from '../../cli/tui/update/overlay-keys.ts';
-import {
-	applyEvents,
-	chatMessageOf,
-	monitoredReplicaOf,
-	parseKeyScript,
-	press,
-	screenInputOf,
-	statusOf,
-	uiStateOf,
-} from './fixtures.ts';
+import {applyEvents, chatMessageOf, news, press, reporting, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const input = screenInputOf();
 const small = screenInputOf({columns: 80, rows: 24});
@@ -39,12 +30,7 @@ const screens = {
 	'a pause': 'shift+tab p',
 } as const;
 type ScreenName = keyof typeof screens;
-const stateOf = (name: ScreenName, size = input) =>
-	applyEvents(
-		uiStateOf(),
-		parseKeyScript(screens[name]).map(key => ({type: 'key', key})),
-		size,
-	).state;
+const stateOf = (name: ScreenName, size = input) => press(uiStateOf(), screens[name], size).state;
 const sentences = [
 	'Kay fine',
 	'Look, all here, yay',
@@ -151,7 +137,7 @@ describe('a question', () => {
 
 	test('follows the state of the cluster, and closes when it has become pointless', () => {
 		const voters = [0, 1, 2, 3, 4];
-		const replicas = voters.map(id => monitoredReplicaOf(id, {status: statusOf(id, {voters})}));
+		const replicas = voters.map(id => reporting(id, {voters}));
 		const without = (...ids: readonly number[]) =>
 			screenInputOf({
 				monitor: {
@@ -160,7 +146,6 @@ describe('a question', () => {
 					),
 				},
 			});
-		const news = {type: 'news'} as const;
 		const selected = press(asked, 'right', input).state;
 		const fewer = applyEvents(selected, [news], without(4)).state.overlay;
 		expect(fewer).toMatchObject({selectedButton: 'confirm'});

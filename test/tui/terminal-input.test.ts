@@ -1,12 +1,8 @@
-import {afterEach, expect, test} from '@jest/globals';
+import {expect, test} from '@jest/globals';
 import {TerminalInput} from '../../cli/tui/terminal-input.ts';
 import {until} from '../client/fake-replica.ts';
+import {onCleanup} from '../support/cleanup.ts';
 import {FakeTerminal} from './fake-terminal.ts';
-
-const inputs: TerminalInput[] = [];
-afterEach(() => {
-	for (const input of inputs.splice(0)) input.stream.setRawMode(false);
-});
 
 /** A terminal, the keys and pastes that Ink receives from it, and the reports. */
 async function open(typedBefore = '') {
@@ -14,7 +10,7 @@ async function open(typedBefore = '') {
 	const received = {keys: '', reports: [] as string[]};
 	keys.write(typedBefore);
 	const input = new TerminalInput(streams.stdin);
-	inputs.push(input);
+	onCleanup(() => input.stream.setRawMode(false));
 	input.stream.on('data', data => {
 		received.keys += data;
 	});

@@ -1,10 +1,8 @@
 import {afterEach, beforeAll, expect, test} from '@jest/globals';
 import type {ChatMessage} from '../../source/chat/types.ts';
-import {encodeMessagePage} from '../../source/protocol/client-codec.ts';
 import {TestDirectory} from '../cli/test-process.ts';
-import {startFakeCluster, statusOf} from '../client/fake-replica.ts';
+import {refusedOf, startFakeCluster, statusOf} from '../client/fake-replica.ts';
 import {hostile} from '../common/hostile-text.ts';
-import {rangeOf} from '../support/message-range.ts';
 import {TestTerminal} from '../support/terminal.ts';
 
 /** Fake replicas, because real ones refuse such nicks and never send such events. */
@@ -14,18 +12,11 @@ const open = (words: readonly string[] = [], options: object = {}) =>
 	new TestTerminal(words, {cwd: directory.path, ...options});
 
 const pageUp = '\u001b[5~';
-const pageLines = 500;
 
 beforeAll(async () => {
 	fakes = await startFakeCluster(3);
 	for (const replica of fakes.replicas) {
-		replica.behavior.subscribe = ({after}, socket) => {
-			const lines = replica.chat.messages.slice(after, after + pageLines);
-			socket.emit(
-				'messages',
-				encodeMessagePage({...rangeOf(lines, after), isLive: after + lines.length >= replica.lastPosition}),
-			);
-		};
+		replica.pageMessages = 500;
 		replica.setStatus({...statusOf(replica.id), appliedSlot: 9, decided: 9, hashSlot: 9});
 	}
 
@@ -111,21 +102,7 @@ test('shows hostile messages, nicks and refusals without any effect on the termi
 
 	// Hostile text in the reason of a refused message.
 	for (const replica of [first!, fakes.replicas[1]!])
-		replica.behavior.submit = (requests, socket) =>
-			replica.sendResults(
-				socket,
-				requests.flatMap(request =>
-					request.sequence === 0
-						? (replica.chat.apply(request) ?? [])
-						: {
-								status: 'refused' as const,
-								client: request.client,
-								session: request.session,
-								sequence: request.sequence,
-								reason: refusal,
-							},
-				),
-			);
+		replica.onMessage((request, socket) => replica.sendResults(socket, [refusedOf(request, refusal)]));
 	screen.write('\u001b');
 	await screen.waitUntil(/alice>/);
 	screen.write('mine\r');

@@ -4,28 +4,31 @@ import {frameText} from '../../cli/tui/screen-controller.ts';
 import {startedLoad} from '../../cli/tui/state.ts';
 import {update} from '../../cli/tui/update/update.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
+import {healthyState} from '../client/fake-replica.ts';
 import {
+	allReporting,
 	applyEvents,
 	chatMessageOf,
 	downReplica,
+	enterLine,
 	monitoredReplicaOf,
+	news,
 	noon,
 	pendingOf,
+	pictureOf,
 	press,
+	pressAt,
+	replicasOf,
+	reporting,
 	screenInputOf,
-	statusOf,
 	uiStateOf,
 } from './fixtures.ts';
 
 const picture = (...given: Parameters<typeof drawFrame>) => frameText(drawFrame(...given));
-const news = {type: 'news'} as const;
 
 test('says once what to do if no replica answers, but not while replicas are started', () => {
 	const inputWith = (description: string, startupStatus: 'starting' | null) =>
-		screenInputOf({
-			client: {connection: {...screenInputOf().client.connection, state: 'offline', description}},
-			info: {startupStatus},
-		});
+		screenInputOf({connection: {state: 'offline', description}, info: {startupStatus}});
 	const starting = update(uiStateOf(), news, inputWith('offline: r0 refused', 'starting')).state;
 	expect(starting.notices).toEqual([]);
 	const offline = update(starting, news, inputWith('offline: r0 refused', null)).state;
@@ -35,30 +38,23 @@ test('says once what to do if no replica answers, but not while replicas are sta
 
 describe('input line', () => {
 	test('sends the text once on Enter, and adds it to the history', () => {
-		const {state, effects} = press(uiStateOf(), "'hello' enter enter", screenInputOf());
+		const {state, effects} = press(uiStateOf(), "'hello' enter enter");
 		expect(effects.filter(({type}) => type === 'say')).toEqual([{type: 'say', text: 'hello'}]);
 		expect(state.line.text).toBe('');
-		expect(press(state, 'up', screenInputOf()).state.line.text).toBe('hello');
+		expect(press(state, 'up').state.line.text).toBe('hello');
 	});
 
 	test('recalls only input with the typed prefix, and restores the draft', () => {
 		const uiState = uiStateOf({inputHistory: ['alpha', 'beta', 'alps']});
-		const up = press(uiState, "'al' up up", screenInputOf()).state;
+		const up = press(uiState, "'al' up up").state;
 		expect(up.line.text).toBe('alpha');
-		expect(press(up, 'down down', screenInputOf()).state.line.text).toBe('al');
-	});
-
-	test('explains a wrong command, and keeps the input', () => {
-		const {state, effects} = press(uiStateOf(), "'/kil r1 ' enter", screenInputOf());
-		expect(effects).toEqual([]);
-		expect(state.line.text).toBe('/kil r1 ');
-		expect(state.toast?.text).toContain('did you mean /kill');
+		expect(press(up, 'down down').state.line.text).toBe('al');
 	});
 
 	test('keeps input that was refused', () => {
 		for (const text of ['/goto 99', '/set theme pink', '/kill r1', '/cancel']) {
 			const input = screenInputOf({info: {faultsDisabledReason: 'no secret'}});
-			const {state, effects} = press(uiStateOf(), `'${text}' enter`, input);
+			const {state, effects} = enterLine(text, input);
 			expect([state.line.text, state.toast?.isError, effects]).toEqual([text, true, []]);
 		}
 	});
@@ -71,7 +67,7 @@ describe('input line', () => {
 
 	test('refused input can be corrected, and is replaced by what is typed next', () => {
 		const input = screenInputOf();
-		const {state} = press(uiStateOf(), "'/goto 99' enter", input);
+		const {state} = enterLine('/goto 99', input);
 		const lineAfter = (keys: string) => press(state, keys, input).state.line.text;
 		expect(lineAfter("'hello'")).toBe('hello');
 		expect(lineAfter("'/'")).toBe('/');
@@ -82,26 +78,25 @@ describe('input line', () => {
 	});
 
 	test('clears the draft on the first Ctrl+C, warns on the second and quits on the third', () => {
-		const input = screenInputOf();
-		const cleared = press(uiStateOf(), "'draft' ctrl+c", input);
+		const cleared = press(uiStateOf(), "'draft' ctrl+c");
 		expect(cleared.effects).toEqual([{type: 'saveInput', text: 'draft'}]);
-		expect(press(cleared.state, 'up', input).state.line.text).toBe('draft');
-		const armed = press(cleared.state, 'ctrl+c', input);
+		expect(press(cleared.state, 'up').state.line.text).toBe('draft');
+		const armed = press(cleared.state, 'ctrl+c');
 		expect(armed.effects).toEqual([]);
-		expect(press(armed.state, 'ctrl+c', input).effects).toEqual([{type: 'quit'}]);
+		expect(press(armed.state, 'ctrl+c').effects).toEqual([{type: 'quit'}]);
 		expect(press(armed.state, 'ctrl+c', screenInputOf({now: noon + 2500})).effects).toEqual([]);
-		expect(press(armed.state, "'/time' ctrl+u ctrl+c", input).effects).toEqual([]);
+		expect(press(armed.state, "'/time' ctrl+u ctrl+c").effects).toEqual([]);
 	});
 
 	test('asks before quitting if other clients or undecided messages are affected', () => {
 		const alone = screenInputOf({info: {ownsReplicas: true}, monitor: {replicas: [monitoredReplicaOf(0)]}});
 		expect(press(uiStateOf(), 'ctrl+c ctrl+c', alone).effects).toEqual([{type: 'quit'}]);
 		// A replica counts this client before the client knows that it is connected.
-		const {connection} = alone.client;
-		const connecting = {
-			...alone,
-			client: {...alone.client, connection: {...connection, state: 'connecting' as const}},
-		};
+		const connecting = screenInputOf({
+			info: alone.info,
+			monitor: alone.monitor,
+			connection: {state: 'connecting'},
+		});
 		expect(press(uiStateOf(), 'ctrl+c ctrl+c', connecting).effects).toEqual([{type: 'quit'}]);
 		const shared = screenInputOf({info: {ownsReplicas: true}});
 		const asked = press(uiStateOf(), 'ctrl+c ctrl+c', shared);
@@ -114,12 +109,12 @@ describe('input line', () => {
 		expect(press(asked.state, 'enter', shared).effects).toEqual([]);
 		expect(press(asked.state, 'right enter', shared).effects).toEqual([{type: 'quit'}]);
 		const open = screenInputOf({client: {pending: [pendingOf()]}});
-		expect(press(uiStateOf(), "'/quit' enter", open).state.overlay).toMatchObject({title: 'Quit?'});
+		expect(enterLine('/quit', open).state.overlay).toMatchObject({title: 'Quit?'});
 	});
 
 	test('asks on /quit whether the replicas that were started here are to run on', () => {
 		const input = screenInputOf({info: {ownsReplicas: true}, monitor: {replicas: [monitoredReplicaOf(0)]}});
-		const asked = press(uiStateOf(), "'/quit' enter", input);
+		const asked = enterLine('/quit', input);
 		expect(asked.effects).toEqual([{type: 'saveInput', text: '/quit'}]);
 		expect(picture(asked.state, input)).toMatch(/▸\[ Cancel \] +\[ stop them \] +\[ leave running \]/);
 		const narrow = screenInputOf({info: {ownsReplicas: true}, columns: 40, rows: 16});
@@ -130,7 +125,7 @@ describe('input line', () => {
 		expect(pressed('right right right')).toEqual(leave);
 		expect(pressed('right right left')).toEqual([{type: 'quit'}]);
 		expect(pressed('tab tab tab tab tab')).toEqual(leave);
-		expect(press(uiStateOf(), "'/quit' enter", screenInputOf()).state.overlay).toBeNull();
+		expect(enterLine('/quit').state.overlay).toBeNull();
 	});
 
 	test('asks before a long paste, and never sends it by itself', () => {
@@ -185,11 +180,10 @@ describe('input line', () => {
 	});
 
 	test('finds earlier input with reverse search', () => {
-		const input = screenInputOf();
 		const uiState = uiStateOf({inputHistory: ['kill the leader', 'hello', 'kill r1']});
-		expect(press(uiState, "ctrl+r 'kill' enter", input).state.line.text).toBe('kill r1');
-		expect(press(uiState, "ctrl+r 'kill' ctrl+r enter", input).state.line.text).toBe('kill the leader');
-		expect(press(uiState, "'x' ctrl+r 'kill' escape", input).state.line.text).toBe('x');
+		expect(press(uiState, "ctrl+r 'kill' enter").state.line.text).toBe('kill r1');
+		expect(press(uiState, "ctrl+r 'kill' ctrl+r enter").state.line.text).toBe('kill the leader');
+		expect(press(uiState, "'x' ctrl+r 'kill' escape").state.line.text).toBe('x');
 	});
 });
 
@@ -198,18 +192,10 @@ describe('fault commands', () => {
 
 	test('show the effect of K; Enter cancels, → and Enter confirm', () => {
 		const input = screenInputOf({
-			monitor: {
-				replicas: [
-					monitoredReplicaOf(0),
-					monitoredReplicaOf(1),
-					monitoredReplicaOf(2),
-					downReplica(3),
-					monitoredReplicaOf(4),
-				],
-			},
+			monitor: {replicas: replicasOf(5, downReplica(3))},
 			client: {pending: [pendingOf(), pendingOf({key: 2})]},
 		});
-		const asked = press(uiStateOf({view: 'monitor', selectedReplica: 1}), 'K', input);
+		const asked = pressAt(1, 'K', input);
 		const shown = picture(asked.state, input);
 		expect(shown).toContain('r1 is the LEADER of view 6. It stops at once.');
 		expect(shown).toContain('Up now 4 of 5 (r0 r1 r2 r4). After: 3 of 5, quorum OK.');
@@ -220,81 +206,65 @@ describe('fault commands', () => {
 		expect(press(asked.state, 'right enter', input).effects).toEqual([killed]);
 	});
 
-	test.each(['/skip!', '/skip !', '/SKIP!'])('ask nothing after %s', text => {
-		const {effects} = press(uiStateOf(), `'${text}' enter`, screenInputOf());
-		expect(effects.at(-1)).toEqual({type: 'fault', fault: {kind: 'skip', slot: null}});
+	const skipped = {type: 'fault', fault: {kind: 'skip', slot: null}};
+	test.each([
+		['/skip!', skipped],
+		['/skip !', skipped],
+		['/SKIP!', skipped],
+		['/kill r1!', killed],
+	])('ask nothing after %s', (text, effect) => {
+		expect(enterLine(text).effects.at(-1)).toEqual(effect);
 	});
 
 	test('ask nothing before a repair', () => {
-		const replicas = [monitoredReplicaOf(0), downReplica(1), monitoredReplicaOf(2)];
-		const input = screenInputOf({monitor: {replicas}});
-		const effectOf = (text: string) => press(uiStateOf(), `'${text}' enter`, input).effects.at(-1);
+		const input = screenInputOf({monitor: {replicas: replicasOf(3, downReplica(1))}});
+		const effectOf = (text: string) => enterLine(text, input).effects.at(-1);
 		expect(effectOf('/restart r1')).toEqual({type: 'fault', fault: {kind: 'restart', ids: [1]}});
 		expect(effectOf('/heal')).toEqual({type: 'fault', fault: {kind: 'heal', ids: [0, 2]}});
 		expect(effectOf('/restart r2')).toMatchObject({type: 'saveInput'});
 		// Those that run are killed first, one after the other.
-		const {overlay} = press(uiStateOf(), "'/restart all' enter", input).state;
+		const {overlay} = enterLine('/restart all', input).state;
 		expect(JSON.stringify(overlay)).toMatch(/r0 r1 r2\?".*one after the other.*After: 2 of 3, quorum OK/);
 	});
 
 	test('warn in the title if the service would stop, and ask even with !', () => {
-		const up = [0, 1, 2].map(id => monitoredReplicaOf(id, {status: statusOf(id, {voters: [0, 1, 2, 3, 4]})}));
+		const up = [0, 1, 2].map(id => reporting(id, {voters: [0, 1, 2, 3, 4]}));
 		const input = screenInputOf({monitor: {replicas: [...up, downReplica(3), downReplica(4)]}});
-		const asked = press(uiStateOf({view: 'monitor', selectedReplica: 1}), 'K', input);
+		const asked = pressAt(1, 'K', input);
 		expect(picture(asked.state, input)).toContain('After: 2 of 5, NO QUORUM');
 		expect(picture(asked.state, input)).toContain('Kill replica r1?  THIS STOPS THE SERVICE');
 		expect(press(asked.state, 'enter', input).effects).toEqual([]);
 		expect(press(asked.state, "'r1' enter", input).effects).toEqual([]);
 		expect(press(asked.state, 'right enter', input).effects).toEqual([killed]);
-		expect(press(uiStateOf(), "'/kill r1!' enter", input).effects).toEqual([
-			{type: 'saveInput', text: '/kill r1!'},
-		]);
-	});
-
-	test('skip the confirmation of /kill r1!', () => {
-		expect(press(uiStateOf(), "'/kill r1!' enter", screenInputOf()).effects).toContainEqual(killed);
+		expect(enterLine('/kill r1!', input).effects).toEqual([{type: 'saveInput', text: '/kill r1!'}]);
 	});
 
 	test('heal names the replica that skips a slot, if it is another one', () => {
-		const skipping = monitoredReplicaOf(0, {
-			status: statusOf(0, {skippedSlot: {slot: 9, remainingMs: null}}),
-		});
-		const input = screenInputOf({
-			monitor: {replicas: [skipping, monitoredReplicaOf(1), monitoredReplicaOf(2)]},
-		});
-		const wrong = press(uiStateOf(), "'/heal r1' enter", input);
+		const skipping = reporting(0, {skippedSlot: {slot: 9, remainingMs: null}});
+		const input = screenInputOf({monitor: {replicas: replicasOf(3, skipping)}});
+		const wrong = enterLine('/heal r1', input);
 		expect(wrong.state.toast?.text).toBe('r1 has no faults: r0 skips slot 9; /heal r0 ends that');
 		expect(wrong.effects).toEqual([]);
 		const healed = {type: 'fault', fault: {kind: 'heal', ids: [0]}};
-		expect(press(uiStateOf(), "'/heal r0' enter", input).effects).toContainEqual(healed);
+		expect(enterLine('/heal r0', input).effects).toContainEqual(healed);
 	});
 
-	test('give the reason if they are disabled', () => {
-		const refusalOf = (script: string, input: ReturnType<typeof screenInputOf>) =>
-			press(uiStateOf({view: 'monitor', selectedReplica: 1}), script, input).state.toast?.text;
-		expect(refusalOf('K', screenInputOf({info: {isReadOnly: true}}))).toContain('read-only');
-		expect(refusalOf('K', screenInputOf({info: {faultsDisabledReason: 'no data/secret'}}))).toBe(
-			'no data/secret',
-		);
-		expect(
-			refusalOf(
-				'K',
-				screenInputOf({
-					monitor: {
-						replicas: [monitoredReplicaOf(0), {...downReplica(1), killedBy: 'ta'}, monitoredReplicaOf(2)],
-					},
-				}),
-			),
-		).toBe('r1 is down already (killed by ta)');
-		const withoutFaults = monitoredReplicaOf(1, {status: statusOf(1, {faults: null})});
-		expect(
-			refusalOf(
-				'K',
-				screenInputOf({monitor: {replicas: [monitoredReplicaOf(0), withoutFaults, monitoredReplicaOf(2)]}}),
-			),
-		).toContain('--faults');
-		const leaderless = [0, 1, 2].map(id => monitoredReplicaOf(id, {status: statusOf(id, {leader: null})}));
-		expect(refusalOf('S', screenInputOf({monitor: {replicas: leaderless}}))).toContain('no leader yet');
+	test.each([
+		['K', expect.stringContaining('read-only'), {info: {isReadOnly: true}}],
+		['K', 'no data/secret', {info: {faultsDisabledReason: 'no data/secret'}}],
+		[
+			'K',
+			'r1 is down already (killed by ta)',
+			{monitor: {replicas: replicasOf(3, {...downReplica(1), killedBy: 'ta'})}},
+		],
+		[
+			'K',
+			expect.stringContaining('--faults'),
+			{monitor: {replicas: replicasOf(3, reporting(1, {faults: null}))}},
+		],
+		['S', expect.stringContaining('no leader yet'), {monitor: {replicas: allReporting({leader: null})}}],
+	])('give the reason if %s is disabled: %p', (key, reason, change) => {
+		expect(pressAt(1, key, screenInputOf(change)).state.toast?.text).toEqual(reason);
 	});
 
 	test.each([
@@ -308,18 +278,15 @@ describe('fault commands', () => {
 		'/nick eve',
 		'hello',
 	])('disable %s with --read-only', line => {
-		const {effects} = press(uiStateOf(), `'${line}' enter`, screenInputOf({info: {isReadOnly: true}}));
+		const {effects} = enterLine(line, screenInputOf({info: {isReadOnly: true}}));
 		expect(effects.filter(({type}) => type !== 'saveInput')).toEqual([]);
 	});
 
 	test('show the outcome in the chat and below the input line', () => {
-		const input = screenInputOf();
-		const {state} = applyEvents(
-			uiStateOf(),
-			[{type: 'outcome', isOk: true, text: safeLine('r1 is killed')}],
-			input,
-		);
-		expect(picture(state, input).match(/r1 is killed/g)).toHaveLength(2);
+		const outcome = {type: 'outcome', isOk: true, text: safeLine('r1 is killed')} as const;
+		expect(
+			pictureOf(update(uiStateOf(), outcome, screenInputOf()).state).match(/r1 is killed/g),
+		).toHaveLength(2);
 	});
 });
 
@@ -333,34 +300,15 @@ describe('chat view', () => {
 			chatMessageOf(1),
 			chatMessageOf(2, {client: 'a'.repeat(32), sequence: 1, nick: 'alice', text: 'sure', slot: 26}),
 		];
-		const input = screenInputOf({
-			now: noon + 1900,
-			client: {
-				messages,
-				pending: [
-					pendingOf({
-						key: 1,
-						sequence: 1,
-						state: 'decided',
-						slot: 26,
-						position: 2,
-						completedAt: noon,
-						text: 'sure',
-					}),
-					pendingOf({key: 2, sequence: 2, state: 'sent', replicas: [1], text: 'going', sinceMs: noon + 1800}),
-					pendingOf({
-						key: 3,
-						sequence: 3,
-						state: 'retried',
-						retries: 2,
-						replicas: [1, 2],
-						text: 'second try',
-					}),
-					pendingOf({key: 4, text: 'waits', sinceMs: noon + 1900}),
-					pendingOf({key: 5, state: 'failed', reason: 'the text is empty', text: 'bad'}),
-				],
-			},
-		});
+		const decided = {state: 'decided', slot: 26, position: 2, completedAt: noon} as const;
+		const pending = [
+			pendingOf({key: 1, sequence: 1, ...decided, text: 'sure'}),
+			pendingOf({key: 2, sequence: 2, state: 'sent', replicas: [1], text: 'going', sinceMs: noon + 1800}),
+			pendingOf({key: 3, sequence: 3, state: 'retried', retries: 2, replicas: [1, 2], text: 'second try'}),
+			pendingOf({key: 4, text: 'waits', sinceMs: noon + 1900}),
+			pendingOf({key: 5, state: 'failed', reason: 'the text is empty', text: 'bad'}),
+		];
+		const input = screenInputOf({now: noon + 1900, client: {messages, pending}});
 		const shown = picture(uiStateOf({view: 'chat'}), input);
 		expect(shown).toMatch(/alice ✓ sure +decided #2/);
 		expect(shown).toMatch(/alice ↑ going +sent to r1/);
@@ -372,19 +320,12 @@ describe('chat view', () => {
 	});
 
 	test('says that a message waits for a hole, and not that it was sent again', () => {
-		const {connection} = screenInputOf().client;
-		const serviceState = {
-			...{view: 6, leader: 1, position: 0, appliedSlot: 4},
-			...{hasQuorum: true, hole: 5, fullDisks: []},
-		};
+		const serviceState = {...healthyState, view: 6, leader: 1, appliedSlot: 4, hole: 5};
 		const pending = [pendingOf({sequence: 1, state: 'retried', retries: 1, replicas: [1, 2]})];
-		const shownWhile = (state: typeof connection.state) =>
+		const shownWhile = (state: 'waiting' | 'online') =>
 			picture(
 				uiStateOf({view: 'chat'}),
-				screenInputOf({
-					now: noon + 2000,
-					client: {connection: {...connection, state}, serviceState, pending},
-				}),
+				screenInputOf({now: noon + 2000, connection: {state}, client: {serviceState, pending}}),
 			);
 		expect(shownWhile('waiting')).toMatch(/alice ↑ on its way +waits for slot 5, 2s/);
 		// Short holes are normal, and are not the reason.
@@ -394,9 +335,7 @@ describe('chat view', () => {
 	test('keeps the scroll position when new messages arrive', () => {
 		const before = press(uiStateOf({view: 'chat', lastPosition: 200}), 'pageup', wide()).state;
 		const rows = (uiState: typeof before, input: ReturnType<typeof wide>) =>
-			drawFrame(uiState, input)
-				.rows.slice(3, -3)
-				.map(row => row.map(({text}) => text).join(''));
+			pictureOf(uiState, input).split('\n').slice(3, -3);
 		const more = wide([...many, chatMessageOf(201), chatMessageOf(202)]);
 		const after = applyEvents(before, [news], more).state;
 		expect(rows(after, more)).toEqual(rows(before, wide()));
@@ -438,7 +377,7 @@ describe('chat view', () => {
 		const found = press(uiStateOf(), "ctrl+s 'needle' enter", input).state;
 		expect(found.foundPosition).toBe(3);
 		expect(press(found, "'/search needle' enter", input).state.foundPosition).toBe(1);
-		expect(press(uiStateOf(), "'/mention' enter", input).state.foundPosition).toBe(4);
+		expect(enterLine('/mention', input).state.foundPosition).toBe(4);
 		expect(press(uiStateOf(), "'/mention' enter '/mention' enter", input).state.toast?.text).toContain(
 			'no earlier mention',
 		);
@@ -512,11 +451,9 @@ describe('chat view', () => {
 		const at = (last: number, end: number, now: number) =>
 			screenInputOf({
 				client: {messages: many.slice(0, last), lastPosition: last},
-				monitor: {replicas: [5, end, end].map((messages, id) => reporting(id, messages))},
+				monitor: {replicas: [5, end, end].map((messages, id) => reporting(id, {messages}))},
 				now,
 			});
-		const reporting = (id: number, messages: number) =>
-			monitoredReplicaOf(id, {status: statusOf(id, {messages})});
 		let state = uiStateOf({view: 'chat'});
 		const shownAt = (...given: Parameters<typeof at>) => {
 			const input = at(...given);
@@ -550,11 +487,8 @@ describe('chat view', () => {
 	});
 
 	test('places notices by time, and above the first message', () => {
-		const withNotice = applyEvents(
-			uiStateOf({view: 'chat'}),
-			[{type: 'notice', text: safeLine('starting r0')}],
-			screenInputOf(),
-		).state;
+		const notice = {type: 'notice', text: safeLine('starting r0')} as const;
+		const withNotice = update(uiStateOf({view: 'chat'}), notice, screenInputOf()).state;
 		const later = screenInputOf({client: {messages: [chatMessageOf(1, {at: noon + 1})]}});
 		const fresh = picture(applyEvents(withNotice, [news], later).state, later);
 		expect(fresh.indexOf('starting r0')).toBeGreaterThan(0);
@@ -569,11 +503,11 @@ describe('chat view', () => {
 
 	test('resends or removes failed messages', () => {
 		const input = screenInputOf({client: {pending: [pendingOf({key: 7, state: 'failed', text: 'again'})]}});
-		expect(press(uiStateOf(), "'/resend' enter", input).effects.slice(1)).toEqual([
+		expect(enterLine('/resend', input).effects.slice(1)).toEqual([
 			{type: 'forget', key: 7},
 			{type: 'say', text: 'again'},
 		]);
-		expect(press(uiStateOf(), "'/cancel' enter", input).effects.slice(1)).toEqual([{type: 'forget', key: 7}]);
+		expect(enterLine('/cancel', input).effects.slice(1)).toEqual([{type: 'forget', key: 7}]);
 	});
 
 	test('places earlier cluster events by time', () => {
@@ -594,26 +528,15 @@ describe('chat view', () => {
 	});
 
 	test('shows a skipped slot only once to the user who skipped it', () => {
-		const event = {
-			type: 'skipRequested',
-			view: 6,
-			by: 'alice',
-			slot: 21,
-			replica: 1,
-			at: noon + 900,
-		} as const;
-		const ordered = press(uiStateOf({view: 'monitor'}), 'S right enter', screenInputOf()).state;
-		const noticeCount = (uiState: typeof ordered, at: number) =>
-			applyEvents(
-				uiState,
-				[news],
-				screenInputOf({monitor: {events: [{...event, at}]}, now: at}),
-			).state.notices.filter(({text}) => text.includes('slot 21')).length;
-		expect([
-			noticeCount(ordered, noon + 900),
-			noticeCount(ordered, noon + 60_000),
-			noticeCount(uiStateOf(), noon),
-		]).toEqual([0, 1, 1]);
+		const event = {type: 'skipRequested', view: 6, by: 'alice', slot: 21, replica: 1} as const;
+		const ordered = pressAt(0, 'S right enter').state;
+		const noticesOf = (uiState: typeof ordered, at: number) => {
+			const {state} = update(uiState, news, screenInputOf({monitor: {events: [{...event, at}]}, now: at}));
+			return state.notices.filter(({text}) => text.includes('slot 21'));
+		};
+		expect(noticesOf(ordered, noon + 900)).toHaveLength(0);
+		expect(noticesOf(ordered, noon + 60_000)).toHaveLength(1);
+		expect(noticesOf(uiStateOf(), noon)).toHaveLength(1);
 	});
 
 	test('shows a hole, and the no-op that fills it', () => {
@@ -630,17 +553,8 @@ describe('chat view', () => {
 	});
 
 	test('shows a fault of several replicas once, although they report it one after the other', () => {
-		const events = [2, 0, 1].map(
-			(replica, index) =>
-				({
-					type: 'faultInjected',
-					fault: 'heal',
-					by: 'ta',
-					view: index,
-					replica,
-					at: noon + index,
-				}) as const,
-		);
+		const healed = {type: 'faultInjected', fault: 'heal', by: 'ta'} as const;
+		const events = [2, 0, 1].map((replica, index) => ({...healed, view: index, replica, at: noon + index}));
 		let state = uiStateOf();
 		for (const count of [1, 2, 3])
 			({state} = applyEvents(state, [news], screenInputOf({monitor: {events: events.slice(0, count)}})));
@@ -676,19 +590,15 @@ describe('monitor view', () => {
 
 	test('shows holes and no-ops in the log grid', () => {
 		const slotStates = {from: 1, states: 'EENE-DA', views: [0, 0, 1, 1, -1, 1, 1]};
-		const status = statusOf(0, {slotStates, appliedSlot: 4, decided: 6, accepted: 7, holes: [5]});
-		const input = screenInputOf({
-			monitor: {replicas: [0, 1, 2].map(id => monitoredReplicaOf(id, {status: {...status, id}}))},
-			columns: 80,
-			rows: 24,
-		});
+		const replicas = allReporting({slotStates, appliedSlot: 4, decided: 6, accepted: 7, holes: [5]});
+		const input = screenInputOf({monitor: {replicas}, columns: 80, rows: 24});
 		const uiState = uiStateOf({view: 'log'});
 		expect(picture(uiState, input)).toContain('██∅█○▓▒');
 		expect(picture(press(uiState, 'left left', input).state, input)).toContain('HOLE');
 	});
 
 	test('freezes while paused', () => {
-		const paused = press(uiStateOf({view: 'monitor'}), 'p', screenInputOf()).state;
+		const paused = press(uiStateOf({view: 'monitor'}), 'p').state;
 		const later = screenInputOf({now: noon + 12_000, monitor: {replicas: [0, 1, 2, 3, 4].map(downReplica)}});
 		expect(picture(paused, later)).toContain('PAUSED 12s');
 		expect(picture(paused, later)).toContain('up 5/5');
