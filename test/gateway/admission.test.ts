@@ -1,44 +1,45 @@
 import {describe, expect, test} from '@jest/globals';
 import {type Credentials, helloOf, newCredentials, signedPersonOf} from '../../source/client/credentials.ts';
+import type {Challenge} from '../../source/protocol/events.ts';
 import {createIdentity, invitationHashOf, newWord, personIdOf} from '../../source/protocol/identity.ts';
 import {newNonce} from '../../source/protocol/nonce.ts';
-import {createRequest, secret, secretOf, startGateway, TestClient} from './fixtures.ts';
+import {
+	connectClient,
+	createRequest,
+	refusalOf,
+	secret,
+	secretOf,
+	startGateway,
+	TestClient,
+} from './fixtures.ts';
 
 describe('the hello of a client', () => {
 	test('is refused with the signature of another connection, or an invalid proof of the secret', async () => {
 		const {port} = await startGateway();
 		const first = new TestClient(port);
 		const hello = helloOf('client', newCredentials(), await first.next('challenge'));
-		const second = new TestClient(port);
-		await second.next('challenge');
-		second.socket.emit('hello', hello);
-		expect(await second.next('refused')).toBe('invalid signature');
-		const third = new TestClient(port);
-		const ownHello = helloOf('client', newCredentials(), await third.next('challenge'));
-		third.socket.emit('hello', {...ownHello, proof: '0'.repeat(64)});
-		expect(await third.next('refused')).toContain('the secret differs');
+		expect(await refusalOf(port, () => hello)).toBe('invalid signature');
+		const forged = (challenge: Challenge) => ({
+			...helloOf('client', newCredentials(), challenge),
+			proof: '0'.repeat(64),
+		});
+		expect(await refusalOf(port, forged)).toContain('the secret differs');
 		first.socket.emit('hello', hello);
 		await first.next('welcome');
 	});
 
 	test('cannot be passed on by a server with another certificate', async () => {
 		const {port} = await startGateway({certificate: 'own'});
-		const reply = async (certificate: string, credentials: Credentials) => {
-			const client = new TestClient(port);
-			client.socket.emit(
-				'hello',
-				helloOf('client', credentials, await client.next('challenge'), certificate),
-			);
-			return Promise.race([client.next('refused'), client.next('welcome')]);
-		};
-		expect(await reply('other', newCredentials())).toBe('invalid signature');
-		expect(await reply('other', {...newCredentials(), secret})).toContain('invalid proof');
-		expect(await reply('own', {...newCredentials(), secret})).toMatchObject({id: 1});
+		const refusalFor = (certificate: string, credentials: Credentials) =>
+			refusalOf(port, challenge => helloOf('client', credentials, challenge, certificate));
+		expect(await refusalFor('other', newCredentials())).toBe('invalid signature');
+		expect(await refusalFor('other', {...newCredentials(), secret})).toContain('invalid proof');
+		await expect(refusalFor('own', {...newCredentials(), secret})).rejects.toThrow('the hello was accepted');
 	});
 
 	test('proves nothing with the secret of another cluster', async () => {
 		const {port} = await startGateway();
-		await new TestClient(port).hello('client', {...newCredentials(), secret: Buffer.alloc(32, 1)});
+		await connectClient(port, {...newCredentials(), secret: Buffer.alloc(32, 1)});
 	});
 
 	test('says who opens a session', async () => {
@@ -46,7 +47,7 @@ describe('the hello of a client', () => {
 		const [member, operator] = [newCredentials(), {...newCredentials(), secret}];
 		const word = newWord();
 		for (const credentials of [{...member, invitation: word}, operator]) {
-			const client = await new TestClient(port).hello('client', credentials);
+			const client = await connectClient(port, credentials);
 			client.attachSessions('a');
 			client.submit({...createRequest('a', 0, 'ab'.repeat(16)), session: 0, nick: 'Alice'});
 			client.submit(createRequest('a', 1));
@@ -75,14 +76,11 @@ test('a closed chat is closed to strangers, also those who were members', async 
 		handlers: {readDenial: person => (members.has(person) ? undefined : 'notMember')},
 	});
 	const identity = createIdentity();
-	for (const role of ['client', 'monitor'] as const) {
-		const stranger = new TestClient(port);
-		stranger.socket.emit('hello', helloOf(role, {identity}, await stranger.next('challenge')));
-		expect(await stranger.next('refused')).toBe('notMember');
-	}
+	for (const role of ['client', 'monitor'] as const)
+		expect(await refusalOf(port, challenge => helloOf(role, {identity}, challenge))).toBe('notMember');
 
 	members.add(personIdOf(identity.publicKey));
-	const member = await new TestClient(port).hello('client', {identity});
+	const member = await connectClient(port, {identity});
 	const operator = await new TestClient(port).hello('monitor', {identity: createIdentity(), secret});
 	members.clear();
 	expect(await member.next('refused')).toBe('notMember');
@@ -94,7 +92,7 @@ test('only those who know the secret may change members', async () => {
 	const opening = {...createRequest('a', 0, 'ab'.repeat(16)), session: 0};
 	const change = {type: 'revoke'} as const;
 	for (const credentials of [newCredentials(), {...newCredentials(), secret}]) {
-		const client = await new TestClient(port).hello('client', credentials);
+		const client = await connectClient(port, credentials);
 		client.attachSessions('a');
 		client.submit({...opening, opening: {claimsName: false, change}});
 		await client.waitForServer();

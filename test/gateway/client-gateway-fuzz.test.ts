@@ -9,10 +9,10 @@ import {createIdentity} from '../../source/protocol/identity.ts';
 import {
 	connectClient,
 	createRequest,
+	enginePath,
 	openRawClient,
 	openRawSocket,
 	secretOf,
-	type TestClient,
 	tcpOf,
 	waitForClose,
 } from './fixtures.ts';
@@ -54,24 +54,21 @@ async function until(condition: (report: ProcessReport) => boolean): Promise<Pro
 }
 
 /** A client that keeps sending valid requests and expects their results. */
-class ActiveClient {
-	readonly #client: TestClient;
-	#sequence = 0;
-
-	constructor(client: TestClient) {
-		this.#client = client;
-		client.attachSessions('active');
-	}
-
-	async sendRequest(): Promise<void> {
-		this.#sequence++;
-		this.#client.submit(createRequest('active', this.#sequence));
-		expect(await this.#client.next('results')).toMatchObject([{status: 'ok', sequence: this.#sequence}]);
-	}
-
-	close(): void {
-		this.#client.close();
-	}
+async function connectActiveClient() {
+	const client = await connectClient(port);
+	client.attachSessions('active');
+	let sequence = 0;
+	const sendRequest = async () => {
+		client.submit(createRequest('active', ++sequence));
+		expect(await client.next('results')).toMatchObject([{status: 'ok', sequence}]);
+	};
+	/** The gateway still serves it, forgets all clients after it has left, and has thrown nothing. */
+	const expectSurvival = async () => {
+		await sendRequest();
+		client.close();
+		expect((await until(({clients}) => clients === 0)).uncaught).toEqual([]);
+	};
+	return {sendRequest, expectSurvival};
 }
 
 const event = fc.oneof(
@@ -217,7 +214,7 @@ const timeoutMs = Math.max(60_000, 24 * frameCount);
 test(
 	'ClientGateway survives thousands of malformed frames, and serves other clients',
 	async () => {
-		const activeClient = new ActiveClient(await connectClient(port));
+		const activeClient = await connectActiveClient();
 		const frames = fc.sample(frame, {numRuns: frameCount, seed: 7});
 		let sent = 0;
 		let connectionCount = 0;
@@ -244,12 +241,10 @@ test(
 		};
 
 		await Promise.all([send(), send(), send(), serve()]);
-		await activeClient.sendRequest();
-		activeClient.close();
 		expect(sent).toBe(frameCount);
 		// Connections are closed after a few invalid frames.
 		expect(connectionCount).toBeGreaterThan(100);
-		expect((await until(({clients}) => clients === 0)).uncaught).toEqual([]);
+		await activeClient.expectSurvival();
 	},
 	timeoutMs,
 );
@@ -263,7 +258,7 @@ test.each([
 	['a million invalid requests', `42["submit",[${'0,'.repeat(500_000)}0]]`],
 	['many invalid secrets', `42["attachSessions",{"secrets":[${'"",'.repeat(300_000)}""]}]`],
 ])('ClientGateway survives %s', async (_what, text) => {
-	const activeClient = new ActiveClient(await connectClient(port));
+	const activeClient = await connectActiveClient();
 	for (const open of [openRawSocket, openRawClient]) {
 		const socket = await open(port);
 		const closed = waitForClose(socket);
@@ -273,34 +268,30 @@ test.each([
 		await closed;
 	}
 
-	activeClient.close();
-	expect((await until(({clients}) => clients === 0)).uncaught).toEqual([]);
+	await activeClient.expectSurvival();
 });
 
 test('ClientGateway closes the connection of a packet that is too large', async () => {
-	const activeClient = new ActiveClient(await connectClient(port));
+	const activeClient = await connectActiveClient();
 	const socket = await openRawClient(port);
 	socket.send(`42["submit",["${'x'.repeat(1_100_000)}"]]`);
 	await waitForClose(socket);
-	await activeClient.sendRequest();
-	activeClient.close();
-	expect((await report()).uncaught).toEqual([]);
+	await activeClient.expectSurvival();
 });
 
 const upgradeOf = (path: string, more = '') =>
 	`GET ${path} HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n${more}\r\n`;
 
 test('ClientGateway refuses requests that are not WebSocket connections', async () => {
-	const path = `${paths.clients}?EIO=4&transport=websocket`;
 	const openings = [
-		upgradeOf(path),
-		upgradeOf(path, 'Sec-WebSocket-Version: 99\r\nSec-WebSocket-Key: x\r\n'),
+		upgradeOf(enginePath),
+		upgradeOf(enginePath, 'Sec-WebSocket-Version: 99\r\nSec-WebSocket-Key: x\r\n'),
 		upgradeOf(`${paths.clients}?EIO=4&EIO=3&transport=__proto__`),
 		upgradeOf(`${paths.clients}%ff%00?transport=constructor`),
 		upgradeOf(`${paths.clients}?transport=toString&sid=__proto__`),
 		upgradeOf('http://[/'),
 		upgradeOf('*'),
-		upgradeOf(path, 'Origin: \u0000\r\n'),
+		upgradeOf(enginePath, 'Origin: \u0000\r\n'),
 		`POST ${paths.clients} HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nConnection: close\r\n\r\nx`,
 		'\u0000\u0001\u0002 nonsense\r\n\r\n',
 	];
@@ -317,21 +308,18 @@ test('ClientGateway refuses requests that are not WebSocket connections', async 
 
 test('ClientGateway survives connections that are closed before it notices them', async () => {
 	const key = 'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n';
-	const path = `${paths.clients}?EIO=4&transport=websocket`;
 	gatewayProcess.kill('SIGSTOP');
 	for (let count = 0; count < 20; count++) {
 		const socket = connect(port, '127.0.0.1');
 		await once(socket, 'connect');
-		await new Promise(resolve => socket.write(upgradeOf(path, key), resolve));
+		await new Promise(resolve => socket.write(upgradeOf(enginePath, key), resolve));
 		socket.resetAndDestroy();
 		await once(socket, 'close');
 	}
 
 	gatewayProcess.kill('SIGCONT');
-	const activeClient = new ActiveClient(await connectClient(port));
-	await activeClient.sendRequest();
-	activeClient.close();
-	expect((await until(({clients}) => clients === 0)).uncaught).toEqual([]);
+	const activeClient = await connectActiveClient();
+	await activeClient.expectSurvival();
 });
 
 test('ClientGateway releases the memory of closed connections', async () => {
@@ -359,7 +347,7 @@ test('ClientGateway releases the memory of closed connections', async () => {
 }, 60_000);
 
 test('ClientGateway closes the connection of a subscriber that never reads', async () => {
-	const activeClient = new ActiveClient(await connectClient(port));
+	const activeClient = await connectActiveClient();
 	const {connections, memoryBytes: before} = await report({collect: true});
 	const silent = await openRawClient(port);
 	silent.send('42["subscribe",{"after":0}]');
@@ -387,7 +375,5 @@ test('ClientGateway closes the connection of a subscriber that never reads', asy
 	// and the gateway holds little more than a megabyte.
 	expect(published).toBeGreaterThan(5000);
 	expect(maxBytes - before).toBeLessThan(12_000_000);
-	expect(latest.uncaught).toEqual([]);
-	activeClient.close();
-	silent.terminate();
+	await activeClient.expectSurvival();
 }, 60_000);

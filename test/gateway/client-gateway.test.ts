@@ -1,17 +1,18 @@
 import {once} from 'node:events';
 import {Agent, request as httpRequest} from 'node:http';
 import {connect} from 'node:net';
-import {describe, expect, test} from '@jest/globals';
+import {describe, expect, jest, test} from '@jest/globals';
 import {Server} from 'socket.io';
 import {WebSocket} from 'ws';
 import {Members, noMembers} from '../../source/chat/members.ts';
 import {ReplicatedState} from '../../source/chat/replicated-state.ts';
-import type {RequestResult} from '../../source/chat/types.ts';
 import {helloOf, newCredentials, signedPersonOf} from '../../source/client/credentials.ts';
 import {AccessLog} from '../../source/common/access-log.ts';
 import {type CommandResult, paths, protocolVersion, type Status} from '../../source/protocol/events.ts';
 import {personIdOf} from '../../source/protocol/identity.ts';
 import {clientIdOf, newNonce} from '../../source/protocol/nonce.ts';
+import {healthyState, okOf, refusedOf} from '../client/fake-replica.ts';
+import {viewEntered} from '../client/fixtures.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {
 	administratorHello,
@@ -19,13 +20,15 @@ import {
 	connectClient,
 	connectMonitor,
 	createRequest,
-	healthyState,
+	enginePath,
 	identity,
 	openRawClient,
 	openRawSocket,
+	refusalOf,
 	secret,
 	secretOf,
 	startGateway,
+	startWithClient,
 	TestClient,
 	tcpOf,
 	waitForClose,
@@ -33,6 +36,15 @@ import {
 
 async function until(condition: () => boolean): Promise<void> {
 	while (!condition()) await new Promise(resolve => setImmediate(resolve));
+}
+
+const chatOf = (members: Members) => Object.assign(new ReplicatedState({sessions: 1}), {members});
+
+/** Resolves when the gateway has refused to open a WebSocket for this page. */
+async function expectBadRequest(port: number, query = ''): Promise<void> {
+	const page = new WebSocket(`ws://127.0.0.1:${port}${enginePath}${query}`, {origin: 'http://evil.example'});
+	const [error] = (await once(page, 'error')) as [Error];
+	expect(error.message).toContain('400');
 }
 
 describe('ClientGateway: handshake', () => {
@@ -85,29 +97,15 @@ describe('ClientGateway: handshake', () => {
 
 	test('refuses another protocol version', async () => {
 		const {port} = await startGateway();
-		const client = new TestClient(port);
-		await client.next('challenge');
-		client.socket.emit('hello', {role: 'client', version: protocolVersion + 1});
+		const reason = await refusalOf(port, () => ({role: 'client', version: protocolVersion + 1}));
 		const versions = `uses protocol ${protocolVersion}, not ${protocolVersion + 1}`;
-		expect(await client.next('refused')).toBe(`replica 1 ${versions}: update the older one`);
-		await client.closed;
+		expect(reason).toBe(`replica 1 ${versions}: update the older one`);
 	});
 
 	test('refuses replicas, and names their path', async () => {
 		const {port} = await startGateway();
-		const client = new TestClient(port);
-		const {nonce} = await client.next('challenge');
-		const proof = '0'.repeat(64);
-		client.socket.emit('hello', {
-			...identity,
-			role: 'replica',
-			version: protocolVersion,
-			id: 2,
-			nonce,
-			proof,
-		});
-		expect(await client.next('refused')).toBe('replicas connect to /peers/');
-		await client.closed;
+		const hello = {...identity, role: 'replica', version: protocolVersion, id: 2, proof: '0'.repeat(64)};
+		expect(await refusalOf(port, ({nonce}) => ({...hello, nonce}))).toBe('replicas connect to /peers/');
 	});
 
 	test('closes connections without a hello', async () => {
@@ -122,8 +120,7 @@ describe('ClientGateway: handshake', () => {
 	});
 
 	test('accepts one hello for each connection', async () => {
-		const {port, gateway} = await startGateway({limits: {protocolErrors: 2}});
-		const client = await connectClient(port);
+		const {client, gateway} = await startWithClient({limits: {protocolErrors: 2}});
 		client.socket.emit('hello', {role: 'replica', version: protocolVersion});
 		await client.waitForServer();
 		expect(client.unreadCount('welcome')).toBe(0);
@@ -148,66 +145,36 @@ describe('ClientGateway: handshake', () => {
 });
 
 describe('ClientGateway: administrators', () => {
-	test('proves the secret to an administrator that has proved it', async () => {
+	test('proves the secret to an administrator that has proved it, and refuses a replayed proof', async () => {
 		const {port} = await startGateway();
 		const client = new TestClient(port);
 		const {answer, hello} = administratorHello(await client.next('challenge'));
 		client.socket.emit('hello', hello);
 		expect((await client.next('welcome')).proof).toBe(answer);
+		expect(await refusalOf(port, () => hello)).toContain('invalid proof');
 	});
 
 	test('refuses another secret', async () => {
 		const {port} = await startGateway();
-		const client = new TestClient(port);
-		client.socket.emit('hello', administratorHello(await client.next('challenge'), Buffer.alloc(32)).hello);
-		expect(await client.next('refused')).toBe('invalid proof: the secret differs from that of replica 1');
-		await client.closed;
-		expect(client.unreadCount('welcome')).toBe(0);
-	});
-
-	test('refuses a replayed proof', async () => {
-		const {port} = await startGateway();
-		const original = new TestClient(port);
-		const {hello} = administratorHello(await original.next('challenge'));
-		original.socket.emit('hello', hello);
-		await original.next('welcome');
-		const attacker = new TestClient(port);
-		await attacker.next('challenge');
-		attacker.socket.emit('hello', hello);
-		expect(await attacker.next('refused')).toContain('invalid proof');
-		await attacker.closed;
+		const reason = await refusalOf(port, challenge => administratorHello(challenge, Buffer.alloc(32)).hello);
+		expect(reason).toBe('invalid proof: the secret differs from that of replica 1');
 	});
 
 	test('executes fault commands', async () => {
-		const commands: unknown[] = [];
-		const {port} = await startGateway({
-			handlers: {
-				executeCommand(command) {
-					commands.push(command);
-					return Promise.resolve({ok: false, reason: 'slot 3 is proposed already', slot: 9});
-				},
-			},
-		});
+		const result = {ok: false, reason: 'slot 3 is proposed already', slot: 9} as const;
+		const executeCommand = jest.fn(async (_command: unknown) => result);
+		const {port} = await startGateway({handlers: {executeCommand}});
 		const client = await connectAdministrator(port);
 		client.socket.emit('faultCommand', {by: 'ta', kind: 'skip', slot: 3, extra: 1});
-		expect(await client.next('commandResult')).toEqual({
-			ok: false,
-			reason: 'slot 3 is proposed already',
-			slot: 9,
-		});
-		expect(commands).toEqual([{by: 'ta', kind: 'skip', slot: 3}]);
+		expect(await client.next('commandResult')).toEqual(result);
+		expect(executeCommand.mock.calls.map(([command]) => command)).toEqual([
+			{by: 'ta', kind: 'skip', slot: 3},
+		]);
 	});
 
 	test('executes one fault command at a time', async () => {
-		let finish: (done: CommandResult) => void = () => {};
-		const {port} = await startGateway({
-			handlers: {
-				executeCommand: () =>
-					new Promise(resolve => {
-						finish = resolve;
-					}),
-			},
-		});
+		const {promise, resolve: finish} = Promise.withResolvers<CommandResult>();
+		const {port} = await startGateway({handlers: {executeCommand: () => promise}});
 		const client = await connectAdministrator(port);
 		client.socket.emit('faultCommand', {by: 'ta', kind: 'isolate'});
 		client.socket.emit('faultCommand', {by: 'ta', kind: 'heal'});
@@ -225,13 +192,9 @@ describe('ClientGateway: administrators', () => {
 		const {port} = await startGateway({hasFaultInjection: false, accessLog});
 		const client = await connectAdministrator(port);
 		client.socket.emit('faultCommand', {by: 'ta', kind: 'kill'});
-		expect(await client.next('commandResult')).toEqual({
-			ok: false,
-			reason: 'replica 1 accepts no fault commands: start it with --faults',
-		});
-		expect(logged).toEqual([
-			'127.0.0.1: ta sends the command kill; refused: replica 1 accepts no fault commands: start it with --faults',
-		]);
+		const reason = 'replica 1 accepts no fault commands: start it with --faults';
+		expect(await client.next('commandResult')).toEqual({ok: false, reason});
+		expect(logged).toEqual([`127.0.0.1: ta sends the command kill; refused: ${reason}`]);
 	});
 
 	test('refuses fault commands of clients and monitors, and logs who sent them', async () => {
@@ -264,15 +227,8 @@ describe('ClientGateway: administrators', () => {
 describe('ClientGateway: connections', () => {
 	test('refuses web pages', async () => {
 		const {port} = await startGateway();
-		const page = new WebSocket(`ws://127.0.0.1:${port}${paths.clients}?EIO=4&transport=websocket`, {
-			origin: 'http://evil.example',
-		});
-		const [error] = (await once(page, 'error')) as [Error];
-		expect(error.message).toContain('400');
-		const client = new TestClient(port, {
-			extraHeaders: {origin: `http://127.0.0.1:${port}`},
-			reconnection: false,
-		});
+		await expectBadRequest(port);
+		const client = new TestClient(port, {extraHeaders: {origin: `http://127.0.0.1:${port}`}});
 		expect(await client.failed).toBeInstanceOf(Error);
 	});
 
@@ -291,18 +247,9 @@ describe('ClientGateway: connections', () => {
 
 	test('refuses to replace an open connection', async () => {
 		const {port} = await startGateway();
-		const first = closeAfterTest(
-			new WebSocket(`ws://127.0.0.1:${port}${paths.clients}?EIO=4&transport=websocket`),
-		);
+		const first = closeAfterTest(new WebSocket(`ws://127.0.0.1:${port}${enginePath}`));
 		const {sid} = JSON.parse(String((await once(first, 'message'))[0]).slice(1));
-		for (const name of ['sid', 's%69d']) {
-			const second = new WebSocket(
-				`ws://127.0.0.1:${port}${paths.clients}?EIO=4&transport=websocket&${name}=${sid}`,
-				{origin: 'http://evil.example'},
-			);
-			const [error] = (await once(second, 'error')) as [Error];
-			expect(error.message).toContain('400');
-		}
+		for (const name of ['sid', 's%69d']) await expectBadRequest(port, `&${name}=${sid}`);
 	});
 
 	test('the oldest connection of the network with most makes room for another one', async () => {
@@ -314,7 +261,7 @@ describe('ClientGateway: connections', () => {
 		expect(await greedy[0]!.next('refused')).toBe('others need this place: try another replica');
 		// Whoever knows the secret takes none.
 		await connectAdministrator(port);
-		await new TestClient(port).hello('client', {...newCredentials(), secret});
+		await connectClient(port, {...newCredentials(), secret});
 		for (const client of [other, late]) await client.waitForServer();
 	});
 
@@ -322,11 +269,8 @@ describe('ClientGateway: connections', () => {
 		const credentials = newCredentials();
 		const person = personIdOf(credentials.identity.publicKey);
 		const members = new Members({...noMembers, strangers: [[person, 8, 'regular']]});
-		const {port} = await startGateway({
-			connections: 4,
-			handlers: {chat: () => Object.assign(new ReplicatedState({sessions: 1}), {members})},
-		});
-		const regular = await new TestClient(port).hello('client', credentials);
+		const {port} = await startGateway({connections: 4, handlers: {chat: () => chatOf(members)}});
+		const regular = await connectClient(port, credentials);
 		for (let count = 0; count < 10; count++) await connectClient(port);
 		await regular.waitForServer();
 	});
@@ -374,30 +318,21 @@ describe('ClientGateway: connections', () => {
 
 describe('ClientGateway: requests', () => {
 	test('passes on valid requests of attached clients, and refuses others with a reason', async () => {
-		const {port, requests} = await startGateway();
-		const client = await connectClient(port);
+		const {client, requests} = await startWithClient();
 		client.attachSessions('a', 'b');
 		const opening = {...createRequest('b', 0, newNonce()), session: 0};
 		const long = createRequest('a', 2, 'x'.repeat(4097));
 		const alias = {...createRequest('b', 3), nick: 'system'};
 		client.submit(createRequest('a', 1), long, opening, alias, createRequest('b', 4));
-		const rejection = (request: {client: string; session: number; sequence: number}, reason: unknown) => ({
-			status: 'refused',
-			client: request.client,
-			session: request.session,
-			sequence: request.sequence,
-			reason,
-		});
 		expect(await client.next('results')).toEqual([
-			rejection(long, 'the text is longer than 4096 bytes'),
-			rejection(alias, 'the nick system is taken'),
+			refusedOf(long, 'the text is longer than 4096 bytes'),
+			refusedOf(alias, 'the nick system is taken'),
 		]);
 		expect(requests).toMatchObject([createRequest('a', 1), opening, createRequest('b', 4)]);
 	});
 
 	test('limits the pending requests of a connection, and counts repeated ones once', async () => {
-		const {gateway, port, requests} = await startGateway({limits: {requestsPerConnection: 3}});
-		const client = await connectClient(port);
+		const {client, gateway, requests} = await startWithClient({limits: {requestsPerConnection: 3}});
 		client.attachSessions('a', 'b', 'c', 'd');
 		const opening = {...createRequest('c', 0, newNonce()), session: 0};
 		const first = [createRequest('a', 1), createRequest('b', 1), opening];
@@ -414,25 +349,19 @@ describe('ClientGateway: requests', () => {
 		expect((await client.next('results'))[0]).toMatchObject({status: 'opened', session: 77});
 		expect(await client.next('results')).toMatchObject([{status: 'busy', sequence: 2}]);
 		expect(requests.at(-1)).toEqual(createRequest('d', 1));
-		const {client: a} = createRequest('a', 1);
-		gateway.sendResults([
-			{status: 'busy', client: a, session: 1, sequence: 1, reason: 'full'},
-			{status: 'ok', client: clientIdOf(secretOf('b')), session: 1, sequence: 1, position: 1, slot: 1},
-		]);
+		gateway.sendResults([{...refusedOf(first[0]!, 'full'), status: 'busy'}, okOf(first[1]!)]);
 		expect(await client.next('results')).toHaveLength(2);
 		client.submit(createRequest('a', 1), createRequest('b', 2), createRequest('b', 3));
 		expect(await client.next('results')).toMatchObject([{status: 'busy', sequence: 3}]);
 	});
 
 	test('does not count requests that were repeated after a later one was answered', async () => {
-		const {gateway, port, requests} = await startGateway({limits: {requestsPerConnection: 2}});
-		const client = await connectClient(port);
-		const name = {client: clientIdOf(secretOf('a')), session: 1};
+		const {client, gateway, requests} = await startWithClient({limits: {requestsPerConnection: 2}});
 		client.attachSessions('a');
 		for (let sequence = 2; sequence < 10; sequence++) {
 			client.submit(createRequest('a', sequence - 1), createRequest('a', sequence));
 			await client.waitForServer();
-			gateway.sendResults([{status: 'ok', ...name, sequence, position: sequence, slot: sequence}]);
+			gateway.sendResults([okOf(createRequest('a', sequence), sequence)]);
 			expect(await client.next('results')).toMatchObject([{status: 'ok', sequence}]);
 		}
 
@@ -457,14 +386,9 @@ describe('ClientGateway: requests', () => {
 		alice.attachSessions('a1', 'a2');
 		bob.attachSessions('b');
 		await Promise.all([alice.waitForServer(), bob.waitForServer()]);
-		const results: readonly RequestResult[] = ['a1', 'b', 'elsewhere', 'a2'].map((name, index) => ({
-			status: 'ok',
-			client: clientIdOf(secretOf(name)),
-			session: 1,
-			sequence: 1,
-			position: index + 1,
-			slot: 1,
-		}));
+		const results = ['a1', 'b', 'elsewhere', 'a2'].map((name, index) =>
+			okOf(createRequest(name, 1), index + 1),
+		);
 		gateway.sendResults(results);
 		gateway.sendResults([results[1]!]);
 		expect(await alice.next('results')).toEqual([results[0], results[3]]);
@@ -477,14 +401,7 @@ describe('ClientGateway: requests', () => {
 	test('sends results to the connection that used the client last', async () => {
 		const {gateway, port} = await startGateway({limits: {requestsPerConnection: 1}});
 		const [old, fresh] = [await connectClient(port), await connectClient(port)];
-		const result = {
-			status: 'ok',
-			client: clientIdOf(secretOf('a')),
-			session: 1,
-			sequence: 1,
-			position: 1,
-			slot: 1,
-		} as const;
+		const result = okOf(createRequest('a', 1));
 		old.attachSessions('a', 'b');
 		old.submit(createRequest('a', 1));
 		await old.waitForServer();
@@ -508,23 +425,19 @@ describe('ClientGateway: requests', () => {
 		expect(await old.next('results')).toEqual([result]);
 	});
 
-	test('a connection with thousands of attached clients takes several places', async () => {
-		const {port} = await startGateway({connections: 20});
-		const other = await connectClient(port);
-		const greedy = await connectClient(port);
+	const attachThousands = (client: TestClient) => {
 		for (let packet = 0; packet < 4; packet++)
-			greedy.attachSessions(...Array.from({length: 1000}, (_, index) => `c${packet}-${index}`));
-		expect(await greedy.next('refused')).toBe('others need this place: try another replica');
-		await other.waitForServer();
-	});
-
-	test('a connection takes several places for people in many rooms', async () => {
-		const {port} = await startGateway({connections: 3});
-		const other = await connectClient(port);
+			client.attachSessions(...Array.from({length: 1000}, (_, index) => `c${packet}-${index}`));
+	};
+	const rooms = Array.from({length: 50}, (_, room) => `#${room}`.padEnd(32, 'x'));
+	const people = Array.from({length: 20}, (_, person) => ({nick: `eve${person}`, rooms, away: null}));
+	test.each([
+		['thousands of attached clients', 20, attachThousands],
+		['people in many rooms', 3, (client: TestClient) => void client.socket.emit('presence', people)],
+	])('a connection takes several places for %s', async (_what, connections, grow) => {
+		const {port, client: other} = await startWithClient({connections});
 		const greedy = await connectClient(port);
-		const rooms = Array.from({length: 50}, (_, room) => `#${room}`.padEnd(32, 'x'));
-		const people = Array.from({length: 20}, (_, person) => ({nick: `eve${person}`, rooms, away: null}));
-		greedy.socket.emit('presence', people);
+		grow(greedy);
 		expect(await greedy.next('refused')).toBe('others need this place: try another replica');
 		await other.waitForServer();
 	});
@@ -541,8 +454,7 @@ describe('ClientGateway: requests', () => {
 
 	test('clients that were detached take no places, and their results go nowhere', async () => {
 		const limits = {clientsPerConnection: 2, requestsPerConnection: 2};
-		const {port, gateway, requests} = await startGateway({limits});
-		const client = await connectClient(port);
+		const {client, gateway, requests} = await startWithClient({limits});
 		client.attachSessions('a', 'b');
 		client.submit(createRequest('a', 1), createRequest('b', 1));
 		client.socket.emit('detachSessions', [0, 0, 7]);
@@ -552,9 +464,7 @@ describe('ClientGateway: requests', () => {
 		expect(requests.map(each => each.client)).toEqual(
 			['a', 'b', 'c'].map(name => clientIdOf(secretOf(name))),
 		);
-		const results = requests.map(({client, session, sequence}): RequestResult => {
-			return {status: 'ok', client, session, sequence, position: 1, slot: 1};
-		});
+		const results = requests.map(request => okOf(request));
 		gateway.sendResults(results);
 		expect(await client.next('results')).toEqual(results.slice(1));
 		// Its index never stands for another client.
@@ -575,8 +485,7 @@ describe('ClientGateway: protocol errors', () => {
 		['a malformed event', 'submit', [[0, 1, 1, 'alice', 'of a client that is not attached']]],
 		['a malformed event', 'hash', undefined],
 	])('closes the connection after several errors: %s (%s)', async (reason, event, payload) => {
-		const {port} = await startGateway({limits: {protocolErrors: 3}});
-		const client = await connectClient(port);
+		const {client} = await startWithClient({limits: {protocolErrors: 3}});
 		client.socket.emit(event, payload);
 		client.socket.emit(event, payload, () => {});
 		await client.waitForServer();
@@ -615,18 +524,16 @@ describe('ClientGateway: protocol errors', () => {
 		// The beginning of a frame of 300,000 bytes.
 		tcp.write(Buffer.from([0x81, 0xff, 0, 0, 0, 0, 0, 4, 0x93, 0xe0, 0, 0, 0, 0]));
 		await waitForClose(long);
-		const operator = await new TestClient(port).hello('client', {...newCredentials(), secret});
+		const operator = await connectClient(port, {...newCredentials(), secret});
 		operator.socket.emit('presence', [{nick: 'x'.repeat(300_000)}]);
 		await operator.waitForServer();
 	});
 
 	test('takes long packets as soon as somebody is a gateway', async () => {
 		let members = new Members();
-		const {gateway, port} = await startGateway({
-			handlers: {chat: () => Object.assign(new ReplicatedState({sessions: 1}), {members})},
-		});
+		const {gateway, port} = await startGateway({handlers: {chat: () => chatOf(members)}});
 		const credentials = newCredentials();
-		const team = await new TestClient(port).hello('client', credentials);
+		const team = await connectClient(port, credentials);
 		const monitor = await connectMonitor(port);
 		const person = personIdOf(credentials.identity.publicKey);
 		members = new Members({...noMembers, members: [[person, 0, 'team']], gateways: [person]});
@@ -710,10 +617,9 @@ describe('ClientGateway: failing handlers', () => {
 	});
 
 	test('reports an error while reading the chat log, and closes the connection', async () => {
-		const fixture = await startGateway();
+		const {client, ...fixture} = await startWithClient();
 		fixture.log.write(1);
 		fixture.log.beforeRead = () => Promise.reject(new Error('broken'));
-		const client = await connectClient(fixture.port);
 		client.socket.emit('subscribe', {after: 0});
 		expect(await client.next('refused')).toBe('this replica cannot read its chat log: try another');
 		expect(fixture.errors.splice(0)).toEqual([new Error('broken')]);
@@ -725,9 +631,9 @@ describe('ClientGateway: failing handlers', () => {
 });
 
 describe('ClientGateway: broadcasts', () => {
+	const status = () => ({id: 0, appliedSlot: 7}) as Status;
 	test('sends the service state at once if it changed, and later to monitors if only the log grew', async () => {
-		const {gateway, port} = await startGateway({limits: {sweepIntervalMs: 1_000_000}});
-		const client = await connectClient(port);
+		const {client, gateway, port} = await startWithClient({limits: {sweepIntervalMs: 1_000_000}});
 		const monitor = await connectMonitor(port);
 		const nextStates = () => Promise.all([client, monitor].map(each => each.next('serviceState')));
 		gateway.publisher.setServiceState(healthyState);
@@ -752,19 +658,11 @@ describe('ClientGateway: broadcasts', () => {
 	});
 
 	test('sends status and events to monitors only', async () => {
-		const {gateway, port} = await startGateway({
-			handlers: {status: () => ({id: 0, appliedSlot: 7}) as Status},
-		});
+		const {gateway, port} = await startGateway({handlers: {status}});
 		const monitor = await connectMonitor(port);
 		expect(await monitor.next('status')).toEqual({id: 0, appliedSlot: 7});
 		const client = await connectClient(port);
-		const event = {
-			type: 'viewEntered',
-			view: 1,
-			reason: {type: 'voters', voters: [0, 1, 2]},
-			replica: 1,
-			at: 1,
-		} as const;
+		const event = viewEntered(1, 1, 1);
 		gateway.publisher.sendStatus({id: 1} as Status);
 		gateway.publisher.sendEvents([event]);
 		gateway.publisher.sendEvents([]);
@@ -777,11 +675,8 @@ describe('ClientGateway: broadcasts', () => {
 	});
 
 	test('sends the last hundred events to a new monitor', async () => {
-		const {gateway, port} = await startGateway({
-			handlers: {status: () => ({id: 0, appliedSlot: 7}) as Status},
-		});
-		const event = (at: number) =>
-			({type: 'viewEntered', view: at, reason: {type: 'voters', voters: [0, 1, 2]}, replica: 0, at}) as const;
+		const {gateway, port} = await startGateway({handlers: {status}});
+		const event = (at: number) => viewEntered(at, 0, at);
 		for (let at = 1; at <= 130; at++) gateway.publisher.sendEvents([event(at)]);
 		const late = await connectMonitor(port);
 		expect(await late.next('status')).toEqual({id: 0, appliedSlot: 7});
@@ -847,11 +742,10 @@ describe('ClientGateway: connections that do not read', () => {
 		silentSocket.send('42["hash",{"slot":1}]');
 		await once(silentSocket, 'message');
 		tcpOf(silentSocket).pause();
-		const client = clientIdOf(secretOf('a'));
-		const reason = 'x'.repeat(100_000);
+		const refused = refusedOf(createRequest('a', 1), 'x'.repeat(100_000));
 		// Enough to fill the system's buffers, but less than the hard limits.
 		for (let answer = 0; answer < 100; answer++) {
-			gateway.sendResults([{status: 'refused', client, session: 1, sequence: 1, reason}]);
+			gateway.sendResults([refused]);
 			await new Promise(resolve => setImmediate(resolve));
 			if (answer === 60) expect(gateway.clients).toBe(1);
 		}

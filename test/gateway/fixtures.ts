@@ -1,12 +1,11 @@
 import {on, once} from 'node:events';
-import type {Server as HttpServer} from 'node:http';
 import type {AddressInfo, Socket} from 'node:net';
 import {io} from 'socket.io-client';
 import {WebSocket} from 'ws';
 import {ReplicatedState} from '../../source/chat/replicated-state.ts';
 import {encodeRequest} from '../../source/chat/requests.ts';
 import type {ChatMessage, ClientRequest, Request, RequestResult} from '../../source/chat/types.ts';
-import {helloOf, newCredentials} from '../../source/client/credentials.ts';
+import {type Credentials, helloOf, newCredentials} from '../../source/client/credentials.ts';
 import {
 	ClientGateway,
 	type GatewayHandlers,
@@ -24,10 +23,10 @@ import {
 	protocolVersion,
 	type Rejection,
 	type ServerToClient,
-	type ServiceState,
 } from '../../source/protocol/events.ts';
 import {clientIdOf, newNonce} from '../../source/protocol/nonce.ts';
-import {statusOf} from '../client/fake-replica.ts';
+import {healthyState, statusOf} from '../client/fake-replica.ts';
+import {messageAt} from '../client/fixtures.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
 import {rangeOf} from '../support/message-range.ts';
 import {readNoSlot, sectionOf} from '../support/message-reader.ts';
@@ -38,15 +37,6 @@ export const secret = Buffer.alloc(32, 7);
 export const identity: ClusterIdentity = {
 	cluster: clusterIdOf(secret),
 	rules: 'r'.repeat(64),
-};
-export const healthyState: ServiceState = {
-	view: 0,
-	leader: 0,
-	position: 0,
-	appliedSlot: 0,
-	hasQuorum: true,
-	hole: null,
-	fullDisks: [],
 };
 
 /** A chat log on a slow disk. */
@@ -79,39 +69,26 @@ export class SlowLog {
 	/** Appends messages and returns them. */
 	write(count: number, text = 'hi'): readonly ChatMessage[] {
 		const first = this.messages.length + 1;
-		const messages = Array.from({length: count}, (_, index): ChatMessage => {
-			const position = first + index;
-			return {position, slot: position, client: '0'.repeat(32), sequence: 1, nick: 'a', text, at: position};
-		});
+		const messages = Array.from({length: count}, (_, index) =>
+			messageAt(first + index, {text, at: first + index}),
+		);
 		this.messages.push(...messages);
 		return messages;
 	}
 }
 
-export type GatewayFixture = {
-	readonly gateway: ClientGateway;
-	readonly log: SlowLog;
-	readonly requests: Request[];
-	/** Fail the test, unless it takes them out. */
-	readonly errors: unknown[];
-	readonly httpServer: HttpServer;
-	readonly port: number;
-	close(): Promise<void>;
-};
+export type GatewayFixture = Awaited<ReturnType<typeof startGateway>>;
 
 type GatewayFixtureOptions = Partial<Omit<GatewayOptions, 'handlers'>> & {
 	readonly handlers?: Partial<GatewayHandlers>;
 	readonly connections?: number;
 };
 
-export async function startGateway({
-	connections = 1000,
-	handlers,
-	...options
-}: GatewayFixtureOptions = {}): Promise<GatewayFixture> {
+export async function startGateway({connections = 1000, handlers, ...options}: GatewayFixtureOptions = {}) {
 	const {httpServer, places} = createReplicaHttpServer({places: connections, total: 2000});
 	const log = new SlowLog();
 	const received: Request[] = [];
+	/** Fail the test, unless it takes them out. */
 	const errors: unknown[] = [];
 	const gateway = new ClientGateway({
 		id: 1,
@@ -155,6 +132,12 @@ export async function startGateway({
 	});
 	const {port} = httpServer.address() as AddressInfo;
 	return {gateway, log, requests: received, errors, httpServer, port, close};
+}
+
+/** A gateway, and a client that it has welcomed. */
+export async function startWithClient(options?: GatewayFixtureOptions) {
+	const fixture = await startGateway(options);
+	return {...fixture, client: await connectClient(fixture.port)};
 }
 
 type ReceivedEvents = Omit<
@@ -249,8 +232,19 @@ export class TestClient {
 	}
 }
 
-export const connectClient = (port: number): Promise<TestClient> => new TestClient(port).hello('client');
+export const connectClient = (port: number, credentials?: Credentials): Promise<TestClient> =>
+	new TestClient(port).hello('client', credentials);
 export const connectMonitor = (port: number): Promise<TestClient> => new TestClient(port).hello('monitor');
+
+/** Answers the challenge with this hello. Returns the reason of the refusal, after the connection was closed. */
+export async function refusalOf(port: number, helloFor: (challenge: Challenge) => object): Promise<string> {
+	const client = new TestClient(port);
+	client.socket.emit('hello', helloFor(await client.next('challenge')));
+	const answer = await Promise.race([client.next('refused'), client.next('welcome')]);
+	if (typeof answer !== 'string') throw new Error('the hello was accepted');
+	await client.closed;
+	return answer;
+}
 
 /** The hello of an administrator with this secret, and the proof that the server has to answer. */
 export function administratorHello({id, version, nonce: serverNonce, ...identity}: Challenge, key = secret) {
@@ -282,9 +276,11 @@ export async function connectAdministrator(port: number): Promise<TestClient> {
 	return client;
 }
 
+export const enginePath = `${paths.clients}?EIO=4&transport=websocket`;
+
 /** A WebSocket for single frames. */
-export async function openRawSocket(port: number, headers: Record<string, string> = {}): Promise<WebSocket> {
-	const socket = new WebSocket(`ws://127.0.0.1:${port}${paths.clients}?EIO=4&transport=websocket`, {headers});
+export async function openRawSocket(port: number): Promise<WebSocket> {
+	const socket = new WebSocket(`ws://127.0.0.1:${port}${enginePath}`);
 	socket.on('error', () => {});
 	onCleanup(() => socket.terminate());
 	await once(socket, 'message');

@@ -1,4 +1,4 @@
-import type {RequestResult} from '../../source/chat/types.ts';
+import {okOf} from '../client/fake-replica.ts';
 import {startGateway} from './fixtures.ts';
 
 /**
@@ -24,14 +24,7 @@ const {gateway, httpServer, log, port} = await startGateway({
 	limits: {helloTimeoutMs: 1000, stallMs: 1500, sweepIntervalMs: 100},
 	handlers: {
 		submit(requests) {
-			const results: readonly RequestResult[] = requests.map(({client, session, sequence}) => ({
-				status: 'ok',
-				client,
-				session,
-				sequence,
-				position: 1,
-				slot: 1,
-			}));
+			const results = requests.map(request => okOf(request));
 			setImmediate(() => gateway.sendResults(results));
 		},
 		onError: error => uncaught.push(`failed: ${String(error)}`),

@@ -1,41 +1,33 @@
 import {once} from 'node:events';
-import type {Server} from 'node:http';
 import {type AddressInfo, connect, type Socket} from 'node:net';
-import {afterEach, expect, test} from '@jest/globals';
+import {expect, test} from '@jest/globals';
 import {networksOf} from '../../source/common/local-address.ts';
 import {acceptInTurns, createReplicaHttpServer} from '../../source/gateway/http-server.ts';
 import {SharedTime} from '../../source/gateway/shared-time.ts';
+import {onCleanup} from '../support/cleanup.ts';
 
-let server: Server | undefined;
-const sockets: Socket[] = [];
-
-afterEach(() => {
-	for (const socket of sockets.splice(0)) socket.destroy();
-	server?.close();
-	server?.closeAllConnections();
-	server = undefined;
-});
-
-async function start(count: number) {
+async function start(count: number, time?: SharedTime) {
 	const {httpServer, places} = createReplicaHttpServer({places: count, total: 1000});
-	server = httpServer.listen(0, '127.0.0.1');
-	await once(server, 'listening');
+	if (time) acceptInTurns(httpServer, time);
+	await once(httpServer.listen(0, '127.0.0.1'), 'listening');
+	onCleanup(() => httpServer.close().closeAllConnections());
 	const accepted: Socket[] = [];
-	server.on('connection', socket => accepted.push(socket));
-	const open = async (localAddress = '127.0.0.1') => {
+	httpServer.on('connection', socket => accepted.push(socket));
+	const dial = (localAddress: string) => {
 		const socket = connect({
 			port: (httpServer.address() as AddressInfo).port,
 			host: '127.0.0.1',
 			localAddress,
 		});
-		sockets.push(socket);
-		socket.on('error', () => {});
-		const arrived = once(httpServer, 'connection');
-		await once(socket, 'connect');
-		await arrived;
+		onCleanup(() => socket.destroy());
+		return socket.on('error', () => {});
+	};
+	const open = async (localAddress = '127.0.0.1') => {
+		const socket = dial(localAddress);
+		await Promise.all([once(httpServer, 'connection'), once(socket, 'connect')]);
 		return socket;
 	};
-	return {open, places, accepted};
+	return {dial, open, places, accepted};
 }
 
 test('closes the oldest silent connection, so that a new one always finds a place', async () => {
@@ -78,16 +70,11 @@ test.each([
 });
 
 test('networks take turns for the handshakes of their connections', async () => {
-	const {httpServer} = createReplicaHttpServer({places: 1000, total: 1000});
 	const time = new SharedTime();
-	acceptInTurns(httpServer, time);
-	server = httpServer.listen(0, '127.0.0.1');
-	await once(server, 'listening');
+	const {dial} = await start(1000, time);
 	const answered: string[] = [];
 	const ask = async (localAddress: string) => {
-		const {port} = httpServer.address() as AddressInfo;
-		const socket = connect({port, host: '127.0.0.1', localAddress});
-		sockets.push(socket);
+		const socket = dial(localAddress);
 		socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
 		await once(socket, 'data');
 		answered.push(localAddress);

@@ -1,20 +1,20 @@
-import {afterEach, describe, expect, test} from '@jest/globals';
+import {beforeEach, describe, expect, test} from '@jest/globals';
 import {Members} from '../../source/chat/members.ts';
 import {ReplicatedState} from '../../source/chat/replicated-state.ts';
-import {type Credentials, newCredentials} from '../../source/client/credentials.ts';
+import {newCredentials} from '../../source/client/credentials.ts';
 import {PresenceTable} from '../../source/gateway/presence-table.ts';
 import type {PeerPeople, Presence} from '../../source/protocol/events.ts';
 import {personIdOf} from '../../source/protocol/identity.ts';
 import {nameKeyOf} from '../../source/protocol/names.ts';
 import {decodePeerPeople, decodePeople} from '../../source/protocol/presence-codec.ts';
-import {connectMonitor, type GatewayFixture, secret, startGateway, TestClient} from './fixtures.ts';
+import {connectClient, connectMonitor, secret, startGateway} from './fixtures.ts';
 
 const here = (nick: string, rooms = ['#main'], away: string | null = null): Presence => ({nick, rooms, away});
 const nicksOf = (people: readonly Presence[]) => people.map(({nick}) => nick).join(' ');
 
 describe('PresenceTable', () => {
-	let members = new Members();
-	const createTable = () => new PresenceTable(0, () => members);
+	let members: Members;
+	let table: PresenceTable;
 	const connectionOf = (person: string, network = person, invitation: string | null = null) => ({
 		visitor: {person, invitation},
 		network,
@@ -22,21 +22,20 @@ describe('PresenceTable', () => {
 	});
 	const claim = (person: string, nick: string) =>
 		members.open({person, nameKey: nameKeyOf(nick), claimsName: true, isTrusted: true, invitation: null}, 0);
-	const everybody = (table: PresenceTable, now: number) => nicksOf(table.lists(now).all.people);
-	afterEach(() => {
+	const everybody = (now: number) => nicksOf(table.lists(now).all.people);
+	beforeEach(() => {
 		members = new Members();
+		table = new PresenceTable(0, () => members);
 	});
 
 	test('lists the people of all replicas in order of their nicks', () => {
-		const table = createTable();
 		table.setClient(connectionOf('a'), [here('dora'), here('alice')], true);
 		table.setPeer(2, {connected: [here('bob')], lost: []});
-		expect(everybody(table, 1)).toBe('alice bob dora');
+		expect(everybody(1)).toBe('alice bob dora');
 		expect(nicksOf(table.lists(1).own.connected)).toBe('dora alice');
 	});
 
 	test('keeps whoever loses the connection for 10 s', () => {
-		const table = createTable();
 		const connection = connectionOf('a');
 		table.setClient(connection, [here('alice')], true);
 		table.loseClient(connection, 1000);
@@ -44,38 +43,34 @@ describe('PresenceTable', () => {
 			own: {connected: [], lost: [here('alice')]},
 			all: {people: [here('alice')]},
 		});
-		expect(everybody(table, 11_000)).toBe('');
+		expect(everybody(11_000)).toBe('');
 	});
 
 	test('keeps the people of a lost peer for 10 s, also if it is back earlier without them', () => {
-		const table = createTable();
 		table.setPeer(2, {connected: [here('alice')], lost: [here('bob')]});
 		table.losePeer(2, 1000);
 		table.losePeer(2, 5000);
 		table.setPeer(2, {connected: [], lost: []});
-		expect(everybody(table, 10_999)).toBe('alice bob');
-		expect(everybody(table, 11_000)).toBe('');
+		expect(everybody(10_999)).toBe('alice bob');
+		expect(everybody(11_000)).toBe('');
 	});
 
 	test('forgets at once who is not named any more', () => {
-		const table = createTable();
 		const connection = connectionOf('a');
 		table.setClient(connection, [here('alice')], true);
 		table.setClient(connection, [here('alice2')], true);
 		table.setPeer(1, {connected: [here('bob')], lost: []});
 		table.setPeer(1, {connected: [], lost: []});
-		expect(everybody(table, 1)).toBe('alice2');
+		expect(everybody(1)).toBe('alice2');
 	});
 
 	test('prefers what an open connection says to a lost one', () => {
-		const table = createTable();
 		table.setPeer(2, {connected: [], lost: [here('alice', ['#main', '#ops'])]});
 		table.setClient(connectionOf('a'), [here('alice', ['#main'], 'lunch')], true);
 		expect(table.lists(1).all.people).toEqual([here('alice', ['#main'], 'lunch')]);
 	});
 
 	test('knows what somebody said last, after several connections', () => {
-		const table = createTable();
 		table.setPeer(2, {connected: [here('alice')], lost: []});
 		table.losePeer(2, 1);
 		const connection = connectionOf('a');
@@ -83,11 +78,10 @@ describe('PresenceTable', () => {
 		table.lists(1000);
 		table.loseClient(connection, 1001);
 		expect(table.lists(1002).all.people).toEqual([here('alice', [], 'lunch')]);
-		expect(everybody(table, 11_000)).toBe('alice');
+		expect(everybody(11_000)).toBe('alice');
 	});
 
 	test('makes lists that peers and clients accept, also if somebody is in other rooms on each device', () => {
-		const table = createTable();
 		for (const device of ['a', 'b']) {
 			const rooms = Array.from({length: 50}, (_, room) => `#${device}${room}`);
 			table.setClient(connectionOf(device), [here('alice', rooms)], true);
@@ -99,7 +93,6 @@ describe('PresenceTable', () => {
 	});
 
 	test('joins the rooms of several connections, of which all must be away', () => {
-		const table = createTable();
 		table.setClient(connectionOf('a'), [here('alice', ['#main', '#ops'], 'lunch')], true);
 		table.setPeer(1, {connected: [here('alice', ['#main', '#dev'], '')], lost: []});
 		expect(table.lists(1).all.people).toEqual([here('alice', ['#main', '#ops', '#dev'], 'lunch')]);
@@ -108,20 +101,17 @@ describe('PresenceTable', () => {
 	});
 
 	test('shows nobody under a name that belongs to somebody else, whenever that begins', () => {
-		const table = createTable();
 		table.setClient(connectionOf('mallory'), [here('Alice')], true);
-		expect(everybody(table, 1)).toBe('Alice');
+		expect(everybody(1)).toBe('Alice');
 		claim('alice', 'alice');
-		expect(everybody(table, 2)).toBe('');
+		expect(everybody(2)).toBe('');
 	});
 
 	test('says for 10 s after its start that people may be missing', () => {
-		const table = createTable();
 		expect([9999, 10_000].map(now => table.lists(now).all.isComplete)).toEqual([false, true]);
 	});
 
 	test('limits the list, at the cost of whoever brings most people', () => {
-		const table = createTable();
 		const reason = 'x'.repeat(200);
 		for (let connection = 0; connection < 10; connection++)
 			table.setClient(
@@ -138,20 +128,18 @@ describe('PresenceTable', () => {
 	});
 
 	test('shows one name of whoever has said nothing, and few people of a network', () => {
-		const table = createTable();
 		const names = (connection: number) =>
 			Array.from({length: 20}, (_, index) => here(`x${connection}-${index}`));
 		for (let count = 0; count < 60; count++) table.setClient(connectionOf('eve', 'net'), names(count), false);
-		expect(everybody(table, 0)).toBe('x0-0');
+		expect(everybody(0)).toBe('x0-0');
 		for (let count = 60; count < 120; count++)
 			table.setClient(connectionOf(`eve${count}`, 'net'), names(count), false);
 		table.setClient(connectionOf('bob'), [here('bob')], false);
-		expect(everybody(table, 1000).split(' ')).toHaveLength(9);
-		expect(everybody(table, 2000)).toContain('bob');
+		expect(everybody(1000).split(' ')).toHaveLength(9);
+		expect(everybody(2000)).toContain('bob');
 	});
 
 	test('shows few changes of newcomers, also if they come again or as others', () => {
-		const table = createTable();
 		const lists = new Set<string>();
 		let connections = Array.from({length: 10}, (_, index) => connectionOf(`eve${index}`, 'net'));
 		for (let second = 0; second < 120; second++) {
@@ -167,7 +155,6 @@ describe('PresenceTable', () => {
 	});
 
 	test('shows the text of those who have said something, and all that regulars do', () => {
-		const table = createTable();
 		const connection = connectionOf('ann');
 		const ann = {...here('ann', ['#main'], 'see example.com'), realName: 'example.com'};
 		claim('ann', 'ann');
@@ -189,7 +176,6 @@ describe('PresenceTable', () => {
 		const change = {type: 'invite', invitation: 'word', access: 'read', validForMs: 1000} as const;
 		const opener = {person: 'ann', nameKey: nameKeyOf('press'), claimsName: false, isTrusted: true};
 		members.open({...opener, invitation: null, change}, 0);
-		const table = createTable();
 		const press = {...here('Press', ['#main'], 'see example.com'), realName: 'example.com', userName: 'ads'};
 		table.setClient(connectionOf('guest', 'net', 'word'), [here('ann'), press], false);
 		expect(table.lists(0).all.people).toEqual([here('Press', ['#main'], '')]);
@@ -197,22 +183,18 @@ describe('PresenceTable', () => {
 });
 
 describe('PresenceExchange', () => {
-	let fixture: GatewayFixture;
-	const connect = (credentials: Credentials = newCredentials()) =>
-		new TestClient(fixture.port).hello('client', credentials);
-
 	test('tells the subscribers and the peers who is present', async () => {
 		const sent: PeerPeople[] = [];
-		fixture = await startGateway({
+		const {port, gateway} = await startGateway({
 			handlers: {sendToPeers: (_event, people) => sent.push(people as PeerPeople)},
 		});
-		const [reader, silent] = [await connect(), await connect()];
+		const [reader, silent] = [await connectClient(port), await connectClient(port)];
 		reader.socket.emit('subscribe', {after: 0});
 		expect((await reader.next('people')).people).toEqual([]);
 		silent.socket.emit('presence', [here('alice')]);
 		expect(await reader.next('people')).toEqual({people: [here('alice')], isComplete: false});
 		expect(sent.at(-1)).toEqual({connected: [here('alice')], lost: []});
-		const {peerEvents} = fixture.gateway;
+		const {peerEvents} = gateway;
 		expect(peerEvents.greeting()).toContainEqual(['people', sent.at(-1)]);
 		expect(peerEvents.receive(0, 'people', {connected: 'bob'})).toBe(false);
 		expect(peerEvents.receive(0, 'people', {connected: [here('bob')], lost: []})).toBe(true);
@@ -228,9 +210,9 @@ describe('PresenceExchange', () => {
 		const chat = new ReplicatedState({sessions: 1});
 		const opener = {person: ownerId, nameKey: nameKeyOf('alice'), claimsName: true};
 		chat.members.open({...opener, isTrusted: true, invitation: null}, 0);
-		fixture = await startGateway({handlers: {chat: () => chat}});
-		const [reader, other] = [await connect(owner), await connect()];
-		const monitor = await connectMonitor(fixture.port);
+		const {port} = await startGateway({handlers: {chat: () => chat}});
+		const [reader, other] = [await connectClient(port, owner), await connectClient(port)];
+		const monitor = await connectMonitor(port);
 		monitor.socket.emit('presence', [here('monitor')]);
 		for (const wrong of [
 			null,
@@ -251,7 +233,7 @@ describe('PresenceExchange', () => {
 		const crowd = Array.from({length: 1000}, (_, index) => here(`u${index}`));
 		other.socket.emit('presence', crowd);
 		await other.waitForServer();
-		const gateway = await connect({...newCredentials(), secret});
+		const gateway = await connectClient(port, {...newCredentials(), secret});
 		gateway.socket.emit('presence', crowd);
 		expect((await reader.next('people')).people).toHaveLength(1002);
 	});

@@ -6,14 +6,17 @@ import {ReadMarkExchange} from '../../source/gateway/read-mark-exchange.ts';
 import type {PeopleReadMarks, ReadMarks} from '../../source/protocol/events.ts';
 import {personIdOf} from '../../source/protocol/identity.ts';
 import {maxReaders} from '../../source/protocol/read-marks-codec.ts';
-import {type GatewayFixture, startGateway, TestClient} from './fixtures.ts';
+import {connectClient, startGateway} from './fixtures.ts';
 
-const createExchange = (chat = new ReplicatedState({sessions: 1})) => {
+const createExchange = (
+	chat = new ReplicatedState({sessions: 1}),
+	saveReadMarks = async (_marks: PeopleReadMarks) => {},
+) => {
 	const sent: PeopleReadMarks[] = [];
 	const exchange = new ReadMarkExchange({
 		chat: () => chat,
 		sendToPeers: (_event, marks) => sent.push(marks),
-		saveReadMarks: async () => {},
+		saveReadMarks,
 	});
 	return {exchange, sent};
 };
@@ -50,13 +53,9 @@ test('read marks only grow, and the peers are told what is new', async () => {
 test('marks are not stored again before the last ones are on disk', async () => {
 	const stored = Promise.withResolvers<void>();
 	const sent: PeopleReadMarks[] = [];
-	const exchange = new ReadMarkExchange({
-		chat: () => new ReplicatedState({sessions: 1}),
-		sendToPeers() {},
-		saveReadMarks(marks) {
-			sent.push(marks);
-			return stored.promise;
-		},
+	const {exchange} = createExchange(undefined, marks => {
+		sent.push(marks);
+		return stored.promise;
 	});
 	for (const position of [1, 2]) {
 		exchange.add([['ann', [['#main', position]]]]);
@@ -109,7 +108,7 @@ test('replicas that know more people than they keep do not go on telling each ot
 
 test('a person may tell the replica what was read as often as the connection lasts', async () => {
 	const sent: PeopleReadMarks[] = [];
-	const fixture: GatewayFixture = await startGateway({
+	const fixture = await startGateway({
 		handlers: {
 			sendToPeers(event, marks) {
 				if (event === 'readMarks') sent.push(marks as PeopleReadMarks);
@@ -117,7 +116,7 @@ test('a person may tell the replica what was read as often as the connection las
 		},
 	});
 	const credentials = newCredentials();
-	const connect = (who = credentials) => new TestClient(fixture.port).hello('client', who);
+	const connect = (who = credentials) => connectClient(fixture.port, who);
 	const [desktop, phone, stranger] = [await connect(), await connect(), await connect(newCredentials())];
 	for (const wrong of [null, [['two words', 1]], [['#main', -1]], Array(51).fill(['#main', 1])])
 		desktop.socket.emit('readMarks', wrong as never);

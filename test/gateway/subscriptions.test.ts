@@ -1,3 +1,4 @@
+import {setImmediate as nextTurn} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {isLoad, isPrivate, loadRoom} from '../../source/chat/rooms.ts';
@@ -7,8 +8,16 @@ import {SubscriberGroups} from '../../source/gateway/subscriber-groups.ts';
 import {Subscriptions} from '../../source/gateway/subscriptions.ts';
 import {decodeMessagePage} from '../../source/protocol/client-codec.ts';
 import type {EncodedMessagePage, MessagePage, MessageRange} from '../../source/protocol/events.ts';
+import {messageAt as plainMessageAt} from '../client/fixtures.ts';
 import {rangeOf} from '../support/message-range.ts';
-import {connectClient, openRawClient, startGateway, type TestClient, tcpOf} from './fixtures.ts';
+import {
+	connectClient,
+	openRawClient,
+	startGateway,
+	startWithClient,
+	type TestClient,
+	tcpOf,
+} from './fixtures.ts';
 
 /** A subscriber without a network: it receives at once what is sent. */
 class FakeSubscriber {
@@ -179,20 +188,13 @@ class LogSimulation {
 let log: LogSimulation;
 let nextSocketId = 0;
 
-const messageAt = (position: number): ChatMessage => ({
-	position,
-	slot: position,
-	client: '0'.repeat(32),
-	sequence: 1,
-	nick: 'a',
-	// Some messages are as large as a page.
-	text: 'x'.repeat(position % 7 === 0 ? 400 : 1),
-	at: position,
-	...(position % 3 === 0 && {target: {room: '@b', readers: ['b0'.repeat(16)]}}),
-	...(position % 5 === 0 && {target: {room: loadRoom}}),
-});
-
-const nextTurn = (): Promise<void> => new Promise(resolve => setImmediate(resolve));
+const messageAt = (position: number): ChatMessage =>
+	plainMessageAt(position, {
+		// Some messages are as large as a page.
+		text: 'x'.repeat(position % 7 === 0 ? 400 : 1),
+		...(position % 3 === 0 && {target: {room: '@b', readers: ['b0'.repeat(16)]}}),
+		...(position % 5 === 0 && {target: {room: loadRoom}}),
+	});
 
 type Step =
 	| {readonly kind: 'write' | 'publish' | 'skip' | 'join'; readonly count: number}
@@ -378,9 +380,8 @@ describe('Subscriptions with real connections', () => {
 	}
 
 	test('sends history in pages, of which the last one is live', async () => {
-		const fixture = await startGateway();
+		const {client, ...fixture} = await startWithClient();
 		fixture.log.write(450);
-		const client = await connectClient(fixture.port);
 		client.socket.emit('subscribe', {after: 20});
 		const first = await client.next('messages');
 		expect(first.messages.map(({position}) => position)).toEqual(Array.from({length: 200}, (_, i) => 21 + i));
@@ -402,9 +403,8 @@ describe('Subscriptions with real connections', () => {
 	});
 
 	test('limits the size of a page to about 256 KiB', async () => {
-		const fixture = await startGateway();
+		const {client, ...fixture} = await startWithClient();
 		fixture.log.write(200, 'x'.repeat(4096));
-		const client = await connectClient(fixture.port);
 		client.socket.emit('subscribe', {after: 0});
 		const {messages, isLive} = await client.next('messages');
 		expect(isLive).toBe(false);
@@ -413,9 +413,8 @@ describe('Subscriptions with real connections', () => {
 	});
 
 	test('makes a subscriber live at once that is ahead of this replica', async () => {
-		const fixture = await startGateway();
+		const {client, ...fixture} = await startWithClient();
 		fixture.log.write(3);
-		const client = await connectClient(fixture.port);
 		client.socket.emit('subscribe', {after: 5});
 		expect(await client.next('messages')).toEqual({after: 5, end: 5, messages: [], isLive: true});
 		fixture.gateway.publishMessages(fixture.log.write(3));
