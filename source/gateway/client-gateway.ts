@@ -45,7 +45,7 @@ import {
 	type EngineConnection,
 } from './client-connection.ts';
 import {shareOf} from './fair-share.ts';
-import {acceptInTurns, refuseOtherPaths, refuseUpgrade} from './http-server.ts';
+import {acceptInTurns, refuseUpgrade} from './http-server.ts';
 import {defaultGatewayLimits, type GatewayLimits} from './limits.ts';
 import {type LogHandlers, LogReader} from './log-reader.ts';
 import {limitPackets, readInTurns, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
@@ -199,8 +199,6 @@ export class ClientGateway {
 		this.#admission = new Admission({...options, ...this.#handlers});
 		this.#server = createSocketServer(options.httpServer, {
 			path: paths.clients,
-			// Peers have another engine on this port.
-			destroyUpgrade: false,
 			maxHttpBufferSize: this.#limits.packetBytes,
 			connectTimeout: this.#limits.helloTimeoutMs,
 			allowRequest: (request, decide) => {
@@ -271,7 +269,6 @@ export class ClientGateway {
 				void closeEngineConnection(conn);
 			});
 		});
-		refuseOtherPaths(httpServer);
 	}
 
 	#validateConnection(request: IncomingMessage): string | undefined {

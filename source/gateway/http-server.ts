@@ -4,7 +4,6 @@ import type {Socket} from 'node:net';
 import type {AccessLog} from '../common/access-log.ts';
 import {networksOf} from '../common/local-address.ts';
 import {SharedPlaces} from '../common/shared-places.ts';
-import {paths} from '../protocol/events.ts';
 import type {ConnectionLimits} from './connection-limits.ts';
 import type {SharedTime} from './shared-time.ts';
 
@@ -72,13 +71,6 @@ export function acceptInTurns(httpServer: Server, time: SharedTime): void {
 			if (!socket.destroyed) accept!.call(httpServer, socket);
 		};
 		time.add(networksOf(socket.remoteAddress), start, laterMs);
-	});
-}
-
-/** Each engine ignores foreign paths, so a connection to any other path would stay open. */
-export function refuseOtherPaths(httpServer: Server): void {
-	httpServer.on('upgrade', ({url = ''}, socket) => {
-		if (!Object.values(paths).some(path => url.startsWith(path))) socket.destroy();
 	});
 }
 

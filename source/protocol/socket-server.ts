@@ -40,6 +40,8 @@ const commonOptions = {
 	transports: ['websocket' as const],
 	wsEngine: LimitedWebSocketServer,
 	allowUpgrades: false,
+	// See `refuseOtherPaths`. The library would start a timer for each connection to another server on the same port.
+	destroyUpgrade: false,
 	serveClient: false,
 	perMessageDeflate: false,
 	httpCompression: false,
@@ -48,9 +50,24 @@ const commonOptions = {
 	pingTimeout: 5000,
 };
 
+const servedPaths = new WeakMap<HttpServer, readonly string[]>();
+
+/** Each engine ignores foreign paths, so a connection to a path that none has would stay open. */
+function refuseOtherPaths(httpServer: HttpServer, path: string): void {
+	if (!servedPaths.has(httpServer))
+		httpServer.on('upgrade', ({url = ''}, socket) => {
+			if (!servedPaths.get(httpServer)!.some(served => url.startsWith(served))) socket.destroy();
+		});
+	servedPaths.set(httpServer, [...(servedPaths.get(httpServer) ?? []), path]);
+}
+
 /** A socket.io server on this HTTP server, which may have other ones at other paths. */
-export function createSocketServer(httpServer: HttpServer, options: Partial<SocketServerOptions>): Server {
+export function createSocketServer(
+	httpServer: HttpServer,
+	options: Partial<SocketServerOptions> & {readonly path: string},
+): Server {
 	const server = new Server(httpServer, {...commonOptions, ...options});
+	refuseOtherPaths(httpServer, options.path);
 	// What goes to a room is one buffer, too. 4 is the type of a message in engine.io.
 	Object.assign(server.sockets.adapter, {
 		_encode(packet: Parameters<Server['encoder']['encode']>[0], shared: {wsPreEncodedFrame?: Buffer[]}) {

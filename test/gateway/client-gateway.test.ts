@@ -2,7 +2,6 @@ import {once} from 'node:events';
 import {Agent, request as httpRequest} from 'node:http';
 import {connect} from 'node:net';
 import {describe, expect, jest, test} from '@jest/globals';
-import {Server} from 'socket.io';
 import {WebSocket} from 'ws';
 import {Members, noMembers} from '../../source/chat/members.ts';
 import {ReplicatedState} from '../../source/chat/replicated-state.ts';
@@ -11,6 +10,7 @@ import {AccessLog} from '../../source/common/access-log.ts';
 import {type CommandResult, paths, protocolVersion, type Status} from '../../source/protocol/events.ts';
 import {personIdOf} from '../../source/protocol/identity.ts';
 import {clientIdOf, newNonce} from '../../source/protocol/nonce.ts';
+import {createSocketServer} from '../../source/protocol/socket-server.ts';
 import {healthyState, okOf, refusedOf} from '../client/fake-replica.ts';
 import {viewEntered} from '../client/fixtures.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
@@ -285,17 +285,11 @@ describe('ClientGateway: connections', () => {
 
 	test('shares its port with the server for peers, and closes connections to other paths', async () => {
 		const {httpServer, port} = await startGateway();
-		const peers = new Server(httpServer, {
-			path: paths.peers,
-			transports: ['websocket'],
-			destroyUpgrade: false,
-			serveClient: false,
-		});
+		const peers = createSocketServer(httpServer, {path: paths.peers});
 		const met = new Promise(resolve => peers.on('connection', resolve));
 		const peer = new TestClient(port, {path: paths.peers});
 		await met;
 		await connectClient(port);
-		// This takes longer than the second after which an engine closes unhandled upgrades.
 		const lost = new WebSocket(`ws://127.0.0.1:${port}/elsewhere/`);
 		await once(lost, 'error');
 		expect(peer.socket.connected).toBe(true);
