@@ -1,8 +1,12 @@
-import type {Replica, Slot} from '../consensus/index.ts';
+import {noOp, type Replica, type Slot, type Value} from '../consensus/index.ts';
 import type {SlotStates} from '../protocol/events.ts';
 
 /** Number of slots in a summary. */
 const reportedSlots = 128;
+
+/** The time first: reading the requests of an applied value parses its text. See `keepTextOnly`. */
+const isNoOp = (value: Value<unknown>): boolean =>
+	value.at === noOp.at && !value.next && value.requests.length === 0;
 
 /**
  * Summarizes the latest slots of a replica, one letter for each: `E` applied, `N` applied no-op, `D`
@@ -24,7 +28,7 @@ export function slotSummaryOf<Command>({
 		views.push(accepted?.view ?? -1);
 		// What was accepted there need not be what was decided.
 		if (isDelivered && decided === undefined) states += '^';
-		else if (isDelivered) states += decided?.requests.length === 0 && !decided.next ? 'N' : 'E';
+		else if (isDelivered) states += isNoOp(decided!) ? 'N' : 'E';
 		else if (decided !== undefined) states += 'D';
 		else states += accepted === undefined ? '-' : 'A';
 	}

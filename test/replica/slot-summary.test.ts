@@ -31,6 +31,21 @@ test('returns a letter and the view of the vote for each slot', () => {
 	expect(statesOf(entries)).toEqual({from: 1, states: 'EN-DA', views: [0, 2, -1, 3, 3]});
 });
 
+test('does not read the requests of applied slots, of which a replica keeps only the text', () => {
+	const value = {at: 5, requests: [request(1)]};
+	const {replica} = new CoreHarness(1, {}, [
+		{type: 'view', view: 3},
+		accepted(0, 1, value),
+		decided(1),
+	]).tick();
+	Object.defineProperty(value, 'requests', {
+		get() {
+			throw new Error('parsed for a status');
+		},
+	});
+	expect(slotSummaryOf(replica).states).toBe('E');
+});
+
 test('marks slots that a snapshot covers, and returns at most 128 slots', () => {
 	expect(statesOf([accepted(3, 7)], 6)).toEqual({
 		from: 1,
