@@ -87,6 +87,8 @@ export function createValueCodec<Command>({
 	};
 
 	function keepTextOnly(value: Value<Command>): void {
+		// A value that has waited behind a hole comes again when it is applied.
+		if (Object.getOwnPropertyDescriptor(value, 'requests')?.get) return;
 		// There is nothing to gain, and all no-ops are one object.
 		if (value.requests.length === 0) return;
 		encode(value);

@@ -1,9 +1,10 @@
-import {describe, expect, test} from '@jest/globals';
+import {describe, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
 import {createVersionRequest} from '../../source/chat/log-version.ts';
 import {sizeOf} from '../../source/chat/requests.ts';
 import type {Request, Value} from '../../source/chat/types.ts';
 import {noOp} from '../../source/consensus/index.ts';
+import {createValueCodec} from '../../source/protocol/create-value-codec.ts';
 import type {Message} from '../../source/protocol/messages.ts';
 import {decodePacket, encodePacket, splitIntoPackets} from '../../source/protocol/peer-codec.ts';
 import {encodeValue, keepTextOnly} from '../../source/protocol/value-codec.ts';
@@ -117,6 +118,15 @@ test('a value of which only the text is kept is equal to what it was, and holds 
 	keepTextOnly(value);
 	expect(value.requests[0]).not.toBe(request);
 	expect([encodeValue(value), JSON.stringify(value)]).toEqual([text, json]);
+});
+
+test('a value that has waited as text behind a hole is not parsed only to keep its text again', () => {
+	const parse = jest.fn((command: unknown) => command);
+	const codec = createValueCodec({encode: command => command, decode: parse});
+	const value = {at: 5, requests: ['command']};
+	codec.keepTextOnly(value);
+	codec.keepTextOnly(value);
+	expect(parse).not.toHaveBeenCalled();
 });
 
 describe('decodePacket', () => {
