@@ -365,6 +365,11 @@ describe('chat view', () => {
 		expect(press(withUnread, "'x' enter", more).state.firstUnread).toBeNull();
 	});
 
+	test('scrolls past the unread line in a window that is narrower than its label', () => {
+		const uiState = uiStateOf({view: 'chat', lastPosition: 200, firstUnread: 200});
+		expect(press(uiState, 'pageup', {...wide(), columns: 5}).state.anchor).not.toBeNull();
+	});
+
 	test('moves between matches and mentions', () => {
 		const messages = [
 			chatMessageOf(1, {text: 'a needle'}),

@@ -347,7 +347,7 @@ export class MessageList {
 
 function unreadRow(width: number): Row {
 	const label = ' unread ';
-	const before = glyphs.dotted.repeat(Math.floor((width - label.length) / 2));
+	const before = glyphs.dotted.repeat(Math.max(0, Math.floor((width - label.length) / 2)));
 	return [span((before + label).padEnd(width, glyphs.dotted), 'accent')];
 }
 
