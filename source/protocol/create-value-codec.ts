@@ -21,7 +21,8 @@ export type ValueCodec<Command> = {
 	readonly decode: (text: string) => Value<Command> | undefined;
 	/**
 	 * For a value that is kept and rarely read again: only its text stays, and `requests` parses that each time. As objects, the
-	 * requests since the last checkpoint would be most of the work of the garbage collector.
+	 * requests since the last checkpoint would be most of the work of the garbage collector. A value with control characters
+	 * keeps only its requests instead.
 	 */
 	readonly keepTextOnly: (value: Value<Command>) => void;
 };
@@ -37,13 +38,15 @@ export function createValueCodec<Command>({
 	mayStandWithVoters = requests => requests.length === 0,
 }: CommandCodec<Command>): ValueCodec<Command> {
 	const encodedValues = new WeakMap<Value<Command>, string>();
+	/** Values that keep their requests instead of their text. */
+	const uncached = new WeakSet<Value<Command>>();
 
 	function encode(value: Value<Command>): string {
 		const cached = encodedValues.get(value);
 		if (cached !== undefined) return cached;
 		const {at, requests, next} = value;
 		const text = JSON.stringify({at, requests: requests.map(encodeCommand), next});
-		encodedValues.set(value, text);
+		if (!uncached.has(value)) encodedValues.set(value, text);
 		return text;
 	}
 
@@ -91,8 +94,11 @@ export function createValueCodec<Command>({
 		if (Object.getOwnPropertyDescriptor(value, 'requests')?.get) return;
 		// There is nothing to gain, and all no-ops are one object.
 		if (value.requests.length === 0) return;
-		encode(value);
-		Object.defineProperty(value, 'requests', requestsFromText);
+		// JSON has six characters for a control character, and the limits of the core count one.
+		if (encode(value).includes('\\u00')) {
+			uncached.add(value);
+			encodedValues.delete(value);
+		} else Object.defineProperty(value, 'requests', requestsFromText);
 	}
 
 	return {encode, parse, decode, keepTextOnly};

@@ -129,6 +129,19 @@ test('a value that has waited as text behind a hole is not parsed only to keep i
 	expect(parse).not.toHaveBeenCalled();
 });
 
+test('a value with control characters keeps its requests and never its text, which is six times as long', () => {
+	const encode = jest.fn((command: unknown) => command);
+	const codec = createValueCodec({encode, decode: command => command});
+	const requests = ['\u0001'];
+	const value = {at: 5, requests};
+	codec.keepTextOnly(value);
+	expect(value.requests).toBe(requests);
+	encode.mockClear();
+	codec.encode(value);
+	codec.encode(value);
+	expect(encode).toHaveBeenCalledTimes(2);
+});
+
 describe('decodePacket', () => {
 	const valid: ReadonlyArray<readonly unknown[]> = viaJson(encodePacket(messages)) as unknown[][];
 	const invalidValues: readonly unknown[] = [
