@@ -81,7 +81,8 @@ export class Terminal {
 		this.#element.dataset.theme = theme;
 		this.#rows = rows;
 		this.#theme = theme;
-		this.#cursor.hidden = cursor === null;
+		// Not `hidden`, as `fit` measures the font with it.
+		this.#cursor.style.opacity = cursor === null ? '0' : '';
 		const place = `translate(${cursor?.x ?? 0}ch, calc(${cursor?.y ?? 0} * var(--line)))`;
 		this.#cursor.style.transform = place;
 		// Input methods open their window there.
