@@ -24,7 +24,7 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 			await cluster.waitForMessages(200);
 			for (const id of cluster.alive) await cluster.waitForCatchUp(id);
 			await cluster.explain({
-				now: 'Each message gets a slot in the log. On purpose, the leader will now leave one slot empty, and use the next ones.',
+				now: 'The leader gives each message a slot in the log. On purpose, it will now leave one slot empty, and use the next ones.',
 				look: 'Soon the empty slot shows up in the log as a hole: ○.',
 				proves: 'The same hole is left when a leader dies before its message has reached anybody.',
 			});
@@ -33,8 +33,8 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 			await waitForHole(cluster, slot);
 			await cluster.explain(
 				{
-					now: `Slot ${slot} is empty, and later slots are decided. In a moment the leader, r${leader}, is killed.`,
-					look: `APPLIED stands still at ${slot - 1} on every replica. What is decided (▓) has to wait.`,
+					now: `Slot ${slot} is empty, and later slots are decided: a majority has accepted them. In a moment the leader, r${leader}, is killed.`,
+					look: `APPLIED, the last slot that is in the chat, stands still at ${slot - 1}. What is decided (▓) has to wait.`,
 					proves: 'Nothing is applied before everything in front of it: the order is the same everywhere.',
 				},
 				{keepsStill: true},
@@ -42,17 +42,28 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 			await cluster.kill(leader);
 			await cluster.explain(
 				{
-					now: `r${leader} is dead. Who leads next first asks the others: may I lead, and what have you accepted?`,
-					look: `A majority has to answer (promise). If an answer has a message for slot ${slot}, that message is used.`,
-					proves: `A decided message is on two of three replicas. r${leader} is only one of them, so another one has it.`,
+					now: `r${leader} is dead. May the next leader just leave out slot ${slot}? No: it sees only its own log.`,
+					look: `You see all logs. For all it knows, the two others have decided a message in slot ${slot} without it.`,
+					proves:
+						'It has to ask first, or the chats could differ. It asks all: may I lead, and what have you accepted?',
+				},
+				{keepsStill: true},
+			);
+			await cluster.explain(
+				{
+					now: 'The answer is a promise: "This is what I have accepted, and I accept nothing more from an older leader."',
+					look: `It needs two promises, its own included. If one has a message for slot ${slot}, it must propose that message.`,
+					proves:
+						'What is decided was accepted by two of three replicas. So of any two promises, one has it.',
 				},
 				{keepsStill: true},
 			);
 			seen = await expectNoOp(cluster, leader, slot);
 			await cluster.explain({
-				now: `No answer had a message for slot ${slot}, so none was decided. The new leader put a no-op (∅) there: it does nothing.`,
-				look: 'APPLIED has moved on: everything that waited is applied, in order.',
-				proves: `This is final. If r${leader} comes back with a message for slot ${slot}, that can only get a later slot.`,
+				now: `No promise had a message for slot ${slot}. So none was decided there, and r${leader} can never get a majority for one.`,
+				look: 'A majority has accepted a no-op (∅), which does nothing. APPLIED has moved on, in order.',
+				proves:
+					'Now anything was safe there. A no-op is always at hand, and puts no new message before older ones.',
 			});
 			await cluster.waitForMessages(200);
 		}
