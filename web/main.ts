@@ -9,7 +9,7 @@ document.title = `Paxos ${mode}`;
 find('h1').textContent = document.title;
 for (const element of document.querySelectorAll<HTMLElement>('[data-modes]'))
 	element.hidden = !element.dataset.modes!.includes(mode);
-find('#other').textContent = mode === 'playground' ? 'Recording' : 'Playground';
+find('#other').textContent = mode === 'playground' ? 'Play a recording' : 'Playground';
 find('#other').onclick = () =>
 	location.assign({playground: '#recording', recording: '#', live: 'playground'}[mode]);
 

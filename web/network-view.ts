@@ -11,7 +11,7 @@ type Point = {readonly x: number; readonly y: number};
 /** What each type of message says, in words that need no Paxos. The last ones are shown only if there is nothing else. */
 const meanings = [
 	['prepare', 'May I lead?'],
-	['promise', 'Yes, with what I have'],
+	['promise', 'Yes; this I have accepted'],
 	['accept', 'Write this'],
 	['accepted', 'Written'],
 	['request', 'Please add'],
@@ -88,7 +88,7 @@ export class NetworkView {
 		const {id, status} = replica;
 		const button = this.#replicas[id]!;
 		const state = this.#stateOf(replica);
-		const slots = status ? `slot ${status.appliedSlot}, view ${viewName(Math.max(0, status.view))}` : '';
+		const slots = status ? `applied ${status.appliedSlot}, view ${viewName(Math.max(0, status.view))}` : '';
 		setText(button.children[1]!, state);
 		setText(button.children[2]!, slots);
 		button.dataset.state = state;
@@ -109,6 +109,9 @@ export class NetworkView {
 		const [label = ''] = packet.labels.toSorted((one, other) => rankOf(one) - rankOf(other));
 		const [type, meaning] = meanings[rankOf(label)] ?? [label, ''];
 		const element = createElement('div', {className: 'packet'});
+		const way = [packet.from, packet.to]
+			.map(place => (place === 'clients' ? 'client' : `r${place}`))
+			.join('→');
 		element.dataset.type = type;
 		const add = (
 			to: 'hold' | 'release' | 'lose',
@@ -120,9 +123,15 @@ export class NetworkView {
 		};
 		if (packet.arrivesAt === undefined) {
 			element.dataset.held = '';
-			add('release', 'Let it go on', `${label} ▸`);
+			add('release', 'Let it go on', `${way} ${label} ▸`);
 			add('lose', 'Lose it', '✕');
-		} else add('hold', `“${meaning}”: click to hold it back`, label, createElement('span', {}, meaning));
+		} else
+			add(
+				'hold',
+				`${way} “${meaning}”: click to hold it back`,
+				label,
+				createElement('span', {}, `${way} ${meaning}`),
+			);
 		this.#packets.set(packet, element);
 		return this.#element.appendChild(element);
 	}

@@ -17,8 +17,6 @@ const focusEvents: ReadonlySet<string> = new Set(
 const slowMotionMs = 15_000;
 /** Real milliseconds that one frame may take, so that 30 are drawn in a second. */
 const frameBudgetMs = 14;
-/** Simulated milliseconds; the replicas send each other something more often. */
-const maxStepMs = 1000;
 
 let playground: Playground;
 /** Simulated time as it is shown. The simulation follows it in whole milliseconds. */
@@ -40,9 +38,9 @@ function introduce(note: string): void {
 			'Each replica keeps the whole chat, as a log of numbered slots. With Paxos they agree on what is in each slot. This is the real program on a simulated network.',
 			[
 				'TRY ',
-				'Write something below, and follow it: the leader asks all to write it into the next slot. When a majority has, it is decided. Click a replica to kill it, or a message to hold it back.',
+				'Write something in the chat, and follow it: the leader asks all to write it into the next slot. When a majority has, it is decided. Click a replica to kill it, or a message to hold it back: the leader repeats what is not answered. Grey dots only say “I am here”.',
 			],
-			['WATCH ', 'The five cases of the assignment, one after the other:'],
+			['WATCH ', 'The five cases of the assignment; the fourth has two parts:'],
 		],
 		Object.fromEntries(tour.map(({title}, index) => [title, () => startCase(index)])),
 	);
@@ -103,14 +101,11 @@ function openAddress(): void {
 	}
 }
 
-/** Until a message is sent or arrives. */
 async function step(): Promise<void> {
 	playground.isPlaying = false;
 	while (playground.isBusy) await new Promise(requestAnimationFrame);
-	const visible = () => playground.cluster.network.visible.map(({id}) => id).join();
-	const before = visible();
-	await playground.advance(playground.now + maxStepMs, () => playground.isExplaining || visible() !== before);
-	shownMs = playground.now;
+	await playground.step();
+	shownMs = Math.max(shownMs, playground.now);
 }
 
 function autoSpeed(): number {

@@ -22,6 +22,9 @@ type PlaygroundOptions = {
 	readonly showCases: () => void;
 };
 
+/** Simulated milliseconds; the replicas send each other something more often. */
+const maxStepMs = 1000;
+
 /** A simulated cluster with the screen of one user, in a time of its own. The same script always leads to the same log. */
 export class Playground {
 	cluster!: SimulatedCluster;
@@ -85,6 +88,15 @@ export class Playground {
 		else this.isPlaying = !this.isPlaying;
 	}
 
+	/** Goes on until a message is sent or arrives, or a caption is shown. Then time stands still. */
+	async step(): Promise<void> {
+		const visible = () => this.cluster.network.visible.map(({id}) => id).join();
+		const before = visible();
+		if (this.isExplaining) await this.#goOn();
+		this.isPlaying = false;
+		await this.advance(this.now + maxStepMs, () => this.isExplaining || visible() !== before);
+	}
+
 	/** Another one begins, which needs the time for itself. */
 	close(): void {
 		this.#isClosed = true;
@@ -130,7 +142,8 @@ export class Playground {
 			monitor: cluster.monitor.getSnapshot,
 			info: {client: session.client, isReadOnly: false, faultsDisabledReason: null, startAdvice},
 			nick: 'you',
-			view: 'split',
+			// The clients of a case write in another room, and a small screen would show nothing but the empty chat.
+			view: this.#options.script.scenario === null ? 'split' : 'monitor',
 			runEffect: effect => this.#runEffect(effect),
 		});
 		this.#runEffect({type: 'presence'});
@@ -169,7 +182,8 @@ export class Playground {
 	#present(title: string, {now, look, proves}: Caption): Promise<void> {
 		const paragraphs = Object.entries({'NOW ': now, 'LOOK ': look, 'PROVES ': proves});
 		explain(title, paragraphs, {'Go on ▸': () => this.toggle()});
-		find('#caption button').focus();
+		find('#caption button').focus({preventScroll: true});
+		void this.#observe();
 		return new Promise(resolve => {
 			this.#endCaption = resolve;
 		});

@@ -139,6 +139,24 @@ describe('the playground in a browser', () => {
 	);
 
 	testInBrowser(
+		'shows on a phone the dead leader and the hole, and step by step the promise without that slot',
+		async () => {
+			const page = await open(address, {width: 844, height: 390});
+			await page.locator('#speed').selectOption('1×');
+			await page.getByRole('button', {name: 'a skipped slot'}).click();
+			for (let caption = 0; caption < 2; caption++) await page.getByText('Go on ▸').click();
+			await waitForScreen(page, 'up 2/3');
+			const [, hole] = /hole at (\d+)/.exec((await screenOf(page))!)!;
+			// This screen has no cursor.
+			await page.setViewportSize({width: 800, height: 390});
+			const promise = page.locator('[data-type=promise]');
+			while ((await promise.count()) === 0) await page.locator('#step').click();
+			expect(await promise.textContent()).toMatch(new RegExp(`^promise ${Number(hole) + 1}\\b`));
+		},
+		slowMs,
+	);
+
+	testInBrowser(
 		'works with the keyboard alone, and on a phone in landscape',
 		async () => {
 			const page = await open(address, {width: 844, height: 390});

@@ -190,7 +190,7 @@ export class SimulatedReplica {
 	/** Each message is encoded and decoded as on the wire. */
 	#send(to: readonly ReplicaId[], messages: readonly Message[]): void {
 		const packet = JSON.stringify(encodePacket(messages));
-		const labels = messages.map(each => ('slot' in each ? `${each.type} ${each.slot}` : each.type));
+		const labels = messages.map(labelOf);
 		for (const peer of to)
 			this.#cluster.network.send(this.#id, peer, labels, () =>
 				this.#cluster.replica(peer)?.faults.receive(this.#id, decodePacket(JSON.parse(packet))!),
@@ -206,4 +206,14 @@ export class SimulatedReplica {
 
 		this.service.driver.receive(from, messages);
 	}
+}
+
+/** The type of a message, and the slots that it is about. */
+function labelOf(message: Message): string {
+	if (message.type !== 'promise') return 'slot' in message ? `${message.type} ${message.slot}` : message.type;
+	const slots = message.accepted.map(({slot}) => slot);
+	const lasts = slots.filter(slot => !slots.includes(slot + 1));
+	const firsts = slots.filter(slot => !slots.includes(slot - 1));
+	const ranges = firsts.map((first, at) => (first === lasts[at] ? first : `${first}–${lasts[at]}`));
+	return `promise ${ranges.join(', ') || 'nothing'}`;
 }
