@@ -106,6 +106,7 @@ async function step(): Promise<void> {
 	while (playground.isBusy) await new Promise(requestAnimationFrame);
 	await playground.step();
 	shownMs = Math.max(shownMs, playground.now);
+	playground.networkView.draw(shownMs);
 }
 
 function autoSpeed(): number {

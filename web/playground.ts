@@ -92,9 +92,10 @@ export class Playground {
 	async step(): Promise<void> {
 		const visible = () => this.cluster.network.visible.map(({id}) => id).join();
 		const before = visible();
-		if (this.isExplaining) await this.#goOn();
+		const caption = this.#endCaption;
+		const hasNewCaption = () => this.isExplaining && this.#endCaption !== caption;
+		await this.advance(this.now + maxStepMs, () => hasNewCaption() || visible() !== before);
 		this.isPlaying = false;
-		await this.advance(this.now + maxStepMs, () => this.isExplaining || visible() !== before);
 	}
 
 	/** Another one begins, which needs the time for itself. */

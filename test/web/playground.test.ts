@@ -149,9 +149,12 @@ describe('the playground in a browser', () => {
 			const [, hole] = /hole at (\d+)/.exec((await screenOf(page))!)!;
 			// This screen has no cursor.
 			await page.setViewportSize({width: 800, height: 390});
-			const promise = page.locator('[data-type=promise]');
-			while ((await promise.count()) === 0) await page.locator('#step').click();
-			expect(await promise.textContent()).toMatch(new RegExp(`^promise ${Number(hole) + 1}\\b`));
+			// The next step may begin before a test could look.
+			await page.evaluate(`new MutationObserver(() => {
+				window.promised ??= document.querySelector('[data-type=promise]')?.textContent;
+			}).observe(network, {childList: true})`);
+			while (!(await page.evaluate('window.promised'))) await page.locator('#step').click();
+			expect(await page.evaluate('promised')).toMatch(new RegExp(`^promise ${Number(hole) + 1}(?!\\d)`));
 		},
 		slowMs,
 	);
