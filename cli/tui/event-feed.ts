@@ -96,6 +96,8 @@ const viewlessKinds: ReadonlySet<string> = new Set(['fault', 'start', 'busy']);
 function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
 	const all: Array<FeedEvent & {replicas: ReplicaId[]}> = [];
 	const indexByKey = new Map<string, number>();
+	/** The line of the latest start of each replica. It has had no part in those before. */
+	const startIndexes = new Map<ReplicaId, number>();
 	for (const event of events) {
 		const {at, replica, view} = event;
 		const slot = 'slot' in event ? event.slot : null;
@@ -106,12 +108,13 @@ function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
 		const key = isCount ? `count ${view} ${replica}` : `${kind} ${view} ${slot} ${text}`;
 		const index = indexByKey.get(key) ?? -1;
 		const same = all[index];
-		if (
+		const isMerged =
 			same !== undefined &&
-			index >= all.length - mergeWindowEvents &&
+			index >= Math.max(all.length - mergeWindowEvents, startIndexes.get(replica) ?? 0) &&
 			Math.abs(at - same.at) <= mergeWindowMs &&
-			(isCount || !same.replicas.includes(replica))
-		) {
+			(isCount || !same.replicas.includes(replica));
+		if (event.type === 'started') startIndexes.set(replica, isMerged ? index : all.length);
+		if (isMerged) {
 			if (isCount) Object.assign(same, {at, text});
 			else same.replicas.push(replica);
 			continue;

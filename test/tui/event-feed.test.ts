@@ -34,6 +34,19 @@ describe('eventsOf', () => {
 		expect(eventsFrom([eventOf(0), eventOf(0, {at: noon + 100})])).toHaveLength(2);
 	});
 
+	test('does not name a replica in a line from before its start', () => {
+		const start = (replica: number): ReplicaEvent => ({
+			type: 'started',
+			view: 0,
+			ownSlot: 0,
+			replica,
+			at: noon + replica,
+		});
+		const replicasOf = (...events: ReplicaEvent[]) => eventsFrom(events).map(({replicas}) => replicas);
+		expect(replicasOf(eventOf(0), start(1), eventOf(1))).toEqual([[0], [1], [1]]);
+		expect(replicasOf(start(0), eventOf(0), start(1), eventOf(1)).map(String)).toEqual(['0,1', '0,1']);
+	});
+
 	test('shows only the last count of promises of an election', () => {
 		const gains = [1, 2, 3].map(
 			(promises): ReplicaEvent => ({
