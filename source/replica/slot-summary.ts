@@ -5,7 +5,7 @@ import type {SlotStates} from '../protocol/events.ts';
 const reportedSlots = 128;
 
 /** The time first: reading the requests of an applied value parses its text. See `keepTextOnly`. */
-const isNoOp = (value: Value<unknown>): boolean =>
+export const isNoOp = (value: Value<unknown>): boolean =>
 	value.at === noOp.at && !value.next && value.requests.length === 0;
 
 /**

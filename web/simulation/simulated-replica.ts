@@ -12,6 +12,7 @@ import {decodePacket, encodePacket} from '../../source/protocol/peer-codec.ts';
 import {coreOptions} from '../../source/replica/core-options.ts';
 import {executeFaultCommand} from '../../source/replica/fault-commands.ts';
 import {ReplicaService} from '../../source/replica/service.ts';
+import {isNoOp} from '../../source/replica/slot-summary.ts';
 import {StatusReporter} from '../../source/replica/status.ts';
 import {VoterChanges} from '../../source/replica/voter-changes.ts';
 import type {PacketNetwork} from './packet-network.ts';
@@ -210,10 +211,11 @@ export class SimulatedReplica {
 
 /** The type of a message, and the slots that it is about. */
 function labelOf(message: Message): string {
+	if (message.type === 'accept' && isNoOp(message.value)) return `accept ${message.slot} no-op`;
 	if (message.type !== 'promise') return 'slot' in message ? `${message.type} ${message.slot}` : message.type;
 	const slots = message.accepted.map(({slot}) => slot);
 	const lasts = slots.filter(slot => !slots.includes(slot + 1));
 	const firsts = slots.filter(slot => !slots.includes(slot - 1));
 	const ranges = firsts.map((first, at) => (first === lasts[at] ? first : `${first}–${lasts[at]}`));
-	return `promise ${ranges.join(', ') || 'nothing'}`;
+	return `promise ${ranges.join(', ') || '(no slot)'}`;
 }

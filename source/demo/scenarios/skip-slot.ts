@@ -24,7 +24,7 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 			await cluster.waitForMessages(200);
 			for (const id of cluster.alive) await cluster.waitForCatchUp(id);
 			await cluster.explain({
-				now: 'The leader gives each message a slot in the log. On purpose, it will now leave one slot empty, and use the next ones.',
+				now: 'The leader puts messages into the slots of the log. On purpose, it will now leave one slot empty, and use the next ones.',
 				look: 'Soon the empty slot shows up in the log as a hole: ○.',
 				proves: 'The same hole is left when a leader dies before its message has reached anybody.',
 			});
@@ -51,8 +51,8 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 			);
 			await cluster.explain(
 				{
-					now: 'The answer is a promise: "This is what I have accepted, and I accept nothing more from an older leader."',
-					look: `It needs two promises, its own included. If one has a message for slot ${slot}, it must propose that message.`,
+					now: 'Each will answer with a promise: "These slots I have accepted. I accept nothing more from an earlier leader."',
+					look: `It needs two promises, its own included. What they have for slot ${slot}, it must propose again: the latest.`,
 					proves:
 						'What is decided was accepted by two of three replicas. So of any two promises, one has it.',
 				},
@@ -60,10 +60,10 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 			);
 			seen = await expectNoOp(cluster, leader, slot);
 			await cluster.explain({
-				now: `No promise had a message for slot ${slot}. So none was decided there, and r${leader} can never get a majority for one.`,
-				look: 'A majority has accepted a no-op (∅), which does nothing. APPLIED has moved on, in order.',
+				now: `No promise had slot ${slot}. So nothing was decided there, and r${leader} can never get a majority for it.`,
+				look: 'The new leader was free to choose, and took a no-op (∅), which does nothing. APPLIED has moved on.',
 				proves:
-					'Now anything was safe there. A no-op is always at hand, and puts no new message before older ones.',
+					'It is final: a majority has accepted the no-op, so every later leader finds it in a promise.',
 			});
 			await cluster.waitForMessages(200);
 		}
