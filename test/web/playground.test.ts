@@ -12,6 +12,7 @@ import {slowMs, startBrowser, waitForScreen, write} from './browser.ts';
 const address = execFileSync(process.execPath, [join(root, 'cli/bin.js'), 'playground'], {
 	encoding: 'utf8',
 }).trim();
+const phone = {width: 844, height: 390};
 const testInBrowser = testWithTools(['chromium']);
 
 test('is one small file that loads nothing', () => {
@@ -24,8 +25,8 @@ test('is one small file that loads nothing', () => {
 describe('the playground in a browser', () => {
 	const open = startBrowser();
 	/** By itself the page is 80 times as slow while something happens. */
-	const openAtFullSpeed = async () => {
-		const page = await open(address);
+	const openAtFullSpeed = async (size?: typeof phone) => {
+		const page = await open(address, size);
 		await page.locator('#speed').selectOption('1×');
 		return page;
 	};
@@ -141,8 +142,7 @@ describe('the playground in a browser', () => {
 	testInBrowser(
 		'shows on a phone the dead leader and the hole, and step by step the promise without that slot',
 		async () => {
-			const page = await open(address, {width: 844, height: 390});
-			await page.locator('#speed').selectOption('1×');
+			const page = await openAtFullSpeed(phone);
 			await page.getByRole('button', {name: 'a skipped slot'}).click();
 			for (let caption = 0; caption < 2; caption++) await page.getByText('Go on ▸').click();
 			await waitForScreen(page, 'up 2/3');
@@ -162,7 +162,7 @@ describe('the playground in a browser', () => {
 	testInBrowser(
 		'works with the keyboard alone, and on a phone in landscape',
 		async () => {
-			const page = await open(address, {width: 844, height: 390});
+			const page = await openAtFullSpeed(phone);
 			await write(page, '/kill 0');
 			await page.keyboard.press('ArrowRight');
 			await page.keyboard.press('Enter');
