@@ -51,7 +51,7 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 			);
 			await cluster.explain(
 				{
-					now: 'Each will answer with a promise: "These slots I have accepted. I accept nothing more from an earlier leader."',
+					now: 'Each answers with a promise: "These slots I have accepted. I accept nothing more from an earlier leader."',
 					look: `It needs two promises, its own included. What they have for slot ${slot}, it must propose again: the latest.`,
 					proves:
 						'What is decided was accepted by two of three replicas. So of any two promises, one has it.',
