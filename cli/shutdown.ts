@@ -15,7 +15,7 @@ let heapGrowthPercent = 0;
 
 /**
  * V8 would let the heap grow to four times of what is in use before it collects the rest. Each collection stalls a busy replica,
- * so a small heap may grow by much. A large one is that of a replica with thousands of connections.
+ * so a heap below 100 MB may grow by 150 %. A larger one, as with thousands of connections, grows by less.
  */
 function limitHeapGrowth(): void {
 	const megabytes = getHeapStatistics().used_heap_size / 1e6;

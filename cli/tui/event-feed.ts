@@ -96,7 +96,7 @@ const viewlessKinds: ReadonlySet<string> = new Set(['fault', 'start', 'busy']);
 function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
 	const all: Array<FeedEvent & {replicas: ReplicaId[]}> = [];
 	const indexByKey = new Map<string, number>();
-	/** The line of the latest start of each replica. It has had no part in those before. */
+	/** The line of the latest start of each replica. Its events are not merged into earlier lines. */
 	const startIndexes = new Map<ReplicaId, number>();
 	for (const event of events) {
 		const {at, replica, view} = event;

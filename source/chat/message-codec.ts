@@ -14,7 +14,7 @@ export const encodeChatMessage = (message: ChatMessage): string => {
 	return `{"position":${position}${slotPart(slot)}${escapeText(client)}","sequence":${sequence}${nickPart(nick)}${targetPart(target)}${escapeText(text)}${timePart(at)}`;
 };
 
-// What follows each other in a slot has these parts in common. `join` makes one string of each; `+` would only link the pieces.
+// Consecutive messages share these parts. `join` returns a flat string; V8 would flatten the result of `+` again for each line.
 const slotPart = rememberLast((slot: Slot) => [',"slot":', slot, ',"client":"'].join(''));
 const nickPart = rememberLast((nick: string) => [',"nick":"', escapeText(nick), '"'].join(''));
 const targetPart = rememberLast((target?: Target) => [target && encodeTarget(target), ',"text":"'].join(''));

@@ -53,7 +53,7 @@ export class SessionRouter {
 		for (const secret of secrets) {
 			const client = clientIdOf(secret);
 			const index = connection.attachmentCount++;
-			// Of a secret that is sent again, only the last index counts.
+			// A secret that is sent again loses its earlier index.
 			connection.clientIds.delete(connection.clientIndexes.get(client) ?? index);
 			connection.clientIds.set(index, client);
 			connection.clientIndexes.set(client, index);

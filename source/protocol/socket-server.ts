@@ -52,7 +52,7 @@ const commonOptions = {
 
 const servedPaths = new WeakMap<HttpServer, readonly string[]>();
 
-/** Each engine ignores foreign paths, so a connection to a path that none has would stay open. */
+/** Closes connections to a path that no server on this port has. engine.io ignores them, so they would stay open. */
 function refuseOtherPaths(httpServer: HttpServer, path: string): void {
 	if (!servedPaths.has(httpServer))
 		httpServer.on('upgrade', ({url = ''}, socket) => {

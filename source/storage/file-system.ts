@@ -69,7 +69,7 @@ export type LogFileSystem = {
 	syncDirectory(path: string): Promise<void>;
 };
 
-/** To copy less into the page cache takes less time than a round trip to a thread. */
+/** A shorter write is copied into the page cache in less time than a round trip to a thread takes. */
 const longWriteBytes = 65_536;
 
 export const realFiles: FileOperations = {
