@@ -107,6 +107,8 @@ test('replicas that were away, or are new, get the same log without the text', a
 	const result = await session.submit(password);
 	const position = 'position' in result ? result.position : 0;
 	await untilLogHasVersion(cluster);
+	// A follower may learn of a decision after the client.
+	await until(() => cluster.chatLog(2).includes(stored), 'the text at r2');
 	await cluster.stop(2);
 	const operator = connect(cluster, {credentials: await cluster.operator()});
 	expect(await operator.changeMembers({type: 'redact', position}, 'root')).toBeUndefined();
