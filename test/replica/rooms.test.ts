@@ -86,6 +86,8 @@ test('a revoked member writes nothing more, also at a replica that does not hear
 	const word = newWord();
 	const invitation = {invitation: invitationHashOf(word), access: 'write', validForMs: 60_000} as const;
 	expect(await operator.changeMembers({type: 'invite', ...invitation}, 'eve')).toBeUndefined();
+	// If r2 did not know the invitation yet, she would go to another replica.
+	await cluster.untilCaughtUp();
 	const credentials = {...newCredentials(), invitation: word};
 	const client = cluster.connect({credentials, via: 2});
 	const administrator = new AdminClient({
