@@ -227,7 +227,7 @@ describe('full screen on a running cluster', () => {
 		await screen.waitUntil(() => screen.isMouseTracked);
 		screen.write(`${escapeByte}[<64;10;5M${escapeByte}[<64;10;5M`);
 		// Those of earlier screens of this user may be unread.
-		await screen.waitUntil(/-MORE\(6(, 6 new)?\)-/);
+		await screen.waitUntil(/-MORE\(6(, [1-6] new)?\)-/);
 		screen.write(
 			`${escapeByte}[<65;10;5M${escapeByte}[<65;10;5M${escapeByte}[<0;10;5M${escapeByte}[<0;10;5m`,
 		);
