@@ -264,9 +264,13 @@ export class Journal<Command> implements DurableLog<Command> {
 			// A full disk writes a part, or nothing, and reports success.
 			else if (written === 0) this.#fail(new Error('the disk takes no more'));
 			else if (from + written < length) this.#writeRest(record, from + written, length);
-			else
-				this.#files.fdatasync(fd, failed => (failed ? this.#fail(failed) : this.#onSynced(record, length)));
+			else this.#sync(fd, record, length);
 		});
+	}
+
+	#sync(fd: number, record: PendingRecord, length: number): void {
+		const done = (failed: Error | null) => (failed ? this.#fail(failed) : this.#onSynced(record, length));
+		this.#files.fdatasync(fd, done, length);
 	}
 
 	#onSynced(record: PendingRecord, length: number): void {

@@ -4,7 +4,7 @@ import {syncBuiltinESMExports} from 'node:module';
 import {syncDelayPath, syncDelaySignal} from './slow-disk.ts';
 
 const path = syncDelayPath(process.pid);
-const {fdatasync, fsync, readFileSync, unlinkSync} = fs;
+const {existsSync, fdatasync, fdatasyncSync, fsync, readFileSync, unlinkSync} = fs;
 let delayMs = 0;
 /** Begin the syncs that are delayed. */
 const pending = new Set<() => void>();
@@ -26,6 +26,14 @@ const delayed = (sync: typeof fsync) => (fd: number, done: (error: Error | null)
 	pending.add(begin);
 };
 
-Object.assign(fs, {fdatasync: delayed(fdatasync), fsync: delayed(fsync)});
+/** The signal cannot be handled meanwhile, so the file with the next delay ends this one. */
+function blocking(fd: number): void {
+	const end = performance.now() + delayMs;
+	while (performance.now() < end && !existsSync(path))
+		Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+	fdatasyncSync(fd);
+}
+
+Object.assign(fs, {fdatasync: delayed(fdatasync), fdatasyncSync: blocking, fsync: delayed(fsync)});
 // Makes named imports of node:fs see the new functions.
 syncBuiltinESMExports();

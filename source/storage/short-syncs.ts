@@ -1,0 +1,46 @@
+import {fdatasyncSync} from 'node:fs';
+import {type FileOperations, realFiles} from './file-system.ts';
+
+/** A few short messages. With more, the replica has other work to do while it waits. */
+const shortBytes = 1024;
+/** The average time of a sync up to which a disk is fast. With a slower one, a thread adds nothing that matters. */
+const fastMs = 1;
+/** What the latest sync counts in the average. After a stall of a second, some seventy fast ones must follow. */
+const latestWeight = 1 / 16;
+
+/**
+ * Syncs short records without a thread, as long as the disk is fast. That saves two wake-ups at each replica, which are a tenth of
+ * the time that a single client waits.
+ *
+ * If such a disk stalls, the process hangs for that one sync; peers and clients treat it like any replica that hangs. So this is for
+ * a process that is nothing but a replica.
+ */
+export function createShortSyncs({
+	inThread = realFiles.fdatasync,
+	blocking = fdatasyncSync,
+	now = () => performance.now(),
+} = {}): FileOperations['fdatasync'] {
+	// A disk that is not known yet may be slow.
+	let averageMs = 2 * fastMs;
+	return (fd, done, bytes = Number.POSITIVE_INFINITY) => {
+		const startMs = now();
+		const measure = () => {
+			averageMs += latestWeight * (now() - startMs - averageMs);
+		};
+		if (bytes > shortBytes || averageMs > fastMs)
+			return inThread(fd, error => {
+				measure();
+				done(error);
+			});
+
+		let failure: Error | null = null;
+		try {
+			blocking(fd);
+		} catch (error) {
+			failure = error as Error;
+		}
+
+		measure();
+		process.nextTick(done, failure);
+	};
+}
