@@ -29,8 +29,8 @@ export type FileOperations = {
 		position: number,
 		done: (error: Error | null, written: number) => void,
 	): void;
-	/** `bytes`: how many were written since the last one, if that is known. */
-	fdatasync(fd: number, done: (error: Error | null) => void, bytes?: number): void;
+	/** `awaitedBytes`: how many were written since the last one, if a vote or a promise waits for them. */
+	fdatasync(fd: number, done: (error: Error | null) => void, awaitedBytes?: number): void;
 	/** Creates or empties a file of mode 0600. */
 	create(path: string): Promise<number>;
 	close(fd: number): Promise<void>;

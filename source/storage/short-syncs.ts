@@ -9,8 +9,8 @@ const fastMs = 1;
 const latestWeight = 1 / 16;
 
 /**
- * Syncs short records without a thread, as long as the disk is fast. That saves two wake-ups at each replica, which are a tenth of
- * the time that a single client waits.
+ * Syncs short records that somebody waits for without a thread, as long as the disk is fast. That saves two wake-ups at each
+ * replica, which are up to a tenth of the time that a single client waits.
  *
  * If such a disk stalls, the process hangs for that one sync; peers and clients treat it like any replica that hangs. So this is for
  * a process that is nothing but a replica.
@@ -22,25 +22,25 @@ export function createShortSyncs({
 } = {}): FileOperations['fdatasync'] {
 	// A disk that is not known yet may be slow.
 	let averageMs = 2 * fastMs;
-	return (fd, done, bytes = Number.POSITIVE_INFINITY) => {
-		const startMs = now();
-		const measure = () => {
-			averageMs += latestWeight * (now() - startMs - averageMs);
-		};
-		if (bytes > shortBytes || averageMs > fastMs)
-			return inThread(fd, error => {
-				measure();
-				done(error);
-			});
-
-		let failure: Error | null = null;
+	const inThisThread: FileOperations['fdatasync'] = (fd, done) => {
 		try {
 			blocking(fd);
 		} catch (error) {
-			failure = error as Error;
+			return done(error as Error);
 		}
 
-		measure();
-		process.nextTick(done, failure);
+		done(null);
+	};
+	const measured = (sync: FileOperations['fdatasync'], fd: number, done: (error: Error | null) => void) => {
+		const startMs = now();
+		sync(fd, error => {
+			averageMs += latestWeight * (now() - startMs - averageMs);
+			done(error);
+		});
+	};
+	return (fd, done, awaitedBytes = Number.POSITIVE_INFINITY) => {
+		if (awaitedBytes > shortBytes || averageMs > fastMs) measured(inThread, fd, done);
+		// After the packets that wait for an earlier write to their socket, so that all replicas sync at the same time.
+		else process.nextTick(measured, inThisThread, fd, done);
 	};
 }

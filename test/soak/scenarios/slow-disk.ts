@@ -9,7 +9,7 @@ import {slowDiskEnvironment, slowDownDisk} from '../harness/slow-disk.ts';
 const stalledSyncMs = 30_000;
 /** Not slow enough to replace a leader. */
 const slowSyncMs = 100;
-/** A leader with a stalled disk must be replaced within this, although it still sends heartbeats. */
+/** A leader with a stalled disk must be replaced within this, also if it still sends heartbeats. */
 const maxOutageMs = 5000;
 
 /** First a slow disk of a follower, then of the leader, then a stalled disk of the leader. */
