@@ -14,7 +14,8 @@ jest.setTimeout(180_000);
 const directory = new TestDirectory();
 beforeAll(async () => {
 	await directory.writeConfig(1);
-	directory.start(['cluster']);
+	// Otherwise the client might start the replicas, and stop them at its end.
+	await directory.start(['cluster']).waitForLog(/Ctrl\+C stops them$/m);
 	expect(await directory.run(['--nick', 'ann'], 'one\n')).toMatchObject({code: 0});
 });
 

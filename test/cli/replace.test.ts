@@ -12,6 +12,8 @@ let cluster: TestProcess;
 beforeAll(async () => {
 	await directory.writeConfig(1);
 	cluster = directory.start(['cluster']);
+	// Otherwise the client might start the replicas, and stop them at its end.
+	await cluster.waitForLog(/Ctrl\+C stops them$/m);
 	await say('one');
 });
 

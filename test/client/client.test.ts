@@ -601,6 +601,7 @@ describe('Client', () => {
 	test('times out as unreachable, or as no quorum if a replica has answered', async () => {
 		const {cluster, r0, client, session, timeouts} = await startClient(3, {timeoutMs: 300}, [{}, down, down]);
 		r0.behavior.submit = () => {};
+		await until('it has reached r0', () => client.wasReached);
 		session.submitUntracked('hello', () => {});
 		await until('it times out', () => timeouts.length > 0);
 		expect(timeouts).toEqual(['no quorum']);
@@ -654,6 +655,7 @@ describe('Client', () => {
 
 	test('does not time out without pending messages', async () => {
 		const {session, timeouts} = await startClient(1, {timeoutMs: 100});
+		await session.open();
 		await session.submit('one');
 		await new Promise(resolve => setTimeout(resolve, 300));
 		await session.submit('two');

@@ -42,6 +42,7 @@ async function openSession(
 describe('a cluster with nearly full disks', () => {
 	test('refuses new messages and reports why if two of three disks are full, and applies them once there is space', async () => {
 		const {cluster, freeBytes} = await startWithDisks();
+		await cluster.untilLogHasVersion();
 		const bob = connect(cluster, 1);
 		expect(await bob.session('bob').submit('before')).toMatchObject({status: 'ok'});
 		const {connection, session} = await openSession(cluster, 1);

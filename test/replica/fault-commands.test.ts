@@ -11,7 +11,9 @@ let administrator: AdminClient;
 beforeAll(async () => {
 	// Nobody else closes the hole.
 	cluster = await InProcessCluster.create(1, {holePatienceMs: 0, skipHoldMs: 0});
-	await Promise.all([0, 1, 2].map(id => cluster.start(id, {hasFaultInjection: true})));
+	// In this order, so that r0 leads.
+	for (const id of [0, 1, 2]) await cluster.start(id, {hasFaultInjection: true});
+	await cluster.untilLogHasVersion();
 	client = cluster.connect();
 	const secret = await readSecret(cluster.dataDirectory(0));
 	administrator = closeAfterTest(

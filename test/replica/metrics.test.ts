@@ -30,6 +30,8 @@ describe('a replica', () => {
 
 	test('tells a program on its machine how it is, before and after the quorum is lost', async () => {
 		await untilHealthIs([200, 'ok\n']);
+		// Then r0 has heard all voters.
+		await cluster.untilLogHasVersion();
 		await cluster.runLoad(10, {clients: 1});
 		const [status, before] = await ask('/metrics');
 		expect(status).toBe(200);

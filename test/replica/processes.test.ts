@@ -40,7 +40,7 @@ describe('replica processes that are killed', () => {
 		const stop = new AbortController();
 		const load = cluster.tryLoad(1_000_000, {signal: stop.signal, clients: 60, sessionsPerConnection: 20});
 		let interrupted = 0;
-		for (let round = 0; round < 6; round++) {
+		for (let round = 0; round < 6 || (interrupted === 0 && round < 18); round++) {
 			const id = round % 3;
 			const child = running[id]!;
 			// Kill it while it writes a snapshot or a journal segment, or a moment later.

@@ -25,10 +25,6 @@ const areEqual = (cluster: InProcessCluster) => {
 	return others.every(other => other.equals(first!));
 };
 
-/** Until then, replicas of the release before may come back. */
-const untilLogHasVersion = (cluster: InProcessCluster) =>
-	until(() => cluster.chatLog(0).includes('"logVersion"'), 'the version of the log');
-
 async function untilRemoved(cluster: InProcessCluster): Promise<void> {
 	await cluster.untilCaughtUp();
 	await until(
@@ -54,7 +50,7 @@ test('a removed text is in no file and on no screen any more, while others write
 	await until(() => textsOf(ann).every(text => text === password), 'the messages');
 	expect(filesWithPassword(cluster).length).toBeGreaterThan(3);
 
-	await untilLogHasVersion(cluster);
+	await cluster.untilLogHasVersion();
 	const operator = connect(cluster, {credentials: await cluster.operator(), via: 1});
 	const verified = verify(cluster.dataDirectory(0));
 	for (const position of positions)
@@ -106,7 +102,7 @@ test('replicas that were away, or are new, get the same log without the text', a
 	await cluster.runLoad(80);
 	const result = await session.submit(password);
 	const position = 'position' in result ? result.position : 0;
-	await untilLogHasVersion(cluster);
+	await cluster.untilLogHasVersion();
 	// A follower may learn of a decision after the client.
 	await until(() => cluster.chatLog(2).includes(stored), 'the text at r2');
 	await cluster.stop(2);

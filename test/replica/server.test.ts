@@ -229,6 +229,8 @@ describe('the check of the chat log', () => {
 	test('comes before readers get a part', async () => {
 		const cluster = await startCluster(0, {...frequentSnapshots, scrubMs: 0});
 		await cluster.runLoad(250);
+		// What the journal still has is written again.
+		await cluster.untilSnapshot(0);
 		await cluster.stop(0);
 		const content = cluster.chatLog(0);
 		content[content.indexOf('"text":"') + 20]! ^= 1;
@@ -334,8 +336,9 @@ describe('Server with a disk that fails', () => {
 		// With a directory of that name, the file cannot be created.
 		mkdirSync(cluster.filePath(0, 'snapshot.new'));
 		await cluster.tryLoad(500, {timeoutMs: 1000});
-		expect(cluster.fatalErrors.get(0)?.message).toMatch(/replica-0: EISDIR: .*, then start again$/);
-		expect(cluster.fatalErrors.get(0)).toBeInstanceOf(UserError);
+		const error = await cluster.untilFatal(0);
+		expect(error.message).toMatch(/replica-0: EISDIR: .*, then start again$/);
+		expect(error).toBeInstanceOf(UserError);
 		await cluster.stop(0);
 		rmSync(cluster.filePath(0, 'snapshot.new'), {recursive: true});
 		cluster.fatalErrors.clear();

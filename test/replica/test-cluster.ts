@@ -220,6 +220,15 @@ export class InProcessCluster {
 		await until(() => existsSync(this.filePath(id, 'snapshot')), `r${id} to write a snapshot`);
 	}
 
+	/**
+	 * The leader of a new cluster raises it in a slot of its own, about a second after it has heard all voters. Until then, replicas
+	 * of the release before may come back.
+	 */
+	async untilLogHasVersion(): Promise<void> {
+		const hasVersion = (id: ReplicaId) => this.chatLog(id).includes('"logVersion"');
+		await until(() => [...this.servers.keys()].every(hasVersion), 'the version of the log');
+	}
+
 	/** Waits until all running replicas have applied the same slot and written it to their logs. */
 	async untilCaughtUp(withinMs?: number): Promise<void> {
 		const servers = [...this.servers.values()];
