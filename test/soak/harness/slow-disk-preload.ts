@@ -17,6 +17,8 @@ process.on(syncDelaySignal, () => {
 });
 
 const delayed = (sync: typeof fsync) => (fd: number, done: (error: Error | null) => void) => {
+	// With a timer, the replica would never take its disk for a fast one.
+	if (delayMs === 0) return sync(fd, done);
 	const begin = () => {
 		clearTimeout(timer);
 		pending.delete(begin);
