@@ -216,7 +216,8 @@ describe('full screen on a running cluster', () => {
 		const session = client.session('writer');
 		await Promise.all(Array.from({length: 40}, (_, index) => session.submit(`line ${index}`)));
 		client.close();
-		await screen.waitUntil(text => (text.match(/ line \d/g) ?? []).length > 15);
+		// The replica of the screen may get the last line after the writer has its acknowledgement.
+		await screen.waitUntil(text => text.includes(' line 39') && text.match(/ line \d/g)!.length > 15);
 		expect(screen.isMouseTracked).toBe(false);
 		// Wheel and focus reports have no effect yet.
 		screen.write(`${escapeByte}[<64;10;5M${escapeByte}[O${escapeByte}[I`);
@@ -227,7 +228,7 @@ describe('full screen on a running cluster', () => {
 		await screen.waitUntil(() => screen.isMouseTracked);
 		screen.write(`${escapeByte}[<64;10;5M${escapeByte}[<64;10;5M`);
 		// Those of earlier screens of this user may be unread.
-		await screen.waitUntil(/-MORE\(6(, [1-6] new)?\)-/);
+		await screen.waitUntil(/-MORE\(6(, 6 new)?\)-/);
 		screen.write(
 			`${escapeByte}[<65;10;5M${escapeByte}[<65;10;5M${escapeByte}[<0;10;5M${escapeByte}[<0;10;5m`,
 		);
