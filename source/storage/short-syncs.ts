@@ -5,12 +5,12 @@ import {type FileOperations, realFiles} from './file-system.ts';
 const shortBytes = 1024;
 /** The average time of a sync up to which a disk is fast. With a slower one, a thread adds nothing that matters. */
 const fastMs = 1;
-/** What the latest sync counts in the average. After a stall of a second, some seventy fast ones must follow. */
+/** Weight of the latest sync in the moving average. After a stall of a second, some seventy fast ones must follow. */
 const latestWeight = 1 / 16;
 
 /**
- * Syncs short records that somebody waits for without a thread, as long as the disk is fast. That saves two wake-ups at each
- * replica, which are up to a tenth of the time that a single client waits.
+ * Syncs short records on the event loop instead of in the thread pool, if a vote waits for them and the disk is fast. That saves two
+ * wake-ups at each replica, which are up to a tenth of the time that a single client waits.
  *
  * If such a disk stalls, the process hangs for that one sync; peers and clients treat it like any replica that hangs. So this is for
  * a process that is nothing but a replica.
