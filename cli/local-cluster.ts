@@ -51,7 +51,7 @@ export async function startReplicas({
 			return down.filter((_, index) => starts[index]!.status === 'fulfilled');
 		}
 
-		await supervisor.stop(0);
+		await Promise.all(down.map(id => supervisor.kill(id, 'SIGTERM')));
 		const [first] = failures;
 		if (!(first instanceof UserError)) throw first;
 		// Replicas often fail for the same reason, which is then named once.

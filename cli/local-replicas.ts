@@ -135,9 +135,15 @@ export class LocalReplicas {
 		const running = (await runningReplicas(this.#flags.data)).map(({id}) => id);
 		const owner = await this.#findOwner();
 		const restart = async (id: ReplicaId) => {
-			if (owner && !isAlive(owner))
-				throw new UserError(`r${id} was not restarted: the command that had started the replicas has ended`);
-			onStarted(id, await this.restart(id, owner));
+			const refuseWithoutOwner = () => {
+				if (owner && !isAlive(owner))
+					throw new UserError(
+						`r${id} was not restarted: the command that had started the replicas has ended`,
+					);
+			};
+			refuseWithoutOwner();
+			// If that happens meanwhile, the replica stops by itself.
+			onStarted(id, await this.restart(id, owner).finally(refuseWithoutOwner));
 		};
 		await Promise.all(ids.filter(id => !running.includes(id)).map(restart));
 		for (const id of ids) if (running.includes(id)) await restart(id);
@@ -155,7 +161,7 @@ export class LocalReplicas {
 	/** To be called before the process ends: stops the replicas that were started here, or leaves them running. */
 	async end(): Promise<void> {
 		if (!this.#isLeftRunning) return this.#supervisor.stop(quiesceTimeoutMs);
-		await this.#supervisor.leaveTo(null);
+		await this.#supervisor.leaveRunning();
 		if (this.#hasStarted)
 			log(`the replicas run on; to stop them: ${programName} stop${clusterFlags(this.#flags)}`);
 	}
@@ -188,13 +194,9 @@ export class LocalReplicas {
 
 	/** The replicas of a directory belong to whoever has started the first of them. */
 	async #keepWithOthers<Result>(start: () => Promise<Result>, known?: number | null): Promise<Result> {
-		const supervisor = this.#supervisor;
 		const owner = known === undefined ? await this.#findOwner() : known;
-		const successor = this.#isLeftRunning ? (owner ?? null) : owner;
-		supervisor.successor = successor;
+		this.#supervisor.otherOwner = this.#isLeftRunning ? (owner ?? null) : owner;
 		const result = await start();
-		// From now on, not even a crash of this process stops those that are to run on.
-		if (successor !== undefined) await supervisor.leaveTo(successor);
 		this.#onChange();
 		return result;
 	}

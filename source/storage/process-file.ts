@@ -2,7 +2,7 @@ import {existsSync, readFileSync} from 'node:fs';
 import {readdir, readFile, readlink, writeFile} from 'node:fs/promises';
 import {basename, join} from 'node:path';
 import * as v from 'valibot';
-import {codeOf, unlessMissing} from '../common/system-errors.ts';
+import {codeOf, toUserError, unlessMissing} from '../common/system-errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {isLocked, whileLocked} from './directory-lock.ts';
 import {bootId} from './lease.ts';
@@ -27,36 +27,34 @@ const fileSchema = v.object({
 	acceptsFaults: v.boolean(),
 });
 
-/** Set for a replica that its parent will leave to another process, or to none: others must not take the parent for its owner. */
+/** In the environment of a replica: the id of the process with whose end it stops, or nothing if there is none. */
 export const ownerVariable = 'PAXOS_CHAT_OWNER';
-const firstOwner = (): number | null => {
-	const given = process.env[ownerVariable];
-	if (given !== undefined) return Number(given) || null;
-	return process.connected ? process.ppid : null;
-};
 
-/**
- * To be called with the lock of the directory, and when the owner changes. Only commands on this machine read the file, so
- * that a failure does not matter.
- */
-export async function writeProcessFile(directory: string, owner = firstOwner()): Promise<void> {
+/** The owner with which this process has started. The supervisor of release 0.1 does not name itself. */
+export const firstOwner: number | null =
+	Number(process.env[ownerVariable] ?? (process.connected && process.ppid)) || null;
+
+/** To be called with the lock of the directory. Only commands on this machine read the file, so that a failure does not matter. */
+export async function writeProcessFile(directory: string): Promise<void> {
 	const file: ReplicaProcessFile = {
 		pid: process.pid,
 		place: await ownPlace(),
 		isOurs: process.send !== undefined && process.env.NOTIFY_SOCKET === undefined,
-		owner,
+		owner: firstOwner,
 		acceptsFaults: process.argv.includes('--faults'),
 	};
-	await write(directory, file);
+	await write(directory, file).catch(() => {});
 }
 
 const write = (directory: string, file: ReplicaProcessFile): Promise<void> =>
-	writeFile(join(directory, fileName), JSON.stringify(file), {mode: 0o600}).catch(() => {});
+	writeFile(join(directory, fileName), JSON.stringify(file), {mode: 0o600});
 
-/** For a replica that another process has started. */
-export async function changeOwner(data: string, id: ReplicaId, owner: number | null): Promise<void> {
-	const file = await readProcessFile(data, id);
-	if (file) await write(replicaPath(data, id), {...file, owner});
+/** The replica runs on when its owner ends. Rejects with a UserError if its file cannot be written. */
+export async function removeOwner(data: string, {id, ...file}: RunningReplica): Promise<void> {
+	const directory = replicaPath(data, id);
+	await write(directory, {...file, owner: null}).catch((error: unknown) => {
+		throw toUserError(directory, error);
+	});
 }
 
 /** Undefined if the replica has never run here. */

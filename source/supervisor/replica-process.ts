@@ -4,7 +4,7 @@ import {resolve} from 'node:path';
 import {createInterface} from 'node:readline';
 import {fileURLToPath} from 'node:url';
 import type {ReplicaId} from '../consensus/index.ts';
-import type {NewOwner} from './owner.ts';
+import {ownerVariable} from '../storage/process-file.ts';
 
 /** Messages of a replica to the process that has started it, over the IPC channel, at most one of each. */
 export type ReplicaMessage =
@@ -24,6 +24,8 @@ export type ReplicaProcessOptions = {
 	readonly extraArguments?: readonly string[] | undefined;
 	readonly environment?: Readonly<Record<string, string>> | undefined;
 	readonly output: ReplicaOutput;
+	/** The process with whose end it stops; null: none. Default: this one. */
+	readonly owner?: number | null | undefined;
 	/** Runs as `SCRIPT replica ID …`. Default: the command line of this program. */
 	readonly script?: string | undefined;
 };
@@ -35,9 +37,8 @@ export const graceMs = 2000;
 const heapFlag = '--max-semi-space-size=8';
 
 /**
- * One replica as a child process. It exits when the IPC channel closes, however this process has ended, unless `leaveTo`
- * was called. It has its own process group, so that Ctrl+C in the terminal reaches only this process, which then stops all
- * replicas in order.
+ * One replica as a child process. It exits when its owner has ended, in whatever way. It has its own process group, so that
+ * Ctrl+C in the terminal reaches only this process, which then stops all replicas in order.
  */
 export class ReplicaProcess {
 	/** Resolves with true when the replica listens, or false if it exits before. */
@@ -47,7 +48,6 @@ export class ReplicaProcess {
 	/** Why it has exited, if it has said so. */
 	failure: string | undefined;
 	readonly #process: ChildProcess;
-	#left: Promise<void> | undefined;
 
 	constructor({
 		id,
@@ -56,6 +56,7 @@ export class ReplicaProcess {
 		extraArguments = [],
 		environment,
 		output,
+		owner = process.pid,
 		script = cliScript,
 	}: ReplicaProcessOptions) {
 		const paths = ['--config', resolve(configPath), '--data', resolve(dataDirectory)];
@@ -65,7 +66,7 @@ export class ReplicaProcess {
 		const options: SpawnOptions = {
 			stdio: ['ignore', target, target, 'ipc'],
 			detached: true,
-			env: {...process.env, NODE_ENV: 'production', ...environment},
+			env: {...process.env, NODE_ENV: 'production', ...environment, [ownerVariable]: String(owner ?? '')},
 		};
 		const child = spawn(process.execPath, args, options);
 		if (file !== undefined) closeSync(file);
@@ -87,30 +88,6 @@ export class ReplicaProcess {
 
 	get pid(): number | null {
 		return this.#process.pid ?? null;
-	}
-
-	/** Whether it runs on when this process ends. */
-	get isLeft(): boolean {
-		return this.#left !== undefined;
-	}
-
-	/**
-	 * Resolves when the replica does not depend on this process any more, but on `owner` if there is one. May be called more
-	 * than once, and at any time.
-	 */
-	leaveTo(owner: number | null): Promise<void> {
-		this.#left ??= this.#leaveTo(owner);
-		return this.#left;
-	}
-
-	async #leaveTo(owner: number | null): Promise<void> {
-		// Otherwise it could not say that it has started.
-		await this.ready;
-		if (!this.#process.connected) return;
-		const left = new Promise<void>(done => this.#process.once('disconnect', done));
-		const message: NewOwner = {owner};
-		this.#process.send(message, () => {});
-		await left;
 	}
 
 	/** Sends the signal at once, and SIGKILL after `graceMs`. Resolves when the process has exited. */

@@ -1,6 +1,6 @@
 import {UserError} from '../common/errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
-import {changeOwner, ownerVariable, readProcessFile, runningReplicas} from '../storage/process-file.ts';
+import {readProcessFile, removeOwner, runningReplicas} from '../storage/process-file.ts';
 import {restartByEarlierSupervisor} from './earlier-supervisor.ts';
 import {type ReplicaOutput, ReplicaProcess} from './replica-process.ts';
 import {killReplica, stopReplicas} from './stop-replicas.ts';
@@ -19,14 +19,16 @@ export type SupervisorOptions = {
 
 /**
  * Starts replicas of this machine as processes, and restarts any that runs from the same directory. They stop when this
- * process ends, unless `leaveTo` was called. None is restarted unasked.
+ * process ends, unless they belong to another or `leaveRunning` was called. None is restarted unasked.
  */
 export class Supervisor {
 	readonly #options: SupervisorOptions;
 	readonly #replicas = new Map<ReplicaId, ReplicaProcess>();
 	readonly #restarts = new Map<ReplicaId, Promise<number>>();
-	/** To whom `leaveTo` will leave the replicas that are started from now on, if that is known. */
-	successor: number | null | undefined;
+	/** Those that were started here to stop with this process. */
+	readonly #owned = new Set<ReplicaProcess>();
+	/** The process with whose end the replicas stop that are started from now on. Null: none; undefined: this one. */
+	otherOwner: number | null | undefined;
 	#isOwner = false;
 	#stopping: Promise<void> | undefined;
 
@@ -62,15 +64,20 @@ export class Supervisor {
 		if (this.#stopping) throw new UserError(`r${id}: the replicas are being stopped`);
 		if (this.#replicas.has(id)) throw new UserError(`r${id}: is already running`);
 		const {output, onExit, ...options} = this.#options;
-		const environment = this.successor === undefined ? {} : {[ownerVariable]: String(this.successor ?? '')};
+		const owner = this.otherOwner;
 		const replica = new ReplicaProcess({
-			...{...options, id, extraArguments, environment},
+			...{...options, id, extraArguments, owner},
 			output: typeof output === 'function' ? line => output(id, line) : output,
 		});
 		this.#replicas.set(id, replica);
-		this.#isOwner = true;
+		if (owner === undefined) {
+			this.#owned.add(replica);
+			this.#isOwner = true;
+		}
+
 		void replica.exited.then(how => {
 			this.#replicas.delete(id);
+			this.#owned.delete(replica);
 			onExit?.(id, how);
 		});
 		if (await replica.ready) return replica.pid!;
@@ -78,9 +85,9 @@ export class Supervisor {
 		throw new UserError(`r${id} did not start: ${replica.failure ?? how}`, how === 'exit code 2' ? 2 : 1);
 	}
 
-	/** Sends SIGKILL. Resolves when the process has exited, or at once if it is not running. */
-	async kill(id: ReplicaId): Promise<void> {
-		await this.#replicas.get(id)?.kill('SIGKILL');
+	/** Ends a replica that was started here. Resolves when the process has exited, or at once if it is not running. */
+	async kill(id: ReplicaId, signal: 'SIGTERM' | 'SIGKILL' = 'SIGKILL'): Promise<void> {
+		await this.#replicas.get(id)?.kill(signal);
 	}
 
 	/** Starts a replica as it was started before, by whomever; kills it first if it runs. Resolves with its new process id. */
@@ -105,16 +112,18 @@ export class Supervisor {
 		return this.launch(id, before && (before.acceptsFaults ? ['--faults'] : []));
 	}
 
-	/** The replicas that belong to this process belong to `owner` from now on; null: they run on when this process ends. */
-	async leaveTo(owner: number | null): Promise<void> {
+	/** The replicas that belong to this process run on when it ends, also those that others have restarted. */
+	async leaveRunning(): Promise<void> {
+		const {dataDirectory} = this.#options;
+		// Those that start have yet to write the file that names their owner.
+		await Promise.all(Array.from(this.#owned, ({ready}) => ready));
+		for (const replica of await runningReplicas(dataDirectory))
+			if (replica.owner === process.pid) await removeOwner(dataDirectory, replica);
+		this.#owned.clear();
 		this.#isOwner = false;
-		await Promise.all(Array.from(this.#replicas.values(), replica => replica.leaveTo(owner)));
-		// Others have restarted these.
-		for (const {id, owner: before} of await runningReplicas(this.#options.dataDirectory))
-			if (before === process.pid) await changeOwner(this.#options.dataDirectory, id, owner);
 	}
 
-	/** Stops the replicas that were started here, with those that have joined them. See `stopReplicas`. */
+	/** Stops the replicas that belong to this process, whoever has started them. See `stopReplicas`. */
 	stop(quietMs = 2000): Promise<void> {
 		this.#stopping ??= this.#stop(quietMs);
 		return this.#stopping;
@@ -123,7 +132,7 @@ export class Supervisor {
 	async #stop(quietMs: number): Promise<void> {
 		const {dataDirectory} = this.#options;
 		// Some may not have opened their storage yet.
-		const replicas = [...this.#replicas.values()].filter(({isLeft}) => !isLeft);
+		const replicas = [...this.#owned];
 		if (this.#isOwner) {
 			await stopReplicas(dataDirectory, quietMs, ({owner}) => owner === process.pid);
 		}

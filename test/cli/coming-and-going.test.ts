@@ -1,7 +1,7 @@
-import {copyFileSync, mkdirSync, readdirSync, writeFileSync} from 'node:fs';
+import {copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, expect, jest, test} from '@jest/globals';
-import {runningReplicas} from '../../source/storage/process-file.ts';
+import {isAlive, runningReplicas} from '../../source/storage/process-file.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {failure, success} from './results.ts';
 import {runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';
@@ -16,7 +16,7 @@ beforeEach(async () => {
 
 async function openScreen(args: readonly string[]): Promise<TestTerminal> {
 	const screen = new TestTerminal(args, {cwd: directory.path, columns: 80, rows: 24});
-	await screen.waitUntil(/up \d\/3/, 30_000);
+	await screen.waitUntil(/up 3\/3/, 30_000);
 	return screen;
 }
 
@@ -27,6 +27,21 @@ async function startCluster(): Promise<TestProcess> {
 }
 
 const untilStopped = () => waitUntil(async () => !(await directory.hasReplicas()), 'all replicas to exit');
+const untilRunning = (count: number) =>
+	waitUntil(
+		async () => (await runningReplicas(join(directory.path, 'data'))).length === count,
+		`${count} replicas to run`,
+	);
+
+/** Resolves with the process ids of its replicas when a process has started so many: as a rule, long before they listen. */
+async function untilStarting(pid: number, count: number): Promise<readonly number[]> {
+	const replicas = () =>
+		(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? [])
+			.map(Number)
+			.filter(child => /replica[\0 ]\d/.test(readFileSync(`/proc/${child}/cmdline`, 'utf8')));
+	await waitUntil(() => replicas().length === count, `process ${pid} to start ${count} replicas`);
+	return replicas();
+}
 
 test.each<[how: string, end: (screen: TestTerminal) => void]>([
 	['is killed', screen => screen.kill('SIGKILL')],
@@ -120,6 +135,25 @@ test('none is started again when the screen that has started the replicas ends m
 	await untilStopped();
 });
 
+test('the replicas stop when their screen is killed before they listen', async () => {
+	const screen = new TestTerminal(['--nick', 'alice'], {cwd: directory.path});
+	const pids = await untilStarting(screen.pid, 3);
+	screen.kill('SIGKILL');
+	await waitUntil(() => !pids.some(isAlive), 'all replicas to exit');
+});
+
+test('a replica runs on if the command that restarts it is killed meanwhile, and stops with the others', async () => {
+	const alice = await openScreen(['--nick', 'alice']);
+	const restart = directory.start(['restart', '1']);
+	await untilStarting(restart.process.pid!, 1);
+	await restart.stop('SIGKILL');
+	await untilRunning(3);
+	expect(await directory.run(['kill', '0'])).toMatchObject({code: 0});
+	expect(await directory.run(['--nick', 'bob'], 'hello\n')).toMatchObject({code: 0});
+	alice.kill('SIGKILL');
+	await untilStopped();
+});
+
 test('replicas that a command has restarted stop with the cluster command', async () => {
 	const cluster = await startCluster();
 	expect(await directory.run(['restart', 'all'])).toMatchObject({code: 0});
@@ -147,11 +181,15 @@ test('stop also ends a cluster command whose replicas were all killed', async ()
 	expect((await cluster.exited).code).toBe(0);
 });
 
-test('--leave-running outlives a killed screen, and restart needs none of them', async () => {
-	const screen = await openScreen(['--nick', 'alice', '--leave-running']);
+test('--leave-running outlives a screen that is killed at once, and restart needs none of them', async () => {
+	const screen = new TestTerminal(['--nick', 'alice', '--leave-running'], {cwd: directory.path});
+	const pids = await untilStarting(screen.pid, 3);
 	screen.kill('SIGKILL');
 	await screen.exited;
+	await untilRunning(3);
 	expect(await directory.run(['--nick', 'bob'], 'hello\n')).toEqual(success('#1 bob: hello\n'));
+	// Otherwise bob has started his own.
+	expect(pids.filter(isAlive)).toEqual(pids);
 	await directory.run(['stop']);
 	for (const ids of [['2'], ['0', '1']]) {
 		const {code, stdout} = await directory.run(['restart', ...ids]);
@@ -167,10 +205,7 @@ test('--leave-running outlives a killed screen, and restart needs none of them',
 
 test('two screens that open together share their replicas, and are not told that they are offline', async () => {
 	const both = await Promise.all(['ann', 'ben'].map(nick => openScreen(['--nick', nick])));
-	for (const screen of both) {
-		await screen.waitUntil(/up 3\/3/);
-		expect(screen.text).not.toContain('offline');
-	}
+	for (const screen of both) expect(screen.text).not.toContain('offline');
 });
 
 test('nobody chats in another cluster by mistake, if it runs at the same addresses', async () => {

@@ -87,10 +87,10 @@ test('restarts replicas of others as they were started, and leaves them to their
 	const owner = createSupervisor();
 	await Promise.all([owner.launch(0), owner.launch(1, ['--faults'])]);
 	const helper = createSupervisor({extraArguments: ['--faults']});
+	helper.otherOwner = process.pid;
 	lines = [];
 	for (const id of ids) await helper.restart(id);
 	expect(lines).toEqual(['r0 starts with ', 'r1 starts with --faults', 'r2 starts with ']);
-	await helper.leaveTo(process.pid);
 	await helper.stop();
 	expect(await runningIds()).toEqual(ids);
 	// Somebody else has restarted all of them, but they still belong to whoever has started the first.
@@ -103,17 +103,17 @@ test('names the owner of a replica from its start, also if that is another proce
 	await createSupervisor().launch(0);
 	expect(await ownerOf(data)).toBe(process.pid);
 	const helper = createSupervisor();
-	for (const successor of [process.ppid, null]) {
-		helper.successor = successor;
+	for (const owner of [process.ppid, null]) {
+		helper.otherOwner = owner;
 		await helper.restart(0);
-		expect(await ownerOf(data)).toBe(successor);
+		expect(await ownerOf(data)).toBe(owner);
 	}
 });
 
 test('leaves replicas running, also while they start', async () => {
 	const supervisor = createSupervisor();
 	const pids = Promise.all(ids.map(id => supervisor.launch(id)));
-	await Promise.all([supervisor.leaveTo(null), supervisor.leaveTo(null)]);
+	await Promise.all([supervisor.leaveRunning(), supervisor.leaveRunning()]);
 	expect((await runningReplicas(data)).map(({pid, owner}) => [pid, owner])).toEqual(
 		(await pids).map(pid => [pid, null]),
 	);
