@@ -28,6 +28,8 @@ describe('the playground in a browser', () => {
 	const openAtFullSpeed = async (size?: typeof phone) => {
 		const page = await open(address, size);
 		await page.locator('#speed').selectOption('1×');
+		// Before that, a fault is refused, or its question changes.
+		await waitForScreen(page, 'leader r0 up 3/3');
 		return page;
 	};
 	const screenOf = (page: Page) => page.locator('.screen').textContent();
@@ -171,7 +173,7 @@ describe('the playground in a browser', () => {
 			expect(await page.evaluate('document.activeElement.id')).toBe('play');
 			await page.keyboard.press('F6');
 			await write(page, 'still here');
-			await waitForScreen(page, 'decided');
+			await waitForScreen(page, 'decided #1');
 		},
 		slowMs,
 	);

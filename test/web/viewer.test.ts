@@ -43,7 +43,10 @@ testInBrowser(
 		const {directory, address} = await start();
 		const recorder = directory.start(['record', 'class.jsonl']);
 		const phone = {width: 844, height: 390};
-		const pages = await Promise.all([open(address), open(address), open(address, phone)] as const);
+		const first = await open(address, phone);
+		// So the others know the leader from their first line on.
+		await waitForScreen(first, 'leader r0');
+		const pages = await Promise.all([open(address), open(address), first] as const);
 		const everywhere = (text: string) => Promise.all(pages.map(page => waitForScreen(page, text)));
 		await directory.run(['--nick', 'alice'], '<img src=x onerror=alert(1)>\n');
 		await everywhere('<img src=x onerror=alert(1)>');
