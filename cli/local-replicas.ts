@@ -142,8 +142,12 @@ export class LocalReplicas {
 					);
 			};
 			refuseWithoutOwner();
-			// If that happens meanwhile, the replica stops by itself.
-			onStarted(id, await this.restart(id, owner).finally(refuseWithoutOwner));
+			const pid = await this.restart(id, owner).catch((error: unknown) => {
+				// If that has happened meanwhile, the replica has stopped by itself.
+				refuseWithoutOwner();
+				throw error;
+			});
+			onStarted(id, pid);
 		};
 		await Promise.all(ids.filter(id => !running.includes(id)).map(restart));
 		for (const id of ids) if (running.includes(id)) await restart(id);
@@ -177,7 +181,7 @@ export class LocalReplicas {
 		const start = () => startReplicas({supervisor, cluster, dataDirectory, ids, log: logLine});
 		try {
 			const started = await Promise.race([this.#keepWithOthers(start), untilShutdown().then(() => [])]);
-			this.#hasStarted ||= started.length > 0;
+			this.#hasStarted ||= supervisor.isRunning;
 			return started;
 		} catch (error) {
 			this.#supervisor = this.#newSupervisor();
@@ -185,11 +189,11 @@ export class LocalReplicas {
 		}
 	}
 
-	/** The process to which the replicas belong, if that is another one: see `ownerOf`. */
+	/** The process to which the replicas belong: see `ownerOf`. Undefined also if `end` is to stop them. */
 	async #findOwner(): Promise<number | null | undefined> {
 		if (this.#supervisor.isOwner) return undefined;
 		const owner = await ownerOf(this.#flags.data);
-		return owner === process.pid ? undefined : owner;
+		return owner === process.pid && !this.#isLeftRunning ? undefined : owner;
 	}
 
 	/** The replicas of a directory belong to whoever has started the first of them. */

@@ -27,14 +27,14 @@ const fileSchema = v.object({
 	acceptsFaults: v.boolean(),
 });
 
-/** In the environment of a replica: the id of the process with whose end it stops, or nothing if there is none. */
+/** Set for a replica that does not belong to its parent: the id of the process with whose end it stops, or empty for none. */
 export const ownerVariable = 'PAXOS_CHAT_OWNER';
 
-/** The owner with which this process has started. The supervisor of release 0.1 does not name itself. */
+/** The owner with which this process has started. Null also if that was its parent, and has ended already. */
 export const firstOwner: number | null =
 	Number(process.env[ownerVariable] ?? (process.connected && process.ppid)) || null;
 
-/** To be called with the lock of the directory. Only commands on this machine read the file, so that a failure does not matter. */
+/** To be called with the lock of the directory. A failure is ignored: a replica has to start also if its disk is full. */
 export async function writeProcessFile(directory: string): Promise<void> {
 	const file: ReplicaProcessFile = {
 		pid: process.pid,

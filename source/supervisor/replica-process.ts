@@ -56,17 +56,18 @@ export class ReplicaProcess {
 		extraArguments = [],
 		environment,
 		output,
-		owner = process.pid,
+		owner,
 		script = cliScript,
 	}: ReplicaProcessOptions) {
 		const paths = ['--config', resolve(configPath), '--data', resolve(dataDirectory)];
 		const args = [heapFlag, script, 'replica', String(id), ...paths, ...extraArguments];
 		const file = typeof output === 'object' ? openSync(output.path, 'a', 0o600) : undefined;
 		const target = file ?? (output === 'inherit' ? 'inherit' : 'pipe');
+		const ownership = owner === undefined ? {} : {[ownerVariable]: String(owner ?? '')};
 		const options: SpawnOptions = {
 			stdio: ['ignore', target, target, 'ipc'],
 			detached: true,
-			env: {...process.env, NODE_ENV: 'production', ...environment, [ownerVariable]: String(owner ?? '')},
+			env: {...process.env, NODE_ENV: 'production', ...environment, ...ownership},
 		};
 		const child = spawn(process.execPath, args, options);
 		if (file !== undefined) closeSync(file);

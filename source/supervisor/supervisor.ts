@@ -1,6 +1,6 @@
 import {UserError} from '../common/errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
-import {readProcessFile, removeOwner, runningReplicas} from '../storage/process-file.ts';
+import {readProcessFile, removeOwner, replicaPath, runningReplicas} from '../storage/process-file.ts';
 import {restartByEarlierSupervisor} from './earlier-supervisor.ts';
 import {type ReplicaOutput, ReplicaProcess} from './replica-process.ts';
 import {killReplica, stopReplicas} from './stop-replicas.ts';
@@ -112,13 +112,21 @@ export class Supervisor {
 		return this.launch(id, before && (before.acceptsFaults ? ['--faults'] : []));
 	}
 
-	/** The replicas that belong to this process run on when it ends, also those that others have restarted. */
+	/**
+	 * The replicas that belong to this process run on when it ends, also those that others have restarted. Waits for those that
+	 * start. Rejects with a UserError if a process file cannot be written: that replica will stop.
+	 */
 	async leaveRunning(): Promise<void> {
 		const {dataDirectory} = this.#options;
-		// Those that start have yet to write the file that names their owner.
-		await Promise.all(Array.from(this.#owned, ({ready}) => ready));
+		await Promise.allSettled(this.#restarts.values());
+		await Promise.all(Array.from(this.#replicas.values(), ({ready}) => ready));
 		for (const replica of await runningReplicas(dataDirectory))
 			if (replica.owner === process.pid) await removeOwner(dataDirectory, replica);
+		for (const [id, replica] of this.#replicas)
+			if (this.#owned.has(replica) && (await readProcessFile(dataDirectory, id))?.pid !== replica.pid)
+				throw new UserError(
+					`r${id} cannot run on: it could not write to ${replicaPath(dataDirectory, id)}; make room, then restart it`,
+				);
 		this.#owned.clear();
 		this.#isOwner = false;
 	}

@@ -1,6 +1,7 @@
 import {copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, expect, jest, test} from '@jest/globals';
+import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {isAlive, runningReplicas} from '../../source/storage/process-file.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {failure, success} from './results.ts';
@@ -35,12 +36,15 @@ const untilRunning = (count: number) =>
 
 /** Resolves with the process ids of its replicas when a process has started so many: as a rule, long before they listen. */
 async function untilStarting(pid: number, count: number): Promise<readonly number[]> {
-	const replicas = () =>
-		(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? [])
-			.map(Number)
-			.filter(child => /replica[\0 ]\d/.test(readFileSync(`/proc/${child}/cmdline`, 'utf8')));
-	await waitUntil(() => replicas().length === count, `process ${pid} to start ${count} replicas`);
-	return replicas();
+	let replicas: readonly number[] = [];
+	await waitUntil(() => {
+		const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? [];
+		const isReplica = (child: number) =>
+			/replica[\0 ]\d/.test(readFileSync(`/proc/${child}/cmdline`, 'utf8'));
+		replicas = children.map(Number).filter(isReplica);
+		return replicas.length === count;
+	}, `process ${pid} to start ${count} replicas`);
+	return replicas;
 }
 
 test.each<[how: string, end: (screen: TestTerminal) => void]>([
@@ -105,9 +109,10 @@ test('the replicas run on if /quit is answered so, and somebody else can restart
 test('replicas that a command has restarted stop with the screen that has started them', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
 	expect(await directory.run(['restart', '0'])).toMatchObject({code: 0});
-	await alice.type('/restart r1\r');
-	await alice.waitUntil(/\[ restart r1 \]/);
-	await alice.confirm(/▸\[ restart r1 \]/);
+	// Until the screen has seen that, a restart of r1 seems to stop the chat.
+	await alice.waitUntil(/up 3\/3.*r0, view \d+: has recovered/s);
+	// A question would select Cancel again if r1 became the leader just then.
+	await alice.type('/restart r1!\r');
 	await alice.waitUntil(/started again: r1/);
 	expect(await directory.run(['restart', 'all'])).toMatchObject({code: 0});
 	alice.write('\u0003');
@@ -152,6 +157,16 @@ test('a replica runs on if the command that restarts it is killed meanwhile, and
 	expect(await directory.run(['--nick', 'bob'], 'hello\n')).toMatchObject({code: 0});
 	alice.kill('SIGKILL');
 	await untilStopped();
+});
+
+test('replicas that are added on a screen stop with the others', async () => {
+	const alice = await openScreen(['--nick', 'alice']);
+	const addresses = (await freePorts(2)).map(port => `127.0.0.1:${port}`);
+	await alice.type(`/add ${addresses.join(' ')}!\r`);
+	await alice.waitUntil(/up 5\/5/, 30_000);
+	await untilRunning(5);
+	alice.kill('SIGKILL');
+	await untilRunning(0);
 });
 
 test('replicas that a command has restarted stop with the cluster command', async () => {
@@ -210,8 +225,7 @@ test('two screens that open together share their replicas, and are not told that
 
 test('nobody chats in another cluster by mistake, if it runs at the same addresses', async () => {
 	expect(await directory.run(['--nick', 'bob'], 'mine\n')).toMatchObject({code: 0});
-	directory.start(['cluster', '--data', 'other']);
-	await waitUntil(() => directory.hasReplicas(), 'the other cluster');
+	await directory.start(['cluster', '--data', 'other']).waitForLog(/Ctrl\+C stops them$/m);
 	expect(await directory.run(['--nick', 'bob'], 'again\n')).toEqual(
 		failure(
 			1,
@@ -236,6 +250,7 @@ test('a chat that is joined from another folder says where its replicas run, and
 	const alice = await openScreen(['--nick', 'alice']);
 	const bob = new TestTerminal(['--nick', 'bob'], {cwd, columns: 200, rows: 30});
 	await bob.waitUntil(new RegExp(`joined the chat that runs on this machine, with --data ${data} `), 30_000);
+	await bob.waitUntil(/up 3\/3/);
 	await bob.type('/restart r1\r');
 	await bob.waitUntil(/\[ restart r1 \]/);
 	await bob.confirm(/▸\[ restart r1 \]/);

@@ -1,4 +1,4 @@
-import {readFileSync, realpathSync} from 'node:fs';
+import {mkdirSync, readFileSync, realpathSync} from 'node:fs';
 import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {beforeEach, expect, jest, test} from '@jest/globals';
@@ -119,6 +119,20 @@ test('leaves replicas running, also while they start', async () => {
 	);
 	await supervisor.stop();
 	expect(await runningIds()).toEqual(ids);
+});
+
+test('leaves a replica running that is being restarted', async () => {
+	const supervisor = createSupervisor();
+	await supervisor.launch(0);
+	const [pid] = await Promise.all([supervisor.restart(0), supervisor.leaveRunning()]);
+	expect(await runningReplicas(data)).toMatchObject([{pid, owner: null}]);
+});
+
+test('says so if a replica cannot be left running', async () => {
+	mkdirSync(join(replicaPath(data, 0), 'process'), {recursive: true});
+	const supervisor = createSupervisor();
+	await supervisor.launch(0);
+	await expect(supervisor.leaveRunning()).rejects.toThrow('r0 cannot run on: it could not write to ');
 });
 
 test('stops replicas when their logs are equal', async () => {
