@@ -26,6 +26,8 @@ import {quiesceTimeoutMs, untilShutdown} from './shutdown.ts';
 export class LocalReplicas {
 	/** What the first start creates, before a replica answers. */
 	newSecret: ClusterSecret | undefined;
+	/** Whether `start` has found replicas of another process in DATA. They may not listen yet. */
+	wereRunning = false;
 	readonly #cluster: ClusterConfig;
 	#flags: Flags;
 	#isLeftRunning: boolean;
@@ -68,8 +70,9 @@ export class LocalReplicas {
 	async start(logLine: (line: string) => void): Promise<readonly ReplicaId[]> {
 		const {data, readOnly} = this.#flags;
 		const ids = await localReplicaIds(this.#cluster);
-		const areRunning = async () => (await runningReplicas(data)).length > 0;
-		if (ids.length < this.#cluster.replicas.length || (await areRunning())) return [];
+		if (ids.length < this.#cluster.replicas.length) return [];
+		this.wereRunning = (await runningReplicas(data)).length > 0;
+		if (this.wereRunning) return [];
 		const secret = await readSecret(data).catch(() => undefined);
 		const doAnswer = async () => {
 			const running = await findRunningClusters(this.#cluster);

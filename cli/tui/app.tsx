@@ -64,6 +64,12 @@ const isHistoryUnused = ({conversation, conversations}: UiState): boolean =>
 	conversation === mainRoom &&
 	conversations.every(({name, anchor}) => name === conversation || anchor === null);
 
+/** Gives up after `onlineTimeoutMs`. */
+async function waitAtStart(isDone: () => boolean): Promise<void> {
+	const deadline = performance.now() + onlineTimeoutMs;
+	while (!isDone() && performance.now() < deadline) await sleep(onlinePollMs);
+}
+
 /** The full screen on a real cluster: connects it with the terminal, the client, the monitor and the files. */
 export class App {
 	readonly #options: TuiOptions;
@@ -207,6 +213,7 @@ export class App {
 
 		screen.updateInfo({faultsDisabledReason: await this.#openAdminClient().catch(messageOf)});
 		if (isStarting) await this.#untilOnline(started);
+		else if (replicas.wereRunning) await this.#untilConnected();
 		screen.updateInfo({startupStatus: null});
 	}
 
@@ -229,16 +236,20 @@ export class App {
 	/** Waits until this client and the monitor are connected to the replicas that were just started. */
 	async #untilOnline(started: readonly ReplicaId[]): Promise<void> {
 		for (const id of started) this.#monitor.dial(id);
-		const deadline = performance.now() + onlineTimeoutMs;
-		const isOnline = () => {
+		await waitAtStart(() => {
 			// Snapshots, not stores: the screen shows snapshots, which lag behind.
 			const {replicas} = this.#monitor.store.getSnapshot();
 			const {connection} = this.#client.store.getSnapshot();
 			return (
 				connection.state === 'online' && started.every(id => replicaOf({replicas}, id)?.lastSeenAt !== null)
 			);
-		};
-		while (!isOnline() && performance.now() < deadline) await sleep(onlinePollMs);
+		});
+	}
+
+	/** Waits for any replica, also one without a quorum: then the screen has something true to say. */
+	#untilConnected(): Promise<void> {
+		const {store} = this.#client;
+		return waitAtStart(() => !['connecting', 'offline'].includes(store.getSnapshot().connection.state));
 	}
 
 	async #close(screen: ScreenController): Promise<void> {

@@ -223,6 +223,21 @@ test('two screens that open together share their replicas, and are not told that
 	for (const screen of both) expect(screen.text).not.toContain('offline');
 });
 
+test('a screen that opens before slow replicas listen is not told that it is offline', async () => {
+	const preload = join(directory.path, 'slow-start.mjs');
+	writeFileSync(
+		preload,
+		`import {Server} from 'node:net';
+		const {listen} = Server.prototype;
+		Server.prototype.listen = function (...args) { setTimeout(() => listen.apply(this, args), 2000); };`,
+	);
+	const environment = {NODE_OPTIONS: `--import ${preload}`};
+	new TestTerminal(['--nick', 'ann'], {cwd: directory.path, environment});
+	await untilRunning(3);
+	const ben = await openScreen(['--nick', 'ben']);
+	expect(ben.rawOutput).not.toContain('offline');
+});
+
 test('nobody chats in another cluster by mistake, if it runs at the same addresses', async () => {
 	expect(await directory.run(['--nick', 'bob'], 'mine\n')).toMatchObject({code: 0});
 	await directory.start(['cluster', '--data', 'other']).waitForLog(/Ctrl\+C stops them$/m);
