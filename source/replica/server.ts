@@ -48,7 +48,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	await tryBeforeFirstStart(id, cluster, dataDirectory);
 	await ensureFounded(dataDirectory, cluster);
 	const directory = await openReplicaDirectory({dataDirectory, id});
-	const {run, machine, clients} = await ReplicaRun.start({
+	const {run, machine, membership, clients} = await ReplicaRun.start({
 		directory,
 		recover: async onError => ({
 			certificate: await serverCertificate(own, dataDirectory, directory.secret),
@@ -64,7 +64,10 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 			return machine.state.appliedSlot;
 		},
 		isAccepted: run.peers.allTried.then(() => !run.isStopped),
-		quiesce: () => clients.quiesce(),
+		quiesce() {
+			membership.voterChanges.quiesce();
+			clients.quiesce();
+		},
 		stop: () => run.stop(),
 	};
 }
@@ -116,7 +119,7 @@ function assemble(
 		diverged: (slot, against) => stateDiverged(directory, id, slot, against),
 		onFatal: error => context.onFatal(isSystemError(error) ? toUserError(directory.path, error) : error),
 	};
-	return {...assembly, run, machine, clients};
+	return {...assembly, run, machine, membership, clients};
 }
 
 function watchDisk(

@@ -64,6 +64,7 @@ export class VoterChanges {
 	readonly #options: VoterChangesOptions;
 	readonly #heartbeats: Heartbeats;
 	#lastNotice: string | undefined;
+	#isQuiescing = false;
 
 	constructor(options: VoterChangesOptions) {
 		this.#options = options;
@@ -78,6 +79,11 @@ export class VoterChanges {
 	/** This replica was isolated: it receives nothing any more. */
 	onIsolated(): void {
 		this.#heartbeats.clear();
+	}
+
+	/** The replicas are about to stop with equal logs: the version of the log is not raised any more. */
+	quiesce(): void {
+		this.#isQuiescing = true;
 	}
 
 	/** Peers from which heartbeats arrive. One that has just ended may come back with other storage. */
@@ -124,7 +130,7 @@ export class VoterChanges {
 		const notice = this.#notice;
 		if (notice !== undefined && notice !== this.#lastNotice) this.#options.log(notice);
 		this.#lastNotice = notice;
-		this.#raiseLogVersion();
+		if (!this.#isQuiescing) this.#raiseLogVersion();
 	}
 
 	/** In the leader, when all voters answer and speak a later version than the log has. */

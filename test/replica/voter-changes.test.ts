@@ -219,6 +219,10 @@ describe('VoterChanges', () => {
 		core.proposer.phase = 'leading';
 		changes.check();
 		expect(raised).toEqual([createVersionRequest()]);
+		// Not while the replicas stop: their logs would differ by that slot.
+		changes.quiesce();
+		changes.check();
+		expect(raised).toHaveLength(1);
 	});
 
 	test('names those whose storage may be replaced, but none without a majority', () => {
