@@ -73,6 +73,7 @@ class LineMode {
 	#hasReportedProblem = false;
 	#problemTimer: NodeJS.Timeout | undefined;
 	#wasOnline = false;
+	readonly #startedAtMs = performance.now();
 
 	constructor(cluster: ClusterConfig, credentials: Credentials, flags: Flags) {
 		const {json, via} = flags;
@@ -310,7 +311,10 @@ class LineMode {
 			log(description);
 		};
 		// Replicas that have just started need a moment to find each other and to elect a leader.
-		if (!this.#wasOnline && state !== 'offline') this.#problemTimer = setTimeout(report, startupGraceMs);
+		// The first moments of an election count as online.
+		const isFirstElection = state === 'electing' && performance.now() - this.#startedAtMs < startupGraceMs;
+		if (isFirstElection || (!this.#wasOnline && state !== 'offline'))
+			this.#problemTimer = setTimeout(report, startupGraceMs);
 		else report();
 	}
 
