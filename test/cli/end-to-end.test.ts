@@ -311,7 +311,8 @@ describe('paxos-chat cluster', () => {
 	test('reports a replica with damaged storage, and runs the others', async () => {
 		writeFileSync(join(directory.path, 'data/replica-2/meta'), 'nonsense');
 		const third = directory.start(['cluster']);
-		await third.waitForLog(/^r2 did not start: .+\nr0 r1 running: Ctrl\+C stops them$/m);
+		// The others write to the same stream.
+		await third.waitForLog(/^r2 did not start: .+\n(?:r[01] .*\n)*r0 r1 running: Ctrl\+C stops them$/m);
 		expect(third.stderr).toMatch(/^r2 exited \(exit code 6\)$/m);
 		expect(await directory.run(['--nick', 'dora'], 'two will do\n')).toMatchObject({code: 0});
 		expect((await third.stop('SIGTERM')).code).toBe(0);

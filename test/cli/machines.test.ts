@@ -31,14 +31,15 @@ const voterIds = async () =>
 	(await replicas()).flatMap(({id, state, role}) => (state === 'up' && role !== 'nonVoting' ? [id] : []));
 
 test('refuses a change that would leave no majority, and others that do harm', async () => {
-	const [address = ''] = await newAddresses(1);
+	// The commands run together, and each tries to listen at its address.
+	const [address = '', other = ''] = await newAddresses(2);
 	const stranger = createServer().listen(0, '127.0.0.1');
 	await once(stranger, 'listening');
 	const {port} = stranger.address() as AddressInfo;
 	const refusals = [
 		[['replace', `0=127.0.0.1:${port}`], /in use/],
 		[['add', address], /even/],
-		[['add', address, `127.0.0.1:${directory.ports[0]}`], /address/],
+		[['add', other, `127.0.0.1:${directory.ports[0]}`], /address/],
 		[['remove', '7', '1'], /ID/],
 		[['remove', '1'], /even/],
 		[['add', 'nonsense'], /HOST:PORT/],

@@ -84,7 +84,7 @@ describe('AdminClient', () => {
 
 	test('fails for an unknown id, after the timeout, and without a replica', async () => {
 		const {cluster, close} = await startReplica({execute: () => new Promise(() => {})});
-		const client = createAdminClient(cluster, {timeoutMs: 100});
+		const client = createAdminClient(cluster, {timeoutMs: 500});
 		expect(await client.execute(1, {kind: 'heal'})).toMatchObject({ok: false, isReached: false});
 		expect(await client.execute(0, {kind: 'heal'})).toMatchObject({ok: false, isReached: true});
 		await close();

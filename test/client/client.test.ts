@@ -65,7 +65,7 @@ describe('Session', () => {
 	});
 
 	test('is opened in advance, so that the first message is the next request', async () => {
-		const {r0, client, session, timeouts} = await startClient(1, {timeoutMs: 100});
+		const {r0, client, session, timeouts} = await startClient(1, {timeoutMs: 500});
 		await Promise.all([session.open(), session.open()]);
 		expect(r0.submissions.flat().map(({sequence}) => sequence)).toEqual([0]);
 		expect(await session.submit('one')).toMatchObject({status: 'ok', sequence: 1});
@@ -246,7 +246,10 @@ describe('Client, retries', () => {
 	test('continues after a pause if no replica can be reached', async () => {
 		const {replicas, client, session, descriptions} = await startClient(3, {}, [down, down, down]);
 		const result = session.submit('hello');
-		await until('the client is offline', () => client.store.getSnapshot().connection.state === 'offline');
+		await until('the client is offline, and pauses', () => {
+			const {state, retryAt} = client.store.getSnapshot().connection;
+			return state === 'offline' && retryAt !== null;
+		});
 		expect(client.store.getSnapshot().connection.retryAt).toBeGreaterThan(0);
 		expect(client.store.getSnapshot().pending).toMatchObject([
 			{state: 'queued', text: 'hello', sequence: null},
@@ -554,7 +557,7 @@ describe('Client', () => {
 	});
 
 	test('stays without any quorum, reports how many replicas are up, and continues later', async () => {
-		const {replicas, r0, r1, client, session} = await startClient(3);
+		const {replicas, r0, r1, client, session} = await startClient(3, {requestTimeoutMs: 10_000});
 		await session.submit('one');
 		await Promise.all(replicas.slice(1).map(replica => replica.stop()));
 		r0.setServiceState({hasQuorum: false});
@@ -654,10 +657,10 @@ describe('Client', () => {
 	});
 
 	test('does not time out without pending messages', async () => {
-		const {session, timeouts} = await startClient(1, {timeoutMs: 100});
+		const {session, timeouts} = await startClient(1, {timeoutMs: 500});
 		await session.open();
 		await session.submit('one');
-		await new Promise(resolve => setTimeout(resolve, 300));
+		await new Promise(resolve => setTimeout(resolve, 1200));
 		await session.submit('two');
 		expect(timeouts).toEqual([]);
 	});

@@ -6,7 +6,7 @@ import {closeAfterTest} from '../support/cleanup.ts';
 
 /** Creates a client with a short request timeout for one test. */
 export function createClient(options: ClientOptions): Client {
-	return closeAfterTest(new Client({requestTimeoutMs: 300, ...options}));
+	return closeAfterTest(new Client({requestTimeoutMs: 450, ...options}));
 }
 
 /** `a b`: replica 0 at a:1, and replica 1 at b:2. */

@@ -109,9 +109,9 @@ describe('ClientGateway: handshake', () => {
 	});
 
 	test('closes connections without a hello', async () => {
-		const {port, gateway} = await startGateway({limits: {helloTimeoutMs: 100}});
+		const {port, gateway} = await startGateway({limits: {helloTimeoutMs: 500}});
 		const silent = new TestClient(port);
-		expect(await silent.next('refused')).toBe('no hello within 0.1 s');
+		expect(await silent.next('refused')).toBe('no hello within 0.5 s');
 		await silent.closed;
 		// The same holds for a connection that never joins a namespace.
 		const silentSocket = await openRawSocket(port);

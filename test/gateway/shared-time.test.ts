@@ -102,6 +102,7 @@ test('gives nobody a turn before the promise of the last one resolves', async ()
 });
 
 test('lets people and new messages wait for one stranger, from however many networks they come', async () => {
+	simulateClock();
 	const time = new SharedTime();
 	let strangers = 0;
 	let isDone = false;

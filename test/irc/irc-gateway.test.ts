@@ -860,7 +860,7 @@ describe('the IRC gateway of a cluster', () => {
 		const again = await open('laptop');
 		await until('all lines arrive', () => linesOf(again).length >= count);
 		expect(linesOf(again)).toEqual(Array.from({length: count}, (_, index) => ` :line ${index}`));
-		expect(again.text).toMatch(/NOTICE #main :\d+ messages may come again\r/);
+		expect(again.text).toMatch(/NOTICE #main :(1 message|\d+ messages) may come again\r/);
 		expect(again.text).not.toContain(' :confirmed');
 	});
 

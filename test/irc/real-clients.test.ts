@@ -188,9 +188,11 @@ testWithClients(
 			waitUntil(() => pattern.test(received), `sic to get ${pattern}`);
 		await untilReceived(/Welcome/);
 		sic.stdin.write(':j #main\n');
+		await untilReceived(/sid.*JOIN/);
 		await irssi.waitUntil(/Welcome/);
 		irssi.sendKeys('/join #main', 'Enter');
 		await untilReceived(/irina.*JOIN/);
+		await irssi.waitUntil(/has joined/);
 		irssi.sendKeys('hello sid', 'Enter');
 		await untilReceived(/<irina> hello sid/);
 		sic.stdin.write('hello irina\n');

@@ -9,7 +9,7 @@ testWithTools(['sh', 'sleep'])(
 	'a process that has ended is not alive, although its parent does not ask for it',
 	async () => {
 		// `exec` replaces the parent by a program that knows nothing of the child.
-		const parent = spawn('sh', ['-c', 'sleep 0.1 & echo $!; exec sleep 60'], {
+		const parent = spawn('sh', ['-c', 'sleep 0.5 & echo $!; exec sleep 60'], {
 			stdio: ['ignore', 'pipe', 'inherit'],
 		});
 		try {

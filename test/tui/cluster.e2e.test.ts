@@ -78,18 +78,23 @@ describe('full screen on a running cluster', () => {
 			timeoutMs: 20_000,
 		});
 		expect(report.acknowledged).toBe(200);
+		await waitUntil(() => [0, 1, 2].every(id => lines(id).length === 200), 'the same length of all logs');
+		const lastSlot = lines(0).at(-1)!.slot;
 		await wide.waitUntil(text => {
 			const shownHashes = hashes(text);
 			const upTo = Number(/hashes identical up to slot (\d+) on r0 r1 r2/.exec(text)?.[1] ?? 0);
 			const [, last] = /applied (\d+)/.exec(text) ?? [];
 			return (
-				upTo > 10 && upTo === Number(last) && shownHashes.length === 3 && new Set(shownHashes).size === 1
+				upTo > 10 &&
+				upTo >= lastSlot &&
+				upTo === Number(last) &&
+				shownHashes.length === 3 &&
+				new Set(shownHashes).size === 1
 			);
 		});
 		const last = /applied (\d+)/.exec(wide.text)?.[1];
 		await small.waitUntil(new RegExp(`hash ✓${last} `));
 		// Check the files themselves.
-		await waitUntil(() => [0, 1, 2].every(id => lines(id).length === 200), 'the same length of all logs');
 		expect(new Set([0, 1, 2].map(id => readFileSync(logPath(id), 'utf8'))).size).toBe(1);
 		for (const screen of [wide, small]) expect(screen.scrollback).toBe(0);
 
@@ -289,6 +294,9 @@ describe('full screen on a running cluster', () => {
 			await screen.type(key);
 			await screen.waitUntil(/read-only/);
 			expect(screen.text).not.toMatch(/Kill replica|Restart replica|its next free slot|Lose \d|Isolate/);
+			// Any other key removes the refusal, so that the next one is new.
+			screen.write('j');
+			await screen.waitUntil(/Esc chat/);
 		}
 
 		expect(screen.text).toMatch(/up 3\/3/);

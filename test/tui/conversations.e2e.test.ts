@@ -24,7 +24,9 @@ testInTmux(
 		await first.waitUntil(/\[#ops\]/);
 		await first.type('in ops\r');
 		await first.waitUntil(/in ops +decided #1/);
-		await first.type('\u001b[1;3Ain main\r');
+		// Alt+Up. Byte by byte it could be taken for Esc.
+		first.write('\u001b[1;3A');
+		await first.type('in main\r');
 		await first.waitUntil(/in main +decided #2/);
 		await alice.waitUntil(/bob {3}in main/);
 		alice.sendKeys('/join #ops', 'Enter');

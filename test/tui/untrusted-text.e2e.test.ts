@@ -106,6 +106,7 @@ test('shows hostile messages, nicks and refusals without any effect on the termi
 	screen.write('\u001b');
 	await screen.waitUntil(/alice>/);
 	screen.write('mine\r');
+	await screen.waitUntil(/\/resend/);
 	await screen.waitUntil(/no tsrif/);
 	for (const replica of fakes.replicas) delete replica.behavior.submit;
 	expectNoInjection(screen);

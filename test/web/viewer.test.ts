@@ -58,7 +58,7 @@ testInBrowser(
 		const [page] = pages;
 		expect(await page.locator('img').count()).toBe(0);
 		await write(page, 'from a viewer');
-		await waitForScreen(page, 'read-only');
+		await waitForScreen(page, 'leave --read-only out');
 		await page.locator('[type=range]').press('Home');
 		await waitForScreen(page, 'leader r0');
 		await page.keyboard.press('F8');
