@@ -71,6 +71,7 @@ test('counts what is done after the call', async () => {
 	for (let count = 0; count < 20; count++) time.add(['10.0.0.1'], () => done++, 1);
 	await nextTurn();
 	expect(done).toBeLessThanOrEqual(5);
+	while (done < 20) await nextTurn();
 });
 
 test('counts what a packet causes in the next tick', async () => {
@@ -83,6 +84,8 @@ test('counts what a packet causes in the next tick', async () => {
 	for (let count = 0; count < 20; count++) time.add(['10.0.0.1'], () => process.nextTick(work));
 	await nextTurn();
 	expect(done).toBeLessThanOrEqual(3);
+	// The rest would spin for ever in a later test that stops the clock.
+	while (done < 20) await nextTurn();
 });
 
 test('gives nobody a turn before the promise of the last one resolves', async () => {
