@@ -21,6 +21,16 @@ async function openScreen(args: readonly string[]): Promise<TestTerminal> {
 	return screen;
 }
 
+/** Replicas are up before they have told the screen so. Until then, the list of commands says that faults have to wait. */
+async function untilStarted(screen: TestTerminal): Promise<void> {
+	const isOffered = (text: string) => /\/kill \[replicas\] +kill replicas/.test(text);
+	await screen.waitUntil(/leader r\d/);
+	screen.write('\u0007');
+	await screen.waitUntil(isOffered);
+	screen.write('\u001b');
+	await screen.waitUntil(text => !isOffered(text));
+}
+
 async function startCluster(): Promise<TestProcess> {
 	const cluster = directory.start(['cluster']);
 	await cluster.waitForLog(/Ctrl\+C stops them$/m);
@@ -108,12 +118,13 @@ test('the replicas run on if /quit is answered so, and somebody else can restart
 
 test('replicas that a command has restarted stop with the screen that has started them', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
-	expect(await directory.run(['restart', '0'])).toMatchObject({code: 0});
-	// Until the screen has seen that, a restart of r1 seems to stop the chat.
-	await alice.waitUntil(/up 3\/3.*r0, view \d+: has recovered/s);
-	// A question would select Cancel again if r1 became the leader just then.
-	await alice.type('/restart r1!\r');
+	await untilStarted(alice);
+	// First, while the leader stays: if its question changes, Cancel is selected again.
+	await alice.type('/restart r1\r');
+	await alice.waitUntil(/\[ restart r1 \]/);
+	await alice.confirm(/▸\[ restart r1 \]/);
 	await alice.waitUntil(/started again: r1/);
+	expect(await directory.run(['restart', '0'])).toMatchObject({code: 0});
 	expect(await directory.run(['restart', 'all'])).toMatchObject({code: 0});
 	alice.write('\u0003');
 	await alice.waitUntil(/Ctrl\+C again quits and stops the replicas/);
@@ -161,6 +172,7 @@ test('a replica runs on if the command that restarts it is killed meanwhile, and
 
 test('replicas that are added on a screen stop with the others', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
+	await untilStarted(alice);
 	const addresses = (await freePorts(2)).map(port => `127.0.0.1:${port}`);
 	await alice.type(`/add ${addresses.join(' ')}!\r`);
 	await alice.waitUntil(/up 5\/5/, 30_000);
