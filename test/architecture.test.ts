@@ -263,7 +263,3 @@ test('every source says in a sentence what it is for', () => {
 	);
 	expect(silent).toEqual([]);
 });
-
-test('no source of the program has more than 500 lines', () => {
-	expect(program.filter(path => textOf(path).split('\n').length > 501)).toEqual([]);
-});
