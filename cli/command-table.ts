@@ -94,7 +94,7 @@ export const commands = {
 		flags: ['skip', 'loss', 'faults', 'trace'],
 		examples: [
 			['paxos-chat replica 0', 'replica 0 of cluster.json'],
-			['paxos-chat replica 0 --skip 5 --faults', 'skips slot 5 in the first view that it leads'],
+			['paxos-chat replica 0 --skip 12', 'leaves slot 12 empty and continues with slot 13'],
 			['paxos-chat replica 0 --trace r0.trace', 'records every input of its core, for `replay`'],
 		],
 		notes: ['A trace contains the messages in plain text. It grows by some hundred bytes per message.'],
@@ -182,7 +182,7 @@ export const commands = {
 			['paxos-chat skip', 'the next free slot; prints its number'],
 			['paxos-chat skip 12', 'slot 12, if it is not proposed yet'],
 		],
-		notes: [faultRequirements, 'Ends with the view of the leader.'],
+		notes: [faultRequirements, 'If another replica leads when the slot comes up, nothing is skipped.'],
 		run: async (args, flags) => (await import('./commands/skip.ts')).skip(args, flags),
 	},
 	loss: {

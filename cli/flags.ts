@@ -84,7 +84,7 @@ export const flagTable = {
 	skip: repeatedFlag(
 		'SLOT',
 		integer(1, Number.MAX_SAFE_INTEGER - 1),
-		'skip this slot in the first view that the replica leads; may be repeated',
+		'skip this slot if the replica is the leader when it comes up; may be repeated',
 	),
 	loss: valueFlag('P', probability, 'drop this share of the messages from its peers, from 0 to 1 or with %'),
 	faults: booleanFlag('accept fault commands'),

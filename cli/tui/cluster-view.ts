@@ -196,4 +196,5 @@ const chatEventTypes: ReadonlySet<ReplicaEvent['type']> = new Set([
 	'faultInjected',
 	'lossInjected',
 	'skipRequested',
+	'skipMissed',
 ]);

@@ -324,7 +324,7 @@ const replicaEvent = v.variant('type', [
 	v.object({...reported, type: v.literal('holeFound'), slot: count, highestDecidedSlot: count}),
 	v.object({
 		...reported,
-		type: v.picklist(['holeFilled', 'noOpProposed', 'slotSkipped', 'snapshotInstalled']),
+		type: v.picklist(['holeFilled', 'noOpProposed', 'slotSkipped', 'skipMissed', 'snapshotInstalled']),
 		slot: count,
 	}),
 	v.object({...reported, type: v.literal('reproposed'), slot: count, previousView: view}),

@@ -38,6 +38,8 @@ function sentenceOf(event: ReportedEvent, slotName: string): string {
 			return `proposes again what view ${viewName(event.previousView)} left open`;
 		case 'slotSkipped':
 			return `skips ${slotName}, as requested`;
+		case 'skipMissed':
+			return `cannot skip ${slotName}: it was decided earlier, or under another leader`;
 		case 'snapshotNeeded':
 			return `is too far behind: fetches the chat log of r${event.peer}, at least up to slot ${event.compactedThrough}`;
 		case 'snapshotInstalled':
@@ -149,6 +151,7 @@ const eventKinds = {
 	noOpProposed: 'no-op',
 	reproposed: 'reproposal',
 	slotSkipped: 'skip',
+	skipMissed: 'skip',
 	snapshotNeeded: 'lag',
 	snapshotInstalled: 'lag',
 	votersProposed: 'voters',

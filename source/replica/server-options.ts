@@ -9,7 +9,7 @@ export type ServerOptions = {
 	readonly id: ReplicaId;
 	/** The directory DATA. */
 	readonly dataDirectory: string;
-	/** Slots to skip in the first view that this replica leads. */
+	/** Slots that this replica skips if it is the leader when their turn comes. */
 	readonly skipSlots: readonly Slot[];
 	/** Share of the messages of other replicas that is dropped, from 0 to 1. */
 	readonly loss: number;

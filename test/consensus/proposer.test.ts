@@ -1,6 +1,16 @@
 import {expect, test} from '@jest/globals';
-import {noOp} from '../../source/consensus/index.ts';
-import {accepted, CoreHarness, heartbeat, prepare, promise, request, value} from './core-harness.ts';
+import {firstViewOf, noOp} from '../../source/consensus/index.ts';
+import {
+	accept,
+	accepted,
+	CoreHarness,
+	firstVoters,
+	heartbeat,
+	prepare,
+	promise,
+	request,
+	value,
+} from './core-harness.ts';
 
 const one = value(request(1));
 const two = value(request(2));
@@ -96,7 +106,7 @@ test('proposes requests that waited for the window in batches', () => {
 	expect(proposals(core)).toEqual([[3, 1]]);
 });
 
-test('skips a slot on command, once and only in this view', () => {
+test('skips a slot on command', () => {
 	const core = new CoreHarness(0).lead().step({type: 'skip', slot: 2});
 	for (const sequence of [1, 2, 3]) core.submit(request(sequence));
 	expect(proposals(core)).toEqual([
@@ -104,8 +114,26 @@ test('skips a slot on command, once and only in this view', () => {
 		[3, 1],
 		[4, 1],
 	]);
-	core.step({type: 'skip', slot: 9}).receive(1, heartbeat(4));
 	expect(core.replica.status().skips).toEqual([]);
+});
+
+test('still skips a slot after the voters have changed', () => {
+	const next = {...firstVoters(3), epoch: 1};
+	const core = new CoreHarness(0, {skipSlots: [3]}).lead();
+	core.step({type: 'changeVoters', now: 1000, next}).receive(1, accepted(0, 1));
+	core.lead(firstViewOf(1)).takeOutput();
+	core.submit(request(1)).submit(request(2));
+	expect(proposals(core)).toEqual([
+		[2, 1],
+		[4, 1],
+	]);
+});
+
+test('reports a slot that it should have skipped when another leader has filled it', () => {
+	const core = new CoreHarness(0, {skipSlots: [1, 9]}).lead().receive(1, heartbeat(1));
+	core.receive(1, accept(1, 1, one), accepted(1, 1));
+	expect(core.takeOutput().events).toContainEqual({type: 'skipMissed', view: 1, slot: 1});
+	expect(core.replica.status().skips).toEqual([9]);
 });
 
 test('does not skip a slot that is already proposed', () => {

@@ -20,7 +20,7 @@ export class ScriptError extends Error {
  * Messages take 3 units and writes 2; a tick has 10. Nothing is random.
  *
  *   replicas N [with SETTING VALUE …]   always first; VALUE may be `never`
- *   skip SLOT            replica 0 skips this slot in the first view that it leads
+ *   skip SLOT            replica 0 skips this slot if it leads when the slot comes up
  *   client NAME at ID    a client of this replica
  *   say NAME TEXT        submits a message; starts the cluster if it is not running
  *   run N ticks
