@@ -1,9 +1,8 @@
 import {setTimeout as sleep} from 'node:timers/promises';
 import type {Monitor} from '../../source/client/monitor.ts';
-import type {MonitorReport} from '../../source/client/monitor-report.ts';
+import type {MonitorReport, ReplicaReport} from '../../source/client/monitor-report.ts';
 import type {ExitCode} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
-import {epochOf, viewName} from '../../source/consensus/index.ts';
 import {isCutOff} from '../../source/protocol/events.ts';
 import {requireAnswer, withMonitor} from '../cluster-access.ts';
 import {loadCluster} from '../cluster-flags.ts';
@@ -56,15 +55,15 @@ const tableHeader = ['id', 'address', 'state', 'view', 'role', 'decided', 'appli
 
 function formatReport({replicas, agreement, comparedAt, freshThrough, leftOut, why}: MonitorReport): string {
 	const text = (value: unknown) => String(value ?? '-');
-	const newestView = Math.max(...replicas.map(({view}) => view ?? -1));
-	const currentVoters = replicas.find(({view}) => view === newestView)?.voters ?? [];
+	const newest = replicas.reduce((one, other) => (compareViews(other, one) > 0 ? other : one));
+	const currentVoters = newest.voters ?? [];
 	const rows = replicas.map(replica => [
 		`r${replica.id}`,
 		replica.address,
 		replica.state,
-		replica.view === null ? '-' : viewName(replica.view),
+		text(replica.view),
 		// A leader that is cut off believes that it still leads.
-		replica.role === 'leader' && (isCutOff(replica.faults) || replica.view !== newestView)
+		replica.role === 'leader' && (isCutOff(replica.faults) || compareViews(replica, newest) < 0)
 			? '-'
 			: text(replica.role),
 		text(replica.decided),
@@ -72,9 +71,10 @@ function formatReport({replicas, agreement, comparedAt, freshThrough, leftOut, w
 		text(replica.messages),
 		replica.hashSlot === comparedAt ? text(replica.hash?.slice(0, 8)) : '-',
 	]);
-	const remarks = replicas.flatMap(({id, why, role, faults}) =>
+	const remarks = replicas.flatMap(({id, why, epoch, role, faults}) =>
 		[
 			why,
+			epoch !== null && epoch !== newest.epoch && `is still in epoch ${epoch}`,
 			currentVoters.length > 0 &&
 				!currentVoters.includes(id) &&
 				'has no vote yet: it gets one when it answers and has caught up',
@@ -88,9 +88,12 @@ function formatReport({replicas, agreement, comparedAt, freshThrough, leftOut, w
 	const voters =
 		currentVoters.length === 0
 			? ''
-			: `epoch ${epochOf(newestView)}: ${currentVoters.map(id => `r${id}`).join(' ')} vote\n`;
+			: `epoch ${newest.epoch}: ${currentVoters.map(id => `r${id}`).join(' ')} vote\n`;
 	const where = comparedAt === null ? '' : ` at slot ${comparedAt}`;
 	const missing = leftOut.length === 0 ? '' : `, without ${leftOut.map(id => `r${id}`).join(' ')}`;
 	const freshness = freshThrough === null ? 'perhaps out of date: no majority has confirmed it\n' : '';
 	return `${formatTable([tableHeader, ...rows])}${remarks.join('')}${voters}agreement ${agreement}${where}${missing}\n${freshness}${why === null ? '' : `${why}\n`}`;
 }
+
+const compareViews = (one: ReplicaReport, other: ReplicaReport): number =>
+	(one.epoch ?? -1) - (other.epoch ?? -1) || (one.view ?? -1) - (other.view ?? -1);

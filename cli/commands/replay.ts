@@ -1,4 +1,4 @@
-import {viewName} from '../../source/consensus/index.ts';
+import {fullViewName} from '../../source/consensus/index.ts';
 import {type Replay, replay as replayFile} from '../../source/replica/input-recording.ts';
 import type {Flags} from '../flags.ts';
 import {print} from '../output.ts';
@@ -14,7 +14,7 @@ function formatReplay({lives, steps, torn, replica, broken, difference}: Replay)
 	const lines = torn.map(line => `line ${line} is unfinished, its process was killed: it is left out`);
 	if (broken) lines.push(`line ${broken.line}: ${broken.text}, as recorded`);
 	const {id, role, view, delivered} = replica;
-	lines.push(`r${id}: ${role} in view ${viewName(view)}, delivered up to slot ${delivered}`);
+	lines.push(`r${id}: ${role} in view ${fullViewName(view)}, delivered up to slot ${delivered}`);
 	const summary = `${steps} inputs in ${lives === 1 ? 'one run' : `${lives} runs`}`;
 	lines.push(
 		difference

@@ -1,6 +1,6 @@
 import type {ClusterConfig} from '../cluster.ts';
 import type {Slot} from '../consensus/index.ts';
-import {describeFullDisks} from '../protocol/event-text.ts';
+import {describeFounding, describeFullDisks} from '../protocol/event-text.ts';
 import {isCutOff, type ServiceState} from '../protocol/events.ts';
 import type {MonitoredReplica} from './monitor-store.ts';
 import {neededVoters} from './needed-voters.ts';
@@ -46,7 +46,8 @@ function findOutage(replicas: readonly ObservedReplica[], f: number, hole: Slot 
 		return `no quorum: ${voters} of ${replicas.length} replicas can vote, and ${needed} are needed to decide`;
 	const leader = findLeader(replicas);
 	if (leader === undefined) return 'no leader: the replicas have elected none yet';
-	const {hasQuorum = true, fullDisks = []} = leader.serviceState ?? {};
+	const {hasQuorum = true, replicasToStart = 0, fullDisks = []} = leader.serviceState ?? {};
+	if (replicasToStart > 0) return `no quorum: ${describeFounding(replicasToStart, f)}`;
 	if (!hasQuorum) return `no quorum: r${leader.id} leads, and reaches too few of the others`;
 	if (fullDisks.length > 0) return `no space: ${describeFullDisks(fullDisks, f)}`;
 	return hole === null ? undefined : `a hole: all messages wait until slot ${hole} is decided`;

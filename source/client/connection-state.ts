@@ -2,7 +2,7 @@ import {addressOf, type ClusterConfig} from '../cluster.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {viewName} from '../consensus/index.ts';
 import {formatAddress} from '../protocol/address.ts';
-import {describeFullDisks} from '../protocol/event-text.ts';
+import {describeFounding, describeFullDisks} from '../protocol/event-text.ts';
 import type {ServiceState} from '../protocol/events.ts';
 import type {ConnectionStatus} from './client-store.ts';
 
@@ -46,6 +46,8 @@ function stateOf(facts: ConnectionFacts): readonly [ConnectionStatus['state'], d
 	if (connectedTo === null || serviceState === null)
 		return [facts.hasTriedAll ? 'offline' : 'connecting', describeSearch(facts)];
 	if (facts.isSilent) return ['waiting', `waiting: r${connectedTo} does not answer; trying others`];
+	if (serviceState.replicasToStart > 0)
+		return ['no quorum', `no quorum: ${describeFounding(serviceState.replicasToStart, cluster.f)}`];
 	if (!serviceState.hasQuorum) {
 		const isCutOff = cluster.replicas.some(({id}) => id !== connectedTo && !facts.attempts.has(id));
 		return isCutOff

@@ -1,4 +1,4 @@
-import type {ReplicaId, Slot, View} from '../consensus/index.ts';
+import {type Epoch, epochOf, noView, type ReplicaId, type Slot, viewInEpoch} from '../consensus/index.ts';
 import type {Status} from '../protocol/events.ts';
 import type {ClusterHealth} from './cluster-health.ts';
 import type {Agreement, MonitoredReplica} from './monitor-store.ts';
@@ -20,7 +20,10 @@ export type ReplicaReport = {
 	readonly state: MonitoredReplica['state'];
 	/** Why it is not up; null if it is. */
 	readonly why: string | null;
-	readonly view: View | null;
+	/** Grows with every change of voters. Null until the replica knows any voters. */
+	readonly epoch: Epoch | null;
+	/** Counted from 0 within `epoch`. */
+	readonly view: number | null;
 	readonly leader: ReplicaId | null;
 	readonly role: Status['role'] | null;
 	/** The replicas that vote, as far as this replica knows the log. */
@@ -56,12 +59,14 @@ function createReplicaReport(
 	const leftOutReason = leftOut.includes(id) ? 'too far behind to be compared' : '';
 	// The last status of a replica that is down is out of date.
 	const status = state === 'down' ? null : replica.status;
+	const view = status?.view ?? noView;
 	return {
 		id,
 		address,
 		state,
 		why: [description, leftOutReason].filter(each => each !== '').join('; ') || null,
-		view: status?.view ?? null,
+		epoch: view === noView ? null : epochOf(view),
+		view: view === noView ? null : viewInEpoch(view),
 		leader: status?.leader ?? null,
 		role: status?.role ?? null,
 		voters: status?.voters ?? null,

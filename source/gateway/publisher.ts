@@ -123,6 +123,7 @@ const hasServiceStateChanged = (lastSent: ServiceState | undefined, state: Servi
 	lastSent?.view !== state.view ||
 	lastSent.leader !== state.leader ||
 	lastSent.hasQuorum !== state.hasQuorum ||
+	lastSent.replicasToStart !== state.replicasToStart ||
 	lastSent.hole !== state.hole ||
 	lastSent.fullDisks.join() !== state.fullDisks.join();
 

@@ -243,6 +243,7 @@ const serviceState = v.object({
 	position: count,
 	appliedSlot: count,
 	hasQuorum: v.boolean(),
+	replicasToStart: v.optional(count, 0),
 	hole: v.nullable(positiveInteger),
 	fullDisks: replicaIds,
 });

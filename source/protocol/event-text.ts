@@ -1,7 +1,7 @@
 import type {Denial} from '../chat/types.ts';
 import {programName} from '../common/program-name.ts';
 import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} from '../consensus/index.ts';
-import {viewName} from '../consensus/index.ts';
+import {fullViewName, viewName} from '../consensus/index.ts';
 import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
 
 /**
@@ -16,8 +16,10 @@ export function describeEvent(event: ReportedEvent, slotName = 'this slot'): str
 
 function sentenceOf(event: ReportedEvent, slotName: string): string {
 	switch (event.type) {
-		case 'viewEntered':
-			return `enters view ${viewName(event.view)}: ${viewChangeReason(event.reason)}`;
+		case 'viewEntered': {
+			const name = event.reason.type === 'voters' ? fullViewName(event.view) : viewName(event.view);
+			return `enters view ${name}: ${viewChangeReason(event.reason)}`;
+		}
 		case 'leaderSuspected':
 			return `suspects the leader of view ${viewName(event.view)}: ${suspicionReason(event.reason)}`;
 		case 'electionStarted':
@@ -186,6 +188,12 @@ export function describeFullDisks(replicas: readonly ReplicaId[], f: number): st
 	const ids = replicas.map(id => `r${id}`).join(' and ');
 	const disks = replicas.length === 1 ? `the disk of ${ids} is` : `the disks of ${ids} are`;
 	return `${disks} nearly full${replicas.length > f ? '' : ' and too few others are connected'}; free some space there`;
+}
+
+/** Tells the operator of a new cluster how many more replicas to start. `f`: how many replicas may fail. */
+export function describeFounding(replicasToStart: number, f: number): string {
+	const more = replicasToStart === 1 ? 'one more replica' : `${replicasToStart} more replicas`;
+	return `a new cluster needs ${2 * f} of its ${2 * f + 1} replicas for the first start: start ${more}`;
 }
 
 const denialTexts: Readonly<Record<Denial, string>> = {

@@ -71,6 +71,8 @@ export type ServiceState = {
 	readonly appliedSlot: Slot;
 	/** This replica is connected to a majority, itself included. */
 	readonly hasQuorum: boolean;
+	/** How many more replicas must be started before a new cluster accepts messages; 0 once it has enough. */
+	readonly replicasToStart: number;
 	/** The lowest hole, which blocks delivery of all later slots; null if there is none. */
 	readonly hole: Slot | null;
 	/** Replicas whose disks are nearly full, if new messages are refused for that reason; otherwise empty. */

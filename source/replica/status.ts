@@ -147,6 +147,7 @@ export class StatusReporter {
 			position: chat.position,
 			appliedSlot: chat.appliedSlot,
 			hasQuorum: voterChanges.hasQuorum,
+			replicasToStart: voterChanges.replicasToStart,
 			hole: replica.hole,
 			fullDisks: diskSpace.fullDisks,
 		};

@@ -2,6 +2,7 @@ import {createVersionRequest, type LogVersion, latestLogVersion} from '../chat/l
 import type {ClusterConfig} from '../cluster.ts';
 import {type Configuration, majorityOf, type Replica, type ReplicaId, type Slot} from '../consensus/index.ts';
 import type {Sender} from '../peers/peer-connection.ts';
+import {describeFounding} from '../protocol/event-text.ts';
 import type {CommandResult} from '../protocol/events.ts';
 import {activeVoters, type HeardReplicas, Heartbeats} from './heartbeats.ts';
 import type {ChatDriver} from './service.ts';
@@ -100,13 +101,28 @@ export class VoterChanges {
 		return this.refusalReason === undefined && this.active.length >= this.#replica.voters.majority;
 	}
 
-	/** Each message is on the disks of f+1 replicas, also while a cluster of several machines is being founded. */
+	/** Why requests are refused: every message must reach f+1 disks, even while the cluster is being founded. */
 	get refusalReason(): string | undefined {
+		if (this.#isFounded) return undefined;
+		const {replicasToStart} = this;
+		return replicasToStart > 0
+			? describeFounding(replicasToStart, this.#options.cluster().f)
+			: `too few replicas have a vote: waiting for ${namesOf(this.#missing)}`;
+	}
+
+	/** See `ServiceState.replicasToStart`. A replica that has not met the founder yet cannot tell, and says 0. */
+	get replicasToStart(): number {
+		const {voters, options} = this.#replica;
+		if (this.#isFounded || voters.ids.length === 0) return 0;
+		const started = new Set([options.id, ...voters.ids, ...this.heard.keys()]);
+		return Math.max(0, 2 * this.#options.cluster().f - started.size);
+	}
+
+	/** True once a majority of the voters is more than f replicas, which takes 2f voters. */
+	get #isFounded(): boolean {
 		const {ids, majority} = this.#replica.voters;
 		const {cluster, hasChanged} = this.#options;
-		return ids.length > 0 && (hasChanged() || majority > cluster().f)
-			? undefined
-			: `too few replicas have a vote: start ${namesOf(this.#missing)}`;
+		return ids.length > 0 && (hasChanged() || majority > cluster().f);
 	}
 
 	/** What an administrator wants. Repeated until it is done: then this replica leads with the new voters. */
@@ -185,8 +201,9 @@ export class VoterChanges {
 		const own = this.#options.cluster().replicas.find(({id}) => id === options.id);
 		if (!own) return 'is no replica of this cluster any more: it may be switched off';
 		if (own.isLeaving) return 'leaves the cluster: it has a vote until the others can do without';
+		if (this.replicasToStart > 0) return this.refusalReason;
 		if (proposer.phase === 'leading' && this.#missing.length > 0)
-			return `${namesOf(this.#missing)} has no vote yet: it gets one when it answers and has caught up`;
+			return `waits for ${namesOf(this.#missing)}: a replica gets its vote once it answers and has caught up`;
 		if (voters.ids.length === 0)
 			return 'has no vote yet, and has met no replica that has one: start the one with which the cluster was founded, or, if its storage is lost, a new cluster with another --data';
 		const leaderSlot = this.#heartbeats.slotOf(leader ?? options.id);

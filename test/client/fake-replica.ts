@@ -33,6 +33,7 @@ export const healthyState: ServiceState = {
 	appliedSlot: 0,
 	hasQuorum: true,
 	hole: null,
+	replicasToStart: 0,
 	fullDisks: [],
 };
 

@@ -43,6 +43,7 @@ describe('Monitor.once', () => {
 			id: 1,
 			address: `127.0.0.1:${replicas[1]!.port}`,
 			state: 'up',
+			epoch: 0,
 			why: null,
 			view: 0,
 			leader: 0,

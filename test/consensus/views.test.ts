@@ -2,6 +2,7 @@ import {expect, test} from '@jest/globals';
 import {
 	epochOf,
 	firstViewOf,
+	fullViewName,
 	leaderOf,
 	majorityOf,
 	noView,
@@ -23,7 +24,9 @@ test('gives the views of each epoch to its voters in turn', () => {
 
 test('orders views by epoch and number, and names them', () => {
 	expect([noView, 0, 999_999_999, 1_000_000_002].map(epochOf)).toEqual([noVoters.epoch, 0, 0, 1]);
-	expect([noView, 2, firstViewOf(1) + 2].map(viewName)).toEqual(['-', '2', '1.2']);
+	const views = [noView, 2, firstViewOf(3) + 10];
+	expect(views.map(viewName)).toEqual(['-', '2', '10']);
+	expect(views.map(fullViewName)).toEqual(['-', '2', '10 of epoch 3']);
 });
 
 test('counts views across epochs', () => {

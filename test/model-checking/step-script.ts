@@ -1,5 +1,5 @@
 import type {Slot} from '../../source/consensus/index.ts';
-import {viewName} from '../../source/consensus/index.ts';
+import {fullViewName} from '../../source/consensus/index.ts';
 import {decodeValue} from '../../source/protocol/value-codec.ts';
 import {describeValue} from '../simulation/trace-format.ts';
 import {type ClientName, clientNames, openingOf, parseVoters, Transitions} from './cluster-state.ts';
@@ -120,7 +120,7 @@ export class StepScript {
 		const {next, sent} = result;
 		const {name, view, observations} = next;
 		const log = (text: string) => this.output.push(`  ${name} ${text}`);
-		if (next.isAlive && (!before.isAlive || before.view !== view)) log(`is in view ${viewName(view)}`);
+		if (next.isAlive && (!before.isAlive || before.view !== view)) log(`is in view ${fullViewName(view)}`);
 		for (const [slot, {value}] of observations.applied)
 			if (!before.observations.applied.has(slot)) log(`applies ${describeSlot(slot, value)}`);
 		if (before.isAlive && !next.isAlive) log('crashes');
@@ -196,5 +196,5 @@ function describeSlot(slot: Slot, text: string): string {
 
 function describeNode({isAlive, isWriting, view, observations}: NodeState): string {
 	if (!isAlive) return 'is down';
-	return `is in view ${viewName(view)}, has applied ${observations.applied.size} slots${isWriting ? ', is writing' : ''}`;
+	return `is in view ${fullViewName(view)}, has applied ${observations.applied.size} slots${isWriting ? ', is writing' : ''}`;
 }

@@ -29,6 +29,7 @@ const serviceState = fc.record({
 	position: count,
 	appliedSlot: count,
 	hasQuorum: fc.boolean(),
+	replicasToStart: fc.nat(),
 	hole: fc.option(number),
 	fullDisks: fc.array(id, {maxLength: 5}),
 });

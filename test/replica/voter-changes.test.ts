@@ -152,8 +152,9 @@ describe('VoterChanges', () => {
 	});
 
 	test('adds replicas that have never had a vote, when they have caught up', () => {
-		expect(changes.refusalReason).toBe('too few replicas have a vote: start r1 r2');
+		expect(changes.refusalReason).toMatch(/: start one more replica$/);
 		changes.onHeartbeat(1, 500);
+		expect(changes.refusalReason).toBe('too few replicas have a vote: waiting for r1 r2');
 		expect(proposed).toEqual([]);
 		changes.onHeartbeat(1, 990);
 		expect(proposed).toEqual([{epoch: 4, voters: votersOf('0a 1a')}]);
@@ -161,7 +162,7 @@ describe('VoterChanges', () => {
 		expect([changes.refusalReason, changes.hasQuorum, changes.active]).toEqual([undefined, true, [0, 1]]);
 		changes.check();
 		changes.check();
-		expect(logged).toEqual(['r2 has no vote yet: it gets one when it answers and has caught up']);
+		expect(logged).toEqual(['waits for r2: a replica gets its vote once it answers and has caught up']);
 	});
 
 	test('refuses messages that would be on fewer than f+1 disks', () => {
@@ -170,9 +171,9 @@ describe('VoterChanges', () => {
 			return create(2).refusalReason;
 		});
 		expect(reasons).toEqual([
-			'too few replicas have a vote: start r0 r1 r2 r3 r4',
-			'too few replicas have a vote: start r1 r2 r3 r4',
-			'too few replicas have a vote: start r3 r4',
+			'too few replicas have a vote: waiting for r0 r1 r2 r3 r4',
+			'a new cluster needs 4 of its 5 replicas for the first start: start 3 more replicas',
+			'a new cluster needs 4 of its 5 replicas for the first start: start one more replica',
 			undefined,
 		]);
 	});

@@ -1,5 +1,5 @@
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {viewName} from '../../source/consensus/index.ts';
+import {fullViewName} from '../../source/consensus/index.ts';
 import {unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {stepScriptHeader} from '../model-checking/path.ts';
 import {StepScript} from '../model-checking/step-script.ts';
@@ -262,8 +262,8 @@ function describeRun({chat, driver}: RunningReplica): string {
 	const {view, leader, role, delivered, holes, waiting} = driver.replica.status();
 	const parts = [
 		role === 'follower'
-			? `in view ${viewName(view)}, ${leader === null ? 'knows no leader' : `follows r${leader}`}`
-			: `${role} in view ${viewName(view)}`,
+			? `in view ${fullViewName(view)}, ${leader === null ? 'knows no leader' : `follows r${leader}`}`
+			: `${role} in view ${fullViewName(view)}`,
 		`delivered ${delivered}`,
 		...(holes.length > 0 ? [`holes ${holes.join(' ')}`] : []),
 		...(waiting > 0 ? [`${waiting} waiting`] : []),

@@ -1,6 +1,6 @@
 import type {ChatMessage, JournalEntry, Value} from '../../source/chat/types.ts';
 import type {ProtocolEvent} from '../../source/consensus/index.ts';
-import {viewName} from '../../source/consensus/index.ts';
+import {fullViewName} from '../../source/consensus/index.ts';
 import {describeEvent} from '../../source/protocol/event-text.ts';
 import type {Message} from '../../source/protocol/messages.ts';
 
@@ -13,23 +13,23 @@ export function describeMessage(message: Message): string {
 				isSuspecting ? ', suspects the leader' : '',
 				skippedSlot > 0 ? `, skips slot ${skippedSlot}` : '',
 			].join('');
-			return `heartbeat view ${viewName(view)}, delivered ${deliveredSlot}${words}`;
+			return `heartbeat view ${fullViewName(view)}, delivered ${deliveredSlot}${words}`;
 		}
 		case 'prepare':
-			return `prepare view ${viewName(message.view)} from slot ${message.fromSlot}`;
+			return `prepare view ${fullViewName(message.view)} from slot ${message.fromSlot}`;
 		case 'promise': {
 			const {view, fromSlot, untilSlot, accepted, unknownThrough} = message;
 			const held =
-				accepted.map(proposal => `slot ${proposal.slot} of view ${viewName(proposal.view)}`).join(', ') ||
+				accepted.map(proposal => `slot ${proposal.slot} of view ${fullViewName(proposal.view)}`).join(', ') ||
 				'nothing';
 			const end = untilSlot === null ? '' : ` to before slot ${untilSlot}`;
 			const unknown = unknownThrough === 0 ? '' : `, unknown through slot ${unknownThrough}`;
-			return `promise view ${viewName(view)} from slot ${fromSlot}${end}: accepted ${held}${unknown}`;
+			return `promise view ${fullViewName(view)} from slot ${fromSlot}${end}: accepted ${held}${unknown}`;
 		}
 		case 'accept':
-			return `accept view ${viewName(message.view)} slot ${message.slot}: ${describeValue(message.value)}`;
+			return `accept view ${fullViewName(message.view)} slot ${message.slot}: ${describeValue(message.value)}`;
 		case 'accepted':
-			return `accepted view ${viewName(message.view)} slot ${message.slot}`;
+			return `accepted view ${fullViewName(message.view)} slot ${message.slot}`;
 		case 'request':
 			return `request ${describeValue({at: 0, requests: message.requests})}`;
 		case 'logRequest':
@@ -65,9 +65,9 @@ export function describeValue({requests, next}: Value): string {
 export function describeEntry(entry: JournalEntry): string {
 	switch (entry.type) {
 		case 'view':
-			return `view ${viewName(entry.view)}`;
+			return `view ${fullViewName(entry.view)}`;
 		case 'accepted':
-			return `vote for slot ${entry.slot} in view ${viewName(entry.view)}`;
+			return `vote for slot ${entry.slot} in view ${fullViewName(entry.view)}`;
 		case 'decided':
 			return `slot ${entry.slot} decided`;
 	}
@@ -77,4 +77,4 @@ export const describeChatMessages = (messages: readonly ChatMessage[]): string =
 	messages.map(({position, nick, text}) => `#${position} ${nick}: ${text}`).join(', ') || 'no message';
 
 export const formatEvent = (event: ProtocolEvent): string =>
-	`view ${viewName(event.view)}${'slot' in event ? `, slot ${event.slot}` : ''}: ${describeEvent(event)}`;
+	`view ${fullViewName(event.view)}${'slot' in event ? `, slot ${event.slot}` : ''}: ${describeEvent(event)}`;

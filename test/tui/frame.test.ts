@@ -377,7 +377,7 @@ test('shows the whole number of the view in which each slot was accepted', () =>
 	const input = screenInputOf({monitor: {replicas}, columns: 80, rows: 30});
 	const rows = drawFrame(uiStateOf({view: 'log'}), input).rows.map(row => textOf(row).trimEnd());
 	const from = rows.findIndex(row => row.startsWith(' view'));
-	expect(rows.slice(from, from + 3)).toEqual([' view    2', '       11.', '      7775']);
+	expect(rows.slice(from, from + 2)).toEqual([' view  11', '      7775']);
 });
 
 test('a small window has room for two rows of notices at one place, and for all answers and errors', () => {

@@ -2,7 +2,7 @@ import type {MonitoredReplica} from '../../../source/client/monitor-store.ts';
 import {neededVoters} from '../../../source/client/needed-voters.ts';
 import {countOf} from '../../../source/common/count-of.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
-import {viewName} from '../../../source/consensus/index.ts';
+import {fullViewName, viewName} from '../../../source/consensus/index.ts';
 import {
 	availableVoters,
 	currentLeader,
@@ -262,13 +262,15 @@ function holeSpans({monitor}: ScreenInput): Row {
 	);
 }
 
-function capacitySpans({monitor, info}: ScreenInput): Row {
+function capacitySpans({client, monitor, info}: ScreenInput): Row {
 	const quorum = hasQuorum(monitor);
 	if (quorum === null) return [span(waitingText(info), 'dim')];
 	const up = availableVoters(monitor).length;
 	const needed = neededVoters(monitor.replicas);
 	const spareReplicas = up - needed;
 	if (!quorum) return [span(`NO QUORUM: ${up} of ${info.replicaCount} up, ${needed} needed`, 'alarm')];
+	const replicasToStart = client.serviceState?.replicasToStart ?? 0;
+	if (replicasToStart > 0) return [span(`NEW CLUSTER: start ${replicasToStart} more`, 'alarm')];
 	if (spareReplicas === 0) return [span('can lose no more', 'warn')];
 	return [span(`can lose ${spareReplicas} more`, 'good')];
 }
@@ -378,7 +380,7 @@ export function detailRows(state: UiState, input: ScreenInput): readonly Row[] {
 			: [pair('', 'its last report:')]),
 		pair(
 			'view',
-			`${viewName(status.view)}, leader ${status.leader === null ? 'unknown' : `r${status.leader}`}, it is ${status.role}${status.isSuspecting ? ', SUSPECTS the leader' : ''}`,
+			`${fullViewName(status.view)}, leader ${status.leader === null ? 'unknown' : `r${status.leader}`}, it is ${status.role}${status.isSuspecting ? ', SUSPECTS the leader' : ''}`,
 		),
 		pair(
 			'slots',

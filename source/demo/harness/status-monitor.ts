@@ -2,7 +2,7 @@ import {Monitor} from '../../client/monitor.ts';
 import type {MonitorStore} from '../../client/monitor-store.ts';
 import type {ClusterConfig} from '../../cluster.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
-import {type ReplicaId, type View, viewName} from '../../consensus/index.ts';
+import {fullViewName, type ReplicaId, type View} from '../../consensus/index.ts';
 import type {Read} from '../../load/history-checker.ts';
 import type {Status} from '../../protocol/events.ts';
 
@@ -87,7 +87,7 @@ export class StatusMonitor {
 		this.#views.set(id, view);
 		if (view < before)
 			this.#onViolation(
-				new Error(`replica ${id} went back from view ${viewName(before)} to view ${viewName(view)}`),
+				new Error(`replica ${id} went back from view ${fullViewName(before)} to view ${fullViewName(view)}`),
 			);
 	}
 }
