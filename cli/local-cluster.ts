@@ -1,6 +1,7 @@
 import type {ClusterConfig} from '../source/cluster.ts';
 import {messageOf, UserError} from '../source/common/errors.ts';
 import {isLocal} from '../source/common/local-address.ts';
+import type {Logger} from '../source/common/logger.ts';
 import {majorityOf, type ReplicaId} from '../source/consensus/index.ts';
 import {waitForLock} from '../source/storage/directory-lock.ts';
 import {runningReplicas} from '../source/storage/process-file.ts';
@@ -21,7 +22,7 @@ export type StartOptions = {
 	readonly cluster: ClusterConfig;
 	readonly dataDirectory: string;
 	readonly ids: readonly ReplicaId[];
-	readonly log: (line: string) => void;
+	readonly log: Logger;
 };
 
 /**
@@ -47,7 +48,7 @@ export async function startReplicas({
 		const isWrongUsage = failures.some(failure => failure instanceof UserError && failure.exitCode === 2);
 		const needed = Math.min(majorityOf(cluster.replicas.length) - running.length, down.length);
 		if (down.length - failures.length >= needed && !isWrongUsage) {
-			for (const failure of failures) log(messageOf(failure));
+			for (const failure of failures) log(messageOf(failure), 'error');
 			return down.filter((_, index) => starts[index]!.status === 'fulfilled');
 		}
 

@@ -1,4 +1,5 @@
 import {messageOf, UserError} from '../source/common/errors.ts';
+import type {Logger} from '../source/common/logger.ts';
 import {adviceFor, isSystemError} from '../source/common/system-errors.ts';
 
 export function print(text: string): void {
@@ -10,14 +11,24 @@ export function log(line: string): void {
 	process.stderr.write(`${toSingleLine(line)}\n`);
 }
 
+let hasTimestamps = false;
+
+/** The log of a long-running command: each line begins with the time in UTC and the level. */
+export const serviceLog: Logger = (line, level = 'info') => {
+	hasTimestamps = true;
+	log(`${new Date().toISOString()} ${level.toUpperCase().padEnd(5)} ${line}`);
+};
+
 /** Logs an error in one line and returns its exit code. PAXOS_CHAT_DEBUG=1 adds the stack. */
 export function logError(error: unknown): number {
 	const message = messageOf(error);
 	const isUserError = error instanceof UserError;
+	// The error that ends a service is the last line of its log.
+	const write: Logger = hasTimestamps ? serviceLog : log;
 	// A system error, such as a file without read permission, is not a bug, wherever it was thrown.
 	if (!isUserError && isSystemError(error))
-		log(`paxos-chat: ${message}; ${adviceFor(error)}, then try again`);
-	else log(`paxos-chat: ${isUserError ? '' : 'internal error: '}${message || 'no reason given'}`);
+		write(`paxos-chat: ${message}; ${adviceFor(error)}, then try again`, 'error');
+	else write(`paxos-chat: ${isUserError ? '' : 'internal error: '}${message || 'no reason given'}`, 'error');
 	if (process.env.PAXOS_CHAT_DEBUG === '1' && error instanceof Error)
 		process.stderr.write(`${error.stack}\n`);
 	return isUserError ? error.exitCode : 1;

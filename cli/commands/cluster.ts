@@ -11,7 +11,7 @@ import {Supervisor} from '../../source/supervisor/supervisor.ts';
 import {clusterFlags, loadCluster, parseReplicaId} from '../cluster-flags.ts';
 import type {Flags} from '../flags.ts';
 import {localReplicaIds, startReplicas} from '../local-cluster.ts';
-import {log} from '../output.ts';
+import {log, serviceLog} from '../output.ts';
 import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown} from '../shutdown.ts';
 
 /**
@@ -41,7 +41,8 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 			// A replica whose storage is lost has said what to do, and cannot start again before.
 			const advice =
 				code === storageLostCode ? '' : `; to restart it: ${programName} restart ${id}${clusterFlags(flags)}`;
-			log(code === 0 ? `r${id} has stopped` : `r${id} exited (${how})${advice}`);
+			if (code === 0) serviceLog(`r${id} has stopped`);
+			else serviceLog(`r${id} exited (${how})${advice}`, 'error');
 			// The last one has left the cluster, or was stopped by hand; or systemd is to start them again.
 			if (supervisor.isRunning || (code !== 0 && !process.env.NOTIFY_SOCKET)) return;
 			// Others may have restarted some, which are no children of this process.
@@ -52,9 +53,15 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	// From here on, shutdown waits until the replicas have stopped.
 	const shutdown = untilShutdown();
 	await ensureDataDirectory(flags.data);
-	const starting = startReplicas({supervisor, cluster: config, dataDirectory: flags.data, ids, log});
+	const starting = startReplicas({
+		supervisor,
+		cluster: config,
+		dataDirectory: flags.data,
+		ids,
+		log: serviceLog,
+	});
 	const started = await Promise.race([starting, shutdown.then(() => [])]);
-	if (!shutdownSignal.aborted) log(`${namesOf(started)} running: Ctrl+C stops them`);
+	if (!shutdownSignal.aborted) serviceLog(`${namesOf(started)} running: Ctrl+C stops them`);
 	if (process.env.NOTIFY_SOCKET !== undefined)
 		void import('../new-machine.ts').then(({tellSystemd}) => tellSystemd(config, localIds, flags));
 	// Others may have restarted all replicas: Node would exit when no child is left.

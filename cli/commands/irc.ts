@@ -12,7 +12,7 @@ import {findRunningClusters} from '../cluster-probe.ts';
 import {credentialsOf} from '../credentials.ts';
 import type {Flags} from '../flags.ts';
 import {toListenError} from '../listen-error.ts';
-import {log} from '../output.ts';
+import {serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
 import {statePathOf} from '../state-file.ts';
 
@@ -29,18 +29,19 @@ export async function irc(flags: Flags): Promise<number> {
 		certificate,
 		devicesFile: await devicesFileOf(cluster, port),
 		onReplicas: known => rememberReplicas(cluster, known),
-		log,
+		log: serviceLog,
 	});
 	try {
 		const chosenPort = await gateway.listen(host, port);
 		const security = certificate
 			? 'with TLS and a password (see docs/irc.md)'
 			: 'without TLS and without a password';
-		log(`IRC clients connect to ${host}, port ${chosenPort}, ${security}; Ctrl+C stops this`);
+		serviceLog(`IRC clients connect to ${host}, port ${chosenPort}, ${security}; Ctrl+C stops this`);
 		if (certificate)
-			log(`fingerprint of the certificate: ${new X509Certificate(certificate.cert).fingerprint256}`);
+			serviceLog(`fingerprint of the certificate: ${new X509Certificate(certificate.cert).fingerprint256}`);
 		void findRunningClusters(cluster).then(({size}) => {
-			if (size === 0) log(`no replica answers, so that nobody can log in; ${startAdvice(cluster, flags)}`);
+			if (size === 0)
+				serviceLog(`no replica answers, so that nobody can log in; ${startAdvice(cluster, flags)}`, 'warn');
 		});
 		runAsService();
 		return await untilShutdown();

@@ -1,6 +1,7 @@
 import {setTimeout as sleep} from 'node:timers/promises';
 import {addressOf, type ClusterConfig} from '../../source/cluster.ts';
 import {messageOf} from '../../source/common/errors.ts';
+import type {Logger} from '../../source/common/logger.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {Recorder} from '../../source/replica/input-recording.ts';
 import {findUnreachable} from '../../source/replica/listen.ts';
@@ -12,7 +13,7 @@ import type {ReplicaMessage} from '../../source/supervisor/replica-process.ts';
 import {refuseRequestsSignal} from '../../source/supervisor/stop-replicas.ts';
 import {loadCluster, parseReplicaId} from '../cluster-flags.ts';
 import type {Flags} from '../flags.ts';
-import {log as logLine} from '../output.ts';
+import {serviceLog} from '../output.ts';
 import {onSignal, runAsService, untilShutdown} from '../shutdown.ts';
 
 export async function replica([idText = '']: readonly string[], flags: Flags): Promise<number> {
@@ -20,7 +21,7 @@ export async function replica([idText = '']: readonly string[], flags: Flags): P
 	runAsService();
 	const id: ReplicaId = parseReplicaId(cluster, 'ID', idText);
 	// The replicas of a machine may share a terminal or a file.
-	const log = (line: string) => logLine(`r${id} ${line}`);
+	const log: Logger = (line, level) => serviceLog(`r${id} ${line}`, level);
 	const recorder = flags.trace === undefined ? undefined : new Recorder(flags.trace, log);
 	try {
 		return await runReplica(cluster, id, flags, recorder, log);
@@ -37,7 +38,7 @@ async function runReplica(
 	id: ReplicaId,
 	flags: Flags,
 	recorder: Recorder | undefined,
-	log: (line: string) => void,
+	log: Logger,
 ): Promise<number> {
 	const fatalError = Promise.withResolvers<never>();
 	const server = await startServer({
@@ -54,7 +55,7 @@ async function runReplica(
 	});
 	const {bind, port} = addressOf(cluster, id)!;
 	log(`listens on ${bind}:${port}${flags.faults ? ', accepts fault commands' : ''}`);
-	void findUnreachable(id, cluster).then(problem => problem && log(problem));
+	void findUnreachable(id, cluster).then(problem => problem && log(problem, 'warn'));
 	onSignal(refuseRequestsSignal, () => server.quiesce());
 	void Promise.race([server.isAccepted, sleep(peerTimeoutMs, true)]).then(isAccepted =>
 		isAccepted ? tellStarter({type: 'ready'}) : undefined,

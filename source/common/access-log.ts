@@ -1,4 +1,5 @@
 import {networkOf} from './local-address.ts';
+import type {Logger} from './logger.ts';
 
 const intervalMs = 60_000;
 /** Different lines in an interval, in total and of one network, which must not hide what others do. */
@@ -10,7 +11,7 @@ const maxLinesPerNetwork = 5;
  * a minute, so that strangers cannot fill the log.
  */
 export class AccessLog {
-	readonly #log: (line: string) => void;
+	readonly #log: Logger;
 	readonly #onRefused: (network: string) => void;
 	/** How often each line was repeated since it was logged. */
 	readonly #repetitions = new Map<string, number>();
@@ -20,7 +21,7 @@ export class AccessLog {
 	#others = 0;
 
 	/** `onRefused`: called once a minute with each network whose connections are refused. */
-	constructor(log: (line: string) => void, onRefused: (network: string) => void = () => {}) {
+	constructor(log: Logger, onRefused: (network: string) => void = () => {}) {
 		this.#log = log;
 		this.#onRefused = onRefused;
 	}
@@ -55,14 +56,14 @@ export class AccessLog {
 
 		this.#lines.set(network, lines + 1);
 		this.#repetitions.set(line, 0);
-		this.#log(line);
+		this.#log(line, isAdministrator ? 'info' : 'warn');
 		return true;
 	}
 
 	#summarize(): void {
 		for (const [line, repetitions] of this.#repetitions)
-			if (repetitions > 0) this.#log(`${line} (${repetitions} more times within a minute)`);
-		if (this.#others > 0) this.#log(`${this.#others} other lines within a minute are not listed`);
+			if (repetitions > 0) this.#log(`${line} (${repetitions} more times within a minute)`, 'warn');
+		if (this.#others > 0) this.#log(`${this.#others} other lines within a minute are not listed`, 'warn');
 		this.#repetitions.clear();
 		this.#lines.clear();
 		this.#refused.clear();

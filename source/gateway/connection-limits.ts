@@ -1,5 +1,6 @@
 import type {ClusterConfig} from '../cluster.ts';
 import {UserError} from '../common/errors.ts';
+import type {Logger} from '../common/logger.ts';
 
 /**
  * File descriptors for storage, connections to peers and Node: about forty in a cluster of seven, doubled.
@@ -33,7 +34,7 @@ export type ConnectionLimits = {
  */
 export function chooseConnectionLimits(
 	{connections}: Pick<ClusterConfig, 'connections'>,
-	log: (line: string) => void,
+	log: Logger,
 	files = maxOpenFiles(),
 ): ConnectionLimits {
 	const wanted = connections + trustedConnections;
@@ -47,6 +48,7 @@ export function chooseConnectionLimits(
 	if (places < connections)
 		log(
 			`may have ${files} files open: takes ${places} connections, not ${connections}; for more raise the limit (ulimit -n)`,
+			'warn',
 		);
 	return {places, total};
 }

@@ -189,7 +189,7 @@ export class RunningNode implements Node<unknown, unknown> {
 				freeReserves: () => 0,
 				secret: createHmac('sha256', key).update(cluster).digest(),
 				onReport: () => {},
-				log: (text, error) => log(error ? describeHandshakeError(error) : text),
+				log: (text, _level, error) => log(error ? describeHandshakeError(error) : text),
 			},
 			replicas: () => this.#state.members.length,
 			diverged: (slot, against) => diverged(slot, against.length),

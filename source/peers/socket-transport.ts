@@ -3,6 +3,7 @@ import type {Server as HttpServer} from 'node:http';
 import type {Server, Socket} from 'socket.io';
 import type {LogVersion} from '../chat/log-version.ts';
 import type {ClusterConfig, ReplicaAddress} from '../cluster.ts';
+import type {LogLevel} from '../common/logger.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {type Handshake, isValidProof, proofOf} from '../protocol/authentication.ts';
 import type {PacketCodec} from '../protocol/create-packet-codec.ts';
@@ -106,7 +107,7 @@ export type SocketTransportOptions<Message> = {
 	/** `connectedPeers` may have changed. */
 	onConnectionChange?(): void;
 	/** Logs a failed handshake, once for each kind, and for a peer again after it was connected. */
-	log?(text: string, error?: HandshakeError & {readonly peer: string}): void;
+	log?(text: string, level?: LogLevel, error?: HandshakeError & {readonly peer: string}): void;
 };
 
 /**
@@ -472,7 +473,7 @@ export class SocketTransport<Message> implements Transport<Message> {
 	#logError({loggedErrors, name}: Peer<Message>, {kind, text}: HandshakeError) {
 		if (this.#isClosed || loggedErrors.has(kind)) return;
 		loggedErrors.add(kind);
-		this.#options.log?.(`${name} ${text}`, {kind, text, peer: name});
+		this.#options.log?.(`${name} ${text}`, 'warn', {kind, text, peer: name});
 	}
 }
 

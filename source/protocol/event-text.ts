@@ -1,4 +1,5 @@
 import type {Denial} from '../chat/types.ts';
+import type {LogLevel} from '../common/logger.ts';
 import {programName} from '../common/program-name.ts';
 import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} from '../consensus/index.ts';
 import {fullViewName, viewName} from '../consensus/index.ts';
@@ -135,6 +136,26 @@ function pendingWork(pending: PendingWork): string {
 		return pending.count === 1 ? '1 request is pending' : `${pending.count} requests are pending`;
 	return `it has delivered slot ${pending.leaderSlot}, this replica slot ${pending.ownSlot}`;
 }
+
+/** The level at which a replica logs an event. */
+export const levelOf = ({type}: Pick<ReportedEvent, 'type'>): LogLevel =>
+	warnings.has(type) ? 'warn' : 'info';
+
+const warnings: ReadonlySet<ReportedEvent['type']> = new Set([
+	'leaderSuspected',
+	'holeFound',
+	'slotSkipped',
+	'skipMissed',
+	'queueFull',
+	'backlogFull',
+	'diskSpaceLow',
+	'messagesRefused',
+	'clientLimited',
+	'connectionRefused',
+	'clockDiffers',
+	'faultInjected',
+	'lossInjected',
+]);
 
 /** A short name for events of the same kind, by which people group and filter them. */
 export const eventKind = (event: Pick<ReportedEvent, 'type'>): EventKind => eventKinds[event.type];

@@ -83,7 +83,7 @@ export class ChatClients implements ReplicaPart {
 		if (run.isStopped) return;
 		await listen(this.httpServer, id, cluster);
 		// For example too many open files: the client tries again.
-		this.httpServer.on('error', error => log(`cannot take a connection: ${error.message}`));
+		this.httpServer.on('error', error => log(`cannot take a connection: ${error.message}`, 'warn'));
 		this.#status.reportStart();
 	}
 

@@ -1,3 +1,4 @@
+import type {Logger} from '../common/logger.ts';
 import {majorityOf, type ReplicaId, type Slot} from '../consensus/index.ts';
 import type {LogHash} from '../protocol/messages.ts';
 
@@ -7,7 +8,7 @@ export type DivergenceDetectorOptions = {
 	readonly chat: () => {readonly appliedSlot: Slot; hashAt(slot: Slot): string | undefined};
 	/** A majority of all replicas, `against`, has another log than this one. */
 	readonly onDivergence: (slot: Slot, against: readonly ReplicaId[]) => void;
-	readonly log: (text: string) => void;
+	readonly log: Logger;
 };
 
 /** Compares the logs of all replicas by their hash chains. Equal hashes mean equal states, as the log has everything. */
@@ -51,7 +52,7 @@ export class DivergenceDetector {
 		}
 
 		if (!this.#differing.has(from)) {
-			log(`the log up to slot ${slot} differs from that of r${from}: one of the two is damaged`);
+			log(`the log up to slot ${slot} differs from that of r${from}: one of the two is damaged`, 'warn');
 			// The other one may not have been there at the last report, and in an idle cluster there is no next one.
 			this.#reportedSlot = 0;
 		}

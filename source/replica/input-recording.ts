@@ -4,6 +4,7 @@ import {createInterface} from 'node:readline';
 import {requestFunctions} from '../chat/requests.ts';
 import type {Input, JournalEntry, Output, Request} from '../chat/types.ts';
 import {UserError} from '../common/errors.ts';
+import type {Logger} from '../common/logger.ts';
 import type {Configuration, ReplicaOptions, ReplicaStatus, Slot} from '../consensus/index.ts';
 import {Replica} from '../consensus/index.ts';
 import type {StepObserver} from './driver.ts';
@@ -47,13 +48,13 @@ const outputDigest = (previous: string, output: Output): string =>
  */
 export class Recorder {
 	readonly #path: string;
-	readonly #log: (text: string) => void;
+	readonly #log: Logger;
 	/** Undefined after it was closed or a write has failed. */
 	#file: number | undefined;
 	#digest = initialDigest;
 
 	/** Throws a UserError if the file cannot be opened. A later error is logged and ends the recording. */
-	constructor(path: string, log: (text: string) => void) {
+	constructor(path: string, log: Logger) {
 		this.#path = path;
 		this.#log = log;
 		try {
@@ -97,7 +98,7 @@ export class Recorder {
 		try {
 			appendFileSync(this.#file, encode(line));
 		} catch (error) {
-			this.#log(`stops recording to ${this.#path}: ${(error as Error).message}`);
+			this.#log(`stops recording to ${this.#path}: ${(error as Error).message}`, 'warn');
 			this.close();
 		}
 	}

@@ -178,7 +178,7 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 			replicas,
 			chat: () => state,
 			onDivergence: (...found) => this.fail(diverged(...found)),
-			log: line => transport.log?.(line),
+			log: (line, level) => transport.log?.(line, level),
 		});
 		this.#reports = new ReportTiming({
 			patienceMs: timing.patienceMs,

@@ -1,4 +1,5 @@
 import type {ClusterConfig} from '../cluster.ts';
+import type {Logger} from '../common/logger.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 import type {FileSystem} from '../storage/file-system.ts';
 import type {Recorder} from './input-recording.ts';
@@ -16,7 +17,7 @@ export type ServerOptions = {
 	/** Accept fault commands from administrators. */
 	readonly hasFaultInjection: boolean;
 	/** Writes a line for the operator. */
-	readonly log: (line: string) => void;
+	readonly log: Logger;
 	/** The replica has stopped for good, because its disk failed or an invariant broke. Called once. */
 	readonly onFatal: (error: Error) => void;
 	/** Records all inputs of the consensus core. The caller closes it when the server has stopped. */

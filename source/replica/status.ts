@@ -1,9 +1,11 @@
 import {latestLogVersion} from '../chat/log-version.ts';
 import type {ClusterConfig} from '../cluster.ts';
+import {countOf} from '../common/count-of.ts';
+import type {Logger} from '../common/logger.ts';
 import type {Heartbeat, ReplicaId, Slot} from '../consensus/index.ts';
 import {viewName} from '../consensus/index.ts';
 import type {NetworkFaults} from '../peers/fault-injection.ts';
-import {describeEvent} from '../protocol/event-text.ts';
+import {describeEvent, levelOf} from '../protocol/event-text.ts';
 import type {HashResponse, ReplicaEvent, ReportedEvent, ServiceState, Status} from '../protocol/events.ts';
 import type {DiskSpace} from './disk-space.ts';
 import {EventThrottle} from './event-throttle.ts';
@@ -21,7 +23,7 @@ export type StatusSources = {
 	readonly hasFaultInjection: boolean;
 	/** Clients that are connected. */
 	readonly clients: () => number;
-	readonly log: (line: string) => void;
+	readonly log: Logger;
 	readonly hasMonitors: () => boolean;
 	/** To the monitors. */
 	readonly sendEvents: (events: readonly ReplicaEvent[]) => void;
@@ -31,6 +33,9 @@ export type StatusSources = {
 /** Between two statuses of a busy replica, and at most, so that monitors see that this one answers. */
 const statusIntervalMs = 200;
 const maxStatusIntervalMs = 600;
+
+/** The shortest time between two progress lines in the log. */
+const progressIntervalMs = 2000;
 
 /** Whether a replica that starts with this slot has never run: slot 1 names the first voters. */
 const isNew = (ownSlot: Slot): boolean => ownSlot <= 1;
@@ -48,6 +53,8 @@ export class StatusReporter {
 	#appliedSlot: Slot = 0;
 	/** When `#appliedSlot` changed, in milliseconds of the monotonic clock. */
 	#appliedAtMs = 0;
+	/** The latest progress line: its slot, and its time on the monotonic clock. */
+	#logged = {slot: 0, atMs: Number.NEGATIVE_INFINITY};
 	readonly #sources: StatusSources;
 
 	constructor(sources: StatusSources) {
@@ -80,6 +87,7 @@ export class StatusReporter {
 		for (const event of reported)
 			log(
 				`view ${viewName(event.view)}${'slot' in event ? ` slot ${event.slot}:` : ''} ${describeEvent(event)}`,
+				levelOf(event),
 			);
 		// First, so that monitors show no event beside an older state.
 		this.#publish();
@@ -115,6 +123,17 @@ export class StatusReporter {
 		if (isFirst || now - this.#publishedAtMs >= statusIntervalMs) this.#publish();
 		if (hasProgress) this.#appliedAtMs = now;
 		this.#appliedSlot = appliedSlot;
+		this.#logProgress(now);
+	}
+
+	/** Logs the end of the chat log while it grows. The last such line is the same on all replicas that agree. */
+	#logProgress(nowMs: number): void {
+		const {chat} = this.#sources.service();
+		if (chat.appliedSlot === this.#logged.slot || nowMs - this.#logged.atMs < progressIntervalMs) return;
+		this.#logged = {slot: chat.appliedSlot, atMs: nowMs};
+		this.#sources.log(
+			`applied slot ${chat.appliedSlot}: ${countOf(chat.position, 'message')}, log hash ${chat.hash.slice(0, 8)}`,
+		);
 	}
 
 	/** Reports once after a start that this replica is up to date, and what it got from the others. */

@@ -1,5 +1,6 @@
 import {createVersionRequest, type LogVersion, latestLogVersion} from '../chat/log-version.ts';
 import type {ClusterConfig} from '../cluster.ts';
+import type {Logger} from '../common/logger.ts';
 import {type Configuration, majorityOf, type Replica, type ReplicaId, type Slot} from '../consensus/index.ts';
 import type {Sender} from '../peers/peer-connection.ts';
 import {describeFounding} from '../protocol/event-text.ts';
@@ -57,7 +58,7 @@ type VoterChangesOptions = Pick<ClusterConfig, 'patienceMs'> & {
 	readonly logVersion: () => LogVersion;
 	/** Milliseconds of a monotonic clock. */
 	readonly now: () => number;
-	readonly log: (line: string) => void;
+	readonly log: Logger;
 };
 
 /** Knows which voters answer. In the leader, gives votes to replicas that have none (rule R12). */
@@ -144,7 +145,7 @@ export class VoterChanges {
 	/** To be called now and then. Logs who has no vote, and what to do. */
 	check(): void {
 		const notice = this.#notice;
-		if (notice !== undefined && notice !== this.#lastNotice) this.#options.log(notice);
+		if (notice !== undefined && notice !== this.#lastNotice) this.#options.log(notice, 'warn');
 		this.#lastNotice = notice;
 		if (!this.#isQuiescing) this.#raiseLogVersion();
 	}

@@ -1,5 +1,6 @@
 import {isCount, isStorageId} from '../common/checks.ts';
 import {stateLost} from '../common/errors.ts';
+import type {Logger} from '../common/logger.ts';
 import {toUserError} from '../common/system-errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import type {StorageClaim} from '../protocol/messages.ts';
@@ -16,7 +17,7 @@ export type JournalLengthsOptions = {
 	readonly path: string;
 	/** Called with a UserError if the disk fails. */
 	readonly onError: (error: Error) => void;
-	readonly log: (line: string) => void;
+	readonly log: Logger;
 	/** Interval at which the growth of journals is saved. */
 	readonly saveMs?: number;
 	readonly files?: typeof realFiles;
@@ -53,6 +54,7 @@ export class JournalLengths {
 		if (file && !content)
 			log(
 				`${path} is damaged, and begins anew: until the replicas have reported again, older copies are not recognized`,
+				'warn',
 			);
 		return new JournalLengths(options, content ?? {journals: {}});
 	}

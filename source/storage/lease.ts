@@ -5,6 +5,7 @@ import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {promisify} from 'node:util';
 import {UserError} from '../common/errors.ts';
+import type {Logger} from '../common/logger.ts';
 
 /** Without a renewal for this time a lease has ended. Whoever waits measures it, so that clocks may differ. */
 const expiryMs = 4000;
@@ -23,13 +24,14 @@ export type Lease = {
  * names the machine, and its time changes as long as the directory is in use. Errors of the disk are ignored, as they
  * must not stop a replica that needs no lease.
  */
-export async function takeLease(directory: string, log: (line: string) => void): Promise<Lease | undefined> {
+export async function takeLease(directory: string, log: Logger): Promise<Lease | undefined> {
 	const path = join(directory, 'lease');
 	const machine = await bootId();
 	const holder = await readLease(path);
 	if (holder && holder.machine !== machine) {
 		log(
 			`waits ${expiryMs / 1000} s: ${directory} was not closed, and another machine could use it if the disk is shared`,
+			'warn',
 		);
 		if (await isRenewed(path, holder)) return undefined;
 	}

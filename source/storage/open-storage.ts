@@ -2,6 +2,7 @@ import {type LogPoint, logStart} from '../chat/log-walk.ts';
 import type {RedactedSlots} from '../chat/redaction.ts';
 import {ReplicatedState} from '../chat/replicated-state.ts';
 import type {JournalEntry, Request} from '../chat/types.ts';
+import type {Logger} from '../common/logger.ts';
 import {chatValues} from '../protocol/value-codec.ts';
 import {addMark, ChatLog} from './chat-log.ts';
 import {type FileSystem, type ReadableFile, realFileSystem} from './file-system.ts';
@@ -19,7 +20,7 @@ export type OpenStorageOptions = {
 	readonly sessions: number;
 	/** Called for the first error of the journal, and of the chat log. Neither writes after that. */
 	readonly onError: (error: Error) => void;
-	readonly log: (line: string) => void;
+	readonly log: Logger;
 	readonly fileSystem?: FileSystem;
 	readonly timing?: Pick<JournalOptions<Request>, 'idleMs' | 'startTimer'> &
 		Pick<JournalLengthsOptions, 'saveMs'>;
@@ -60,7 +61,8 @@ export async function openStorage(options: OpenStorageOptions): Promise<Recovere
 	});
 	const {journal, start, entries, tornAt} = opened;
 	try {
-		if (tornAt) log(`the last write before this start was unfinished: it is discarded, ${tornAt.path}`);
+		if (tornAt)
+			log(`the last write before this start was unfinished: it is discarded, ${tornAt.path}`, 'warn');
 		const redacted = await readRedactions(paths.redactions, fileSystem.readPrivate);
 		const {chat, marks} = await recoverChat(options, start, redacted);
 		// What follows is written again: safe, as the journal is known to have it.
@@ -93,7 +95,7 @@ async function recoverChat(
 		await overwriteTexts(file, redacted, start.bytes);
 		const {chat, marks} = await replayLog(options, file, start, redacted, cache).catch((error: Error) => {
 			if (!cache) throw error;
-			log(`${paths.snapshot} cannot be used (${error.message.split(';')[0]}): reads the whole log`);
+			log(`${paths.snapshot} cannot be used (${error.message.split(';')[0]}): reads the whole log`, 'warn');
 			cache = undefined;
 			return replayLog(options, file, start, redacted);
 		});

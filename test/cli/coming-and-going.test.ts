@@ -98,7 +98,7 @@ test('the replicas run on if /quit is answered so, and somebody else can restart
 	const {stderr} = await directory.run(['monitor', '--once']);
 	const [, advice = ''] = /; start one: npx paxos-chat (.*)\n/.exec(stderr) ?? [];
 	const cluster = directory.start([...advice.split(' '), '1']);
-	await cluster.waitForLog(/^r1 running: Ctrl\+C stops them$/m);
+	await cluster.waitForLog(/ r1 running: Ctrl\+C stops them$/m);
 	expect(await directory.run(advice.split(' '))).toMatchObject({
 		code: 0,
 		stderr: 'started r0 r2, beside those that ran already; to stop them: npx paxos-chat stop\n',
@@ -194,7 +194,7 @@ test('the cluster command ends with stop, and not before, whoever has restarted 
 	expect(await directory.run(['restart', '0', '1'])).toMatchObject({code: 0});
 	const [, , lastChild] = await runningReplicas(join(directory.path, 'data'));
 	process.kill(lastChild!.pid, 'SIGTERM');
-	await cluster.waitForLog(/^r2 (has stopped|exited)/m);
+	await cluster.waitForLog(/ r2 (has stopped|exited)/m);
 	expect(await directory.run(['--nick', 'ann'], 'hello\n')).toMatchObject({code: 0});
 	expect(await directory.run(['stop'])).toMatchObject({code: 0, stdout: 'stopped: r0 r1\n'});
 	expect((await cluster.exited).code).toBe(0);

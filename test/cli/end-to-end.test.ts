@@ -61,7 +61,7 @@ describe('paxos-chat cluster', () => {
 	beforeAll(async () => {
 		await directory.writeConfig(1);
 		cluster = directory.start(['cluster']);
-		await cluster.waitForLog(/^r0 r1 r2 running: Ctrl\+C stops them$/m);
+		await cluster.waitForLog(/ INFO {2}r0 r1 r2 running: Ctrl\+C stops them$/m);
 	});
 
 	const readMonitor = async () => {
@@ -102,6 +102,16 @@ describe('paxos-chat cluster', () => {
 		const {state, agreement, replicas} = await readMonitor();
 		expect([state, agreement]).toEqual(['ok', 'identical']);
 		expect(replicas.map(({messages}) => messages)).toEqual([1, 1, 1]);
+	});
+
+	test('logs every line with its time and level, and the progress of each replica', async () => {
+		const {hash} = (await readMonitor()).replicas[0]!;
+		for (const id of [0, 1, 2])
+			await cluster.waitForLog(
+				new RegExp(`r${id} applied slot \\d+: 1 message, log hash ${hash!.slice(0, 8)}$`, 'm'),
+			);
+		for (const line of cluster.stderr.trimEnd().split('\n'))
+			expect(line).toMatch(/^\d{4}-\d\d-\d\dT[\d:.]{12}Z (?:INFO |WARN ) r\d /);
 	});
 
 	test('prints a room for people to read', async () => {
@@ -216,7 +226,10 @@ describe('paxos-chat cluster', () => {
 		);
 		await waitUntil(() => store.replica(leader)!.killedBy === 'ta', 'who killed it');
 		await cluster.waitForLog(
-			new RegExp(`^r${leader} exited \\(SIGKILL\\); to restart it: npx paxos-chat restart ${leader}$`, 'm'),
+			new RegExp(
+				` ERROR r${leader} exited \\(SIGKILL\\); to restart it: npx paxos-chat restart ${leader}$`,
+				'm',
+			),
 		);
 		expect(await directory.run(['kill', String(leader)])).toEqual(failure(3, /refused/));
 		expect((await readMonitor()).replicas[leader]!.state).toBe('down');
@@ -312,8 +325,10 @@ describe('paxos-chat cluster', () => {
 		writeFileSync(join(directory.path, 'data/replica-2/meta'), 'nonsense');
 		const third = directory.start(['cluster']);
 		// The others write to the same stream.
-		await third.waitForLog(/^r2 did not start: .+\n(?:r[01] .*\n)*r0 r1 running: Ctrl\+C stops them$/m);
-		expect(third.stderr).toMatch(/^r2 exited \(exit code 6\)$/m);
+		await third.waitForLog(
+			/ ERROR r2 did not start: .+\n(?:\S+ \w+ +r[01] .*\n)*.* r0 r1 running: Ctrl\+C stops them$/m,
+		);
+		expect(third.stderr).toMatch(/ ERROR r2 exited \(exit code 6\)$/m);
 		expect(await directory.run(['--nick', 'dora'], 'two will do\n')).toMatchObject({code: 0});
 		expect((await third.stop('SIGTERM')).code).toBe(0);
 		expect((await directory.run(['verify'])).code).toBe(1);
@@ -366,7 +381,7 @@ describe('without a majority', () => {
 
 	test('exits with code 4 if one of three replicas answers', async () => {
 		const replica = directory.start(['replica', '0']);
-		await replica.waitForLog(/^r0 listens on 127\.0\.0\.1:\d+$/m);
+		await replica.waitForLog(/ r0 listens on 127\.0\.0\.1:\d+$/m);
 		const [chat, monitor, skip, batch, kill] = await Promise.all([
 			directory.run(['--timeout', '3'], 'hello\n'),
 			directory.run(['monitor', '--once']),

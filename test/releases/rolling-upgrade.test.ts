@@ -58,7 +58,7 @@ test('a chat under load moves to this release, back to the last one, and here fo
 	const start = async (id: number, release: string) => {
 		const replica = directory.start(['replica', `${id}`], release);
 		replicas.set(id, replica);
-		await replica.waitForLog(/^(?:r\d )?listens on /m, patienceMs);
+		await replica.waitForLog(/\blistens on /, patienceMs);
 	};
 	await Promise.all(ids.map(id => start(id, lastRelease)));
 	await untilAllVote();

@@ -12,6 +12,7 @@ afterEach(() => {
 
 function createReporter(hasMonitors = true) {
 	const sent: Array<Status | ReplicaEvent> = [];
+	const logged: string[] = [];
 	const chat = {appliedSlot: 5, position: 3, hash: ''};
 	const replica = {
 		view: 1,
@@ -31,12 +32,12 @@ function createReporter(hasMonitors = true) {
 		networkFaults: {loss: 0, isIsolated: false, dropped: 0},
 		hasFaultInjection: true,
 		clients: () => 0,
-		log: () => {},
+		log: (line: string, level = 'info') => logged.push(`${level} ${line}`),
 		hasMonitors: () => hasMonitors,
 		sendEvents: (events: readonly ReplicaEvent[]) => sent.push(...events),
 		sendStatus: (status: Status) => sent.push(status),
 	};
-	return {reporter: new StatusReporter(sources as unknown as StatusSources), chat, replica, sent};
+	return {reporter: new StatusReporter(sources as unknown as StatusSources), chat, replica, sent, logged};
 }
 
 const heartbeat = (deliveredSlot: number) =>
@@ -45,6 +46,31 @@ const heartbeat = (deliveredSlot: number) =>
 	>[0];
 
 describe('StatusReporter', () => {
+	test('logs its progress at most every two seconds, and not while the log stands still', () => {
+		const {reporter, chat, logged} = createReporter(false);
+		for (let slot = 1; slot <= 100; slot++) {
+			if (slot <= 30) Object.assign(chat, {appliedSlot: slot, position: 2 * slot, hash: `${slot}`.repeat(9)});
+			reporter.onTick();
+			jest.advanceTimersByTime(100);
+		}
+
+		expect(logged).toEqual([
+			'info applied slot 1: 2 messages, log hash 11111111',
+			'info applied slot 21: 42 messages, log hash 21212121',
+			'info applied slot 30: 60 messages, log hash 30303030',
+		]);
+	});
+
+	test('logs a hole as a warning', () => {
+		const {reporter, logged} = createReporter();
+		reporter.reportStart();
+		reporter.report([{type: 'holeFound', view: 1, slot: 6, highestDecidedSlot: 7}]);
+		expect(logged).toEqual([
+			expect.stringMatching(/^info .* starts /),
+			expect.stringMatching(/^warn view 1 slot 6: /),
+		]);
+	});
+
 	test('sends the status with each event, and after the first progress of a quiet replica', () => {
 		const {reporter, chat, sent} = createReporter();
 		jest.advanceTimersByTime(1000);

@@ -1,0 +1,5 @@
+/** `warn`: something needs attention, but the program continues. `error`: the program or a replica has stopped. */
+export type LogLevel = 'info' | 'warn' | 'error';
+
+/** Receives one line for the operator. The level defaults to `info`. */
+export type Logger = (line: string, level?: LogLevel) => void;
