@@ -24,6 +24,7 @@ const pathsOf = names => names.map(name => `<rootDir>/test/${name}`);
  */
 const slow = pathsOf([
 	'cli/coming-and-going.test.ts',
+	'cli/export.test.ts',
 	'cli/installed.test.ts',
 	'cli/join.test.ts',
 	'cli/json-mode.test.ts',

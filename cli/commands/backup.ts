@@ -1,7 +1,8 @@
+import {confirmedLength, type MonitorReport} from '../../source/client/monitor-report.ts';
 import type {ClusterConfig} from '../../source/cluster.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {storageLostCode, UserError} from '../../source/common/errors.ts';
-import {majorityOf, type ReplicaId} from '../../source/consensus/index.ts';
+import type {ReplicaId} from '../../source/consensus/index.ts';
 import {clusterIdOf} from '../../source/protocol/authentication.ts';
 import {readSecret} from '../../source/storage/cluster-secret.ts';
 import {type RestoredChat, restore} from '../../source/storage/restore.ts';
@@ -14,11 +15,13 @@ import {log, print} from '../output.ts';
 
 /**
  * `paxos-chat backup DIRECTORY`: one copy of the chat that DATA has now, as a new cluster that begins with a single replica. The
- * replicas in DATA may be running. Creates nothing if DATA does not have the whole chat.
+ * replicas in DATA may be running. Creates nothing if DATA is known to lack part of the chat. If
+ * no majority can confirm that the copy is complete, keeps the copy and fails with exit code 4.
  */
 export async function backup([directory = '']: readonly string[], flags: Flags): Promise<number> {
 	const cluster = loadCluster(flags);
-	const lengths = await askForLengths(cluster, flags);
+	const report = await askReplicas(cluster, flags);
+	const lengths = new Map(report?.replicas.map(({id, messages}) => [id, messages ?? 0]));
 	const [id = cluster.replicas[0]!.id] = await localReplicaIds(cluster);
 	const {messages, absentReplicas} = await restore({
 		source: flags.data,
@@ -28,26 +31,26 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 		check: found => requireWholeChat(found, lengths, cluster, flags),
 	});
 	print(`${directory} has the chat of ${flags.data} up to message ${messages}\n`);
-	const silent = absentReplicas.filter(id => !lengths.has(id));
-	const {length} = cluster.replicas;
-	if (length - silent.length < majorityOf(length))
-		log(
-			`${silent.map(id => `r${id}`).join(' and ')} did not say how many messages there are: the last ones may be missing in ${directory}`,
-		);
-	print(`to begin a new cluster with it: ${restoreCommand(directory, flags)}\n`);
-	return 0;
+	print(`to begin a new cluster with it: ${restoreCommand(directory, flags)}
+`);
+	// The journals of a majority in DATA prove the same as the answers of a majority.
+	if (absentReplicas.length === 0 || (report && confirmedLength(report) !== null)) return 0;
+	throw new UserError(
+		`the newest messages may be missing in ${directory}: no majority confirmed the end of the log; repeat the backup when a majority of the replicas is up`,
+		4,
+	);
 }
 
-/** How many messages each replica has that answers. Another cluster may run at the same addresses. */
-async function askForLengths(cluster: ClusterConfig, flags: Flags): Promise<ReadonlyMap<ReplicaId, number>> {
+/** The state of the replicas, or undefined if none of this cluster runs: another one may use the same addresses. */
+async function askReplicas(cluster: ClusterConfig, flags: Flags): Promise<MonitorReport | undefined> {
 	const secret = await readSecret(flags.data);
 	const running = await findRunningClusters(cluster);
-	if (!secret || !running.has(clusterIdOf(secret))) return new Map();
+	if (!secret || !running.has(clusterIdOf(secret))) return undefined;
 	return withMonitor(cluster, flags, async monitor => {
-		const {replicas} = await monitor.once();
-		// Waits until all replicas have what the first of them has now, if they are not far behind.
+		const report = await monitor.once();
+		// A second report waits until the replicas in DATA have caught up with the first, unless they are far behind.
 		await monitor.once();
-		return new Map(replicas.flatMap(({id, messages}) => (messages === null ? [] : [[id, messages]])));
+		return report;
 	});
 }
 

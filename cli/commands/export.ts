@@ -2,36 +2,56 @@ import {once} from 'node:events';
 import {mainRoom, toRoomName} from '../../source/chat/rooms.ts';
 import type {ChatMessage} from '../../source/chat/types.ts';
 import {type ReadPart, readParts} from '../../source/client/log-reads.ts';
+import {confirmedLength} from '../../source/client/monitor-report.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
 import {roomPattern} from '../../source/protocol/events.ts';
-import {withClient} from '../cluster-access.ts';
-import {loadCluster} from '../cluster-flags.ts';
+import {withClient, withMonitor} from '../cluster-access.ts';
+import {clusterError, loadCluster} from '../cluster-flags.ts';
 import {credentialsOf} from '../credentials.ts';
 import type {Flags} from '../flags.ts';
 import {log, print} from '../output.ts';
 
 const pageMessages = 1000;
 
-/** `paxos-chat export [ROOM]`: prints everything that was said in a room until now, for people to read. */
+/**
+ * `paxos-chat export [ROOM]`: prints every message of a room that was acknowledged before the command started. If no
+ * majority confirms where the log ends, prints what one replica has and fails with exit code 4.
+ */
 export async function exportRoom([name = mainRoom]: readonly string[], flags: Flags): Promise<number> {
 	const room = toRoomName(name.startsWith('#') ? name : `#${name}`);
 	if (!roomPattern.test(room)) throw new UserError('ROOM: must be 1 to 31 letters, digits, _ or -', 2);
 	const cluster = loadCluster(flags);
 	return withClient(cluster, await credentialsOf(cluster, flags), flags, async ({store}, inTime) => {
 		const read: ReadPart = request => inTime(store.read(request), 'no more messages arrived');
+		// Wait for a connection first, so that replicas that are still starting do not count as down.
+		await read({after: 0, by: -1, limit: 1});
+		const confirmed = confirmedLength(await withMonitor(cluster, flags, monitor => monitor.once()));
+		const before = (confirmed ?? store.lastPosition) + 1;
 		let count = 0;
-		let last: number | undefined;
-		for await (const part of readParts(read, {after: 0, by: 1, limit: pageMessages, room, text: ''})) {
-			last ??= store.lastPosition;
+		for await (const part of readParts(read, {
+			after: 0,
+			before,
+			by: 1,
+			limit: pageMessages,
+			room,
+			text: '',
+		})) {
 			count += part.messages.length;
 			print(part.messages.map(lineOf).join(''));
 			if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain');
-			if (part.end >= last) break;
 		}
 
-		log(count === 0 ? `nobody has written in ${room}` : `${room}: ${countOf(count, 'message')}`);
+		const summary = `${room}: ${countOf(count, 'message')}`;
+		if (confirmed === null)
+			throw clusterError(
+				`${summary}, but newer ones may be missing: no majority confirmed the end of the log`,
+				true,
+				cluster,
+				flags,
+			);
+		log(count === 0 ? `nobody has written in ${room}` : summary);
 		return 0;
 	});
 }

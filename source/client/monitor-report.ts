@@ -44,6 +44,13 @@ export type ReplicaReport = {
 	readonly counts: Status['counts'] | null;
 };
 
+/**
+ * A length of the chat, in messages, that covers everything acknowledged before the report was requested (a
+ * linearizable read). Null if no majority confirmed the report.
+ */
+export const confirmedLength = ({freshThrough, replicas}: MonitorReport): number | null =>
+	freshThrough === null ? null : Math.max(...replicas.map(({messages}) => messages ?? 0));
+
 export const createReport = (replicas: readonly MonitoredReplica[], agreement: Agreement) => ({
 	agreement: agreement.state,
 	comparedAt: agreement.comparedAt,

@@ -13,11 +13,12 @@ describe('paxos-chat backup, while the other replicas do not answer', () => {
 		({chatLog} = await createSampleReplica(join(directory.path, 'data'), 0, 12, [10]));
 	});
 
-	test('says that the last messages may be missing', async () => {
+	test('keeps the copy, but exits with 4 because the newest messages may be missing', async () => {
 		expect(await directory.run(['backup', 'copy'])).toMatchObject({
-			code: 0,
-			stderr: 'r1 and r2 did not say how many messages there are: the last ones may be missing in copy\n',
+			code: 4,
+			stderr: expect.stringMatching(/^paxos-chat: the newest messages may be missing in copy: .*\n$/),
 		});
+		expect(existsSync(join(directory.path, 'copy'))).toBe(true);
 	});
 
 	test('fails and creates nothing if a part of the log is zeroed', async () => {
