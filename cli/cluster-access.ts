@@ -5,7 +5,7 @@ import type {Credentials} from '../source/client/credentials.ts';
 import {Monitor} from '../source/client/monitor.ts';
 import type {ClusterConfig} from '../source/cluster.ts';
 import {UserError} from '../source/common/errors.ts';
-import {clusterError, timeoutMsOf} from './cluster-flags.ts';
+import {adviseWhenOffline, clusterError, timeoutMsOf} from './cluster-flags.ts';
 import {credentialsOf} from './credentials.ts';
 import type {Flags} from './flags.ts';
 
@@ -35,7 +35,12 @@ export async function withClient<Result>(
 	flags: Flags,
 	use: (client: Client, inTime: InTime) => Promise<Result>,
 ): Promise<Result> {
-	const client = new Client({cluster, credentials, ...(flags.via !== undefined && {via: flags.via})});
+	const client = new Client({
+		cluster,
+		credentials,
+		...(flags.via !== undefined && {via: flags.via}),
+		onConnectionStatus: adviseWhenOffline(cluster, flags),
+	});
 	const timeoutMs = timeoutMsOf(flags);
 	const inTime: InTime = (request, problem = 'nothing was decided') =>
 		new Promise((resolve, reject) => {

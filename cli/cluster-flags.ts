@@ -1,5 +1,6 @@
 import {existsSync} from 'node:fs';
 import {userInfo} from 'node:os';
+import type {ConnectionStatus} from '../source/client/client-store.ts';
 import {type ClusterConfig, withReplicas} from '../source/cluster.ts';
 import {usualConfig} from '../source/common/config-path.ts';
 import {UserError} from '../source/common/errors.ts';
@@ -73,6 +74,22 @@ export function startAdvice({invitation, replicas}: ClusterConfig, flags: Cluste
 	if (invitation !== undefined) return 'ask whoever has invited you';
 	const where = replicas.some(({host}) => isLoopback(host)) ? '' : ' on its machine';
 	return `start one${where}: ${programName} cluster${clusterFlags(flags)}`;
+}
+
+/**
+ * Returns a listener for the status of a connection. When no replica can be reached, it logs once what to do, so that
+ * the user does not have to wait for the timeout to find out.
+ */
+export function adviseWhenOffline(
+	cluster: ClusterConfig,
+	flags: ClusterSelection,
+): (status: ConnectionStatus) => void {
+	let hasAdvised = false;
+	return ({state, isDenied}) => {
+		if (state !== 'offline' || isDenied || hasAdvised) return;
+		hasAdvised = true;
+		log(`waiting for a replica; ${startAdvice(cluster, flags)}`);
+	};
 }
 
 /** For a chat that does not go on, although a replica answers. */

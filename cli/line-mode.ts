@@ -11,7 +11,14 @@ import type {ClusterConfig} from '../source/cluster.ts';
 import {UserError} from '../source/common/errors.ts';
 import {safeLine, safeNick} from '../source/common/safe-text.ts';
 import {maxTextBytes, type Presence, type ReadRequest} from '../source/protocol/events.ts';
-import {clusterError, monitorAdvice, nickOf, rememberReplicas, timeoutMsOf} from './cluster-flags.ts';
+import {
+	adviseWhenOffline,
+	clusterError,
+	monitorAdvice,
+	nickOf,
+	rememberReplicas,
+	timeoutMsOf,
+} from './cluster-flags.ts';
 import type {Flags} from './flags.ts';
 import {readLines} from './input-lines.ts';
 import {parseJsonInput, printJson, type ShownMessage, toJsonMessage} from './json-lines.ts';
@@ -60,6 +67,7 @@ class LineMode {
 	/** Time without an acknowledgement, or without a connection, until line mode gives up. */
 	readonly #timeoutMs: number;
 	readonly #client: Client;
+	readonly #adviseWhenOffline: (status: ConnectionStatus) => void;
 	readonly #connected = Promise.withResolvers<void>();
 	#printedPosition = 0;
 	/** Resolved, and then replaced, with every print. */
@@ -81,6 +89,7 @@ class LineMode {
 		this.#cluster = cluster;
 		this.#flags = flags;
 		this.#isJson = json;
+		this.#adviseWhenOffline = adviseWhenOffline(cluster, flags);
 		this.#isInteractive = process.stdin.isTTY === true && !json;
 		// Service managers start programs with /dev/null as their input. For a script that is the end of its lines.
 		this.#onlyListens = json && !process.stdin.isTTY && fstatSync(0).isCharacterDevice();
@@ -292,7 +301,8 @@ class LineMode {
 	}
 
 	/** Logs changes of the connection. The first search for a replica is logged only if it fails. */
-	#onConnection({state, description, isDenied}: ConnectionStatus): void {
+	#onConnection(status: ConnectionStatus): void {
+		const {state, description, isDenied} = status;
 		if (isDenied) {
 			this.earlyExit.reject(new UserError(description));
 			return;
@@ -309,6 +319,7 @@ class LineMode {
 		const report = () => {
 			this.#hasReportedProblem = state !== 'online';
 			log(description);
+			if (!this.#wasOnline) this.#adviseWhenOffline(status);
 		};
 		// Replicas that have just started need a moment to find each other and to elect a leader.
 		// The first moments of an election count as online.

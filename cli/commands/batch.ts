@@ -1,13 +1,16 @@
+import type {MonitorReport} from '../../source/client/monitor-report.ts';
 import type {ClusterConfig} from '../../source/cluster.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {viewName} from '../../source/consensus/index.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
 import {OperationLog} from '../../source/load/operation-log.ts';
-import type {LoadResult, RunningLoad} from '../../source/load/running-load.ts';
-import {clusterError, loadCluster, nickOf, timeoutMsOf} from '../cluster-flags.ts';
+import type {LoadReport, LoadResult, RunningLoad} from '../../source/load/running-load.ts';
+import {withMonitor} from '../cluster-access.ts';
+import {adviseWhenOffline, clusterError, loadCluster, nickOf, timeoutMsOf} from '../cluster-flags.ts';
 import {credentialsOf} from '../credentials.ts';
 import type {Flags} from '../flags.ts';
-import {formatLoadSummary} from '../load-summary.ts';
+import {printJson} from '../json-lines.ts';
+import {formatAgreement, formatLoadSummary} from '../load-summary.ts';
 import {openTui} from '../open-tui.ts';
 import {isTerminal, log, print} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
@@ -15,8 +18,8 @@ import {shutdownSignal} from '../shutdown.ts';
 const defaultTimeoutSeconds = 120;
 
 /**
- * `--batch N`: sends N messages and reports throughput and latency. On a terminal the screen shows progress.
- * Starts no replicas, and does not subscribe to the chat.
+ * `--batch N`: sends N messages and reports throughput, latency and whether the logs agree. On a terminal the
+ * TUI shows the progress. Starts no replicas, and does not subscribe to the chat.
  */
 export async function batch(flags: Flags): Promise<number> {
 	if (flags.readOnly) throw new UserError('--batch changes the cluster: run it without --read-only', 2);
@@ -33,6 +36,7 @@ export async function batch(flags: Flags): Promise<number> {
 		nick: nickOf(flags, cluster),
 		...(flags.via === undefined ? {} : {via: flags.via}),
 		timeoutMs,
+		onConnectionStatus: isScreen ? undefined : adviseWhenOffline(cluster, flags),
 		...(history === undefined ? {} : {onOperation: operation => history.append(operation)}),
 	});
 	const progress = isScreen ? null : new ProgressLine(load);
@@ -51,12 +55,22 @@ export async function batch(flags: Flags): Promise<number> {
 	await history?.close().catch((error: Error) => {
 		throw new UserError(`--history: ${error.message}`, 1, {cause: error});
 	});
-	print(`${flags.json ? JSON.stringify(result.report) : formatLoadSummary(result.report).join('\n')}\n`);
+	// A batch that was interrupted or timed out ends at once, without comparing the logs.
+	const logs =
+		result.reason === 'done' ? await withMonitor(cluster, flags, monitor => monitor.once()) : undefined;
+	printReport(result.report, logs, flags);
+	if (logs?.agreement === 'diverged') return 5;
 	// The monitor of the screen has seen a divergence.
 	if (screenExitCode !== 0) return screenExitCode;
 	// On the screen Ctrl+C is a key and not a signal, but has the same exit code.
 	if (result.reason === 'aborted') return shutdownSignal.aborted ? (shutdownSignal.reason as number) : 130;
 	return exitCodeOf(result, cluster, flags);
+}
+
+function printReport(report: LoadReport, logs: MonitorReport | undefined, flags: Flags): void {
+	if (flags.json)
+		printJson({...report, agreement: logs?.agreement ?? 'unknown', comparedAt: logs?.comparedAt ?? null});
+	else print(`${[...formatLoadSummary(report), ...(logs ? [formatAgreement(logs)] : [])].join('\n')}\n`);
 }
 
 /** Returns 0 if every message was acknowledged. Otherwise throws a UserError that says why not. */

@@ -31,6 +31,8 @@ export type LoadOptions = {
 	readonly sessionsPerConnection?: number;
 	/** How long messages in flight have to get their results after `stop`. */
 	readonly drainMs?: number;
+	/** Called when the status of any connection changes. */
+	readonly onConnectionStatus?: ClientOptions['onConnectionStatus'];
 	/** Called with the result of each message. */
 	readonly onOperation?: (operation: Operation) => void;
 };
@@ -160,9 +162,10 @@ export class RunningLoad {
 			...(credentials && {credentials}),
 			via: via ?? 0,
 			subscribeFrom: null,
-			onConnectionStatus: ({description, isDenied}) => {
-				if (!isDenied) return;
-				this.#firstError ??= description;
+			onConnectionStatus: status => {
+				this.#options.onConnectionStatus?.(status);
+				if (!status.isDenied) return;
+				this.#firstError ??= status.description;
 				this.#end.resolve('done');
 			},
 		});

@@ -308,6 +308,14 @@ describe('paxos-chat cluster', () => {
 		expect(await monitor.exited).toMatchObject({code: 0, stderr: ''});
 	});
 
+	test('says after a batch that the logs agree', async () => {
+		const {code, stdout} = await directory.run(['--batch', '50', '--clients', '2']);
+		expect(code).toBe(0);
+		expect(stdout).toMatch(/^logs identical on r0 r1 r2 up to slot \d+, hash [0-9a-f]{8}$/m);
+		const json = await directory.run(['--batch', '1', '--json']);
+		expect(JSON.parse(json.stdout)).toMatchObject({acknowledged: 1, agreement: 'identical'});
+	});
+
 	test('stops on Ctrl+C within two seconds, with equal logs', async () => {
 		const {length} = logOf(directory, 0);
 		const batch = directory.start(['--batch', '100000', '--clients', '8', '--json']);
@@ -352,6 +360,15 @@ describe('without a majority', () => {
 		);
 		expect(existsSync(join(directory.path, 'data'))).toBe(false);
 	});
+
+	test.each([[['--batch', '1']], [['export']], [['--read-only']]])(
+		'%j says how to start a replica without waiting for its timeout',
+		async args => {
+			const command = directory.start([...args, '--timeout', '1000']);
+			await command.waitForLog(/^waiting for a replica; start one: npx paxos-chat cluster$/m, 20_000);
+			await command.stop('SIGKILL');
+		},
+	);
 
 	test('starts the other replicas if another program uses a port, and names it', async () => {
 		const [port] = directory.ports;
