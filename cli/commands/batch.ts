@@ -6,7 +6,14 @@ import {startLoad} from '../../source/load/load-generator.ts';
 import {OperationLog} from '../../source/load/operation-log.ts';
 import type {LoadReport, LoadResult, RunningLoad} from '../../source/load/running-load.ts';
 import {withMonitor} from '../cluster-access.ts';
-import {adviseWhenOffline, clusterError, loadCluster, nickOf, timeoutMsOf} from '../cluster-flags.ts';
+import {
+	adviseWhenOffline,
+	clusterError,
+	loadCluster,
+	monitorAdvice,
+	nickOf,
+	timeoutMsOf,
+} from '../cluster-flags.ts';
 import {credentialsOf} from '../credentials.ts';
 import type {Flags} from '../flags.ts';
 import {printJson} from '../json-lines.ts';
@@ -70,7 +77,10 @@ export async function batch(flags: Flags): Promise<number> {
 function printReport(report: LoadReport, logs: MonitorReport | undefined, flags: Flags): void {
 	if (flags.json)
 		printJson({...report, agreement: logs?.agreement ?? 'unknown', comparedAt: logs?.comparedAt ?? null});
-	else print(`${[...formatLoadSummary(report), ...(logs ? [formatAgreement(logs)] : [])].join('\n')}\n`);
+	else
+		print(
+			`${[...formatLoadSummary(report), logs ? formatAgreement(logs) : `logs not compared: ${monitorAdvice(flags)}`].join('\n')}\n`,
+		);
 }
 
 /** Returns 0 if every message was acknowledged. Otherwise throws a UserError that says why not. */
