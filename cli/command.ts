@@ -1,7 +1,11 @@
 import type {FlagName, Flags} from './flags.ts';
 
+/** The headings under which `--help` lists the commands. */
+export type CommandGroup = 'Chat' | 'Demonstrate' | 'Inject faults' | 'Operate' | 'Members';
+
 export type Command = {
-	/** One line in lower case, without a full stop. */
+	readonly group: CommandGroup;
+	/** A phrase in lower case, short enough for one line of `--help`. */
 	readonly description: string;
 	/** The arguments after the name: `ID`, `[SLOT]`, `[SCENARIO…]`. Usage, checks and messages are made from it. */
 	readonly arguments: string;

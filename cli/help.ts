@@ -2,59 +2,59 @@ import type {Command} from './command.ts';
 import {type CommandName, commands} from './command-table.ts';
 import {commonFlags, type FlagName, flagTable, spellingOf} from './flags.ts';
 
+/** The overview: every command on one line. It has to fit on 60 lines, so details belong in `helpOf`. */
 export function mainHelp(): string {
 	const names = Object.keys(commands) as CommandName[];
-	const rows = names
-		.filter(name => name !== 'chat')
-		.map(name => [usageOf(name), commands[name].description] as const);
+	const rows = twoColumns(names.map(name => [usageOf(name), commands[name].description]));
+	const groups = Map.groupBy(rows, (_, index) => commands[names[index]!].group);
 	return joinSections([
-		['paxos-chat: a replicated chat on view-based Multi-Paxos, with a cluster monitor'],
+		['paxos-chat: a replicated chat on Multi-Paxos, with a cluster monitor'],
+		['Usage: paxos-chat [COMMAND] [FLAGS]', ...twoColumns(featuredExamples)],
+		...Array.from(groups, ([group, lines]) => [group, ...lines]),
+		[`The chat survives f failures with 2f+1 replicas. To choose f, ${howToSetF}.`],
 		[
-			'Examples',
-			...twoColumns(
-				featuredCommands.flatMap(name => examplesOf(name).slice(0, name === 'chat' ? undefined : 1)),
-			),
+			'`paxos-chat COMMAND --help` shows the flags and examples of a command; `paxos-chat chat --help` also lists the exit codes.',
 		],
-		['Usage', ...twoColumns([['paxos-chat [FLAGS]', commands.chat.description], ...rows])],
-		['Flags of the plain command', ...flagRows(commands.chat.flags)],
-		['Flags of every command', ...flagRows(commonFlags)],
-		['Exit codes', ...twoColumns(exitCodes)],
-		['paxos-chat COMMAND --help shows more about a command.'],
 	]);
 }
 
+/** The help of one command: examples, flags and notes. */
 export function helpOf(name: CommandName): string {
-	if (name === 'chat') return mainHelp();
 	const command: Command = commands[name];
 	return joinSections([
-		[`${usageOf(name)}: ${command.description}`],
+		[`paxos-chat ${usageOf(name)}: ${command.description}`],
 		['Examples', ...twoColumns(command.examples)],
 		command.flags.length === 0 ? [] : ['Flags', ...flagRows(command.flags)],
-		['Flags of every command', ...flagRows(commonFlags)],
-		// A note that ends within a sentence goes on in the next.
+		['Global flags', ...flagRows(commonFlags)],
+		// Join the notes that end in the middle of a sentence.
 		(command.notes ?? [])
 			.join('\n')
 			.replace(/([^.:])\n(?! )/g, '$1 ')
 			.split('\n'),
+		name === 'chat' ? ['Exit codes', ...twoColumns(exitCodes)] : [],
 	]);
 }
 
-const featuredCommands: readonly CommandName[] = ['chat', 'monitor', 'kill', 'restart', 'demo'];
+/** The end of a sentence. The error for `-f` uses it too. */
+export const howToSetF =
+	'set "f" and list the replicas in cluster.json, or start a new local cluster with --replicas N (5 for f = 2)';
+
+const featuredExamples = [
+	['paxos-chat --nick alice', 'chat; starts local replicas if needed'],
+	['paxos-chat --batch 10000 --clients 8', 'send load, then compare the logs'],
+] as const;
 const exitCodes = [
-	['0', 'ok'],
+	['0', 'success'],
 	['1', 'failure'],
-	['2', 'wrong usage, or an invalid cluster.json'],
+	['2', 'invalid usage or cluster.json'],
 	['3', 'no replica could be reached'],
-	['4', 'replicas reached, but no quorum within the timeout'],
-	['5', 'replicas have diverged'],
-	['6', 'storage is lost, damaged or an older copy: a replica does not run, or a copy is not whole'],
+	['4', 'replicas were reached, but they had no quorum'],
+	['5', 'the logs have diverged'],
+	['6', 'storage is lost, damaged or out of date'],
 	['130, 143', 'ended by SIGINT, SIGTERM'],
 ] as const;
 
-const usageOf = (name: CommandName): string =>
-	['paxos-chat', name, commands[name].arguments].filter(word => word !== '').join(' ');
-
-const examplesOf = (name: CommandName): Command['examples'] => commands[name].examples;
+const usageOf = (name: CommandName): string => `${name} ${commands[name].arguments}`.trimEnd();
 
 const flagRows = (names: readonly FlagName[]): readonly string[] =>
 	twoColumns(

@@ -15,6 +15,7 @@ import {
 	parseFlags,
 	spellingOf,
 } from './flags.ts';
+import {howToSetF} from './help.ts';
 
 /** A parsed command line. `help` is about one command, or about all (null). */
 export type ParsedCommand =
@@ -86,7 +87,8 @@ function checkSpelling(argv: readonly string[]): void {
 		if (!/^-(?!\.?\d)./.test(word)) continue;
 		const [spelling = ''] = word.split('=', 1);
 		const name = flagsBySpelling.get(spelling);
-		if (name === undefined) throw unknown('flag', spelling, flagsBySpelling.keys());
+		if (/^--?f\d*$/i.test(spelling)) throw new UserError(`${spelling}: f is not a flag; ${howToSetF}`, 2);
+		if (name === undefined) throw unknown('flag', spelling, flagNames.map(spellingOf));
 		if (flagTable[name].type === 'switch' && word !== spelling)
 			throw new UserError(`${spelling}: takes no value`, 2);
 	}
@@ -116,7 +118,7 @@ function checkFlags(name: CommandName, command: Command, given: FlagTexts): void
 		if (!commonFlags.includes(flag) && !command.flags.includes(flag)) {
 			const owners = Object.entries<Command>(commands)
 				.filter(([, {flags}]) => flags.includes(flag))
-				.map(([owner]) => (owner === 'chat' ? 'the plain command' : owner));
+				.map(([owner]) => owner);
 			throw new UserError(
 				`${spellingOf(flag)}: does not go with ${name}, it goes with ${owners.join(', ')}`,
 				2,

@@ -49,7 +49,7 @@ describe('paxos-chat', () => {
 	test('prints help to standard output', async () => {
 		const {code, stdout, stderr} = await bin('--help');
 		expect({code, stderr}).toEqual({code: 0, stderr: ''});
-		expect(stdout).toMatch(/^paxos-chat: .*\n\nExamples\n/);
+		expect(stdout).toMatch(/^paxos-chat: .*\n\nUsage: /);
 		expect((await bin('kill', '-h')).stdout).toMatch(/^paxos-chat kill ID…: /);
 	});
 

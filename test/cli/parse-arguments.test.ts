@@ -86,6 +86,8 @@ describe('parseArguments', () => {
 
 describe('parseArguments refuses with exit code 2', () => {
 	const noNick = 'must be 1 to 16 letters and digits, also with _ or -, and not system';
+	const noF =
+		'f is not a flag; set "f" and list the replicas in cluster.json, or start a new local cluster with --replicas N (5 for f = 2)';
 	const table: ReadonlyArray<readonly [line: string, message: string]> = [
 		['kil 1', 'unknown command "kil"; did you mean kill?'],
 		['hello', 'unknown command "hello"; see npx paxos-chat --help'],
@@ -98,8 +100,12 @@ describe('parseArguments refuses with exit code 2', () => {
 		['--readOnly', 'unknown flag --readOnly; did you mean --read-only?'],
 		['--config.x y', 'unknown flag --config.x; did you mean --config?'],
 		['--constructor', 'unknown flag --constructor; see npx paxos-chat --help'],
-		['-x', 'unknown flag -x; did you mean -h?'],
-		['-hx', 'unknown flag -hx; did you mean -h?'],
+		['-x', 'unknown flag -x; see npx paxos-chat --help'],
+		['-hx', 'unknown flag -hx; see npx paxos-chat --help'],
+		['-f 2', `-f: ${noF}`],
+		['--f 2', `--f: ${noF}`],
+		['replica 0 --f=2', `--f: ${noF}`],
+		['-f2', `-f2: ${noF}`],
 		['--help --bathc', 'unknown flag --bathc; did you mean --batch?'],
 		['--batch', '--batch: N is missing: must be a whole number from 1 to 1000000000'],
 		['--batch --json', '--batch: N is missing: must be a whole number from 1 to 1000000000'],
@@ -125,13 +131,10 @@ describe('parseArguments refuses with exit code 2', () => {
 		['replica 0 --loss 101%', '--loss: must be from 0 to 1, or from 0% to 100%, is "101%"'],
 		['replica 0 --skip 0', '--skip: must be a whole number from 1 to 9007199254740990, is "0"'],
 		['replica 0 --no-faults', '--no-faults: does not go with replica, it goes with cluster'],
-		[
-			'kill 1 --json',
-			'--json: does not go with kill, it goes with the plain command, monitor, demo, verify, replay',
-		],
+		['kill 1 --json', '--json: does not go with kill, it goes with chat, demo, monitor, replay, verify'],
 		[
 			'remove 2 --read-only',
-			'--read-only: does not go with remove, it goes with the plain command, monitor, web, record, verify, backup, export, invite',
+			'--read-only: does not go with remove, it goes with chat, web, export, monitor, record, verify, backup, invite',
 		],
 		['--clients 4', '--clients: goes with --batch'],
 		['kill', 'kill: ID is missing; usage: paxos-chat kill ID…'],
@@ -159,17 +162,30 @@ describe('parseArguments refuses with exit code 2', () => {
 describe('help', () => {
 	const names = Object.keys(commands) as Array<keyof typeof commands>;
 
-	test('lists every command, and every flag of the plain command', () => {
-		const text = mainHelp();
-		expect(text.indexOf('Examples')).toBeLessThan(text.indexOf('Usage'));
-		for (const name of names.filter(name => name !== 'chat')) expect(text).toContain(`paxos-chat ${name}`);
-		for (const flag of [...commonFlags, ...commands.chat.flags]) expect(text).toContain(spellingOf(flag));
+	test('lists every command in groups, on at most 60 lines', () => {
+		const lines = mainHelp().trimEnd().split('\n');
+		expect(lines.length).toBeLessThanOrEqual(60);
+		expect(lines.filter(line => line.length > 80)).toEqual([]);
+		expect(lines.filter(line => /^[A-Z][a-z ]+$/.test(line))).toEqual([
+			'Chat',
+			'Demonstrate',
+			'Inject faults',
+			'Operate',
+			'Members',
+		]);
+		for (const name of names) expect(lines).toContainEqual(expect.stringMatching(`^  ${name} `));
+	});
+
+	test('says how to set f', () => {
+		expect(mainHelp().replaceAll('\n', ' ')).toMatch(
+			/To choose f, set "f" .* in cluster.json, .* --replicas N/,
+		);
 	});
 
 	test.each(names)('of %s fits a terminal and has valid examples', name => {
 		const text = helpOf(name);
 		const command: Command = commands[name];
-		for (const flag of command.flags) expect(text).toContain(spellingOf(flag));
+		for (const flag of [...commonFlags, ...command.flags]) expect(text).toContain(spellingOf(flag));
 		for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80);
 		expect(command.examples.length).toBeGreaterThan(0);
 		for (const [line] of command.examples) {
