@@ -8,7 +8,7 @@ import type {Credentials} from '../source/client/credentials.ts';
 import {readMatching} from '../source/client/log-reads.ts';
 import type {SubmitResult} from '../source/client/session.ts';
 import type {ClusterConfig} from '../source/cluster.ts';
-import {UserError} from '../source/common/errors.ts';
+import {messageOf, UserError} from '../source/common/errors.ts';
 import {safeLine, safeNick} from '../source/common/safe-text.ts';
 import {maxTextBytes, type Presence, type ReadRequest} from '../source/protocol/events.ts';
 import {
@@ -158,8 +158,10 @@ class LineMode {
 			const {state, message, quits, wanted} = await this.#parseInput(line.text);
 			if (quits) break;
 			if (wanted) {
-				const messages = await this.#read(wanted);
-				printJson({type: 'history', line: number, messages: messages.map(toJsonMessage)});
+				await this.#read(wanted).then(
+					messages => printJson({type: 'history', line: number, messages: messages.map(toJsonMessage)}),
+					error => fail(number, messageOf(error)),
+				);
 			} else if (state?.nick !== undefined) {
 				const failure = await session.open(state.nick);
 				if (failure) log(`you are still ${session.nick}: ${failure.reason}`);

@@ -4,9 +4,10 @@ import type {ReplicaId} from '../consensus/index.ts';
 import type {KnownReplicas, Redactions} from '../protocol/events.ts';
 import type {ConnectionStatus} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
+import type {LogReadsOptions} from './log-reads.ts';
 import type {SubscriptionStart} from './subscription.ts';
 
-export type ClientOptions = {
+export type ClientOptions = LogReadsOptions & {
 	readonly cluster: ClusterConfig;
 	/** The identity and the rights of the user. Default: a new identity; with `connect`, the user who runs this program. */
 	readonly credentials?: Credentials;

@@ -160,6 +160,15 @@ export class ClientStore extends Store<ClientSnapshot> {
 		if (this.#isLoading) return;
 		this.#isLoading = true;
 		this.notifyNow();
+		try {
+			await this.#loadPages(position, by, part);
+		} finally {
+			this.#isLoading = false;
+			this.notifyNow();
+		}
+	}
+
+	async #loadPages(position: number, by: -1 | 1, part: ChatPart | undefined): Promise<void> {
 		let next = position + by;
 		let count = 0;
 		for (let page = 0; next > 0 && page < maxPages && count < minNewMessages; page++) {
@@ -177,9 +186,6 @@ export class ClientStore extends Store<ClientSnapshot> {
 			this.#insert(range, part);
 			next = by < 0 ? range.after : range.end + 1;
 		}
-
-		this.#isLoading = false;
-		this.notifyNow();
 	}
 
 	/** Loads a message with its neighbours. Returns whether it exists. */

@@ -44,10 +44,10 @@ const maxBusyRetryMs = 2000;
  * the same sequence, without limit, until the client is closed.
  */
 export class Client implements SessionClient {
-	readonly #reads = new LogReads();
-	readonly store = new ClientStore(this.#reads.read);
+	readonly #reads: LogReads;
+	readonly store: ClientStore;
 	/** Reads the last messages that this user may see, or some of a room or a range: see `ReadRequest`. */
-	readonly read = this.#reads.readMessages;
+	readonly read: LogReads['readMessages'];
 	/** Number of requests that were sent again, openings included. */
 	retries = 0;
 
@@ -95,6 +95,9 @@ export class Client implements SessionClient {
 
 	constructor(options: ClientOptions) {
 		this.#options = options;
+		this.#reads = new LogReads(options);
+		this.store = new ClientStore(this.#reads.read);
+		this.read = this.#reads.readMessages;
 		this.#cluster = options.cluster;
 		this.#requestTimeoutMs = options.requestTimeoutMs ?? 1500;
 		this.#ownMessages = options.subscribeFrom
@@ -399,7 +402,7 @@ export class Client implements SessionClient {
 		this.#retryBusyRequests();
 		for (const each of [this.#presence, this.#readMarks]) each.sendIfDue(connection, this.#clockMs);
 		this.#subscription?.check(this.store.lastPosition, this.#requestTimeoutMs);
-		this.#reads.retry();
+		this.#reads.check(this.#clockMs);
 	}
 
 	/** True if a request has had no result for longer than the timeout, which is longer after `busy`. */

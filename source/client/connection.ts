@@ -99,16 +99,16 @@ export class ReplicaConnection {
 		this.#options = options;
 		this.id = options.address.id;
 		this.#socket = dial(options.address, paths.clients, () => this.#restartTimer());
-		filterFrames(this.#socket, () => this.#fail('sent an invalid frame'));
+		filterFrames(this.#socket, () => this.fail('sent an invalid frame'));
 		this.#restartTimer();
 		this.#socket.io.on('open', () => this.#restartTimer());
-		this.#socket.on('connect_error', error => this.#fail(describeDialError(error)));
-		this.#socket.on('disconnect', () => this.#fail('connection lost'));
+		this.#socket.on('connect_error', error => this.fail(describeDialError(error)));
+		this.#socket.on('disconnect', () => this.fail('connection lost'));
 		this.#listen('challenge', decodeChallenge, challenge => this.#onChallenge(challenge));
 		this.#listen('welcome', decodeWelcome, welcome => this.#onWelcome(welcome));
 		this.#listen('refused', decodeRefused, reason => {
-			if (isDenial(reason)) this.#fail(describeDenial(reason), true);
-			else this.#fail(`rejected: ${reason}`);
+			if (isDenial(reason)) this.fail(describeDenial(reason), true);
+			else this.fail(`rejected: ${reason}`);
 		});
 		for (const [name, decode] of Object.entries(decoders))
 			this.#listen<unknown>(name, decode, data => {
@@ -161,7 +161,7 @@ export class ReplicaConnection {
 	#restartTimer(): void {
 		if (this.#state !== 'dialing') return;
 		clearTimeout(this.#timer);
-		this.#timer = setTimeout(() => this.#fail(noAnswer), this.#options.connectTimeoutMs);
+		this.#timer = setTimeout(() => this.fail(noAnswer), this.#options.connectTimeoutMs);
 	}
 
 	#onChallenge(challenge: Challenge): void {
@@ -170,12 +170,12 @@ export class ReplicaConnection {
 		this.challenge = challenge;
 		this.#restartTimer();
 		const {id, version} = challenge;
-		if (!isSpoken(version)) this.#fail(`replica ${id} ${describeMismatch(version)}`, true);
-		else if (id !== address.id) this.#fail(`replica ${id} answers at this address`);
+		if (!isSpoken(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, true);
+		else if (id !== address.id) this.fail(`replica ${id} answers at this address`);
 		else {
 			const reason = validateReplica?.(challenge, null);
 			if (reason === undefined) this.#socket.emit('hello', hello(challenge));
-			else this.#fail(reason);
+			else this.fail(reason);
 		}
 	}
 
@@ -183,7 +183,7 @@ export class ReplicaConnection {
 		if (this.#state !== 'dialing' || this.challenge === null) return;
 		const reason = this.#options.validateReplica?.(this.challenge, welcome);
 		if (reason !== undefined) {
-			this.#fail(reason);
+			this.fail(reason);
 			return;
 		}
 
@@ -202,7 +202,8 @@ export class ReplicaConnection {
 		});
 	}
 
-	#fail(reason: string, isDenied = false): void {
+	/** Closes the connection and reports it through `onClosed`. */
+	fail(reason: string, isDenied = false): void {
 		if (this.#state === 'closed') return;
 		this.close();
 		this.#options.onClosed(reason, isDenied);

@@ -1,24 +1,55 @@
 import type {ChatMessage} from '../chat/types.ts';
+import {UserError} from '../common/errors.ts';
 import type {MessageRange, ReadRequest} from '../protocol/events.ts';
+import {decodeReadRequest} from '../protocol/reading-codec.ts';
 import type {ReplicaConnection} from './connection.ts';
 
 /**
- * Reads messages of the log. Resolves with the part of the range that a replica has searched so far; with an empty range if
- * there is nothing left, or the client is closed. Waits for a connection, and for a replica that has these messages.
+ * Reads messages of the log. Resolves with the part of the range that a replica has searched so far, or with
+ * an empty range if nothing is left or the client is closed. Waits for a connection. Rejects with a TypeError
+ * if the request is invalid, and with a UserError if the replicas do not answer it or lack these messages.
  */
 export type ReadPart = (request: ReadRequest) => Promise<MessageRange>;
 
 export const emptyRange = (after: number): MessageRange => ({after, end: after, messages: []});
 
-/** Sends the requests of a client to read messages: one at a time, and again to the next replica if there is no answer. */
+export type LogReadsOptions = {
+	/** A read without an answer after this time is retried on a new connection. Default 10,000. */
+	readonly readTimeoutMs?: number | undefined;
+	/** Called when a read is rejected because no replica has answered it. */
+	readonly onReadFailed?: (error: Error) => void;
+};
+
+/** A read fails after it has been sent on this many connections without an answer. */
+const maxAttempts = 3;
+
+type PendingRead = {
+	readonly request: ReadRequest;
+	readonly result: PromiseWithResolvers<MessageRange>;
+	/** Number of connections on which it has been sent. */
+	attempts: number;
+};
+
+/**
+ * The queue of a client's read requests. They are sent one at a time, so each has a time limit: without an
+ * answer it is retried on a new connection, and fails after `maxAttempts`. Time offline does not count.
+ */
 export class LogReads {
+	readonly #timeoutMs: number;
+	readonly #onFailed: LogReadsOptions['onReadFailed'];
 	/** Null: the replica is of the release before, and does not know such requests. */
 	#connection: ReplicaConnection | null = null;
 	/** The first one was sent. */
-	#waiting: ReadonlyArray<{readonly request: ReadRequest; readonly resolve: (part: MessageRange) => void}> =
-		[];
+	readonly #waiting: PendingRead[] = [];
+	/** When the current attempt times out, on the client's clock; null until the next `check`. */
+	#deadline: number | null = null;
 	#isBehind = false;
 	#isClosed = false;
+
+	constructor({readTimeoutMs = 10_000, onReadFailed}: LogReadsOptions) {
+		this.#timeoutMs = readTimeoutMs;
+		this.#onFailed = onReadFailed;
+	}
 
 	get canRead(): boolean {
 		return this.#connection !== null;
@@ -27,10 +58,14 @@ export class LogReads {
 	readonly read: ReadPart = request => {
 		const {after, before = Number.POSITIVE_INFINITY} = request;
 		if (this.#isClosed || before <= after + 1) return Promise.resolve(emptyRange(after));
-		return new Promise(resolve => {
-			this.#waiting = [...this.#waiting, {request, resolve}];
-			if (this.#waiting.length === 1) this.#send();
-		});
+		// Replicas drop invalid requests without an answer, so validate the request as they will receive it.
+		const json = JSON.stringify(request);
+		if (!decodeReadRequest(JSON.parse(json)))
+			return Promise.reject(new TypeError(`invalid read request: ${json}`));
+		const result = Promise.withResolvers<MessageRange>();
+		this.#waiting.push({request, result, attempts: 0});
+		if (this.#waiting.length === 1) this.#attempt();
+		return result.promise;
 	};
 
 	readonly readMessages = ({
@@ -42,34 +77,55 @@ export class LogReads {
 
 	onConnected(connection: ReplicaConnection | null): void {
 		this.#connection = connection;
-		this.#send();
+		if (this.#waiting[0]?.attempts === maxAttempts) {
+			const error = new UserError(
+				`cannot read the chat log: no answer in ${maxAttempts} attempts; check the replicas, then try again`,
+				4,
+			);
+			this.#waiting.shift()!.result.reject(error);
+			this.#onFailed?.(error);
+		}
+
+		this.#attempt();
 	}
 
-	#send(): void {
+	#attempt(): void {
+		this.#deadline = null;
+		if (this.#send()) this.#waiting[0]!.attempts++;
+	}
+
+	/** Sends the first request, and returns whether it could be sent. */
+	#send(): boolean {
 		this.#isBehind = false;
 		const [first] = this.#waiting;
-		if (first) this.#connection?.emit('read', first.request);
+		return first !== undefined && this.#connection?.emit('read', first.request) === true;
 	}
 
 	onAnswer(part: MessageRange): void {
-		const [first, ...others] = this.#waiting;
+		const [first] = this.#waiting;
 		if (!first) return;
 		this.#isBehind = part.end === part.after && first.request.before !== undefined;
 		if (this.#isBehind) return;
-		this.#waiting = others;
-		first.resolve(part);
-		this.#send();
+		this.#waiting.shift();
+		first.result.resolve(part);
+		this.#attempt();
 	}
 
-	/** Asks a replica again that did not have the messages yet. To be called at intervals. */
-	retry(): void {
-		if (this.#isBehind) this.#send();
+	/**
+	 * Enforces the time limit, and repeats a request for messages that the replica did not have yet. Call it at
+	 * intervals while connected, with the client's clock in milliseconds.
+	 */
+	check(now: number): void {
+		if (this.#waiting.length === 0 || this.#connection === null) return;
+		this.#deadline ??= now + this.#timeoutMs;
+		// Answers carry no request id, so a late one on this connection would be matched to the next request.
+		if (now >= this.#deadline) this.#connection.fail('did not answer a read request');
+		else if (this.#isBehind) this.#send();
 	}
 
 	close(): void {
 		this.#isClosed = true;
-		for (const {request, resolve} of this.#waiting) resolve(emptyRange(request.after));
-		this.#waiting = [];
+		for (const {request, result} of this.#waiting.splice(0)) result.resolve(emptyRange(request.after));
 	}
 }
 

@@ -113,6 +113,13 @@ describe('ClientStore', () => {
 		expect(store.getSnapshot().entries).toHaveLength(5000);
 	});
 
+	test('stops loading when a read fails', async () => {
+		const store = new ClientStore(() => Promise.reject(new Error('no answer')));
+		store.append(rangeOf(messagesFrom(1001, 5)));
+		await expect(store.loadHistory(1001, -1)).rejects.toThrow('no answer');
+		expect(store.getSnapshot().isLoading).toBe(false);
+	});
+
 	test('loads the history of one room without that of the others', async () => {
 		// One message in a hundred is in #ops.
 		const all = messagesFrom(1, 30_000).map(message =>

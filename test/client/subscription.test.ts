@@ -136,6 +136,39 @@ describe('Client with a subscription', () => {
 		expect(positions(await client.read({before: 7, limit: 1}))).toEqual([6]);
 	});
 
+	test('rejects an invalid read without sending it, and answers the next one', async () => {
+		const {cluster} = await startWithHistory(1, 8);
+		const client = createClient({cluster});
+		await expect(client.read({limit: 1.5})).rejects.toThrow('invalid read request');
+		expect(positions(await client.read({limit: 1}))).toEqual([8]);
+	});
+
+	test('reads from the next replica if its replica ignores the request', async () => {
+		const {cluster, r0} = await startWithHistory(3, 8);
+		let ignored = 0;
+		r0.behavior.read = () => void ignored++;
+		const client = createClient({cluster, requestTimeoutMs: 60_000, readTimeoutMs: 300});
+		expect(positions(await client.read({limit: 1}))).toEqual([8]);
+		expect(ignored).toBe(1);
+	});
+
+	test.each([
+		['ignores', {text: 'ignored'}],
+		['refuses', {text: 'refused'}],
+		['has no messages for', {before: 1000}],
+	])('rejects a read that every replica %s, and answers the next one', async (_, wanted) => {
+		const {cluster, r0} = await startWithHistory(1, 8);
+		r0.behavior.read = (request, socket) => {
+			if (request.text === 'refused') socket.disconnect(true);
+			else if (request.text !== 'ignored') r0.answerRead(request, socket);
+		};
+		const client = createClient({cluster, requestTimeoutMs: 60_000, readTimeoutMs: 300});
+		const failing = client.read({...wanted, limit: 1});
+		const next = client.read({limit: 1});
+		await expect(failing).rejects.toThrow('cannot read the chat log');
+		expect(positions(await next)).toEqual([8]);
+	});
+
 	test('receives new messages while the whole history is read', async () => {
 		const {cluster, r0} = await startWithHistory(1, 400);
 		const client = await followEnd(cluster);
