@@ -2,6 +2,7 @@ import {isPrivate, privately, roomOf, toRoomName} from '../chat/rooms.ts';
 import type {ChatMessage} from '../chat/types.ts';
 import type {Session} from '../client/session.ts';
 import {countOf} from '../common/count-of.ts';
+import {UserError} from '../common/errors.ts';
 import {safeNick} from '../common/safe-text.ts';
 import {addClient, type Device, type Progress, setRoom} from './devices.ts';
 import type {History} from './history.ts';
@@ -172,15 +173,27 @@ export class Delivery {
 		const backlog = {next, newAfter: position, leftOut: 0};
 		this.#left.delete(room);
 		this.#backlogs.set(room, backlog);
-		if (progress && left === undefined) {
-			const {received} = progress;
-			progress.received = Math.min(received, next);
-			await this.#announceUnknown(room, backlog, received);
-		}
+		try {
+			if (progress && left === undefined) {
+				const {received} = progress;
+				progress.received = Math.min(received, next);
+				await this.#announceUnknown(room, backlog, received);
+			}
 
-		if (progress || room === privately) await this.#skipOldest(room, backlog);
-		else backlog.next = await this.#host.history.startOfLast(recentMessages, room);
-		await this.#catchUp(room, backlog);
+			if (progress || room === privately) await this.#skipOldest(room, backlog);
+			else backlog.next = await this.#host.history.startOfLast(recentMessages, room);
+			await this.#catchUp(room, backlog);
+		} catch (error) {
+			this.#abandon(room, backlog, error);
+		}
+	}
+
+	/** Drops a backlog that the replicas cannot serve and tells the client how to request it. Rethrows bugs. */
+	#abandon(room: string, backlog: Backlog, error: unknown): void {
+		if (!(error instanceof UserError)) throw error;
+		if (this.#backlogs.get(room) !== backlog) return;
+		this.#announce(room, noun => `earlier ${noun}s could not be read`, backlog.next);
+		this.#getNew(room);
 	}
 
 	/** From now on, the client gets new messages of this room. */
@@ -245,7 +258,8 @@ export class Delivery {
 				if (performance.now() - startedAt > lateMs) backlog.newAfter = this.#host.position;
 				return this.#skipOldest(room, backlog);
 			})
-			.then(() => this.#catchUp(room, backlog));
+			.then(() => this.#catchUp(room, backlog))
+			.catch(error => this.#abandon(room, backlog, error));
 		return false;
 	}
 
@@ -385,12 +399,15 @@ export class Delivery {
 		return count;
 	}
 
-	/** Answers a client that has asked for old messages. */
-	sendHistory(target: string, messages: readonly ChatMessage[]): void {
+	/** Begins an answer to CHATHISTORY: `linesOf` formats a message, and `send` sends the chosen lines. */
+	beginHistory(target: string) {
 		const {enclose, id} = this.#newBatch(`chathistory ${target}`);
 		const tags = {...this.#connection.tags, batch: id};
-		const lines = messages.map(each => toHistoryLines(this.#addressed(each), tags, this.#maskOf(each)));
-		this.#connection.write(enclose(lines.join('')));
+		return {
+			linesOf: (message: ChatMessage): readonly string[] =>
+				toHistoryLines(this.#addressed(message), tags, this.#maskOf(message)).split(/(?<=\n)/),
+			send: (lines: readonly string[]): void => this.#connection.write(enclose(lines.join(''))),
+		};
 	}
 
 	/** The rooms and nicks for which there are old messages, with the time of the last one. */

@@ -69,6 +69,7 @@ export class History {
 		// The pages that were used last are last.
 		this.#pages.delete(key);
 		this.#pages.set(key, page);
+		page.catch(() => this.#pages.delete(key));
 		if (this.#pages.size > keptPages) this.#pages.delete(this.#pages.keys().next().value!);
 		return page;
 	}

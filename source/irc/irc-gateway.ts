@@ -37,6 +37,8 @@ export type IrcGatewayOptions = {
 	readonly devicesFile?: DevicesFile;
 	/** See ClientOptions. */
 	readonly onReplicas?: ClientOptions['onReplicas'];
+	/** See ClientOptions. */
+	readonly readTimeoutMs?: number;
 	readonly linesPerSecond?: number;
 	/** Most messages of a room that a client gets after it was away. It is told how many are left out. Default 100,000. */
 	readonly maxMissed?: number;
@@ -104,6 +106,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			subscribeFrom: {last: subscribedMessages},
 			onMessages: messages => this.#onMessages(messages),
 			onRedacted: () => this.history.onRedacted(),
+			readTimeoutMs: options.readTimeoutMs,
+			onReadFailed: ({message}) => log(message),
 			onMismatch: reason => this.#notifyAll(reason, log),
 			onPeopleDenied: people => this.#disconnect(people),
 			...(options.onReplicas && {onReplicas: options.onReplicas}),
@@ -394,9 +398,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	sendHistory(connection: IrcConnection, parameters: readonly string[]): void {
 		const delivery = this.#deliveries.get(connection)!;
 		connection.beginMessage();
-		void answerChatHistory(this.#client.store.read, this.position, connection, delivery, parameters).then(
-			() => connection.endMessage(),
-		);
+		const log = {read: this.#client.store.read, last: this.position};
+		void answerChatHistory(log, connection, delivery, parameters).then(() => connection.endMessage());
 	}
 
 	onParted(connection: IrcConnection, room: string): void {

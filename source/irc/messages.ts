@@ -2,6 +2,7 @@ import {isPrivate, roomOf} from '../chat/rooms.ts';
 import type {ChatMessage} from '../chat/types.ts';
 import {safeLine, safeNick} from '../common/safe-text.ts';
 import {splitText} from './line.ts';
+import {formatMsgid, lineIdOf} from './line-id.ts';
 
 /** What clients may ask for (IRCv3). */
 export const capabilities = [
@@ -29,12 +30,11 @@ export type TagOptions = {readonly hasTime: boolean; readonly hasIds: boolean};
 /** A message of the chat as lines, each with its end: one for each of its rows, and more if a row is too long. */
 export function toLines(message: ChatMessage, tags: TagOptions, mask: string): string {
 	const {nick, target, text} = message;
-	const begin = `${toTags(message, tags)}:${mask}`;
-	if (target?.isTopic) return `${begin} TOPIC ${nameOf(message)} :${safeLine(text.trim())}\r\n`;
+	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags);
+	if (target?.isTopic) return format([`TOPIC ${nameOf(message)} :${safeLine(text.trim())}`]);
 	const [, invitedTo] = (isPrivate(message) && invitation.exec(text)) || [];
-	if (invitedTo && text.startsWith(actionOf(nick)))
-		return `${begin} INVITE ${nameOf(message)} ${invitedTo}\r\n`;
-	return toTextLines(message, begin, mask);
+	if (invitedTo && text.startsWith(actionOf(nick))) return format([`INVITE ${nameOf(message)} ${invitedTo}`]);
+	return format(toTextCommands(message, mask));
 }
 
 /**
@@ -50,27 +50,34 @@ export function toHistoryLines(
 	const shown = target?.isTopic
 		? {...message, text: `${actionOf(nick)}has set the topic: ${text.trim()}`}
 		: message;
-	const begin = `${toTags(message, tags, batch)}:${mask}`;
-	if (batch !== undefined || tags.hasTime) return toTextLines(shown, begin, mask);
+	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags, batch);
+	if (batch !== undefined || tags.hasTime) return format(toTextCommands(shown, mask));
 	const author = shown.text.startsWith(actionOf(nick)) ? '' : `<${safeNick(nick)}> `;
-	return toTextLines(
-		{...shown, target: {...target, isNotice: true}},
-		begin,
-		mask,
-		`[${timeOf(message)}] ${author}`,
-	);
+	const notice = {...shown, target: {...target, isNotice: true}} as const;
+	return format(toTextCommands(notice, mask, `[${timeOf(message)}] ${author}`));
 }
 
 const timeOf = ({at}: ChatMessage): string =>
 	`${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
-function toTags({at, position}: ChatMessage, {hasIds, hasTime}: TagOptions, batch?: string): string {
-	const tags = [
+/** Turns the commands of a message into lines: adds the tags, with a msgid for each, the sender and CRLF. */
+function formatLines(
+	{at, position}: ChatMessage,
+	commands: readonly string[],
+	mask: string,
+	{hasIds, hasTime}: TagOptions,
+	batch?: string,
+): string {
+	const sharedTags = [
 		...(batch === undefined ? [] : [`batch=${batch}`]),
 		...(hasTime ? [`time=${new Date(at).toISOString()}`] : []),
-		...(hasIds ? [`msgid=${position}`] : []),
 	];
-	return tags.length > 0 ? `@${tags.join(';')} ` : '';
+	const lines = commands.map((command, index) => {
+		const id = formatMsgid(lineIdOf(position, index, commands.length));
+		const tags = hasIds ? [...sharedTags, `msgid=${id}`] : sharedTags;
+		return `${tags.length > 0 ? `@${tags.join(';')} ` : ''}:${mask} ${command}\r\n`;
+	});
+	return lines.join('');
 }
 
 const nameOf = (message: ChatMessage): string =>
@@ -79,21 +86,32 @@ const nameOf = (message: ChatMessage): string =>
 /** The screens write actions like this. */
 const actionOf = (nick: string): string => `* ${nick} `;
 
-/** `label`: what each line begins with. Then actions are usual text. */
-function toTextLines(message: ChatMessage, begin: string, mask: string, label = ''): string {
+/**
+ * Bytes that each line reserves for the sender's mask and the target: enough for any ASCII nick and user name.
+ * Names change over time, but the places where a text is split must not, because msgids refer to them.
+ */
+const reservedNickBytes = 16;
+const reservedMaskBytes = maskOf('n'.repeat(reservedNickBytes)).length;
+
+/** Splits a message into PRIVMSG or NOTICE commands. With a `label` before each, actions are plain text. */
+function toTextCommands(message: ChatMessage, mask: string, label = ''): readonly string[] {
 	const {nick, target} = message;
 	// It is empty if an administrator has removed it.
 	const text = message.text || '(removed)';
 	const action = actionOf(nick);
 	const isAction = label === '' && text.startsWith(action);
 	const [open, close] = isAction ? ['\u0001ACTION ', '\u0001'] : [label, ''];
-	const prefix = `${target?.isNotice ? 'NOTICE' : 'PRIVMSG'} ${nameOf(message)} :${open}`;
-	const maxBytes = maxLineBytes - Buffer.byteLength(`:${mask} ${prefix}${close}\r\n`);
+	const command = target?.isNotice ? 'NOTICE' : 'PRIVMSG';
+	const name = nameOf(message);
+	const maxBytes =
+		maxLineBytes -
+		Math.max(reservedMaskBytes, Buffer.byteLength(mask)) -
+		Math.max(reservedNickBytes, Buffer.byteLength(name)) -
+		Buffer.byteLength(`: ${command}  :${open}${close}\r\n`);
 	return (isAction ? text.slice(action.length) : text)
 		.split(/\r?\n/)
 		.flatMap(row => splitText(safeLine(row), maxBytes))
-		.map(part => `${begin} ${prefix}${part === '' ? ' ' : part}${close}\r\n`)
-		.join('');
+		.map(part => `${command} ${name} :${open}${part === '' ? ' ' : part}${close}`);
 }
 
 /** Private messages, so that they reach everybody. */

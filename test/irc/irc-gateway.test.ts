@@ -285,9 +285,94 @@ describe('an IRC client', () => {
 			'BEFORE #ops * 5',
 			'BEFORE #ops msgid=x 5',
 			'LATEST #ops * x',
+			'LATEST #ops * 1.5',
+			'LATEST #ops * 0x10',
+			'LATEST #ops 5',
+			'LATEST #ops * * 5',
+			'BEFORE #ops msgid=5 msgid=9 5',
+			'BEFORE #ops timestamp=5 5',
+			'TARGETS msgid=1 msgid=400 5',
 			'FIRST #ops * 5',
 		])
 			expect(await ask(wrong)).toEqual(['INVALID_PARAMS']);
+	});
+
+	test('gets a unique msgid for each line of a message, and pages through history by lines', async () => {
+		const {chat, replica, connect: open} = await startIrc();
+		const carol = await open().join('carol');
+		const alice = open();
+		alice.send('CAP REQ :batch message-tags draft/chathistory', 'CAP END');
+		await alice.join('alice');
+		for (const text of ['one', 'a\nb\nc', 'x'.repeat(700), 'last']) chat.add('carol', text);
+		replica.publish(chat.messages);
+		await alice.waitFor(/ :last\r/);
+		const received = () =>
+			Array.from(alice.text.matchAll(/msgid=(\S+) \S+ PRIVMSG #main :(.*)/g), ([, id, text]) => ({id, text}));
+		const live = received();
+		expect(live.map(({id}) => id)).toEqual(['1', '2-1', '2-2', '2', '3-1', '3', '4']);
+		// This changes the length of her mask, which must not move the place where a long text is split.
+		carol.send('QUIT');
+		await alice.waitFor(/ QUIT /);
+		const ask = async (request: string) => {
+			alice.text = '';
+			alice.send(`CHATHISTORY ${request}`);
+			await alice.waitFor(/BATCH -\S+\r\n/);
+			return received();
+		};
+		expect(await ask('LATEST #MAIN * 50')).toEqual(live);
+		expect(alice.text).toContain(' chathistory #main\r');
+		expect(await ask('LATEST #main * 2')).toEqual(live.slice(-2));
+		for (const [index, {id}] of live.entries()) {
+			expect(await ask(`BEFORE #main msgid=${id} 2`)).toEqual(live.slice(0, index).slice(-2));
+			expect(await ask(`AFTER #main msgid=${id} 2`)).toEqual(live.slice(index + 1, index + 3));
+			expect(await ask(`AROUND #main msgid=${id} 1`)).toEqual([live[index]]);
+		}
+
+		expect(await ask('BETWEEN #main msgid=2-1 msgid=4 2')).toEqual(live.slice(2, 4));
+		expect(await ask('BETWEEN #main msgid=4 msgid=2-1 2')).toEqual(live.slice(4, 6));
+		expect(await ask('BETWEEN #main msgid=2 msgid=2-1 9')).toEqual([live[2]]);
+	});
+
+	test('gets CHATHISTORY TARGETS by their latest message, counted from the first timestamp', async () => {
+		const {chat, connect: open} = await startIrc();
+		for (const [index, room] of ['#a', '#b', '#c', '#d', '#a'].entries())
+			say(chat, 'hello', {at: 1000 * (index + 1), target: {room}});
+		const alice = open();
+		alice.send('CAP REQ :batch draft/chathistory', 'CAP END');
+		await alice.join('alice');
+		alice.send('JOIN #a,#b,#c,#d');
+		const ask = async (from: number, to: number, limit: number) => {
+			alice.text = '';
+			const times = [from, to].map(time => `timestamp=${new Date(time).toISOString()}`);
+			alice.send(`CHATHISTORY TARGETS ${times.join(' ')} ${limit}`);
+			await alice.waitFor(/BATCH -\S+\r\n/);
+			return alice.text.match(/(?<=TARGETS )\S+/g);
+		};
+		expect(await ask(0, 9000, 2)).toEqual(['#b', '#c']);
+		expect(await ask(9000, 0, 2)).toEqual(['#d', '#a']);
+		expect(await ask(0, 4000, 9)).toEqual(['#b', '#c']);
+	});
+
+	test('is told when the log cannot be read, and gets history again afterwards', async () => {
+		const {chat, logged, replica, connect: open} = await startIrc({readTimeoutMs: 200});
+		say(chat, 'long ago', {target: {room: '#ops'}});
+		for (let count = 0; count < 200; count++) chat.add('carol', 'chatter');
+		replica.behavior.read = (request, socket) => {
+			if (request.room !== '#ops') replica.answerRead(request, socket);
+		};
+		const alice = open();
+		alice.send('CAP REQ :server-time', 'NICK alice', 'USER a 0 * :a', 'CAP END', 'JOIN #ops');
+		await alice.waitFor(/NOTICE #ops :earlier messages could not be read; to read them: /);
+		alice.send('CHATHISTORY LATEST #ops * 5');
+		await alice.waitFor(/FAIL CHATHISTORY MESSAGE_ERROR LATEST #ops :/);
+		expect(logged.filter(line => line.startsWith('cannot read the chat log'))).toHaveLength(2);
+		delete replica.behavior.read;
+		say(chat, 'new', {target: {room: '#ops'}});
+		replica.publish(chat.messages.slice(-1));
+		await alice.waitFor(/PRIVMSG #ops :new\r/);
+		const bob = open();
+		bob.send('CAP REQ :server-time', 'NICK bob', 'USER b 0 * :b', 'CAP END', 'JOIN #ops');
+		await bob.waitFor(/PRIVMSG #ops :long ago\r/);
 	});
 
 	test('gets another nick only if it is free', async () => {
