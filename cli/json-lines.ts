@@ -11,11 +11,8 @@ export type ShownMessage = ChatMessage & {readonly room: string};
 /** Messages of an answer, if a program does not say how many it wants. */
 const readMessages = 50;
 
-/** Prints an event. Escapes the control characters that JSON permits, as somebody may read this in a terminal. */
-export const printJson = (event: object): void =>
-	print(
-		`${JSON.stringify(event).replace(/[\u007f-\u009f]/g, control => `\\u00${control.charCodeAt(0).toString(16)}`)}\n`,
-	);
+/** Prints an event as one line of JSON. */
+export const printJson = (event: object): void => print(`${JSON.stringify(event)}\n`);
 
 export const toJsonMessage = ({target, ...message}: ShownMessage): object => ({
 	...message,

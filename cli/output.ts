@@ -1,9 +1,14 @@
 import {messageOf, UserError} from '../source/common/errors.ts';
+
 import type {Logger} from '../source/common/logger.ts';
+
+import {escapeUnprintable} from '../source/common/safe-text.ts';
+
 import {adviceFor, isSystemError} from '../source/common/system-errors.ts';
 
+/** Writes text or JSON to standard output, with unprintable characters escaped. */
 export function print(text: string): void {
-	process.stdout.write(text);
+	process.stdout.write(escapeUnprintable(text));
 }
 
 /** Writes a line about progress or an error to standard error. */
@@ -30,17 +35,12 @@ export function logError(error: unknown): number {
 		write(`paxos-chat: ${message}; ${adviceFor(error)}, then try again`, 'error');
 	else write(`paxos-chat: ${isUserError ? '' : 'internal error: '}${message || 'no reason given'}`, 'error');
 	if (process.env.PAXOS_CHAT_DEBUG === '1' && error instanceof Error)
-		process.stderr.write(`${error.stack}\n`);
+		process.stderr.write(escapeUnprintable(`${error.stack}\n`));
 	return isUserError ? error.exitCode : 1;
 }
 
 /** Escapes characters that could forge or hide a line: paths, arguments and system messages may have any. */
-const toSingleLine = (text: string): string =>
-	text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu, character =>
-		character === '\n' || character === '\t'
-			? ' '
-			: `\\u${character.codePointAt(0)!.toString(16).padStart(4, '0')}`,
-	);
+const toSingleLine = (text: string): string => escapeUnprintable(text).replace(/[\n\t]/g, ' ');
 
 let needsReader = false;
 

@@ -91,5 +91,6 @@ function printCode(link: string): void {
 	const rows = renderUnicodeCompact(link, {border: 2}).split('\n');
 	const {columns = 0, rows: height = 0} = process.stdout;
 	if (!isTerminal() || rows.length + 4 > height || rows[0]!.length > columns) return;
-	print(rows.map(row => `\u001b[97;40m${row}\u001b[0m\n`).join(''));
+	// `print` would escape the colors.
+	process.stdout.write(rows.map(row => `\u001b[97;40m${row}\u001b[0m\n`).join(''));
 }

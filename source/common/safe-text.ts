@@ -35,6 +35,15 @@ export function safeNick(nick: string): SafeText {
 	return (/[\p{L}\p{N}]/u.test(sanitized) ? sanitized : '?'.repeat(characters.length || 1)) as SafeText;
 }
 
+/**
+ * Escapes characters that a terminal would interpret or hide as `\uXXXX`, except newlines, tabs and emoji.
+ * Unlike `safeText` it drops nothing, and the output of `JSON.stringify` still parses to the same value.
+ */
+export const escapeUnprintable = (text: string): string =>
+	text.replace(emojiOrUnprintable, (match, kept?: string) => kept ?? match.replace(/./gs, escapeCodeUnit));
+
+const escapeCodeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+
 const maxLines = 20;
 const maxCharacters = 4096;
 const printableAscii = /^[ -~]{0,4096}$/;
@@ -64,6 +73,10 @@ const emoji =
 /** Invisible characters that can hide or reorder text: direction marks, zero widths, fillers, tags. */
 const invisible = '[\\p{Default_Ignorable_Code_Point}\\ufff9-\\ufffb]';
 const emojiOrInvisible = new RegExp(`(${emoji})|${invisible}`, 'gu');
+const emojiOrUnprintable = new RegExp(
+	`(${emoji})|${invisible}|${controlCharacters.source}|[\\u2028\\u2029\\p{Surrogate}]`,
+	'gu',
+);
 /** Combining marks that would cover the lines above, or the frame of the screen. */
 const excessMarks = /(\p{M}{4})\p{M}+/gu;
 const marksWithoutBase = /^\p{M}+/gmu;

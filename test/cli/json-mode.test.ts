@@ -184,3 +184,22 @@ test('a program without input listens until SIGTERM', async () => {
 	listener.kill('SIGTERM');
 	expect(await exited).toEqual([143, null]);
 });
+
+test('escapes characters that a terminal would interpret or hide, without changing the value', async () => {
+	const text = 'a\u202eb\u2028c\u009bd\u200be\u{e0041}f';
+	const {stdout} = await directory.run(['--json', '--nick', 'mallory'], JSON.stringify({text}));
+	expect(stdout).toContain('"a\\u202eb\\u2028c\\u009bd\\u200be\\udb40\\udc41f"');
+	expect(eventsOf(stdout, 'message')).toMatchObject([{text}]);
+});
+
+test.each([
+	['as JSON', ['--json']],
+	['as text', []],
+])('escapes such characters in what other commands print %s', async (_, flags) => {
+	const data = 'data\u202e\u009b';
+	mkdirSync(join(directory.path, data, 'replica-0'), {recursive: true});
+	writeFileSync(join(directory.path, data, 'replica-0', 'meta'), 'damaged');
+	const {stdout} = await directory.run(['verify', '--data', data, ...flags]);
+	expect(stdout).toContain('data\\u202e\\u009b');
+	expect(stdout).not.toMatch(/[\u202e\u009b]/);
+});

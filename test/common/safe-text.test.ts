@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {safeLine, safeNick, safeText} from '../../source/common/safe-text.ts';
+import {escapeUnprintable, safeLine, safeNick, safeText} from '../../source/common/safe-text.ts';
 import {hostile} from './hostile-text.ts';
 
 test.each(hostile)('safeText handles %s', (_, text, shown) => {
@@ -8,6 +8,16 @@ test.each(hostile)('safeText handles %s', (_, text, shown) => {
 	expect(safeLine(text)).toBe(shown.replaceAll('\n', '⏎'));
 	expect(safeLine(`\t${text}`, {keepsTabs: true})).toMatch(/^\t/);
 });
+
+test.each(hostile)(
+	'escapeUnprintable keeps the JSON value and the sanitized form of %s',
+	(_, text, shown) => {
+		const json = escapeUnprintable(JSON.stringify(text));
+		expect(JSON.parse(json)).toBe(text);
+		expect(json).not.toMatch(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}\u200b\u{e0041}]/u);
+		expect(escapeUnprintable(shown)).toBe(shown);
+	},
+);
 
 /** Characters and sequences that are dangerous alone or together. */
 const dangerous = [
