@@ -75,6 +75,7 @@ export default {
 	testTimeout: 20_000,
 	testEnvironment: '<rootDir>/test/environment.mjs',
 	setupFilesAfterEnv: ['<rootDir>/test/support/cleanup-hooks.ts'],
+	reporters: ['default', '<rootDir>/test/skipped-tests-reporter.mjs'],
 	globalTeardown: '<rootDir>/test/end-of-tests.mjs',
 	extensionsToTreatAsEsm: ['.ts', '.tsx'],
 	transform: {
