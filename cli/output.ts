@@ -1,9 +1,6 @@
 import {messageOf, UserError} from '../source/common/errors.ts';
-
 import type {Logger} from '../source/common/logger.ts';
-
 import {escapeUnprintable} from '../source/common/safe-text.ts';
-
 import {adviceFor, isSystemError} from '../source/common/system-errors.ts';
 
 /** Writes text or JSON to standard output, with unprintable characters escaped. */

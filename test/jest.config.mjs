@@ -31,6 +31,7 @@ const slow = pathsOf([
 	'cli/machines.test.ts',
 	'cli/redact.test.ts',
 	'cli/replace.test.ts',
+	'demo/assignment.test.ts',
 	'demo/runner.test.ts',
 	'demo/scenarios.test.ts',
 	'demo/invited-people.test.ts',

@@ -40,7 +40,7 @@ function introduce(note: string): void {
 				'TRY ',
 				'Write something in the chat, and follow it: the leader asks all to write it into the next slot. When a majority has, it is decided. Click a replica to kill it, or a message to hold it back: the leader repeats what is not answered. Grey dots only say “I am here”.',
 			],
-			['WATCH ', 'The five cases of the assignment; the fourth has two parts:'],
+			['WATCH ', 'The four cases of the assignment, the last in two parts, and the bonus:'],
 		],
 		Object.fromEntries(tour.map(({title}, index) => [title, () => startCase(index)])),
 	);

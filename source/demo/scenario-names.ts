@@ -1,6 +1,6 @@
 /**
- * Names of all scenarios of `paxos-chat demo`, in its order. The first six show the five cases of the
- * assignment. Apart from the scenarios, which take long to load.
+ * Names of all scenarios of `paxos-chat demo`, in its order. The first six show the cases of the
+ * assignment and its bonus. Apart from the scenarios, which take long to load.
  */
 export const scenarioNames = [
 	'normal-operation',

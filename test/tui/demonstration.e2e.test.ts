@@ -32,7 +32,7 @@ class Presenter {
 	}
 }
 
-describe('the five cases of the assignment, by keys at 80x24', () => {
+describe('the cases of the assignment, by keys at 80x24', () => {
 	const open = async (f: number) => {
 		const presenter = new Presenter(await TestDirectory.create(f));
 		await presenter.screen.waitUntil(new RegExp(`leader r0 +up ${2 * f + 1}/`));
@@ -91,7 +91,7 @@ describe('the five cases of the assignment, by keys at 80x24', () => {
 		expect(ann.keystrokes).toBeLessThanOrEqual(15);
 	}, 60_000);
 
-	test('5: all replicas crash at once, and recover', async () => {
+	test('bonus: all replicas crash at once, and recover', async () => {
 		const ann = await open(1);
 		await ann.say('before the crash', /before the crash +(decided )?#1/);
 		ann.keystrokes = 0;

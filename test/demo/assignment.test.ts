@@ -1,0 +1,164 @@
+import {mkdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {describe, expect} from '@jest/globals';
+import {waitUntil} from '../cli/test-process.ts';
+import {root, textOf} from '../source-files.ts';
+import {createNamespaces} from '../support/namespaces.ts';
+import {Shell} from '../support/shell.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {testWithTools} from '../support/tools.ts';
+
+/** Follows the plain commands of docs/assignment.md, as printed, in six interactive shells. */
+const page = textOf('docs/assignment.md');
+const ids = [0, 1, 2, 3, 4];
+const shellNames = [...ids.map(id => `r${id}`), 'client'];
+const hostNames = [...ids.map(id => `host${id}`), 'laptop'];
+const machines = createNamespaces(hostNames);
+const test = testWithTools(
+	['ip', 'bash'],
+	machines ? undefined : 'this user must not create network namespaces',
+);
+const timeoutMs = 180_000;
+
+/** The code blocks under a heading of the page. */
+function blocksOf(heading: string): ReadonlyArray<{readonly language: string; readonly text: string}> {
+	const section = page.split(/^#{2,3} /m).find(text => text.startsWith(`${heading}\n`)) ?? '';
+	const blocks = [...section.matchAll(/^```(\w+)\n(.*?)\n```$/gms)];
+	if (blocks.length === 0) throw new Error(`docs/assignment.md has no commands under "${heading}"`);
+	return blocks.map(([, language = '', text = '']) => ({language, text}));
+}
+
+/** A reader of the page, with six shells. */
+class Reader {
+	readonly #directory = temporaryDirectory();
+	readonly #machineOf: (shell: number) => number;
+	readonly #shells: ReadonlyMap<string, Shell>;
+
+	/** Even a single machine is a namespace, because the page has fixed ports. */
+	constructor(machineOf: (shell: number) => number) {
+		this.#machineOf = machineOf;
+		// The machines share a file system, so `ssh HOST COMMAND` only has to change to the home directory of HOST.
+		const bin = join(this.#directory, 'bin');
+		mkdirSync(bin);
+		writeFileSync(join(bin, 'ssh'), `#!/bin/sh\ncd "${this.#directory}/$1" && shift && exec "$@"\n`, {
+			mode: 0o755,
+		});
+		const open = (shell: number) =>
+			new Shell({
+				cwd: root,
+				prefix: machines!.commandPrefix(machineOf(shell)),
+				environment: {HOME: this.#homeOf(shell), PATH: `${bin}:${process.env.PATH}`},
+			});
+		this.#shells = new Map(shellNames.map((name, shell) => [name, open(shell)]));
+	}
+
+	async follow(...headings: readonly string[]): Promise<void> {
+		for (const {language, text} of headings.flatMap(blocksOf)) {
+			if (language === 'json') writeFileSync(join(this.#homeOf(0), 'assignment/cluster.json'), text);
+			else await this.type(text);
+		}
+	}
+
+	/** Follows a transcript in the notation of the page. */
+	async type(transcript: string): Promise<void> {
+		for (const step of transcript.split(/\n(?=\w+\$)/)) await this.#followStep(step);
+	}
+
+	/** Resolves with the lines of the chat log, once it is the same on these replicas, byte for byte. */
+	async commonLog(replicas: readonly number[]): Promise<ReadonlyArray<Record<string, unknown>>> {
+		const logOf = (id: number) =>
+			readFileSync(join(this.#homeOf(id), `assignment/data/replica-${id}/chat.log`), 'utf8');
+		await waitUntil(() => new Set(replicas.map(logOf)).size === 1, 'identical logs');
+		return logOf(replicas[0]!)
+			.trimEnd()
+			.split('\n')
+			.map(line => JSON.parse(line));
+	}
+
+	/** A step is a prompt, perhaps with a command, and the output to wait for. */
+	async #followStep(step: string): Promise<void> {
+		const [first = '', ...output] = step.split('\n');
+		const [, name = '', command = ''] = /^(\w+)\$ ?(.*)$/.exec(first)!;
+		for (const shell of name === 'all' ? this.#shells.values() : [this.#shells.get(name)!]) {
+			if (command === '^C') shell.interrupt();
+			else if (command !== '') await shell.type(command);
+			for (const line of output) await shell.waitForLine(patternOf(line));
+			if (output.length === 0)
+				expect({command, exitCode: await shell.waitForPrompt()}).toEqual({command, exitCode: 0});
+		}
+	}
+
+	#homeOf(shell: number): string {
+		return join(this.#directory, hostNames[this.#machineOf(shell)]!);
+	}
+}
+
+const patternOf = (line: string): RegExp =>
+	new RegExp(`^${line.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&').replaceAll('…', '.*')}$`);
+
+describe.each([
+	['one machine', () => 0],
+	['five machines', (shell: number) => shell],
+])('docs/assignment.md on %s', (where, machineOf) => {
+	const setUp = async () => {
+		const reader = new Reader(machineOf);
+		await reader.follow('With plain commands', `Set up ${where}`);
+		return reader;
+	};
+
+	test(
+		'the logs stay identical while two primaries die',
+		async () => {
+			const reader = await setUp();
+			await reader.follow('Start the replicas', 'Case 1: normal operation');
+			expect((await reader.commonLog(ids)).filter(line => 'text' in line)).toHaveLength(5000);
+			await reader.follow('Case 2: the primary dies', 'Case 3: the next primary dies too');
+			expect((await reader.commonLog([2, 3, 4])).at(-1)!.position).toBeGreaterThan(5000);
+		},
+		timeoutMs,
+	);
+
+	test(
+		'the skipped slot is a no-op in five identical logs, which survive a crash of all replicas',
+		async () => {
+			const reader = await setUp();
+			await reader.follow('Case 4: the primary skips a slot');
+			const log = await reader.commonLog(ids);
+			expect(log.filter(({slot}) => slot === 12)).toEqual([
+				{position: expect.any(Number), slot: 12, noOp: true},
+			]);
+			expect(log.flatMap(({text}) => text ?? [])).toEqual(
+				Array.from({length: 20}, (_, index) => `${index + 1}`),
+			);
+			await reader.follow('Bonus: recovery');
+			const recovered = await reader.commonLog(ids);
+			expect(recovered.slice(0, log.length)).toEqual(log);
+			const texts = recovered.flatMap(({text}) => text ?? []);
+			expect(new Set(texts).size).toBe(texts.length);
+		},
+		timeoutMs,
+	);
+});
+
+test(
+	'three of five new replicas ask for one more, and then begin in view 0',
+	async () => {
+		const reader = new Reader(shell => shell);
+		await reader.follow('With plain commands', 'Set up five machines');
+		const advice = 'a new cluster needs 4 of its 5 replicas for the first start: start one more replica';
+		await reader.type(`r0$ paxos-chat replica 0 &
+r1$ paxos-chat replica 1 &
+r2$ paxos-chat replica 2 &
+… WARN  r2 ${advice}
+client$ paxos-chat monitor --once
+no quorum: ${advice}
+client$ echo hello | paxos-chat --nick alice
+no quorum: ${advice}
+r3$ paxos-chat replica 3 &
+client$
+#1 alice: hello
+client$ paxos-chat monitor --once --json
+…{"id":0,…"epoch":2,"view":0,"leader":0,…`);
+	},
+	timeoutMs,
+);

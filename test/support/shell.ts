@@ -1,0 +1,78 @@
+import {readFileSync} from 'node:fs';
+import {stripVTControlCharacters} from 'node:util';
+import {type IPty, spawn} from '@lydell/node-pty';
+import {waitUntil} from '../cli/test-process.ts';
+import {onCleanup} from './cleanup.ts';
+
+type ShellOptions = {
+	readonly cwd: string;
+	/** A command that runs the shell, such as `ip netns exec NAME`. */
+	readonly prefix: readonly string[];
+	readonly environment: Readonly<Record<string, string>>;
+};
+
+const promptPattern = /\[exit (\d+)\]/;
+
+/** An interactive bash in a pseudo terminal. The cleanup kills it together with its jobs. */
+export class Shell {
+	readonly #pty: IPty;
+	/** Everything printed since the last command was typed. */
+	#output = '';
+	/** How many lines of `#output` precede the next one that `waitForLine` may match. */
+	#matchedLines = 0;
+
+	constructor({cwd, prefix, environment}: ShellOptions) {
+		const [path = '', ...args] = [...prefix, 'bash', '--norc', '--noprofile', '--noediting', '-i'];
+		const env = {PS1: '[exit $?]\\n', LANG: 'C.UTF-8', TERM: 'xterm', HISTFILE: '', ...environment};
+		this.#pty = spawn(path, args, {cwd, cols: 250, rows: 50, env});
+		this.#pty.onData(data => {
+			this.#output += data;
+		});
+		const exited = new Promise(resolve => this.#pty.onExit(resolve));
+		onCleanup(async () => {
+			const {pid} = this.#pty;
+			const jobs = () => readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? [];
+			for (const job of jobs()) process.kill(Number(job), 'SIGKILL');
+			await waitUntil(() => jobs().length === 0, 'the jobs of the shell to end');
+			this.#pty.kill('SIGKILL');
+			await exited;
+		});
+	}
+
+	/** Waits for the prompt, then types a command. */
+	async type(command: string): Promise<void> {
+		await this.waitForPrompt();
+		this.#output = '';
+		this.#matchedLines = 0;
+		this.#pty.write(`${command}\n`);
+	}
+
+	/** Presses Ctrl+C. */
+	interrupt(): void {
+		this.#pty.write('\u0003');
+	}
+
+	/** Resolves with the exit code of the last command. */
+	async waitForPrompt(): Promise<number> {
+		await this.#waitUntil(() => promptPattern.test(this.#output), 'the prompt');
+		return Number(promptPattern.exec(this.#output)![1]);
+	}
+
+	/** Waits for a matching line after the one that matched last. A line that is redrawn counts as a new line. */
+	async waitForLine(pattern: RegExp): Promise<void> {
+		const find = () =>
+			this.#lines.findIndex((line, index) => index >= this.#matchedLines && pattern.test(line));
+		await this.#waitUntil(() => find() !== -1, `${pattern}`);
+		this.#matchedLines = find() + 1;
+	}
+
+	get #lines(): readonly string[] {
+		return stripVTControlCharacters(this.#output).split(/[\r\n]+/);
+	}
+
+	async #waitUntil(isTrue: () => boolean, what: string): Promise<void> {
+		await waitUntil(isTrue, what, 60_000).catch((error: Error) => {
+			throw new Error(`${error.message} in:\n${this.#lines.slice(-40).join('\n')}`);
+		});
+	}
+}
