@@ -1,5 +1,5 @@
 import {existsSync} from 'node:fs';
-import {dirname, join, resolve} from 'node:path';
+import {basename, dirname, join, resolve} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {commands} from '../cli/command-table.ts';
 import {flagTable, spellingOf} from '../cli/flags.ts';
@@ -87,16 +87,22 @@ describe('README.md', () => {
 
 	test('is short, and begins with the two commands', () => {
 		const lines = readme.split('\n');
-		expect(lines.length).toBeLessThanOrEqual(150);
+		expect(lines.length).toBeLessThanOrEqual(87);
 		const beginning = lines.slice(0, 40).join('\n');
 		expect(beginning).toContain('npm ci && npm start');
 		expect(beginning).toContain('npm ci && npm test');
 	});
+});
 
-	test('links to every document', () => {
-		const names = filesIn('docs').filter(path => path.endsWith('.md'));
-		expect(names.filter(path => !readme.includes(`](${path})`))).toEqual([]);
-	});
+test('docs/README.md links to every document', () => {
+	const index = textOf('docs/README.md');
+	const names = filesIn('docs').filter(path => path.endsWith('.md') && path !== 'docs/README.md');
+	expect(names.filter(path => !index.includes(`](${basename(path)})`))).toEqual([]);
+});
+
+test('no document says that the assignment names packages, or that it has five cases', () => {
+	const claim = /required by the assignment|assignment asks for|five cases/;
+	expect(documents.filter(path => claim.test(proseOf(path)))).toEqual([]);
 });
 
 describe('docs/operating.md', () => {
