@@ -66,7 +66,8 @@ class BenchClient {
 	}
 }
 
-const bench = await BenchCluster.launch();
+// The clients are not invited, and would share one write budget.
+const bench = await BenchCluster.launch({writeBytesPerSecond: 0});
 const gateway = spawn(
 	process.execPath,
 	[

@@ -123,6 +123,11 @@ export class Members {
 		return (this.#find(person)?.messages ?? 0) > 0;
 	}
 
+	/** Whether this person has joined with an invitation, and was not revoked. */
+	isMember(person: string): boolean {
+		return this.#members.has(person);
+	}
+
 	/** Whether this person is a member, or has written several messages. */
 	isRegular(person: string): boolean {
 		return this.#members.has(person) || (this.#strangers.get(person)?.messages ?? 0) >= regularMessages;

@@ -15,7 +15,7 @@ export type Visitor = {
 	readonly person: string;
 	/** Has proved the cluster secret. */
 	readonly isTrusted: boolean;
-	/** Came through a gateway, so that its address says nothing about this person. */
+	/** Came through a gateway that was invited or has the secret; see `shareOf`. */
 	readonly isBehindGateway?: true;
 	/** Why this person may do nothing on this connection. */
 	readonly denial?: Denial;
@@ -25,7 +25,7 @@ export type Visitor = {
 	readonly proof: string | null;
 };
 
-/** Whether other people on the same connection do not share its limits. */
+/** Whether this visitor is a gateway, whose connection may carry any number of people. */
 export const mayBringMany = ({isTrusted, person}: Visitor, members: Members): boolean =>
 	isTrusted || members.isGateway(person);
 

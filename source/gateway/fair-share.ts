@@ -2,15 +2,32 @@ import type {Members} from '../chat/members.ts';
 import type {Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 
+export type Standings = Pick<Members, 'isMember' | 'isRegular'>;
+
+const regularsPrefix = 'regulars of ';
+
 /**
- * With whom somebody shares places, turns and what may be written: members, regulars and those who know the cluster secret
- * with nobody, wherever they are, and others with all strangers of their networks.
+ * Returns the path under which a visitor is counted for connection places, turns and the write budget. Its
+ * first name is the share; the others divide that share fairly.
+ *
+ * Only members and holders of the cluster secret have a share of their own. Any other identity is free to
+ * create, so it counts against its network. A network has two shares, so that a flood of new identities does
+ * not lock out those who already chat there: one for regulars and people behind a gateway, one for newcomers.
  */
-export const shareOf = (
+export function shareOf(
 	{isBehindGateway, isTrusted, person}: Visitor,
 	{networks}: Pick<ClientConnection, 'networks'>,
-	members: Pick<Members, 'isRegular'>,
-): readonly string[] => (isBehindGateway || isTrusted || members.isRegular(person) ? [person] : networks);
+	members: Standings,
+): readonly string[] {
+	if (isTrusted || members.isMember(person)) return [person];
+	if (!isBehindGateway && !members.isRegular(person)) return networks;
+	const [network, ...subnets] = networks;
+	return [`${regularsPrefix}${network}`, ...subnets, person];
+}
 
-/** Whether the first name of a share is that of a network, and not of a person: see `personIdOf`. */
-export const isNetwork = (name: string): boolean => /[.:]/.test(name);
+/** Whether a share belongs to a network. The id of a person has no dot or colon: see `personIdOf`. */
+export const isNetwork = (share: string): boolean => /[.:]/.test(share);
+
+/** Whether a share is that of the newcomers of a network, who are served last. */
+export const isOfNewcomers = (share: string): boolean =>
+	isNetwork(share) && !share.startsWith(regularsPrefix);

@@ -1,4 +1,4 @@
-import {isNetwork} from './fair-share.ts';
+import {isOfNewcomers} from './fair-share.ts';
 import {Turns} from './turns.ts';
 
 /** How long clients may delay everything else at a time, such as messages of other replicas. */
@@ -41,7 +41,7 @@ export class SharedTime {
 	 * resolves. People do not wait for each network: all strangers have as many turns as they.
 	 */
 	add(path: readonly string[], run: Work['run'], laterMs = 0): void {
-		const group = isNetwork(path[0] ?? '') ? 'strangers' : 'people';
+		const group = isOfNewcomers(path[0] ?? '') ? 'strangers' : 'people';
 		this.#waiting.add([group, ...path], `${this.#count++}`, {run, laterMs});
 		this.#schedule();
 	}

@@ -202,7 +202,7 @@ export const clientLimitReasons = {
 } as const satisfies Record<ClientLimitedEvent['reason'], string>;
 
 /** For whom the second reserve of disk space is: see DiskSpace. */
-export const writersOfReserve = 'members and people who have written eight messages';
+export const writersOfReserve = 'members and holders of the cluster secret';
 
 /** Why no new messages are accepted, as text for people. `f`: how many replicas may fail. */
 export function describeFullDisks(replicas: readonly ReplicaId[], f: number): string {

@@ -34,7 +34,8 @@ const allReserves = 2;
  * full. To prevent that all of them exit at once, new messages are refused earlier. The reserve is enough for
  * view changes, snapshots and the messages that were accepted before. Readers are still served.
  *
- * A second reserve of the same size is for members and regulars. Otherwise a stranger could end the chat by filling the disks.
+ * A second reserve of the same size is for members and holders of the cluster secret. Otherwise a stranger
+ * could end the chat by filling the disks.
  */
 export class DiskSpace {
 	/** Replicas whose nearly full disks are the reason to refuse all new messages. Empty if some are accepted. */

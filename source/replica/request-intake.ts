@@ -1,10 +1,9 @@
-import type {Members} from '../chat/members.ts';
 import {requestFunctions} from '../chat/requests.ts';
 import type {Request, RequestResult} from '../chat/types.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {Visitor} from '../gateway/admission.ts';
 import type {ClientConnection} from '../gateway/client-connection.ts';
-import {isNetwork, shareOf} from '../gateway/fair-share.ts';
+import {isNetwork, isOfNewcomers, type Standings, shareOf} from '../gateway/fair-share.ts';
 import {Turns} from '../gateway/turns.ts';
 import {WriteRate} from '../gateway/write-rate.ts';
 import {createRejection} from '../protocol/client-codec.ts';
@@ -28,7 +27,7 @@ export type RequestIntakeOptions = {
 	/** Requests have to wait that came from this address, under this nick. */
 	readonly onLimited: (address: string, nick: string, reason: ClientLimitedEvent['reason']) => void;
 	/** Part of the replicated state. */
-	readonly members: () => Pick<Members, 'isRegular'>;
+	readonly members: () => Standings;
 	/** Milliseconds of a monotonic clock. */
 	readonly now: () => number;
 };
@@ -68,17 +67,17 @@ const trustedShare = 'trusted';
 const loggedBytes = ({session, text}: Request): number =>
 	(session === 0 ? sessionBytes : 200) + Buffer.byteLength(text);
 
-/** Whether nobody at the other end has a share of his own. Others would wait for what a stranger does beside them. */
-const hasOnlyStrangers = (connection: ClientConnection, members: Pick<Members, 'isRegular'>): boolean =>
+/** Whether a connection carries only newcomers, so that pausing it delays nobody else. */
+const hasOnlyNewcomers = (connection: ClientConnection, members: Standings): boolean =>
 	[connection.visitor!, ...connection.others.values()].every(visitor =>
-		isNetwork(shareOf(visitor, connection, members)[0]!),
+		isOfNewcomers(shareOf(visitor, connection, members)[0]!),
 	);
 
 type Submission = {readonly requests: readonly Request[]; readonly connection: ClientConnection};
 type WaitingRequest = {
 	readonly request: Request;
 	readonly connection: ClientConnection;
-	/** A person or a network. */
+	/** The share whose write budget pays for the request. */
 	readonly payer: string;
 };
 
@@ -180,7 +179,7 @@ export class RequestIntake {
 		this.reject(tooMany, 'too many requests wait at this replica');
 		if (tooMany.length > 0) onLimited(connection.address, nick, 'openRequests');
 		const mayWrite = this.#mayWrite(payer);
-		if ((tooMany.length > 0 || !mayWrite) && hasOnlyStrangers(connection, members()))
+		if ((tooMany.length > 0 || !mayWrite) && hasOnlyNewcomers(connection, members()))
 			connection.readsAt = this.#options.now() + refusedPauseMs;
 		// They keep their turns, also if the client repeats them.
 		if (!mayWrite)
@@ -207,7 +206,7 @@ export class RequestIntake {
 				payer =>
 					payer === trustedShare ||
 					(bytes < roomOfOthers &&
-						(roomOfStrangers > 0 || !isNetwork(payer)) &&
+						(roomOfStrangers > 0 || !isOfNewcomers(payer)) &&
 						this.#writeRate.mayWrite(payer)),
 			);
 			if (!next) break;
@@ -223,7 +222,7 @@ export class RequestIntake {
 			const size = requestFunctions.sizeOf(request);
 			bytes += size;
 			if (payer === trustedShare) continue;
-			if (isNetwork(payer)) {
+			if (isOfNewcomers(payer)) {
 				roomOfStrangers -= size;
 				this.#strangersAt =
 					Math.max(now, this.#strangersAt) + strangersPauseMs * (1 + Math.floor(size / 1024));

@@ -1,5 +1,6 @@
 import {expect, test} from '@jest/globals';
 import type {ReplicaEvent} from '../../source/protocol/events.ts';
+import {waitUntil} from '../cli/test-process.ts';
 import {type InProcessCluster, startCluster} from '../replica/test-cluster.ts';
 import {connectClient, connectMonitor, createRequest} from './fixtures.ts';
 
@@ -59,6 +60,23 @@ test('regulars do not notice a stranger who writes without a pause, and others a
 	expect(cluster.logText(0)).toMatch(/127\.0\.0\.1: (?:eve|mallory) shares a network that writes too much/);
 	expect(await regular.submit('hello again')).toMatchObject({status: 'ok'});
 	expect(cluster.chatLog(0).length).toBeLessThan(64_000);
+});
+
+test('uninvited identities share the write budget of their network, also as regulars', async () => {
+	// A burst of 256 KiB, and twice as much text.
+	cluster = await startCluster(0, {writeBytesPerSecond: 256});
+	const sessions = Array.from({length: 8}, (_, index) =>
+		cluster.connect().session(`eve${'abcdefgh'[index]}`),
+	);
+	for (let count = 0; count < 8; count++) await Promise.all(sessions.map(session => session.submit('hi')));
+	let answered = 0;
+	for (const session of sessions)
+		for (let count = 0; count < 16; count++) void session.submit('x'.repeat(4096)).then(() => answered++);
+	const isLimited = () => cluster.logText(0).includes('shares a network that writes too much');
+	await waitUntil(() => isLimited() || answered === 128, 'the limit or the last answer');
+	const operator = cluster.connect({credentials: await cluster.operator()}).session('operator');
+	expect(await operator.submit('hello')).toMatchObject({status: 'ok'});
+	expect(cluster.chatLog(0).length).toBeLessThan(320_000);
 });
 
 test('monitors show from where connections are refused', async () => {

@@ -102,7 +102,7 @@ describe('a cluster with nearly full disks', () => {
 
 		// The second reserve is not for strangers.
 		freeBytes.fill(1999);
-		await cluster.untilLogged(1, 'takes new messages only from members and people who have written eight');
+		await cluster.untilLogged(1, 'takes new messages only from members and holders');
 		connection.submit({...createRequest('dave', 2), session});
 		expect(await connection.next('results')).toMatchObject([
 			{status: 'busy', sequence: 2, reason: expect.stringContaining('until then only members')},

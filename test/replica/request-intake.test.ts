@@ -1,8 +1,9 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import type {Request} from '../../source/chat/types.ts';
+import {defaults} from '../../source/cluster.ts';
 import type {ClientConnection} from '../../source/gateway/client-connection.ts';
 import type {Rejection} from '../../source/protocol/events.ts';
-import {RequestIntake} from '../../source/replica/request-intake.ts';
+import {RequestIntake, type RequestIntakeOptions} from '../../source/replica/request-intake.ts';
 
 /** A core that holds what it gets until a test says that it was decided. Each request has 100 bytes. */
 let held: Request[];
@@ -14,6 +15,7 @@ let limited: string[];
 let now: number;
 let batchBytes: number;
 let queueRequests: number;
+let options: RequestIntakeOptions;
 let intake: RequestIntake;
 
 beforeEach(() => {
@@ -39,7 +41,7 @@ beforeEach(() => {
 		if (reason === undefined) held.push(...given);
 		return {results: [], refused: reason === undefined ? [] : given};
 	};
-	intake = new RequestIntake({
+	options = {
 		// Everybody may write 1,024 requests at once, and one a second.
 		cluster: {
 			writeBytesPerSecond: 200,
@@ -51,14 +53,18 @@ beforeEach(() => {
 			},
 		},
 		service: () => ({replica: {requests}, submit}),
-		members: () => ({isRegular: person => person.startsWith('regular')}),
+		members: () => ({
+			isMember: person => person.startsWith('member'),
+			isRegular: person => /^(?:member|regular)/.test(person),
+		}),
 		refusalReason: isStranger => refusal ?? (isStranger ? refusalOfStrangers : undefined),
 		schedule: run => scheduled.push(run),
 		onAnswered: () => {},
 		onRejected: rejections => rejected.push(...rejections),
 		onLimited: (address, nick, reason) => limited.push(`${address} ${nick} ${reason}`),
 		now: () => now,
-	});
+	};
+	intake = new RequestIntake(options);
 });
 
 /** The end of a turn of the event loop. */
@@ -198,20 +204,20 @@ describe('RequestIntake', () => {
 		expect(rejected).toHaveLength(count);
 	});
 
-	test('limits what regulars write, and what the strangers of a network write together', () => {
+	test('limits what a member writes, and what the newcomers of a network write together', () => {
 		const mayWrite = (connection: ClientConnection) => {
 			submit(connection, 1);
 			return decide(1).length === 1;
 		};
-		const regular = connect('regular');
+		const member = connect('member');
 		const strangers = Array.from({length: 8}, (_, index) => connect(`s${index}`));
 		// As fast as strangers may write. They save up a hundredth meanwhile.
 		for (; now < 10_350; now += 10) expect(mayWrite(strangers[(now / 10) % 8]!)).toBe(true);
-		for (let count = 0; count <= 1024; count++) expect(mayWrite(regular)).toBe(true);
-		expect([mayWrite(regular), mayWrite(strangers[0]!)]).toEqual([false, false]);
-		expect(rejected.map(({client}) => client)).toEqual(['regular', 's0']);
-		expect(limited).toEqual(['127.0.0.1 s2 network', '127.0.0.1 regular person']);
-		expect([mayWrite(connect('operator', true)), mayWrite(connect('regular 2'))]).toEqual([true, true]);
+		for (let count = 0; count <= 1024; count++) expect(mayWrite(member)).toBe(true);
+		expect([mayWrite(member), mayWrite(strangers[0]!)]).toEqual([false, false]);
+		expect(rejected.map(({client}) => client)).toEqual(['member', 's0']);
+		expect(limited).toEqual(['127.0.0.1 s2 network', '127.0.0.1 member person']);
+		expect([mayWrite(connect('operator', true)), mayWrite(connect('member 2'))]).toEqual([true, true]);
 		// What was rejected has kept its turn, and strangers take turns.
 		submit(strangers[0]!, 8);
 		for (const stranger of strangers.slice(1)) submit(stranger, 1);
@@ -221,8 +227,45 @@ describe('RequestIntake', () => {
 			for (let count = 0; count < 3; count++) decided.push(...decide(1));
 		}
 
-		expect(decided.filter(name => name.startsWith('regular'))).toEqual(['regular1']);
+		expect(decided.filter(name => name.startsWith('member'))).toEqual(['member1']);
 		expect(new Set(decided.filter(name => name.startsWith('s'))).size).toBe(8);
+	});
+
+	test('gives the regulars of a network one budget, in which a light writer goes first', () => {
+		const mayWrite = (connection: ClientConnection) => {
+			submit(connection, 1);
+			return decide(1).length === 1;
+		};
+		for (let count = 0; count <= 1024; count++) expect(mayWrite(connect(`regular ${count}`))).toBe(true);
+		submit(connect('regular heavy'), 10);
+		expect(held).toEqual([]);
+		now += 1000;
+		decide(0);
+		expect(decide(1)).toEqual(['regular heavy1']);
+		submit(connect('regular light'), 1);
+		now += 1000;
+		decide(0);
+		expect(decide(1)).toEqual(['regular light1']);
+		expect(mayWrite(connect('regular elsewhere', false, '10.0.0.1'))).toBe(true);
+	});
+
+	test('gives the uninvited people behind a gateway one budget', () => {
+		for (let count = 0; count < 1100; count++) {
+			const connection = connect(`guest ${count}`);
+			Object.assign(connection.visitor!, {isBehindGateway: true});
+			submit(connection, 1);
+			expect(decide(1)).toHaveLength(count <= 1024 ? 1 : 0);
+		}
+	});
+
+	test('never delays 200 regulars behind one address who each write a line every 15 s', () => {
+		intake = new RequestIntake({...options, cluster: defaults});
+		for (let count = 0; now < 3_600_000; now += 75, count++) {
+			submit(connect(`regular ${count % 200}`), 1, 'x'.repeat(100));
+			decide(1);
+		}
+
+		expect(rejected).toEqual([]);
 	});
 
 	test('lets no network open thousands of sessions at once, which would end those of others', () => {
@@ -247,13 +290,14 @@ describe('RequestIntake', () => {
 		expect(rejected[0]).toMatchObject({status: 'busy', reason: refusal});
 	});
 
-	test('refuses strangers alone, when only others may still write', () => {
+	test('keeps the reserve of the disks for members and operators', () => {
 		refusalOfStrangers = 'the disk is nearly full';
-		submit(connect('stranger'), 3);
+		submit(connect('stranger'), 2);
 		submit(connect('regular'), 1);
+		submit(connect('member'), 1);
 		submit(connect('operator', true), 1);
 		expect(rejected).toHaveLength(3);
 		expect(rejected[0]).toMatchObject({status: 'busy', client: 'stranger', reason: refusalOfStrangers});
-		expect(held.map(({client}) => client)).toEqual(['regular', 'operator']);
+		expect(held.map(({client}) => client)).toEqual(['member', 'operator']);
 	});
 });
