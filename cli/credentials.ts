@@ -3,13 +3,25 @@ import type {Credentials} from '../source/client/credentials.ts';
 import type {ClusterConfig} from '../source/cluster.ts';
 import {UserError} from '../source/common/errors.ts';
 import {readConfig} from '../source/config.ts';
+import {clusterIdOf} from '../source/protocol/authentication.ts';
 import {type ClusterSecret, readSecret, secretPath} from '../source/storage/cluster-secret.ts';
 import {dataAdvice} from './cluster-probe.ts';
 import type {Flags} from './flags.ts';
 
+/** Returns DATA/secret, unless it is unreadable or would make a client distrust the chat that was joined. */
+export async function optionalSecret(
+	{invitation, replicas}: ClusterConfig,
+	{data}: Flags,
+): Promise<ClusterSecret | undefined> {
+	const secret = await readSecret(data).catch(() => undefined);
+	// With a certificate the id says nothing: a restored cluster has a new one, and keeps its invitations.
+	if (!secret || !invitation || replicas[0]!.certificate !== undefined) return secret;
+	return invitation.cluster === clusterIdOf(secret) ? secret : undefined;
+}
+
 /** Returns the identity of the user, and the cluster secret if it is on this machine. */
-export const credentialsOf = async (cluster: ClusterConfig, {data}: Flags): Promise<Credentials> =>
-	readCredentials(cluster, await readSecret(data).catch(() => undefined));
+export const credentialsOf = async (cluster: ClusterConfig, flags: Flags): Promise<Credentials> =>
+	readCredentials(cluster, await optionalSecret(cluster, flags));
 
 /** Reads DATA/secret for a command that only its owners may use. */
 export async function requireSecret({data, config}: Flags, what: string): Promise<ClusterSecret> {

@@ -9,7 +9,7 @@ import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/protocol/address.ts';
 import {clusterFlags, loadCluster} from '../cluster-flags.ts';
-import {requireSecret} from '../credentials.ts';
+import {optionalSecret, requireSecret} from '../credentials.ts';
 import type {Flags} from '../flags.ts';
 import {followCluster} from '../follow-cluster.ts';
 import {toListenError} from '../listen-error.ts';
@@ -63,9 +63,14 @@ async function guestOf(
 	cluster: ClusterConfig,
 	flags: Flags,
 ): Promise<{readonly credentials: Credentials; readonly key: string | null}> {
-	if (cluster.open) return {credentials: newCredentials(), key: null};
+	const guest: Credentials = {
+		...newCredentials(),
+		secret: await optionalSecret(cluster, flags),
+		isGuest: true,
+	};
+	if (cluster.open) return {credentials: guest, key: null};
 	const invitation = cluster.invitation?.word ?? (await inviteViewers(cluster, flags));
-	return {credentials: {...newCredentials(), invitation}, key: deriveWord('web', invitation)};
+	return {credentials: {...guest, invitation}, key: deriveWord('web', invitation)};
 }
 
 async function inviteViewers(cluster: ClusterConfig, flags: Flags): Promise<string> {

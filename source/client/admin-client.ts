@@ -1,11 +1,9 @@
 import {addressOf, type ClusterConfig} from '../cluster.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {formatAddress} from '../protocol/address.ts';
-import {type Handshake, isValidProof, proofOf} from '../protocol/authentication.ts';
 import type {CommandResult, FaultCommand, ReplaceCommand} from '../protocol/events.ts';
-import {newNonce} from '../protocol/nonce.ts';
 import {connectTimeoutAfter, ReplicaConnection} from './connection.ts';
-import {signedPartOf} from './credentials.ts';
+import {administratorHandshake} from './credentials.ts';
 
 /** `isReached`: the replica accepted the connection, and both ends proved that they have the secret. */
 export type AdminCommandResult = CommandResult & {readonly isReached: boolean};
@@ -44,7 +42,6 @@ export class AdminClient {
 		}
 
 		return new Promise(resolve => {
-			let handshake: Handshake;
 			let isReached = false;
 			const end = (result: CommandResult) => {
 				clearTimeout(timer);
@@ -56,18 +53,7 @@ export class AdminClient {
 				address,
 				// There is only one attempt, so it gets the longest timeout.
 				connectTimeoutMs: Math.min(timeoutMs, connectTimeoutAfter(Number.POSITIVE_INFINITY)),
-				hello: challenge => {
-					const nonce = newNonce();
-					const signed = signedPartOf(challenge, address.certificate);
-					handshake = {...signed, role: 'administrator', dialer: null, dialerNonce: nonce};
-					const proof = proofOf(secret, 'dialer', handshake);
-					return {role: 'administrator', version: challenge.version, nonce, proof};
-				},
-				// Without this proof, any program at that address could report success.
-				validateReplica: (_, welcome) =>
-					welcome === null || isValidProof(welcome.proof, secret, 'server', handshake)
-						? undefined
-						: 'it does not know the secret of this cluster',
+				...administratorHandshake(secret, address.certificate),
 				onWelcome: ({hasFaultInjection}) => {
 					isReached = true;
 					if (hasFaultInjection || command.kind === 'replace')

@@ -2,6 +2,7 @@ import type {Socket} from 'socket.io-client';
 import type {RequestRow} from '../chat/requests.ts';
 import type {ReplicaAddress} from '../cluster.ts';
 import {noAnswer} from '../protocol/address.ts';
+import {challengeHandshake, clusterIdOf, isValidProof} from '../protocol/authentication.ts';
 import {
 	decodeChallenge,
 	decodeCommandResult,
@@ -20,13 +21,21 @@ import {
 } from '../protocol/client-codec.ts';
 import {describeDialError, dial} from '../protocol/dial.ts';
 import {describeDenial, isDenial} from '../protocol/event-text.ts';
-import {type Challenge, type ClientToServer, type Hello, paths, type Welcome} from '../protocol/events.ts';
+import {
+	type Challenge,
+	type ClientToServer,
+	type Hello,
+	paths,
+	protocolVersion,
+	type Welcome,
+} from '../protocol/events.ts';
 import {filterFrames} from '../protocol/frame-filter.ts';
+import {newNonce} from '../protocol/nonce.ts';
 import {decodePeople} from '../protocol/presence-codec.ts';
 import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadAnswer} from '../protocol/reading-codec.ts';
 import {describeMismatch, isSpoken} from '../protocol/versions.ts';
-import {type Credentials, signedPersonOf} from './credentials.ts';
+import {administratorHandshake, type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
 
 /** The events that a replica sends after its welcome. */
 const decoders = {
@@ -56,6 +65,8 @@ export type ReplicaConnectionOptions = {
 	readonly address: ReplicaAddress;
 	/** For each step to the welcome: reaching the machine, opening the connection, and the answers of the replica. */
 	readonly connectTimeoutMs: number;
+	/** The cluster secret. Unless the address has a certificate, the replica must prove it before the hello. */
+	readonly secret?: Buffer | undefined;
 	/** Answers the challenge. */
 	readonly hello: (challenge: Challenge) => Hello;
 	/** Returns why the replica must not be used. Called after the challenge and after the welcome. */
@@ -91,14 +102,23 @@ export class ReplicaConnection {
 	eventCount = 0;
 	readonly #options: ReplicaConnectionOptions;
 	readonly #socket: Socket<Record<string, (value: unknown) => void>, ClientToServer>;
+	/** The secret that the replica has to prove. With TLS, its certificate authenticates it instead. */
+	readonly #secret: Buffer | undefined;
+	readonly #nonce = newNonce();
+	/** See `#authenticatePreviousRelease`. */
+	#probe: ReplicaConnection | undefined;
 	/** Runs until the welcome. */
 	#timer: NodeJS.Timeout | undefined;
+	/** A welcome is ignored before this, while the replica may still be unauthenticated. */
+	#hasSentHello = false;
 	#state: 'dialing' | 'open' | 'closed' = 'dialing';
 
 	constructor(options: ReplicaConnectionOptions) {
 		this.#options = options;
 		this.id = options.address.id;
-		this.#socket = dial(options.address, paths.clients, () => this.#restartTimer());
+		this.#secret = options.address.certificate === undefined ? options.secret : undefined;
+		const nonce = this.#secret && this.#nonce;
+		this.#socket = dial({...options.address, nonce}, paths.clients, () => this.#restartTimer());
 		filterFrames(this.#socket, () => this.fail('sent an invalid frame'));
 		this.#restartTimer();
 		this.#socket.io.on('open', () => this.#restartTimer());
@@ -154,6 +174,7 @@ export class ReplicaConnection {
 	close(): void {
 		this.#state = 'closed';
 		clearTimeout(this.#timer);
+		this.#probe?.close();
 		this.#socket.disconnect();
 	}
 
@@ -165,23 +186,61 @@ export class ReplicaConnection {
 	}
 
 	#onChallenge(challenge: Challenge): void {
-		const {address, hello, validateReplica} = this.#options;
+		const {address} = this.#options;
 		if (this.challenge !== null) return;
 		this.challenge = challenge;
 		this.#restartTimer();
 		const {id, version} = challenge;
 		if (!isSpoken(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, true);
 		else if (id !== address.id) this.fail(`replica ${id} answers at this address`);
-		else {
-			const reason = validateReplica?.(challenge, null);
-			if (reason === undefined) this.#socket.emit('hello', hello(challenge));
-			else this.fail(reason);
+		else if (this.#secret) this.#authenticate(challenge, this.#secret);
+		else this.#sendHello(challenge);
+	}
+
+	#authenticate(challenge: Challenge, secret: Buffer): void {
+		const {cluster, proof, version} = challenge;
+		if (cluster !== clusterIdOf(secret))
+			this.fail('it belongs to another cluster than the secret in --data');
+		else if (version < protocolVersion) this.#authenticatePreviousRelease(challenge, secret);
+		else if (isValidProof(proof, secret, 'server', challengeHandshake(challenge, this.#nonce)))
+			this.#sendHello(challenge);
+		else this.fail(unprovenSecret);
+	}
+
+	/**
+	 * The previous release proves the secret only to administrators, so a second connection asks for that proof.
+	 * Skipping the check would let any impostor through that claims the older version.
+	 */
+	#authenticatePreviousRelease(challenge: Challenge, secret: Buffer): void {
+		const {address, connectTimeoutMs} = this.#options;
+		this.#probe = new ReplicaConnection({
+			address,
+			connectTimeoutMs,
+			...administratorHandshake(secret),
+			onWelcome: () => {
+				this.#probe?.close();
+				this.#sendHello(challenge);
+			},
+			onServerEvent: () => {},
+			onClosed: reason => this.fail(reason),
+		});
+	}
+
+	#sendHello(challenge: Challenge): void {
+		const {hello, validateReplica} = this.#options;
+		const reason = validateReplica?.(challenge, null);
+		if (reason !== undefined) {
+			this.fail(reason);
+			return;
 		}
+
+		this.#hasSentHello = true;
+		this.#socket.emit('hello', hello(challenge));
 	}
 
 	#onWelcome(welcome: Welcome): void {
-		if (this.#state !== 'dialing' || this.challenge === null) return;
-		const reason = this.#options.validateReplica?.(this.challenge, welcome);
+		if (this.#state !== 'dialing' || !this.#hasSentHello) return;
+		const reason = this.#options.validateReplica?.(this.challenge!, welcome);
 		if (reason !== undefined) {
 			this.fail(reason);
 			return;

@@ -1,6 +1,7 @@
-import {clusterIdOf, proofOf} from '../protocol/authentication.ts';
-import type {Challenge, Hello, SignedPerson} from '../protocol/events.ts';
+import {clusterIdOf, type Handshake, isValidProof, proofOf} from '../protocol/authentication.ts';
+import type {Challenge, Hello, SignedPerson, Welcome} from '../protocol/events.ts';
 import {createIdentity, type Identity, signHello} from '../protocol/identity.ts';
+import {newNonce} from '../protocol/nonce.ts';
 
 /** The identity of a client, and what gives it the right to read and write. */
 export type Credentials = {
@@ -9,13 +10,15 @@ export type Credentials = {
 	readonly invitation?: string | undefined;
 	/** The cluster secret. Who knows it may read and write without being a member, and without a limit. */
 	readonly secret?: Buffer | undefined;
+	/** Uses the secret only to authenticate the replicas, and claims no rights with it. */
+	readonly isGuest?: true;
 };
 
 /** A new identity without rights. */
 export const newCredentials = (): Credentials => ({identity: createIdentity()});
 
 /** What a signature or proof covers of a challenge. `certificate`: of the address of the replica in cluster.json. */
-export const signedPartOf = ({version, cluster, rules, id, nonce}: Challenge, certificate?: string) => ({
+const signedPartOf = ({version, cluster, rules, id, nonce}: Challenge, certificate?: string) => ({
 	version,
 	cluster,
 	rules,
@@ -43,7 +46,7 @@ export function helloOf(
 ): Hello {
 	const person = signedPersonOf(credentials, challenge, certificate);
 	const {version, cluster} = challenge;
-	const {secret} = credentials;
+	const secret = credentials.isGuest ? undefined : credentials.secret;
 	const hello = signedPartOf(challenge, certificate);
 	return {
 		role,
@@ -54,5 +57,30 @@ export function helloOf(
 			secret && clusterIdOf(secret) === cluster
 				? proofOf(secret, 'dialer', {...hello, role: 'client', dialer: null, dialerNonce: person.publicKey})
 				: null,
+	};
+}
+
+export const unprovenSecret = 'it does not know the secret of this cluster';
+
+/** Connection options for one administrator handshake, in which both ends prove the secret. */
+export function administratorHandshake(secret: Buffer, certificate?: string) {
+	const nonce = newNonce();
+	const handshakeOf = (challenge: Challenge): Handshake => ({
+		...signedPartOf(challenge, certificate),
+		role: 'administrator',
+		dialer: null,
+		dialerNonce: nonce,
+	});
+	return {
+		hello: (challenge: Challenge): Hello => ({
+			role: 'administrator',
+			version: challenge.version,
+			nonce,
+			proof: proofOf(secret, 'dialer', handshakeOf(challenge)),
+		}),
+		validateReplica: (challenge: Challenge, welcome: Welcome | null) =>
+			welcome === null || isValidProof(welcome.proof, secret, 'server', handshakeOf(challenge))
+				? undefined
+				: unprovenSecret,
 	};
 }

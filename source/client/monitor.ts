@@ -363,6 +363,7 @@ class ReplicaMonitor {
 		const connection: ReplicaConnection = new ReplicaConnection({
 			address,
 			connectTimeoutMs: connectTimeoutAfter(this.#failures),
+			secret: this.#credentials.secret,
 			hello: challenge => helloOf('monitor', this.#credentials, challenge, address.certificate),
 			validateReplica: (challenge, welcome) => (welcome ? undefined : this.#callbacks.onChallenge(challenge)),
 			onWelcome: ({serviceState}) => {

@@ -160,6 +160,7 @@ export class ReplicaSelector {
 		const connection: ReplicaConnection = new ReplicaConnection({
 			address,
 			connectTimeoutMs: connectTimeoutAfter(this.#failedRounds),
+			secret: this.#options.credentials.secret,
 			hello: challenge => helloOf('client', this.#options.credentials, challenge, address.certificate),
 			validateReplica: ({cluster}) =>
 				this.#clusterId === null || this.#clusterId === cluster ? undefined : 'it belongs to another cluster',

@@ -4,6 +4,7 @@ import type {ChatMessage, ClientRequest, Denial, Request, RequestResult} from '.
 import type {AccessLog} from '../common/access-log.ts';
 import type {SharedPlaces} from '../common/shared-places.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
+import {challengeHandshake, proofOf} from '../protocol/authentication.ts';
 import {
 	createRejection,
 	decodeAttachSessions,
@@ -31,7 +32,7 @@ import {
 	type ServiceState,
 	type Status,
 } from '../protocol/events.ts';
-import {newNonce} from '../protocol/nonce.ts';
+import {isNonce, newNonce} from '../protocol/nonce.ts';
 import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
 import {decodePeopleReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadRequest} from '../protocol/reading-codec.ts';
@@ -294,9 +295,15 @@ export class ClientGateway {
 		socket.on('disconnect', () => this.#onDisconnect(connection));
 		// Handles all events here; none is passed on to listeners.
 		socket.use(([event, payload]: readonly unknown[]) => this.#onEvent(connection, event, payload));
-		const {id, identity} = this.#options;
-		const {nonce, version} = connection;
-		socket.emit('challenge', {...identity, version, id, nonce});
+		socket.emit('challenge', this.#challengeFor(connection));
+	}
+
+	#challengeFor({nonce, socket, version}: ClientConnection): Challenge {
+		const {id, identity, secret} = this.#options;
+		const challenge = {...identity, version, id, nonce};
+		const dialerNonce = socket.handshake.query.nonce;
+		if (!isNonce(dialerNonce)) return challenge;
+		return {...challenge, proof: proofOf(secret, 'server', challengeHandshake(challenge, dialerNonce))};
 	}
 
 	#onDisconnect(connection: ClientConnection): void {

@@ -1,6 +1,6 @@
 import {createHash, createHmac, timingSafeEqual} from 'node:crypto';
 import type {ReplicaId} from '../consensus/index.ts';
-import type {ClusterIdentity} from './events.ts';
+import type {Challenge, ClusterIdentity} from './events.ts';
 import type {StorageClaim} from './messages.ts';
 
 /**
@@ -55,6 +55,21 @@ export function proofOf(secret: Buffer, prover: Prover, handshake: Handshake): s
 /** Whether `proof`, which may be any value, is the proof of that end. Compares in constant time. */
 export const isValidProof = (proof: unknown, secret: Buffer, prover: Prover, handshake: Handshake): boolean =>
 	isEqual(proof, () => proofOf(secret, prover, handshake));
+
+/**
+ * What the proof in a challenge covers. The client's nonce prevents a replay, and the id of the replica
+ * prevents relaying the proof of another replica.
+ */
+export const challengeHandshake = (challenge: Challenge, dialerNonce: string): Handshake => ({
+	cluster: challenge.cluster,
+	rules: challenge.rules,
+	version: challenge.version,
+	role: 'client',
+	server: challenge.id,
+	serverNonce: challenge.nonce,
+	dialer: null,
+	dialerNonce,
+});
 
 /** Lets a program on another machine read the metrics of all replicas, and nothing else. */
 export const metricsTokenOf = (secret: Buffer): string =>

@@ -432,6 +432,7 @@ export const decodeChallenge: (value: unknown) => Challenge | undefined = create
 	v.object({
 		...{...identity, version, id, nonce},
 		directory: v.exactOptional(v.pipe(v.string(), v.maxLength(4096))),
+		proof: v.exactOptional(digest),
 	}),
 );
 

@@ -9,6 +9,8 @@ import {senderOf, textFrame} from './text-frame.ts';
 export type DialAddress = Address & {
 	/** In PEM. The connection is encrypted, and refused if the server has another certificate. */
 	readonly certificate?: string;
+	/** Asks the replica to prove the cluster secret in its challenge. */
+	readonly nonce?: string | undefined;
 };
 
 /** Longest frame accepted from a replica. More than a replica queues for a client: see `hardBytes`. */
@@ -40,14 +42,18 @@ class TextTransport extends NodeWebSocket {
  * Opens a connection to a replica. It never reconnects. `onReached` is called when the machine has accepted the
  * connection, and the replica has to answer.
  */
-export function dial({certificate, ...address}: DialAddress, path: string, onReached?: () => void): Socket {
+export function dial(
+	{certificate, nonce, ...address}: DialAddress,
+	path: string,
+	onReached?: () => void,
+): Socket {
 	const agent = certificate === undefined ? new HttpAgent() : new HttpsAgent();
 	const {createConnection} = agent;
 	agent.createConnection = (...given) =>
 		createConnection.apply(agent, given)?.once('connect', () => onReached?.());
 	const options = {
 		path,
-		query: {version: protocolVersion},
+		query: {version: protocolVersion, ...(nonce && {nonce})},
 		agent,
 		transports: [TextTransport],
 		parser,

@@ -13,7 +13,8 @@ import type {StorageClaim} from './messages.ts';
  * The events of all connections: names, directions and payloads. Every connection begins with a handshake, in
  * which the server sends first:
  *
- *   challenge    server -> dialer   identity of the server, and a nonce
+ *   challenge    server -> dialer   identity of the server, and a nonce; its proof of the secret, if the
+ *                                   query of the connection has a nonce
  *   hello        dialer -> server   role; clients and monitors sign who they are; replicas and administrators prove
  *                                   that they know the secret
  *   welcome      server -> dialer   replicas and administrators get the server's own proof
@@ -35,6 +36,8 @@ export type Challenge = ClusterIdentity & {
 	readonly nonce: string;
 	/** Absolute path of DATA, if only this machine can connect: commands in other folders find it so. */
 	readonly directory?: string;
+	/** Proves the secret to a client or monitor that has asked for it; see `challengeHandshake`. */
+	readonly proof?: string;
 };
 /** Somebody who signs the nonce of the challenge. See identity.ts. */
 export type SignedPerson = {

@@ -5,6 +5,7 @@ import type {ChatMessage, Request, RequestResult} from '../../source/chat/types.
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {decodeRequests, encodeMessagePage, encodeResult} from '../../source/protocol/client-codec.ts';
 import {
+	type Challenge,
 	type ClientToServer,
 	type Hello,
 	paths,
@@ -103,6 +104,8 @@ export type FakeBehavior = {
 	sendsChallenge?: boolean;
 	/** The version of the protocol that it claims to use. */
 	version?: number;
+	/** Replaces the challenge, for example by a recorded one. */
+	challenge?: (socket: FakeSocket) => Promise<Challenge>;
 	challengeDelayMs?: number;
 	/** False: it sends no hashes and statuses. */
 	answersRequests?: boolean;
@@ -223,8 +226,9 @@ export class FakeReplica {
 				id: this.id,
 				nonce: newNonce(),
 			});
-		const {challengeDelayMs} = this.behavior;
-		if (challengeDelayMs === undefined) sendChallenge();
+		const {challenge, challengeDelayMs} = this.behavior;
+		if (challenge) void challenge(socket).then(forged => socket.emit('challenge', forged));
+		else if (challengeDelayMs === undefined) sendChallenge();
 		else setTimeout(sendChallenge, challengeDelayMs);
 		socket.on('hello', hello => {
 			this.hellos.push(hello);
