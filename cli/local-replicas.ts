@@ -1,9 +1,10 @@
-import {existsSync, writeFileSync} from 'node:fs';
+import {closeSync, existsSync} from 'node:fs';
 import {join} from 'node:path';
 import {addressOf, type ClusterConfig} from '../source/cluster.ts';
 import {UserError} from '../source/common/errors.ts';
 import {isLocal} from '../source/common/local-address.ts';
 import {programName} from '../source/common/program-name.ts';
+import {openRegularSync} from '../source/common/regular-file.ts';
 import type {ReplicaId} from '../source/consensus/index.ts';
 import {clusterIdOf} from '../source/protocol/authentication.ts';
 import {type ClusterSecret, readSecret} from '../source/storage/cluster-secret.ts';
@@ -84,7 +85,7 @@ export class LocalReplicas {
 		const names = ids.map(id => `r${id}`).join(' ');
 		logLine(`no replica answers: starting ${names}; their output goes to ${this.#logPath}`);
 		await ensureDataDirectory(data);
-		writeFileSync(this.#logPath, '', {mode: 0o600});
+		closeSync(openRegularSync(this.#logPath, 'overwrite'));
 		// If this fails, the replicas say why.
 		this.newSecret = await ensureFounded(data, this.#cluster).catch(() => undefined);
 		try {

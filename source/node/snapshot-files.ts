@@ -1,9 +1,9 @@
-import {createReadStream} from 'node:fs';
-import {readdir, readFile, rm} from 'node:fs/promises';
+import {readdir, rm} from 'node:fs/promises';
 import {join} from 'node:path';
 import {buffer} from 'node:stream/consumers';
 import {type LogPoint, logStart} from '../chat/log-walk.ts';
 import {stateLost} from '../common/errors.ts';
+import {withRegularFile} from '../common/regular-file.ts';
 import {unlessMissing} from '../common/system-errors.ts';
 import type {Slot} from '../consensus/index.ts';
 import {writeAtomically} from '../storage/file-system.ts';
@@ -30,7 +30,7 @@ export class SnapshotFiles {
 		const files = new SnapshotFiles(directory, start);
 		if (start.slot === logStart.slot) return {files, content: undefined};
 		const path = files.#pathOf(start.slot);
-		const content = await unlessMissing(readFile(path));
+		const content = await unlessMissing(withRegularFile(path, 'read', file => file.readFile()));
 		if (!content) throw stateLost(`${path} is gone`);
 		if (hashOf(content) !== start.hash) throw stateLost(`${path} is damaged`);
 		return {files, content: content.toString()};
@@ -61,7 +61,11 @@ export class SnapshotFiles {
 		if (latest === logStart.slot) return undefined;
 		const from = slot === latest && fromByte < bytes ? fromByte : 0;
 		const end = Math.min(from + partBytes, bytes) - 1;
-		const part = await unlessMissing(buffer(createReadStream(this.#pathOf(latest), {start: from, end})));
+		const part = await unlessMissing(
+			withRegularFile(this.#pathOf(latest), 'read', file =>
+				buffer(file.createReadStream({start: from, end})),
+			),
+		);
 		return (
 			part && {type: 'snapshotPart', slot: latest, fromByte: from, bytes, hash, data: part.toString('latin1')}
 		);

@@ -1,5 +1,5 @@
 import {existsSync} from 'node:fs';
-import {type FileHandle, open, rm, stat} from 'node:fs/promises';
+import {type FileHandle, realpath, rm, stat} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {nextHash} from '../chat/hash-chain.ts';
 import {decodeLogLines} from '../chat/log-lines.ts';
@@ -10,6 +10,7 @@ import type {Value} from '../chat/types.ts';
 import {countOf} from '../common/count-of.ts';
 import {storageLostCode, UserError} from '../common/errors.ts';
 import {programName} from '../common/program-name.ts';
+import {openRegular, SpecialFileError} from '../common/regular-file.ts';
 import {unlessMissing} from '../common/system-errors.ts';
 import {type Configuration, majorityOf, type ReplicaId, type Slot} from '../consensus/index.ts';
 import {chatValues} from '../protocol/value-codec.ts';
@@ -69,7 +70,7 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 	const identities = replicas.flatMap(({identity}) => identity ?? []);
 	if (new Set(identities.map(({cluster}) => cluster)).size > 1)
 		throw new UserError(`${source} has replicas of several clusters: name the directory of one`, 2);
-	const file = await open(to, 'a', 0o600);
+	const file = await openRegular(to, 'append');
 	try {
 		const known = Math.max(0, ...replicas.map(({start}) => start?.position ?? 0));
 		const {chat, marks, damage} = await copyBest(replicas, values, known, new Output(file), options);
@@ -108,7 +109,7 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
  * begins anew without them.
  */
 async function redactCopy(path: string, {end: {bytes}, redacted}: ReplicatedState) {
-	const file = await open(path, 'r+');
+	const file = await openRegular(path, 'update');
 	try {
 		let end = logStart;
 		const marks = [end];
@@ -136,7 +137,8 @@ async function redactCopy(path: string, {end: {bytes}, redacted}: ReplicatedStat
 async function findChatLogs(source: string): Promise<readonly string[]> {
 	const status = await unlessMissing(stat(source));
 	if (!status) throw new UserError(`${source}: there is no such file or directory`, 2);
-	if (!status.isDirectory()) return [source];
+	// A link that the user names is followed, unlike one that is found in a directory.
+	if (!status.isDirectory()) return [await realpath(source)];
 	const paths = [source, ...(await replicaIds(source)).map(id => replicaPath(source, id))]
 		.map(replicaPaths)
 		.filter(({chatLog, journal}) => existsSync(chatLog) || existsSync(journal))
@@ -174,7 +176,7 @@ async function readReplicas(
 				replicas.push({chatLog, identity, start, isOlderCopy});
 			}
 		} catch (error) {
-			if (!(error instanceof UserError)) throw error;
+			if (!(error instanceof UserError) || error instanceof SpecialFileError) throw error;
 			log(
 				error.exitCode === storageLostCode
 					? `${directory}: its journal is damaged, \`${programName} verify\` says where`

@@ -3,6 +3,7 @@ import {join, resolve} from 'node:path';
 import type {DatabaseSync} from 'node:sqlite';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {UserError} from '../common/errors.ts';
+import {refuseSpecialFile} from '../common/regular-file.ts';
 import {codeOf, toUserError} from '../common/system-errors.ts';
 
 export type Unlock = () => Promise<void>;
@@ -35,6 +36,8 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 		if (code !== 'EEXIST') throw error;
 	}
 
+	// Checked by name: SQLite opens the file itself, and closing a descriptor of ours would release the lock.
+	refuseSpecialFile(path);
 	let database: DatabaseSync | undefined;
 	try {
 		database = new (loadSqlite().DatabaseSync)(path);

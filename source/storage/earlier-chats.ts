@@ -1,5 +1,4 @@
 import {createHash, hash as hashOf} from 'node:crypto';
-import {open} from 'node:fs/promises';
 import {dirname, join} from 'node:path';
 import {crc32} from 'node:zlib';
 import {encodeLogLine} from '../chat/log-lines.ts';
@@ -10,6 +9,7 @@ import type {StateSnapshot} from '../chat/replicated-state.ts';
 import {decodeState} from '../chat/state-codec.ts';
 import type {JournalEntry} from '../chat/types.ts';
 import {stateLost, UserError} from '../common/errors.ts';
+import {openRegular} from '../common/regular-file.ts';
 import {unlessMissing} from '../common/system-errors.ts';
 import {type Configuration, noVoters, type Slot} from '../consensus/index.ts';
 import {chatValues} from '../protocol/value-codec.ts';
@@ -100,7 +100,7 @@ async function convert(
 	to: string,
 	snapshot: StateSnapshot | undefined,
 ): Promise<string | undefined> {
-	const output = await open(to, 'w', 0o600);
+	const output = await openRegular(to, 'overwrite');
 	try {
 		const {end, ...state} = snapshot ?? {end: logStart};
 		const hashes = new EarlierHashes(end.slot);

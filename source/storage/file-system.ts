@@ -1,8 +1,9 @@
 import {randomBytes} from 'node:crypto';
-import {close, constants, fdatasync, fsync, open as openFile, write, writeSync} from 'node:fs';
+import {close, constants, fdatasync, fsync, write, writeSync} from 'node:fs';
 import {link, mkdir, open, readdir, rename, rm, statfs, unlink} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {promisify} from 'node:util';
+import {openRegular, openRegularDescriptor} from '../common/regular-file.ts';
 import {codeOf, retryWhenOutOfFiles} from '../common/system-errors.ts';
 import {readPrivate} from './private-files.ts';
 
@@ -88,7 +89,7 @@ export const realFiles: FileOperations = {
 		done(null, written);
 	},
 	fdatasync,
-	create: path => retryWhenOutOfFiles(() => promisify(openFile)(path, 'w', 0o600)),
+	create: path => retryWhenOutOfFiles(() => openRegularDescriptor(path, 'overwrite')),
 	close: promisify(close),
 	fsync: promisify(fsync),
 	rename,
@@ -101,7 +102,7 @@ export const realFiles: FileOperations = {
 export const realReader: FileReader = {
 	list: path => retryWhenOutOfFiles(() => readdir(path)),
 	async read(path, memory = Buffer.alloc(0)) {
-		const file = await retryWhenOutOfFiles(() => open(path));
+		const file = await retryWhenOutOfFiles(() => openRegular(path));
 		try {
 			const {size} = await file.stat();
 			const buffer = size > memory.length ? Buffer.allocUnsafeSlow(size) : memory;
@@ -128,7 +129,7 @@ export function withSharedMemory(reader: FileReader): FileReader {
 
 export const realLogFileSystem: LogFileSystem = {
 	async openLog(path) {
-		const file = await open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+		const file = await openRegular(path, 'updateOrCreate');
 		return {
 			read: (buffer, offset, length, position) => file.read(buffer, offset, length, position),
 			size: async () => (await file.stat()).size,
@@ -157,7 +158,7 @@ export const realFileSystem: FileSystem = {
 
 /** Makes new, renamed and removed names in a directory durable. */
 export async function syncDirectory(path: string): Promise<void> {
-	const handle = await retryWhenOutOfFiles(() => open(path, 'r'));
+	const handle = await retryWhenOutOfFiles(() => open(path, constants.O_RDONLY | constants.O_DIRECTORY));
 	try {
 		await realFiles.fsync(handle.fd);
 	} finally {

@@ -1,7 +1,8 @@
-import {open, rename} from 'node:fs/promises';
+import {rename} from 'node:fs/promises';
 import {encodeLogLine} from '../chat/log-lines.ts';
 import {type LogPoint, type LogSlot, LogWalk, logStart} from '../chat/log-walk.ts';
 import {ReplicatedState} from '../chat/replicated-state.ts';
+import {openRegular} from '../common/regular-file.ts';
 import {addMark} from './chat-log.ts';
 import {linesOf, readSlots} from './log-file.ts';
 
@@ -26,7 +27,7 @@ export async function keepLast(count: number, path: string, end: LogPoint, sessi
 	const walk = new LogWalk(logStart);
 	const marks = [logStart];
 	const shorter = `${path}.shorter`;
-	const [file, target] = [await open(path), await open(shorter, 'w', 0o600)];
+	const [file, target] = [await openRegular(path), await openRegular(shorter, 'overwrite')];
 	try {
 		for await (const slots of readSlots(path, file, logStart, end, new Map())) {
 			const bytes = Buffer.concat(slots.map(keep));

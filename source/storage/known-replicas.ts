@@ -1,5 +1,6 @@
-import {mkdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
+import {closeSync, mkdirSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
+import {ignoreUnlessSpecial, openRegularSync, readAndClose} from '../common/regular-file.ts';
 import {decodeReplicas} from '../protocol/client-codec.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
 
@@ -11,20 +12,26 @@ export const knownReplicasPath = (data: string): string => join(data, 'replicas'
  * catches up comes to earlier changes, and must not undo later ones here. An error is ignored: the next change is written again.
  */
 export function writeKnownReplicas(path: string, replicas: KnownReplicas): void {
-	if (replicas.slot > 0 && replicas.slot < (readKnownReplicas(path)?.slot ?? 0)) return;
 	const newPath = `${path}.${process.pid}`;
 	try {
+		if (replicas.slot > 0 && replicas.slot < (readKnownReplicas(path)?.slot ?? 0)) return;
 		mkdirSync(dirname(path), {recursive: true, mode: 0o700});
-		writeFileSync(newPath, `${JSON.stringify(replicas)}\n`, {mode: 0o600});
+		const fd = openRegularSync(newPath, 'overwrite');
+		try {
+			writeFileSync(fd, `${JSON.stringify(replicas)}\n`);
+		} finally {
+			closeSync(fd);
+		}
+
 		renameSync(newPath, path);
 	} catch {}
 }
 
-/** Undefined if there is none, or if it cannot be read. */
+/** Undefined if there is none, or if it cannot be read. Throws a SpecialFileError if it is not regular. */
 export function readKnownReplicas(path: string): KnownReplicas | undefined {
 	try {
-		return decodeReplicas(JSON.parse(readFileSync(path, 'utf8')));
-	} catch {
-		return undefined;
+		return decodeReplicas(JSON.parse(readAndClose(openRegularSync(path))));
+	} catch (error) {
+		return ignoreUnlessSpecial(error);
 	}
 }

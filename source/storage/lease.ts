@@ -1,11 +1,15 @@
-import {closeSync, open as openFile, readFileSync} from 'node:fs';
-import {open, readFile, rm, utimes, writeFile} from 'node:fs/promises';
+import {lutimes, readFile, rm} from 'node:fs/promises';
 import {hostname} from 'node:os';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {promisify} from 'node:util';
 import {UserError} from '../common/errors.ts';
 import type {Logger} from '../common/logger.ts';
+import {
+	ignoreUnlessSpecial,
+	openRegularDescriptor,
+	readAndClose,
+	withRegularFile,
+} from '../common/regular-file.ts';
 
 /** Without a renewal for this time a lease has ended. Whoever waits measures it, so that clocks may differ. */
 const expiryMs = 4000;
@@ -22,7 +26,7 @@ export type Lease = {
  * Reserves a directory for this machine; undefined if another machine holds the lease. This is for shared disks that
  * keep locks within each machine (see `lockDirectory`, which decides between the processes of one). The file `lease`
  * names the machine, and its time changes as long as the directory is in use. Errors of the disk are ignored, as they
- * must not stop a replica that needs no lease.
+ * must not stop a replica that needs no lease. Rejects with a SpecialFileError if the file is not regular.
  */
 export async function takeLease(directory: string, log: Logger): Promise<Lease | undefined> {
 	const path = join(directory, 'lease');
@@ -36,12 +40,12 @@ export async function takeLease(directory: string, log: Logger): Promise<Lease |
 		if (await isRenewed(path, holder)) return undefined;
 	}
 
-	await writeFile(path, machine, {mode: 0o600}).catch(() => {});
+	await withRegularFile(path, 'overwrite', file => file.writeFile(machine)).catch(ignoreUnlessSpecial);
 	const lost = Promise.withResolvers<never>();
 	lost.promise.catch(() => {});
 	const renew = async () => {
 		const current = await readMachine(path);
-		if (current === machine || current === '') return utimes(path, new Date(), new Date());
+		if (current === machine || current === '') return lutimes(path, new Date(), new Date());
 		clearInterval(timer);
 		lost.reject(
 			new UserError(
@@ -73,26 +77,14 @@ async function isRenewed(path: string, holder: LeaseFile): Promise<boolean> {
  * Only the opening may have to wait for a server. Each further call to the threads of Node would wake an idle replica twice,
  * and that costs more than the call.
  */
-async function readMachine(path: string): Promise<string> {
-	const file = await promisify(openFile)(path, 'r');
-	try {
-		return readFileSync(file, 'utf8');
-	} finally {
-		closeSync(file);
-	}
-}
+const readMachine = async (path: string): Promise<string> => readAndClose(await openRegularDescriptor(path));
 
 /** Opens the file, because only then NFS asks the server for its present time. */
-async function readLease(path: string): Promise<LeaseFile | undefined> {
-	const file = await open(path).catch(() => undefined);
-	try {
-		return file && {machine: await file.readFile('utf8'), renewedAt: (await file.stat()).mtimeMs};
-	} catch {
-		return undefined;
-	} finally {
-		await file?.close();
-	}
-}
+const readLease = (path: string): Promise<LeaseFile | undefined> =>
+	withRegularFile(path, 'read', async file => ({
+		machine: await file.readFile('utf8'),
+		renewedAt: (await file.stat()).mtimeMs,
+	})).catch(() => undefined);
 
 /** Differs for each kernel and each of its starts. Containers of one machine share it. */
 export const bootId = (): Promise<string> =>

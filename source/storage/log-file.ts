@@ -1,8 +1,8 @@
-import {open} from 'node:fs/promises';
 import {decodeLogLines} from '../chat/log-lines.ts';
 import {type LogPoint, type LogSlot, LogWalk} from '../chat/log-walk.ts';
 import type {RedactedSlots} from '../chat/redaction.ts';
 import {storageLostCode, UserError} from '../common/errors.ts';
+import {openRegular} from '../common/regular-file.ts';
 import {unlessMissing} from '../common/system-errors.ts';
 import type {LogFile, ReadableFile} from './file-system.ts';
 
@@ -62,7 +62,7 @@ export async function* walkFile(
 
 /** The same for the file at a path, which may be missing; by default up to its present end. */
 export async function* walkPath(walk: LogWalk, path: string, toByte?: number) {
-	const file = await unlessMissing(open(path));
+	const file = await unlessMissing(openRegular(path));
 	if (!file) return;
 	try {
 		yield* walkFile(walk, file, toByte ?? (await file.stat()).size);

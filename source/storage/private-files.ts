@@ -1,27 +1,20 @@
-import {constants, existsSync} from 'node:fs';
-import {chmod, lstat, mkdir, open, readdir} from 'node:fs/promises';
+import {existsSync} from 'node:fs';
+import {chmod, lstat, mkdir, readdir} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {UserError} from '../common/errors.ts';
-import {codeOf, isMissing, unlessMissing} from '../common/system-errors.ts';
+import {withRegularFile} from '../common/regular-file.ts';
+import {codeOf, unlessMissing} from '../common/system-errors.ts';
 
 const otherUsersMask = 0o077;
 
-/** Reads a file; undefined if it does not exist. Rejects with a UserError for a symbolic link. */
-export async function readPrivate(path: string): Promise<{text: string; isPrivate: boolean} | undefined> {
-	try {
-		const handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW);
-		try {
-			const {mode} = await handle.stat();
-			return {text: await handle.readFile('utf8'), isPrivate: (mode & otherUsersMask) === 0};
-		} finally {
-			await handle.close();
-		}
-	} catch (error) {
-		if (isMissing(error)) return undefined;
-		if (codeOf(error) === 'ELOOP') throw symbolicLinkError(path);
-		throw error;
-	}
-}
+/** Reads a file; undefined if it does not exist. Rejects with a SpecialFileError if it is not regular. */
+export const readPrivate = (path: string): Promise<{text: string; isPrivate: boolean} | undefined> =>
+	unlessMissing(
+		withRegularFile(path, 'read', async file => {
+			const {mode} = await file.stat();
+			return {text: await file.readFile('utf8'), isPrivate: (mode & otherUsersMask) === 0};
+		}),
+	);
 
 /** Reads a key; undefined if there is none. Rejects with a UserError if other users can read it. */
 export async function readKey(path: string): Promise<string | undefined> {
@@ -38,7 +31,7 @@ export async function readKey(path: string): Promise<string | undefined> {
 export async function isPrivateDirectory(path: string): Promise<boolean> {
 	const status = await unlessMissing(lstat(path));
 	if (!status) return false;
-	if (status.isSymbolicLink()) throw symbolicLinkError(path);
+	if (status.isSymbolicLink()) throw new UserError(`${path} is a symbolic link: name its target instead`, 2);
 	if (!status.isDirectory()) throw new UserError(`${path} is not a directory`, 2);
 	if ((status.mode & otherUsersMask) !== 0) await restrictAccess(path);
 	return true;
@@ -87,6 +80,3 @@ async function restrictAccess(path: string): Promise<void> {
 			2,
 		);
 }
-
-const symbolicLinkError = (path: string) =>
-	new UserError(`${path} is a symbolic link: name its target instead`, 2);

@@ -1,7 +1,8 @@
 import {existsSync, readFileSync} from 'node:fs';
-import {readdir, readFile, readlink, writeFile} from 'node:fs/promises';
+import {readdir, readFile, readlink} from 'node:fs/promises';
 import {basename, join} from 'node:path';
 import * as v from 'valibot';
+import {ignoreUnlessSpecial, withRegularFile} from '../common/regular-file.ts';
 import {codeOf, toUserError, unlessMissing} from '../common/system-errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {isLocked, whileLocked} from './directory-lock.ts';
@@ -34,7 +35,7 @@ export const ownerVariable = 'PAXOS_CHAT_OWNER';
 export const firstOwner: number | null =
 	Number(process.env[ownerVariable] ?? (process.connected && process.ppid)) || null;
 
-/** To be called with the lock of the directory. A failure is ignored: a replica has to start also if its disk is full. */
+/** Needs the lock of the directory. Disk errors are ignored, so that a replica starts on a full disk. */
 export async function writeProcessFile(directory: string): Promise<void> {
 	const file: ReplicaProcessFile = {
 		pid: process.pid,
@@ -43,11 +44,11 @@ export async function writeProcessFile(directory: string): Promise<void> {
 		owner: firstOwner,
 		acceptsFaults: process.argv.includes('--faults'),
 	};
-	await write(directory, file).catch(() => {});
+	await write(directory, file).catch(ignoreUnlessSpecial);
 }
 
 const write = (directory: string, file: ReplicaProcessFile): Promise<void> =>
-	writeFile(join(directory, fileName), JSON.stringify(file), {mode: 0o600});
+	withRegularFile(join(directory, fileName), 'overwrite', handle => handle.writeFile(JSON.stringify(file)));
 
 /** The replica runs on when its owner ends. Rejects with a UserError if its file cannot be written. */
 export async function removeOwner(data: string, {id, ...file}: RunningReplica): Promise<void> {
@@ -59,7 +60,8 @@ export async function removeOwner(data: string, {id, ...file}: RunningReplica): 
 
 /** Undefined if the replica has never run here. */
 export async function readProcessFile(data: string, id: ReplicaId): Promise<ReplicaProcessFile | undefined> {
-	const text = await readFile(join(replicaPath(data, id), fileName), 'utf8').catch(() => '');
+	const path = join(replicaPath(data, id), fileName);
+	const text = await withRegularFile(path, 'read', handle => handle.readFile('utf8')).catch(() => '');
 	const file = v.safeParse(v.pipe(v.string(), v.parseJson(), fileSchema), text);
 	return file.success ? file.output : undefined;
 }

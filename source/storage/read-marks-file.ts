@@ -1,3 +1,4 @@
+import {ignoreUnlessSpecial} from '../common/regular-file.ts';
 import type {PeopleReadMarks} from '../protocol/events.ts';
 import {decodePeopleReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeChecksummed, encodeChecksummed} from './checksummed-json.ts';
@@ -6,7 +7,7 @@ import {readPrivate} from './private-files.ts';
 
 /** What people had read before the last stop. Nothing depends on it: a file that cannot be read is like none. */
 export async function loadReadMarks(path: string): Promise<PeopleReadMarks> {
-	const file = await readPrivate(path).catch(() => undefined);
+	const file = await readPrivate(path).catch(ignoreUnlessSpecial);
 	return (file && decodePeopleReadMarks(decodeChecksummed(file.text)?.readMarks)) ?? [];
 }
 

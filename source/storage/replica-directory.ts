@@ -93,7 +93,10 @@ export async function openReplicaDirectory(options: ReplicaDirectoryOptions): Pr
 		}
 	});
 	// The other replicas of this machine do not wait for this.
-	const lease = await takeLease(path, log);
+	const lease = await takeLease(path, log).catch(async (error: unknown) => {
+		await directory.unlock();
+		throw error;
+	});
 	if (!lease) {
 		await directory.unlock();
 		throw new UserError(`${path} is in use by another machine: replica ${id} runs there already`);

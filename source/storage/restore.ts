@@ -1,5 +1,5 @@
 import {constants, existsSync} from 'node:fs';
-import {copyFile, open, readdir, rename, rm, rmdir} from 'node:fs/promises';
+import {copyFile, readdir, rename, rm, rmdir} from 'node:fs/promises';
 import {basename, dirname, join, resolve} from 'node:path';
 import {nextHash} from '../chat/hash-chain.ts';
 import {encodeLogLine} from '../chat/log-lines.ts';
@@ -7,6 +7,7 @@ import {noChange} from '../chat/replica-list.ts';
 import {endedSession, ReplicatedState} from '../chat/replicated-state.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {UserError} from '../common/errors.ts';
+import {openRegular} from '../common/regular-file.ts';
 import {codeOf, toUserError} from '../common/system-errors.ts';
 import {noVoters} from '../consensus/index.ts';
 import {keepServerKey} from './certificate.ts';
@@ -122,7 +123,7 @@ async function appendState(path: string, {state, marks}: StateCache, sessions: n
 	const slot = end.slot + 1;
 	const line = {position: end.position, slot, state: next};
 	const text = encodeLogLine(line);
-	const file = await open(path, 'a');
+	const file = await openRegular(path, 'append');
 	await file.appendFile(text);
 	await realFiles.fsync(file.fd);
 	await file.close();
@@ -156,7 +157,7 @@ async function createReplicas(
 		else {
 			if (start.bytes > longCopyBytes) log(`writes the log of r${id}`);
 			await copyFile(copied, paths.chatLog, constants.COPYFILE_FICLONE);
-			const file = await open(paths.chatLog, 'r+');
+			const file = await openRegular(paths.chatLog, 'update');
 			await realFiles.fsync(file.fd);
 			await file.close();
 		}

@@ -1,6 +1,5 @@
 import {createHash} from 'node:crypto';
 import {existsSync} from 'node:fs';
-import {open} from 'node:fs/promises';
 import {dirname, join} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import {type LogSlot, LogWalk, logStart} from '../chat/log-walk.ts';
@@ -8,6 +7,7 @@ import {ReplicatedState} from '../chat/replicated-state.ts';
 import type {Request} from '../chat/types.ts';
 import {defaults} from '../cluster.ts';
 import {UserError} from '../common/errors.ts';
+import {openRegular} from '../common/regular-file.ts';
 import {isMissing, toUserError} from '../common/system-errors.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
@@ -207,7 +207,7 @@ async function readChatLog(
 	problems: string[],
 ): Promise<ReplicaVerification['log']> {
 	const start = journal?.start ?? logStart;
-	const file = await open(path, 'r').catch((error: unknown) => {
+	const file = await openRegular(path).catch((error: unknown) => {
 		if (!isMissing(error) || start.bytes > 0) throw error;
 	});
 	if (!file) return null;

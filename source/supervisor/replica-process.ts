@@ -1,8 +1,9 @@
 import {type ChildProcess, type SpawnOptions, spawn} from 'node:child_process';
-import {closeSync, openSync} from 'node:fs';
+import {closeSync} from 'node:fs';
 import {resolve} from 'node:path';
 import {createInterface} from 'node:readline';
 import {fileURLToPath} from 'node:url';
+import {openRegularSync} from '../common/regular-file.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {ownerVariable} from '../storage/process-file.ts';
 
@@ -61,7 +62,7 @@ export class ReplicaProcess {
 	}: ReplicaProcessOptions) {
 		const paths = ['--config', resolve(configPath), '--data', resolve(dataDirectory)];
 		const args = [heapFlag, script, 'replica', String(id), ...paths, ...extraArguments];
-		const file = typeof output === 'object' ? openSync(output.path, 'a', 0o600) : undefined;
+		const file = typeof output === 'object' ? openRegularSync(output.path, 'append') : undefined;
 		const target = file ?? (output === 'inherit' ? 'inherit' : 'pipe');
 		const ownership = owner === undefined ? {} : {[ownerVariable]: String(owner ?? '')};
 		const options: SpawnOptions = {

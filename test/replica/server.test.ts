@@ -337,7 +337,7 @@ describe('Server with a disk that fails', () => {
 		mkdirSync(cluster.filePath(0, 'snapshot.new'));
 		await cluster.tryLoad(500, {timeoutMs: 1000});
 		const error = await cluster.untilFatal(0);
-		expect(error.message).toMatch(/replica-0: EISDIR: .*, then start again$/);
+		expect(error.message).toMatch(/replica-0\/snapshot\.new is a directory/);
 		expect(error).toBeInstanceOf(UserError);
 		await cluster.stop(0);
 		rmSync(cluster.filePath(0, 'snapshot.new'), {recursive: true});

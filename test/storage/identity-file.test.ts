@@ -45,6 +45,6 @@ describe('the identity of the user', () => {
 		await expect(readIdentity(undefined, home)).rejects.toThrow(`${path} can be read by other users`);
 		rmSync(path);
 		mkdirSync(path);
-		await expect(readIdentity(undefined, home)).rejects.toThrow('EISDIR');
+		await expect(readIdentity(undefined, home)).rejects.toThrow('is a directory');
 	});
 });

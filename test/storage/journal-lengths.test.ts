@@ -47,7 +47,7 @@ describe('JournalLengths', () => {
 		lengths.update({storageId: storageA, durableRecords: 1});
 		await lengths.save();
 		expect(errors).toEqual([expect.any(UserError)]);
-		expect(errors[0]!.message).toMatch(/peers: EISDIR.*, then start again/);
+		expect(errors[0]!.message).toMatch(/peers\.new is a directory/);
 	});
 
 	test.each([

@@ -1,4 +1,4 @@
-import {mkdirSync, readFileSync, realpathSync} from 'node:fs';
+import {readFileSync, realpathSync, truncateSync} from 'node:fs';
 import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {beforeEach, expect, jest, test} from '@jest/globals';
@@ -129,9 +129,10 @@ test('leaves a replica running that is being restarted', async () => {
 });
 
 test('says so if a replica cannot be left running', async () => {
-	mkdirSync(join(replicaPath(data, 0), 'process'), {recursive: true});
 	const supervisor = createSupervisor();
 	await supervisor.launch(0);
+	// A full disk leaves the file empty.
+	truncateSync(join(replicaPath(data, 0), 'process'));
 	await expect(supervisor.leaveRunning()).rejects.toThrow('r0 cannot run on: it could not write to ');
 });
 

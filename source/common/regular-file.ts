@@ -1,0 +1,115 @@
+/**
+ * Opens the files of a data directory. A FIFO in the place of one would block the process, and a symbolic
+ * link would redirect a write. So links are not followed, the open does not wait, and the type is checked on
+ * the descriptor, where it cannot change any more. Links among the parent directories are followed.
+ */
+import {closeSync, constants, fstatSync, lstatSync, open, openSync, readFileSync, type Stats} from 'node:fs';
+import {type FileHandle, open as openHandle} from 'node:fs/promises';
+import {promisify} from 'node:util';
+import {UserError} from './errors.ts';
+import {codeOf} from './system-errors.ts';
+
+const {O_APPEND, O_CREAT, O_NOCTTY, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_RDWR, O_TRUNC, O_WRONLY} = constants;
+
+const accessFlags = {
+	read: O_RDONLY,
+	update: O_RDWR,
+	updateOrCreate: O_RDWR | O_CREAT,
+	overwrite: O_WRONLY | O_CREAT | O_TRUNC,
+	append: O_WRONLY | O_CREAT | O_APPEND,
+};
+type FileAccess = keyof typeof accessFlags;
+
+const flagsFor = (access: FileAccess): number => accessFlags[access] | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY;
+const privateMode = 0o600;
+
+/** How `open` fails for a link, for a socket or a FIFO without a reader, and for a directory. */
+const wrongTypeCodes: ReadonlySet<string | undefined> = new Set(['ELOOP', 'ENXIO', 'EISDIR']);
+
+/** A path that must be a regular file is something else. Exit code 2. */
+export class SpecialFileError extends UserError {
+	constructor(path: string, status: Stats) {
+		super(
+			`${path} is ${describeType(status)}, and only a regular file is safe to use there: put the real file in its place, or remove it if there was none`,
+			2,
+		);
+	}
+}
+
+function describeType(status: Stats): string {
+	if (status.isSymbolicLink()) return 'a symbolic link';
+	if (status.isFIFO()) return 'a FIFO';
+	if (status.isDirectory()) return 'a directory';
+	return status.isSocket() ? 'a socket' : 'a device';
+}
+
+/** Error handler for a file that is optional: ignores every error but a SpecialFileError. */
+export function ignoreUnlessSpecial(error: unknown): undefined {
+	if (error instanceof SpecialFileError) throw error;
+}
+
+/** Throws a SpecialFileError unless the path is a regular file or missing. For files that a library opens. */
+export function refuseSpecialFile(path: string): void {
+	const status = lstatSync(path, {throwIfNoEntry: false});
+	if (status && !status.isFile()) throw new SpecialFileError(path, status);
+}
+
+/** Opens a regular file; a new one gets mode 0600. Rejects with a SpecialFileError or the system's error. */
+export async function openRegular(path: string, access: FileAccess = 'read'): Promise<FileHandle> {
+	const file = await openHandle(path, flagsFor(access), privateMode).catch(error => failOpen(path, error));
+	const status = await file.stat();
+	if (status.isFile()) return file;
+	await file.close();
+	throw new SpecialFileError(path, status);
+}
+
+/** Like `openRegular`, but resolves with a file descriptor. */
+export const openRegularDescriptor = (path: string, access: FileAccess = 'read'): Promise<number> =>
+	promisify(open)(path, flagsFor(access), privateMode).then(
+		fd => checkDescriptor(path, fd),
+		error => failOpen(path, error),
+	);
+
+/** The synchronous form of `openRegularDescriptor`. */
+export function openRegularSync(path: string, access: FileAccess = 'read'): number {
+	try {
+		return checkDescriptor(path, openSync(path, flagsFor(access), privateMode));
+	} catch (error) {
+		return failOpen(path, error);
+	}
+}
+
+/** Opens a file with `openRegular`, passes it to `use`, and closes it. */
+export async function withRegularFile<Result>(
+	path: string,
+	access: FileAccess,
+	use: (file: FileHandle) => Promise<Result>,
+): Promise<Result> {
+	const file = await openRegular(path, access);
+	try {
+		return await use(file);
+	} finally {
+		await file.close();
+	}
+}
+
+/** Reads the text behind a file descriptor, and closes it. */
+export function readAndClose(fd: number): string {
+	try {
+		return readFileSync(fd, 'utf8');
+	} finally {
+		closeSync(fd);
+	}
+}
+
+function checkDescriptor(path: string, fd: number): number {
+	const status = fstatSync(fd);
+	if (status.isFile()) return fd;
+	closeSync(fd);
+	throw new SpecialFileError(path, status);
+}
+
+function failOpen(path: string, error: unknown): never {
+	if (wrongTypeCodes.has(codeOf(error))) refuseSpecialFile(path);
+	throw error;
+}

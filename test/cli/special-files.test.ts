@@ -1,0 +1,91 @@
+import {execFileSync} from 'node:child_process';
+import {globSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {afterEach, beforeEach, describe, expect, test} from '@jest/globals';
+import {createSampleReplica} from '../storage/sample-replica.ts';
+import {TestDirectory, waitUntil} from './test-process.ts';
+
+let directory: TestDirectory;
+let target: string;
+beforeEach(async () => {
+	directory = await TestDirectory.create(1);
+	await createSampleReplica(join(directory.path, 'data'), 0, 12, [10]);
+	target = join(directory.path, 'target');
+	writeFileSync(target, 'precious\n');
+});
+
+const kinds = {
+	'a FIFO': (path: string) => execFileSync('mkfifo', ['-m', '600', path]),
+	'a symbolic link': (path: string) => symlinkSync(target, path),
+};
+type Kind = keyof typeof kinds;
+
+/** Replaces a file of DATA, or the first one that matches a pattern. Returns how an error names it. */
+function plant(name: string, kind: Kind): string {
+	const pattern = join(directory.path, 'data', name);
+	const [path = pattern] = globSync(pattern);
+	rmSync(path, {force: true});
+	kinds[kind](path);
+	return `${path.slice(directory.path.length + 1)} is ${kind}`;
+}
+
+/** Runs a command, and ends it if it starts a replica after all. */
+async function run(...args: readonly string[]) {
+	const command = directory.start(args);
+	command.process.stdin!.end();
+	const hasEnded = () => command.process.exitCode !== null || command.stderr.includes('listens on');
+	await waitUntil(hasEnded, `the end of ${args.join(' ')}`, 10_000);
+	return command.stop('SIGKILL');
+}
+
+const withEachKind = (...names: readonly string[]) =>
+	names.flatMap(name => (Object.keys(kinds) as Kind[]).map(kind => [kind, name] as const));
+const ofReplica = (...names: readonly string[]) => names.map(name => `replica-0/${name}`);
+
+describe('a special file in the data directory', () => {
+	// The cleanup looks for running replicas, and would refuse a special lock file.
+	afterEach(() => {
+		for (const path of globSync(join(directory.path, 'data/**/lock'))) rmSync(path);
+	});
+
+	test.each(
+		withEachKind(
+			'secret',
+			'lock',
+			'replicas',
+			...ofReplica('meta', 'chat.log', 'journal/*', 'lock', 'process', 'lease', 'snapshot', 'read-marks'),
+		),
+	)('stops a replica with one line: %s as %s', async (kind, name) => {
+		const problem = plant(name, kind);
+		const {code, stderr} = await run('replica', '0');
+		expect(stderr.trimEnd().split('\n')).toEqual([expect.stringContaining(problem)]);
+		expect(code).toBe(2);
+		expect(readFileSync(target, 'utf8')).toBe('precious\n');
+	});
+
+	test.each(withEachKind('replicas.log'))(
+		'stops the chat that starts replicas: %s as %s',
+		async (kind, name) => {
+			const problem = plant(name, kind);
+			expect(await run()).toMatchObject({code: 2, stderr: expect.stringContaining(problem)});
+			expect(readFileSync(target, 'utf8')).toBe('precious\n');
+		},
+	);
+
+	test.each(withEachKind(...ofReplica('meta', 'chat.log', 'journal/*')))(
+		'is named by verify, backup and restore: %s as %s',
+		async (kind, name) => {
+			const problem = plant(name, kind);
+			expect(await run('verify')).toMatchObject({code: 1, stdout: expect.stringContaining(problem)});
+			const refusal = {code: 2, stderr: expect.stringContaining(problem)};
+			expect(await run('backup', 'copy')).toMatchObject(refusal);
+			expect(await run('restore', 'data', '--data', 'copy')).toMatchObject(refusal);
+		},
+	);
+});
+
+test('restore follows a symbolic link that is named as its source', async () => {
+	renameSync(join(directory.path, 'data/replica-0/chat.log'), target);
+	symlinkSync(target, join(directory.path, 'latest.log'));
+	expect(await run('restore', 'latest.log', '--data', 'copy')).toMatchObject({code: 0});
+});
