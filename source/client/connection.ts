@@ -199,8 +199,7 @@ export class ReplicaConnection {
 
 	#authenticate(challenge: Challenge, secret: Buffer): void {
 		const {cluster, proof, version} = challenge;
-		if (cluster !== clusterIdOf(secret))
-			this.fail('it belongs to another cluster than the secret in --data');
+		if (cluster !== clusterIdOf(secret)) this.fail('it belongs to another cluster than the secret in --data');
 		else if (version < protocolVersion) this.#authenticatePreviousRelease(challenge, secret);
 		else if (isValidProof(proof, secret, 'server', challengeHandshake(challenge, this.#nonce)))
 			this.#sendHello(challenge);
