@@ -345,7 +345,7 @@ describe.each(Object.entries(events))('%s', (_name, [decode, valid, encode = ide
 	});
 
 	test('refuses payloads without a required key', () => {
-		const optional = new Set(['slot', 'peer']);
+		const optional = new Set(['slot', 'peer', 'replicasToStart']);
 		fc.assert(
 			fc.property(valid, value => {
 				const received = viaJson(value);

@@ -123,7 +123,8 @@ describe('Server with lost storage', () => {
 		await cluster.start(1);
 		await cluster.giveVote(2);
 		await cluster.untilCaughtUp();
-		const hasVote = /goes on after the chat log[\s\S]* enters view 1\.0: (?:r\d ){3}vote from here on/;
+		const hasVote =
+			/goes on after the chat log[\s\S]* enters view 0 of epoch 1: (?:r\d ){3}vote from here on/;
 		await cluster.untilLogged(2, hasVote);
 		await cluster.stop(0);
 		// Without r0, the vote of the new storage is needed.
