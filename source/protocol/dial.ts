@@ -1,10 +1,9 @@
 import {Agent as HttpAgent} from 'node:http';
 import {Agent as HttpsAgent} from 'node:https';
-import {io, type ManagerOptions, NodeWebSocket, type Socket, type SocketOptions} from 'socket.io-client';
+import {io, type ManagerOptions, type Socket, type SocketOptions} from 'socket.io-client';
 import {type Address, formatAddress, noAnswer} from './address.ts';
 import {paths, protocolVersion} from './events.ts';
-import {decodePacket, encodePacket, type Packet, parser} from './packet-parser.ts';
-import {senderOf, textFrame} from './text-frame.ts';
+import {parser} from './packet-parser.ts';
 
 export type DialAddress = Address & {
 	/** In PEM. The connection is encrypted, and refused if the server has another certificate. */
@@ -18,25 +17,6 @@ const maxFrameBytes: Readonly<Record<string, number>> = {
 	[paths.clients]: 4_194_304,
 	[paths.peers]: 16_777_216,
 };
-
-/** Writes each text as one buffer, and reads without the events that browsers have. */
-class TextTransport extends NodeWebSocket {
-	/** Gets each text first. True: the library does not get it. */
-	takeText: (text: string) => boolean = () => false;
-
-	override doOpen(): this {
-		super.doOpen();
-		this.ws?.removeAllListeners('message').on('message', (data: Buffer, isBinary: boolean) => {
-			const text = isBinary ? undefined : data.toString();
-			if (text === undefined || !this.takeText(text)) this.onData(text ?? data);
-		});
-		return this;
-	}
-
-	override doWrite(_packet: unknown, text: string): void {
-		if (this.ws.readyState === this.ws.OPEN) senderOf(this.ws).sendFrame([textFrame(text, 'client')]);
-	}
-}
 
 /**
  * Opens a connection to a replica. It never reconnects. `onReached` is called when the machine has accepted the
@@ -55,7 +35,7 @@ export function dial(
 		path,
 		query: {version: protocolVersion, ...(nonce && {nonce})},
 		agent,
-		transports: [TextTransport],
+		transports: ['websocket'],
 		parser,
 		reconnection: false,
 		forceNew: true,
@@ -67,34 +47,7 @@ export function dial(
 		// The certificate alone says who the server is, whatever its name or address.
 		...(certificate !== undefined && {ca: [certificate], checkServerIdentity: () => undefined}),
 	} as unknown as Partial<ManagerOptions & SocketOptions>;
-	const socket = io(`${certificate === undefined ? 'ws' : 'wss'}://${formatAddress(address)}`, options);
-	socket.once('connect', () => passEventsDirectly(socket));
-	return socket;
-}
-
-/** The methods of a socket that receive and send a packet. Its types hide them. */
-type PacketMethods = Record<'onevent' | 'packet', (packet: Packet) => void>;
-
-/**
- * Lets events go straight between the socket and its transport. The layers between them emit several events of their own for each,
- * which is a seventh of the time of a load. They still get everything else: the handshake, pings, errors and the end.
- */
-function passEventsDirectly(socket: Socket): void {
-	const {engine} = socket.io;
-	const transport = engine.transport as TextTransport;
-	const methods = socket as unknown as PacketMethods;
-	transport.takeText = text => {
-		const packet = socket.connected && text.startsWith('42[') ? decodePacket(text.slice(1)) : undefined;
-		if (packet) methods.onevent(packet);
-		return packet !== undefined;
-	};
-	const send = methods.packet.bind(socket);
-	methods.packet = packet => {
-		// Nothing may pass what the library still holds.
-		if (engine.readyState === 'open' && engine.writeBuffer.length === 0)
-			transport.doWrite(packet, `4${encodePacket(packet)}`);
-		else send(packet);
-	};
+	return io(`${certificate === undefined ? 'ws' : 'wss'}://${formatAddress(address)}`, options);
 }
 
 /** The system's error behind a `connect_error`. socket.io wraps it in an event, and that in another error. */

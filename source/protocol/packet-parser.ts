@@ -1,7 +1,7 @@
 import {EventEmitter} from 'node:events';
 
 /** A packet of socket.io's protocol, version 5. */
-export type Packet = {readonly type: number; readonly nsp: string; readonly data?: unknown};
+type Packet = {readonly type: number; readonly nsp: string; readonly data?: unknown};
 
 const [connect, disconnect, event] = [0, 1, 2];
 /** An event has a name and one argument. The library passes all to its listeners, and very many would overflow the stack. */
@@ -12,11 +12,8 @@ const reservedEvents = new Set([
 	...['newListener', 'removeListener'],
 ]);
 
-export const encodePacket = ({type, data}: Packet): string =>
-	data === undefined ? `${type}` : type + JSON.stringify(data);
-
 /** Undefined if the text is no such packet. */
-export function decodePacket(text: string): Packet | undefined {
+function decodePacket(text: string): Packet | undefined {
 	const type = text.charCodeAt(0) - 48;
 	// A number before an event asks for an acknowledgement, which is never sent.
 	const json = type === event && text[1] !== '[' ? text.replace(/^\d+/, '') : text.slice(1);
@@ -29,8 +26,8 @@ export function decodePacket(text: string): Packet | undefined {
 }
 
 class Encoder {
-	encode(packet: Packet): string[] {
-		return [encodePacket(packet)];
+	encode({type, data}: Packet): string[] {
+		return [data === undefined ? `${type}` : type + JSON.stringify(data)];
 	}
 }
 

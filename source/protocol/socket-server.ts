@@ -1,23 +1,13 @@
 import type {Server as HttpServer} from 'node:http';
 import {Server, type ServerOptions as SocketServerOptions} from 'socket.io';
-import {type ServerOptions, WebSocket, WebSocketServer} from 'ws';
+import {type ServerOptions, WebSocketServer} from 'ws';
 import {parser} from './packet-parser.ts';
-import {senderOf, textFrame} from './text-frame.ts';
 
 /** The least average length of the parts in which a message may arrive. */
 const minPartBytes = 256;
 
 /** How many parts a message may have that is no longer than this. */
 export const maxPartsOf = (bytes: number): number => Math.ceil(bytes / minPartBytes);
-
-/** Writes each text as one buffer. */
-class SingleWriteWebSocket extends WebSocket {
-	override send(data: unknown, ...rest: unknown[]): void {
-		if (typeof data === 'string' && this.readyState === WebSocket.OPEN)
-			senderOf(this).sendFrame([textFrame(data, 'server')], rest.at(-1) as (error?: Error) => void);
-		else super.send(...([data, ...rest] as Parameters<WebSocket['send']>));
-	}
-}
 
 /**
  * The library counts the bytes of a message that has not arrived completely, but a part of one byte takes hundreds. No
@@ -27,7 +17,6 @@ class LimitedWebSocketServer extends WebSocketServer {
 	constructor(options: ServerOptions) {
 		super({
 			...options,
-			WebSocket: SingleWriteWebSocket,
 			maxFragments: 16,
 			maxBufferedChunks: maxPartsOf(options.maxPayload!),
 		});
@@ -68,13 +57,5 @@ export function createSocketServer(
 ): Server {
 	const server = new Server(httpServer, {...commonOptions, ...options});
 	refuseOtherPaths(httpServer, options.path);
-	// What goes to a room is one buffer, too. 4 is the type of a message in engine.io.
-	Object.assign(server.sockets.adapter, {
-		_encode(packet: Parameters<Server['encoder']['encode']>[0], shared: {wsPreEncodedFrame?: Buffer[]}) {
-			const texts = server.encoder.encode(packet);
-			shared.wsPreEncodedFrame = [textFrame(`4${texts[0]}`, 'server')];
-			return texts;
-		},
-	});
 	return server;
 }
