@@ -6,8 +6,6 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import {Recorder} from '../../source/replica/input-recording.ts';
 import {findUnreachable} from '../../source/replica/listen.ts';
 import {startServer} from '../../source/replica/server.ts';
-import {realFileSystem, realFiles} from '../../source/storage/file-system.ts';
-import {createShortSyncs} from '../../source/storage/short-syncs.ts';
 import {untilOwnerEnds} from '../../source/supervisor/owner.ts';
 import type {ReplicaMessage} from '../../source/supervisor/replica-process.ts';
 import {refuseRequestsSignal} from '../../source/supervisor/stop-replicas.ts';
@@ -51,7 +49,6 @@ async function runReplica(
 		log,
 		onFatal: fatalError.reject,
 		recorder,
-		fileSystem: {...realFileSystem, files: {...realFiles, fdatasync: createShortSyncs()}},
 	});
 	const {bind, port} = addressOf(cluster, id)!;
 	log(`listens on ${bind}:${port}${flags.faults ? ', accepts fault commands' : ''}`);

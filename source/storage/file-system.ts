@@ -30,8 +30,7 @@ export type FileOperations = {
 		position: number,
 		done: (error: Error | null, written: number) => void,
 	): void;
-	/** `awaitedBytes`: how many were written since the last one, if a vote or a promise waits for them. */
-	fdatasync(fd: number, done: (error: Error | null) => void, awaitedBytes?: number): void;
+	fdatasync(fd: number, done: (error: Error | null) => void): void;
 	/** Creates or empties a file of mode 0600. */
 	create(path: string): Promise<number>;
 	close(fd: number): Promise<void>;

@@ -691,7 +691,7 @@ const storageMutants: readonly Mutant[] = [
 		[
 			'an append is acknowledged before the sync',
 			'test storage/power-cuts',
-			'this.#files.fdatasync(fd, done, record.isAwaited ? length : undefined);',
+			'this.#files.fdatasync(fd, done);',
 			'this.#onSynced(record, length);',
 		],
 		[

@@ -270,7 +270,7 @@ export class Journal<Command> implements DurableLog<Command> {
 
 	#sync(fd: number, record: PendingRecord, length: number): void {
 		const done = (failed: Error | null) => (failed ? this.#fail(failed) : this.#onSynced(record, length));
-		this.#files.fdatasync(fd, done, record.isAwaited ? length : undefined);
+		this.#files.fdatasync(fd, done);
 	}
 
 	#onSynced(record: PendingRecord, length: number): void {
