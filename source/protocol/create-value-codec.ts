@@ -19,12 +19,6 @@ export type ValueCodec<Command> = {
 	readonly parse: (text: string) => Value<Command> | undefined;
 	/** The same for a value that will soon be sent or written again: keeps its text. */
 	readonly decode: (text: string) => Value<Command> | undefined;
-	/**
-	 * For a value that is kept and rarely read again: only its text stays, and `requests` parses that each time. As objects, the
-	 * requests since the last checkpoint would be most of the work of the garbage collector. A value with control characters
-	 * keeps only its requests instead.
-	 */
-	readonly keepTextOnly: (value: Value<Command>) => void;
 };
 
 /**
@@ -38,15 +32,18 @@ export function createValueCodec<Command>({
 	mayStandWithVoters = requests => requests.length === 0,
 }: CommandCodec<Command>): ValueCodec<Command> {
 	const encodedValues = new WeakMap<Value<Command>, string>();
-	/** Values that keep their requests instead of their text. */
-	const uncached = new WeakSet<Value<Command>>();
+
+	/** JSON needs six characters for a control character, while the core's memory limits count one. */
+	function remember(value: Value<Command>, text: string): void {
+		if (!text.includes('\\u00')) encodedValues.set(value, text);
+	}
 
 	function encode(value: Value<Command>): string {
 		const cached = encodedValues.get(value);
 		if (cached !== undefined) return cached;
 		const {at, requests, next} = value;
 		const text = JSON.stringify({at, requests: requests.map(encodeCommand), next});
-		if (!uncached.has(value)) encodedValues.set(value, text);
+		remember(value, text);
 		return text;
 	}
 
@@ -78,28 +75,9 @@ export function createValueCodec<Command>({
 
 	function decode(text: string): Value<Command> | undefined {
 		const value = parse(text);
-		if (value) encodedValues.set(value, text);
+		if (value) remember(value, text);
 		return value;
 	}
 
-	const requestsFromText = {
-		enumerable: true,
-		get(this: Value<Command>) {
-			return parse(encode(this))!.requests;
-		},
-	};
-
-	function keepTextOnly(value: Value<Command>): void {
-		// A value that has waited behind a hole comes again when it is applied.
-		if (Object.getOwnPropertyDescriptor(value, 'requests')?.get) return;
-		// There is nothing to gain, and all no-ops are one object.
-		if (value.requests.length === 0) return;
-		// JSON has six characters for a control character, and the limits of the core count one.
-		if (encode(value).includes('\\u00')) {
-			uncached.add(value);
-			encodedValues.delete(value);
-		} else Object.defineProperty(value, 'requests', requestsFromText);
-	}
-
-	return {encode, parse, decode, keepTextOnly};
+	return {encode, parse, decode};
 }

@@ -14,4 +14,4 @@ export const chatValues = createValueCodec<Request>({
 	mayStandWithVoters: requests => requests.every(({logVersion}) => logVersion !== undefined),
 });
 
-export const {encode: encodeValue, decode: decodeValue, keepTextOnly} = chatValues;
+export const {encode: encodeValue, decode: decodeValue} = chatValues;

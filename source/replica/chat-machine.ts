@@ -2,11 +2,10 @@ import type {EventEmitter} from 'node:events';
 import type {ReplicatedState} from '../chat/replicated-state.ts';
 import {requestFunctions} from '../chat/requests.ts';
 import type {Request} from '../chat/types.ts';
-import {Replica, type ReplicaId} from '../consensus/index.ts';
+import {Replica} from '../consensus/index.ts';
 import {CatchUpFlowControl} from '../peers/catch-up-flow-control.ts';
 import type {KnownReplicas, ReportedEvent} from '../protocol/events.ts';
-import type {LogMessage, Message} from '../protocol/messages.ts';
-import {keepTextOnly} from '../protocol/value-codec.ts';
+import type {LogMessage} from '../protocol/messages.ts';
 import type {ChatLog} from '../storage/chat-log.ts';
 import {realFileSystem} from '../storage/file-system.ts';
 import {openStorage} from '../storage/open-storage.ts';
@@ -124,12 +123,6 @@ export class ChatMachine implements ReplicaMachine<Request, LogMessage> {
 		});
 		this.files.startChecks(cluster.scrubMs);
 		return this.service.driver;
-	}
-
-	onMessages(_from: ReplicaId, messages: readonly Message[]): void {
-		// Behind a hole, values may wait for long: as text and as objects they would take memory twice.
-		if (this.service.replica.hole !== null)
-			for (const message of messages) if (message.type === 'accept') keepTextOnly(message.value);
 	}
 
 	isCompactionDue(journalBytes: number): boolean {

@@ -5,7 +5,6 @@ import type {ChatMessage, Decision, JournalEntry, Request, RequestResult, Value}
 import type {ProtocolEvent, Replica, ReplicaId, Slot} from '../consensus/index.ts';
 import type {Transport} from '../peers/transport.ts';
 import type {LogMessage, Message} from '../protocol/messages.ts';
-import {keepTextOnly} from '../protocol/value-codec.ts';
 import type {LogPart} from '../storage/chat-log.ts';
 import type {DurableLog} from '../storage/durable-log.ts';
 import {type DriverCallbacks, ReplicaDriver, type StepObserver} from './driver.ts';
@@ -193,8 +192,6 @@ export class ReplicaService implements DriverCallbacks<Request, LogMessage> {
 				results.push(...result.results);
 				callbacks.onApplied(slot, value, result, this.chat);
 			}
-
-			keepTextOnly(value);
 		}
 
 		this.#append(slots, () => callbacks.onResults(messages, results));

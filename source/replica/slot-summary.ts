@@ -4,7 +4,6 @@ import type {SlotStates} from '../protocol/events.ts';
 /** Number of slots in a summary. */
 const reportedSlots = 128;
 
-/** The time first: reading the requests of an applied value parses its text. See `keepTextOnly`. */
 export const isNoOp = (value: Value<unknown>): boolean =>
 	value.at === noOp.at && !value.next && value.requests.length === 0;
 

@@ -7,7 +7,7 @@ import {noOp} from '../../source/consensus/index.ts';
 import {createValueCodec} from '../../source/protocol/create-value-codec.ts';
 import type {Message} from '../../source/protocol/messages.ts';
 import {decodePacket, encodePacket, splitIntoPackets} from '../../source/protocol/peer-codec.ts';
-import {encodeValue, keepTextOnly} from '../../source/protocol/value-codec.ts';
+import {encodeValue} from '../../source/protocol/value-codec.ts';
 
 const request: Request = {
 	client: 'ab'.repeat(16),
@@ -110,33 +110,11 @@ describe('encodePacket and decodePacket', () => {
 	});
 });
 
-test('a value of which only the text is kept is equal to what it was, and holds none of its requests', () => {
-	const value = {at: 5, requests: [{client: 'c', session: 1, sequence: 2, nick: 'n', text: '"é\n'}]};
-	const [request] = value.requests;
-	const [text, json] = [encodeValue(structuredClone(value)), JSON.stringify(value)];
-	keepTextOnly(value);
-	keepTextOnly(value);
-	expect(value.requests[0]).not.toBe(request);
-	expect([encodeValue(value), JSON.stringify(value)]).toEqual([text, json]);
-});
-
-test('a value that has waited as text behind a hole is not parsed only to keep its text again', () => {
-	const parse = jest.fn((command: unknown) => command);
-	const codec = createValueCodec({encode: command => command, decode: parse});
-	const value = {at: 5, requests: ['command']};
-	codec.keepTextOnly(value);
-	codec.keepTextOnly(value);
-	expect(parse).not.toHaveBeenCalled();
-});
-
-test('a value with control characters keeps its requests and never its text, which is six times as long', () => {
+test('a value with control characters does not keep its text, which is six times as long', () => {
 	const encode = jest.fn((command: unknown) => command);
 	const codec = createValueCodec({encode, decode: command => command});
 	const requests = ['\u0001'];
 	const value = {at: 5, requests};
-	codec.keepTextOnly(value);
-	expect(value.requests).toBe(requests);
-	encode.mockClear();
 	codec.encode(value);
 	codec.encode(value);
 	expect(encode).toHaveBeenCalledTimes(2);
