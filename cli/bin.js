@@ -14,16 +14,23 @@ if (!module.isBuiltin?.('node:sqlite'))
 		`needs Node 22.13 or later, with SQLite, but this is ${process.versions.node}: in a checkout \`npm ci && npm start\` uses its own; elsewhere update Node`,
 	);
 
-// How much V8 keeps for new objects is decided at its start. The supervisor starts its replicas with this flag, too.
-const heapFlag = '--max-semi-space-size=8';
+const load = path =>
+	import(path).catch(error => {
+		if (error.code !== 'ERR_MODULE_NOT_FOUND') throw error;
+		exit('parts of the program are missing: run `npm ci` first');
+	});
+
+// V8 reads its heap flags at startup, so restart with them. The supervisor passes them to its replicas itself.
 const {argv, execArgv, execPath, platform} = process;
 if (
 	['backup', 'irc', 'replica', 'restore', 'verify'].includes(argv[2]) &&
 	!process.send &&
-	!execArgv.includes(heapFlag) &&
 	platform !== 'win32'
-)
-	process.execve?.(execPath, [execPath, heapFlag, ...execArgv, ...argv.slice(1)]);
+) {
+	const {heapFlags} = await load('../dist/source/common/node-flags.js');
+	if (!execArgv.includes(heapFlags[0]))
+		process.execve?.(execPath, [execPath, ...heapFlags, ...execArgv, ...argv.slice(1)]);
+}
 
 // React's development build is slower and stores a record of every frame.
 process.env.NODE_ENV ??= 'production';
@@ -33,7 +40,4 @@ process.env.NODE_COMPILE_CACHE ??= fileURLToPath(
 	new URL('../node_modules/.cache/paxos-chat', import.meta.url),
 );
 module.enableCompileCache?.(process.env.NODE_COMPILE_CACHE);
-await import('../dist/cli/main.js').catch(error => {
-	if (error.code !== 'ERR_MODULE_NOT_FOUND') throw error;
-	exit('parts of the program are missing: run `npm ci` first');
-});
+await load('../dist/cli/main.js');

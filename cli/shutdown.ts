@@ -1,6 +1,5 @@
 import {getEventListeners} from 'node:events';
 import {constants} from 'node:os';
-import {getHeapStatistics, setFlagsFromString} from 'node:v8';
 
 const controller = new AbortController();
 
@@ -11,25 +10,9 @@ const controller = new AbortController();
 export const shutdownSignal: AbortSignal = controller.signal;
 
 let isService = false;
-let heapGrowthPercent = 0;
-
-/**
- * V8 would let the heap grow to four times of what is in use before it collects the rest. Each collection stalls a busy replica,
- * so a heap below 100 MB may grow by 150 %. A larger one, as with thousands of connections, grows by less.
- */
-function limitHeapGrowth(): void {
-	const megabytes = getHeapStatistics().used_heap_size / 1e6;
-	const percent = megabytes < 100 ? 150 : megabytes < 150 ? 85 : 30;
-	if (percent !== heapGrowthPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
-	heapGrowthPercent = percent;
-}
 
 /** For commands that systemd and its like run: they end them with SIGTERM, and take only exit code 0 for a success. */
 export function runAsService(): void {
-	limitHeapGrowth();
-	new PerformanceObserver(limitHeapGrowth).observe({type: 'gc'});
-	// New objects are collected within milliseconds. Several threads take more time for that, together.
-	setFlagsFromString('--no-parallel-scavenge');
 	isService = true;
 }
 

@@ -3,6 +3,7 @@ import {closeSync} from 'node:fs';
 import {resolve} from 'node:path';
 import {createInterface} from 'node:readline';
 import {fileURLToPath} from 'node:url';
+import {heapFlags} from '../common/node-flags.ts';
 import {openRegularSync} from '../common/regular-file.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {ownerVariable} from '../storage/process-file.ts';
@@ -34,9 +35,6 @@ export type ReplicaProcessOptions = {
 /** From SIGTERM to SIGKILL. */
 export const graceMs = 2000;
 
-/** V8 would keep up to 128 MiB for new objects, and decides that at the start. cli/bin.js has the same flag. */
-const heapFlag = '--max-semi-space-size=8';
-
 /**
  * One replica as a child process. It exits when its owner has ended, in whatever way. It has its own process group, so that
  * Ctrl+C in the terminal reaches only this process, which then stops all replicas in order.
@@ -61,7 +59,7 @@ export class ReplicaProcess {
 		script = cliScript,
 	}: ReplicaProcessOptions) {
 		const paths = ['--config', resolve(configPath), '--data', resolve(dataDirectory)];
-		const args = [heapFlag, script, 'replica', String(id), ...paths, ...extraArguments];
+		const args = [...heapFlags, script, 'replica', String(id), ...paths, ...extraArguments];
 		const file = typeof output === 'object' ? openRegularSync(output.path, 'append') : undefined;
 		const target = file ?? (output === 'inherit' ? 'inherit' : 'pipe');
 		const ownership = owner === undefined ? {} : {[ownerVariable]: String(owner ?? '')};
