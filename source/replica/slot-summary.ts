@@ -1,11 +1,10 @@
-import {noOp, type Replica, type Slot, type Value} from '../consensus/index.ts';
+import type {Replica, Slot, Value} from '../consensus/index.ts';
 import type {SlotStates} from '../protocol/events.ts';
 
 /** Number of slots in a summary. */
 const reportedSlots = 128;
 
-export const isNoOp = (value: Value<unknown>): boolean =>
-	value.at === noOp.at && !value.next && value.requests.length === 0;
+export const isNoOp = (value: Value<unknown>): boolean => !value.next && value.requests.length === 0;
 
 /**
  * Summarizes the latest slots of a replica, one letter for each: `E` applied, `N` applied no-op, `D`
