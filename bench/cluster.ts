@@ -1,9 +1,9 @@
 import {readdirSync, readFileSync, rmSync} from 'node:fs';
 import {join, resolve} from 'node:path';
-import type {ClusterConfig} from '../source/cluster.ts';
-import {readConfig} from '../source/config.ts';
+import type {ClusterConfig} from '../source/chat/cluster.ts';
+import {readConfig} from '../source/chat/config.ts';
+import {runningReplicas} from '../source/chat/directory/process-file.ts';
 import type {ReplicaId} from '../source/consensus/index.ts';
-import {runningReplicas} from '../source/storage/process-file.ts';
 import {TestDirectory} from '../test/cli/test-process.ts';
 
 /** Three replica processes on this machine and its real disk, of the built program, as users run it. */

@@ -1,6 +1,6 @@
 import {dirname, join} from 'node:path';
-import {type Credentials, newCredentials} from '../dist/source/client/credentials.js';
-import {readSecret} from '../dist/source/storage/cluster-secret.js';
+import {type Credentials, newCredentials} from '../dist/source/chat/client/credentials.js';
+import {readSecret} from '../dist/source/chat/directory/cluster-secret.js';
 
 /** Credentials with the secret of a BenchCluster, because the writing rate of others is limited. */
 export const readCredentials = async (configPath: string): Promise<Credentials> => ({

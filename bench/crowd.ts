@@ -2,8 +2,8 @@ import {fork} from 'node:child_process';
 import {once} from 'node:events';
 import {setTimeout as pause} from 'node:timers/promises';
 import {fileURLToPath} from 'node:url';
-import {Client} from '../source/client/client.ts';
-import {newCredentials} from '../source/client/credentials.ts';
+import {Client} from '../source/chat/client/client.ts';
+import {newCredentials} from '../source/chat/client/credentials.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**

@@ -7,7 +7,7 @@ import {createInterface} from 'node:readline';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {fileURLToPath} from 'node:url';
 import {parseArgs} from 'node:util';
-import {Client} from '../source/client/client.ts';
+import {Client} from '../source/chat/client/client.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**

@@ -1,4 +1,4 @@
-import {readConfig} from '../dist/source/config.js';
+import {readConfig} from '../dist/source/chat/config.js';
 import {runLoad} from '../dist/source/load/load-generator.js';
 import {readCredentials} from './credentials.ts';
 

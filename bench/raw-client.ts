@@ -1,6 +1,6 @@
 import {WebSocket} from 'ws';
-import {helloOf, newCredentials} from '../source/client/credentials.ts';
-import {type Challenge, paths} from '../source/protocol/events.ts';
+import {helloOf, newCredentials} from '../source/chat/client/credentials.ts';
+import {type Challenge, paths} from '../source/chat/protocol/events.ts';
 
 /** Clients that take little time themselves, so that thousands fit into one process. */
 export type Place = {

@@ -1,8 +1,8 @@
 import {setTimeout as pause} from 'node:timers/promises';
 import type {WebSocket} from 'ws';
-import {encodeRequest} from '../source/chat/requests.ts';
-import {readConfig} from '../source/config.ts';
-import {newNonce} from '../source/protocol/nonce.ts';
+import {readConfig} from '../source/chat/config.ts';
+import {newNonce} from '../source/chat/protocol/nonce.ts';
+import {encodeRequest} from '../source/chat/state/requests.ts';
 import {connect, emit, isOpen, join, next, type Place} from './raw-client.ts';
 
 /**

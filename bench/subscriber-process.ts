@@ -1,5 +1,5 @@
-import {Client} from '../dist/source/client/client.js';
-import {readConfig} from '../dist/source/config.js';
+import {Client} from '../dist/source/chat/client/client.js';
+import {readConfig} from '../dist/source/chat/config.js';
 
 /** Subscribes to the chat at a follower, like a screen. */
 const client = new Client({cluster: readConfig(process.argv[2]!), via: 2, subscribeFrom: 'now'});

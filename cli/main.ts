@@ -1,7 +1,7 @@
-import {commands} from './command-table.ts';
-import {helpOf, mainHelp} from './help.ts';
+import {commands} from './arguments/command-table.ts';
+import {helpOf, mainHelp} from './arguments/help.ts';
+import {parseArguments} from './arguments/parse-arguments.ts';
 import {handleClosedOutput, logError, print} from './output.ts';
-import {parseArguments} from './parse-arguments.ts';
 import {listenForSignals, shutdownSignal} from './shutdown.ts';
 
 async function run(argv: readonly string[]): Promise<number> {

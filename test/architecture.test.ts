@@ -6,53 +6,31 @@ const within = (...folders: readonly string[]) =>
 	sources.filter(path => folders.some(folder => path === folder || path.startsWith(`${folder}/`)));
 const program = within('source', 'cli');
 
-/** What each part of the program may import from the others, from the bottom to the top. */
+/** The layers of `source`, from the bottom up, each with the layers that it may import. */
 const allowedImports: Readonly<Record<string, readonly string[]>> = {
-	'source/common': [],
+	'source/common': ['chat/protocol/events.ts'],
 	'source/consensus': [],
-	'source/chat': ['common', 'consensus'],
-	'source/protocol': ['common', 'consensus', 'chat'],
-	'source/cluster.ts': ['consensus', 'protocol'],
-	'source/config.ts': ['common', 'consensus', 'protocol', 'cluster.ts'],
-	'source/storage': ['common', 'consensus', 'chat', 'protocol', 'cluster.ts', 'config.ts'],
-	'source/peers': ['common', 'consensus', 'chat', 'protocol', 'cluster.ts', 'config.ts'],
-	'source/gateway': ['common', 'consensus', 'chat', 'protocol', 'cluster.ts', 'config.ts'],
-	'source/replica': [
-		'common',
-		'consensus',
-		'chat',
-		'protocol',
-		'cluster.ts',
-		'config.ts',
-		'storage',
-		'peers',
-		'gateway',
-	],
-	'source/node': ['common', 'consensus', 'chat', 'protocol', 'storage', 'peers', 'replica'],
-	// A client is not a replica: it knows its user and the protocol, and nothing behind it.
-	'source/client': [
-		'common',
-		'consensus',
-		'chat',
-		'protocol',
-		'cluster.ts',
-		'config.ts',
-		'storage/identity-file.ts',
-	],
-	'source/load': [
-		...['common', 'consensus', 'chat/rooms.ts', 'chat/log-lines.ts', 'chat/types.ts'],
-		...['cluster.ts', 'config.ts', 'client'],
-	],
-	// IRC clients are clients of the cluster by way of it.
-	'source/irc': ['common', 'chat', 'protocol', 'cluster.ts', 'config.ts', 'client'],
-	// It starts replicas as processes, and never loads what they are made of.
-	'source/supervisor': ['common', 'consensus', 'storage/process-file.ts'],
-	// Time and chance of simulations, for the tests and for the playground.
+	'source/replication': ['common', 'consensus', 'chat'],
+	'source/node': ['common', 'consensus', 'replication', 'chat'],
+	'source/chat': ['common', 'consensus', 'replication'],
+	'source/load': ['common', 'consensus', 'chat/state', 'chat/client', 'chat/cluster.ts'],
+	// It starts replicas as processes, and never loads their code.
+	'source/supervisor': ['common', 'consensus', 'chat/directory/process-file.ts'],
+	// Simulated time and randomness, for the tests and the playground.
 	'source/simulation': [],
-	// Scenarios see what a client, a monitor and an administrator see.
+	// Scenarios see only what clients, monitors and administrators see.
 	'source/demo': [
-		...['common', 'consensus', 'protocol', 'cluster.ts', 'config.ts', 'client', 'load'],
-		...['supervisor', 'storage/founding.ts', 'storage/private-files.ts', 'chat/rooms.ts'],
+		'common',
+		'consensus',
+		'replication/disk/private-files.ts',
+		'chat/state/rooms.ts',
+		'chat/protocol',
+		'chat/cluster.ts',
+		'chat/config.ts',
+		'chat/client',
+		'chat/directory/founding.ts',
+		'load',
+		'supervisor',
 	],
 };
 
@@ -108,22 +86,14 @@ describe('imports', () => {
 		const places = (name: RegExp) => [
 			...new Set(users(name).map(path => path.split('/').slice(0, 2).join('/'))),
 		];
-		expect(places(/^socket\.io$/)).toEqual(['source/gateway', 'source/peers', 'source/protocol']);
-		expect(places(/^socket\.io-client$/)).toEqual(['source/client', 'source/peers', 'source/protocol']);
-		expect(places(/^(?:ink|react)(?:\/|$)/)).toEqual(['cli/tui']);
-		expect(users(/^meow$/)).toEqual(['cli/parse-arguments.ts']);
-		expect(users(/^valibot$/)).toEqual([
-			'source/chat/requests.ts',
-			'source/chat/state-codec.ts',
-			'source/client/recording.ts',
-			'source/config.ts',
-			'source/load/operation-log.ts',
-			'source/protocol/client-codec.ts',
-			'source/protocol/presence-codec.ts',
-			'source/protocol/read-marks-codec.ts',
-			'source/protocol/reading-codec.ts',
-			'source/storage/process-file.ts',
+		expect(places(/^socket\.io(?:-client)?$/)).toEqual([
+			'source/chat',
+			'source/common',
+			'source/replication',
 		]);
+		expect(places(/^(?:ink|react)(?:\/|$)/)).toEqual(['cli/tui']);
+		expect(users(/^meow$/)).toEqual(['cli/arguments/parse-arguments.ts']);
+		expect(places(/^valibot$/)).toEqual(['source/chat', 'source/load']);
 	});
 
 	test('of the consensus core are its own files only', () => {
@@ -139,14 +109,14 @@ const nondeterministic =
 
 test('the code that the simulator runs is deterministic and synchronous', () => {
 	const files = [
-		...within('source/consensus', 'source/chat'),
-		'source/replica/driver.ts',
-		'source/replica/service.ts',
-		'source/replica/log-fetcher.ts',
-		'source/peers/rate-estimator.ts',
-		'source/peers/catch-up-flow-control.ts',
-		'source/protocol/create-value-codec.ts',
-		'source/protocol/value-codec.ts',
+		...within('source/consensus', 'source/chat/state'),
+		'source/replication/replica/driver.ts',
+		'source/chat/log/chat-machine.ts',
+		'source/chat/log/log-fetcher.ts',
+		'source/replication/peers/rate-estimator.ts',
+		'source/replication/peers/flow-control.ts',
+		'source/replication/wire/value-codec.ts',
+		'source/chat/protocol/value-codec.ts',
 	];
 	const found = files.flatMap(path =>
 		(codeOf(path).match(nondeterministic) ?? []).map(name => `${path}: ${name}`),
@@ -178,10 +148,10 @@ describe('processes', () => {
 	test('are sent signals by few files', () => {
 		// Signal 0 only asks whether a process runs.
 		expect(users(/(?<![#\w.])process\.kill\((?!''|pid, 0\))/, 'source', 'cli')).toEqual([
+			'source/chat/server/monitoring/fault-commands.ts',
 			'source/demo/harness/test-cluster.ts',
-			'source/replica/fault-commands.ts',
 			'source/supervisor/stop-replicas.ts',
-			'cli/tui/terminal-session.tsx',
+			'cli/tui/terminal/terminal-session.tsx',
 		]);
 	});
 
@@ -198,27 +168,29 @@ describe('processes', () => {
 describe('the screen', () => {
 	/** These connect it with files, clients, the supervisor and the terminal. */
 	const outer = [
-		'cli/tui/app.tsx',
+		'cli/tui/components/app.tsx',
 		'cli/tui/conversation-file.ts',
 		'cli/tui/demo-screen.ts',
-		'cli/tui/frame-view.tsx',
+		'cli/tui/components/frame-view.tsx',
 		'cli/tui/history-search.ts',
 		'cli/tui/input-history-file.ts',
+		'cli/tui/open-tui.ts',
 		'cli/tui/side-actions.ts',
-		'cli/tui/terminal-input.ts',
-		'cli/tui/terminal-output.ts',
-		'cli/tui/terminal-session.tsx',
+		'cli/tui/terminal/lean-ink.ts',
+		'cli/tui/terminal/terminal-input.ts',
+		'cli/tui/terminal/terminal-output.ts',
+		'cli/tui/terminal/terminal-session.tsx',
 		'cli/tui/user-actions.ts',
 	];
 	const inner = within('cli/tui').filter(path => !outer.includes(path));
 	/** Types of what is shown, what formats it, and the name of the program. */
 	const shown = [
-		'source/chat/rooms.ts',
-		'source/chat/types.ts',
-		'source/client/client-store.ts',
-		'source/client/message-history.ts',
-		'source/client/monitor-store.ts',
-		'source/client/needed-voters.ts',
+		'source/chat/state/rooms.ts',
+		'source/chat/state/types.ts',
+		'source/chat/client/client-store.ts',
+		'source/chat/client/message-history.ts',
+		'source/chat/client/monitor-store.ts',
+		'source/chat/client/needed-voters.ts',
 		'source/common/count-of.ts',
 		'source/common/errors.ts',
 		'source/common/program-name.ts',
@@ -228,9 +200,9 @@ describe('the screen', () => {
 		'source/consensus/index.ts',
 		'source/demo/scenario-names.ts',
 		'source/load/load-metrics.ts',
-		'source/protocol/event-text.ts',
-		'source/protocol/events.ts',
-		'source/protocol/target-validation.ts',
+		'source/chat/protocol/event-text.ts',
+		'source/chat/protocol/events.ts',
+		'source/chat/protocol/target-validation.ts',
 	];
 
 	test('draws and updates without sockets, files or React', () => {

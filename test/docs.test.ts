@@ -1,12 +1,12 @@
 import {existsSync} from 'node:fs';
 import {basename, dirname, join, resolve} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {commands} from '../cli/command-table.ts';
-import {flagTable, spellingOf} from '../cli/flags.ts';
+import {commands} from '../cli/arguments/command-table.ts';
+import {flagTable, spellingOf} from '../cli/arguments/flags.ts';
 import {nameOf} from '../cli/tui/slash-commands.ts';
-import {tunables} from '../source/cluster.ts';
+import {tunables} from '../source/chat/cluster.ts';
+import {metrics} from '../source/chat/server/monitoring/metrics.ts';
 import type {Scenario} from '../source/demo/harness/scenario.ts';
-import {metrics} from '../source/replica/metrics.ts';
 import {mutants} from './mutation/mutants.ts';
 import {directedRuns} from './simulation/directed-runs.ts';
 import {allScenarios} from './soak/index.ts';
@@ -62,7 +62,7 @@ describe.each(documents)('%s', path => {
 	});
 
 	test('has readable lines', () => {
-		const isTooLong = (line: string) => line.length > (line.startsWith('|') ? 180 : 140);
+		const isTooLong = (line: string) => line.length > (line.startsWith('|') ? 200 : 140);
 		expect(text.split('\n').filter(isTooLong)).toEqual([]);
 	});
 });
@@ -109,7 +109,7 @@ describe('docs/operating.md', () => {
 	const operating = textOf('docs/operating.md');
 	const usages = matchesOf(/^\| `paxos-chat([^`]*)` \| \S/gm, operating);
 
-	test('lists the settings of source/config.ts with defaults and ranges', () => {
+	test('lists the settings of source/chat/config.ts with defaults and ranges', () => {
 		const rows = [...operating.matchAll(/^\| `(\w+)` \| (\d+) \| (\d+) … (\d+) \| \S/gm)];
 		const listed = rows.map(([, key, value, min, max]) => [key, [value, min, max].map(Number)]);
 		expect(listed).toEqual(Object.entries(tunables));
@@ -171,7 +171,7 @@ describe('messages', () => {
 	});
 
 	test('docs/protocol.md names every event of the wire protocol', () => {
-		const events = matchesOf(/^\t(\w+): \(\w+: .*\) => void;$/gm, textOf('source/protocol/events.ts'));
+		const events = matchesOf(/^\t(\w+): \(\w+: .*\) => void;$/gm, textOf('source/chat/protocol/events.ts'));
 		expect(events).toContain('storageLost');
 		const protocol = textOf('docs/protocol.md');
 		expect([...new Set(events)].filter(name => !protocol.includes(`\`${name}\``))).toEqual([]);

@@ -1,5 +1,5 @@
 import {currentLeader, isIsolated} from '../cli/tui/cluster-view.ts';
-import type {MonitoredReplica} from '../source/client/monitor-store.ts';
+import type {MonitoredReplica} from '../source/chat/client/monitor-store.ts';
 import {viewName} from '../source/consensus/index.ts';
 import {createElement, find} from './element.ts';
 import type {Action} from './link.ts';

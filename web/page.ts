@@ -2,8 +2,8 @@ import type {SessionInfo} from '../cli/tui/cluster-view.ts';
 import {ScreenController, type ScreenControllerOptions} from '../cli/tui/screen-controller.ts';
 import type {View} from '../cli/tui/screen-size.ts';
 import {type Effect, initialUiState, type UiEvent} from '../cli/tui/state.ts';
-import type {ClientSnapshot} from '../source/client/client-store.ts';
-import type {MonitorSnapshot} from '../source/client/monitor-store.ts';
+import type {ClientSnapshot} from '../source/chat/client/client-store.ts';
+import type {MonitorSnapshot} from '../source/chat/client/monitor-store.ts';
 import {createElement, find} from './element.ts';
 import {Terminal} from './terminal.ts';
 

@@ -2,9 +2,9 @@ import {drawDemo} from '../cli/tui/demo-frame.ts';
 import {drawFrame} from '../cli/tui/frame.ts';
 import {irregularSlots} from '../cli/tui/panes/log-grid.ts';
 import type {Effect, UiEvent} from '../cli/tui/state.ts';
-import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/client/recording.ts';
+import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/chat/client/recording.ts';
+import type {MessageRange} from '../source/chat/protocol/events.ts';
 import type {Slot} from '../source/consensus/index.ts';
-import type {MessageRange} from '../source/protocol/events.ts';
 import {find} from './element.ts';
 import {addressedMode, explain, Page, showTime} from './page.ts';
 

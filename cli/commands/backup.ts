@@ -1,16 +1,16 @@
-import {confirmedLength, type MonitorReport} from '../../source/client/monitor-report.ts';
-import type {ClusterConfig} from '../../source/cluster.ts';
+import {type RestoredChat, restore} from '../../source/chat/backup/restore.ts';
+import {confirmedLength, type MonitorReport} from '../../source/chat/client/monitor-report.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {readSecret} from '../../source/chat/directory/cluster-secret.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {storageLostCode, UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {clusterIdOf} from '../../source/protocol/authentication.ts';
-import {readSecret} from '../../source/storage/cluster-secret.ts';
-import {type RestoredChat, restore} from '../../source/storage/restore.ts';
-import {withMonitor} from '../cluster-access.ts';
-import {loadCluster, restoreCommand} from '../cluster-flags.ts';
-import {findRunningClusters} from '../cluster-probe.ts';
-import type {Flags} from '../flags.ts';
-import {localReplicaIds} from '../local-cluster.ts';
+import {clusterIdOf} from '../../source/replication/wire/authentication.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {withMonitor} from '../cluster/cluster-access.ts';
+import {loadCluster, restoreCommand} from '../cluster/cluster-flags.ts';
+import {findRunningClusters} from '../cluster/cluster-probe.ts';
+import {localReplicaIds} from '../cluster/local-cluster.ts';
 import {log, print} from '../output.ts';
 
 /**

@@ -1,11 +1,12 @@
-import type {MonitorReport} from '../../source/client/monitor-report.ts';
-import type {ClusterConfig} from '../../source/cluster.ts';
+import type {MonitorReport} from '../../source/chat/client/monitor-report.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {viewName} from '../../source/consensus/index.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
 import {OperationLog} from '../../source/load/operation-log.ts';
 import type {LoadReport, LoadResult, RunningLoad} from '../../source/load/running-load.ts';
-import {withMonitor} from '../cluster-access.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {withMonitor} from '../cluster/cluster-access.ts';
 import {
 	adviseWhenOffline,
 	clusterError,
@@ -13,14 +14,13 @@ import {
 	monitorAdvice,
 	nickOf,
 	timeoutMsOf,
-} from '../cluster-flags.ts';
-import {credentialsOf} from '../credentials.ts';
-import type {Flags} from '../flags.ts';
-import {printJson} from '../json-lines.ts';
-import {formatAgreement, formatLoadSummary} from '../load-summary.ts';
-import {openTui} from '../open-tui.ts';
+} from '../cluster/cluster-flags.ts';
+import {credentialsOf} from '../cluster/credentials.ts';
+import {printJson} from '../line-mode/json-lines.ts';
 import {isTerminal, log, print} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
+import {openTui} from '../tui/open-tui.ts';
+import {formatAgreement, formatLoadSummary} from './helpers/load-summary.ts';
 
 const defaultTimeoutSeconds = 120;
 

@@ -1,14 +1,14 @@
 import {setTimeout as sleep} from 'node:timers/promises';
-import type {Monitor} from '../../source/client/monitor.ts';
+import type {Monitor} from '../../source/chat/client/monitor.ts';
 import {countOf} from '../../source/common/count-of.ts';
-import {withMonitor} from '../cluster-access.ts';
-import {loadCluster} from '../cluster-flags.ts';
-import {credentialsOf} from '../credentials.ts';
-import type {Flags} from '../flags.ts';
-import {LocalReplicas} from '../local-replicas.ts';
-import {openTui} from '../open-tui.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {withMonitor} from '../cluster/cluster-access.ts';
+import {loadCluster} from '../cluster/cluster-flags.ts';
+import {credentialsOf} from '../cluster/credentials.ts';
+import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {isTerminal, log} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
+import {openTui} from '../tui/open-tui.ts';
 
 /** `paxos-chat`: the chat. Starts the replicas if the cluster is not running. */
 export async function chat(flags: Flags): Promise<number> {
@@ -21,7 +21,7 @@ export async function chat(flags: Flags): Promise<number> {
 		await replicas.start(log);
 		const credentials = await credentialsOf(cluster, replicas.flags);
 		if (shutdownSignal.aborted) return shutdownSignal.reason as number;
-		const {runLineMode} = await import('../line-mode.ts');
+		const {runLineMode} = await import('../line-mode/line-mode.ts');
 		const isAllSent = await runLineMode(cluster, credentials, replicas.flags);
 		await replicas.checkOwner();
 		if (replicas.stopAtEnd)

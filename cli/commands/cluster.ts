@@ -1,16 +1,16 @@
-import type {ClusterConfig} from '../../source/cluster.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {readSecret} from '../../source/chat/directory/cluster-secret.ts';
+import {runningReplicas} from '../../source/chat/directory/process-file.ts';
+import {tryToListen} from '../../source/chat/server/listen.ts';
 import {storageLostCode, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {tryToListen} from '../../source/replica/listen.ts';
-import {readSecret} from '../../source/storage/cluster-secret.ts';
-import {ensureDataDirectory} from '../../source/storage/private-files.ts';
-import {runningReplicas} from '../../source/storage/process-file.ts';
+import {ensureDataDirectory} from '../../source/replication/disk/private-files.ts';
 import {stoppedSignal} from '../../source/supervisor/stop-replicas.ts';
 import {Supervisor} from '../../source/supervisor/supervisor.ts';
-import {clusterFlags, loadCluster, parseReplicaId} from '../cluster-flags.ts';
-import type {Flags} from '../flags.ts';
-import {localReplicaIds, startReplicas} from '../local-cluster.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {clusterFlags, loadCluster, parseReplicaId} from '../cluster/cluster-flags.ts';
+import {localReplicaIds, startReplicas} from '../cluster/local-cluster.ts';
 import {log, serviceLog} from '../output.ts';
 import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown} from '../shutdown.ts';
 
@@ -22,7 +22,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	runAsService();
 	const listed = loadCluster(flags);
 	const isNew = (await localReplicaIds(listed)).length === 0;
-	const config = isNew ? await (await import('../new-machine.ts')).untilAdded(listed, flags) : listed;
+	const config = isNew ? await (await import('../cluster/new-machine.ts')).untilAdded(listed, flags) : listed;
 	const localIds = await localReplicaIds(config);
 	const ids = idTexts.length === 0 ? localIds : idTexts.map(text => parseReplicaId(config, 'ID', text));
 	if ((await runningReplicas(flags.data)).length > 0) return joinOthers(config, ids, flags);
@@ -63,7 +63,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	const started = await Promise.race([starting, shutdown.then(() => [])]);
 	if (!shutdownSignal.aborted) serviceLog(`${namesOf(started)} running: Ctrl+C stops them`);
 	if (process.env.NOTIFY_SOCKET !== undefined)
-		void import('../new-machine.ts').then(({tellSystemd}) => tellSystemd(config, localIds, flags));
+		void import('../cluster/new-machine.ts').then(({tellSystemd}) => tellSystemd(config, localIds, flags));
 	// Others may have restarted all replicas: Node would exit when no child is left.
 	const waiting = setInterval(() => {}, 60_000);
 	const code = await Promise.race([shutdown, stopped.promise]);
@@ -79,7 +79,7 @@ async function refuseOtherCluster(
 	{data}: Flags,
 ): Promise<void> {
 	// The client takes memory, which this process would keep.
-	const probe = await import('../cluster-probe.ts');
+	const probe = await import('../cluster/cluster-probe.ts');
 	const running = await probe.findRunningClusters({
 		replicas: config.replicas.filter(({id}) => ids.includes(id)),
 	});
@@ -92,7 +92,7 @@ async function joinOthers(config: ClusterConfig, ids: readonly ReplicaId[], flag
 	const down = ids.filter(id => !running.includes(id));
 	const stop = `to stop them: ${programName} stop${clusterFlags(flags)}`;
 	if (down.length === 0) throw new UserError(`${namesOf(ids)} run already; ${stop}`);
-	const {LocalReplicas} = await import('../local-replicas.ts');
+	const {LocalReplicas} = await import('../cluster/local-replicas.ts');
 	await new LocalReplicas(config, {...flags, leaveRunning: true}).restartAll(down, () => {});
 	log(`started ${namesOf(down)}, beside those that ran already; ${stop}`);
 	return 0;

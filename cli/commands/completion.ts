@@ -1,7 +1,7 @@
-import {readConfig} from '../../source/config.ts';
-import {type ArgumentType, oneOf, parseValue, path} from '../argument-types.ts';
-import {argumentsOf, type Command} from '../command.ts';
-import {commonFlags, type FlagName, flagsBySpelling, flagTable, spellingOf} from '../flags.ts';
+import {readConfig} from '../../source/chat/config.ts';
+import {type ArgumentType, oneOf, parseValue, path} from '../arguments/argument-types.ts';
+import {argumentsOf, type Command} from '../arguments/command.ts';
+import {commonFlags, type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
 import {print} from '../output.ts';
 
 type CommandTable = Readonly<Record<string, Command>>;

@@ -3,11 +3,11 @@ import {suggestion} from '../../source/common/suggestion.ts';
 import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner.ts';
 import {scenarios} from '../../source/demo/index.ts';
 import {type TourStop, tour} from '../../source/demo/tour.ts';
-import type {Flags} from '../flags.ts';
-import {openDemoScreen} from '../open-tui.ts';
+import type {Flags} from '../arguments/flags.ts';
 import {isTerminal, log, print} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import type {Paragraph} from '../tui/demo-frame.ts';
+import {openDemoScreen} from '../tui/open-tui.ts';
 
 /** On the screen Ctrl+C is a key and not a signal, but has the same exit code. */
 const sigintCode = 130;

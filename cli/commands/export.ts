@@ -1,16 +1,16 @@
 import {once} from 'node:events';
-import {mainRoom, toRoomName} from '../../source/chat/rooms.ts';
-import type {ChatMessage} from '../../source/chat/types.ts';
-import {type ReadPart, readParts} from '../../source/client/log-reads.ts';
-import {confirmedLength} from '../../source/client/monitor-report.ts';
+import {type ReadPart, readParts} from '../../source/chat/client/log-reads.ts';
+import {confirmedLength} from '../../source/chat/client/monitor-report.ts';
+import {roomPattern} from '../../source/chat/protocol/events.ts';
+import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
-import {roomPattern} from '../../source/protocol/events.ts';
-import {withClient, withMonitor} from '../cluster-access.ts';
-import {clusterError, loadCluster} from '../cluster-flags.ts';
-import {credentialsOf} from '../credentials.ts';
-import type {Flags} from '../flags.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {withClient, withMonitor} from '../cluster/cluster-access.ts';
+import {clusterError, loadCluster} from '../cluster/cluster-flags.ts';
+import {credentialsOf} from '../cluster/credentials.ts';
 import {log, print} from '../output.ts';
 
 const pageMessages = 1000;

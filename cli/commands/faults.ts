@@ -1,12 +1,12 @@
-import {AdminClient, type AdminCommandResult} from '../../source/client/admin-client.ts';
-import type {ClusterConfig} from '../../source/cluster.ts';
+import {AdminClient, type AdminCommandResult} from '../../source/chat/client/admin-client.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import type {FaultCommand} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
-import type {FaultCommand} from '../../source/protocol/events.ts';
-import {parseValue, probability} from '../argument-types.ts';
-import {loadCluster, nickOf, parseReplicaIds, timeoutMsOf} from '../cluster-flags.ts';
-import type {Command} from '../command.ts';
-import {requireSecret} from '../credentials.ts';
-import type {Flags} from '../flags.ts';
+import {parseValue, probability} from '../arguments/argument-types.ts';
+import type {Command} from '../arguments/command.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {loadCluster, nickOf, parseReplicaIds, timeoutMsOf} from '../cluster/cluster-flags.ts';
+import {requireSecret} from '../cluster/credentials.ts';
 import {log, print} from '../output.ts';
 
 /** The replicas end their own processes with SIGKILL. */

@@ -1,17 +1,17 @@
-import type {Access} from '../../source/chat/types.ts';
-import {encodeInvitation} from '../../source/client/invitation.ts';
-import type {ClusterConfig} from '../../source/cluster.ts';
+import {encodeInvitation} from '../../source/chat/client/invitation.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {shortPasswordOf} from '../../source/chat/irc/login.ts';
+import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
+import type {Access} from '../../source/chat/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
-import {shortPasswordOf} from '../../source/irc/login.ts';
-import {clusterIdOf} from '../../source/protocol/authentication.ts';
-import {invitationHashOf, newWord} from '../../source/protocol/identity.ts';
-import {nick as nickType, parseValue} from '../argument-types.ts';
-import {changeMembers} from '../cluster-access.ts';
-import {loadCluster} from '../cluster-flags.ts';
-import {requireSecret} from '../credentials.ts';
-import type {Flags} from '../flags.ts';
+import {clusterIdOf} from '../../source/replication/wire/authentication.ts';
+import {nick as nickType, parseValue} from '../arguments/argument-types.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {changeMembers} from '../cluster/cluster-access.ts';
+import {loadCluster} from '../cluster/cluster-flags.ts';
+import {requireSecret} from '../cluster/credentials.ts';
 import {log, print} from '../output.ts';
 
 const defaultDays = 7;

@@ -1,20 +1,20 @@
 import {X509Certificate} from 'node:crypto';
 import {appendFileSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname} from 'node:path';
-import type {ClusterConfig} from '../../source/cluster.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {ownCertificate} from '../../source/chat/directory/certificate.ts';
+import type {DevicesFile} from '../../source/chat/irc/devices.ts';
+import {IrcGateway} from '../../source/chat/irc/irc-gateway.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
-import type {DevicesFile} from '../../source/irc/devices.ts';
-import {IrcGateway} from '../../source/irc/irc-gateway.ts';
-import {ownCertificate} from '../../source/storage/certificate.ts';
-import {createPrivateDirectory} from '../../source/storage/private-files.ts';
-import {loadCluster, nickOf, rememberReplicas, startAdvice} from '../cluster-flags.ts';
-import {findRunningClusters} from '../cluster-probe.ts';
-import {credentialsOf} from '../credentials.ts';
-import type {Flags} from '../flags.ts';
-import {toListenError} from '../listen-error.ts';
+import {createPrivateDirectory} from '../../source/replication/disk/private-files.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {loadCluster, nickOf, rememberReplicas, startAdvice} from '../cluster/cluster-flags.ts';
+import {findRunningClusters} from '../cluster/cluster-probe.ts';
+import {credentialsOf} from '../cluster/credentials.ts';
+import {statePathOf} from '../cluster/state-file.ts';
 import {serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
-import {statePathOf} from '../state-file.ts';
+import {toListenError} from './helpers/listen-error.ts';
 
 /** `paxos-chat irc`: lets IRC clients take part in the chat, until Ctrl+C. */
 export async function irc(flags: Flags): Promise<number> {

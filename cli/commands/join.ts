@@ -1,21 +1,21 @@
 import {dirname} from 'node:path';
-import {connectTimeoutAfter, ReplicaConnection} from '../../source/client/connection.ts';
-import {type Credentials, helloOf} from '../../source/client/credentials.ts';
-import {decodeInvitation, identityOfInvitation} from '../../source/client/invitation.ts';
-import type {SessionOptions} from '../../source/client/session.ts';
-import type {ClusterConfig, Invitation, ReplicaAddress} from '../../source/cluster.ts';
+import {connectTimeoutAfter, ReplicaConnection} from '../../source/chat/client/connection.ts';
+import {type Credentials, helloOf} from '../../source/chat/client/credentials.ts';
+import {decodeInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
+import type {SessionOptions} from '../../source/chat/client/session.ts';
+import type {ClusterConfig, Invitation, ReplicaAddress} from '../../source/chat/cluster.ts';
+import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
 import {joinedConfig} from '../../source/common/config-path.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
-import {formatAddress} from '../../source/protocol/address.ts';
-import {otherCertificate} from '../../source/protocol/dial.ts';
-import {writeAtomically} from '../../source/storage/file-system.ts';
-import {readStoredIdentity} from '../../source/storage/identity-file.ts';
-import {createPrivateDirectory} from '../../source/storage/private-files.ts';
-import {withClient} from '../cluster-access.ts';
-import {clusterFlags, nickOf, startAdvice} from '../cluster-flags.ts';
-import type {Flags} from '../flags.ts';
-import {readLines} from '../input-lines.ts';
+import {formatAddress} from '../../source/common/sockets/address.ts';
+import {otherCertificate} from '../../source/common/sockets/dial.ts';
+import {writeAtomically} from '../../source/replication/disk/file-system.ts';
+import {createPrivateDirectory} from '../../source/replication/disk/private-files.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {withClient} from '../cluster/cluster-access.ts';
+import {clusterFlags, nickOf, startAdvice} from '../cluster/cluster-flags.ts';
+import {readLines} from '../line-mode/input-lines.ts';
 import {log, print} from '../output.ts';
 
 /**

@@ -1,20 +1,20 @@
-import type {ReplicaPlace} from '../../source/chat/types.ts';
-import type {Monitor} from '../../source/client/monitor.ts';
-import {type ClusterConfig, withReplicas} from '../../source/cluster.ts';
+import type {Monitor} from '../../source/chat/client/monitor.ts';
+import {type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
+import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
+import {tryToListen} from '../../source/chat/server/listen.ts';
+import type {ReplicaPlace} from '../../source/chat/state/types.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLocal, isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
+import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {formatAddress} from '../../source/protocol/address.ts';
-import type {KnownReplicas} from '../../source/protocol/events.ts';
-import {tryToListen} from '../../source/replica/listen.ts';
-import {secretPath} from '../../source/storage/cluster-secret.ts';
-import {hostAndPort, parseValue} from '../argument-types.ts';
-import {changeMembers, requireAnswer, waitOut, withMonitor} from '../cluster-access.ts';
-import {loadCluster, monitorAdvice, nickOf, parseReplicaId} from '../cluster-flags.ts';
-import {requireSecret} from '../credentials.ts';
-import type {Flags} from '../flags.ts';
-import {LocalReplicas} from '../local-replicas.ts';
+import {hostAndPort, parseValue} from '../arguments/argument-types.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {changeMembers, requireAnswer, waitOut, withMonitor} from '../cluster/cluster-access.ts';
+import {loadCluster, monitorAdvice, nickOf, parseReplicaId} from '../cluster/cluster-flags.ts';
+import {requireSecret} from '../cluster/credentials.ts';
+import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, print} from '../output.ts';
 
 /** Which replicas leave, and the addresses of machines that become replicas. */

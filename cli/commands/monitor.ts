@@ -1,16 +1,16 @@
 import {setTimeout as sleep} from 'node:timers/promises';
-import type {Monitor} from '../../source/client/monitor.ts';
-import type {MonitorReport, ReplicaReport} from '../../source/client/monitor-report.ts';
+import type {Monitor} from '../../source/chat/client/monitor.ts';
+import type {MonitorReport, ReplicaReport} from '../../source/chat/client/monitor-report.ts';
+import {isCutOff} from '../../source/chat/protocol/events.ts';
 import type {ExitCode} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
-import {isCutOff} from '../../source/protocol/events.ts';
-import {requireAnswer, withMonitor} from '../cluster-access.ts';
-import {loadCluster} from '../cluster-flags.ts';
-import type {Flags} from '../flags.ts';
-import {openTui} from '../open-tui.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
+import {loadCluster} from '../cluster/cluster-flags.ts';
 import {exitWithoutReader, isTerminal, print} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
-import {formatTable} from '../table.ts';
+import {openTui} from '../tui/open-tui.ts';
+import {formatTable} from './helpers/table.ts';
 
 export async function monitor(flags: Flags): Promise<number> {
 	const isScreen = isTerminal() && !flags.once && !flags.json && !flags.plain;

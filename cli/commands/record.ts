@@ -1,10 +1,10 @@
 import {programName} from '../../source/common/program-name.ts';
-import {loadCluster} from '../cluster-flags.ts';
-import {credentialsOf} from '../credentials.ts';
-import type {Flags} from '../flags.ts';
-import {followCluster} from '../follow-cluster.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {loadCluster} from '../cluster/cluster-flags.ts';
+import {credentialsOf} from '../cluster/credentials.ts';
+import {followCluster} from '../cluster/follow-cluster.ts';
 import {log} from '../output.ts';
-import {createRecording} from '../recording-file.ts';
+import {createRecording} from './helpers/recording-file.ts';
 
 /** `paxos-chat record FILE`: writes down what the screens show, until Ctrl+C. */
 export async function record([path = '']: readonly string[], flags: Flags): Promise<number> {

@@ -1,8 +1,8 @@
-import {integer, parseValue} from '../argument-types.ts';
-import {changeMembers} from '../cluster-access.ts';
-import {loadCluster, nickOf} from '../cluster-flags.ts';
-import {requireSecret} from '../credentials.ts';
-import type {Flags} from '../flags.ts';
+import {integer, parseValue} from '../arguments/argument-types.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {changeMembers} from '../cluster/cluster-access.ts';
+import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';
+import {requireSecret} from '../cluster/credentials.ts';
 import {log, print} from '../output.ts';
 
 /** `paxos-chat redact POSITION`: removes the text of a message from the logs of all replicas. The screens write `#123`. */

@@ -1,6 +1,6 @@
+import {type Replay, replay as replayFile} from '../../source/chat/server/monitoring/input-recording.ts';
 import {fullViewName} from '../../source/consensus/index.ts';
-import {type Replay, replay as replayFile} from '../../source/replica/input-recording.ts';
-import type {Flags} from '../flags.ts';
+import type {Flags} from '../arguments/flags.ts';
 import {print} from '../output.ts';
 
 /** `paxos-chat replay FILE`: repeats a recording on the core. Exit code 1 if any output differs. */

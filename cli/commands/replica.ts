@@ -1,16 +1,16 @@
 import {setTimeout as sleep} from 'node:timers/promises';
-import {addressOf, type ClusterConfig} from '../../source/cluster.ts';
+import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
+import {findUnreachable} from '../../source/chat/server/listen.ts';
+import {Recorder} from '../../source/chat/server/monitoring/input-recording.ts';
+import {startServer} from '../../source/chat/server/server.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import type {Logger} from '../../source/common/logger.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {Recorder} from '../../source/replica/input-recording.ts';
-import {findUnreachable} from '../../source/replica/listen.ts';
-import {startServer} from '../../source/replica/server.ts';
 import {untilOwnerEnds} from '../../source/supervisor/owner.ts';
 import type {ReplicaMessage} from '../../source/supervisor/replica-process.ts';
 import {refuseRequestsSignal} from '../../source/supervisor/stop-replicas.ts';
-import {loadCluster, parseReplicaId} from '../cluster-flags.ts';
-import type {Flags} from '../flags.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {loadCluster, parseReplicaId} from '../cluster/cluster-flags.ts';
 import {serviceLog} from '../output.ts';
 import {onSignal, runAsService, untilShutdown} from '../shutdown.ts';
 

@@ -1,6 +1,6 @@
-import {loadCluster, parseReplicaIds} from '../cluster-flags.ts';
-import type {Flags} from '../flags.ts';
-import {LocalReplicas} from '../local-replicas.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {loadCluster, parseReplicaIds} from '../cluster/cluster-flags.ts';
+import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {print} from '../output.ts';
 
 export async function restart(idTexts: readonly string[], flags: Flags): Promise<number> {

@@ -1,14 +1,14 @@
 import {existsSync} from 'node:fs';
 import {join} from 'node:path';
+import * as storage from '../../source/chat/backup/restore.ts';
+import {serverKeyPath} from '../../source/chat/directory/certificate.ts';
+import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {storageLostCode} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
-import {serverKeyPath} from '../../source/storage/certificate.ts';
-import {secretPath} from '../../source/storage/cluster-secret.ts';
-import * as storage from '../../source/storage/restore.ts';
-import {clusterFlags, loadCluster} from '../cluster-flags.ts';
-import type {Flags} from '../flags.ts';
-import {localReplicaIds} from '../local-cluster.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {clusterFlags, loadCluster} from '../cluster/cluster-flags.ts';
+import {localReplicaIds} from '../cluster/local-cluster.ts';
 import {log, print} from '../output.ts';
 
 /** `paxos-chat restore SOURCE`: begins a new cluster in DATA with the chat of a backup, or of another version. */

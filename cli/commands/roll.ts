@@ -1,11 +1,11 @@
-import type {LogVersion} from '../../source/chat/log-version.ts';
-import type {Monitor} from '../../source/client/monitor.ts';
+import type {Monitor} from '../../source/chat/client/monitor.ts';
+import type {LogVersion} from '../../source/chat/state/log-version.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {waitOut, withMonitor} from '../cluster-access.ts';
-import {loadCluster, monitorAdvice} from '../cluster-flags.ts';
-import type {Flags} from '../flags.ts';
-import {localReplicaIds} from '../local-cluster.ts';
-import {LocalReplicas} from '../local-replicas.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {waitOut, withMonitor} from '../cluster/cluster-access.ts';
+import {loadCluster, monitorAdvice} from '../cluster/cluster-flags.ts';
+import {localReplicaIds} from '../cluster/local-cluster.ts';
+import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, print} from '../output.ts';
 
 /**

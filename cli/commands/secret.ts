@@ -1,13 +1,13 @@
-import type {ClusterConfig} from '../../source/cluster.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {MissingCertificate, readConfig} from '../../source/chat/config.ts';
+import {ensureCertificate} from '../../source/chat/directory/certificate.ts';
+import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {found} from '../../source/chat/directory/founding.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {MissingCertificate, readConfig} from '../../source/config.ts';
-import {metricsTokenOf} from '../../source/protocol/authentication.ts';
-import {ensureCertificate} from '../../source/storage/certificate.ts';
-import {readSecret, secretPath} from '../../source/storage/cluster-secret.ts';
-import {found} from '../../source/storage/founding.ts';
-import {requireSecret} from '../credentials.ts';
-import type {Flags} from '../flags.ts';
-import {localReplicaIds} from '../local-cluster.ts';
+import {metricsTokenOf} from '../../source/replication/wire/authentication.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {requireSecret} from '../cluster/credentials.ts';
+import {localReplicaIds} from '../cluster/local-cluster.ts';
 import {print} from '../output.ts';
 
 /**

@@ -1,10 +1,10 @@
-import type {Monitor} from '../../source/client/monitor.ts';
+import type {Monitor} from '../../source/chat/client/monitor.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {integer, parseValue} from '../argument-types.ts';
-import {requireAnswer, waitOut, withMonitor} from '../cluster-access.ts';
-import {clusterError, loadCluster, timeoutMsOf} from '../cluster-flags.ts';
-import type {Flags} from '../flags.ts';
+import {integer, parseValue} from '../arguments/argument-types.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {requireAnswer, waitOut, withMonitor} from '../cluster/cluster-access.ts';
+import {clusterError, loadCluster, timeoutMsOf} from '../cluster/cluster-flags.ts';
 import {log, print} from '../output.ts';
 import {errorFromOutcome, openAdminClient} from './faults.ts';
 

@@ -1,6 +1,6 @@
 import {UserError} from '../../source/common/errors.ts';
 import {stopCluster} from '../../source/supervisor/stop-replicas.ts';
-import type {Flags} from '../flags.ts';
+import type {Flags} from '../arguments/flags.ts';
 import {print} from '../output.ts';
 import {quiesceTimeoutMs} from '../shutdown.ts';
 

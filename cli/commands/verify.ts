@@ -2,11 +2,11 @@ import {
 	type ReplicaVerification,
 	type Verification,
 	verify as verifyData,
-} from '../../source/storage/verify.ts';
-import {loadCluster} from '../cluster-flags.ts';
-import type {Flags} from '../flags.ts';
+} from '../../source/chat/backup/verify.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {loadCluster} from '../cluster/cluster-flags.ts';
 import {print} from '../output.ts';
-import {formatTable} from '../table.ts';
+import {formatTable} from './helpers/table.ts';
 
 /** `paxos-chat verify`: checks the files in DATA without changing them. Works while replicas run. */
 export async function verify(flags: Flags): Promise<number> {

@@ -1,8 +1,8 @@
-import type {ClientSnapshot} from '../../source/client/client-store.ts';
-import type {MonitoredReplica, MonitorSnapshot} from '../../source/client/monitor-store.ts';
-import {neededVoters} from '../../source/client/needed-voters.ts';
+import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
+import type {MonitoredReplica, MonitorSnapshot} from '../../source/chat/client/monitor-store.ts';
+import {neededVoters} from '../../source/chat/client/needed-voters.ts';
+import {isCutOff, type ReplicaEvent} from '../../source/chat/protocol/events.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
-import {isCutOff, type ReplicaEvent} from '../../source/protocol/events.ts';
 
 export type SessionInfo = {
 	readonly replicaCount: number;

@@ -1,11 +1,11 @@
 import {readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname} from 'node:path';
-import {mainRoom} from '../../source/chat/rooms.ts';
-import type {ClusterConfig} from '../../source/cluster.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {roomPattern} from '../../source/chat/protocol/events.ts';
+import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount} from '../../source/common/checks.ts';
-import {roomPattern} from '../../source/protocol/events.ts';
-import {createPrivateDirectory} from '../../source/storage/private-files.ts';
-import {statePathOf} from '../state-file.ts';
+import {createPrivateDirectory} from '../../source/replication/disk/private-files.ts';
+import {statePathOf} from '../cluster/state-file.ts';
 import {emptyLine, type Line, sanitizeInput} from './line-editor.ts';
 import {type Conversation, newConversation, type UiState} from './state.ts';
 

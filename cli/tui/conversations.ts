@@ -1,13 +1,13 @@
-import {mainRoom, privately, toRoomName} from '../../source/chat/rooms.ts';
-import type {ChatMessage, Target} from '../../source/chat/types.ts';
-import type {ClientSnapshot} from '../../source/client/client-store.ts';
+import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import {
 	type ChatPart,
 	type HistoryEntry,
 	isMessage,
 	isMissing,
 	isUnloaded,
-} from '../../source/client/message-history.ts';
+} from '../../source/chat/client/message-history.ts';
+import {mainRoom, privately, toRoomName} from '../../source/chat/state/rooms.ts';
+import type {ChatMessage, Target} from '../../source/chat/state/types.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {peopleIn} from './panes/participants.ts';

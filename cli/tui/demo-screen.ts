@@ -1,15 +1,15 @@
-import {ClientStore} from '../../source/client/client-store.ts';
-import type {MonitorStore} from '../../source/client/monitor-store.ts';
-import {Recorder} from '../../source/client/recorder.ts';
-import type {ClusterConfig} from '../../source/cluster.ts';
+import {ClientStore} from '../../source/chat/client/client-store.ts';
+import type {MonitorStore} from '../../source/chat/client/monitor-store.ts';
+import {Recorder} from '../../source/chat/client/recorder.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import type {Caption, Presenter} from '../../source/demo/harness/presenter.ts';
 import {type DemoContent, drawDemo, type Paragraph} from './demo-frame.ts';
 import type {Frame} from './frame.ts';
-import type {Key} from './key-names.ts';
 import {type Screen, ScreenController} from './screen-controller.ts';
 import {initialUiState, type UiEvent, type UiState} from './state.ts';
-import type {TerminalInput} from './terminal-input.ts';
-import {TerminalSession, terminalSize} from './terminal-session.tsx';
+import type {Key} from './terminal/key-names.ts';
+import type {TerminalInput} from './terminal/terminal-input.ts';
+import {TerminalSession, terminalSize} from './terminal/terminal-session.tsx';
 import type {ThemeName} from './theme.ts';
 
 export type DemoScreenOptions = {

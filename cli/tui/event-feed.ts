@@ -1,8 +1,8 @@
+import {describeEvent, eventKind} from '../../source/chat/protocol/event-text.ts';
+import type {ReplicaEvent} from '../../source/chat/protocol/events.ts';
 import {searchable} from '../../source/common/searchable.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
 import {viewName} from '../../source/consensus/index.ts';
-import {describeEvent, eventKind} from '../../source/protocol/event-text.ts';
-import type {ReplicaEvent} from '../../source/protocol/events.ts';
 import {isShownInChat, replicaNames, type ScreenInput} from './cluster-view.ts';
 import type {LocalEvent, UiState} from './state.ts';
 

@@ -1,4 +1,4 @@
-import {neededVoters} from '../../source/client/needed-voters.ts';
+import {neededVoters} from '../../source/chat/client/needed-voters.ts';
 import {type ReplicaId, type Slot, viewName} from '../../source/consensus/index.ts';
 import {
 	availableVoters,

@@ -1,6 +1,6 @@
-import type {MonitorStore} from '../../source/client/monitor-store.ts';
+import type {MonitorStore} from '../../source/chat/client/monitor-store.ts';
+import type {CommandResult, FaultCommand} from '../../source/chat/protocol/events.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
-import type {CommandResult, FaultCommand} from '../../source/protocol/events.ts';
 import {currentLeader, replicaNames} from './cluster-view.ts';
 import type {Fault} from './fault-dialogs.ts';
 

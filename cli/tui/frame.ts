@@ -1,8 +1,7 @@
-import {isUnloaded} from '../../source/client/message-history.ts';
+import {isUnloaded} from '../../source/chat/client/message-history.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {entriesIn} from './conversations.ts';
 import {toAscii} from './glyphs.ts';
-import {formatKey} from './key-names.ts';
 import {type Geometry, geometry} from './layout.ts';
 import {entriesOf} from './menu.ts';
 import {conversationBar, conversationColumn} from './panes/conversation-list.ts';
@@ -17,6 +16,7 @@ import {clusterStrip, detailRows} from './panes/replicas.ts';
 import {searchRow} from './panes/search.ts';
 import {isTiny} from './screen-size.ts';
 import type {Pane, UiState} from './state.ts';
+import {formatKey} from './terminal/key-names.ts';
 import {
 	drawBox,
 	fitHeight,

@@ -1,8 +1,8 @@
-import type {ClientStore} from '../../source/client/client-store.ts';
-import {findFirst, readMatching, readParts} from '../../source/client/log-reads.ts';
-import type {ChatPart} from '../../source/client/message-history.ts';
+import type {ClientStore} from '../../source/chat/client/client-store.ts';
+import {findFirst, readMatching, readParts} from '../../source/chat/client/log-reads.ts';
+import type {ChatPart} from '../../source/chat/client/message-history.ts';
+import {maxSearchLength} from '../../source/chat/protocol/events.ts';
 import {searchable} from '../../source/common/searchable.ts';
-import {maxSearchLength} from '../../source/protocol/events.ts';
 import {type HistorySearch, matches, type SearchGoal} from './message-search.ts';
 
 /** What a replica finds may be no match: a nick within a word, or a private message with somebody else. */

@@ -1,5 +1,4 @@
 import type {ScreenInput} from './cluster-view.ts';
-import {formatKey} from './key-names.ts';
 import {placesOf} from './layout.ts';
 import {showsChat} from './screen-size.ts';
 import type {Place} from './slash-commands/command.ts';
@@ -14,6 +13,7 @@ import {
 	usageOf,
 } from './slash-commands.ts';
 import type {UiState} from './state.ts';
+import {formatKey} from './terminal/key-names.ts';
 import {type Binding, plainBindings} from './update/keys.ts';
 
 /** An entry of the list of commands: a command, or a key that writes, edits or moves. */

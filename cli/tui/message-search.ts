@@ -1,4 +1,4 @@
-import type {ChatMessage} from '../../source/chat/types.ts';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {searchable} from '../../source/common/searchable.ts';
 
 /** What to look for in the chat. `position` is the number of a message. */

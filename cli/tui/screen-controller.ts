@@ -1,5 +1,5 @@
-import type {ClientSnapshot} from '../../source/client/client-store.ts';
-import type {MonitorSnapshot} from '../../source/client/monitor-store.ts';
+import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
+import type {MonitorSnapshot} from '../../source/chat/client/monitor-store.ts';
 import {beforeStart, type ScreenInput, type SessionInfo} from './cluster-view.ts';
 import {drawFrame, type Frame} from './frame.ts';
 import {type Effect, refreshHz, type UiEvent, type UiState} from './state.ts';

@@ -1,19 +1,19 @@
-import {mainRoom} from '../../source/chat/rooms.ts';
-import type {ChatMessage, ClientRequest} from '../../source/chat/types.ts';
-import type {ClientSnapshot} from '../../source/client/client-store.ts';
-import type {MonitorSnapshot} from '../../source/client/monitor-store.ts';
+import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
+import type {MonitorSnapshot} from '../../source/chat/client/monitor-store.ts';
+import type {MessageRange, Presence, ReplicaEvent} from '../../source/chat/protocol/events.ts';
+import {mainRoom} from '../../source/chat/state/rooms.ts';
+import type {ChatMessage, ClientRequest} from '../../source/chat/state/types.ts';
 import {type SafeText, safeLine} from '../../source/common/safe-text.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
 import {emptyMetrics, type LoadMetrics} from '../../source/load/load-metrics.ts';
-import type {MessageRange, Presence, ReplicaEvent} from '../../source/protocol/events.ts';
 import type {MachineChange} from '../commands/machines.ts';
 import type {ReplicaState} from './cluster-view.ts';
 import type {Confirmation, Fault} from './fault-dialogs.ts';
-import type {Key} from './key-names.ts';
 import {emptyLine, type Line} from './line-editor.ts';
 import type {HistorySearch} from './message-search.ts';
-import type {Mention} from './notification.ts';
 import type {View} from './screen-size.ts';
+import type {Key} from './terminal/key-names.ts';
+import type {Mention} from './terminal/notification.ts';
 import type {ThemeName} from './theme.ts';
 
 /** Views without an input line. */

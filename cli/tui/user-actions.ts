@@ -1,9 +1,9 @@
-import type {Client} from '../../source/client/client.ts';
-import type {Session} from '../../source/client/session.ts';
+import type {Client} from '../../source/chat/client/client.ts';
+import type {Session} from '../../source/chat/client/session.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import type {Slot} from '../../source/consensus/index.ts';
 import type {RunningLoad} from '../../source/load/running-load.ts';
-import {formatLoadSummary} from '../load-summary.ts';
+import {formatLoadSummary} from '../commands/helpers/load-summary.ts';
 import {describeFault} from './fault-dialogs.ts';
 import {executeFault, type FaultAccess} from './fault-execution.ts';
 import {type Effect, outcome, type UiEvent} from './state.ts';

@@ -1,7 +1,7 @@
-import {formatKey} from '../../cli/tui/key-names.ts';
 import {settingNames, settingOf} from '../../cli/tui/settings.ts';
 import type {Place} from '../../cli/tui/slash-commands/command.ts';
 import {commandOf, exampleOf, slashNames, usageOf} from '../../cli/tui/slash-commands.ts';
+import {formatKey} from '../../cli/tui/terminal/key-names.ts';
 import {plainBindings} from '../../cli/tui/update/keys.ts';
 import {overlayBindings} from '../../cli/tui/update/overlay-keys.ts';
 

@@ -1,4 +1,4 @@
-import {Client} from '../client/client.ts';
+import {Client} from '../chat/client/client.ts';
 import {type LoadOptions, type LoadResult, RunningLoad} from './running-load.ts';
 
 /** Sends a load over connections of its own to a cluster. */

@@ -1,9 +1,9 @@
-import {loadRoom} from '../chat/rooms.ts';
-import type {Client} from '../client/client.ts';
-import type {ClientOptions} from '../client/client-options.ts';
-import type {Credentials} from '../client/credentials.ts';
-import type {Session, SubmitResult} from '../client/session.ts';
-import type {ClusterConfig} from '../cluster.ts';
+import type {Client} from '../chat/client/client.ts';
+import type {ClientOptions} from '../chat/client/client-options.ts';
+import type {Credentials} from '../chat/client/credentials.ts';
+import type {Session, SubmitResult} from '../chat/client/session.ts';
+import type {ClusterConfig} from '../chat/cluster.ts';
+import {loadRoom} from '../chat/state/rooms.ts';
 import {monotonicMs} from '../common/monotonic.ts';
 import {type ReplicaId, type View, viewsBetween} from '../consensus/index.ts';
 import {LoadMeter} from './load-meter.ts';

@@ -2,11 +2,11 @@ import {createHmac, timingSafeEqual} from 'node:crypto';
 import {type IncomingMessage, request as requestPlain, type ServerResponse} from 'node:http';
 import {request as requestEncrypted} from 'node:https';
 import {setTimeout as sleep} from 'node:timers/promises';
+import {newNonce} from '../chat/protocol/nonce.ts';
 import {isCount, isStorageId} from '../common/checks.ts';
+import {certificateProblem} from '../common/sockets/dial.ts';
 import {codeOf} from '../common/system-errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
-import {certificateProblem} from '../protocol/dial.ts';
-import {newNonce} from '../protocol/nonce.ts';
 import type {Member} from './requests.ts';
 
 /** What a new node learns from one that is a member. */

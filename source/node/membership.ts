@@ -1,6 +1,6 @@
+import {nextVoters} from '../chat/server/voter-changes.ts';
 import type {Configuration, Replica} from '../consensus/index.ts';
-import type {HeardReplicas} from '../replica/heartbeats.ts';
-import {nextVoters} from '../replica/voter-changes.ts';
+import type {HeardReplicas} from '../replication/replica/heartbeats.ts';
 import type {Member, Request} from './requests.ts';
 
 /**

@@ -1,12 +1,16 @@
 import {existsSync} from 'node:fs';
 import {join} from 'node:path';
-import {logStart} from '../chat/log-walk.ts';
+import {logStart} from '../chat/state/log-walk.ts';
 import {UserError} from '../common/errors.ts';
-import {createStorage} from '../storage/create-storage.ts';
-import {lockDirectory} from '../storage/directory-lock.ts';
-import {takeLease} from '../storage/lease.ts';
-import {ensureDataDirectory} from '../storage/private-files.ts';
-import {newStorageId, type ReplicaIdentity, readReplicaIdentity} from '../storage/replica-identity.ts';
+import {lockDirectory} from '../replication/disk/directory-lock.ts';
+import {takeLease} from '../replication/disk/lease.ts';
+import {ensureDataDirectory} from '../replication/disk/private-files.ts';
+import {
+	newStorageId,
+	type ReplicaIdentity,
+	readReplicaIdentity,
+} from '../replication/disk/replica-identity.ts';
+import {createStorage} from '../replication/journal/create-storage.ts';
 import {nodeValues} from './requests.ts';
 
 /** The directory of a node, which no other process uses. */

@@ -1,7 +1,7 @@
+import {toError} from '../chat/server/server-errors.ts';
 import {StorageLostError} from '../common/errors.ts';
 import type {Slot} from '../consensus/index.ts';
-import type {HandshakeError} from '../peers/handshake.ts';
-import {toError} from '../replica/server-errors.ts';
+import type {HandshakeError} from '../replication/peers/handshake.ts';
 
 /** With advice for programs, where that of the chat names its commands. */
 export function toNodeError(error: unknown): Error {

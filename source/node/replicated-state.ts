@@ -1,6 +1,6 @@
-import {chainStart, nextHash} from '../chat/hash-chain.ts';
-import {RecentHashes} from '../chat/recent-hashes.ts';
 import {type Configuration, noVoters, type ReplicaId, type Slot, type Value} from '../consensus/index.ts';
+import {chainStart, nextHash} from '../replication/replica/hash-chain.ts';
+import {RecentHashes} from '../replication/replica/recent-hashes.ts';
 import {type NodeOptions, refusePromise} from './options.ts';
 import type {Change, Member, Request} from './requests.ts';
 import {toJson} from './to-json.ts';

@@ -1,8 +1,8 @@
 import {isCount, isStorageId} from '../common/checks.ts';
 import type {CommandFunctions, ReplicaId} from '../consensus/index.ts';
-import {createPacketCodec, isHash, isSlot} from '../protocol/create-packet-codec.ts';
-import {createValueCodec} from '../protocol/create-value-codec.ts';
-import type {FreshnessMessage} from '../replica/fresh-reads.ts';
+import type {FreshnessMessage} from '../replication/replica/linearizable-reads.ts';
+import {createPacketCodec, isHash, isSlot} from '../replication/wire/packet-codec.ts';
+import {createValueCodec} from '../replication/wire/value-codec.ts';
 import type {SnapshotMessage} from './snapshot-fetcher.ts';
 
 /** A node of the cluster. New storage is a new member, with an id that nobody has had. */

@@ -1,7 +1,7 @@
 import {createHmac} from 'node:crypto';
 import type {Server} from 'node:http';
 import {join} from 'node:path';
-import {firstLogVersion} from '../chat/log-version.ts';
+import {firstLogVersion} from '../chat/state/log-version.ts';
 import {
 	type Decision,
 	defaultOptions,
@@ -10,13 +10,13 @@ import {
 	type ReplicaId,
 	type Slot,
 } from '../consensus/index.ts';
-import {type DriverCallbacks, ReplicaDriver} from '../replica/driver.ts';
-import {FreshReads} from '../replica/fresh-reads.ts';
-import {activeVoters, Heartbeats} from '../replica/heartbeats.ts';
-import {type Assembly, type ReplicaPart, ReplicaRun} from '../replica/replica-run.ts';
-import {Journal} from '../storage/journal/journal.ts';
-import {JournalLengths} from '../storage/journal-lengths.ts';
-import type {ReplicaIdentity} from '../storage/replica-identity.ts';
+import type {ReplicaIdentity} from '../replication/disk/replica-identity.ts';
+import {Journal} from '../replication/journal/journal.ts';
+import {JournalLengths} from '../replication/journal/journal-lengths.ts';
+import {type DriverCallbacks, ReplicaDriver} from '../replication/replica/driver.ts';
+import {activeVoters, Heartbeats} from '../replication/replica/heartbeats.ts';
+import {FreshReads} from '../replication/replica/linearizable-reads.ts';
+import {type Assembly, type ReplicaPart, ReplicaRun} from '../replication/replica/running-replica.ts';
 import {clusterAt, type NewMember, type Welcome} from './join.ts';
 import {nextVotersOf} from './membership.ts';
 import type {NodeDirectory} from './node-directory.ts';

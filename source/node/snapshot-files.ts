@@ -1,12 +1,12 @@
 import {readdir, rm} from 'node:fs/promises';
 import {join} from 'node:path';
 import {buffer} from 'node:stream/consumers';
-import {type LogPoint, logStart} from '../chat/log-walk.ts';
+import {type LogPoint, logStart} from '../chat/state/log-walk.ts';
 import {stateLost} from '../common/errors.ts';
 import {withRegularFile} from '../common/regular-file.ts';
 import {unlessMissing} from '../common/system-errors.ts';
 import type {Slot} from '../consensus/index.ts';
-import {writeAtomically} from '../storage/file-system.ts';
+import {writeAtomically} from '../replication/disk/file-system.ts';
 import {hashOf, type SnapshotPart, type SnapshotRequest} from './snapshot-fetcher.ts';
 
 const partBytes = 262_144;

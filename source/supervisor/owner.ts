@@ -1,6 +1,6 @@
 import {setTimeout as sleep} from 'node:timers/promises';
+import {firstOwner, isAlive, ownerVariable, readProcessFile} from '../chat/directory/process-file.ts';
 import type {ReplicaId} from '../consensus/index.ts';
-import {firstOwner, isAlive, ownerVariable, readProcessFile} from '../storage/process-file.ts';
 
 /** How often a replica looks for its owner, if that is not its parent. */
 const pollMs = 1000;

@@ -3,10 +3,10 @@ import {closeSync} from 'node:fs';
 import {resolve} from 'node:path';
 import {createInterface} from 'node:readline';
 import {fileURLToPath} from 'node:url';
+import {ownerVariable} from '../chat/directory/process-file.ts';
 import {heapFlags} from '../common/node-flags.ts';
 import {openRegularSync} from '../common/regular-file.ts';
 import type {ReplicaId} from '../consensus/index.ts';
-import {ownerVariable} from '../storage/process-file.ts';
 
 /** Messages of a replica to the process that has started it, over the IPC channel, at most one of each. */
 export type ReplicaMessage =

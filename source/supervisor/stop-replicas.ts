@@ -1,10 +1,10 @@
 import {statSync} from 'node:fs';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
+import {ownerOf, type RunningReplica, replicaPath, runningReplicas} from '../chat/directory/process-file.ts';
 import {UserError} from '../common/errors.ts';
 import {codeOf} from '../common/system-errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
-import {ownerOf, type RunningReplica, replicaPath, runningReplicas} from '../storage/process-file.ts';
 import {graceMs} from './replica-process.ts';
 
 /** Makes a replica refuse new requests. Processes that do not know that ignore this signal. */

@@ -1,6 +1,6 @@
+import {readProcessFile, removeOwner, replicaPath, runningReplicas} from '../chat/directory/process-file.ts';
 import {UserError} from '../common/errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
-import {readProcessFile, removeOwner, replicaPath, runningReplicas} from '../storage/process-file.ts';
 import {restartByEarlierSupervisor} from './earlier-supervisor.ts';
 import {type ReplicaOutput, ReplicaProcess} from './replica-process.ts';
 import {killReplica, stopReplicas} from './stop-replicas.ts';

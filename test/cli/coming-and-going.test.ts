@@ -1,8 +1,8 @@
 import {copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, expect, jest, test} from '@jest/globals';
+import {isAlive, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
-import {isAlive, runningReplicas} from '../../source/storage/process-file.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {failure, success} from './results.ts';
 import {runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';

@@ -1,14 +1,14 @@
 import {writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {afterAll, beforeAll, expect, test} from '@jest/globals';
-import {loadCluster, rememberReplicas} from '../../cli/cluster-flags.ts';
-import type {Flags} from '../../cli/flags.ts';
-import {newWord} from '../../source/protocol/identity.ts';
+import type {Flags} from '../../cli/arguments/flags.ts';
+import {loadCluster, rememberReplicas} from '../../cli/cluster/cluster-flags.ts';
 import {
 	knownReplicasPath,
 	readKnownReplicas,
 	writeKnownReplicas,
-} from '../../source/storage/known-replicas.ts';
+} from '../../source/chat/directory/known-replicas.ts';
+import {newWord} from '../../source/chat/protocol/identity.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 const home = temporaryDirectory();

@@ -105,7 +105,7 @@ describe('imports', () => {
 	});
 
 	test('load Ink only for the full screen', () => {
-		for (const file of readdirSync('cli/commands')) {
+		for (const file of readdirSync('cli/commands').filter(name => name.endsWith('.ts'))) {
 			expect(packagesOf(`cli/commands/${file}`)).not.toContain('ink');
 			expect(packagesOf(`cli/commands/${file}`)).not.toContain('react');
 		}

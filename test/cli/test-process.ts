@@ -4,7 +4,7 @@ import {createConnection} from 'node:net';
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import type {ClusterConfig} from '../../source/cluster.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
 import {onCleanup} from '../support/cleanup.ts';

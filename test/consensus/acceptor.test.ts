@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import type {Promised} from '../../source/chat/types.ts';
+import type {Promised} from '../../source/chat/state/types.ts';
 import {accept, accepted, CoreHarness, heartbeat, prepare, promise, request, value} from './core-harness.ts';
 
 const one = value(request(1));

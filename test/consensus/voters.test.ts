@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import type {Value} from '../../source/chat/types.ts';
+import type {Value} from '../../source/chat/state/types.ts';
 import {type Configuration, firstViewOf, noOp, type Slot} from '../../source/consensus/index.ts';
 import {
 	accept,

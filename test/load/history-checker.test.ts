@@ -2,7 +2,7 @@ import {appendFile, writeFile} from 'node:fs/promises';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {ChatMessage} from '../../source/chat/types.ts';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {monotonicMs} from '../../source/common/monotonic.ts';
 import {checkHistories, type Read, type ReplicaLog, type Rule} from '../../source/load/history-checker.ts';
 import {
@@ -11,7 +11,7 @@ import {
 	readOperations,
 	tailOperations,
 } from '../../source/load/operation-log.ts';
-import {messageAt} from '../client/fixtures.ts';
+import {messageAt} from '../chat/client/fixtures.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 /** Consistent histories, logs and reads. `logLengths` are the lengths of further logs. */

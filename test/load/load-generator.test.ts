@@ -1,15 +1,15 @@
 import {readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, jest, test} from '@jest/globals';
-import type {ClusterConfig} from '../../source/cluster.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {parseConfig} from '../../source/chat/config.ts';
 import {monotonicMs} from '../../source/common/monotonic.ts';
-import {parseConfig} from '../../source/config.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
 import {type Operation, readOperations} from '../../source/load/operation-log.ts';
 import type {LoadOptions} from '../../source/load/running-load.ts';
+import {type InProcessCluster, startCluster} from '../chat/server/test-cluster.ts';
 import {runCommand, TestProcess} from '../cli/test-process.ts';
-import {type InProcessCluster, startCluster} from '../replica/test-cluster.ts';
 
 /** Replicas need long on a busy machine. */
 jest.setTimeout(60_000);

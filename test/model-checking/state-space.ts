@@ -1,7 +1,7 @@
-import type {JournalEntry} from '../../source/chat/types.ts';
+import type {Message} from '../../source/chat/protocol/messages.ts';
+import type {JournalEntry} from '../../source/chat/state/types.ts';
 import type {ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf} from '../../source/consensus/index.ts';
-import type {Message} from '../../source/protocol/messages.ts';
 import type {ObservedNode} from './invariants.ts';
 import {nameOf, type SentPacket, type Step, SteppedReplica} from './stepped-replica.ts';
 

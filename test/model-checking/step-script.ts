@@ -1,6 +1,6 @@
+import {decodeValue} from '../../source/chat/protocol/value-codec.ts';
 import type {Slot} from '../../source/consensus/index.ts';
 import {fullViewName} from '../../source/consensus/index.ts';
-import {decodeValue} from '../../source/protocol/value-codec.ts';
 import {describeValue} from '../simulation/trace-format.ts';
 import {type ClientName, clientNames, openingOf, parseVoters, Transitions} from './cluster-state.ts';
 import {Path, stepScriptHeader} from './path.ts';

@@ -1,15 +1,15 @@
 import {isDeepStrictEqual} from 'node:util';
-import {decodeLogLines, type LogLine} from '../../source/chat/log-lines.ts';
-import {type LogPoint, LogWalk, logStart} from '../../source/chat/log-walk.ts';
-import {ReplicatedState} from '../../source/chat/replicated-state.ts';
-import {requestFunctions} from '../../source/chat/requests.ts';
-import type {JournalEntry, Request, Value} from '../../source/chat/types.ts';
+import {ReplicaService, type ServiceStorage} from '../../source/chat/log/chat-machine.ts';
+import type {Message} from '../../source/chat/protocol/messages.ts';
+import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
+import {decodeLogLines, type LogLine} from '../../source/chat/state/log-lines.ts';
+import {type LogPoint, LogWalk, logStart} from '../../source/chat/state/log-walk.ts';
+import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
+import {requestFunctions} from '../../source/chat/state/requests.ts';
+import type {JournalEntry, Request, Value} from '../../source/chat/state/types.ts';
 import type {Configuration, ReplicaId, ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf, leaderOf, noView, Replica} from '../../source/consensus/index.ts';
-import type {Message} from '../../source/protocol/messages.ts';
-import {encodeValue} from '../../source/protocol/value-codec.ts';
-import type {StepObserver} from '../../source/replica/driver.ts';
-import {ReplicaService, type ServiceStorage} from '../../source/replica/service.ts';
+import type {StepObserver} from '../../source/replication/replica/driver.ts';
 import {InvariantViolation} from '../simulation/invariant-checker.ts';
 
 /** One event of one replica. */

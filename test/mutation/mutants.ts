@@ -522,7 +522,7 @@ const consensusMutants: readonly Mutant[] = [
 ];
 
 const chatMutants: readonly Mutant[] = mutantsOf(
-	'source/chat/replicated-state.ts',
+	'source/chat/state/replicated-state.ts',
 	[
 		'a request is applied each time that it is decided',
 		['script chain-partition', 'scope again'],
@@ -537,47 +537,47 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 	],
 	[
 		'a client cannot open a second session',
-		'test chat/replicated-state',
+		'test chat/state/replicated-state',
 		"return known?.nonce === text ? 'sessionOpened' : 'openSession';",
 		"return known ? 'sessionOpened' : 'openSession';",
 	],
 	[
 		'a revoked person goes on writing',
-		'test chat/members ends the sessions of whoever is revoked',
+		'test chat/state/members ends the sessions of whoever is revoked',
 		'if (this.members.mayWrite(known!)) {',
 		'if (known!.session > 0) {',
 	],
 	[
 		'a message of a revoked person is applied when the person is invited again',
-		'test chat/members ends the sessions of whoever is revoked',
+		'test chat/state/members ends the sessions of whoever is revoked',
 		'if (hasRights(known!)) add({position: this.#position, slot, endSession: client});',
 	],
-	['a snapshot omits the sessions', 'test chat/replicated-state', 'this.#sessions.state()', '[]'],
-	['a state does not restore the voters', 'test chat/log-walk', 'this.configuration = configuration;'],
+	['a snapshot omits the sessions', 'test chat/state/replicated-state', 'this.#sessions.state()', '[]'],
+	['a state does not restore the voters', 'test chat/state/log-walk', 'this.configuration = configuration;'],
 	[
 		'a slot that changes nothing has no line',
-		'test chat/replicated-state',
+		'test chat/state/replicated-state',
 		"if (logText === '') add({position: this.#position, slot, noOp: true});",
 	],
-	['a replay forgets an eviction', 'test chat/log-walk', 'this.#sessions.forget(client)'],
+	['a replay forgets an eviction', 'test chat/state/log-walk', 'this.#sessions.forget(client)'],
 	[
 		'a state does not restore the version of the log',
-		'test chat/replicated-state is raised once',
+		'test chat/state/replicated-state is raised once',
 		'this.logVersion = content.logVersion;',
 		'this.logVersion = firstLogVersion;',
 	],
 );
 
-const logWalkMutants: readonly Mutant[] = mutantsOf('source/chat/log-walk.ts', [
+const logWalkMutants: readonly Mutant[] = mutantsOf('source/chat/state/log-walk.ts', [
 	'a log may lack its beginning',
-	'test chat/log-walk only a line with a state',
+	'test chat/state/log-walk only a line with a state',
 	"statePattern.test(buffer.toString('latin1', 0, 64))",
 	'true',
 ]);
 
 const replicaMutants: readonly Mutant[] = [
 	...mutantsOf(
-		'source/replica/driver.ts',
+		'source/replication/replica/driver.ts',
 		[
 			'messages are sent before the journal is durable',
 			['script accept-lost', 'scope message'],
@@ -592,241 +592,241 @@ const replicaMutants: readonly Mutant[] = [
 		],
 		[
 			'obsolete requests are never dropped',
-			['simulation', 'test replica/service'],
+			['simulation', 'test chat/log/chat-machine'],
 			"this.#step({type: 'obsolete', requests: obsolete});",
 		],
 	),
-	...mutantsOf('source/replica/tick-timer.ts', [
+	...mutantsOf('source/replication/replica/tick-timer.ts', [
 		'the ticks of a sleep are counted after the input that ends it',
-		'test replica/tick-timer',
+		'test replication/replica/tick-timer',
 		'this.#count(Math.min(this.#ticks - 1, Math.floor((now() - this.#countedMs) / tickMs)));',
 	]),
 	...mutantsOf(
-		'source/replica/service.ts',
+		'source/chat/log/chat-machine.ts',
 		[
 			'a new journal omits votes that were given while it waited',
-			'test replica/service',
+			'test chat/log/chat-machine',
 			'this.#options.storage.compact(state, entries, () => {',
 			'const earlier = entries();\n\t\tthis.#options.storage.compact(state, () => earlier, () => {',
 		],
 		[
 			'decisions that a fetched log covers are applied again',
-			'test replica/service',
+			'test chat/log/chat-machine',
 			'if (slot > this.chat.appliedSlot) {',
 			'{',
 		],
 	),
-	...mutantsOf('source/replica/file-storage.ts', [
+	...mutantsOf('source/chat/log/file-storage.ts', [
 		'a journal begins where the chat log is not durable',
-		'test storage/power-cuts',
+		'test chat/log/power-cuts',
 		'await chatLog.sync();',
 	]),
 	...mutantsOf(
-		'source/replica/log-fetcher.ts',
+		'source/chat/log/log-fetcher.ts',
 		[
 			'a part of the log is applied without checking its hash',
-			'test replica/log-fetcher',
+			'test chat/log/log-fetcher',
 			'if (walk.end.hash !== hash || ',
 			'if (',
 		],
 		[
 			'a late part of the log is taken for the next one',
-			'test replica/log-fetcher',
+			'test chat/log/log-fetcher',
 			'if (fromByte !== this.#requestedByte) return;',
 		],
 		[
 			'a silent peer is always asked first',
-			'test replica/log-fetcher a peer that never answers',
+			'test chat/log/log-fetcher a peer that never answers',
 			'this.#notBeforeMs.set(peer, now + 1.5 * retryMs);',
 		],
 	),
 	...mutantsOf(
-		'source/replica/voter-changes.ts',
+		'source/chat/server/voter-changes.ts',
 		[
 			'the log needs a version that one voter does not speak',
-			'test replica/voter-changes raises the version',
+			'test chat/server/voter-changes raises the version',
 			'Math.min(latestLogVersion, ...versions)',
 			'latestLogVersion',
 		],
 		[
 			'the version of the log is raised while a voter is away',
-			'test replica/voter-changes raises the version',
+			'test chat/server/voter-changes raises the version',
 			' || active.length < voters.ids.length) return;',
 			') return;',
 		],
 	),
-	...mutantsOf('source/replica/divergence-detector.ts', [
+	...mutantsOf('source/replication/replica/divergence-detector.ts', [
 		'a replica goes on whose log differs from that of a majority',
-		'test replica/divergence-detector',
+		'test replication/replica/divergence-detector',
 		'this.#differing.add(from);',
 	]),
 ];
 
 const storageMutants: readonly Mutant[] = [
 	...mutantsOf(
-		'source/storage/journal/journal.ts',
+		'source/replication/journal/journal.ts',
 		[
 			'the journal ignores that a write was partial',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'else if (from + written < length) this.#writeRest(record, from + written, length);',
 		],
 		[
 			'the journal ignores a failed write',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'if (error) this.#fail(error);',
 			'if (error) this.#onSynced(record, length);',
 		],
 		[
 			'the journal ignores a failed sync',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'(failed ? this.#fail(failed) : this.#onSynced(record, length))',
 			'this.#onSynced(record, length)',
 		],
 		[
 			'the journal repeats a failed sync',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'(failed ? this.#fail(failed) :',
 			'(failed ? this.#files.fdatasync(fd, () => this.#onSynced(record, length)) :',
 		],
 		[
 			'an append is acknowledged before the sync',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'this.#files.fdatasync(fd, done);',
 			'this.#onSynced(record, length);',
 		],
 		[
 			'a start does not write the last record again',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'\t\t\t\tlastRecord.bytes,',
 			'\t\t\t\tBuffer.alloc(0),',
 		],
 		[
 			'segments are removed before the new journal is durable',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'await this.#whenDurable(record);\n\t\tconst {directory',
 			'this.#whenDurable(record).catch(() => {});\n\t\tconst {directory',
 		],
 		[
 			'the known length of the journal has a record that is not durable',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'record.segment = this.#segment.number;',
 			'record.segment = this.#segment.number;\n\t\tthis.#options.lengths?.updateOwn(this.#lastRecord, true);',
 		],
 		[
 			'the name of a new journal is not durable',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'await files.syncDirectory(dirname(directory));',
 		],
 	),
 	...mutantsOf(
-		'source/storage/journal/segment.ts',
-		['a segment is renamed before it is durable', 'test storage/power-cuts', 'await files.fsync(fd);'],
+		'source/replication/journal/segment.ts',
+		['a segment is renamed before it is durable', 'test chat/log/power-cuts', 'await files.fsync(fd);'],
 		[
 			'the name of a segment is not durable',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'await files.syncDirectory(directory);\n\t} catch',
 			'} catch',
 		],
 	),
 	...mutantsOf(
-		'source/storage/journal/recovery.ts',
+		'source/replication/journal/recovery.ts',
 		[
 			'a start ignores where the journal begins in the chat log',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'(first && startIn(first)) ?? logStart',
 			'logStart',
 		],
 		[
 			'a journal is accepted that is shorter than it was',
-			'test storage/journal refuses a journal that was cut between two records',
+			'test replication/journal/journal refuses a journal that was cut between two records',
 			'if (last!.number < number)',
 			'if (last!.number < 0)',
 		],
 		[
 			'a damaged record ends the journal like a torn write',
-			'test storage/journal refuses any flipped bit before the last record',
+			'test replication/journal/journal refuses any flipped bit before the last record',
 			'\t\tif (laterRecord !== undefined) throw damagedBefore(laterRecord, path, intactBytes);',
 		],
 		[
 			'a torn write is taken for damage',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'\t\tif (laterRecord !== undefined) throw damagedBefore(laterRecord, path, intactBytes);',
 			'\t\tif (laterRecord !== undefined || scan.isTorn) throw damagedBefore(0, path, intactBytes);',
 		],
 		[
 			'records may be missing between two segments',
-			'test storage/journal refuses a missing, emptied or swapped segment',
+			'test replication/journal/journal refuses a missing, emptied or swapped segment',
 			'if (last ? !isSuccessor(first, last) : first.number !== firstNumber)',
 			'if (last && first.number < last.number)',
 		],
 		[
 			'records are not chained by their checksums',
-			'test storage/journal refuses a segment of a diverged copy',
+			'test replication/journal/journal refuses a segment of a diverged copy',
 			'first.number === last.number + 1 && first.previousChecksum === last.checksum;',
 			'first.number === last.number + 1;',
 		],
 	),
-	...mutantsOf('source/storage/journal/record.ts', [
+	...mutantsOf('source/replication/journal/record.ts', [
 		'the checksum of a record is not compared',
-		'test storage/power-cuts',
+		'test chat/log/power-cuts',
 		'if (crc32(buffer.subarray(offset + 8, end)) !== checksum) return undefined;',
 	]),
 	...mutantsOf(
-		'source/storage/chat-log.ts',
+		'source/chat/log/chat-log.ts',
 		[
 			'the chat log ignores a failed sync',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			"failure => reject(this.#fail('sync', failure))",
 			'() => resolve()',
 		],
 		[
 			'a start keeps the unfinished end of the chat log',
-			'test storage/chat-log opens a file',
+			'test chat/log/chat-log opens a file',
 			'await file.truncate(end.bytes);',
 		],
 	),
 	...mutantsOf(
-		'source/storage/log-file.ts',
+		'source/chat/log/log-file.ts',
 		[
 			'the chat log ignores that a write was partial',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'from += count;',
 			'from = bytes.length;',
 		],
 		[
 			'the hash of the chat log is not compared',
-			'test storage/chat-log a flipped bit is noticed',
+			'test chat/log/chat-log a flipped bit is noticed',
 			'if (end.hash !== to.hash)',
 			"if (end.hash === '')",
 		],
 	),
-	...mutantsOf('source/storage/verify.ts', [
+	...mutantsOf('source/chat/backup/verify.ts', [
 		'the end of the chat log is not compared with the journal',
-		'test storage/verify names the slot from which',
+		'test chat/backup/verify names the slot from which',
 		'else if (!logText.startsWith(slot.lines.toString()))',
 		"else if (logText === '')",
 	]),
-	...mutantsOf('source/storage/journal/journal-values.ts', [
+	...mutantsOf('source/chat/backup/journal-values.ts', [
 		'a restored chat has a proposal that another view has replaced',
-		'test storage/restore a majority has accepted',
+		'test chat/backup/restore a majority has accepted',
 		'if (entry.view > view)',
 		'if (!known)',
 	]),
-	...mutantsOf('source/storage/file-system.ts', [
+	...mutantsOf('source/replication/disk/file-system.ts', [
 		'the name of a small file is not durable',
-		'test storage/power-cuts',
+		'test chat/log/power-cuts',
 		'await files.rename(temporary, path);\n\tawait files.syncDirectory(dirname(path));',
 		'await files.rename(temporary, path);',
 	]),
-	...mutantsOf('source/storage/checksummed-json.ts', [
+	...mutantsOf('source/replication/disk/checksummed-json.ts', [
 		'the checksum of a small file is not compared',
-		'test storage/journal-lengths',
+		'test replication/journal/journal-lengths',
 		"hash('sha256', text) === checksum ?",
 		'checksum ?',
 	]),
-	...mutantsOf('source/replica/fresh-reads.ts', [
+	...mutantsOf('source/replication/replica/linearizable-reads.ts', [
 		'a read asks this replica only',
-		'test replica/fresh-reads a read waits for a majority',
+		'test replication/replica/linearizable-reads a read waits for a majority',
 		'if (round.slots.size < voters.majority) return;',
 	]),
 	...mutantsOf(
@@ -844,49 +844,49 @@ const storageMutants: readonly Mutant[] = [
 			'if (known) return known;',
 		],
 	),
-	...mutantsOf('source/storage/create-storage.ts', [
+	...mutantsOf('source/replication/journal/create-storage.ts', [
 		'the name of new storage is not durable',
-		'test storage/power-cuts',
+		'test chat/log/power-cuts',
 		'await files.syncDirectory(dirname(path));',
 	]),
-	...mutantsOf('source/storage/replica-directory.ts', [
+	...mutantsOf('source/chat/directory/replica-directory.ts', [
 		'a replica starts as a new one after it has lost its storage',
-		'test storage/replica-directory does not create new storage',
+		'test chat/directory/replica-directory does not create new storage',
 		'if (existsSync(marker)) throw',
 		'if (path === marker) throw',
 	]),
 	...mutantsOf(
-		'source/storage/replica-identity.ts',
+		'source/replication/disk/replica-identity.ts',
 		[
 			'a replica uses the storage of another one',
-			'test storage/replica-directory refuses storage of another replica',
+			'test chat/directory/replica-directory refuses storage of another replica',
 			'if (found.id !== id) throw',
 			'if (found.id < 0) throw',
 		],
 		[
 			'the identity of a replica is renamed before it is durable',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			"writeAtomically(join(directory, 'meta'), text, files);",
 			"writeAtomically(join(directory, 'meta'), text, {...files, fsync: async () => {}});",
 		],
 	),
-	...mutantsOf('source/storage/founding.ts', [
+	...mutantsOf('source/chat/directory/founding.ts', [
 		'a cluster is founded beside the storage of another one',
-		'test storage/replica-directory refuses storage of another replica',
+		'test chat/directory/replica-directory refuses storage of another replica',
 		'if ((await readdir(data)).some(name => /^replica-\\d/.test(name)))',
 		'if (data === undefined)',
 	]),
 	...mutantsOf(
-		'source/storage/journal-lengths.ts',
+		'source/replication/journal/journal-lengths.ts',
 		[
 			'an older copy of storage is accepted',
-			'test storage/journal-lengths recognizes an older copy',
+			'test replication/journal/journal-lengths recognizes an older copy',
 			'durableRecords + 1 >= this.of(storageId);',
 			'durableRecords + this.of(storageId) >= 0;',
 		],
 		[
 			'the lengths of journals are not durable',
-			'test storage/power-cuts',
+			'test chat/log/power-cuts',
 			'await writeAtomically(path, text, files).catch',
 			'await writeAtomically(path, text, {...files, fsync: async () => {}}).catch',
 		],
@@ -894,122 +894,122 @@ const storageMutants: readonly Mutant[] = [
 ];
 
 const networkMutants: readonly Mutant[] = [
-	...mutantsOf('source/peers/catch-up-flow-control.ts', [
+	...mutantsOf('source/replication/peers/flow-control.ts', [
 		'log entries are sent again while they are in flight',
-		'test peers/catch-up-flow-control',
+		'test replication/peers/flow-control',
 		'if (maxBytes === 0) return undefined;',
 	]),
-	...mutantsOf('source/peers/rate-estimator.ts', [
+	...mutantsOf('source/replication/peers/rate-estimator.ts', [
 		'one delayed page lowers the estimated bandwidth',
-		'test peers/rate-estimator',
+		'test replication/peers/rate-estimator',
 		'return Math.max(...this.#samples);',
 		'return this.#samples.at(-1)!;',
 	]),
-	...mutantsOf('source/peers/fault-injection.ts', [
+	...mutantsOf('source/replication/peers/fault-injection.ts', [
 		'a peer that disconnects during an isolation is not reported',
-		'test peers/fault-injection',
+		'test replication/peers/fault-injection',
 		'for (const peer of disconnected) this.#disconnected(peer);',
 	]),
-	...mutantsOf('source/peers/peer-connection.ts', [
+	...mutantsOf('source/replication/peers/peer-connection.ts', [
 		'a peer need not prove that it knows the secret',
-		'test peers/socket-transport ignores messages of a server that cannot prove itself',
+		'test replication/peers/peer-transport ignores messages of a server that cannot prove itself',
 		'isValidProof(proof, this.#options.secret, prover, {...handshake, storage}) ? storage : undefined;',
 		'storage;',
 	]),
 	...mutantsOf(
-		'source/peers/socket-transport.ts',
+		'source/replication/peers/peer-transport.ts',
 		[
 			'a replayed hello is accepted',
-			'test peers/socket-transport refuses a replayed hello',
+			'test replication/peers/peer-transport refuses a replayed hello',
 			'if (!isProven) return {error: invalidProof};',
 		],
 		[
 			'two processes have the id of one replica',
-			'test peers/socket-transport is refused while the first one answers',
+			'test replication/peers/peer-transport is refused while the first one answers',
 			'peer.connection.isWithOther(hello.run)',
 			'false',
 		],
 		[
 			'the old connection of a peer stays open',
-			'test peers/socket-transport replaces the connection of a peer',
+			'test replication/peers/peer-transport replaces the connection of a peer',
 			'if (previous) closeSocket(previous.socket, 0);',
 		],
 	),
 	...mutantsOf(
-		'source/gateway/subscriptions.ts',
+		'source/chat/gateway/subscriptions.ts',
 		[
 			'a page contains messages that will be published again',
-			'test gateway/subscriptions Subscriptions sends every message once',
+			'test chat/gateway/subscriptions Subscriptions sends every message once',
 			' || position > published',
 		],
 		[
 			'a page continues after a gap in the log',
-			'test gateway/subscriptions Subscriptions sends nothing beyond a gap',
+			'test chat/gateway/subscriptions Subscriptions sends nothing beyond a gap',
 			'position !== messages[0]!.position + index || ',
 		],
 	),
-	...mutantsOf('source/gateway/log-reader.ts', [
+	...mutantsOf('source/chat/gateway/log-reader.ts', [
 		'a search finds private messages of others',
-		'test replica/reading finds old messages by room and text',
+		'test chat/server/reading finds old messages by room and text',
 		'connection.mayRead(message) && ',
 	]),
-	...mutantsOf('source/gateway/session-routing.ts', [
+	...mutantsOf('source/chat/gateway/session-routing.ts', [
 		'a repeated request counts twice',
-		'test gateway/client-gateway limits the pending requests',
+		'test chat/gateway/client-gateway limits the pending requests',
 		'if (pendingRequests.some(each => isSameRequest(each, request))) return true;',
 	]),
-	...mutantsOf('source/gateway/client-gateway.ts', [
+	...mutantsOf('source/chat/gateway/client-gateway.ts', [
 		'clients may send fault commands',
-		'test gateway/client-gateway refuses fault commands of clients',
+		'test chat/gateway/client-gateway refuses fault commands of clients',
 		"if (connection.role !== 'administrator') {",
 		'if (connection.role === null) {',
 	]),
 	...mutantsOf(
-		'source/gateway/admission.ts',
+		'source/chat/gateway/admission.ts',
 		[
 			'an administrator need not prove that it knows the secret',
-			'test gateway/client-gateway refuses another secret',
+			'test chat/gateway/client-gateway refuses another secret',
 			"!isValidProof(hello.proof, secret, 'dialer', handshake)",
 			'false',
 		],
 		[
 			'anybody can use the signature of somebody else',
-			'test gateway/admission is refused with the signature of another connection',
+			'test chat/gateway/admission is refused with the signature of another connection',
 			'isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined',
 			'visitorOf(signed)',
 		],
 	),
 	...mutantsOf(
-		'source/gateway/presence-table.ts',
+		'source/chat/gateway/presence-table.ts',
 		[
 			'somebody appears under the name of somebody else',
-			'test gateway/presence shows nobody under a name',
+			'test chat/gateway/presence shows nobody under a name',
 			'if (owner !== undefined && !connection.hasPerson(owner)) continue;',
 		],
 		[
 			'people leave with their replica',
-			'test gateway/presence keeps the people of a lost peer',
+			'test chat/gateway/presence keeps the people of a lost peer',
 			'this.#lose([...people.lost, ...people.connected], now, false);',
 			'',
 		],
 	),
 	...mutantsOf(
-		'source/chat/members.ts',
+		'source/chat/state/members.ts',
 		[
 			'a name can be taken twice',
-			'test chat/members belong to the first person',
+			'test chat/state/members belong to the first person',
 			"if (this.isTaken(nameKey, person)) return 'nameTaken';",
 			'',
 		],
 		[
 			'an invitation makes any number of members',
-			'test chat/members is for members',
+			'test chat/state/members is for members',
 			"if (invitation.usedBy !== null) return 'invitationUsed';",
 			'',
 		],
 		[
 			'an invitation that was made while the clocks were wrong is valid for a year',
-			'test chat/members is for members',
+			'test chat/state/members is for members',
 			'Math.abs(time - invitation.madeAt)',
 			'time - invitation.madeAt',
 		],

@@ -1,4 +1,4 @@
-import {encodeLogLine} from '../../source/chat/log-lines.ts';
+import {encodeLogLine} from '../../source/chat/state/log-lines.ts';
 import {startNode} from '../../source/node/index.ts';
 
 /**

@@ -2,12 +2,12 @@ import {execFileSync} from 'node:child_process';
 import {copyFileSync, cpSync, globSync, mkdirSync, readFileSync, rmSync, symlinkSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {beforeEach, expect, jest, test} from '@jest/globals';
-import {latestLogVersion} from '../../source/chat/log-version.ts';
-import {Monitor} from '../../source/client/monitor.ts';
-import {readConfig} from '../../source/config.ts';
+import {Monitor} from '../../source/chat/client/monitor.ts';
+import {readConfig} from '../../source/chat/config.ts';
+import {protocolVersion} from '../../source/chat/protocol/events.ts';
+import {latestLogVersion} from '../../source/chat/state/log-version.ts';
 import {checkHistories} from '../../source/load/history-checker.ts';
 import {type Operation, readOperations} from '../../source/load/operation-log.ts';
-import {protocolVersion} from '../../source/protocol/events.ts';
 import {TestDirectory, type TestProcess, waitUntil} from '../cli/test-process.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 

@@ -1,9 +1,9 @@
-import type {JournalEntry, Value} from '../../source/chat/types.ts';
+import type {Message} from '../../source/chat/protocol/messages.ts';
+import type {JournalEntry, Value} from '../../source/chat/state/types.ts';
 import type {Configuration, ProtocolEvent, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
-import type {Message} from '../../source/protocol/messages.ts';
-import type {Image, SimulatedFileSystem} from '../storage/simulated-file-system.ts';
 import {type Node, storageIdOf} from './node.ts';
 import {paths, type ReplicaRun} from './replica-run.ts';
+import type {Image, SimulatedFileSystem} from './simulated-file-system.ts';
 import type {Simulation} from './simulation.ts';
 
 /** Rare situations that a campaign must reach, because bugs appear where two of them meet. */

@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
-import {ReplicatedState} from '../../source/chat/replicated-state.ts';
-import type {Value} from '../../source/chat/types.ts';
+import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
+import type {Value} from '../../source/chat/state/types.ts';
 import {firstViewOf} from '../../source/consensus/index.ts';
 import {firstVoters, request, value} from '../consensus/core-harness.ts';
 import {InvariantChecker, InvariantViolation} from './invariant-checker.ts';

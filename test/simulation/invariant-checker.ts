@@ -1,5 +1,7 @@
-import type {StateSnapshot} from '../../source/chat/replicated-state.ts';
-import {encodeState} from '../../source/chat/state-codec.ts';
+import type {Message} from '../../source/chat/protocol/messages.ts';
+import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
+import type {StateSnapshot} from '../../source/chat/state/replicated-state.ts';
+import {encodeState} from '../../source/chat/state/state-codec.ts';
 import type {
 	ChatMessage,
 	JournalEntry,
@@ -7,11 +9,9 @@ import type {
 	Request,
 	RequestResult,
 	Value,
-} from '../../source/chat/types.ts';
+} from '../../source/chat/state/types.ts';
 import type {Configuration, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf, leaderOf, noView} from '../../source/consensus/index.ts';
-import type {Message} from '../../source/protocol/messages.ts';
-import {encodeValue} from '../../source/protocol/value-codec.ts';
 
 /** An invariant is violated. The message begins with its name. */
 export class InvariantViolation extends Error {

@@ -1,6 +1,6 @@
+import type {Message} from '../../source/chat/protocol/messages.ts';
+import * as wire from '../../source/chat/protocol/peer-codec.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import type {Message} from '../../source/protocol/messages.ts';
-import * as wire from '../../source/protocol/peer-codec.ts';
 import type {Simulation} from './simulation.ts';
 import {describeMessage} from './trace-format.ts';
 

@@ -1,12 +1,12 @@
-import {logStart} from '../../source/chat/log-walk.ts';
-import type {JournalEntry, Request} from '../../source/chat/types.ts';
+import type {Message} from '../../source/chat/protocol/messages.ts';
+import {logStart} from '../../source/chat/state/log-walk.ts';
+import type {JournalEntry, Request} from '../../source/chat/state/types.ts';
 import type {UserError} from '../../source/common/errors.ts';
 import type {Replica, ReplicaId, Slot} from '../../source/consensus/index.ts';
-import type {Message} from '../../source/protocol/messages.ts';
-import type {JournalStart} from '../../source/storage/journal/journal.ts';
-import {type DiskFaultPlan, type Image, SimulatedFileSystem} from '../storage/simulated-file-system.ts';
+import type {JournalStart} from '../../source/replication/journal/journal.ts';
 import {loseStorage} from './fault-schedule.ts';
 import {ReplicaRun} from './replica-run.ts';
+import {type DiskFaultPlan, type Image, SimulatedFileSystem} from './simulated-file-system.ts';
 import type {Simulation} from './simulation.ts';
 
 /** The storage of a replica, from which it starts. */

@@ -1,5 +1,5 @@
-import {createOpener, createTarget} from '../../source/chat/requests.ts';
-import type {Opener, Request, RequestResult, Target} from '../../source/chat/types.ts';
+import {createOpener, createTarget} from '../../source/chat/state/requests.ts';
+import type {Opener, Request, RequestResult, Target} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Simulation} from './simulation.ts';
 

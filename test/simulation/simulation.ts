@@ -1,9 +1,9 @@
 import {setImmediate as turn} from 'node:timers/promises';
-import type {JournalEntry, Request, Value} from '../../source/chat/types.ts';
+import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
+import type {JournalEntry, Request, Value} from '../../source/chat/state/types.ts';
 import type {Configuration, ReplicaId, ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
 import {noView} from '../../source/consensus/index.ts';
-import {encodeValue} from '../../source/protocol/value-codec.ts';
-import type {StepObserver} from '../../source/replica/driver.ts';
+import type {StepObserver} from '../../source/replication/replica/driver.ts';
 import {EventQueue, unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
 import {type CoveragePoint, CoverageTracker} from './coverage.ts';

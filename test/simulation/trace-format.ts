@@ -1,8 +1,8 @@
-import type {ChatMessage, JournalEntry, Value} from '../../source/chat/types.ts';
+import {describeEvent} from '../../source/chat/protocol/event-text.ts';
+import type {Message} from '../../source/chat/protocol/messages.ts';
+import type {ChatMessage, JournalEntry, Value} from '../../source/chat/state/types.ts';
 import type {ProtocolEvent} from '../../source/consensus/index.ts';
 import {fullViewName} from '../../source/consensus/index.ts';
-import {describeEvent} from '../../source/protocol/event-text.ts';
-import type {Message} from '../../source/protocol/messages.ts';
 
 export function describeMessage(message: Message): string {
 	switch (message.type) {

@@ -1,8 +1,8 @@
 import {appendFileSync, mkdirSync} from 'node:fs';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {lockDirectory} from '../../source/storage/directory-lock.ts';
-import {replicaPath, writeProcessFile} from '../../source/storage/process-file.ts';
+import {replicaPath, writeProcessFile} from '../../source/chat/directory/process-file.ts';
+import {lockDirectory} from '../../source/replication/disk/directory-lock.ts';
 import {untilOwnerEnds} from '../../source/supervisor/owner.ts';
 
 /** A process that does only what a supervisor expects of a replica. Its last arguments choose the behavior. */

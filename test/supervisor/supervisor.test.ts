@@ -2,7 +2,7 @@ import {readFileSync, realpathSync, truncateSync} from 'node:fs';
 import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {beforeEach, expect, jest, test} from '@jest/globals';
-import {ownerOf, replicaPath, runningReplicas} from '../../source/storage/process-file.ts';
+import {ownerOf, replicaPath, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
 import {Supervisor, type SupervisorOptions} from '../../source/supervisor/supervisor.ts';
 import {onCleanup} from '../support/cleanup.ts';

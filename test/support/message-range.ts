@@ -1,5 +1,5 @@
-import type {ChatMessage} from '../../source/chat/types.ts';
-import type {MessageRange} from '../../source/protocol/events.ts';
+import type {MessageRange} from '../../source/chat/protocol/events.ts';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
 
 /** The range of messages that follow each other. */
 export const rangeOf = (

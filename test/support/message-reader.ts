@@ -1,7 +1,7 @@
-import {encodeChatMessage} from '../../source/chat/message-codec.ts';
-import {createTest} from '../../source/chat/message-filter.ts';
-import type {ChatMessage} from '../../source/chat/types.ts';
-import type {MessageRange, ReadRequest} from '../../source/protocol/events.ts';
+import type {MessageRange, ReadRequest} from '../../source/chat/protocol/events.ts';
+import {encodeChatMessage} from '../../source/chat/state/message-codec.ts';
+import {createTest} from '../../source/chat/state/message-filter.ts';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
 
 /** Messages that are searched for an answer. */
 const searched = 500;

@@ -1,7 +1,7 @@
-import {nextHash} from '../../source/chat/hash-chain.ts';
-import {LogWalk, logStart} from '../../source/chat/log-walk.ts';
-import {findText, type RedactedSlot, withoutTexts} from '../../source/chat/redaction.ts';
+import {LogWalk, logStart} from '../../source/chat/state/log-walk.ts';
+import {findText, type RedactedSlot, withoutTexts} from '../../source/chat/state/redaction.ts';
 import type {Slot} from '../../source/consensus/index.ts';
+import {nextHash} from '../../source/replication/replica/hash-chain.ts';
 
 /** A log without the texts of these messages, as a replica stores it, and what it knows of their slots. */
 export function redactLog(log: Buffer, positions: readonly number[]) {

@@ -1,5 +1,5 @@
 import {type ParseArgsConfig, parseArgs} from 'node:util';
-import {type ArgumentType, parseValue} from '../../cli/argument-types.ts';
+import {type ArgumentType, parseValue} from '../../cli/arguments/argument-types.ts';
 import {handleClosedOutput} from '../../cli/output.ts';
 
 /** A flag without a type is a switch. */

@@ -1,9 +1,9 @@
 import {mkdirSync, mkdtempSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
-import {integer, path} from '../../cli/argument-types.ts';
+import {integer, path} from '../../cli/arguments/argument-types.ts';
+import {Recorder} from '../../source/chat/server/monitoring/input-recording.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {Recorder} from '../../source/replica/input-recording.ts';
 import {type CampaignReport, campaign, type ProfileReport} from '../simulation/campaign.ts';
 import {type RunReport, simulate} from '../simulation/run.ts';
 import {exitWithUsageError, parseCommandLine} from './command-line.ts';

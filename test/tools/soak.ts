@@ -1,7 +1,7 @@
 import {appendFileSync, existsSync, mkdirSync, readFileSync} from 'node:fs';
 import {dirname} from 'node:path';
-import {integer, oneOf, path} from '../../cli/argument-types.ts';
-import {formatTable} from '../../cli/table.ts';
+import {integer, oneOf, path} from '../../cli/arguments/argument-types.ts';
+import {formatTable} from '../../cli/commands/helpers/table.ts';
 import type {Outcome} from '../../source/demo/harness/expectations.ts';
 import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner.ts';
 import {LatencyHistogram} from '../../source/load/latency-histogram.ts';

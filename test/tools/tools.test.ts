@@ -1,7 +1,7 @@
 import {cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {replay} from '../../source/replica/input-recording.ts';
+import {replay} from '../../source/chat/server/monitoring/input-recording.ts';
 import {runCommand} from '../cli/test-process.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
@@ -40,14 +40,7 @@ test('model-check reports each scope', async () => {
 describe('simulate', () => {
 	test('records the inputs of a run that fails', async () => {
 		const folder = join(directory, 'with-bug');
-		for (const part of [
-			'source',
-			'cli',
-			'test/simulation',
-			'test/model-checking',
-			'test/storage',
-			'test/tools',
-		])
+		for (const part of ['source', 'cli', 'test/simulation', 'test/model-checking', 'test/tools'])
 			cpSync(part, join(folder, part), {recursive: true});
 		symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
 		writeFileSync(join(folder, 'package.json'), '{"type": "module"}');

@@ -1,13 +1,13 @@
-import {decodeLogLines, kindOf} from '../../source/chat/log-lines.ts';
-import {isLoad} from '../../source/chat/rooms.ts';
-import type {RequestResult} from '../../source/chat/types.ts';
-import {ClientStore} from '../../source/client/client-store.ts';
-import {describeConnection} from '../../source/client/connection-state.ts';
-import {Session, type SessionClient, type SessionOptions} from '../../source/client/session.ts';
+import {ClientStore} from '../../source/chat/client/client-store.ts';
+import {describeConnection} from '../../source/chat/client/connection-state.ts';
+import {Session, type SessionClient, type SessionOptions} from '../../source/chat/client/session.ts';
+import type {MessageRange, ReadRequest} from '../../source/chat/protocol/events.ts';
+import {clientIdOf} from '../../source/chat/protocol/nonce.ts';
+import {decodeLogLines, kindOf} from '../../source/chat/state/log-lines.ts';
+import {isLoad} from '../../source/chat/state/rooms.ts';
+import type {RequestResult} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {LoadClient} from '../../source/load/running-load.ts';
-import type {MessageRange, ReadRequest} from '../../source/protocol/events.ts';
-import {clientIdOf} from '../../source/protocol/nonce.ts';
 import type {ClusterClient, SimulatedCluster} from './simulated-cluster.ts';
 
 /** After this time without a result, a request is sent to the next replica. */

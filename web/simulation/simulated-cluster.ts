@@ -1,9 +1,9 @@
-import type {RequestResult} from '../../source/chat/types.ts';
-import {compareLogs} from '../../source/client/log-comparison.ts';
-import {MonitorStore} from '../../source/client/monitor-store.ts';
-import {type ClusterConfig, defaults} from '../../source/cluster.ts';
+import {compareLogs} from '../../source/chat/client/log-comparison.ts';
+import {MonitorStore} from '../../source/chat/client/monitor-store.ts';
+import {type ClusterConfig, defaults} from '../../source/chat/cluster.ts';
+import type {CommandResult, FaultRequest} from '../../source/chat/protocol/events.ts';
+import type {RequestResult} from '../../source/chat/state/types.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
-import type {CommandResult, FaultRequest} from '../../source/protocol/events.ts';
 import {PacketNetwork} from './packet-network.ts';
 import {SimulatedReplica, storageIdOf} from './simulated-replica.ts';
 

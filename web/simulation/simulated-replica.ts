@@ -1,20 +1,20 @@
-import {ReplicatedState} from '../../source/chat/replicated-state.ts';
-import {requestFunctions} from '../../source/chat/requests.ts';
-import type {ChatMessage, ClientRequest, JournalEntry, RequestResult} from '../../source/chat/types.ts';
-import type {MonitorStore} from '../../source/client/monitor-store.ts';
-import type {ClusterConfig} from '../../source/cluster.ts';
+import type {MonitorStore} from '../../source/chat/client/monitor-store.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {completeRequest} from '../../source/chat/gateway/request-completion.ts';
+import {ReplicaService} from '../../source/chat/log/chat-machine.ts';
+import {type CommandResult, type FaultRequest, protocolVersion} from '../../source/chat/protocol/events.ts';
+import type {Message} from '../../source/chat/protocol/messages.ts';
+import {decodePacket, encodePacket} from '../../source/chat/protocol/peer-codec.ts';
+import {coreOptions} from '../../source/chat/server/core-options.ts';
+import {executeFaultCommand} from '../../source/chat/server/monitoring/fault-commands.ts';
+import {isNoOp} from '../../source/chat/server/monitoring/slot-summary.ts';
+import {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
+import {VoterChanges} from '../../source/chat/server/voter-changes.ts';
+import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
+import {requestFunctions} from '../../source/chat/state/requests.ts';
+import type {ChatMessage, ClientRequest, JournalEntry, RequestResult} from '../../source/chat/state/types.ts';
 import {Replica, type ReplicaId} from '../../source/consensus/index.ts';
-import {completeRequest} from '../../source/gateway/request-completion.ts';
-import {NetworkFaults} from '../../source/peers/fault-injection.ts';
-import {type CommandResult, type FaultRequest, protocolVersion} from '../../source/protocol/events.ts';
-import type {Message} from '../../source/protocol/messages.ts';
-import {decodePacket, encodePacket} from '../../source/protocol/peer-codec.ts';
-import {coreOptions} from '../../source/replica/core-options.ts';
-import {executeFaultCommand} from '../../source/replica/fault-commands.ts';
-import {ReplicaService} from '../../source/replica/service.ts';
-import {isNoOp} from '../../source/replica/slot-summary.ts';
-import {StatusReporter} from '../../source/replica/status.ts';
-import {VoterChanges} from '../../source/replica/voter-changes.ts';
+import {NetworkFaults} from '../../source/replication/peers/fault-injection.ts';
 import type {PacketNetwork} from './packet-network.ts';
 
 /** Milliseconds until a write is on the disk. */

@@ -1,3 +1,4 @@
+import type {FaultCommand, ReplicaEvent, Status} from '../../source/chat/protocol/events.ts';
 import {monotonicMs} from '../../source/common/monotonic.ts';
 import type {ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {expect} from '../../source/demo/harness/expectations.ts';
@@ -6,7 +7,6 @@ import type {Caption} from '../../source/demo/harness/presenter.ts';
 import {type ClientGroup, ScenarioCluster, type Witness} from '../../source/demo/harness/scenario-cluster.ts';
 import type {Operation} from '../../source/load/operation-log.ts';
 import {type LoadOptions, RunningLoad} from '../../source/load/running-load.ts';
-import type {FaultCommand, ReplicaEvent, Status} from '../../source/protocol/events.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import type {SimulatedCluster} from './simulated-cluster.ts';
 

@@ -1,4 +1,4 @@
-import {mainRoom} from '../../../source/chat/rooms.ts';
+import {mainRoom} from '../../../source/chat/state/rooms.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';

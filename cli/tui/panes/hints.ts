@@ -1,10 +1,10 @@
 import {safeLine} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {formatKey} from '../key-names.ts';
 import {placesOf} from '../layout.ts';
 import {showsChat} from '../screen-size.ts';
 import {commandOf} from '../slash-commands.ts';
 import type {UiState} from '../state.ts';
+import {formatKey} from '../terminal/key-names.ts';
 import {fitWidth, type Row, rowWidth, span, truncate} from '../text-rows.ts';
 import {bindings} from '../update/overlay-keys.ts';
 

@@ -1,4 +1,4 @@
-import {mainRoom} from '../../../source/chat/rooms.ts';
+import {mainRoom} from '../../../source/chat/state/rooms.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
 import type {UiState} from '../state.ts';

@@ -1,9 +1,9 @@
-import {mainRoom} from '../../../source/chat/rooms.ts';
-import type {MonitoredReplica} from '../../../source/client/monitor-store.ts';
+import type {MonitoredReplica} from '../../../source/chat/client/monitor-store.ts';
+import type {SlotReport, Status} from '../../../source/chat/protocol/events.ts';
+import {mainRoom} from '../../../source/chat/state/rooms.ts';
 import {countOf} from '../../../source/common/count-of.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import {majorityOf, type Slot, viewName} from '../../../source/consensus/index.ts';
-import type {SlotReport, Status} from '../../../source/protocol/events.ts';
 import {
 	currentLeader,
 	formatTime,

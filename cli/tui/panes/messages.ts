@@ -1,13 +1,13 @@
-import {loadRoom, mainRoom} from '../../../source/chat/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/types.ts';
-import type {PendingMessage} from '../../../source/client/client-store.ts';
+import type {PendingMessage} from '../../../source/chat/client/client-store.ts';
 import {
 	type HistoryEntry,
 	indexOfPosition,
 	isOmission,
 	isUnloaded,
 	type Omission,
-} from '../../../source/client/message-history.ts';
+} from '../../../source/chat/client/message-history.ts';
+import {loadRoom, mainRoom} from '../../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {safeLine, safeNick, safeText} from '../../../source/common/safe-text.ts';
 import {searchable} from '../../../source/common/searchable.ts';
 import {formatDate, formatDuration, formatTime, type ScreenInput} from '../cluster-view.ts';

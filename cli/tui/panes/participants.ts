@@ -1,8 +1,8 @@
-import {mainRoom, toRoomName} from '../../../source/chat/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/types.ts';
-import type {ClientSnapshot} from '../../../source/client/client-store.ts';
+import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
+import type {Presence} from '../../../source/chat/protocol/events.ts';
+import {mainRoom, toRoomName} from '../../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
-import type {Presence} from '../../../source/protocol/events.ts';
 import {formatDate, formatTime} from '../cluster-view.ts';
 
 /** More are counted, not named. */

@@ -1,5 +1,5 @@
-import type {MonitoredReplica} from '../../../source/client/monitor-store.ts';
-import {neededVoters} from '../../../source/client/needed-voters.ts';
+import type {MonitoredReplica} from '../../../source/chat/client/monitor-store.ts';
+import {neededVoters} from '../../../source/chat/client/needed-voters.ts';
 import {countOf} from '../../../source/common/count-of.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
 import {fullViewName, viewName} from '../../../source/consensus/index.ts';

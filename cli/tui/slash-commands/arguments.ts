@@ -1,4 +1,4 @@
-import {type ArgumentType, integer, replicaId} from '../../argument-types.ts';
+import {type ArgumentType, integer, replicaId} from '../../arguments/argument-types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import type {Completion, UiState} from '../state.ts';
 

@@ -1,6 +1,6 @@
+import {maxAwayLength} from '../../../source/chat/protocol/events.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
-import {maxAwayLength} from '../../../source/protocol/events.ts';
-import {nick as nickType} from '../../argument-types.ts';
+import {nick as nickType} from '../../arguments/argument-types.ts';
 import {isUp} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
 import {participantsText, transcript} from '../panes/participants.ts';

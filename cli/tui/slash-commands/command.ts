@@ -1,8 +1,8 @@
-import type {MessageKind} from '../../../source/chat/rooms.ts';
-import type {ClientSnapshot} from '../../../source/client/client-store.ts';
+import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
+import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
+import type {MessageKind} from '../../../source/chat/state/rooms.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
-import type {ReadRequest} from '../../../source/protocol/events.ts';
-import type {ArgumentType} from '../../argument-types.ts';
+import type {ArgumentType} from '../../arguments/argument-types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import type {Completion, UiState, UpdateResult} from '../state.ts';
 

@@ -1,5 +1,5 @@
 import {suggestion} from '../../../source/common/suggestion.ts';
-import {oneOf} from '../../argument-types.ts';
+import {oneOf} from '../../arguments/argument-types.ts';
 import {isSetting, type SettingName, settingNames, settingOf} from '../settings.ts';
 import type {UpdateResult} from '../state.ts';
 import {confirmQuit} from '../update/confirmations.ts';

@@ -1,5 +1,5 @@
 import type {ReplicaId} from '../../../source/consensus/index.ts';
-import {probability} from '../../argument-types.ts';
+import {probability} from '../../arguments/argument-types.ts';
 import {isUp, type ScreenInput, stateOf} from '../cluster-view.ts';
 import {type Fault, refusalOf} from '../fault-dialogs.ts';
 import {confirmFault} from '../update/confirmations.ts';

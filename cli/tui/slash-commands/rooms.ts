@@ -1,5 +1,5 @@
-import {type MessageKind, mainRoom, targetOf, toRoomName} from '../../../source/chat/rooms.ts';
-import {validateTarget} from '../../../source/protocol/target-validation.ts';
+import {validateTarget} from '../../../source/chat/protocol/target-validation.ts';
+import {type MessageKind, mainRoom, targetOf, toRoomName} from '../../../source/chat/state/rooms.ts';
 import {describeRoom, roomLines, roomNames, topicText} from '../conversations.ts';
 import {noticeLimit} from '../panes/messages.ts';
 import type {UpdateResult} from '../state.ts';

@@ -1,4 +1,4 @@
-import {indexOfPosition} from '../../../source/client/message-history.ts';
+import {indexOfPosition} from '../../../source/chat/client/message-history.ts';
 import {replicaOf, type ScreenInput} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
 import {transcript} from '../panes/participants.ts';

@@ -1,5 +1,5 @@
-import {mainRoom} from '../../../source/chat/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/types.ts';
+import {mainRoom} from '../../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser} from '../conversations.ts';
 import {mentions} from '../message-search.ts';

@@ -1,4 +1,4 @@
-import {type MessageKind, targetOf} from '../../../source/chat/rooms.ts';
+import {type MessageKind, targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import type {Line} from '../line-editor.ts';
 import type {Effect, Notice, UiState, UpdateResult} from '../state.ts';

@@ -1,4 +1,4 @@
-import {indexOfPosition, isOmission, isUnloaded} from '../../../source/client/message-history.ts';
+import {indexOfPosition, isOmission, isUnloaded} from '../../../source/chat/client/message-history.ts';
 import {searchable} from '../../../source/common/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn} from '../conversations.ts';

@@ -1,8 +1,8 @@
-import {isUnloaded} from '../../../source/client/message-history.ts';
+import {isUnloaded} from '../../../source/chat/client/message-history.ts';
+import {describeEvent} from '../../../source/chat/protocol/event-text.ts';
+import type {ReplicaEvent} from '../../../source/chat/protocol/events.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
 import {type ReplicaId, viewName} from '../../../source/consensus/index.ts';
-import {describeEvent} from '../../../source/protocol/event-text.ts';
-import type {ReplicaEvent} from '../../../source/protocol/events.ts';
 import {
 	currentLeader,
 	describeProblem,

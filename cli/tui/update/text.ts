@@ -1,6 +1,6 @@
+import {maxTextBytes} from '../../../source/chat/protocol/events.ts';
 import {programName} from '../../../source/common/program-name.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
-import {maxTextBytes} from '../../../source/protocol/events.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {placesOf} from '../layout.ts';
 import {insert} from '../line-editor.ts';

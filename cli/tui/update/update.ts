@@ -1,10 +1,10 @@
 import {safeLine} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import type {Key} from '../key-names.ts';
 import {placesOf} from '../layout.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
 import type {Effect, UiEvent, UiState, UpdateResult} from '../state.ts';
+import type {Key} from '../terminal/key-names.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {followQuestion} from './confirmations.ts';
 import {onMissed} from './conversations.ts';

@@ -1,11 +1,11 @@
 import {cp, mkdir, rename, rm, writeFile} from 'node:fs/promises';
 import {createServer} from 'node:net';
 import {join} from 'node:path';
-import type {ClusterConfig, ReplicaAddress} from '../../cluster.ts';
-import {parseConfig} from '../../config.ts';
+import type {ClusterConfig, ReplicaAddress} from '../../chat/cluster.ts';
+import {parseConfig} from '../../chat/config.ts';
+import {ensureFounded} from '../../chat/directory/founding.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {ensureFounded} from '../../storage/founding.ts';
-import {ensureDataDirectory} from '../../storage/private-files.ts';
+import {ensureDataDirectory} from '../../replication/disk/private-files.ts';
 
 /** The connections between replicas go through them. */
 export type Proxies = {

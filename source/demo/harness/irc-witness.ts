@@ -1,7 +1,7 @@
 import {appendFileSync, existsSync, readFileSync} from 'node:fs';
 import {delimiter, join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {loadRoom} from '../../chat/rooms.ts';
+import {loadRoom} from '../../chat/state/rooms.ts';
 import type {Operation} from '../../load/operation-log.ts';
 import type {ClusterFiles} from './cluster-files.ts';
 import {expect} from './expectations.ts';

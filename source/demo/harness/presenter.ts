@@ -1,5 +1,5 @@
-import type {MonitorStore} from '../../client/monitor-store.ts';
-import type {ClusterConfig} from '../../cluster.ts';
+import type {MonitorStore} from '../../chat/client/monitor-store.ts';
+import type {ClusterConfig} from '../../chat/cluster.ts';
 
 /** Explains one step of a scenario to people who have never seen Paxos. */
 export type Caption = {

@@ -1,7 +1,7 @@
+import type {ReplicaEvent, Status} from '../../chat/protocol/events.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
 import {type ReplicaId, type Slot, type View, viewName, viewsBetween} from '../../consensus/index.ts';
 import type {Operation} from '../../load/operation-log.ts';
-import type {ReplicaEvent, Status} from '../../protocol/events.ts';
 import {Deadline, type WatchProcessors} from './deadline.ts';
 import {assume, expect} from './expectations.ts';
 import type {Answer, LoadClientsOptions} from './load-clients.ts';

@@ -1,10 +1,10 @@
-import {Monitor} from '../../client/monitor.ts';
-import type {MonitorStore} from '../../client/monitor-store.ts';
-import type {ClusterConfig} from '../../cluster.ts';
+import {Monitor} from '../../chat/client/monitor.ts';
+import type {MonitorStore} from '../../chat/client/monitor-store.ts';
+import type {ClusterConfig} from '../../chat/cluster.ts';
+import type {Status} from '../../chat/protocol/events.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
 import {fullViewName, type ReplicaId, type View} from '../../consensus/index.ts';
 import type {Read} from '../../load/history-checker.ts';
-import type {Status} from '../../protocol/events.ts';
 
 /** Receives the statuses of all replicas, and checks in each of them what must always hold. */
 export class StatusMonitor {

@@ -1,12 +1,12 @@
 import {appendFileSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {AdminClient} from '../../client/admin-client.ts';
-import type {ClusterConfig} from '../../cluster.ts';
+import {AdminClient} from '../../chat/client/admin-client.ts';
+import type {ClusterConfig} from '../../chat/cluster.ts';
+import {testSettings} from '../../chat/config.ts';
+import type {FaultCommand, ReplicaEvent, Status} from '../../chat/protocol/events.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
-import {testSettings} from '../../config.ts';
 import {type ReplicaId, type Slot, type View, viewName} from '../../consensus/index.ts';
 import type {Operation} from '../../load/operation-log.ts';
-import type {FaultCommand, ReplicaEvent, Status} from '../../protocol/events.ts';
 import {ReplicaProcess} from '../../supervisor/replica-process.ts';
 import {stopReplicas} from '../../supervisor/stop-replicas.ts';
 import type {ClusterFiles, ClusterFilesOptions} from './cluster-files.ts';

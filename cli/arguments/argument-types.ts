@@ -1,0 +1,96 @@
+import {nickRule} from '../../source/chat/protocol/events.ts';
+import {validateNick} from '../../source/chat/protocol/nick-validation.ts';
+import {UserError} from '../../source/common/errors.ts';
+
+/** The type of a value on the command line. `parse` returns undefined for a text that is not one. */
+export type ArgumentType<Value> = {
+	readonly expected: string;
+	/** All values, if they are few. */
+	readonly choices?: readonly string[];
+	parse(text: string): Value | undefined;
+};
+
+/** Parses a value. Throws a UserError that begins with `name`, such as `--batch` or `ID`. */
+export function parseValue<Value>(name: string, type: ArgumentType<Value>, text: string): Value {
+	const value = type.parse(text);
+	if (value === undefined)
+		throw new UserError(`${name}: must be ${type.expected}, is ${JSON.stringify(text.slice(0, 80))}`, 2);
+	return value;
+}
+
+export const integer = (min: number, max: number): ArgumentType<number> => ({
+	expected: `a whole number from ${min} to ${max}`,
+	parse(text) {
+		const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
+		return value >= min && value <= max ? value : undefined;
+	},
+});
+
+/** The screens write `r1`. */
+export const replicaId = (max: number): ArgumentType<number> => ({
+	expected: `the id of a replica, from 0 to ${max}`,
+	parse: text => integer(0, max).parse(text.replace(/^r/, '')),
+});
+
+const decimalPattern = /^(?:\d{1,15}(?:\.\d{0,15})?|\.\d{1,15})$/;
+
+export const seconds: ArgumentType<number> = {
+	expected: 'a number of seconds above 0, at most 1000000',
+	parse(text) {
+		const value = decimalPattern.test(text) ? Number(text) : Number.NaN;
+		return value > 0 && value <= 1_000_000 ? value : undefined;
+	},
+};
+
+export const probability: ArgumentType<number> = {
+	expected: 'from 0 to 1, or from 0% to 100%',
+	parse(text) {
+		const number = text.replace(/%$/, '');
+		if (!decimalPattern.test(number)) return undefined;
+		const value = Number(number) / (text.endsWith('%') ? 100 : 1);
+		return value <= 1 ? value : undefined;
+	},
+};
+
+export const nick: ArgumentType<string> = {
+	expected: `${nickRule}, and not system`,
+	parse(text) {
+		// Some systems type and store an accent as a character of its own.
+		const nick = text.normalize('NFC');
+		return validateNick(nick) === undefined ? nick : undefined;
+	},
+};
+
+/** An address to listen on: `127.0.0.1:6667`, `[::1]:6667`, or a port alone on 127.0.0.1. */
+export const listenAddress: ArgumentType<{readonly host: string; readonly port: number}> = {
+	expected: 'an address and a port, such as 127.0.0.1:6667',
+	parse(text) {
+		const [, host = '127.0.0.1', portText = ''] = /^(?:\[?([^\]]+?)\]?:)?(\d+)$/.exec(text) ?? [];
+		const port = integer(0, 65_535).parse(portText);
+		return port === undefined ? undefined : {host, port};
+	},
+};
+
+/** The address of a replica: `dog.example.org:7100`, `[2001:db8::1]:7100`. */
+export const hostAndPort: ArgumentType<{readonly host: string; readonly port: number}> = {
+	expected: 'the address and the port of a machine, such as dog.example.org:7100',
+	parse(text) {
+		const [, host = '', portText = ''] = /^\[?([\w.:-]{1,253}?)\]?:(\d+)$/.exec(text) ?? [];
+		const port = integer(1, 65_535).parse(portText);
+		return port === undefined ? undefined : {host, port};
+	},
+};
+
+/** Without the slash that shells add to directories, as other names are made of it. */
+export const path: ArgumentType<string> = {
+	expected: 'a path',
+	parse: text => (text === '' || text.includes('\0') ? undefined : text.replace(/(?<=[^/])\/+$/, '')),
+};
+
+export const oneOf = <Text extends string>(
+	...choices: readonly Text[]
+): ArgumentType<Text> & {readonly choices: readonly Text[]} => ({
+	choices,
+	expected: choices.join(', ').replace(/, ([^,]*)$/, ' or $1'),
+	parse: text => choices.find(choice => choice === text),
+});

@@ -1,0 +1,409 @@
+import {scenarioNames} from '../../source/demo/scenario-names.ts';
+import type {Command} from './command.ts';
+
+const faultRequirements =
+	'Requires DATA/secret, and replicas that run with --faults, which `paxos-chat` and `cluster` turn on.';
+
+/** All commands, in the order of `--help`. `chat` is the default, so its name may be omitted. */
+export const commands = {
+	chat: {
+		group: 'Chat',
+		description: 'open the chat and the monitor (the default)',
+		arguments: '',
+		flags: ['leaveRunning', 'replicas', 'batch', 'clients', 'size', 'history', 'json', 'readOnly'],
+		needs: {clients: 'batch', size: 'batch', history: 'batch'},
+		examples: [
+			['paxos-chat --nick alice', 'open the chat, and start the replicas if none is running'],
+			['paxos-chat --replicas 5 --data five', 'start a new chat on five local replicas (f = 2)'],
+			["printf 'one\\ntwo\\n' | paxos-chat", 'send one message per line, and print the chat'],
+			['paxos-chat --batch 10000 --clients 8 --json', 'send 10000 messages, then report speed and log hash'],
+		],
+		notes: [
+			'Without a terminal, or with --plain, it runs in line mode: each input line is a message, and each new',
+			'message is printed as `#POSITION nick: text`. With --json, input and output are JSON, for bots.',
+			'Replicas that this command starts stop when it exits, unless you leave them running (/quit asks); line',
+			'mode first waits for the other clients to disconnect.',
+		],
+		run: async (_, flags) =>
+			flags.batch === undefined
+				? (await import('../commands/chat.ts')).chat(flags)
+				: (await import('../commands/batch.ts')).batch(flags),
+	},
+	irc: {
+		group: 'Chat',
+		description: 'run a gateway for IRC clients',
+		arguments: '',
+		flags: ['listen'],
+		examples: [
+			['paxos-chat irc', 'then connect an IRC client to 127.0.0.1 and join #main'],
+			['paxos-chat irc --listen 0.0.0.0:6697', 'for a team, with TLS and a password per person'],
+		],
+		notes: ['Runs until Ctrl+C. Without a password, any user of this machine can chat in your name.'],
+		run: async (_, flags) => (await import('../commands/irc.ts')).irc(flags),
+	},
+	web: {
+		group: 'Chat',
+		description: 'serve a read-only view for browsers',
+		arguments: '',
+		flags: ['listen', 'expires', 'readOnly'],
+		examples: [
+			['paxos-chat web', 'print a link for browsers on this machine'],
+			['paxos-chat web --listen 0.0.0.0:8080', 'for a class on the same network; also prints a QR code'],
+		],
+		notes: [
+			'Runs until Ctrl+C. Private messages are never shown. For a closed chat it requires DATA/secret, or a',
+			'read-only invitation that was used with `join`. Anyone who has the link can read the chat.',
+		],
+		run: async (_, flags) => (await import('../commands/web.ts')).web(flags),
+	},
+	export: {
+		group: 'Chat',
+		description: 'print all messages of a room',
+		arguments: '[ROOM]',
+		flags: ['readOnly'],
+		examples: [
+			['paxos-chat export', 'the room #main'],
+			['paxos-chat export ops', 'the room #ops'],
+		],
+		notes: ['Exits with 4 if no majority confirms that the output is complete.'],
+		run: async (args, flags) => (await import('../commands/export.ts')).exportRoom(args, flags),
+	},
+	completion: {
+		group: 'Chat',
+		description: 'print a completion script for bash, zsh or fish',
+		arguments: 'SHELL [WORD…]',
+		flags: [],
+		examples: [
+			['source <(paxos-chat completion bash)', 'in ~/.bashrc; for zsh, in ~/.zshrc after compinit'],
+			['paxos-chat completion fish | source', 'in ~/.config/fish/config.fish'],
+		],
+		notes: ['With words, it prints the candidates for the last one. The scripts call it that way.'],
+		run: async (args): Promise<number> =>
+			(await import('../commands/completion.ts')).completion(args, commands),
+	},
+	demo: {
+		group: 'Demonstrate',
+		description: "run the assignment's cases, and check the results",
+		arguments: '[SCENARIO…]',
+		flags: ['watch', 'record', 'json'],
+		needs: {record: 'watch'},
+		examples: [
+			['paxos-chat demo', 'the four cases and recovery, in under two minutes'],
+			['paxos-chat demo --watch', 'the same in the TUI, explained step by step'],
+			['paxos-chat demo kill-loop:20 failover', 'two scenarios, the first with 20 kills'],
+		],
+		notes: [
+			'Each scenario runs on a cluster of its own. A number after a colon sets the repetitions. All scenarios:',
+			`  ${scenarioNames.join(', ')}`,
+		],
+		run: async (args, flags) => (await import('../commands/demo.ts')).demo(args, flags),
+	},
+	monitor: {
+		group: 'Demonstrate',
+		description: "show each replica's view, leader and log hash",
+		arguments: '',
+		flags: ['once', 'json', 'readOnly'],
+		examples: [
+			['paxos-chat monitor', 'live, in the TUI'],
+			['paxos-chat monitor --once', 'print one report as a table'],
+			[
+				'paxos-chat monitor --once --json',
+				'print one report for scripts; exits with 5 if the logs diverge, 3 if no replica answers',
+			],
+		],
+		run: async (_, flags) => (await import('../commands/monitor.ts')).monitor(flags),
+	},
+	playground: {
+		group: 'Demonstrate',
+		description: 'open a simulated cluster in the browser',
+		arguments: '',
+		flags: [],
+		examples: [['paxos-chat playground', 'the real code on a simulated network, in one HTML file']],
+		run: async () => (await import('../commands/playground.ts')).playground(),
+	},
+	record: {
+		group: 'Demonstrate',
+		description: 'record the cluster for playback in the playground',
+		arguments: 'FILE',
+		flags: ['readOnly'],
+		examples: [['paxos-chat record failover.jsonl', 'record until Ctrl+C, for a bug report or homework']],
+		notes: ['FILE must not exist yet. The recording includes public messages, but no private ones.'],
+		run: async (args, flags) => (await import('../commands/record.ts')).record(args, flags),
+	},
+	replay: {
+		group: 'Demonstrate',
+		description: 'replay a trace on the consensus core',
+		arguments: 'FILE',
+		flags: ['json'],
+		examples: [
+			['paxos-chat replay r0.trace', 'check a trace from `paxos-chat replica 0 --trace r0.trace`'],
+			['paxos-chat replay r0.trace --json', 'on a difference, report its line and exit with 1'],
+		],
+		run: async (args, flags) => (await import('../commands/replay.ts')).replay(args, flags),
+	},
+	kill: {
+		group: 'Inject faults',
+		description: 'kill replicas with SIGKILL',
+		arguments: 'ID…',
+		flags: [],
+		examples: [
+			['paxos-chat kill 0', 'replica 0 stays down until `restart`'],
+			['paxos-chat kill all', 'all replicas'],
+		],
+		notes: [faultRequirements],
+		run: async (args, flags) => (await import('../commands/faults.ts')).kill(args, flags),
+	},
+	restart: {
+		group: 'Inject faults',
+		description: 'start replicas again, killing any that still run',
+		arguments: 'ID…',
+		flags: [],
+		examples: [
+			['paxos-chat restart 0 1', 'both recover from their storage'],
+			['paxos-chat restart all', 'one at a time; `roll` also waits until each one votes again'],
+		],
+		notes: [
+			'Restarted replicas stop together with the other replicas in DATA. If there are none, they run until',
+			'`stop`.',
+		],
+		run: async (args, flags) => (await import('../commands/restart.ts')).restart(args, flags),
+	},
+	skip: {
+		group: 'Inject faults',
+		description: 'make the leader skip a slot',
+		arguments: '[SLOT]',
+		flags: [],
+		examples: [
+			['paxos-chat skip', 'skip the next free slot, and print its number'],
+			['paxos-chat skip 12', 'skip slot 12, unless it is already proposed'],
+		],
+		notes: [faultRequirements, 'If another replica leads when the slot comes up, nothing is skipped.'],
+		run: async (args, flags) => (await import('../commands/skip.ts')).skip(args, flags),
+	},
+	loss: {
+		group: 'Inject faults',
+		description: 'drop a fraction of the messages between replicas',
+		arguments: 'P [ID…]',
+		flags: [],
+		examples: [
+			['paxos-chat loss 10%', 'every replica drops a tenth of the messages it receives'],
+			['paxos-chat loss 0.5 2', 'replica 2 drops half of them'],
+		],
+		notes: [faultRequirements],
+		run: async (args, flags) => (await import('../commands/faults.ts')).loss(args, flags),
+	},
+	isolate: {
+		group: 'Inject faults',
+		description: 'cut replicas off from their peers',
+		arguments: 'ID…',
+		flags: [],
+		examples: [['paxos-chat isolate 1', 'clients and fault commands still reach the replica']],
+		notes: [faultRequirements],
+		run: async (args, flags) => (await import('../commands/faults.ts')).isolate(args, flags),
+	},
+	heal: {
+		group: 'Inject faults',
+		description: 'end isolation, message loss and skips',
+		arguments: '[ID…]',
+		flags: [],
+		examples: [
+			['paxos-chat heal', 'on all replicas'],
+			['paxos-chat heal 1', 'on replica 1'],
+		],
+		notes: [faultRequirements],
+		run: async (args, flags) => (await import('../commands/faults.ts')).heal(args, flags),
+	},
+	secret: {
+		group: 'Operate',
+		description: 'found a cluster that spans several machines',
+		arguments: '',
+		flags: ['metrics'],
+		examples: [
+			['paxos-chat secret', 'run once, then copy DATA/secret and cluster.json to the other machines'],
+			['paxos-chat secret --metrics', 'print the token for a remote Prometheus'],
+		],
+		notes: [
+			'Creates DATA/secret, and writes a certificate into cluster.json. The replica on this machine is the',
+			'first leader.',
+		],
+		run: async (_, flags) => (await import('../commands/secret.ts')).secret(flags),
+	},
+	cluster: {
+		group: 'Operate',
+		description: "run this machine's replicas",
+		arguments: '[ID…]',
+		flags: ['noFaults', 'replicas'],
+		examples: [
+			['paxos-chat cluster', 'until Ctrl+C'],
+			['paxos-chat cluster --no-faults', 'the same, but refuse kill, skip, loss and isolate'],
+		],
+		notes: ['If some of them are already running, it starts the others and exits.'],
+		run: async (args, flags) => (await import('../commands/cluster.ts')).cluster(args, flags),
+	},
+	replica: {
+		group: 'Operate',
+		description: 'run one replica in the foreground',
+		arguments: 'ID',
+		flags: ['skip', 'loss', 'faults', 'trace'],
+		examples: [
+			['paxos-chat replica 0', 'replica 0 of cluster.json'],
+			['paxos-chat replica 0 --skip 12', 'leave slot 12 empty and continue with slot 13'],
+			['paxos-chat replica 0 --trace r0.trace', 'record every input of the consensus core, for `replay`'],
+		],
+		notes: ['A trace contains the messages in plain text, and grows by a few hundred bytes per message.'],
+		run: async (args, flags) => (await import('../commands/replica.ts')).replica(args, flags),
+	},
+	stop: {
+		group: 'Operate',
+		description: 'stop the replicas that run from DATA',
+		arguments: '',
+		flags: [],
+		examples: [['paxos-chat stop', 'for example after `paxos-chat --leave-running`']],
+		run: async (_, flags) => (await import('../commands/stop.ts')).stop(flags),
+	},
+	roll: {
+		group: 'Operate',
+		description: "restart this machine's replicas one at a time",
+		arguments: '',
+		flags: [],
+		examples: [['paxos-chat roll', 'after an upgrade; the chat stays up, and the leader restarts last']],
+		run: async (_, flags) => (await import('../commands/roll.ts')).roll(flags),
+	},
+	add: {
+		group: 'Operate',
+		description: 'add replicas to a running cluster',
+		arguments: 'HOST:PORT…',
+		flags: [],
+		examples: [
+			['paxos-chat add dog.example.org:7100 eel.example.org:7100', 'grow from three replicas to five'],
+		],
+		notes: [
+			'Requires DATA/secret. Prints what to do on the new machines, and waits until their replicas vote.',
+		],
+		run: async (args, flags) => (await import('../commands/machines.ts')).add(args, flags),
+	},
+	remove: {
+		group: 'Operate',
+		description: 'remove replicas from a running cluster',
+		arguments: 'ID…',
+		flags: [],
+		examples: [['paxos-chat remove 3 4', 'shrink from five replicas to three']],
+		notes: ['Requires DATA/secret. Reports when the machines can be switched off.'],
+		run: async (args, flags) => (await import('../commands/machines.ts')).remove(args, flags),
+	},
+	replace: {
+		group: 'Operate',
+		description: 'give replicas a new machine or new storage',
+		arguments: 'ID[=HOST:PORT]…',
+		flags: [],
+		examples: [
+			['paxos-chat replace 2=dog.example.org:7100', 'move replica 2 to another machine, where it becomes r3'],
+			[
+				'paxos-chat replace 2',
+				'replica 2 has lost its storage: move the old files aside, and wait until it votes again',
+			],
+			['paxos-chat replace 3 4', 'replace two lost replicas of five at once'],
+		],
+		notes: [
+			'Requires DATA/secret, and a majority of replicas with intact storage. To replace storage, run it on',
+			'the machine of the replica.',
+			'The old directory is kept beside the new one. A replica that starts from it has no vote.',
+		],
+		run: async (args, flags) =>
+			args.some(arg => arg.includes('='))
+				? (await import('../commands/machines.ts')).move(args, flags)
+				: (await import('../commands/replace.ts')).replace(args, flags),
+	},
+	verify: {
+		group: 'Operate',
+		description: 'check the journals and chat logs in DATA',
+		arguments: '',
+		flags: ['json', 'readOnly'],
+		examples: [['paxos-chat verify --data data', 'exits with 1 if a file is damaged, 5 if the logs diverge']],
+		run: async (_, flags) => (await import('../commands/verify.ts')).verify(flags),
+	},
+	backup: {
+		group: 'Operate',
+		description: 'copy the chat, even while the replicas run',
+		arguments: 'DIRECTORY',
+		flags: ['readOnly'],
+		examples: [
+			['paxos-chat backup monday', '`paxos-chat restore monday --data new` starts a cluster from the copy'],
+		],
+		notes: [
+			'DIRECTORY must not exist yet. The copy includes the members. Exits with 4 if no majority confirms',
+			'that it is complete.',
+		],
+		run: async (args, flags) => (await import('../commands/backup.ts')).backup(args, flags),
+	},
+	restore: {
+		group: 'Operate',
+		description: 'create a new cluster from a backup',
+		arguments: 'SOURCE',
+		flags: ['last'],
+		examples: [
+			['paxos-chat restore monday', 'from a backup, or from the DATA of an earlier version'],
+			['paxos-chat restore data.old --last 1000', 'keep only the latest 1000 messages'],
+			['paxos-chat restore chat.log --data new', 'from a single file: messages, rooms and topics only'],
+		],
+		notes: [
+			'DATA must not exist yet, and SOURCE is not changed. Reports what is missing, and exits with 6 if the',
+			'cause is damage.',
+		],
+		run: async (args, flags) => (await import('../commands/restore.ts')).restore(args, flags),
+	},
+	invite: {
+		group: 'Members',
+		description: 'print an invitation to the chat',
+		arguments: 'NAME',
+		flags: ['expires', 'gateway', 'readOnly'],
+		examples: [
+			['paxos-chat invite bob', 'send the printed line to bob, who runs `paxos-chat join`'],
+			[
+				'paxos-chat invite guests --read-only --expires 30',
+				'anyone who has the line can read the chat for 30 days',
+			],
+			['paxos-chat invite team-irc --gateway', "for the machine that runs a team's `paxos-chat irc`"],
+		],
+		notes: [
+			'Requires DATA/secret. NAME is the suggested nick, and the name to give to `revoke`. An invitation',
+			'admits only the first person who uses it, unless it is read-only.',
+		],
+		run: async (args, flags) => (await import('../commands/invite.ts')).invite(args, flags),
+	},
+	join: {
+		group: 'Members',
+		description: 'accept an invitation',
+		arguments: '',
+		flags: [],
+		examples: [
+			['paxos-chat join', 'paste the invitation; `paxos-chat` then opens this chat from any directory'],
+			['cat invitation.txt | paxos-chat join', 'read the invitation from a file'],
+		],
+		notes: ['A directory with its own cluster.json keeps using that cluster.'],
+		run: async (args, flags) => (await import('../commands/join.ts')).join(args, flags),
+	},
+	revoke: {
+		group: 'Members',
+		description: 'remove a member, and cancel their invitations',
+		arguments: 'NAME',
+		flags: [],
+		examples: [['paxos-chat revoke bob', 'bob can no longer read or write, and the name is free again']],
+		notes: ['Requires DATA/secret.'],
+		run: async (args, flags) => (await import('../commands/invite.ts')).revoke(args, flags),
+	},
+	redact: {
+		group: 'Members',
+		description: "erase a message's text from all logs",
+		arguments: 'POSITION',
+		flags: [],
+		examples: [['paxos-chat redact 123', 'the message shown as #123']],
+		notes: [
+			'Requires DATA/secret. Connected clients drop the text too. Backups and personal copies keep it, so',
+			'change a leaked password anyway.',
+		],
+		run: async (args, flags) => (await import('../commands/redact.ts')).redact(args, flags),
+	},
+} as const satisfies Record<string, Command>;
+
+export type CommandName = keyof typeof commands;

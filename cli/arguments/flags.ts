@@ -1,0 +1,169 @@
+import {builtInConfig, usualConfig} from '../../source/common/config-path.ts';
+import {UserError} from '../../source/common/errors.ts';
+import {
+	type ArgumentType,
+	integer,
+	listenAddress,
+	nick,
+	oneOf,
+	parseValue,
+	path,
+	probability,
+	replicaId,
+	seconds,
+} from './argument-types.ts';
+
+/** A flag with a value; a `repeated` one may be given several times. */
+type ValueFlag<Value, Type extends 'value' | 'repeated' = 'value'> = {
+	readonly type: Type;
+	readonly valueName: string;
+	readonly valueType: ArgumentType<Value>;
+	readonly description: string;
+};
+type BooleanFlag = {readonly type: 'switch'; readonly description: string};
+
+const valueFlag = <Value>(
+	valueName: string,
+	valueType: ArgumentType<Value>,
+	description: string,
+): ValueFlag<Value> => ({type: 'value', valueName, valueType, description});
+const repeatedFlag = <Value>(
+	valueName: string,
+	valueType: ArgumentType<Value>,
+	description: string,
+): ValueFlag<Value, 'repeated'> => ({type: 'repeated', valueName, valueType, description});
+const booleanFlag = (description: string): BooleanFlag => ({type: 'switch', description});
+
+/** Every flag. Parsing, checks, help and types are made from this table. */
+export const flagTable = {
+	config: valueFlag(
+		'FILE',
+		path,
+		'cluster configuration (cluster.json, else the cluster you joined, else three local replicas)',
+	),
+	data: valueFlag('DATA', path, 'directory for the secret, journals and logs (data)'),
+	nick: valueFlag('NAME', nick, 'your nick in the chat ($USER)'),
+	via: valueFlag('ID', replicaId(100), 'the replica to connect to first'),
+	timeout: valueFlag(
+		'SECONDS',
+		seconds,
+		'give up after this long without an acknowledgement (30; 120 with --batch; never with --json)',
+	),
+	readOnly: booleanFlag('send no messages and no fault commands'),
+	plain: booleanFlag('use line mode instead of the TUI, even on a terminal'),
+	ascii: booleanFlag('draw with ASCII characters only'),
+	color: valueFlag('WHEN', oneOf('auto', 'always', 'never'), 'auto, always or never (auto)'),
+	noColor: booleanFlag('same as --color=never'),
+
+	batch: valueFlag(
+		'N',
+		integer(1, 1_000_000_000),
+		'send N messages, then report throughput, latency and whether the logs agree',
+	),
+	clients: valueFlag(
+		'C',
+		integer(1, 100_000),
+		'clients that share the batch, each with one request in flight (1)',
+	),
+	size: valueFlag('BYTES', integer(16, 4096), 'size of each message in the batch (100)'),
+	history: valueFlag('FILE', path, 'write the outcome of every request to FILE, one JSON object per line'),
+	json: booleanFlag('print JSON'),
+	replicas: valueFlag(
+		'N',
+		oneOf('1', '3', '5', '7', '9'),
+		'number of replicas, 2f+1, for a new local cluster (3)',
+	),
+	leaveRunning: booleanFlag('keep the replicas running after exit, until `stop`'),
+
+	last: valueFlag(
+		'N',
+		integer(0, 1_000_000_000),
+		'restore only the last N messages, with all members, names, rooms and topics',
+	),
+	once: booleanFlag('print one report and exit'),
+	skip: repeatedFlag(
+		'SLOT',
+		integer(1, Number.MAX_SAFE_INTEGER - 1),
+		'skip this slot if the replica is the leader when it comes up; may be repeated',
+	),
+	loss: valueFlag('P', probability, 'drop this fraction of the messages from peers, such as 0.2 or 20%'),
+	faults: booleanFlag('accept fault commands'),
+	noFaults: booleanFlag('refuse fault commands'),
+	watch: booleanFlag('present the scenarios in the TUI; space pauses, → continues'),
+	record: valueFlag('FILE', path, 'also record the presentation to FILE, for the playground'),
+	trace: valueFlag('PATH', path, 'record every input of the core in this file, for `replay`'),
+
+	listen: valueFlag(
+		'ADDRESS',
+		listenAddress,
+		'address to listen on (127.0.0.1; port 6667 for irc, 8080 for web)',
+	),
+	gateway: booleanFlag('invite a gateway that many people share'),
+	expires: valueFlag('DAYS', integer(1, 3650), 'how long the invitation stays valid (7)'),
+	metrics: booleanFlag('only print the token that Prometheus needs to read the metrics'),
+
+	help: booleanFlag('show help'),
+	version: booleanFlag('show the version'),
+} as const;
+
+export type FlagName = keyof typeof flagTable;
+type FlagValue<Flag> =
+	Flag extends ValueFlag<infer Value>
+		? Value | undefined
+		: Flag extends ValueFlag<infer Value, 'repeated'>
+			? readonly Value[]
+			: boolean;
+/** The parsed flags. One that was not given is undefined, empty or false, or has its default. */
+export type Flags = {readonly [Name in FlagName]: FlagValue<(typeof flagTable)[Name]>} & {
+	readonly config: string;
+	/** True if `config` is the file that comes with the program: there is no other. */
+	readonly isBuiltIn: boolean;
+	readonly data: string;
+};
+
+export const commonFlags: readonly FlagName[] = [
+	'config',
+	'data',
+	'nick',
+	'via',
+	'timeout',
+	'plain',
+	'ascii',
+	'color',
+	'noColor',
+	'help',
+	'version',
+];
+
+/** `readOnly` -> `--read-only` */
+export const spellingOf = (name: FlagName): string =>
+	`--${name.replace(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)}`;
+
+export const flagNames = Object.keys(flagTable) as readonly FlagName[];
+export const flagsBySpelling = new Map(flagNames.map(name => [spellingOf(name), name] as const)).set(
+	'-h',
+	'help',
+);
+
+/** The texts given behind each flag, '' where the value is missing. A flag that was not given has no entry. */
+export type FlagTexts = Readonly<Partial<Record<FlagName, readonly string[]>>>;
+
+/** Parses the values of all flags. Throws a UserError that names the flag with the wrong value. */
+export function parseFlags(given: FlagTexts): Flags {
+	const entries = flagNames.map(name => {
+		const flag = flagTable[name];
+		const texts = given[name] ?? [];
+		if (flag.type === 'switch') return [name, texts.length > 0] as const;
+		const spelling = spellingOf(name);
+		const {valueName, valueType} = flag as ValueFlag<unknown>;
+		if (texts.includes(''))
+			throw new UserError(`${spelling}: ${valueName} is missing: must be ${valueType.expected}`, 2);
+		if (flag.type === 'value' && texts.length > 1) throw new UserError(`${spelling}: is given twice`, 2);
+		const values = texts.map(text => parseValue(spelling, valueType, text));
+		return [name, flag.type === 'repeated' ? values : values[0]] as const;
+	});
+	const flags = Object.fromEntries(entries) as Flags;
+	const config = flags.config ?? usualConfig();
+	const isBuiltIn = flags.config === undefined && config === builtInConfig;
+	return {...flags, config, isBuiltIn, data: flags.data ?? 'data'};
+}

@@ -1,0 +1,142 @@
+import meow from 'meow';
+import {UserError} from '../../source/common/errors.ts';
+import {programName} from '../../source/common/program-name.ts';
+import {suggestion} from '../../source/common/suggestion.ts';
+import {argumentsOf, type Command} from './command.ts';
+import {type CommandName, commands} from './command-table.ts';
+import {
+	commonFlags,
+	type FlagName,
+	type Flags,
+	type FlagTexts,
+	flagNames,
+	flagsBySpelling,
+	flagTable,
+	parseFlags,
+	spellingOf,
+} from './flags.ts';
+import {howToSetF} from './help.ts';
+
+/** A parsed command line. `help` is about one command, or about all (null). */
+export type ParsedCommand =
+	| {readonly type: 'help'; readonly command: CommandName | null}
+	| {readonly type: 'version'; readonly version: string}
+	| {
+			readonly type: 'run';
+			readonly name: CommandName;
+			readonly args: readonly string[];
+			readonly flags: Flags;
+	  };
+
+/**
+ * Parses a command line, given without the names of node and the program.
+ * Throws a UserError of one line, with exit code 2.
+ */
+export function parseArguments(argv: readonly string[]): ParsedCommand {
+	checkSpelling(argv);
+	const {input, flags, pkg} = meow({
+		importMeta: import.meta,
+		argv,
+		flags: switches,
+		booleanDefault: undefined,
+		description: false,
+		help: false,
+		autoHelp: false,
+		autoVersion: false,
+	});
+	const given = textsOf(flags);
+	const isHelp = input[0] === 'help' || given.help !== undefined;
+	const [word, ...args] = input[0] === 'help' ? input.slice(1) : input;
+	// The usual errors would repeat it.
+	if (input.some(text => /^paxos-chat-\d+-/.test(text)))
+		throw new UserError(
+			`an invitation is secret, and other users can see arguments: type ${programName} join, then paste it`,
+			2,
+		);
+	if (word === 'readmit') throw new UserError(`readmit is called replace now: ${programName} replace ID`, 2);
+	if (word !== undefined && !isCommand(word)) throw unknown('command', word, Object.keys(commands));
+	if (isHelp) return {type: 'help', command: word ?? null};
+	if (given.version !== undefined) return {type: 'version', version: String(pkg.version)};
+	const name = word ?? 'chat';
+	const command: Command = commands[name];
+	checkFlags(name, command, given);
+	checkArgumentCount(name, command, args);
+	return {type: 'run', name, args, flags: parseFlags(given)};
+}
+
+const isCommand = (word: string): word is CommandName => Object.hasOwn(commands, word);
+
+/**
+ * The flags that meow has to know, because no value follows them. It infers the others. If they were declared,
+ * it would hide a missing value, and throw its own error for a flag that is given twice.
+ */
+const switches = Object.fromEntries(
+	flagNames
+		.filter(name => flagTable[name].type === 'switch')
+		.map(name => [
+			name,
+			{type: 'boolean', isMultiple: true, ...(name === 'help' ? {shortFlag: 'h'} : {})} as const,
+		]),
+);
+
+/** meow ignores unknown flags, or reports them in several lines and exits. It also accepts `--readOnly`. */
+function checkSpelling(argv: readonly string[]): void {
+	const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
+	for (const word of argv.slice(0, end)) {
+		// A negative number is a value, and `-` alone is an argument.
+		if (!/^-(?!\.?\d)./.test(word)) continue;
+		const [spelling = ''] = word.split('=', 1);
+		const name = flagsBySpelling.get(spelling);
+		if (/^--?f\d*$/i.test(spelling)) throw new UserError(`${spelling}: f is not a flag; ${howToSetF}`, 2);
+		if (name === undefined) throw unknown('flag', spelling, flagNames.map(spellingOf));
+		if (flagTable[name].type === 'switch' && word !== spelling)
+			throw new UserError(`${spelling}: takes no value`, 2);
+	}
+}
+
+function unknown(kind: 'command' | 'flag', word: string, known: Iterable<string>): UserError {
+	const quoted = JSON.stringify(word);
+	const shown = kind === 'flag' ? quoted.slice(1, -1) : quoted;
+	return new UserError(
+		`unknown ${kind} ${shown}${suggestion(word, known) || `; see ${programName} --help`}`,
+		2,
+	);
+}
+
+/** The texts behind each flag that is given, '' for none. meow reports `--no-color` as `color: false`. */
+function textsOf(parsed: Readonly<Record<string, unknown>>): FlagTexts {
+	const entries = flagNames.map(name => {
+		const positive = name.replace(/^no([A-Z])/, (_, letter: string) => letter.toLowerCase());
+		const values = [parsed[positive] ?? []].flat().filter(value => (value === false) === (positive !== name));
+		return [name, values.map(value => (typeof value === 'string' ? value : ''))] as const;
+	});
+	return Object.fromEntries(entries.filter(([, texts]) => texts.length > 0));
+}
+
+function checkFlags(name: CommandName, command: Command, given: FlagTexts): void {
+	for (const flag of Object.keys(given) as FlagName[]) {
+		if (!commonFlags.includes(flag) && !command.flags.includes(flag)) {
+			const owners = Object.entries<Command>(commands)
+				.filter(([, {flags}]) => flags.includes(flag))
+				.map(([owner]) => owner);
+			throw new UserError(
+				`${spellingOf(flag)}: does not go with ${name}, it goes with ${owners.join(', ')}`,
+				2,
+			);
+		}
+
+		const other = command.needs?.[flag];
+		if (other !== undefined && given[other] === undefined)
+			throw new UserError(`${spellingOf(flag)}: goes with ${spellingOf(other)}`, 2);
+	}
+}
+
+function checkArgumentCount(name: CommandName, command: Command, args: readonly string[]): void {
+	const expected = argumentsOf(command);
+	const missing = expected.find(({isOptional}, index) => !isOptional && index >= args.length);
+	const usage = `usage: paxos-chat ${name} ${command.arguments}`.trimEnd();
+	if (missing) throw new UserError(`${name}: ${missing.name} is missing; ${usage}`, 2);
+	const surplus = expected.at(-1)?.isRepeated ? undefined : args[expected.length];
+	if (surplus !== undefined)
+		throw new UserError(`${name}: unexpected argument ${JSON.stringify(surplus)}; ${usage}`, 2);
+}

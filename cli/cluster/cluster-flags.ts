@@ -1,0 +1,171 @@
+import {existsSync} from 'node:fs';
+import {userInfo} from 'node:os';
+import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
+import {type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
+import {readConfig} from '../../source/chat/config.ts';
+import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {
+	knownReplicasPath,
+	readKnownReplicas,
+	writeKnownReplicas,
+} from '../../source/chat/directory/known-replicas.ts';
+import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
+import {validateNick} from '../../source/chat/protocol/nick-validation.ts';
+import {usualConfig} from '../../source/common/config-path.ts';
+import {UserError} from '../../source/common/errors.ts';
+import {isLoopback} from '../../source/common/local-address.ts';
+import {programName} from '../../source/common/program-name.ts';
+import type {ReplicaId} from '../../source/consensus/index.ts';
+import {parseValue, replicaId} from '../arguments/argument-types.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {log} from '../output.ts';
+import {statePathOf} from './state-file.ts';
+
+/**
+ * Reads the cluster and checks that --via is one of its replicas. Logs that the cluster is the built-in one,
+ * unless `isScreen`: the full screen shows that itself.
+ */
+export function loadCluster(flags: Flags, isScreen = false): ClusterConfig {
+	const cluster = withKnownReplicas(sized(readConfig(flags.config), flags), flags);
+	if (flags.isBuiltIn && !isScreen) log(builtInNotice);
+	// The command that starts a replica has logged this already.
+	if (cluster.ignoredKeys && !process.send)
+		log(`${flags.config}: ${cluster.ignoredKeys.join(', ')}: no settings any more, and ignored`);
+	if (flags.via !== undefined) parseReplicaId(cluster, '--via', String(flags.via));
+	return cluster;
+}
+
+/** `--replicas N`. Their addresses are kept beside the replicas, for everything else that is started there. */
+function sized(cluster: ClusterConfig, {replicas: count, config, data}: Flags): ClusterConfig {
+	if (count === undefined) return cluster;
+	if (cluster.invitation || !cluster.replicas.every(({host}) => isLoopback(host)))
+		throw new UserError(`--replicas is for this machine alone, and ${config} names others`, 2);
+	const path = knownReplicasPath(data);
+	const existing = existsSync(secretPath(data))
+		? (readKnownReplicas(path)?.places ?? cluster.replicas)
+		: undefined;
+	if (existing && existing.length !== Number(count))
+		throw new UserError(
+			`the cluster in ${data} has ${existing.length} replicas: \`${programName} add\` and \`remove\` change that, and another --data begins a new one`,
+			2,
+		);
+	const {host, port} = cluster.replicas[0]!;
+	const places = Array.from({length: Number(count)}, (_, id) => ({id, host, port: port + id}));
+	if (!existing) writeKnownReplicas(path, {slot: 0, places, nextId: places.length});
+	return cluster;
+}
+
+/** Machines may have come and gone since cluster.json was written: what this machine knew last counts. */
+function withKnownReplicas(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
+	const known = readKnownReplicas(rememberedPath(cluster) ?? knownReplicasPath(data));
+	return known ? withReplicas(cluster, known) : cluster;
+}
+
+/** Only for a cluster that was joined. Others may have the same addresses as a new one, whose replicas are in DATA. */
+const rememberedPath = (cluster: ClusterConfig) =>
+	cluster.invitation && statePathOf('replicas', cluster, cluster.invitation.cluster);
+
+/** For the next start of a program of this user. */
+export function rememberReplicas(cluster: ClusterConfig, known: KnownReplicas): void {
+	const path = rememberedPath(cluster);
+	if (path !== undefined) writeKnownReplicas(path, known);
+}
+
+export const builtInNotice = 'no cluster.json here: using the built-in one, three replicas on this machine';
+
+/** What to do if no replica answers. The replicas of a cluster that was joined belong to others. */
+export function startAdvice({invitation, replicas}: ClusterConfig, flags: ClusterSelection): string {
+	if (invitation !== undefined) return 'ask whoever has invited you';
+	const where = replicas.some(({host}) => isLoopback(host)) ? '' : ' on its machine';
+	return `start one${where}: ${programName} cluster${clusterFlags(flags)}`;
+}
+
+/**
+ * Returns a listener for the status of a connection. When no replica can be reached, it logs once what to do, so that
+ * the user does not have to wait for the timeout to find out.
+ */
+export function adviseWhenOffline(
+	cluster: ClusterConfig,
+	flags: ClusterSelection,
+): (status: ConnectionStatus) => void {
+	let hasAdvised = false;
+	return ({state, isDenied}) => {
+		if (state !== 'offline' || isDenied || hasAdvised) return;
+		hasAdvised = true;
+		log(`waiting for a replica; ${startAdvice(cluster, flags)}`);
+	};
+}
+
+/** For a chat that does not go on, although a replica answers. */
+export const monitorAdvice = (flags: ClusterSelection): string =>
+	`see ${programName} monitor --once${clusterFlags(flags)}`;
+
+/** The cluster has not done what a command needs: exit code 4, or 3 if no replica has answered. */
+export const clusterError = (
+	problem: string,
+	wasReached: boolean,
+	cluster: ClusterConfig,
+	flags: ClusterSelection,
+): UserError =>
+	wasReached
+		? new UserError(`${problem}; ${monitorAdvice(flags)}`, 4)
+		: new UserError(`${problem}; ${startAdvice(cluster, flags)}`, 3);
+
+/** Parses the id of a replica of the cluster. Throws a UserError that begins with `name`. */
+export function parseReplicaId(cluster: ClusterConfig, name: string, text: string): ReplicaId {
+	const ids = cluster.replicas.map(({id}) => id);
+	const expected = `the id of a replica of the cluster: ${ids.join(', ')}`;
+	const {parse} = replicaId(Math.max(...ids));
+	const parseKnown = (id: string) => ids.find(known => known === parse(id));
+	return parseValue(name, {expected, parse: parseKnown}, text);
+}
+
+/** Parses the ids of replicas of the cluster, each once. `all` stands for every replica. */
+export const parseReplicaIds = (cluster: ClusterConfig, texts: readonly string[]): readonly ReplicaId[] =>
+	texts.includes('all')
+		? cluster.replicas.map(({id}) => id)
+		: [...new Set(texts.map(text => parseReplicaId(cluster, 'ID', text)))];
+
+export function nickOf(flags: Flags, {invitation}: Pick<ClusterConfig, 'invitation'>): string {
+	const chosen = flags.nick ?? invitation?.nick;
+	if (chosen !== undefined) return chosen;
+	const user = process.env.USER || systemUserName();
+	const nick = Array.from(user.normalize('NFC').replace(/[^\p{L}\p{N}_-]/gu, ''))
+		.slice(0, 16)
+		.join('');
+	return validateNick(nick) === undefined ? nick : 'guest';
+}
+
+export const timeoutMsOf = (flags: Flags, defaultSeconds = 30): number =>
+	(flags.timeout ?? defaultSeconds) * 1000;
+
+export type ClusterSelection = Pick<Flags, 'config' | 'data'>;
+
+/** The flags that select the same cluster in another command, quoted for a shell. Defaults are left out. */
+export function clusterFlags({config, data}: ClusterSelection): string {
+	const parts = [
+		config !== usualConfig() && `--config ${shellQuote(config)}`,
+		data !== 'data' && `--data ${shellQuote(data)}`,
+	];
+	return parts.flatMap(flag => (flag ? [` ${flag}`] : [])).join('');
+}
+
+/** The same with defaults, for a command that is to be typed elsewhere. */
+export const fullClusterFlags = ({config, data}: ClusterSelection): string =>
+	` --config ${shellQuote(config)} --data ${shellQuote(data)}`;
+
+/** What to type to begin a new cluster with the chat in `source`. */
+export const restoreCommand = (source: string, flags: ClusterSelection): string =>
+	`${programName} restore ${shellQuote(source)}${clusterFlags({...flags, data: `${source}-new`})}`;
+
+export const shellQuote = (text: string): string =>
+	/^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+
+/** In some containers the user has no name, and `userInfo` throws. */
+function systemUserName(): string {
+	try {
+		return userInfo().username;
+	} catch {
+		return '';
+	}
+}

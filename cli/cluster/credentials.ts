@@ -1,0 +1,32 @@
+import {readCredentials} from '../../source/chat/client/connect.ts';
+import type {Credentials} from '../../source/chat/client/credentials.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {readConfig} from '../../source/chat/config.ts';
+import {type ClusterSecret, readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {UserError} from '../../source/common/errors.ts';
+import {clusterIdOf} from '../../source/replication/wire/authentication.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {dataAdvice} from './cluster-probe.ts';
+
+/** Returns DATA/secret, unless it is unreadable or would make a client distrust the chat that was joined. */
+export async function optionalSecret(
+	{invitation, replicas}: ClusterConfig,
+	{data}: Flags,
+): Promise<ClusterSecret | undefined> {
+	const secret = await readSecret(data).catch(() => undefined);
+	// With a certificate the id says nothing: a restored cluster has a new one, and keeps its invitations.
+	if (!secret || !invitation || replicas[0]!.certificate !== undefined) return secret;
+	return invitation.cluster === clusterIdOf(secret) ? secret : undefined;
+}
+
+/** Returns the identity of the user, and the cluster secret if it is on this machine. */
+export const credentialsOf = async (cluster: ClusterConfig, flags: Flags): Promise<Credentials> =>
+	readCredentials(cluster, await optionalSecret(cluster, flags));
+
+/** Reads DATA/secret for a command that only its owners may use. */
+export async function requireSecret({data, config}: Flags, what: string): Promise<ClusterSecret> {
+	const secret = await readSecret(data);
+	if (secret !== undefined) return secret;
+	const advice = await dataAdvice(readConfig(config));
+	throw new UserError(`${what}: there is no ${secretPath(data)}; ${advice}`, 2);
+}

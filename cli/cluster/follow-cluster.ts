@@ -1,0 +1,39 @@
+import type {Credentials} from '../../source/chat/client/credentials.ts';
+import {ClusterRecorder} from '../../source/chat/client/recorder.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {UserError} from '../../source/common/errors.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {log} from '../output.ts';
+import {runAsService, untilShutdown} from '../shutdown.ts';
+import {rememberReplicas, startAdvice} from './cluster-flags.ts';
+import {findRunningClusters} from './cluster-probe.ts';
+
+/** Records a cluster. `ended` resolves with the exit code on shutdown, and rejects if this person may not read the chat. */
+export function followCluster(
+	cluster: ClusterConfig,
+	credentials: Credentials,
+	flags: Flags,
+	onLine: (line: string) => void,
+): {readonly recorder: ClusterRecorder; readonly ended: Promise<number>} {
+	const {promise: ended, resolve, reject} = Promise.withResolvers<number>();
+	// The caller awaits it later. A rejection before that must not end the process.
+	ended.catch(() => {});
+	const recorder = new ClusterRecorder(
+		{
+			cluster,
+			credentials,
+			...(flags.via !== undefined && {via: flags.via}),
+			onReplicas: known => rememberReplicas(cluster, known),
+			onConnectionStatus: ({description, isDenied}) => {
+				if (isDenied) reject(new UserError(description));
+			},
+		},
+		onLine,
+	);
+	void findRunningClusters(cluster).then(({size}) => {
+		if (size === 0) log(`no replica answers; ${startAdvice(cluster, flags)}`);
+	});
+	runAsService();
+	void untilShutdown().then(resolve);
+	return {recorder, ended};
+}

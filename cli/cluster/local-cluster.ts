@@ -1,0 +1,66 @@
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {runningReplicas} from '../../source/chat/directory/process-file.ts';
+import {messageOf, UserError} from '../../source/common/errors.ts';
+import {isLocal} from '../../source/common/local-address.ts';
+import type {Logger} from '../../source/common/logger.ts';
+import {majorityOf, type ReplicaId} from '../../source/consensus/index.ts';
+import {waitForLock} from '../../source/replication/disk/directory-lock.ts';
+import type {Supervisor} from '../../source/supervisor/supervisor.ts';
+
+/** The replicas that run on this machine. Those of a cluster that was joined belong to others, wherever they run. */
+export async function localReplicaIds({
+	replicas,
+	invitation,
+}: Pick<ClusterConfig, 'replicas' | 'invitation'>): Promise<readonly ReplicaId[]> {
+	if (invitation !== undefined) return [];
+	const areLocal = await Promise.all(replicas.map(({host}) => isLocal(host)));
+	return replicas.flatMap(({id}, index) => (areLocal[index] ? [id] : []));
+}
+
+export type StartOptions = {
+	readonly supervisor: Supervisor;
+	readonly cluster: ClusterConfig;
+	readonly dataDirectory: string;
+	readonly ids: readonly ReplicaId[];
+	readonly log: Logger;
+};
+
+/**
+ * Starts those of these replicas that do not run yet. Resolves with their ids. A minority that does not start, for instance
+ * because its storage is damaged or something else uses its port, is logged and left out. Without a majority, or if the
+ * usage is wrong, stops all of them and throws an error with the reasons.
+ */
+export async function startReplicas({
+	supervisor,
+	cluster,
+	dataDirectory,
+	ids,
+	log,
+}: StartOptions): Promise<readonly ReplicaId[]> {
+	// Commands that start together would each get some of the replicas.
+	const unlock = await waitForLock(dataDirectory, 'starting');
+	if (!unlock) throw new UserError(`another process is starting the replicas of ${dataDirectory}`);
+	try {
+		const running = (await runningReplicas(dataDirectory)).map(({id}) => id);
+		const down = ids.filter(id => !running.includes(id));
+		const starts = await Promise.allSettled(down.map(id => supervisor.launch(id)));
+		const failures = starts.flatMap(start => (start.status === 'rejected' ? [start.reason as unknown] : []));
+		const isWrongUsage = failures.some(failure => failure instanceof UserError && failure.exitCode === 2);
+		const needed = Math.min(majorityOf(cluster.replicas.length) - running.length, down.length);
+		if (down.length - failures.length >= needed && !isWrongUsage) {
+			for (const failure of failures) log(messageOf(failure), 'error');
+			return down.filter((_, index) => starts[index]!.status === 'fulfilled');
+		}
+
+		await Promise.all(down.map(id => supervisor.kill(id, 'SIGTERM')));
+		const [first] = failures;
+		if (!(first instanceof UserError)) throw first;
+		// Replicas often fail for the same reason, which is then named once.
+		const reasons = new Map(
+			failures.map(failure => [messageOf(failure).replace(/^r\d+ did not start: /, ''), messageOf(failure)]),
+		);
+		throw new UserError([...reasons.values()].join('; '), isWrongUsage ? 2 : first.exitCode);
+	} finally {
+		await unlock();
+	}
+}

@@ -1,0 +1,22 @@
+import {createHash} from 'node:crypto';
+import {join} from 'node:path';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {userDirectory} from '../../source/common/user-directory.ts';
+
+/**
+ * The path of a file with what a program remembers about a cluster from one start to the next. `owner` tells programs
+ * apart that run at the same time.
+ */
+export function statePathOf(
+	folder: string,
+	{replicas, listed = replicas}: ClusterConfig,
+	owner: string,
+	environment?: Readonly<NodeJS.ProcessEnv>,
+): string {
+	const addresses = listed.map(({host, port}) => `${host}:${port}`);
+	const name = createHash('sha256')
+		.update([...addresses, owner].join(' '))
+		.digest('hex')
+		.slice(0, 16);
+	return join(userDirectory('STATE', environment), folder, `${name}.json`);
+}

@@ -1,0 +1,11 @@
+import {UserError} from '../../../source/common/errors.ts';
+import {type Address, formatAddress} from '../../../source/common/sockets/address.ts';
+import {codeOf} from '../../../source/common/system-errors.ts';
+
+/** Says what to do if another program listens where this one should. Other errors stay what they are. */
+export const toListenError = (error: unknown, {host, port}: Address): unknown =>
+	codeOf(error) === 'EADDRINUSE'
+		? new UserError(
+				`port ${port} is in use: choose another with --listen ${formatAddress({host, port: port + 1})}`,
+			)
+		: error;

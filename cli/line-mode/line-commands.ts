@@ -1,0 +1,22 @@
+import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
+import type {LineResult, LineState} from '../tui/slash-commands/command.ts';
+import {commandOf, parseInput} from '../tui/slash-commands.ts';
+
+/** Runs a line that somebody has entered in line mode: a message, or a command that needs no screen. */
+export function runLine(
+	line: string,
+	state: LineState,
+	client: ClientSnapshot,
+	replicaCount: number,
+	monitorAdvice: string,
+): LineResult {
+	const parsed = parseInput(line, replicaCount);
+	if (parsed.type === 'text') return {message: {text: parsed.text}};
+	if (parsed.type === 'wrong') return {lines: [parsed.reason]};
+	const {name, values} = parsed;
+	return (
+		commandOf(name).runInLines?.({state, client, texts: values.texts, monitorAdvice}) ?? {
+			lines: [`/${name} needs the full screen; /help lists the commands of this one`],
+		}
+	);
+}

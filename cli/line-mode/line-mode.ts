@@ -1,0 +1,354 @@
+import {fstatSync} from 'node:fs';
+import {setTimeout as sleep} from 'node:timers/promises';
+import {Client} from '../../source/chat/client/client.ts';
+import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
+import type {Credentials} from '../../source/chat/client/credentials.ts';
+import {readMatching} from '../../source/chat/client/log-reads.ts';
+import type {SubmitResult} from '../../source/chat/client/session.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {maxTextBytes, type Presence, type ReadRequest} from '../../source/chat/protocol/events.ts';
+import {
+	isPrivate,
+	loadRoom,
+	mainRoom,
+	privately,
+	targetOf,
+	toRoomName,
+} from '../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {messageOf, UserError} from '../../source/common/errors.ts';
+import {safeLine, safeNick} from '../../source/common/safe-text.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {
+	adviseWhenOffline,
+	clusterError,
+	monitorAdvice,
+	nickOf,
+	rememberReplicas,
+	timeoutMsOf,
+} from '../cluster/cluster-flags.ts';
+import {exitWithoutReader, log, print} from '../output.ts';
+import {shutdownSignal} from '../shutdown.ts';
+import {conversationOf, noteOf} from '../tui/conversations.ts';
+import type {LineResult, LineState} from '../tui/slash-commands/command.ts';
+import {readLines} from './input-lines.ts';
+import {parseJsonInput, printJson, type ShownMessage, toJsonMessage} from './json-lines.ts';
+
+/**
+ * Runs the chat for pipes, scripts and screen readers: one message per line of input and output, errors as
+ * sentences on standard error, and no control characters except tabs. Resolves with true if all messages are in
+ * the chat. Throws a UserError if no replica can be reached, or if nothing is acknowledged within the timeout.
+ */
+export async function runLineMode(
+	cluster: ClusterConfig,
+	credentials: Credentials,
+	flags: Flags,
+): Promise<boolean> {
+	const mode = new LineMode(cluster, credentials, flags);
+	try {
+		return await Promise.race([mode.run(), mode.earlyExit.promise]);
+	} finally {
+		mode.close();
+	}
+}
+
+/** Longest line of JSON: every byte of a text may be written as `\u0000`. */
+const maxJsonBytes = 6 * maxTextBytes + 100;
+/** Programs wait, and are told about the connection meanwhile. A timer cannot be longer: 24 days. */
+const longestTimerMs = 2 ** 31 - 1;
+const startupGraceMs = 2000;
+/** People see so many messages of #main, and as many private ones, from the end of the chat. */
+const latestMessages = 10;
+
+class LineMode {
+	/** Settled by shutdown (false) or by a timeout (error), before the input ends. */
+	readonly earlyExit = Promise.withResolvers<boolean>();
+	readonly #cluster: ClusterConfig;
+	readonly #flags: Flags;
+	/** For other programs: input and output are JSON objects, one per line. See docs/json.md. */
+	readonly #isJson: boolean;
+	/** True for a terminal: lines with a slash are commands. */
+	readonly #isInteractive: boolean;
+	/** There is no input to wait for: the chat is printed until shutdown. */
+	readonly #onlyListens: boolean;
+	/** Time without an acknowledgement, or without a connection, until line mode gives up. */
+	readonly #timeoutMs: number;
+	readonly #client: Client;
+	readonly #adviseWhenOffline: (status: ConnectionStatus) => void;
+	readonly #connected = Promise.withResolvers<void>();
+	#printedPosition = 0;
+	/** Resolved, and then replaced, with every print. */
+	#nextPrint = Promise.withResolvers<void>();
+	/** Only people have several rooms; everything else gets the messages of all. */
+	#state: LineState;
+	/** This one, and those before it. */
+	#ownNicks: readonly string[];
+	#printedPeople: readonly Presence[] | null = null;
+	#connectionDescription = '';
+	#hasReportedProblem = false;
+	#problemTimer: NodeJS.Timeout | undefined;
+	#wasOnline = false;
+	readonly #startedAtMs = performance.now();
+
+	constructor(cluster: ClusterConfig, credentials: Credentials, flags: Flags) {
+		const {json, via} = flags;
+		const nick = nickOf(flags, cluster);
+		this.#cluster = cluster;
+		this.#flags = flags;
+		this.#isJson = json;
+		this.#adviseWhenOffline = adviseWhenOffline(cluster, flags);
+		this.#isInteractive = process.stdin.isTTY === true && !json;
+		// Service managers start programs with /dev/null as their input. For a script that is the end of its lines.
+		this.#onlyListens = json && !process.stdin.isTTY && fstatSync(0).isCharacterDevice();
+		this.#timeoutMs = json && flags.timeout === undefined ? longestTimerMs : timeoutMsOf(flags);
+		this.#state = {nick, room: mainRoom, rooms: [mainRoom], away: null};
+		this.#ownNicks = [nick];
+		if (flags.readOnly || this.#isInteractive || this.#onlyListens) exitWithoutReader();
+		if (shutdownSignal.aborted) this.earlyExit.resolve(false);
+		shutdownSignal.addEventListener('abort', () => this.earlyExit.resolve(false), {once: true});
+		this.#client = new Client({
+			cluster,
+			credentials,
+			...(via === undefined ? {} : {via}),
+			subscribeFrom: 'now',
+			timeoutMs: this.#timeoutMs,
+			onMessages: messages => this.#onMessages(messages),
+			onRedacted: redactions => {
+				if (!json) return;
+				for (const [position, by] of redactions) printJson({type: 'redacted', position, by});
+			},
+			onConnectionStatus: connection => this.#onConnection(connection),
+			onReplicas: known => rememberReplicas(cluster, known),
+			onMismatch: reason => this.earlyExit.reject(new UserError(reason, 5)),
+			onTimeout: reason => this.#giveUp(reason === 'unreachable' ? 3 : 4),
+		});
+		if (json) this.#client.store.subscribe(() => this.#printPeople());
+	}
+
+	async run(): Promise<boolean> {
+		// The client itself times out only while a request is pending.
+		await this.#withTimeout(this.#connected.promise, 3);
+		if (this.#flags.readOnly) return this.#followOnly();
+		const session = this.#client.session(this.#state.nick, {
+			onRenamed: (nick, takenNick) => {
+				log(
+					takenNick === null
+						? `you are ${nick} now`
+						: `${takenNick} belongs to somebody else: you are ${nick}`,
+				);
+				this.#ownNicks = [...this.#ownNicks.filter(each => each !== takenNick), nick];
+				this.#change({nick});
+			},
+		});
+		this.#tellPresence();
+		// A replica of the release before does not answer.
+		if (this.#isInteractive) await Promise.race([this.#printLatest(), sleep(startupGraceMs)]);
+		if (this.#isInteractive) log(`you are ${session.nick}, in ${mainRoom}; /help lists the commands`);
+		// Nobody can write privately to a name that belongs to nobody.
+		if (this.#isInteractive || this.#isJson) void session.open();
+		let isAllSent = true;
+		let lastPosition = 0;
+		const fail = (number: number, reason: string, status = 'failed') => {
+			// A person has read the reason, and may have written it again.
+			isAllSent &&= this.#isInteractive;
+			if (this.#isJson) printJson({type: 'result', line: number, status, position: null, reason});
+			else log(`${this.#isInteractive ? 'your message' : `line ${number}`}: ${reason}`);
+		};
+		const maxBytes = this.#isJson ? maxJsonBytes : maxTextBytes;
+		for await (const line of readLines(process.stdin, maxBytes)) {
+			const {number} = line;
+			if ('problem' in line) {
+				fail(number, `${line.problem}; it was not sent`);
+				continue;
+			}
+
+			const {state, message, quits, wanted} = await this.#parseInput(line.text);
+			if (quits) break;
+			if (wanted) {
+				await this.#read(wanted).then(
+					messages => printJson({type: 'history', line: number, messages: messages.map(toJsonMessage)}),
+					error => fail(number, messageOf(error)),
+				);
+			} else if (state?.nick !== undefined) {
+				const failure = await session.open(state.nick);
+				if (failure) log(`you are still ${session.nick}: ${failure.reason}`);
+			} else if (state) this.#change(state);
+			else if (message === undefined && this.#isJson)
+				fail(number, 'is not an object like {"text": "hello"}; it was not sent');
+			if (message === undefined) continue;
+			const {text, room = this.#state.room, kind} = message;
+			if (text.trim() === '' && !kind?.isTopic && !this.#isJson) continue;
+			if (this.#isInteractive && this.#state.away !== null) this.#change({away: null});
+			const result = await new Promise<SubmitResult>(resolve =>
+				// A topic is removed with a text that is blank, but not empty.
+				session.submitUntracked(
+					kind?.isTopic ? text || ' ' : text,
+					resolve,
+					targetOf(toRoomName(room), kind),
+				),
+			);
+			if (result.status !== 'ok') {
+				fail(number, result.reason, result.status);
+				continue;
+			}
+
+			const {position, status} = result;
+			// What is written there does not come back.
+			if (toRoomName(room) !== loadRoom) lastPosition = position;
+			if (this.#isJson) printJson({type: 'result', line: number, status, position, reason: null});
+		}
+
+		if (this.#onlyListens) return this.earlyExit.promise;
+		await this.#withTimeout(this.#untilPrinted(lastPosition), 4);
+		return isAllSent;
+	}
+
+	/** Prints the chat until shutdown. Input is read, so that its sender is not blocked, but not sent. */
+	async #followOnly(): Promise<boolean> {
+		for await (const {number} of readLines(process.stdin, maxTextBytes))
+			if (number === 1) log('input is ignored: --read-only sends nothing');
+
+		return this.earlyExit.promise;
+	}
+
+	close(): void {
+		clearTimeout(this.#problemTimer);
+		this.#client.close('exited before the message was acknowledged: it may or may not be in the chat');
+	}
+
+	#change(state: Partial<LineState>): void {
+		this.#state = {...this.#state, ...state};
+		if (this.#state.rooms.includes(loadRoom)) this.#client.subscribeToLoads();
+		this.#tellPresence();
+	}
+
+	/** A script that sends its lines and exits is nobody who joins and leaves. */
+	#tellPresence(): void {
+		const {nick, rooms, away} = this.#state;
+		if (this.#isInteractive || this.#isJson) this.#client.setPresence([{nick, rooms, away}]);
+	}
+
+	#printPeople(): void {
+		const {people} = this.#client.store.getSnapshot();
+		if (people !== this.#printedPeople) printJson({type: 'people', people});
+		this.#printedPeople = people;
+	}
+
+	/** Only interactive input has commands. */
+	async #parseInput(text: string): Promise<LineResult> {
+		if (this.#isJson) return parseJsonInput(text);
+		if (!this.#isInteractive) return {message: {text}};
+		const {runLine} = await import('./line-commands.ts');
+		const client = this.#client.store.getSnapshot();
+		const result = runLine(
+			text,
+			this.#state,
+			client,
+			1 + Math.max(...this.#cluster.replicas.map(({id}) => id)),
+			monitorAdvice(this.#flags),
+		);
+		for (const line of result.lines ?? []) log(line);
+		return result;
+	}
+
+	#onMessages(messages: readonly ChatMessage[]): void {
+		const rows = this.#withRooms(messages);
+		if (!this.#isJson) this.#printMessages(rows);
+		else for (const message of rows) printJson({type: 'message', ...toJsonMessage(message)});
+		this.#printedPosition = messages.at(-1)?.position ?? this.#printedPosition;
+		this.#nextPrint.resolve();
+		this.#nextPrint = Promise.withResolvers();
+	}
+
+	/** What was said last in #main, and privately: that may have come while the user was away. */
+	async #printLatest(): Promise<void> {
+		const latest = await Promise.all(
+			[mainRoom, privately].map(room => this.#client.read({room, limit: latestMessages, text: ''})),
+		);
+		this.#printMessages(this.#withRooms(latest.flat().sort((one, other) => one.position - other.position)));
+	}
+
+	/** What another program wants to read; from the room `@bob` what was said privately with bob. */
+	async #read({room, ...wanted}: ReadRequest): Promise<readonly ShownMessage[]> {
+		const {lastPosition, read} = this.#client.store;
+		const isIn = (message: ChatMessage) =>
+			room === undefined || conversationOf(message, this.#ownNicks) === room;
+		const request: ReadRequest = {
+			...wanted,
+			before: Math.min(wanted.before ?? Number.POSITIVE_INFINITY, lastPosition + 1),
+			...(room !== undefined && {room: room.startsWith('@') ? privately : room}),
+		};
+		return this.#withRooms(await readMatching(read, request, isIn));
+	}
+
+	#withRooms(messages: readonly ChatMessage[]): readonly ShownMessage[] {
+		return messages.flatMap(message => {
+			const room = conversationOf(message, this.#ownNicks);
+			return room === null ? [] : [{...message, room}];
+		});
+	}
+
+	#printMessages(all: readonly ShownMessage[]): void {
+		const messages = this.#isInteractive
+			? all.filter(message => isPrivate(message) || this.#state.rooms.includes(message.room))
+			: all;
+		const {redacted} = this.#client.store;
+		print(
+			messages
+				.map(message => {
+					const {position, room, nick, text} = message;
+					const content = noteOf(message, redacted) ?? `${safeNick(nick)}: ${text}`;
+					const place = room === mainRoom ? '' : `${room} `;
+					return `#${position} ${safeLine(place + content, {keepsTabs: true})}\n`;
+				})
+				.join(''),
+		);
+	}
+
+	async #untilPrinted(position: number): Promise<void> {
+		while (this.#printedPosition < position) await this.#nextPrint.promise;
+	}
+
+	/** Logs changes of the connection. The first search for a replica is logged only if it fails. */
+	#onConnection(status: ConnectionStatus): void {
+		const {state, description, isDenied} = status;
+		if (isDenied) {
+			this.earlyExit.reject(new UserError(description));
+			return;
+		}
+
+		if (this.#isJson && description !== this.#connectionDescription)
+			printJson({type: 'connection', state, description});
+		this.#connectionDescription = description;
+		if (state !== 'connecting' && state !== 'offline') this.#connected.resolve();
+		clearTimeout(this.#problemTimer);
+		if (state === 'online') this.#wasOnline = true;
+		if (this.#isJson) return;
+		if (state === 'connecting' || (state === 'online' && !this.#hasReportedProblem)) return;
+		const report = () => {
+			this.#hasReportedProblem = state !== 'online';
+			log(description);
+			if (!this.#wasOnline) this.#adviseWhenOffline(status);
+		};
+		// Replicas that have just started need a moment to find each other and to elect a leader.
+		// The first moments of an election count as online.
+		const isFirstElection = state === 'electing' && performance.now() - this.#startedAtMs < startupGraceMs;
+		if (isFirstElection || (!this.#wasOnline && state !== 'offline'))
+			this.#problemTimer = setTimeout(report, startupGraceMs);
+		else report();
+	}
+
+	async #withTimeout(promise: Promise<void>, exitCode: 3 | 4): Promise<void> {
+		const timer = setTimeout(() => this.#giveUp(exitCode), this.#timeoutMs);
+		await promise;
+		clearTimeout(timer);
+	}
+
+	#giveUp(exitCode: 3 | 4): void {
+		const seconds = `${this.#timeoutMs / 1000} s`;
+		const problem =
+			exitCode === 3 ? `no replica was reached within ${seconds}` : `nothing was acknowledged for ${seconds}`;
+		const text = `${problem} (${this.#connectionDescription})`;
+		this.earlyExit.reject(clusterError(text, exitCode === 4, this.#cluster, this.#flags));
+	}
+}

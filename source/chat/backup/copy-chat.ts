@@ -1,0 +1,374 @@
+import {existsSync} from 'node:fs';
+import {type FileHandle, realpath, rm, stat} from 'node:fs/promises';
+import {dirname} from 'node:path';
+import {countOf} from '../../common/count-of.ts';
+import {storageLostCode, UserError} from '../../common/errors.ts';
+import {programName} from '../../common/program-name.ts';
+import {openRegular, SpecialFileError} from '../../common/regular-file.ts';
+import {unlessMissing} from '../../common/system-errors.ts';
+import {type Configuration, majorityOf, type ReplicaId, type Slot} from '../../consensus/index.ts';
+import {realFiles, realReader, withSharedMemory} from '../../replication/disk/file-system.ts';
+import {type ReplicaIdentity, readReplicaIdentity} from '../../replication/disk/replica-identity.ts';
+import {JournalLengths} from '../../replication/journal/journal-lengths.ts';
+import {readRunningJournal} from '../../replication/journal/recovery.ts';
+import {nextHash} from '../../replication/replica/hash-chain.ts';
+import {replicaIds, replicaPath} from '../directory/process-file.ts';
+import {replicaPaths} from '../directory/replica-directory.ts';
+import {addMark} from '../log/chat-log.ts';
+import {logProgress, walkFile, walkPath} from '../log/log-file.ts';
+import {readRedactions} from '../log/redactions.ts';
+import {readStateCache, type StateCache} from '../log/state-cache.ts';
+import {chatValues} from '../protocol/value-codec.ts';
+import {decodeLogLines} from '../state/log-lines.ts';
+import {type LogPoint, type LogSlot, LogWalk, logStart} from '../state/log-walk.ts';
+import {findText, withoutTexts} from '../state/redaction.ts';
+import {ReplicatedState} from '../state/replicated-state.ts';
+import type {Value} from '../state/types.ts';
+import {readEarlierChat} from './earlier-chats.ts';
+import {JournalValues} from './journal-values.ts';
+
+export type CopyOptions = {
+	/** A chat.log, the directory of a replica, or DATA with several. Their replicas may be running. */
+	readonly source: string;
+	/** The chat.log to write. */
+	readonly to: string;
+	readonly sessions: number;
+	readonly log: (line: string) => void;
+};
+
+/** With the state after the last slot. */
+export type CopiedChat = StateCache & {
+	/** Why this is not the whole chat: a sentence for each reason. */
+	readonly gaps: readonly string[];
+	/** Whether the source is damaged, and nothing in it replaces what is lost. */
+	readonly isDamaged: boolean;
+	/** If a majority is not in the source: the other replicas, which may have more messages. */
+	readonly absentReplicas: readonly ReplicaId[];
+};
+
+/** The files of a replica, which may be running. */
+export type StoredReplica = {
+	readonly chatLog: string;
+	readonly identity?: ReplicaIdentity;
+	/** Where the journal begins. Undefined if it cannot be read. */
+	readonly start?: LogPoint;
+	/** Other replicas know of votes that are not in its journal. */
+	readonly isOlderCopy?: boolean;
+};
+
+type CopyEnd = {readonly chat: ReplicatedState; readonly marks: LogPoint[]};
+type Copy = CopyEnd & {readonly damage: string | undefined};
+
+/** Copies the log of a chat, with everything that was acknowledged before. */
+export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
+	const {source, to, log} = options;
+	const chatLogs = await findChatLogs(source);
+	const earlierLog = `${to}.earlier`;
+	const values = new JournalValues();
+	const earlier = await readEarlierChat(chatLogs, earlierLog, values, log);
+	const replicas: readonly StoredReplica[] = earlier?.replicas ?? (await readReplicas(chatLogs, values, log));
+	const identities = replicas.flatMap(({identity}) => identity ?? []);
+	if (new Set(identities.map(({cluster}) => cluster)).size > 1)
+		throw new UserError(`${source} has replicas of several clusters: name the directory of one`, 2);
+	const file = await openRegular(to, 'append');
+	try {
+		const known = Math.max(0, ...replicas.map(({start}) => start?.position ?? 0));
+		const {chat, marks, damage} = await copyBest(replicas, values, known, new Output(file), options);
+		const {position, configuration} = chat;
+		const voters = configuration.voters.length > 0 ? configuration.voters : (earlier?.voters ?? []);
+		const gaps = [damage, earlier?.damage].filter(each => each !== undefined);
+		if (known > position)
+			gaps.push(`at least ${countOf(known - position, 'message')} after message ${position} are lost`);
+		const {absent, unreadable} = findVoters(replicas, voters);
+		const hasMajority = voters.length - absent.length - unreadable.length >= majorityOf(voters.length);
+		if (!hasMajority && unreadable.length > 0)
+			gaps.push('journals are damaged, so the last messages may be missing');
+		const isDamaged = gaps.length > 0;
+		const {members, strangers} = chat.members.state();
+		if (position > 0 && voters.length + members.length + strangers.length === 0)
+			gaps.push(
+				`${source} does not say who is a member, who has which name, and whom an invitation is for: invite everybody again`,
+			);
+		const log = chat.redacted.size > 0 ? await redactCopy(to, chat) : {end: chat.end, marks};
+		return {
+			state: {...chat.state(), end: log.end},
+			marks: log.marks,
+			gaps,
+			isDamaged,
+			absentReplicas: hasMajority ? [] : absent,
+		};
+	} finally {
+		await realFiles.fsync(file.fd);
+		await file.close();
+		await rm(earlierLog, {force: true});
+	}
+}
+
+/**
+ * Removes the texts from a copy that were removed later in the log: a journal may have had them. The hash chain
+ * begins anew without them.
+ */
+async function redactCopy(path: string, {end: {bytes}, redacted}: ReplicatedState) {
+	const file = await openRegular(path, 'update');
+	try {
+		let end = logStart;
+		const marks = [end];
+		for await (const slots of walkFile(new LogWalk(logStart), file, bytes)) {
+			for (const slot of slots) {
+				let {lines} = slot;
+				for (let position = end.position + 1; position <= slot.end.position; position++) {
+					const text = redacted.has(position) && findText(lines, end.bytes, position);
+					if (text) lines = withoutTexts(lines, end.bytes, {texts: [text]});
+				}
+
+				if (lines !== slot.lines) await file.write(lines, 0, lines.length, end.bytes);
+				end = {...slot.end, hash: nextHash(end.hash, lines)};
+				addMark(marks, end);
+			}
+		}
+
+		return {end, marks};
+	} finally {
+		await file.close();
+	}
+}
+
+/** The path of the chat.log of each replica. The file may be missing. */
+async function findChatLogs(source: string): Promise<readonly string[]> {
+	const status = await unlessMissing(stat(source));
+	if (!status) throw new UserError(`${source}: there is no such file or directory`, 2);
+	// A link that the user names is followed, unlike one that is found in a directory.
+	if (!status.isDirectory()) return [await realpath(source)];
+	const paths = [source, ...(await replicaIds(source)).map(id => replicaPath(source, id))]
+		.map(replicaPaths)
+		.filter(({chatLog, journal}) => existsSync(chatLog) || existsSync(journal))
+		.map(({chatLog}) => chatLog);
+	if (paths.length === 0)
+		throw new UserError(`${source} has no chat.log: name the directory DATA of a cluster, or a chat.log`, 2);
+	return paths;
+}
+
+async function readReplicas(
+	chatLogs: readonly string[],
+	values: JournalValues,
+	log: CopyOptions['log'],
+): Promise<readonly StoredReplica[]> {
+	const onProblem = {onError: () => {}, log: () => {}};
+	const pathsOf = (chatLog: string) => replicaPaths(dirname(chatLog));
+	// Before the journals, which grow while replicas run.
+	const lengths = await Promise.all(
+		chatLogs.map(each => JournalLengths.open({path: pathsOf(each).journalLengths, ...onProblem})),
+	);
+	const reader = withSharedMemory(realReader);
+	const replicas: StoredReplica[] = [];
+	for (const [index, chatLog] of chatLogs.entries()) {
+		const directory = dirname(chatLog);
+		const {journal: path} = pathsOf(chatLog);
+		let identity: ReplicaIdentity | undefined;
+		try {
+			if (!existsSync(path)) replicas.push({chatLog});
+			else {
+				identity = await readReplicaIdentity(directory);
+				const known = lengths[index]!.own;
+				const {start, lastRecord} = await readRunningJournal(chatValues, path, values.add, known, reader);
+				const claim = {...identity, durableRecords: lastRecord.number};
+				const isOlderCopy = !lengths.every(each => each.isCurrent(claim));
+				replicas.push({chatLog, identity, start, isOlderCopy});
+			}
+		} catch (error) {
+			if (!(error instanceof UserError) || error instanceof SpecialFileError) throw error;
+			log(
+				error.exitCode === storageLostCode
+					? `${directory}: its journal is damaged, \`${programName} verify\` says where`
+					: `${directory} was written by another version: its journal cannot be read`,
+			);
+			replicas.push({chatLog, ...(identity && {identity})});
+		}
+	}
+
+	return replicas;
+}
+
+/** Finds the voters whose storage is not in the source, and those whose journals cannot be read. */
+function findVoters(replicas: readonly StoredReplica[], voters: Configuration['voters']) {
+	const absent: ReplicaId[] = [];
+	const unreadable: ReplicaId[] = [];
+	for (const {id, storageId} of voters) {
+		const replica = replicas.find(({identity}) => identity?.storageId === storageId);
+		if (!replica || replica.isOlderCopy) absent.push(id);
+		else if (!replica.start) unreadable.push(id);
+	}
+
+	return {absent, unreadable};
+}
+
+/** Begins with the log of each replica in turn, until one leads to the end of the chat without damage. */
+async function copyBest(
+	replicas: readonly StoredReplica[],
+	values: JournalValues,
+	known: number,
+	output: Output,
+	options: CopyOptions,
+): Promise<Copy> {
+	const copyFrom = (index: number) =>
+		copyLogs([...replicas.slice(index), ...replicas.slice(0, index)], values, output, options);
+	let best = 0;
+	let longest = -1;
+	for (const index of replicas.keys()) {
+		const copy = await copyFrom(index);
+		if (copy.damage === undefined && copy.chat.position >= known) return copy;
+		if (copy.chat.position <= longest) continue;
+		longest = copy.chat.position;
+		best = index;
+	}
+
+	return copyFrom(best);
+}
+
+/**
+ * Copies the first log. Where it is damaged or ends, the next one continues, as they are the same on all replicas, and at last
+ * the journals. What they have decided counts more than lines: a crash may have torn the end of a file.
+ */
+async function copyLogs(
+	replicas: readonly StoredReplica[],
+	values: JournalValues,
+	output: Output,
+	options: CopyOptions,
+): Promise<Copy> {
+	const {sessions, log} = options;
+	const hashes = new Map(replicas.flatMap(({start}) => (start ? [[start.slot, start.hash]] : [])));
+	await output.clear();
+	let begun = await copyToSnapshot(replicas[0]!.chatLog, hashes, output, options);
+	if (!begun) {
+		await output.clear();
+		begun = {chat: new ReplicatedState({sessions}), marks: [logStart]};
+	}
+
+	const {chat, marks} = begun;
+	/** Damage that only the hash shows, and damage behind which nobody knows what was there. */
+	let wrongHash: string | undefined;
+	let end: {readonly damage: string; readonly slot: Slot} | undefined;
+	const applyValues = (find: (slot: Slot) => Value | undefined, before = Number.POSITIVE_INFINITY) => {
+		for (let slot = chat.appliedSlot + 1; slot < before; slot++) {
+			const value = find(slot);
+			if (!value) return;
+			output.add(Buffer.from(chat.apply(slot, value).logText));
+			addMark(marks, chat.end);
+		}
+	};
+	const latest = (slot: Slot) => values.latest(slot);
+	/** Returns false if the slot cannot follow, or if a journal has decided something else. */
+	const add = ({end: {slot, hash, ...rest}, lines}: LogSlot): boolean => {
+		applyValues(each => values.decided(each), slot + 1);
+		if (chat.appliedSlot >= slot) return chat.hash === hash;
+		const decoded = decodeLogLines(lines.toString());
+		if (!decoded)
+			end = {damage: `slot ${slot} has a line that this version does not know`, slot: chat.appliedSlot};
+		if (!decoded || rest.bytes !== chat.end.bytes + lines.length) return false;
+		chat.replay(decoded, {slot, hash, ...rest});
+		addMark(marks, chat.end);
+		output.add(lines);
+		return true;
+	};
+
+	let unfinished: LogSlot | undefined;
+	// Twice, as the first one may go on where another one is damaged.
+	for (const {chatLog, start} of replicas.length > 1 ? [...replicas, ...replicas] : replicas) {
+		const walk = new LogWalk(chat.end, await readRedactions(replicaPaths(dirname(chatLog)).redactions));
+		let last: LogSlot | undefined;
+		let isFollowing = true;
+		for await (const slots of readLog(chatLog, walk, log)) {
+			for (const slot of slots) {
+				if (last && isFollowing) isFollowing = add(last);
+				last = slot;
+				if ((hashes.get(chat.appliedSlot) ?? chat.hash) === chat.hash || wrongHash) continue;
+				wrongHash = `${chatLog} is damaged before byte ${chat.end.bytes}: its hash is another one`;
+				log(wrongHash);
+			}
+
+			await output.write();
+			if (!isFollowing) break;
+			if (last) last = {...last, lines: Buffer.from(last.lines)};
+		}
+
+		// Its last slot may have had more lines.
+		if (last && last.end.slot > chat.appliedSlot) unfinished = last;
+		if (walk.damagedAt === undefined) continue;
+		const damage = `${chatLog} is damaged at byte ${walk.damagedAt}`;
+		if (end?.damage !== damage) log(damage);
+		// With a journal, nothing behind it was acknowledged that the journals do not have.
+		if (!start || walk.damagedAt < start.bytes)
+			end = {damage, slot: unfinished?.end.slot ?? chat.appliedSlot};
+	}
+
+	applyValues(latest);
+	if (unfinished) add(unfinished);
+	applyValues(latest);
+	await output.write();
+	return {chat, marks, damage: wrongHash ?? (end?.slot === chat.appliedSlot ? end.damage : undefined)};
+}
+
+/**
+ * Copies a log up to the state that its replica has stored, so that only the rest is replayed. Undefined if the log does not lead
+ * there.
+ */
+async function copyToSnapshot(
+	chatLog: string,
+	hashes: ReadonlyMap<Slot, string>,
+	output: Output,
+	{sessions, log}: CopyOptions,
+): Promise<CopyEnd | undefined> {
+	const {snapshot, redactions} = replicaPaths(dirname(chatLog));
+	const cache = await readStateCache(snapshot);
+	if (!cache) return undefined;
+	const {state, marks} = cache;
+	const walk = new LogWalk(logStart, await readRedactions(redactions));
+	for await (const slots of readLog(chatLog, walk, log, state.end.bytes)) {
+		if (slots.some(({end: {slot, hash}}) => (hashes.get(slot) ?? hash) !== hash)) return undefined;
+		for (const {lines} of slots) output.add(lines);
+		await output.write();
+	}
+
+	return walk.end.hash === state.end.hash
+		? {chat: new ReplicatedState({sessions}, state), marks: [...marks]}
+		: undefined;
+}
+
+/** Writes many lines at once, always from the same memory. */
+class Output {
+	readonly #file: FileHandle;
+	#memory = Buffer.allocUnsafeSlow(1 << 20);
+	#length = 0;
+
+	constructor(file: FileHandle) {
+		this.#file = file;
+	}
+
+	add(lines: Buffer): void {
+		const length = this.#length + lines.length;
+		if (length > this.#memory.length) this.#memory = Buffer.concat([this.#memory], 2 * length);
+		this.#memory.set(lines, this.#length);
+		this.#length = length;
+	}
+
+	async write(): Promise<void> {
+		await this.#file.appendFile(this.#memory.subarray(0, this.#length));
+		this.#length = 0;
+	}
+
+	/** Begins anew. */
+	async clear(): Promise<void> {
+		await this.#file.truncate(0);
+		this.#length = 0;
+	}
+}
+
+/** Reads a chat.log, which may be missing, and says how far it is. */
+async function* readLog(path: string, walk: LogWalk, log: CopyOptions['log'], toByte?: number) {
+	const size = (await unlessMissing(stat(path)))?.size ?? 0;
+	const onProgress = logProgress(`copies ${path}`, log);
+	for await (const slots of walkPath(walk, path, toByte ?? size)) {
+		yield slots;
+		onProgress(walk.end.bytes / size);
+	}
+}

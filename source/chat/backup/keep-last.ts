@@ -1,0 +1,45 @@
+import {rename} from 'node:fs/promises';
+import {openRegular} from '../../common/regular-file.ts';
+import {addMark} from '../log/chat-log.ts';
+import {linesOf, readSlots} from '../log/log-file.ts';
+import {encodeLogLine} from '../state/log-lines.ts';
+import {type LogPoint, type LogSlot, LogWalk, logStart} from '../state/log-walk.ts';
+import {ReplicatedState} from '../state/replicated-state.ts';
+
+/**
+ * Lets a chat.log begin with its last `count` messages, after the state that the others have led to. Resolves with its new
+ * end, which is not durable yet, and its marks.
+ */
+export async function keepLast(count: number, path: string, end: LogPoint, sessions: number) {
+	const chat = new ReplicatedState({sessions});
+	let hasBegun = false;
+	const keep = (slot: LogSlot): Buffer => {
+		if (hasBegun) return slot.lines;
+		const lines = linesOf(path, slot);
+		const first = lines.findIndex(line => 'text' in line && line.position > end.position - count);
+		hasBegun = first >= 0;
+		chat.replay(hasBegun ? lines.slice(0, first) : lines, slot.end);
+		if (!hasBegun) return Buffer.alloc(0);
+		const {end: _, ...state} = chat.state();
+		const begin = {position: chat.position, slot: slot.end.slot, state};
+		return Buffer.from([begin, ...lines.slice(first)].map(encodeLogLine).join(''));
+	};
+	const walk = new LogWalk(logStart);
+	const marks = [logStart];
+	const shorter = `${path}.shorter`;
+	const [file, target] = [await openRegular(path), await openRegular(shorter, 'overwrite')];
+	try {
+		for await (const slots of readSlots(path, file, logStart, end, new Map())) {
+			const bytes = Buffer.concat(slots.map(keep));
+			for (const slot of walk.add(bytes)) addMark(marks, slot.end);
+			await target.appendFile(bytes);
+		}
+	} finally {
+		await Promise.all([file.close(), target.close()]);
+	}
+
+	await rename(shorter, path);
+	walk.finish();
+	// Without a message, the log is empty, and begins with the line that comes next.
+	return {end: hasBegun ? walk.end : {...end, bytes: 0, hash: logStart.hash}, marks};
+}

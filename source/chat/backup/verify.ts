@@ -1,0 +1,313 @@
+import {createHash} from 'node:crypto';
+import {existsSync} from 'node:fs';
+import {dirname, join} from 'node:path';
+import {isDeepStrictEqual} from 'node:util';
+import {UserError} from '../../common/errors.ts';
+import {openRegular} from '../../common/regular-file.ts';
+import {isMissing, toUserError} from '../../common/system-errors.ts';
+import type {ReplicaId, Slot} from '../../consensus/index.ts';
+import {isLocked} from '../../replication/disk/directory-lock.ts';
+import {type FileReader, realReader, withSharedMemory} from '../../replication/disk/file-system.ts';
+import {checkReplicaIdentity, readReplicaIdentity} from '../../replication/disk/replica-identity.ts';
+import {JournalLengths, olderCopy} from '../../replication/journal/journal-lengths.ts';
+import {type RecoveredJournal, readJournal, readRunningJournal} from '../../replication/journal/recovery.ts';
+import {clusterIdOf} from '../../replication/wire/authentication.ts';
+import {defaults} from '../cluster.ts';
+import {readSecret, secretPath} from '../directory/cluster-secret.ts';
+import {replicaIds, replicaPath} from '../directory/process-file.ts';
+import {replicaPaths} from '../directory/replica-directory.ts';
+import {linesOf, readSlots, walkFile, walkPath} from '../log/log-file.ts';
+import {readRedactions} from '../log/redactions.ts';
+import {chatValues} from '../protocol/value-codec.ts';
+import {type LogSlot, LogWalk, logStart} from '../state/log-walk.ts';
+import {ReplicatedState} from '../state/replicated-state.ts';
+import type {Request} from '../state/types.ts';
+import {JournalValues} from './journal-values.ts';
+
+export type Verification = {
+	readonly ok: boolean;
+	readonly diverged: boolean;
+	readonly divergence: Divergence | null;
+	/** Problems of DATA that concern no single replica. */
+	readonly problems: readonly string[];
+	readonly replicas: readonly ReplicaVerification[];
+};
+
+/** The first position at which the chat logs of two replicas differ. */
+export type Divergence = {readonly position: number; readonly replicas: readonly [ReplicaId, ReplicaId]};
+
+export type ReplicaVerification = {
+	readonly id: ReplicaId;
+	readonly ok: boolean;
+	/** One line each, with file and position. */
+	readonly problems: readonly string[];
+	/** Whether a process has locked the directory. What it is writing looks unfinished. */
+	readonly isRunning: boolean;
+	readonly journal: {
+		/** It begins after this slot. The chat log has everything before. */
+		readonly startSlot: Slot;
+		readonly entries: number;
+		/** Number of records. */
+		readonly groups: number;
+		readonly bytes: number;
+		/** Where a crash left an unfinished write. The next start discards it; nothing acknowledged is lost. */
+		readonly tornAt: {readonly path: string; readonly offset: number} | null;
+	} | null;
+	readonly log: {
+		readonly messages: number;
+		/** Size without an incomplete last line. */
+		readonly bytes: number;
+		readonly sha256: string;
+		/** The last slot. `hash` is the hash chain after it, computed from the file. */
+		readonly hashSlot: Slot;
+		readonly hash: string;
+	} | null;
+};
+
+/**
+ * Checks all files in DATA without changing them. `sessions` is the limit from cluster.json. Rejects with a
+ * UserError if no replica has ever run there.
+ */
+export async function verify(data: string, sessions: number = defaults.sessions): Promise<Verification> {
+	// One may have lost its directory, and left the empty file beside it.
+	const ids = await replicaIds(data, '.used').catch((error: unknown) => {
+		throw toUserError(data, error);
+	});
+	const found = ids.filter(id => existsSync(replicaPath(data, id)));
+	const {clusterId, problems} = await readClusterFiles(data, ids.length > 0);
+	for (const id of ids.filter(id => !found.includes(id)))
+		problems.push(`${replicaPath(data, id)} is gone, and with it the storage of replica ${id}`);
+	if (found.length === 0 && problems.length === 0)
+		throw new UserError(`${data}: no replica has run here; name the directory with --data`, 2);
+
+	const inspections: ReplicaInspection[] = [];
+	// All journals use the same memory.
+	const [values, reader] = [new JournalValues(), withSharedMemory(realReader)];
+	for (const id of found)
+		inspections.push(await inspectReplica(data, id, clusterId, sessions, values, reader));
+	const replicas = inspections.map(({verification}) => verification);
+	problems.push(...findOlderCopies(data, inspections));
+	const divergence = await findDivergence(data, replicas);
+	const ok = problems.length === 0 && divergence === null && replicas.every(replica => replica.ok);
+	return {ok, diverged: divergence !== null, divergence, problems, replicas};
+}
+
+async function readClusterFiles(data: string, hasReplicas: boolean) {
+	const problems: string[] = [];
+	const clusterId = await collectProblem(problems, data, async () => {
+		const secret = await readSecret(data);
+		if (!secret && hasReplicas)
+			problems.push(
+				`${secretPath(data)} is missing, and no replica starts without it: copy it again from another machine of the cluster`,
+			);
+		return secret && clusterIdOf(secret);
+	});
+	return {clusterId, problems};
+}
+
+type ReplicaInspection = {
+	readonly verification: ReplicaVerification;
+	/** Compared with what the peers know. Undefined if it cannot be read, or while the replica is running. */
+	readonly storage: {readonly storageId: string; readonly durableRecords: number} | undefined;
+	readonly journalLengths: JournalLengths | undefined;
+};
+
+/**
+ * The replica may start meanwhile, because a long log takes minutes, or remove a text from its files. Then it is inspected
+ * again.
+ */
+async function inspectReplica(...replica: InspectedReplica): Promise<ReplicaInspection> {
+	const [data, id] = replica;
+	const path = replicaPath(data, id);
+	const stateOf = async () =>
+		[await isLocked(path), await readRedactions(replicaPaths(path).redactions)] as const;
+	const before = await stateOf();
+	const inspection = await readReplica(before[0], ...replica);
+	return isDeepStrictEqual(await stateOf(), before) ? inspection : inspectReplica(...replica);
+}
+
+type InspectedReplica = [
+	data: string,
+	id: ReplicaId,
+	clusterId: string | undefined,
+	sessions: number,
+	values: JournalValues,
+	reader: FileReader,
+];
+
+async function readReplica(
+	isRunning: boolean,
+	...[data, id, clusterId, sessions, values, reader]: InspectedReplica
+): Promise<ReplicaInspection> {
+	const path = replicaPath(data, id);
+	const problems: string[] = [];
+	const identity = await collectProblem(problems, path, async () => {
+		const found = await readReplicaIdentity(path);
+		checkReplicaIdentity(path, found, {...found, id, cluster: clusterId ?? found.cluster});
+		return found;
+	});
+	const onProblem = {onError: () => {}, log: (line: string) => problems.push(line)};
+	const journalLengths = await collectProblem(problems, path, () =>
+		JournalLengths.open({path: replicaPaths(path).journalLengths, ...onProblem}),
+	);
+	const journal = await collectProblem(problems, path, async () => {
+		values.clear();
+		const read = isRunning ? readRunningJournal<Request> : readJournal<Request>;
+		const found = await read(chatValues, join(path, 'journal'), values.add, journalLengths?.own, reader);
+		return {...found, values};
+	});
+	const chatLog = join(path, 'chat.log');
+	const log = await collectProblem(problems, path, () => readChatLog(chatLog, journal, sessions, problems));
+	const verification = {
+		id,
+		ok: problems.length === 0,
+		problems,
+		isRunning,
+		journal: journal ? journalSummary(journal) : null,
+		log: log ?? null,
+	};
+	const durableRecords = journal?.lastRecord.number;
+	const storage =
+		identity && durableRecords !== undefined && !isRunning ? {...identity, durableRecords} : undefined;
+	return {verification, storage, journalLengths};
+}
+
+/** Compares each storage with what the others know, because an older copy looks intact. */
+const findOlderCopies = (data: string, inspections: readonly ReplicaInspection[]): string[] =>
+	inspections.flatMap(({verification: {id}, storage}) =>
+		inspections.flatMap(({verification: {id: peer}, journalLengths}) =>
+			!storage || journalLengths?.isCurrent(storage) !== false
+				? []
+				: olderCopy(replicaPath(data, id), id, peer).message,
+		),
+	);
+
+const journalSummary = ({
+	start,
+	entryCount,
+	recordCount,
+	bytesSinceRotation,
+	tornAt,
+}: RecoveredJournal): ReplicaVerification['journal'] => ({
+	startSlot: start.slot,
+	entries: entryCount,
+	groups: recordCount,
+	bytes: bytesSinceRotation,
+	tornAt: tornAt ?? null,
+});
+
+/**
+ * Reads a chat.log as a start without a snapshot does, and then compares it with what the journal decided. Either may end
+ * before the other, because the chat log is not synced after each slot, and decisions are journaled later than votes.
+ */
+async function readChatLog(
+	path: string,
+	journal: (RecoveredJournal & {readonly values: JournalValues}) | undefined,
+	sessions: number,
+	problems: string[],
+): Promise<ReplicaVerification['log']> {
+	const start = journal?.start ?? logStart;
+	const file = await openRegular(path).catch((error: unknown) => {
+		if (!isMissing(error) || start.bytes > 0) throw error;
+	});
+	if (!file) return null;
+	const redacted = await readRedactions(replicaPaths(dirname(path)).redactions);
+	const chat = new ReplicatedState({sessions});
+	const sha256 = createHash('sha256');
+	let end = logStart;
+	const add = (slot: LogSlot) => {
+		sha256.update(slot.lines);
+		({end} = slot);
+	};
+	try {
+		for await (const slots of readSlots(path, file, logStart, start, redacted)) {
+			for (const slot of slots) {
+				chat.replay(linesOf(path, slot), slot.end);
+				add(slot);
+			}
+		}
+
+		const walk = new LogWalk(start);
+		let wrongAt: number | undefined;
+		for await (const slots of walkFile(walk, file, (await file.stat()).size)) {
+			for (const slot of slots) {
+				const value = journal?.values.decided(slot.end.slot);
+				const logText = value && chat.apply(slot.end.slot, value).logText;
+				if (logText === undefined) chat.replay(linesOf(path, slot), slot.end);
+				else if (!logText.startsWith(slot.lines.toString())) wrongAt ??= end.bytes;
+				if (wrongAt !== undefined) break;
+				add(slot);
+			}
+
+			if (wrongAt !== undefined) break;
+		}
+
+		wrongAt ??= walk.damagedAt;
+		if (wrongAt !== undefined)
+			problems.push(
+				`${path}: damaged after byte ${wrongAt}; the next start writes it again from the journal`,
+			);
+	} catch (error) {
+		// Without what the replica does, and the advice.
+		problems.push(toUserError(path, error).message.split(';')[0]!);
+	} finally {
+		await file.close();
+	}
+
+	const {position: messages, bytes, slot: hashSlot, hash} = end;
+	return {messages, bytes, sha256: sha256.digest('hex'), hashSlot, hash};
+}
+
+/** Compares each chat log with the longest one, which must begin with it. */
+async function findDivergence(
+	data: string,
+	replicas: readonly ReplicaVerification[],
+): Promise<Divergence | null> {
+	const logs = replicas.flatMap(({id, log}) => (log && log.bytes > 0 ? [{id, bytes: log.bytes}] : []));
+	const longest = logs.reduce((a, b) => (b.bytes > a.bytes ? b : a), logs[0] ?? {id: 0, bytes: 0});
+	const walk = async (id: ReplicaId, bytes: number) => {
+		const {chatLog, redactions} = replicaPaths(replicaPath(data, id));
+		return walkPath(new LogWalk(logStart, await readRedactions(redactions)), chatLog, bytes);
+	};
+	let first: Divergence | null = null;
+	for (const {id, bytes} of logs) {
+		if (id === longest.id) continue;
+		const position = await firstDifference(await walk(longest.id, bytes), await walk(id, bytes));
+		if (position !== undefined && (first === null || position < first.position))
+			first = {position, replicas: [longest.id, id]};
+	}
+	return first;
+}
+
+/** Returns the position with which the first slot begins that differs in two walks over as many bytes. */
+async function firstDifference(one: Walk, other: Walk): Promise<number | undefined> {
+	try {
+		let position = 1;
+		for await (const slots of one) {
+			const {value: others} = await other.next();
+			for (const [index, {end}] of slots.entries()) {
+				if (end.hash !== others?.[index]?.end.hash) return position;
+				position = end.position + 1;
+			}
+		}
+
+		return undefined;
+	} finally {
+		await other.return();
+	}
+}
+type Walk = ReturnType<typeof walkPath>;
+
+/** Runs a step of the check. Adds its error to the problems, so that the other steps still run. */
+async function collectProblem<Result>(
+	problems: string[],
+	path: string,
+	step: () => Promise<Result>,
+): Promise<Result | undefined> {
+	try {
+		return await step();
+	} catch (error) {
+		problems.push(toUserError(path, error).message);
+		return undefined;
+	}
+}

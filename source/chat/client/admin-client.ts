@@ -1,0 +1,87 @@
+import {formatAddress} from '../../common/sockets/address.ts';
+import type {ReplicaId} from '../../consensus/index.ts';
+import {addressOf, type ClusterConfig} from '../cluster.ts';
+import type {CommandResult, FaultCommand, ReplaceCommand} from '../protocol/events.ts';
+import {connectTimeoutAfter, ReplicaConnection} from './connection.ts';
+import {administratorHandshake} from './credentials.ts';
+
+/** `isReached`: the replica accepted the connection, and both ends proved that they have the secret. */
+export type AdminCommandResult = CommandResult & {readonly isReached: boolean};
+
+export type AdminClientOptions = {
+	/** Read for each command, as machines come and go. */
+	readonly cluster: ClusterConfig;
+	/** The cluster secret: DATA/secret. */
+	readonly secret: Buffer;
+	/** Monitors show it with the commands. */
+	readonly nick: () => string;
+	/** Limit for connecting and executing a command. Default 10,000. */
+	readonly timeoutMs?: number;
+};
+
+/**
+ * Sends fault commands, each over its own mutually authenticated connection. A
+ * command is sent once. If its result is lost, the monitor shows whether it was
+ * executed.
+ */
+export class AdminClient {
+	readonly #options: AdminClientOptions;
+	readonly #pendingCommands = new Set<(result: CommandResult) => void>();
+
+	constructor(options: AdminClientOptions) {
+		this.#options = options;
+	}
+
+	/** Never rejects: errors are part of the result. */
+	execute(id: ReplicaId, command: FaultCommand | ReplaceCommand): Promise<AdminCommandResult> {
+		const {cluster, secret, nick, timeoutMs = 10_000} = this.#options;
+		const address = addressOf(cluster, id);
+		if (address === undefined) {
+			const reason = `there is no replica ${id}: there are ${cluster.replicas.map(replica => replica.id).join(' ')}`;
+			return Promise.resolve({ok: false, reason, isReached: false});
+		}
+
+		return new Promise(resolve => {
+			let isReached = false;
+			const end = (result: CommandResult) => {
+				clearTimeout(timer);
+				this.#pendingCommands.delete(end);
+				connection.close();
+				resolve({...result, isReached});
+			};
+			const connection = new ReplicaConnection({
+				address,
+				// There is only one attempt, so it gets the longest timeout.
+				connectTimeoutMs: Math.min(timeoutMs, connectTimeoutAfter(Number.POSITIVE_INFINITY)),
+				...administratorHandshake(secret, address.certificate),
+				onWelcome: ({hasFaultInjection}) => {
+					isReached = true;
+					if (hasFaultInjection || command.kind === 'replace')
+						connection.emit('faultCommand', {...command, by: nick()});
+					else end({ok: false, reason: `replica ${id} accepts no fault commands: start it with --faults`});
+				},
+				onServerEvent: event => {
+					if (event.name === 'commandResult') end(event.data);
+				},
+				onClosed: reason => {
+					// A process that kills itself sends no result.
+					if (isReached && command.kind === 'kill') end({ok: true});
+					else if (command.kind === 'kill' && reason === 'refused')
+						end({ok: false, reason: `r${id} is down already (${formatAddress(address)} ${reason})`});
+					else end({ok: false, reason: `replica ${id} (${formatAddress(address)}): ${reason}`});
+				},
+			});
+			this.#pendingCommands.add(end);
+			const timer = setTimeout(() => {
+				const target = `replica ${id} (${formatAddress(address)})`;
+				end({ok: false, reason: `${target} sent no result within ${timeoutMs} ms; see the monitor`});
+			}, timeoutMs);
+		});
+	}
+
+	/** Ends pending commands as failed; they may still be executed. */
+	close(): void {
+		for (const end of this.#pendingCommands)
+			end({ok: false, reason: 'closed before the result arrived; see the monitor'});
+	}
+}

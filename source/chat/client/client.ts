@@ -1,0 +1,498 @@
+import type {ReplicaId} from '../../consensus/index.ts';
+import {type ClusterConfig, withReplicas} from '../cluster.ts';
+import type {
+	HashResponse,
+	IndexedResults,
+	Presence,
+	ReadMarks,
+	ServiceState,
+	Welcome,
+} from '../protocol/events.ts';
+import {encodeRequest, type RequestRow} from '../state/requests.ts';
+import type {MemberChange} from '../state/types.ts';
+import {announcePresence, announceReadMarks} from './announcement.ts';
+import {AttachedSessions} from './attached-sessions.ts';
+import type {ClientOptions} from './client-options.ts';
+import {ClientStore, type ConnectionStatus} from './client-store.ts';
+import type {ReplicaConnection, ServerEvent} from './connection.ts';
+import {describeConnection} from './connection-state.ts';
+import {newCredentials} from './credentials.ts';
+import {LogReads} from './log-reads.ts';
+import {OwnMessages} from './own-messages.ts';
+import {ReplicaSelector} from './replica-selector.ts';
+import {RoundTrip} from './round-trip.ts';
+import {type OpenFailure, Session, type SessionClient, type SessionOptions} from './session.ts';
+import {Subscription, type SubscriptionStart} from './subscription.ts';
+
+/** Interval of all periodic checks, with and without something to wait for. */
+const scanMs = 100;
+const idleScanMs = 500;
+/** The client's clock advances by at most this per scan, so that a stopped process has no timeouts. */
+const maxScanMs = 500;
+const probeIntervalMs = 1000;
+/** Holes and missing leaders are reported after this time. */
+const minReportedMs = 300;
+/** The request timeout doubles after each timeout, up to this factor. */
+const maxTimeoutFactor = 4;
+/** Retries after `busy`: exponential backoff with full jitter. */
+const minBusyRetryMs = 50;
+const maxBusyRetryMs = 2000;
+
+/**
+ * A client of the cluster: sessions and a subscription over one connection,
+ * which moves between replicas. Requests without a result are sent again with
+ * the same sequence, without limit, until the client is closed.
+ */
+export class Client implements SessionClient {
+	readonly #reads: LogReads;
+	readonly store: ClientStore;
+	/** Reads the last messages that this user may see, or some of a room or a range: see `ReadRequest`. */
+	readonly read: LogReads['readMessages'];
+	/** Number of requests that were sent again, openings included. */
+	retries = 0;
+
+	readonly #options: ClientOptions;
+	/** With the replicas that there are now. */
+	#cluster: ClusterConfig;
+	/** The slot of the change that has led to them. */
+	#replicasSlot = 0;
+	readonly #requestTimeoutMs: number;
+	readonly #selector: ReplicaSelector;
+	readonly #subscription: Subscription | null;
+	readonly #ownMessages: OwnMessages | null;
+	readonly #presence = announcePresence();
+	readonly #readMarks = announceReadMarks();
+	readonly #sessions = new Map<string, Session>();
+	/** Sessions whose requests are sent at the end of this turn. */
+	#outbox = new Set<Session>();
+	#isFlushScheduled = false;
+	readonly #attachedSessions = new AttachedSessions();
+
+	#timer: NodeJS.Timeout;
+	#isIdle = false;
+	#closeReason: string | null = null;
+	/** Clock of this client: milliseconds without the time in which the process was stopped. */
+	#clockMs = 0;
+	#scannedAt = performance.now();
+	#seenEventCount = 0;
+	#lastSeenAt = 0;
+	#serviceState: ServiceState | null = null;
+	#hole: {readonly slot: number | null; readonly sinceMs: number} = {slot: null, sinceMs: 0};
+	#leaderlessSince: number | null = null;
+	/** A hash request that shows that the replica is alive, and the round trip time. */
+	#probe: {readonly slot: number; readonly at: number} | null = null;
+	#probedAt = Number.NEGATIVE_INFINITY;
+	#roundTrip = new RoundTrip();
+	#isSilent = false;
+	#timeoutFactor = 1;
+	#acknowledgedAt: number | null = null;
+	#wasReached = false;
+	#hasTimedOut = false;
+	#connectionStatus: ConnectionStatus | null = null;
+	/** Start of the next connection round, on this client's clock and in Unix milliseconds. */
+	#nextRoundAt: number | null = null;
+	#retryAt: number | null = null;
+
+	constructor(options: ClientOptions) {
+		this.#options = options;
+		this.#reads = new LogReads(options);
+		this.store = new ClientStore(this.#reads.read);
+		this.read = this.#reads.readMessages;
+		this.#cluster = options.cluster;
+		this.#requestTimeoutMs = options.requestTimeoutMs ?? 1500;
+		this.#ownMessages = options.subscribeFrom
+			? new OwnMessages(reason => options.onMismatch?.(reason))
+			: null;
+		this.#subscription = options.subscribeFrom ? this.#createSubscription(options.subscribeFrom) : null;
+		this.#selector = new ReplicaSelector({
+			cluster: () => this.#cluster,
+			credentials: options.credentials ?? newCredentials(),
+			via: options.via ?? 0,
+			onConnected: (connection, welcome) => this.#onConnected(connection, welcome),
+			onDisconnected: () => this.#onDisconnected(),
+			onServerEvent: event => this.#onServerEvent(event),
+			onChange: () => this.#updateConnectionStatus(),
+			onNoBetterReplica: () => this.#onNoBetterReplica(),
+		});
+		this.#timer = setTimeout(() => this.#scan(), scanMs);
+		this.#selector.start();
+	}
+
+	/**
+	 * Creates a session, which counts until it is removed: a connection has at most 4,096. Without the secret, 512 can be
+	 * opened at once.
+	 */
+	session(nick: string, options: SessionOptions = {}): Session {
+		const session = new Session(this, nick, options);
+		const existing = this.#sessions.get(session.client);
+		if (existing !== undefined) return existing;
+		if (this.#closeReason !== null) session.close(this.#closeReason);
+		this.#sessions.set(session.client, session);
+		return session;
+	}
+
+	/**
+	 * Invites or revokes `nick`; needs the cluster secret in the credentials. Resolves when it is decided, or
+	 * with the reason why it is not possible.
+	 */
+	changeMembers(change: MemberChange, nick: string): Promise<OpenFailure | undefined> {
+		const session = this.session(nick, {claimsName: false, change});
+		return session.open().finally(() => this.remove(session));
+	}
+
+	/** Says who is here, writing or not, until the next call or the end of this client. The store has everybody. */
+	setPresence(people: readonly Presence[]): void {
+		this.#presence.set(people);
+		if (this.#isIdle) this.#wake();
+	}
+
+	/** Lets the messages of loads come, too, like those of other rooms. There may be very many. */
+	subscribeToLoads(): void {
+		this.#subscription?.addLoads();
+	}
+
+	/** Says what this user has read here: the highest positions count. The store has those of all devices. */
+	setReadMarks(marks: ReadMarks): void {
+		this.#readMarks.set(marks.toSorted(([, one], [, other]) => other - one));
+		if (this.#isIdle) this.#wake();
+	}
+
+	/** At least one replica has accepted a connection. */
+	get wasReached(): boolean {
+		return this.#wasReached;
+	}
+
+	/** Ends pending messages as failed or unknown, and disconnects. */
+	close(reason = 'the client was closed'): void {
+		this.#closeReason = reason;
+		clearTimeout(this.#timer);
+		const {connection} = this.#selector;
+		if (connection) this.#readMarks.sendIfDue(connection, Number.POSITIVE_INFINITY);
+		this.#selector.close();
+		this.#reads.close();
+		for (const session of this.#sessions.values()) session.close(reason);
+	}
+
+	/** Moves to this replica, if it accepts the connection. Without an id: to a new connection. */
+	moveTo(id?: ReplicaId): void {
+		this.#selector.switchTo(id);
+		if (this.#isIdle) this.#wake();
+	}
+
+	/** Closes a session for good. Its pending messages end as failed or unknown. */
+	remove(session: Session): void {
+		session.close('the session was closed');
+		this.#sessions.delete(session.client);
+		this.#outbox.delete(session);
+		this.#attachedSessions.detach(session);
+		this.#flushSoon();
+	}
+
+	onClientIdChanged(session: Session, oldClientId: string): void {
+		this.#sessions.delete(oldClientId);
+		this.#sessions.set(session.client, session);
+		this.#attachedSessions.detach(session);
+		// Attached again at once, as private messages come only for people who have a session.
+		this.#queueRequest(session);
+	}
+
+	sendRequest(session: Session): void {
+		session.busyUntil = null;
+		session.sentAt = null;
+		this.#queueRequest(session);
+	}
+
+	#onConnected(connection: ReplicaConnection, {canRead, hasFaultInjection, serviceState}: Welcome): void {
+		this.#wasReached = true;
+		this.#seenEventCount = 0;
+		this.#isSilent = false;
+		this.#lastSeenAt = this.#clockMs;
+		this.#probe = null;
+		this.#probedAt = Number.NEGATIVE_INFINITY;
+		this.#roundTrip = new RoundTrip();
+		this.#attachedSessions.clear();
+		this.#onServiceState(serviceState, hasFaultInjection);
+		// Private messages of other people come only after the replica knows these people.
+		const others = [...this.#sessions.values()].filter(({credentials}) => credentials);
+		this.#attachedSessions.update(connection, others);
+		this.#subscription?.onConnected(serviceState.position);
+		this.#reads.onConnected(canRead ? connection : null);
+		this.#resubmitAll();
+		for (const each of [this.#presence, this.#readMarks]) each.onConnected(connection, this.#clockMs);
+		this.#sendProbe(connection);
+		this.#updateConnectionStatus();
+	}
+
+	#onDisconnected(): void {
+		if (this.#isIdle) this.#wake();
+		for (const session of this.#sessions.values()) session.sentAt = null;
+		this.#probe = null;
+		this.#isSilent = false;
+	}
+
+	#onNoBetterReplica(): void {
+		if (this.#hasOverdueRequest()) this.#resubmitAll();
+		this.#updateConnectionStatus();
+	}
+
+	#onServerEvent(event: ServerEvent): void {
+		switch (event.name) {
+			case 'results':
+				this.#onResults(event.data);
+				break;
+			case 'messages':
+				this.#subscription?.onMessages(event.data);
+				break;
+			case 'read':
+				this.#reads.onAnswer(event.data);
+				break;
+			case 'serviceState':
+				this.#onServiceState(event.data);
+				break;
+			case 'peopleDenied':
+				this.#options.onPeopleDenied?.(event.data);
+				break;
+			case 'replicas':
+				// A replica that is behind, or has left long ago, knows only earlier ones.
+				if (event.data.slot < this.#replicasSlot) break;
+				this.#replicasSlot = event.data.slot;
+				this.#cluster = withReplicas(this.#options.cluster, event.data);
+				this.#selector.onReplicasChanged();
+				this.#options.onReplicas?.(event.data);
+				break;
+			case 'hash':
+				this.#onLogGrown(event.data);
+				if (this.#probe?.slot !== event.data.slot) return;
+				this.#roundTrip.add(performance.now() - this.#probe.at);
+				this.#probe = null;
+				break;
+			default:
+				if (event.name === 'redacted') this.#options.onRedacted?.(event.data);
+				this.store.onServerEvent(event);
+		}
+	}
+
+	#onResults(results: IndexedResults): void {
+		for (const result of results) {
+			const session = this.#attachedSessions.get(result.clientIndex);
+			if (!session) continue;
+			const {request} = session;
+			session.onResult(result);
+			if (result.status === 'busy' && request !== null) this.#onBusy(session);
+			if (session.request === request) continue;
+			if (result.status === 'ok') this.#ownMessages?.onAcknowledged(request!, result.position);
+			// Any final result shows that the cluster works.
+			this.#acknowledgedAt = this.#clockMs;
+			this.#timeoutFactor = 1;
+			if (session.request === null) session.sentAt = null;
+		}
+	}
+
+	#onBusy(session: Session): void {
+		const pause = Math.min(maxBusyRetryMs, minBusyRetryMs * 2 ** session.busyCount);
+		session.busyUntil = this.#clockMs + Math.random() * pause;
+	}
+
+	#onServiceState(serviceState: ServiceState, hasFaultInjection?: boolean): void {
+		this.#serviceState = serviceState;
+		if (serviceState.hole !== this.#hole.slot) this.#hole = {slot: serviceState.hole, sinceMs: this.#clockMs};
+		if (serviceState.leader !== null) this.#leaderlessSince = null;
+		else this.#leaderlessSince ??= this.#clockMs;
+		if (this.#isIdle && (serviceState.leader === null || serviceState.hole !== null)) this.#wake();
+		this.store.setServiceState(serviceState, hasFaultInjection);
+	}
+
+	/** Replicas announce only other changes of their state. */
+	#onLogGrown({appliedSlot, position}: HashResponse): void {
+		const state = this.#serviceState;
+		if (state !== null && appliedSlot > state.appliedSlot)
+			this.#onServiceState({...state, appliedSlot, position: position ?? state.position});
+	}
+
+	#queueRequest(session: Session): void {
+		this.#outbox.add(session);
+		if (this.#isIdle) this.#wake();
+		this.#flushSoon();
+	}
+
+	#flushSoon(): void {
+		if (this.#isFlushScheduled) return;
+		this.#isFlushScheduled = true;
+		// After all packets of this turn were read, so that the next requests are sent in one batch.
+		setImmediate(() => this.#flush());
+	}
+
+	/** Sends all requests without a result to the current replica. */
+	#resubmitAll(): void {
+		if (this.#hasOverdueRequest()) this.#timeoutFactor = Math.min(maxTimeoutFactor, this.#timeoutFactor * 2);
+		this.#outbox.clear();
+		for (const session of this.#sessions.values()) {
+			session.sentAt = null;
+			session.busyUntil = null;
+			if (session.hasPendingRequest) this.#outbox.add(session);
+		}
+
+		this.#flush();
+	}
+
+	#flush(): void {
+		this.#isFlushScheduled = false;
+		const {connection} = this.#selector;
+		const sessions = this.#outbox;
+		this.#outbox = new Set();
+		// The next connection sends all pending requests.
+		if (connection === null) return;
+		this.#attachedSessions.update(connection, sessions);
+		const rows: Array<RequestRow<number>> = [];
+		// Its result may have arrived in the meantime.
+		for (const {clientIndex, request} of sessions)
+			if (request !== null && clientIndex !== null) rows.push(encodeRequest(clientIndex, request));
+		connection.submit(rows);
+		for (const session of sessions) {
+			if (session.request === null) continue;
+			session.sentAt ??= this.#clockMs;
+			if (session.onSent(connection.id)) this.retries++;
+		}
+	}
+
+	#scan(): void {
+		this.#advanceClock();
+		this.#selector.tick(this.#clockMs);
+		const {connection} = this.#selector;
+		if (connection !== null) this.#checkConnection(connection);
+		this.#checkTimeout();
+		this.#updateConnectionStatus();
+		if (this.#closeReason !== null) return;
+		this.#isIdle =
+			connection !== null &&
+			this.#connectionStatus?.state === 'online' &&
+			(this.#probe === null || this.#probedAt === this.#clockMs) &&
+			![...this.#sessions.values()].some(session => session.hasPendingRequest);
+		this.#timer = setTimeout(() => this.#scan(), this.#isIdle ? idleScanMs : scanMs);
+	}
+
+	#advanceClock(): void {
+		const now = performance.now();
+		this.#clockMs += Math.min(maxScanMs, now - this.#scannedAt);
+		this.#scannedAt = now;
+	}
+
+	/** Returns to the short scan interval. */
+	#wake(): void {
+		this.#isIdle = false;
+		this.#advanceClock();
+		clearTimeout(this.#timer);
+		this.#timer = setTimeout(() => this.#scan(), scanMs);
+	}
+
+	/** Searches for another replica if the current one is silent, slow or without a quorum. */
+	#checkConnection(connection: ReplicaConnection): void {
+		if (connection.eventCount !== this.#seenEventCount) {
+			this.#seenEventCount = connection.eventCount;
+			this.#lastSeenAt = this.#clockMs;
+		}
+
+		if (this.#probe === null && this.#clockMs - this.#probedAt >= probeIntervalMs)
+			this.#sendProbe(connection);
+		this.#isSilent = this.#probe !== null && this.#clockMs - this.#lastSeenAt > this.#requestTimeoutMs;
+		if (this.#isSilent) this.#selector.search(true);
+		else if (this.#serviceState?.hasQuorum === false || this.#hasOverdueRequest())
+			this.#selector.search(false);
+		else this.#selector.keepCurrent();
+		this.#retryBusyRequests();
+		for (const each of [this.#presence, this.#readMarks]) each.sendIfDue(connection, this.#clockMs);
+		this.#subscription?.check(this.store.lastPosition, this.#requestTimeoutMs);
+		this.#reads.check(this.#clockMs);
+	}
+
+	/** True if a request has had no result for longer than the timeout, which is longer after `busy`. */
+	#hasOverdueRequest(): boolean {
+		const timeoutMs = this.#requestTimeoutMs * this.#timeoutFactor;
+		for (const {sentAt, busyCount} of this.#sessions.values()) {
+			if (sentAt === null) continue;
+			if (this.#clockMs - sentAt > (busyCount > 0 ? this.#requestTimeoutMs * maxTimeoutFactor : timeoutMs))
+				return true;
+		}
+
+		return false;
+	}
+
+	#retryBusyRequests(): void {
+		for (const session of this.#sessions.values()) {
+			if (session.busyUntil === null || this.#clockMs < session.busyUntil) continue;
+			session.busyUntil = null;
+			this.#queueRequest(session);
+		}
+	}
+
+	#sendProbe(connection: ReplicaConnection): void {
+		this.#probe = {slot: this.#serviceState?.appliedSlot ?? 0, at: performance.now()};
+		this.#probedAt = this.#clockMs;
+		connection.emit('hash', {slot: this.#probe.slot});
+	}
+
+	#checkTimeout(): void {
+		const {timeoutMs, onTimeout} = this.#options;
+		if (timeoutMs === undefined || this.#hasTimedOut) return;
+		// A session that is opened in advance keeps nobody waiting.
+		if (![...this.#sessions.values()].some(session => session.hasPendingMessage)) {
+			this.#acknowledgedAt = null;
+			return;
+		}
+
+		this.#acknowledgedAt ??= this.#clockMs;
+		if (this.#clockMs - this.#acknowledgedAt < timeoutMs) return;
+		this.#hasTimedOut = true;
+		onTimeout?.(this.#wasReached ? 'no quorum' : 'unreachable');
+	}
+
+	#createSubscription(from: SubscriptionStart): Subscription {
+		return new Subscription({
+			from,
+			now: () => this.#clockMs,
+			subscribe: (after, hasLoads) =>
+				void this.#selector.connection?.emit('subscribe', hasLoads ? {after, hasLoads} : {after}),
+			onMessages: range => {
+				this.#ownMessages?.onMessages(range);
+				this.store.append(range);
+				if (range.messages.length > 0) this.#options.onMessages?.(range.messages);
+			},
+		});
+	}
+
+	#updateConnectionStatus(): void {
+		const selector = this.#selector;
+		const last = this.#connectionStatus;
+		const {nextRoundAt} = selector;
+		if (nextRoundAt !== this.#nextRoundAt) {
+			this.#nextRoundAt = nextRoundAt;
+			this.#retryAt = nextRoundAt === null ? null : Math.round(Date.now() + nextRoundAt - this.#clockMs);
+		}
+
+		const isPersistent = (sinceMs: number | null) =>
+			sinceMs !== null && this.#clockMs - sinceMs >= minReportedMs;
+		const connection = describeConnection(
+			{
+				cluster: this.#cluster,
+				connectedTo: selector.connection?.id ?? null,
+				isSilent: this.#isSilent,
+				canRead: this.#reads.canRead,
+				roundTripMs: this.#roundTrip.ms,
+				serviceState: this.#serviceState,
+				isHolePersistent: this.#hole.slot !== null && isPersistent(this.#hole.sinceMs),
+				isLeaderless: isPersistent(this.#leaderlessSince),
+				dialing: selector.dialing?.id ?? null,
+				attempts: selector.attempts,
+				denial: selector.denial,
+				hasTriedAll: selector.hasTriedAll,
+				retryAt: this.#retryAt,
+			},
+			Date.now(),
+		);
+		const isSame = connection.state === last?.state && connection.description === last.description;
+		if (isSame && connection.roundTripMs === last.roundTripMs && connection.retryAt === last.retryAt) return;
+		this.#connectionStatus = connection;
+		this.store.setConnection(connection);
+		if (!isSame) this.#options.onConnectionStatus?.(connection);
+	}
+}

@@ -1,0 +1,104 @@
+import {formatAddress} from '../../common/sockets/address.ts';
+import type {ReplicaId} from '../../consensus/index.ts';
+import {viewName} from '../../consensus/index.ts';
+import {addressOf, type ClusterConfig} from '../cluster.ts';
+import {describeFounding, describeFullDisks} from '../protocol/event-text.ts';
+import type {ServiceState} from '../protocol/events.ts';
+import type {ConnectionStatus} from './client-store.ts';
+
+export type ConnectionFacts = {
+	readonly cluster: ClusterConfig;
+	readonly connectedTo: ReplicaId | null;
+	/** `connectedTo` has sent nothing for longer than the request timeout. */
+	readonly isSilent: boolean;
+	/** Older messages can be read there. */
+	readonly canRead: boolean;
+	readonly roundTripMs: number | null;
+	readonly serviceState: ServiceState | null;
+	/** The hole has been open for a while: in a busy cluster short ones are normal. */
+	readonly isHolePersistent: boolean;
+	/** The view has been without a leader for a while. */
+	readonly isLeaderless: boolean;
+	readonly dialing: ReplicaId | null;
+	/** Why each replica that was tried cannot be used; null if it answered. */
+	readonly attempts: ReadonlyMap<ReplicaId, string | null>;
+	readonly hasTriedAll: boolean;
+	/** Why this person may not read the chat; null if no replica has said so. */
+	readonly denial: string | null;
+	/** Start of the next round of attempts, in Unix milliseconds; null during a round. */
+	readonly retryAt: number | null;
+};
+
+/** Describes the connection of a client to the cluster, with the reason if messages wait. */
+export function describeConnection(facts: ConnectionFacts, now: number): ConnectionStatus {
+	const {cluster, connectedTo, roundTripMs, dialing} = facts;
+	const replica = connectedTo ?? dialing;
+	const address = replica === null ? null : nameOf(cluster, replica);
+	const retryAt = connectedTo === null ? facts.retryAt : null;
+	const [state, description] = stateOf(facts);
+	const isDenied = state === 'offline' && facts.denial !== null;
+	const isOutdated = connectedTo !== null && !facts.canRead;
+	return {state, sinceMs: now, replica, address, roundTripMs, retryAt, description, isDenied, isOutdated};
+}
+
+function stateOf(facts: ConnectionFacts): readonly [ConnectionStatus['state'], description: string] {
+	const {cluster, connectedTo, serviceState} = facts;
+	if (connectedTo === null || serviceState === null)
+		return [facts.hasTriedAll ? 'offline' : 'connecting', describeSearch(facts)];
+	if (facts.isSilent) return ['waiting', `waiting: r${connectedTo} does not answer; trying others`];
+	if (serviceState.replicasToStart > 0)
+		return ['no quorum', `no quorum: ${describeFounding(serviceState.replicasToStart, cluster.f)}`];
+	if (!serviceState.hasQuorum) {
+		const isCutOff = cluster.replicas.some(({id}) => id !== connectedTo && !facts.attempts.has(id));
+		return isCutOff
+			? ['waiting', `waiting: r${connectedTo} reaches too few replicas; trying others`]
+			: ['no quorum', describeQuorum(facts)];
+	}
+
+	const {fullDisks, hole, view} = serviceState;
+	if (fullDisks.length > 0)
+		return ['waiting', `no space: ${describeFullDisks(fullDisks, cluster.f)}; messages wait`];
+	if (facts.isHolePersistent) return ['waiting', `waiting: slot ${hole} is a hole`];
+	if (facts.isLeaderless) return ['electing', `electing: view ${viewName(view)} has no leader yet`];
+	const advice = facts.canRead ? '' : '; no history and no search until this replica is updated';
+	return ['online', `online via r${connectedTo}${advice}`];
+}
+
+function describeSearch({cluster, dialing, attempts, denial, hasTriedAll}: ConnectionFacts): string {
+	const failures = cluster.replicas.flatMap(({id}) => {
+		const reason = attempts.get(id);
+		return typeof reason === 'string' ? [{id, reason}] : [];
+	});
+	// The text must not change from round to round: line mode prints every change.
+	if (hasTriedAll && denial !== null) return denial;
+	if (hasTriedAll) {
+		const [first = ''] = failures.map(({reason}) => reason);
+		// A reason with advice is said once.
+		const isCommon = first.includes(': ') && failures.every(({reason}) => reason === first);
+		const list = isCommon ? `each ${first}` : failures.map(({id, reason}) => `r${id} ${reason}`).join(', ');
+		return `offline: no replica can be reached (${list})`;
+	}
+
+	if (dialing === null) return 'connecting';
+	const target = `r${dialing} (${nameOf(cluster, dialing)})`;
+	const others = failures.filter(({id}) => id !== dialing);
+	const last = others.findLast(({id}) => id < dialing) ?? others.at(-1);
+	if (last === undefined) return `connecting to ${target}`;
+	return `cannot reach r${last.id} (${nameOf(cluster, last.id)}): ${last.reason}; trying ${target}`;
+}
+
+function nameOf(cluster: ClusterConfig, id: ReplicaId): string {
+	const address = addressOf(cluster, id);
+	return address ? formatAddress(address) : 'not in the cluster any more';
+}
+
+function describeQuorum({cluster, connectedTo, attempts}: ConnectionFacts): string {
+	const {length} = cluster.replicas;
+	const others = cluster.replicas.filter(({id}) => id !== connectedTo);
+	const up = 1 + others.filter(({id}) => attempts.get(id) === null).length;
+	const reason =
+		up > cluster.f
+			? ', but too few reach each other and have a vote'
+			: `; ${cluster.f + 1} must reach each other`;
+	return `no quorum: ${up} of ${length} replicas up${reason}; messages wait`;
+}

@@ -1,0 +1,269 @@
+import type {Socket} from 'socket.io-client';
+import {noAnswer} from '../../common/sockets/address.ts';
+import {describeDialError, dial} from '../../common/sockets/dial.ts';
+import {filterFrames} from '../../common/sockets/frame-filter.ts';
+import {challengeHandshake, clusterIdOf, isValidProof} from '../../replication/wire/authentication.ts';
+import {describeMismatch, isSpoken} from '../../replication/wire/versions.ts';
+import type {ReplicaAddress} from '../cluster.ts';
+import {
+	decodeChallenge,
+	decodeCommandResult,
+	decodeEvents,
+	decodeHashResponse,
+	decodeMessagePage,
+	decodePeopleDenied,
+	decodeRedactions,
+	decodeRefused,
+	decodeReplicas,
+	decodeResults,
+	decodeRooms,
+	decodeServiceState,
+	decodeStatus,
+	decodeWelcome,
+} from '../protocol/client-codec.ts';
+import {describeDenial, isDenial} from '../protocol/event-text.ts';
+import {
+	type Challenge,
+	type ClientToServer,
+	type Hello,
+	paths,
+	protocolVersion,
+	type Welcome,
+} from '../protocol/events.ts';
+import {newNonce} from '../protocol/nonce.ts';
+import {decodePeople} from '../protocol/presence-codec.ts';
+import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
+import {decodeReadAnswer} from '../protocol/reading-codec.ts';
+import type {RequestRow} from '../state/requests.ts';
+import {administratorHandshake, type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
+
+/** The events that a replica sends after its welcome. */
+const decoders = {
+	results: decodeResults,
+	messages: decodeMessagePage,
+	read: decodeReadAnswer,
+	people: decodePeople,
+	serviceState: decodeServiceState,
+	peopleDenied: decodePeopleDenied,
+	readMarks: decodeReadMarks,
+	rooms: decodeRooms,
+	redacted: decodeRedactions,
+	replicas: decodeReplicas,
+	status: decodeStatus,
+	events: decodeEvents,
+	hash: decodeHashResponse,
+	commandResult: decodeCommandResult,
+};
+type Decoders = typeof decoders;
+
+/** An event of a replica, validated and decoded. */
+export type ServerEvent = {
+	[Name in keyof Decoders]: {readonly name: Name; readonly data: NonNullable<ReturnType<Decoders[Name]>>};
+}[keyof Decoders];
+
+export type ReplicaConnectionOptions = {
+	readonly address: ReplicaAddress;
+	/** For each step to the welcome: reaching the machine, opening the connection, and the answers of the replica. */
+	readonly connectTimeoutMs: number;
+	/** The cluster secret. Unless the address has a certificate, the replica must prove it before the hello. */
+	readonly secret?: Buffer | undefined;
+	/** Answers the challenge. */
+	readonly hello: (challenge: Challenge) => Hello;
+	/** Returns why the replica must not be used. Called after the challenge and after the welcome. */
+	readonly validateReplica?: (challenge: Challenge, welcome: Welcome | null) => string | undefined;
+	readonly onWelcome: (welcome: Welcome) => void;
+	readonly onServerEvent: (event: ServerEvent) => void;
+	/**
+	 * Called once when dialing failed or the connection ended; not after `close`. `isDenied`: this person may not read
+	 * the chat, or not with this program.
+	 */
+	readonly onClosed: (reason: string, isDenied: boolean) => void;
+};
+
+/** Approximate limit of one `submit` event. The overhead is that of the JSON around each text. */
+const maxSubmitBytes = 131_072;
+const requestOverheadBytes = 160;
+
+/**
+ * Timeout for each step to the welcome, in milliseconds. It grows with the number of
+ * failures: clients that give up too early dial again, and so keep an
+ * overloaded replica overloaded.
+ */
+export const connectTimeoutAfter = (failures: number): number => Math.min(4000, 1000 * 2 ** failures);
+
+/**
+ * One connection to one replica. It never reconnects. Events that do not match
+ * their schema are dropped.
+ */
+export class ReplicaConnection {
+	readonly id: number;
+	challenge: Challenge | null = null;
+	/** Number of valid events received. */
+	eventCount = 0;
+	readonly #options: ReplicaConnectionOptions;
+	readonly #socket: Socket<Record<string, (value: unknown) => void>, ClientToServer>;
+	/** The secret that the replica has to prove. With TLS, its certificate authenticates it instead. */
+	readonly #secret: Buffer | undefined;
+	readonly #nonce = newNonce();
+	/** See `#authenticatePreviousRelease`. */
+	#probe: ReplicaConnection | undefined;
+	/** Runs until the welcome. */
+	#timer: NodeJS.Timeout | undefined;
+	/** A welcome is ignored before this, while the replica may still be unauthenticated. */
+	#hasSentHello = false;
+	#state: 'dialing' | 'open' | 'closed' = 'dialing';
+
+	constructor(options: ReplicaConnectionOptions) {
+		this.#options = options;
+		this.id = options.address.id;
+		this.#secret = options.address.certificate === undefined ? options.secret : undefined;
+		const nonce = this.#secret && this.#nonce;
+		this.#socket = dial({...options.address, nonce}, paths.clients, () => this.#restartTimer());
+		filterFrames(this.#socket, () => this.fail('sent an invalid frame'));
+		this.#restartTimer();
+		this.#socket.io.on('open', () => this.#restartTimer());
+		this.#socket.on('connect_error', error => this.fail(describeDialError(error)));
+		this.#socket.on('disconnect', () => this.fail('connection lost'));
+		this.#listen('challenge', decodeChallenge, challenge => this.#onChallenge(challenge));
+		this.#listen('welcome', decodeWelcome, welcome => this.#onWelcome(welcome));
+		this.#listen('refused', decodeRefused, reason => {
+			if (isDenial(reason)) this.fail(describeDenial(reason), true);
+			else this.fail(`rejected: ${reason}`);
+		});
+		for (const [name, decode] of Object.entries(decoders))
+			this.#listen<unknown>(name, decode, data => {
+				if (this.#state === 'open') options.onServerEvent({name, data} as ServerEvent);
+			});
+	}
+
+	/** Attaches sessions, which belong to somebody else than this connection if there are `credentials`. */
+	attachSessions(secrets: readonly string[], credentials?: Credentials): void {
+		const person =
+			credentials && signedPersonOf(credentials, this.challenge!, this.#options.address.certificate);
+		this.emit('attachSessions', person ? {secrets, person} : {secrets});
+	}
+
+	/** Sends requests in events of limited size. */
+	submit(rows: ReadonlyArray<RequestRow<number>>): void {
+		let start = 0;
+		let bytes = 0;
+		for (const [index, [, , , , text]] of rows.entries()) {
+			const size = requestOverheadBytes + 3 * text.length;
+			if (bytes + size > maxSubmitBytes && index > start) {
+				this.emit('submit', rows.slice(start, index));
+				start = index;
+				bytes = 0;
+			}
+
+			bytes += size;
+		}
+
+		if (start < rows.length) this.emit('submit', start === 0 ? rows : rows.slice(start));
+	}
+
+	/** Returns whether the event was sent. Nothing is buffered. */
+	emit<Name extends Exclude<keyof ClientToServer, 'hello'>>(
+		name: Name,
+		...values: Parameters<ClientToServer[Name]>
+	): boolean {
+		if (this.#state !== 'open' || !this.#socket.connected) return false;
+		this.#socket.emit(name, ...values);
+		return true;
+	}
+
+	close(): void {
+		this.#state = 'closed';
+		clearTimeout(this.#timer);
+		this.#probe?.close();
+		this.#socket.disconnect();
+	}
+
+	/** Where every answer takes long, the connection is slow, and the replica is not. */
+	#restartTimer(): void {
+		if (this.#state !== 'dialing') return;
+		clearTimeout(this.#timer);
+		this.#timer = setTimeout(() => this.fail(noAnswer), this.#options.connectTimeoutMs);
+	}
+
+	#onChallenge(challenge: Challenge): void {
+		const {address} = this.#options;
+		if (this.challenge !== null) return;
+		this.challenge = challenge;
+		this.#restartTimer();
+		const {id, version} = challenge;
+		if (!isSpoken(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, true);
+		else if (id !== address.id) this.fail(`replica ${id} answers at this address`);
+		else if (this.#secret) this.#authenticate(challenge, this.#secret);
+		else this.#sendHello(challenge);
+	}
+
+	#authenticate(challenge: Challenge, secret: Buffer): void {
+		const {cluster, proof, version} = challenge;
+		if (cluster !== clusterIdOf(secret)) this.fail('it belongs to another cluster than the secret in --data');
+		else if (version < protocolVersion) this.#authenticatePreviousRelease(challenge, secret);
+		else if (isValidProof(proof, secret, 'server', challengeHandshake(challenge, this.#nonce)))
+			this.#sendHello(challenge);
+		else this.fail(unprovenSecret);
+	}
+
+	/**
+	 * The previous release proves the secret only to administrators, so a second connection asks for that proof.
+	 * Skipping the check would let any impostor through that claims the older version.
+	 */
+	#authenticatePreviousRelease(challenge: Challenge, secret: Buffer): void {
+		const {address, connectTimeoutMs} = this.#options;
+		this.#probe = new ReplicaConnection({
+			address,
+			connectTimeoutMs,
+			...administratorHandshake(secret),
+			onWelcome: () => {
+				this.#probe?.close();
+				this.#sendHello(challenge);
+			},
+			onServerEvent: () => {},
+			onClosed: reason => this.fail(reason),
+		});
+	}
+
+	#sendHello(challenge: Challenge): void {
+		const {hello, validateReplica} = this.#options;
+		const reason = validateReplica?.(challenge, null);
+		if (reason !== undefined) {
+			this.fail(reason);
+			return;
+		}
+
+		this.#hasSentHello = true;
+		this.#socket.emit('hello', hello(challenge));
+	}
+
+	#onWelcome(welcome: Welcome): void {
+		if (this.#state !== 'dialing' || !this.#hasSentHello) return;
+		const reason = this.#options.validateReplica?.(this.challenge!, welcome);
+		if (reason !== undefined) {
+			this.fail(reason);
+			return;
+		}
+
+		this.#state = 'open';
+		clearTimeout(this.#timer);
+		this.#options.onWelcome(welcome);
+	}
+
+	#listen<T>(name: string, decode: (value: unknown) => T | undefined, handle: (value: T) => void): void {
+		this.#socket.on(name, value => {
+			if (this.#state === 'closed') return;
+			const decoded = decode(value);
+			if (decoded === undefined) return;
+			this.eventCount++;
+			handle(decoded);
+		});
+	}
+
+	/** Closes the connection and reports it through `onClosed`. */
+	fail(reason: string, isDenied = false): void {
+		if (this.#state === 'closed') return;
+		this.close();
+		this.#options.onClosed(reason, isDenied);
+	}
+}

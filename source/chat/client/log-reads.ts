@@ -1,0 +1,187 @@
+import {UserError} from '../../common/errors.ts';
+import type {MessageRange, ReadRequest} from '../protocol/events.ts';
+import {decodeReadRequest} from '../protocol/reading-codec.ts';
+import type {ChatMessage} from '../state/types.ts';
+import type {ReplicaConnection} from './connection.ts';
+
+/**
+ * Reads messages of the log. Resolves with the part of the range that a replica has searched so far, or with
+ * an empty range if nothing is left or the client is closed. Waits for a connection. Rejects with a TypeError
+ * if the request is invalid, and with a UserError if the replicas do not answer it or lack these messages.
+ */
+export type ReadPart = (request: ReadRequest) => Promise<MessageRange>;
+
+export const emptyRange = (after: number): MessageRange => ({after, end: after, messages: []});
+
+export type LogReadsOptions = {
+	/** A read without an answer after this time is retried on a new connection. Default 10,000. */
+	readonly readTimeoutMs?: number | undefined;
+	/** Called when a read is rejected because no replica has answered it. */
+	readonly onReadFailed?: (error: Error) => void;
+};
+
+/** A read fails after it has been sent on this many connections without an answer. */
+const maxAttempts = 3;
+
+type PendingRead = {
+	readonly request: ReadRequest;
+	readonly result: PromiseWithResolvers<MessageRange>;
+	/** Number of connections on which it has been sent. */
+	attempts: number;
+};
+
+/**
+ * The queue of a client's read requests. They are sent one at a time, so each has a time limit: without an
+ * answer it is retried on a new connection, and fails after `maxAttempts`. Time offline does not count.
+ */
+export class LogReads {
+	readonly #timeoutMs: number;
+	readonly #onFailed: LogReadsOptions['onReadFailed'];
+	/** Null: the replica is of the release before, and does not know such requests. */
+	#connection: ReplicaConnection | null = null;
+	/** The first one was sent. */
+	readonly #waiting: PendingRead[] = [];
+	/** When the current attempt times out, on the client's clock; null until the next `check`. */
+	#deadline: number | null = null;
+	#isBehind = false;
+	#isClosed = false;
+
+	constructor({readTimeoutMs = 10_000, onReadFailed}: LogReadsOptions) {
+		this.#timeoutMs = readTimeoutMs;
+		this.#onFailed = onReadFailed;
+	}
+
+	get canRead(): boolean {
+		return this.#connection !== null;
+	}
+
+	readonly read: ReadPart = request => {
+		const {after, before = Number.POSITIVE_INFINITY} = request;
+		if (this.#isClosed || before <= after + 1) return Promise.resolve(emptyRange(after));
+		// Replicas drop invalid requests without an answer, so validate the request as they will receive it.
+		const json = JSON.stringify(request);
+		if (!decodeReadRequest(JSON.parse(json)))
+			return Promise.reject(new TypeError(`invalid read request: ${json}`));
+		const result = Promise.withResolvers<MessageRange>();
+		this.#waiting.push({request, result, attempts: 0});
+		if (this.#waiting.length === 1) this.#attempt();
+		return result.promise;
+	};
+
+	readonly readMessages = ({
+		after = 0,
+		by = -1,
+		...wanted
+	}: Partial<ReadRequest> & Pick<ReadRequest, 'limit'>): Promise<readonly ChatMessage[]> =>
+		readMatching(this.read, {after, by, ...wanted});
+
+	onConnected(connection: ReplicaConnection | null): void {
+		this.#connection = connection;
+		if (this.#waiting[0]?.attempts === maxAttempts) {
+			const error = new UserError(
+				`cannot read the chat log: no answer in ${maxAttempts} attempts; check the replicas, then try again`,
+				4,
+			);
+			this.#waiting.shift()!.result.reject(error);
+			this.#onFailed?.(error);
+		}
+
+		this.#attempt();
+	}
+
+	#attempt(): void {
+		this.#deadline = null;
+		if (this.#send()) this.#waiting[0]!.attempts++;
+	}
+
+	/** Sends the first request, and returns whether it could be sent. */
+	#send(): boolean {
+		this.#isBehind = false;
+		const [first] = this.#waiting;
+		return first !== undefined && this.#connection?.emit('read', first.request) === true;
+	}
+
+	onAnswer(part: MessageRange): void {
+		const [first] = this.#waiting;
+		if (!first) return;
+		this.#isBehind = part.end === part.after && first.request.before !== undefined;
+		if (this.#isBehind) return;
+		this.#waiting.shift();
+		first.result.resolve(part);
+		this.#attempt();
+	}
+
+	/**
+	 * Enforces the time limit, and repeats a request for messages that the replica did not have yet. Call it at
+	 * intervals while connected, with the client's clock in milliseconds.
+	 */
+	check(now: number): void {
+		if (this.#waiting.length === 0 || this.#connection === null) return;
+		this.#deadline ??= now + this.#timeoutMs;
+		// Answers carry no request id, so a late one on this connection would be matched to the next request.
+		if (now >= this.#deadline) this.#connection.fail('did not answer a read request');
+		else if (this.#isBehind) this.#send();
+	}
+
+	close(): void {
+		this.#isClosed = true;
+		for (const {request, result} of this.#waiting.splice(0)) result.resolve(emptyRange(request.after));
+	}
+}
+
+/** Reads a range part by part, with at most `limit` messages in each. Whoever does not iterate on stops the search. */
+export async function* readParts(read: ReadPart, wanted: ReadRequest): AsyncGenerator<MessageRange, void> {
+	for (let rest = wanted; ; ) {
+		const part = await read(rest);
+		if (part.end === part.after) return;
+		yield part;
+		rest = wanted.by < 0 ? {...rest, before: part.after + 1} : {...rest, after: part.end};
+	}
+}
+
+/** Reads until at least `limit` messages have passed a test, or the whole range is searched. */
+export async function readAll(
+	read: ReadPart,
+	wanted: ReadRequest,
+	passes = (_message: ChatMessage) => true,
+): Promise<MessageRange> {
+	let all: MessageRange | undefined;
+	for await (const {after, end, messages} of readParts(read, wanted)) {
+		const [found, known] = [messages.filter(passes), all?.messages ?? []];
+		if (wanted.by < 0) all = {after, end: all?.end ?? end, messages: [...found, ...known]};
+		else all = {after: all?.after ?? after, end, messages: [...known, ...found]};
+		if (all.messages.length >= wanted.limit) break;
+	}
+
+	return all ?? emptyRange(wanted.after);
+}
+
+/** The same without the range, and with no more than `limit` messages. */
+export async function readMatching(...request: Parameters<typeof readAll>): Promise<readonly ChatMessage[]> {
+	const [, {by, limit}] = request;
+	if (limit === 0) return [];
+	const {messages} = await readAll(...request);
+	return by < 0 ? messages.slice(-limit) : messages.slice(0, limit);
+}
+
+/**
+ * The first position whose message has reached something that all later ones have, too; the one after `last` if there is
+ * none.
+ */
+export async function findFirst(
+	read: ReadPart,
+	last: number,
+	hasReached: (message: ChatMessage) => boolean,
+): Promise<number> {
+	let [first, end] = [1, last + 1];
+	while (first < end) {
+		const middle = (first + end) >>> 1;
+		// Private messages between other people are not there.
+		const range = {after: middle - 1, before: last + 1, by: 1, limit: 1} as const;
+		const [message] = await readMatching(read, range);
+		if (message && !hasReached(message)) first = message.position + 1;
+		else end = middle;
+	}
+
+	return first;
+}

@@ -1,0 +1,157 @@
+import type {MessageRange} from '../protocol/events.ts';
+import {loadRoom} from '../state/rooms.ts';
+import type {ChatMessage} from '../state/types.ts';
+
+/** Stands for consecutive messages that are not kept. */
+export type Omission = {
+	/**
+	 * `unsent`: private messages of other people, and those of loads, which come only for who reads their room. `unloaded`:
+	 * any messages; they can be loaded.
+	 */
+	readonly omitted: 'unsent' | 'unloaded';
+	/** Name of a part of the chat that has no message among them. */
+	readonly without?: string;
+	/** Positions of the first and the last of them. */
+	readonly first: number;
+	readonly position: number;
+};
+export type HistoryEntry = ChatMessage | Omission;
+
+/** A part of the chat, such as a room: its history is loaded without that of the others. */
+export type ChatPart = {
+	readonly name: string;
+	/** Where all its messages are: see `MessageFilter`. */
+	readonly room: string;
+	readonly includes: (message: ChatMessage) => boolean;
+};
+
+export const isMessage = (entry: HistoryEntry): entry is ChatMessage => !('omitted' in entry);
+export const isOmission = (entry: HistoryEntry | undefined): entry is Omission =>
+	entry !== undefined && 'omitted' in entry;
+export const isUnloaded = (entry: HistoryEntry | undefined): entry is Omission =>
+	isOmission(entry) && entry.omitted === 'unloaded';
+/** Whether messages of a part may be missing here. */
+export const isMissing = (entry: HistoryEntry, part?: ChatPart): entry is Omission =>
+	isOmission(entry) &&
+	(entry.omitted === 'unloaded' || part?.room === loadRoom) &&
+	(part === undefined || entry.without !== part.name);
+const firstOf = (entry: HistoryEntry): number => (isOmission(entry) ? entry.first : entry.position);
+
+/** Index of the entry that contains a position, or of the next one. */
+export function indexOfPosition(entries: readonly HistoryEntry[], position: number): number {
+	let [from, to] = [0, entries.length];
+	while (from < to) {
+		const middle = (from + to) >>> 1;
+		if (entries[middle]!.position < position) from = middle + 1;
+		else to = middle;
+	}
+
+	return from;
+}
+
+/** The newest entries are kept when others are dropped. */
+const keptAtEnd = 500;
+
+/** The chat as far as it is in memory. The entries cover all positions from 1 to the last one. */
+export class MessageHistory {
+	#entries: HistoryEntry[] = [];
+
+	get entries(): readonly HistoryEntry[] {
+		return this.#entries;
+	}
+
+	get lastPosition(): number {
+		return this.#entries.at(-1)?.position ?? 0;
+	}
+
+	/** Adds messages that follow the last one. */
+	append(range: MessageRange): void {
+		if (range.end <= this.lastPosition) return;
+		if (this.#entries.length === 0 && range.after > 0)
+			this.#entries.push({omitted: 'unloaded', first: 1, position: range.after});
+		addRange(this.#entries, range.after + 1, range.end, range.messages);
+	}
+
+	/**
+	 * The next messages that are not loaded, from a position back (-1) or on (1), if none of the part is before them.
+	 */
+	nextGap(position: number, by: -1 | 1, part?: ChatPart): Omission | undefined {
+		for (let index = indexOfPosition(this.#entries, position); ; index += by) {
+			const entry = this.#entries[index];
+			if (entry === undefined) return undefined;
+			if (isMissing(entry, part)) return entry;
+			if (isMessage(entry) && (part?.includes(entry) ?? true)) return undefined;
+		}
+	}
+
+	/** Adds messages in place of what stands for them. `part`: the range has all messages of this part, and no others. */
+	insert(range: MessageRange, part?: ChatPart): void {
+		const entries: HistoryEntry[] = [];
+		for (const entry of this.#entries) {
+			const first = Math.max(firstOf(entry), range.after + 1);
+			const last = Math.min(entry.position, range.end);
+			if (!isOmission(entry) || first > last || (part && !isMissing(entry, part))) {
+				add(entries, entry);
+				continue;
+			}
+
+			const found = range.messages.filter(({position}) => position >= first && position <= last);
+			if (entry.first < first) add(entries, {...entry, position: first - 1});
+			addRange(entries, first, last, found, part && {omitted: entry.omitted, without: part.name});
+			if (last < entry.position) add(entries, {...entry, first: last + 1});
+		}
+
+		this.#entries = entries;
+	}
+
+	/** These messages lose their texts. */
+	redact(positions: ReadonlyMap<number, unknown>): void {
+		this.#entries = this.#entries.map(entry =>
+			isMessage(entry) && positions.has(entry.position) ? {...entry, text: ''} : entry,
+		);
+	}
+
+	/** Drops all but `count` entries: the oldest ones, or those between the end and `near`, if that is far away. */
+	trim(count: number, near = this.lastPosition): void {
+		const surplus = this.#entries.length - count;
+		if (surplus <= 0) return;
+		const isNearEnd = indexOfPosition(this.#entries, near) > this.#entries.length / 2;
+		const start = isNearEnd ? 0 : this.#entries.length - keptAtEnd - surplus;
+		const dropped = this.#entries.slice(start, start + surplus + 1);
+		const entries = this.#entries.slice(0, start);
+		const {position} = dropped.at(-1)!;
+		add(entries, {omitted: 'unloaded', first: firstOf(dropped[0]!), position});
+		for (const entry of this.#entries.slice(start + dropped.length)) add(entries, entry);
+		this.#entries = entries;
+	}
+}
+
+/** Adds what was found between two positions, and what stands for the rest. */
+function addRange(
+	entries: HistoryEntry[],
+	first: number,
+	last: number,
+	found: readonly ChatMessage[],
+	rest: Pick<Omission, 'omitted' | 'without'> = {omitted: 'unsent'},
+): void {
+	let next = first;
+	const addOthers = (end: number) => {
+		if (next <= end) add(entries, {...rest, first: next, position: end});
+	};
+	for (const message of found) {
+		addOthers(message.position - 1);
+		entries.push(message);
+		next = message.position + 1;
+	}
+
+	addOthers(last);
+}
+
+/** Appends an entry. An omission extends one of its kind that it follows. */
+function add(entries: HistoryEntry[], entry: HistoryEntry): void {
+	const last = entries.at(-1);
+	const isSame = isOmission(entry) && isOmission(last) && last.omitted === entry.omitted;
+	if (isSame && last.without === entry.without)
+		entries[entries.length - 1] = {...last, position: entry.position};
+	else entries.push(entry);
+}

@@ -1,0 +1,94 @@
+import {type Epoch, epochOf, noView, type ReplicaId, type Slot, viewInEpoch} from '../../consensus/index.ts';
+import type {Status} from '../protocol/events.ts';
+import type {ClusterHealth} from './cluster-health.ts';
+import type {Agreement, MonitoredReplica} from './monitor-store.ts';
+
+/** Output of `monitor --once --json`. Unknown values are null. */
+export type MonitorReport = ClusterHealth & {
+	/** It includes everything that was acknowledged before it was requested: up to this slot. Null if that is not certain. */
+	readonly freshThrough: Slot | null;
+	readonly agreement: Agreement['state'];
+	readonly comparedAt: Slot | null;
+	/** Live replicas that are too far behind to be compared. */
+	readonly leftOut: readonly ReplicaId[];
+	readonly replicas: readonly ReplicaReport[];
+};
+export type ReplicaReport = {
+	readonly id: ReplicaId;
+	/** host:port. */
+	readonly address: string;
+	readonly state: MonitoredReplica['state'];
+	/** Why it is not up; null if it is. */
+	readonly why: string | null;
+	/** Grows with every change of voters. Null until the replica knows any voters. */
+	readonly epoch: Epoch | null;
+	/** Counted from 0 within `epoch`. */
+	readonly view: number | null;
+	readonly leader: ReplicaId | null;
+	readonly role: Status['role'] | null;
+	/** The replicas that vote, as far as this replica knows the log. */
+	readonly voters: readonly ReplicaId[] | null;
+	readonly accepted: Slot | null;
+	readonly decided: Slot | null;
+	readonly executed: Slot | null;
+	readonly messages: number | null;
+	/** The hash chain after `hashSlot`, in hex. `hashSlot` is `comparedAt` if it was compared. */
+	readonly hash: string | null;
+	readonly hashSlot: Slot | null;
+	readonly holes: readonly Slot[] | null;
+	readonly waiting: number | null;
+	readonly skips: readonly Slot[] | null;
+	readonly clients: number | null;
+	readonly hears: readonly ReplicaId[] | null;
+	readonly faults: Status['faults'];
+	readonly counts: Status['counts'] | null;
+};
+
+/**
+ * A length of the chat, in messages, that covers everything acknowledged before the report was requested (a
+ * linearizable read). Null if no majority confirmed the report.
+ */
+export const confirmedLength = ({freshThrough, replicas}: MonitorReport): number | null =>
+	freshThrough === null ? null : Math.max(...replicas.map(({messages}) => messages ?? 0));
+
+export const createReport = (replicas: readonly MonitoredReplica[], agreement: Agreement) => ({
+	agreement: agreement.state,
+	comparedAt: agreement.comparedAt,
+	leftOut: agreement.leftOut,
+	replicas: replicas.map(replica => createReplicaReport(replica, agreement)),
+});
+
+function createReplicaReport(
+	{id, address, state, description, ...replica}: MonitoredReplica,
+	{hashes, comparedAt, leftOut}: Agreement,
+): ReplicaReport {
+	const compared = hashes.find(each => each.id === id);
+	const leftOutReason = leftOut.includes(id) ? 'too far behind to be compared' : '';
+	// The last status of a replica that is down is out of date.
+	const status = state === 'down' ? null : replica.status;
+	const view = status?.view ?? noView;
+	return {
+		id,
+		address,
+		state,
+		why: [description, leftOutReason].filter(each => each !== '').join('; ') || null,
+		epoch: view === noView ? null : epochOf(view),
+		view: view === noView ? null : viewInEpoch(view),
+		leader: status?.leader ?? null,
+		role: status?.role ?? null,
+		voters: status?.voters ?? null,
+		accepted: status?.accepted ?? null,
+		decided: status?.decided ?? null,
+		executed: status?.appliedSlot ?? null,
+		messages: status?.messages ?? null,
+		hash: compared?.hash ?? status?.hash ?? null,
+		hashSlot: (compared ? comparedAt : status?.hashSlot) ?? null,
+		holes: status?.holes ?? null,
+		waiting: status?.waiting ?? null,
+		skips: status?.skips ?? null,
+		clients: status?.clients ?? null,
+		hears: status?.connectedPeers ?? null,
+		faults: status?.faults ?? null,
+		counts: status?.counts ?? null,
+	};
+}

@@ -1,0 +1,286 @@
+import {X509Certificate} from 'node:crypto';
+import {closeSync, openSync, readSync} from 'node:fs';
+import {isIP} from 'node:net';
+import * as v from 'valibot';
+import {usualConfig} from '../common/config-path.ts';
+import {UserError} from '../common/errors.ts';
+import {isLoopback} from '../common/local-address.ts';
+import {programName} from '../common/program-name.ts';
+import {suggestion} from '../common/suggestion.ts';
+import type {ReplicaId} from '../consensus/index.ts';
+import {
+	type ClusterConfig,
+	type Constants,
+	constants,
+	mapKeys,
+	type ReplicaAddress,
+	type Tunable,
+	tunables,
+	wildcardAddresses,
+} from './cluster.ts';
+import {nickPattern, nickRule} from './protocol/events.ts';
+import {isWord} from './protocol/nonce.ts';
+
+/** With this environment variable, cluster.json may contain the constants, too. */
+export const testSettings = 'PAXOS_CHAT_TEST_SETTINGS';
+
+const maxFailures = 50;
+
+/** cluster.json needs a certificate and has none. */
+export class MissingCertificate extends UserError {
+	readonly replicas: ClusterConfig['replicas'];
+
+	constructor(name: string, replicas: ClusterConfig['replicas']) {
+		super(
+			`${name}: certificate: is missing, and connections between machines are encrypted; run \`${programName} secret\` on one machine of the cluster, and copy this file to the others`,
+			2,
+		);
+		this.replicas = replicas;
+	}
+}
+
+/**
+ * Reads and validates cluster.json. Throws a UserError that names the wrong value, with exit code 2. Without a path, it is the
+ * cluster that the command `paxos-chat` uses in this folder.
+ */
+export function readConfig(path = usualConfig()): ClusterConfig {
+	try {
+		return parseConfig(readConfigText(path), path);
+	} catch (error) {
+		if (error instanceof UserError) throw error;
+		throw new UserError(`${path}: ${readErrorReason(error)}; name the file with --config FILE`, 2);
+	}
+}
+
+/** Validates the text of a file. Error messages begin with `name`. */
+export function parseConfig(text: string, name: string): ClusterConfig {
+	const refuse = (key: string, reason: string): never => {
+		throw new UserError(`${name}: ${key === '' ? '' : `${key}: `}${reason}`, 2);
+	};
+
+	const result = v.safeParse(configSchema, parseJson(text.replace(/^\uFEFF/, ''), name), {abortEarly: true});
+	if (!result.success) {
+		const [issue] = result.issues;
+		return refuse(issuePath(issue), issue.message);
+	}
+
+	const {replicas, tls, open, certificate, ...given} = result.output;
+	const isTest = process.env[testSettings] !== undefined;
+	const ignoredKeys = isTest ? [] : Object.keys(constants).filter(name => name in given);
+	const rest = {...constants, ...given, ...(!isTest && constants)} as typeof given & Constants;
+	const problem = findContradiction(rest, replicas);
+	if (problem !== undefined) return refuse(...problem);
+	const isLocal = replicas.every(({host, bind}) => isLoopback(host) && isLoopback(bind ?? host));
+	const isEncrypted = tls === true || !replicas.every(({host}) => isLoopback(host));
+	const addresses = replicas
+		.map(({id, host, port, bind}) => ({
+			...{id, host, port, bind: bind ?? host},
+			...(isEncrypted && certificate !== undefined && {certificate}),
+		}))
+		.sort((one, other) => one.id - other.id);
+	if (isEncrypted && certificate === undefined) throw new MissingCertificate(name, addresses);
+	const ignored = ignoredKeys.length > 0 && {ignoredKeys};
+	return {...rest, ...ignored, open: open ?? isLocal, replicas: addresses};
+}
+
+const describeInput = (value: unknown): string => {
+	if (value === undefined) return 'is missing';
+	const text = JSON.stringify(value);
+	return `is ${text.length > 60 ? `${text.slice(0, 60)}…` : text}`;
+};
+
+const integerSchema = (min: number, max: number) =>
+	v.custom<number>(
+		value => Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max,
+		({input}) => `must be a whole number from ${min} to ${max}, ${describeInput(input)}`,
+	);
+
+/** A host name or IP address. Others cannot connect to a wildcard address, so only `bind` may be one. */
+const hostSchema = (allowsWildcard: boolean) =>
+	v.pipe(
+		v.custom<string>(
+			value => typeof value === 'string' && (isIP(value) !== 0 || hostPattern.test(value)),
+			({input}) => `must be a host name or an IP address, ${describeInput(input)}`,
+		),
+		v.check(
+			value => allowsWildcard || !wildcardAddresses.has(value),
+			({input}) =>
+				`must be what the other replicas dial, ${describeInput(input)}; put where to listen into "bind"`,
+		),
+	);
+const hostPattern =
+	/^(?=.{1,253}$)(?!\d+(?:\.\d+)*$)[A-Za-z0-9_](?:[A-Za-z0-9_-]*[A-Za-z0-9_])?(?:\.[A-Za-z0-9_](?:[A-Za-z0-9_-]*[A-Za-z0-9_])?)*$/;
+
+const strictObjectSchema = <Entries extends v.ObjectEntries>(entries: Entries) =>
+	v.pipe(
+		v.custom<Record<string, unknown>>(
+			value => typeof value === 'object' && value !== null && !Array.isArray(value),
+			({input}) => `must be an object, ${describeInput(input)}`,
+		),
+		v.strictObject(entries, issue => {
+			if (issue.expected !== 'never') return 'is missing';
+			const key = String(issue.path?.at(-1)?.key);
+			return `unknown key${suggestion(key, Object.keys(entries))}`;
+		}),
+	);
+
+const addressSchema = strictObjectSchema({
+	id: integerSchema(0, 2 * maxFailures),
+	host: hostSchema(false),
+	port: integerSchema(1, 65_535),
+	bind: v.optional(hostSchema(true)),
+});
+
+/** As base64 in the file, because JSON has no lines; in PEM afterwards. */
+const certificateSchema = v.pipe(
+	v.string(({input}) => `must be a certificate in base64, ${describeInput(input)}`),
+	v.rawTransform(({dataset, addIssue, NEVER}) => {
+		try {
+			return new X509Certificate(Buffer.from(dataset.value, 'base64')).toString();
+		} catch {
+			addIssue({message: `must be a certificate in base64, ${describeInput(dataset.value)}`});
+			return NEVER;
+		}
+	}),
+);
+
+const textSchema = (pattern: RegExp, expected: string) =>
+	v.custom<string>(
+		value => typeof value === 'string' && pattern.test(value),
+		({input}) => `must be ${expected}, ${describeInput(input)}`,
+	);
+
+const invitationSchema = strictObjectSchema({
+	cluster: textSchema(/^[0-9a-f]{32}$/, 'the id of a cluster'),
+	// Not shown, because it is a secret.
+	word: v.custom<string>(value => typeof value === 'string' && isWord(value), 'is damaged: join again'),
+	nick: v.exactOptional(textSchema(nickPattern, nickRule)),
+	// The user is known by its word here, and not by the own identity.
+	isUsedInIrc: v.exactOptional(v.literal(true, ({input}) => `must be true, ${describeInput(input)}`)),
+});
+
+const configSchema = strictObjectSchema({
+	f: integerSchema(0, maxFailures),
+	replicas: v.array(addressSchema, ({input}) => `must be a list of replicas, ${describeInput(input)}`),
+	tls: v.optional(v.literal(true, ({input}) => `must be true, or left out, ${describeInput(input)}`)),
+	open: v.optional(v.boolean(({input}) => `must be true or false, ${describeInput(input)}`)),
+	certificate: v.optional(certificateSchema),
+	invitation: v.exactOptional(invitationSchema),
+	...mapKeys<Tunable, v.OptionalSchema<ReturnType<typeof integerSchema>, number>>(tunables, name => {
+		const [value, min, max] = tunables[name];
+		return v.optional(integerSchema(min, max), value);
+	}),
+	...mapKeys(constants, () => v.exactOptional(v.unknown())),
+});
+
+/** Checks rules that concern several values. Returns the first violation. */
+function findContradiction(
+	settings: Pick<ClusterConfig, 'f' | 'invitation'>,
+	replicas: ReadonlyArray<Pick<ReplicaAddress, 'id' | 'host' | 'port'>>,
+): readonly [key: string, reason: string] | undefined {
+	const {f} = settings;
+	const count = 2 * f + 1;
+	if (replicas.length !== count)
+		return ['replicas', `must be ${count} (2f + 1) with "f": ${f}, are ${replicas.length}`];
+	const indexByAddress = new Map<string, number>();
+	const indexById = new Map<ReplicaId, number>();
+	for (const [index, {id, host, port}] of replicas.entries()) {
+		// An invitation names the replicas of that time, whose ids may be higher.
+		if (id >= count && !settings.invitation)
+			return [`replicas[${index}].id`, `must be from 0 to ${count - 1}, is ${id}`];
+		if (indexById.has(id))
+			return [`replicas[${index}].id`, `${id} is the id of replicas[${indexById.get(id)}] too`];
+		const address = `${host.toLowerCase()}:${port}`;
+		if (indexByAddress.has(address))
+			return [
+				`replicas[${index}]`,
+				`${address} is the address of replicas[${indexByAddress.get(address)}] too`,
+			];
+		indexById.set(id, index);
+		indexByAddress.set(address, index);
+	}
+
+	return undefined;
+}
+
+/** Formats the path of a value like `replicas[1].port`. */
+function issuePath(issue: v.BaseIssue<unknown>): string {
+	const keys = (issue.path ?? []).map(({key}) => key);
+	return keys
+		.map((key, index) => {
+			if (typeof key === 'number') return `[${key}]`;
+			const name = /^\w+$/.test(String(key)) ? String(key) : JSON.stringify(key);
+			return index === 0 ? name : `.${name}`;
+		})
+		.join('');
+}
+
+function parseJson(text: string, name: string): unknown {
+	try {
+		return JSON.parse(text);
+	} catch (error) {
+		const {message} = error as SyntaxError;
+		const before = text.slice(0, indexOfError(text, message));
+		const line = before.split('\n').length;
+		const column = before.length - before.lastIndexOf('\n');
+		const reason = /^Unexpected token/.test(message)
+			? 'unexpected character'
+			: message.replace(/ of JSON input$| in JSON.*$/s, '');
+		const lowercased = reason.charAt(0).toLowerCase() + reason.slice(1);
+		throw new UserError(`${name}: line ${line}, column ${column}: is not JSON: ${lowercased}`, 2);
+	}
+}
+
+/**
+ * Node does not report the position of an unexpected token. Finds it by binary search: it ends the shortest
+ * prefix that is wrong, and not only incomplete.
+ */
+function indexOfError(text: string, message: string): number {
+	const position = /at position (\d+)/.exec(message)?.[1];
+	if (position !== undefined) return Number(position);
+	if (!/^Unexpected token/.test(message)) return text.length;
+	let valid = 0;
+	let invalid = text.length;
+	while (invalid - valid > 1) {
+		const middle = (valid + invalid) >> 1;
+		if (hasUnexpectedToken(text.slice(0, middle))) invalid = middle;
+		else valid = middle;
+	}
+
+	return invalid - 1;
+}
+
+function hasUnexpectedToken(text: string): boolean {
+	try {
+		JSON.parse(text);
+		return false;
+	} catch (error) {
+		return (error as SyntaxError).message.startsWith('Unexpected token');
+	}
+}
+
+/** A hundred times what a hundred replicas need. A device that was named by mistake may have no end. */
+const maxConfigBytes = 1_048_576;
+
+function readConfigText(path: string): string {
+	const buffer = Buffer.alloc(maxConfigBytes + 1);
+	const file = openSync(path, 'r');
+	let length = 0;
+	try {
+		for (let read = -1; read !== 0; length += read)
+			read = readSync(file, buffer, length, buffer.length - length, null);
+	} finally {
+		closeSync(file);
+	}
+
+	if (length > maxConfigBytes) throw new Error(`is longer than ${maxConfigBytes} bytes`);
+	return buffer.toString('utf8', 0, length);
+}
+
+function readErrorReason(error: unknown): string {
+	const {code, message} = error as NodeJS.ErrnoException;
+	if (code === 'ENOENT') return 'no such file';
+	if (code === 'EISDIR') return 'is a directory';
+	if (code === 'EACCES') return 'may not be read by this user';
+	return message;
+}

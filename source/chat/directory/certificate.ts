@@ -1,0 +1,155 @@
+import {
+	createECDH,
+	createPrivateKey,
+	createPublicKey,
+	generateKeyPairSync,
+	hkdfSync,
+	type KeyObject,
+	X509Certificate,
+} from 'node:crypto';
+import {existsSync} from 'node:fs';
+import {readFile, writeFile} from 'node:fs/promises';
+import {join} from 'node:path';
+import {UserError} from '../../common/errors.ts';
+import {programName} from '../../common/program-name.ts';
+import {userDirectory} from '../../common/user-directory.ts';
+import {createPrivate} from '../../replication/disk/file-system.ts';
+import {createPrivateDirectory, readKey} from '../../replication/disk/private-files.ts';
+import type {ReplicaAddress} from '../cluster.ts';
+import {MissingCertificate, readConfig} from '../config.ts';
+import {type ClusterSecret, readSecret, secretPath} from './cluster-secret.ts';
+
+/** The key and the certificate of a server, in PEM. */
+export type ServerCertificate = {readonly key: string; readonly cert: string};
+
+export const serverKeyPath = (data: string): string => join(data, 'key.pem');
+
+/**
+ * The private key of all replicas of a cluster: DATA/key.pem, or else one that is derived from the secret, so that
+ * there is nothing more to copy.
+ */
+async function serverKey(data: string, secret: ClusterSecret): Promise<KeyObject> {
+	const own = await readKey(serverKeyPath(data));
+	if (own !== undefined) return createPrivateKey(own);
+	const ecdh = createECDH('prime256v1');
+	const privateKey = Buffer.from(hkdfSync('sha256', secret, '', 'paxos-chat certificate', 32));
+	ecdh.setPrivateKey(privateKey);
+	const point = ecdh.getPublicKey();
+	const [d, x, y] = [privateKey, point.subarray(1, 33), point.subarray(33)].map(part =>
+		part.toString('base64url'),
+	) as [string, string, string];
+	return createPrivateKey({key: {kty: 'EC', crv: 'P-256', d, x, y}, format: 'jwk'});
+}
+
+/**
+ * What a replica needs to encrypt; undefined if its cluster does not. Rejects with a UserError if the certificate
+ * belongs to another secret.
+ */
+export async function serverCertificate(
+	{certificate}: Pick<ReplicaAddress, 'certificate'>,
+	data: string,
+	secret: ClusterSecret,
+): Promise<ServerCertificate | undefined> {
+	if (certificate === undefined) return undefined;
+	const key = await serverKey(data, secret);
+	if (!new X509Certificate(certificate).checkPrivateKey(key))
+		throw new UserError(
+			`the certificate in cluster.json does not belong to the secret in ${data}: run \`${programName} secret\` here, and copy cluster.json to the other machines`,
+			2,
+		);
+	return {key: key.export({type: 'pkcs8', format: 'pem'}).toString(), cert: certificate};
+}
+
+/**
+ * Gives a new cluster the private key of the one in `from`, if that has the certificate in cluster.json. So everybody who
+ * has joined can connect to the new one.
+ */
+export async function keepServerKey(
+	{certificate}: Pick<ReplicaAddress, 'certificate'>,
+	from: string,
+	to: string,
+): Promise<void> {
+	if (certificate === undefined || !existsSync(secretPath(from))) return;
+	const key = await serverKey(from, (await readSecret(from))!);
+	if (new X509Certificate(certificate).checkPrivateKey(key))
+		await createPrivate(serverKeyPath(to), key.export({type: 'pkcs8', format: 'pem'}).toString());
+}
+
+/**
+ * Writes a certificate for the secret into cluster.json, if the cluster needs one and has none that fits. Resolves
+ * with whether the file has changed.
+ */
+export async function ensureCertificate(
+	configPath: string,
+	data: string,
+	secret: ClusterSecret,
+): Promise<boolean> {
+	const key = await serverKey(data, secret);
+	try {
+		const {replicas, invitation} = readConfig(configPath);
+		const {certificate} = replicas[0]!;
+		if (
+			invitation !== undefined ||
+			certificate === undefined ||
+			new X509Certificate(certificate).checkPrivateKey(key)
+		)
+			return false;
+	} catch (error) {
+		if (!(error instanceof MissingCertificate)) throw error;
+	}
+
+	const entry = `"certificate": "${await createCertificate(key)}"`;
+	const text = await readFile(configPath, 'utf8');
+	const existing = /"certificate"\s*:\s*"[^"]*"/;
+	const changed = existing.test(text)
+		? text.replace(existing, entry)
+		: text.replace(/\s*\}\s*$/, `,\n\t${entry}\n}\n`);
+	await writeFile(configPath, changed).catch((error: unknown) => {
+		throw new UserError(
+			`${configPath} cannot be written (${(error as Error).message}); add this to it: ${entry}`,
+		);
+	});
+	return true;
+}
+
+/**
+ * The key and the certificate of a server for other programs: both in `irc.pem`, which the user may replace by his own.
+ * Creates the file if there is none.
+ */
+export async function ownCertificate(directory = userDirectory('DATA')): Promise<ServerCertificate> {
+	const path = join(directory, 'irc.pem');
+	if (!existsSync(path)) {
+		const {privateKey} = generateKeyPairSync('ec', {namedCurve: 'P-256'});
+		const {key, cert} = pemOf(privateKey, await createCertificate(privateKey));
+		await createPrivateDirectory(directory);
+		await createPrivate(path, key + cert);
+	}
+
+	const text = (await readKey(path)) ?? '';
+	try {
+		if (new X509Certificate(text).checkPrivateKey(createPrivateKey(text))) return {key: text, cert: text};
+	} catch {}
+
+	throw new UserError(`${path} has no private key with its certificate, in PEM; remove it for a new one`, 2);
+}
+
+const pemOf = (key: KeyObject, certificate: string): ServerCertificate => ({
+	key: key.export({type: 'pkcs8', format: 'pem'}).toString(),
+	cert: new X509Certificate(Buffer.from(certificate, 'base64')).toString(),
+});
+
+/** In base64. It never expires, because a cluster would stop on that day, and is valid for clocks that are wrong. */
+async function createCertificate(key: KeyObject): Promise<string> {
+	const {generate} = await import('selfsigned');
+	const {cert} = await generate([{name: 'commonName', value: 'paxos-chat'}], {
+		keyType: 'ec',
+		algorithm: 'sha256',
+		notBeforeDate: new Date(0),
+		notAfterDate: new Date('9999-12-31'),
+		keyPair: {
+			privateKey: key.export({type: 'pkcs8', format: 'pem'}).toString(),
+			publicKey: createPublicKey(key).export({type: 'spki', format: 'pem'}).toString(),
+		},
+	});
+	return new X509Certificate(cert).raw.toString('base64');
+}

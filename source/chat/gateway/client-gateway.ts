@@ -1,0 +1,460 @@
+import type {Server as HttpServer, IncomingMessage} from 'node:http';
+import type {AccessLog} from '../../common/access-log.ts';
+import type {SharedPlaces} from '../../common/shared-places.ts';
+import {createSocketServer} from '../../common/sockets/socket-server.ts';
+import type {ReplicaId, Slot} from '../../consensus/index.ts';
+import {challengeHandshake, proofOf} from '../../replication/wire/authentication.ts';
+import {
+	createRejection,
+	decodeAttachSessions,
+	decodeDetachSessions,
+	decodeFaultCommand,
+	decodeHashRequest,
+	decodeHello,
+	decodeOtherHello,
+	decodeRequests,
+	decodeSubscribe,
+	encodeResult,
+	type GatewayHello,
+	type OtherHello,
+	validateRequest,
+} from '../protocol/client-codec.ts';
+import {
+	type AdminRequest,
+	type Challenge,
+	type ClusterIdentity,
+	type CommandResult,
+	type HashResponse,
+	type PeopleReadMarks,
+	paths,
+	type Rejection,
+	type ServiceState,
+	type Status,
+} from '../protocol/events.ts';
+import {isNonce, newNonce} from '../protocol/nonce.ts';
+import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
+import {decodePeopleReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
+import {decodeReadRequest} from '../protocol/reading-codec.ts';
+import type {ReplicatedState} from '../state/replicated-state.ts';
+import type {ChatMessage, ClientRequest, Denial, Request, RequestResult} from '../state/types.ts';
+import {Admission, mayBringMany} from './admission.ts';
+import {
+	ClientConnection,
+	type ClientServer,
+	type ClientSocket,
+	closeEngineConnection,
+	type EngineConnection,
+} from './client-connection.ts';
+import {shareOf} from './fair-share.ts';
+import {acceptInTurns, refuseUpgrade} from './http-server.ts';
+import {defaultGatewayLimits, type GatewayLimits} from './limits.ts';
+import {type LogHandlers, LogReader} from './log-reader.ts';
+import {limitPackets, readInTurns, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
+import {PresenceExchange} from './presence-exchange.ts';
+import {Publisher} from './publisher.ts';
+import {ReadMarkExchange} from './read-mark-exchange.ts';
+import {SessionRouter} from './session-routing.ts';
+import {SharedTime} from './shared-time.ts';
+import {SubscriberGroups} from './subscriber-groups.ts';
+
+/** The replica behind the gateway. A handler that throws because of what a client sent has a bug. */
+export type GatewayHandlers = LogHandlers & {
+	/** Valid requests of authenticated clients. */
+	readonly submit: (requests: readonly Request[], connection: ClientConnection) => void;
+	readonly hash: (slot: Slot) => HashResponse;
+	readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
+	/** See AdmissionOptions. */
+	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
+	/** Part of the replicated state. */
+	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'redacted' | 'rooms'>;
+	readonly serviceState: () => ServiceState;
+	/** The first status for a new monitor. Later ones are sent with `Publisher.sendStatus`. */
+	readonly status: () => Status;
+	/** To all peers, which pass it to their `peerEvents`. */
+	readonly sendToPeers: (event: string, data: unknown) => void;
+	readonly saveReadMarks: (marks: PeopleReadMarks) => Promise<void>;
+};
+
+export type GatewayOptions = {
+	readonly id: ReplicaId;
+	readonly identity: Pick<Challenge, keyof ClusterIdentity | 'directory'>;
+	/** The cluster secret, which administrators have to prove. */
+	readonly secret: Buffer;
+	/** Everybody may read and write. */
+	readonly isOpen: boolean;
+	readonly certificate?: string | undefined;
+	/** Whether fault commands are accepted. */
+	readonly hasFaultInjection: boolean;
+	/** May serve other paths, too. */
+	readonly httpServer: HttpServer;
+	/** Counts the places that the connections of the HTTP server take. */
+	readonly places: SharedPlaces;
+	readonly handlers: GatewayHandlers;
+	readonly limits?: Partial<GatewayLimits>;
+	readonly accessLog?: AccessLog;
+};
+
+/** Returns what is wrong with an event; otherwise handles it. */
+type EventHandler = (connection: ClientConnection, payload: unknown) => string | undefined;
+const allRoles: ReadonlyArray<ClientConnection['role']> = ['client', 'monitor', 'administrator'];
+
+/** Handles an event that only these roles may send. What `decode` does not know is malformed. */
+function createEventHandler<Event>(
+	roles: ReadonlyArray<ClientConnection['role']>,
+	decode: (payload: unknown, connection: ClientConnection) => Event | undefined,
+	handle: (connection: ClientConnection, event: Event) => void,
+): EventHandler {
+	return (connection, payload) => {
+		if (!roles.includes(connection.role)) return 'an unexpected event';
+		const event = decode(payload, connection);
+		if (event === undefined) return 'a malformed event';
+		handle(connection, event);
+		return undefined;
+	};
+}
+
+/**
+ * The server for clients, monitors and administrators. Everything that it receives is untrusted: events are
+ * decoded by `../protocol/client-codec.ts`, invalid input never throws, and all that a connection can
+ * accumulate has a limit.
+ */
+export class ClientGateway {
+	readonly #options: GatewayOptions;
+	readonly #handlers: GatewayHandlers;
+	readonly #limits: GatewayLimits;
+	readonly #admission: Admission;
+	readonly #server: ClientServer;
+	readonly #time = new SharedTime();
+	readonly #connections = new Map<EngineConnection, ClientConnection>();
+	/** All open connections, including those that have not joined a namespace. */
+	readonly #engineConnections = new Set<EngineConnection>();
+	readonly #sessionRouter: SessionRouter;
+	readonly #subscriptions: SubscriberGroups;
+	readonly #logReader: LogReader;
+	readonly #presence: PresenceExchange;
+	readonly readMarks: ReadMarkExchange;
+	readonly publisher: Publisher;
+	/** The accepted events: allowed roles, decoder and handler of each. */
+	readonly #eventHandlers = new Map<unknown, EventHandler>(
+		Object.entries({
+			hello: createEventHandler(
+				[null],
+				value => decodeHello(value) ?? decodeOtherHello(value),
+				(connection, hello) => this.#onHello(connection, hello),
+			),
+			attachSessions: createEventHandler(['client'], decodeAttachSessions, (connection, sessions) =>
+				this.#sessionRouter.attach(connection, sessions),
+			),
+			detachSessions: createEventHandler(['client'], decodeDetachSessions, (connection, indexes) =>
+				this.#sessionRouter.detach(connection, indexes),
+			),
+			submit: createEventHandler(
+				['client'],
+				(rows, {clientIds}) => decodeRequests(rows, clientIds),
+				(connection, requests) => this.#onSubmit(connection, requests),
+			),
+			subscribe: createEventHandler(['client'], decodeSubscribe, (connection, {after, hasLoads}) =>
+				this.#subscriptions.subscribe(connection, after, hasLoads),
+			),
+			read: createEventHandler(['client'], decodeReadRequest, (connection, request) => {
+				void this.#logReader.answer(connection, request);
+			}),
+			presence: createEventHandler(['client'], decodePresence, (connection, people) =>
+				this.#presence.setClient(connection, people),
+			),
+			readMarks: createEventHandler(['client'], decodeReadMarks, ({visitor}, marks) =>
+				this.readMarks.add([[visitor!.person, marks]]),
+			),
+			hash: createEventHandler(allRoles, decodeHashRequest, ({socket}, {slot}) => {
+				socket.emit('hash', this.#handlers.hash(slot));
+			}),
+			faultCommand: createEventHandler([null, ...allRoles], decodeFaultCommand, (connection, command) => {
+				void this.#onFaultCommand(connection, command);
+			}),
+		}),
+	);
+	/** What the replicas of a chat tell each other besides the protocol: who is there, and what people have read. See `OtherEvents`. */
+	readonly peerEvents = {
+		greeting: () =>
+			[
+				['people', this.#presence.own],
+				['readMarks', this.readMarks.all],
+			] as const,
+		receive: (peer: ReplicaId, event: unknown, data: unknown): boolean => {
+			const people = event === 'people' ? decodePeerPeople(data) : undefined;
+			const readMarks = event === 'readMarks' ? decodePeopleReadMarks(data) : undefined;
+			if (people) this.#presence.setPeer(peer, people);
+			if (readMarks) this.readMarks.add(readMarks);
+			return Boolean(people ?? readMarks);
+		},
+		onGone: (peer: ReplicaId): void => this.#presence.setPeer(peer, null),
+	};
+	readonly #sweepTimer: NodeJS.Timeout;
+	#clients = 0;
+	#isClosed = false;
+
+	constructor(options: GatewayOptions) {
+		this.#options = options;
+		this.#handlers = options.handlers;
+		this.#limits = {...defaultGatewayLimits, ...options.limits};
+		this.#admission = new Admission({...options, ...this.#handlers});
+		this.#server = createSocketServer(options.httpServer, {
+			path: paths.clients,
+			maxHttpBufferSize: this.#limits.packetBytes,
+			connectTimeout: this.#limits.helloTimeoutMs,
+			allowRequest: (request, decide) => {
+				const reason = this.#validateConnection(request);
+				decide(reason, reason === undefined);
+			},
+		});
+		this.#subscriptions = new SubscriberGroups({
+			server: this.#server,
+			...this.#handlers,
+			time: this.#time,
+			limits: this.#limits,
+		});
+		this.#logReader = new LogReader({...this.#handlers, time: this.#time, limits: this.#limits});
+		this.#presence = new PresenceExchange({
+			...options.handlers,
+			server: this.#server,
+			time: this.#time,
+			limits: this.#limits,
+			subscribers: () => this.#subscriptions.connections,
+		});
+		this.readMarks = new ReadMarkExchange(options.handlers);
+		this.publisher = new Publisher({...this.#handlers, server: this.#server, connections: this.#connections});
+		this.#sessionRouter = new SessionRouter(this.#limits, this.#admission);
+		this.#restrictEngine(options.httpServer);
+		this.#server.on('connection', socket => this.#onConnection(socket));
+		this.#sweepTimer = setInterval(() => this.#sweep(), this.#limits.sweepIntervalMs).unref();
+	}
+
+	/** Number of connected clients, without monitors and administrators. */
+	get clients(): number {
+		return this.#clients;
+	}
+
+	/** Sends each connection the results of its clients in one event. */
+	sendResults(results: ReadonlyArray<RequestResult | Rejection>): void {
+		this.#sessionRouter.sendResults(results);
+	}
+
+	/** Publishes newly applied messages, in order. They must be in the log on disk. */
+	publishMessages(messages: readonly ChatMessage[]): void {
+		if (!this.#isClosed) this.#subscriptions.publish(messages);
+	}
+
+	/** Closes all connections and refuses new ones. */
+	async close(): Promise<void> {
+		this.#isClosed = true;
+		clearInterval(this.#sweepTimer);
+		await Promise.all(
+			Array.from(this.#engineConnections, conn => {
+				conn.close(true);
+				return closeEngineConnection(conn);
+			}),
+		);
+	}
+
+	/** Closes what the engine would accept. */
+	#restrictEngine(httpServer: HttpServer): void {
+		const {engine} = this.#server;
+		acceptInTurns(httpServer, this.#time);
+		engine.use(refuseUpgrade);
+		engine.on('connection', (conn: EngineConnection) => {
+			this.#engineConnections.add(conn);
+			limitPackets(conn, () => this.#connections.get(conn));
+			readInTurns(conn, this.#time, () => this.#connections.get(conn));
+			conn.once('close', () => {
+				this.#engineConnections.delete(conn);
+				void closeEngineConnection(conn);
+			});
+		});
+	}
+
+	#validateConnection(request: IncomingMessage): string | undefined {
+		if (this.#isClosed) return 'this replica is stopping';
+		// Otherwise any web page could access the cluster through the browser of its reader. Our clients send
+		// no origin.
+		return request.headers.origin === undefined ? undefined : 'web pages may not connect';
+	}
+
+	#onConnection(socket: ClientSocket): void {
+		if (this.#isClosed || this.#connections.has(socket.conn)) {
+			socket.disconnect(true);
+			return;
+		}
+
+		// The client's data may be as large as a packet, and would be kept as long as the connection.
+		socket.handshake.auth = {};
+		const {address} = socket.handshake;
+		const onRefused = (reason: string) => this.#options.accessLog?.refuse(address, reason);
+		const resize = (places: number) => this.#options.places.resize(socket.conn.request.socket, places);
+		const connection = new ClientConnection(socket, newNonce(), this.#limits, onRefused, resize);
+		this.#connections.set(socket.conn, connection);
+		socket.on('disconnect', () => this.#onDisconnect(connection));
+		// Handles all events here; none is passed on to listeners.
+		socket.use(([event, payload]: readonly unknown[]) => this.#onEvent(connection, event, payload));
+		socket.emit('challenge', this.#challengeFor(connection));
+	}
+
+	#challengeFor({nonce, socket, version}: ClientConnection): Challenge {
+		const {id, identity, secret} = this.#options;
+		const challenge = {...identity, version, id, nonce};
+		const dialerNonce = socket.handshake.query.nonce;
+		if (!isNonce(dialerNonce)) return challenge;
+		return {...challenge, proof: proofOf(secret, 'server', challengeHandshake(challenge, dialerNonce))};
+	}
+
+	#onDisconnect(connection: ClientConnection): void {
+		const {role, socket} = connection;
+		this.#connections.delete(socket.conn);
+		this.#subscriptions.unsubscribe(connection);
+		this.#presence.loseClient(connection);
+		this.#sessionRouter.detach(connection);
+		if (role === 'client') this.#clients--;
+		// A client that left its namespace may not join again on the same connection.
+		socket.conn.close();
+	}
+
+	#onEvent(connection: ClientConnection, event: unknown, payload: unknown): void {
+		if (connection.isClosed || this.#isClosed) return;
+		try {
+			const handler = this.#eventHandlers.get(event);
+			const error = handler ? handler(connection, payload) : 'an unknown event';
+			if (error !== undefined) this.#countProtocolError(connection, error);
+		} catch (error) {
+			this.#fail(connection, error);
+		}
+	}
+
+	#onHello(connection: ClientConnection, hello: GatewayHello | OtherHello): void {
+		const visitor = this.#admission.identify(hello, connection);
+		if (typeof visitor === 'string') {
+			connection.refuse(visitor);
+			return;
+		}
+
+		const {proof, role} = visitor;
+		const {hasFaultInjection, id} = this.#options;
+		const {socket} = connection;
+		connection.visitor = visitor;
+		this.#sharePlace(connection);
+		if (role === 'client') this.#clients++;
+		const serviceState = this.#handlers.serviceState();
+		socket.emit('welcome', {id, proof, serviceState, hasFaultInjection, canRead: true});
+		this.publisher.greet(connection);
+		if (role === 'client') this.readMarks.send(connection);
+	}
+
+	/**
+	 * Decides whose places a connection takes, none if it has proved the secret, and how long its packets may be. To be
+	 * repeated, as people become regulars and gateways.
+	 */
+	#sharePlace(connection: ClientConnection, isRepeated = false): void {
+		const {socket, visitor} = connection;
+		if (!visitor) return;
+		const {places} = this.#options;
+		const {members} = this.#handlers.chat();
+		const tcp = socket.conn.request.socket;
+		connection.isGateway = mayBringMany(visitor, members);
+		setMaxPacketBytes(socket.conn, connection.isGateway ? this.#limits.packetBytes : strangerPacketBytes);
+		const sharePath = shareOf(visitor, connection, members);
+		// Nearly always, and there may be thousands of connections.
+		if (isRepeated && sharePath[0] === connection.sharePath[0]) return;
+		connection.sharePath = sharePath;
+		if (visitor.isTrusted) places.free(tcp);
+		else places.assign(tcp, connection.sharePath, reason => connection.refuse(reason));
+	}
+
+	#onSubmit(connection: ClientConnection, requests: readonly ClientRequest[]): void {
+		const accepted: Request[] = [];
+		const rejected: Rejection[] = [];
+		for (const request of requests) {
+			const visitor = connection.visitorOf(request.client);
+			const completed =
+				validateRequest(request, visitor.isTrusted) ?? this.#admission.complete(request, visitor);
+			if (typeof completed === 'string') rejected.push(createRejection(request, 'refused', completed));
+			else if (this.#sessionRouter.trackRequest(connection, request)) accepted.push(completed);
+			else
+				rejected.push(createRejection(request, 'busy', 'too many requests of this connection are pending'));
+		}
+
+		if (accepted.length > 0) this.#handlers.submit(accepted, connection);
+		if (rejected.length === 0) return;
+		const {clientIndexes, socket} = connection;
+		socket.emit(
+			'results',
+			rejected.map(rejection => encodeResult(clientIndexes.get(rejection.client)!, rejection)),
+		);
+	}
+
+	async #onFaultCommand(connection: ClientConnection, command: AdminRequest): Promise<void> {
+		const reason = this.#validateCommand(connection, command);
+		// A replica that kills itself has no time to log afterwards.
+		const refusal = reason === undefined ? '' : `; refused: ${reason}`;
+		this.#options.accessLog?.add(
+			connection.address,
+			`${command.by} sends the command ${command.kind}${refusal}`,
+			connection.role === 'administrator',
+		);
+		if (reason !== undefined) {
+			connection.socket.emit('commandResult', {ok: false, reason});
+			return;
+		}
+
+		connection.isExecutingCommand = true;
+		try {
+			connection.socket.emit('commandResult', await this.#handlers.executeCommand(command));
+		} catch (error) {
+			this.#fail(connection, error);
+		} finally {
+			connection.isExecutingCommand = false;
+		}
+	}
+
+	#validateCommand(connection: ClientConnection, {kind}: AdminRequest): string | undefined {
+		if (connection.role !== 'administrator') {
+			this.#countProtocolError(connection, 'a fault command without the role of an administrator');
+			return 'only administrators may send fault commands: prove the cluster secret first';
+		}
+
+		if (!this.#options.hasFaultInjection && kind !== 'replace')
+			return `replica ${this.#options.id} accepts no fault commands: start it with --faults`;
+		if (connection.isExecutingCommand) return 'the previous fault command is still running: try again later';
+		return undefined;
+	}
+
+	#countProtocolError(connection: ClientConnection, error: string): void {
+		connection.protocolErrors++;
+		if (connection.protocolErrors >= this.#limits.protocolErrors)
+			connection.refuse(`too many protocol errors, the last one: ${error}`);
+	}
+
+	#fail(connection: ClientConnection, error: unknown): void {
+		connection.refuse(`replica ${this.#options.id} failed: try another`);
+		this.#handlers.onError(error);
+	}
+
+	#sweep(): void {
+		for (const connection of this.#connections.values()) {
+			this.#sharePlace(connection, true);
+			connection.advanceTime(this.#limits.sweepIntervalMs);
+			if (connection.role === null && connection.ageMs > this.#limits.helloTimeoutMs)
+				connection.refuse(`no hello within ${this.#limits.helloTimeoutMs / 1000} s`);
+			// Members are revoked, and invitations expire.
+			const reason = connection.visitor && this.#admission.refusalOf(connection.visitor);
+			if (reason) connection.refuse(reason);
+			// Most have none, and there may be thousands of connections.
+			if (connection.others.size === 0) continue;
+			connection.forgetAbsentPeople();
+			const denied = this.#admission.removeDenied(connection.others);
+			if (denied.length > 0) connection.socket.emit('peopleDenied', denied);
+		}
+
+		this.#subscriptions.retry();
+		this.#presence.publish();
+		this.readMarks.publish(this.#connections.values());
+		this.publisher.sendChanges(this.#clients);
+	}
+}

@@ -1,0 +1,120 @@
+import type {Slot} from '../../consensus/index.ts';
+import {encodeMessagePage} from '../protocol/client-codec.ts';
+import type {MessageRange, ReadRequest, SlotReport} from '../protocol/events.ts';
+import {createPattern, createTest, hasMatch} from '../state/message-filter.ts';
+import type {ChatMessage} from '../state/types.ts';
+import type {ClientConnection} from './client-connection.ts';
+import type {GatewayLimits} from './limits.ts';
+import type {SharedTime} from './shared-time.ts';
+import {estimateBytes, type ReadMessages} from './subscriptions.ts';
+
+/** What the gateway needs of the log. */
+export type LogHandlers = {
+	readonly readMessages: ReadMessages;
+	/** See `ChatLog.readSlot`. */
+	readonly readSlot: (slot: Slot) => Promise<SlotReport & {readonly after: number; readonly end: number}>;
+	/**
+	 * Resolves with the lines of a section of the log, and the positions of its messages: those after `after`, up to `end`. It
+	 * is the one with this position, or the last one. `spare`: memory that is not used any more.
+	 */
+	readonly readSection: (
+		position: number,
+		spare?: Buffer,
+	) => Promise<{readonly after: number; readonly end: number; readonly bytes: Buffer}>;
+	/** Position of the last message. Called for the first subscriber. */
+	readonly lastPosition: () => number;
+	/** A handler failed, because of a bug or a disk error. */
+	readonly onError: (error: unknown) => void;
+};
+
+export type LogReaderOptions = LogHandlers & {
+	readonly time: SharedTime;
+	readonly limits: Pick<GatewayLimits, 'pageBytes' | 'searchedBytes'>;
+};
+
+/**
+ * Answers the `read` requests of clients, section by section of the log. Others have their turns in between. Where nothing
+ * can match, nothing is decoded.
+ */
+export class LogReader {
+	readonly #options: LogReaderOptions;
+	/** Those that wait for an answer. They send one request at a time; others are ignored. */
+	readonly #reading = new Set<ClientConnection>();
+
+	constructor(options: LogReaderOptions) {
+		this.#options = options;
+	}
+
+	async answer(connection: ClientConnection, request: ReadRequest): Promise<void> {
+		if (this.#reading.has(connection)) return;
+		this.#reading.add(connection);
+		try {
+			const {limit, slot} = request;
+			const range = await (slot === undefined
+				? this.#read(connection, request)
+				: this.#readSlot(connection, slot, limit));
+			this.#reading.delete(connection);
+			connection.socket.emit('read', encodeMessagePage({...range, isLive: false}));
+		} catch (error) {
+			this.#reading.delete(connection);
+			connection.refuse('this replica cannot read its chat log: try another');
+			this.#options.onError(error);
+		}
+	}
+
+	async #readSlot(connection: ClientConnection, slot: Slot, limit: number): Promise<MessageRange> {
+		const {limits, readMessages, readSlot, time} = this.#options;
+		await new Promise<void>(resolve => time.add(connection.sharePath, resolve));
+		const {after, end, ...report} = await readSlot(slot);
+		const {messages} = await readMessages(after, Math.min(limit, end - after), limits.pageBytes);
+		return {after, end, messages: messages.filter(message => connection.mayRead(message)), slot: report};
+	}
+
+	async #read(
+		connection: ClientConnection,
+		{after, before, by, limit, ...filter}: ReadRequest,
+	): Promise<MessageRange> {
+		const {limits, readMessages, readSection, time} = this.#options;
+		const pattern = createPattern(filter);
+		const passes = createTest(filter);
+		const test = (message: ChatMessage) => connection.mayRead(message) && passes(message);
+		const messages: ChatMessage[] = [];
+		let [messageBytes, searchedBytes] = [0, 0];
+		const isFull = () => messages.length >= limit || messageBytes >= limits.pageBytes;
+		const end = before === undefined ? (await readSection(Number.POSITIVE_INFINITY)).end : before - 1;
+		let spare: Buffer = Buffer.alloc(0);
+		/** What is still to be searched. */
+		let rest = {after, end};
+		while (rest.after < rest.end && searchedBytes < limits.searchedBytes && !isFull()) {
+			const section = await readSection(by < 0 ? rest.end : rest.after + 1, spare);
+			// This replica does not have it yet.
+			if (section.end < (by < 0 ? rest.end : rest.after + 1) || connection.isClosed) break;
+			const {bytes} = section;
+			if (bytes.length > spare.length) spare = bytes;
+			searchedBytes += bytes.length;
+			const hasHit = await new Promise<boolean>(resolve =>
+				time.add(connection.sharePath, () =>
+					resolve(!pattern || hasMatch(bytes.toString('latin1'), pattern, test)),
+				),
+			);
+			const from = Math.max(rest.after, section.after);
+			const to = Math.min(rest.end, section.end);
+			rest = by < 0 ? {after, end: from} : {after: to, end};
+			if (!hasHit) continue;
+			// Read again, as nobody gets what is damaged: see `ChatLog.readSection`.
+			const range = await readMessages(from, to - from, Number.POSITIVE_INFINITY);
+			// The log may begin later than this part.
+			const found = range.messages.filter(message => message.position <= to && test(message));
+			for (const message of by < 0 ? found.reverse() : found) {
+				messageBytes += estimateBytes(message);
+				messages.push(message);
+				if (!isFull()) continue;
+				const {position} = message;
+				rest = by < 0 ? {after, end: position - 1} : {after: position, end};
+				break;
+			}
+		}
+
+		return by < 0 ? {after: rest.end, end, messages: messages.reverse()} : {after, end: rest.after, messages};
+	}
+}

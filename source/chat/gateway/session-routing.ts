@@ -1,0 +1,142 @@
+import {encodeResult} from '../protocol/client-codec.ts';
+import type {AttachSessions, Rejection} from '../protocol/events.ts';
+import {clientIdOf} from '../protocol/nonce.ts';
+import type {ClientRequest, RequestResult} from '../state/types.ts';
+import type {Admission} from './admission.ts';
+import type {ClientConnection} from './client-connection.ts';
+import type {GatewayLimits} from './limits.ts';
+
+/** Without the text, as those that were superseded may stay for as long as the connection. */
+type PendingRequest = Pick<ClientRequest, 'session' | 'sequence'>;
+
+/** The latest connection of a client, and its requests without a result, oldest first. */
+type SessionRoute = {
+	readonly connection: ClientConnection;
+	readonly clientIndex: number;
+	pendingRequests: PendingRequest[];
+};
+
+/** Per client. Clients send the next request after the result of the last, so there are few. */
+const maxPendingRequests = 16;
+
+/**
+ * Knows which sessions each connection uses, and routes results to it. A client may reconnect before this replica
+ * notices that the old connection is broken, so results go to the connection that attached the client, or sent a
+ * request for it, last.
+ */
+export class SessionRouter {
+	readonly #routes = new Map<string, SessionRoute>();
+	readonly #limits: GatewayLimits;
+	readonly #admission: Admission;
+
+	constructor(limits: GatewayLimits, admission: Admission) {
+		this.#limits = limits;
+		this.#admission = admission;
+	}
+
+	/** Attaches the clients whose secrets the connection has sent, or refuses the connection. */
+	attach(connection: ClientConnection, {secrets, person}: AttachSessions): void {
+		const limit = this.#limits.clientsPerConnection;
+		if (connection.clientIds.size + secrets.length > limit) {
+			connection.refuse(`a connection can attach at most ${limit} clients`);
+			return;
+		}
+
+		// A gateway has many people, and room for more.
+		if (person && !connection.isGateway) connection.forgetAbsentPeople();
+		const owner = person ? this.#admission.addPerson(connection, person) : null;
+		if (typeof owner === 'string') {
+			connection.refuse(owner);
+			return;
+		}
+
+		for (const secret of secrets) {
+			const client = clientIdOf(secret);
+			const index = connection.attachmentCount++;
+			// A secret that is sent again loses its earlier index.
+			connection.clientIds.delete(connection.clientIndexes.get(client) ?? index);
+			connection.clientIds.set(index, client);
+			connection.clientIndexes.set(client, index);
+			connection.setOwner(client, owner);
+			this.#setRoute(connection, client);
+		}
+	}
+
+	/** Waits for the result of a request of an attached client. False if too many requests are pending. */
+	trackRequest(connection: ClientConnection, request: ClientRequest): boolean {
+		const {client, session, sequence} = request;
+		const current = this.#routes.get(client);
+		const {pendingRequests} =
+			current?.connection === connection ? current : this.#setRoute(connection, client);
+		if (pendingRequests.some(each => isSameRequest(each, request))) return true;
+		const limit = this.#limits.requestsPerConnection;
+		if (connection.pendingRequestCount >= limit || pendingRequests.length >= maxPendingRequests) return false;
+		pendingRequests.push({session, sequence});
+		connection.pendingRequestCount++;
+		return true;
+	}
+
+	/** Sends each connection its results in one event. Results of clients that are not attached are dropped. */
+	sendResults(results: ReadonlyArray<RequestResult | Rejection>): void {
+		const connections: ClientConnection[] = [];
+		for (const result of results) {
+			const route = this.#routes.get(result.client);
+			if (!route) continue;
+			const {connection, clientIndex} = route;
+			resolveRequests(route, result);
+			if (connection.queuedResults.length === 0) connections.push(connection);
+			connection.queuedResults.push(encodeResult(clientIndex, result));
+		}
+
+		for (const connection of connections) {
+			connection.socket.emit('results', connection.queuedResults);
+			connection.queuedResults = [];
+		}
+	}
+
+	/** The connection does not use these clients any more, by default all. Results that are on their way are dropped. */
+	detach(connection: ClientConnection, clientIndexes: Iterable<number> = connection.clientIds.keys()): void {
+		for (const index of clientIndexes) {
+			const client = connection.clientIds.get(index);
+			if (client === undefined) continue;
+			connection.clientIds.delete(index);
+			connection.clientIndexes.delete(client);
+			connection.setOwner(client, null);
+			const route = this.#routes.get(client);
+			if (route?.connection !== connection) continue;
+			connection.pendingRequestCount -= route.pendingRequests.length;
+			this.#routes.delete(client);
+		}
+	}
+
+	#setRoute(connection: ClientConnection, client: string): SessionRoute {
+		const previous = this.#routes.get(client);
+		// Attached again by the same connection: only the index has changed.
+		const pendingRequests = previous?.connection === connection ? previous.pendingRequests : [];
+		if (previous && previous.connection !== connection)
+			previous.connection.pendingRequestCount -= previous.pendingRequests.length;
+		const route = {connection, clientIndex: connection.clientIndexes.get(client)!, pendingRequests};
+		this.#routes.set(client, route);
+		return route;
+	}
+}
+
+/** Removes the requests that need no other result. */
+function resolveRequests(route: SessionRoute, result: RequestResult | Rejection): void {
+	const {connection, pendingRequests} = route;
+	if (pendingRequests.length === 0) return;
+	const remaining = pendingRequests.filter(request => !isResolvedBy(result, request));
+	connection.pendingRequestCount -= pendingRequests.length - remaining.length;
+	route.pendingRequests = remaining;
+}
+
+function isResolvedBy(result: RequestResult | Rejection, {session, sequence}: PendingRequest): boolean {
+	// A request that opens a session does not contain the session of its result.
+	if (result.status === 'opened') return session === 0 && sequence === 0;
+	if (session !== result.session) return false;
+	// Earlier requests of the session get no result any more, even if they were repeated.
+	return result.status === 'ok' ? sequence <= result.sequence : sequence === result.sequence;
+}
+
+const isSameRequest = (one: PendingRequest, other: PendingRequest): boolean =>
+	one.session === other.session && one.sequence === other.sequence;

@@ -1,0 +1,160 @@
+import {UserError} from '../../common/errors.ts';
+import {findFirst, type ReadPart, readMatching} from '../client/log-reads.ts';
+import {roomPattern} from '../protocol/events.ts';
+import {privately, toRoomName} from '../state/rooms.ts';
+import type {ChatMessage} from '../state/types.ts';
+import type {Delivery} from './delivery.ts';
+import type {IrcConnection} from './irc-connection.ts';
+import {compareLineIds, type LineId, lineIdOf, parseMsgid} from './line-id.ts';
+
+/** Maximum number of IRC messages (lines) in an answer. */
+export const maxHistory = 100;
+/** TARGETS looks for conversations among this many of the latest private messages. */
+const maxPrivate = 5000;
+
+/** The lines from `from` (inclusive) to `to` (exclusive). */
+type Span = {readonly from: LineId; readonly to: LineId};
+/** The first (`by` 1) or last (-1) `limit` lines of a span. */
+type Page = Span & {readonly by: -1 | 1; readonly limit: number};
+/** `last`: position of the last message in the log. */
+type Log = {readonly read: ReadPart; readonly last: number};
+
+const start: LineId = {position: 1, line: 0};
+const end: LineId = {position: Number.POSITIVE_INFINITY, line: 0};
+
+/** The subcommands that return messages: how many references each takes, and which pages it selects. */
+const subcommands: Readonly<
+	Record<string, {readonly references: number; pages(limit: number, one: Span, other: Span): readonly Page[]}>
+> = {
+	LATEST: {references: 1, pages: (limit, one) => [{from: one.to, to: end, by: -1, limit}]},
+	BEFORE: {references: 1, pages: (limit, one) => [{from: start, to: one.from, by: -1, limit}]},
+	AFTER: {references: 1, pages: (limit, one) => [{from: one.to, to: end, by: 1, limit}]},
+	AROUND: {
+		references: 1,
+		pages: (limit, one) => [
+			{from: start, to: one.from, by: -1, limit: Math.floor(limit / 2)},
+			{from: one.from, to: end, by: 1, limit: Math.ceil(limit / 2)},
+		],
+	},
+	BETWEEN: {
+		references: 2,
+		pages: (limit, one, other) =>
+			compareLineIds(one.from, other.from) <= 0
+				? [{from: one.to, to: other.from, by: 1, limit}]
+				: [{from: other.to, to: one.from, by: -1, limit}],
+	},
+};
+
+/** Answers a CHATHISTORY command (IRCv3 draft/chathistory) with a batch or a FAIL. */
+export async function answerChatHistory(
+	log: Log,
+	connection: IrcConnection,
+	delivery: Delivery,
+	[name = '', ...parameters]: readonly string[],
+): Promise<void> {
+	const command = name.toUpperCase();
+	const fail = (code: string, details: string) =>
+		connection.send(`FAIL CHATHISTORY ${code} ${command || '*'} ${details}`);
+	const invalid = () => fail('INVALID_PARAMS', ':invalid subcommand or parameters; see docs/irc.md');
+	const target = command === 'TARGETS' ? '*' : (parameters.shift() ?? '');
+	const limit = parseLimit(parameters.pop() ?? '');
+	if (limit === undefined) return invalid();
+	try {
+		if (command === 'TARGETS') {
+			const times = parameters.map(parseTimestamp);
+			if (times.length !== 2 || times.some(Number.isNaN)) return invalid();
+			const latest = await findLatestTimes(log, connection, delivery);
+			return delivery.sendTargets(selectTargets(latest, times[0]!, times[1]!, limit));
+		}
+
+		const subcommand = subcommands[command];
+		if (subcommand?.references !== parameters.length) return invalid();
+		const spans =
+			command === 'LATEST' && parameters[0] === '*'
+				? [{from: start, to: start}]
+				: await Promise.all(parameters.map(each => findReference(log, each)));
+		if (!spans.every(span => span !== undefined)) return invalid();
+		const isRoom = /^[#&]/.test(target);
+		const room = isRoom ? toRoomName(target) : privately;
+		if (isRoom && !roomPattern.test(room)) return fail('INVALID_TARGET', `${target} :there is no such room`);
+		const {linesOf, send} = delivery.beginHistory(isRoom ? room : target);
+		const isWanted = (message: ChatMessage) => isRoom || delivery.isWith(target, message);
+		const pages = subcommand.pages(limit, spans[0]!, spans[1]!);
+		const lines = await Promise.all(pages.map(page => readLines(log, page, room, isWanted, linesOf)));
+		send(lines.flat());
+	} catch (error) {
+		if (!(error instanceof UserError)) throw error;
+		fail('MESSAGE_ERROR', `${target} :${error.message}`);
+	}
+}
+
+/** Parses a positive integer, capped at `maxHistory`. */
+const parseLimit = (text: string): number | undefined =>
+	/^0*[1-9]\d*$/.test(text) ? Math.min(maxHistory, Number(text)) : undefined;
+
+/** Parses `timestamp=2026-12-24T18:00:00.000Z`, with or without the fraction, to Unix milliseconds or NaN. */
+const parseTimestamp = (text: string): number =>
+	Date.parse(/^timestamp=(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)$/.exec(text)?.[1] ?? '');
+
+/**
+ * Finds the lines that a `msgid=` or `timestamp=` parameter refers to; undefined if it is malformed. Assumes
+ * that times do not decrease along the log.
+ */
+async function findReference({read, last}: Log, text: string): Promise<Span | undefined> {
+	const id = parseMsgid(/^msgid=(.*)/.exec(text)?.[1] ?? '');
+	if (id) return {from: id, to: {...id, line: id.line + 1}};
+	const time = parseTimestamp(text);
+	if (Number.isNaN(time)) return undefined;
+	const first = await findFirst(read, last, ({at}) => at >= time);
+	const next = await findFirst(read, last, ({at}) => at > time);
+	return {from: {position: first, line: 0}, to: {position: next, line: 0}};
+}
+
+/** Reads the lines of a page, oldest first. A page may begin and end in the middle of a message. */
+async function readLines(
+	{read, last}: Log,
+	{from, to, by, limit}: Page,
+	room: string,
+	isWanted: (message: ChatMessage) => boolean,
+	linesOf: (message: ChatMessage) => readonly string[],
+): Promise<readonly string[]> {
+	// A read past the end of the log would hold up the shared queue until it times out.
+	const range = {after: Math.max(0, from.position - 1), before: Math.min(to.position, last) + 1};
+	// The message at which the page starts may contribute no line.
+	const messages = await readMatching(read, {...range, by, limit: limit + 1, room, text: ''}, isWanted);
+	const isInPage = (id: LineId) => compareLineIds(from, id) <= 0 && compareLineIds(id, to) < 0;
+	const lines = messages.flatMap(message =>
+		linesOf(message).filter((_, index, all) => isInPage(lineIdOf(message.position, index, all.length))),
+	);
+	return take(lines, by, limit);
+}
+
+/** Returns the time of the latest message in each of the client's rooms and private conversations. */
+async function findLatestTimes(
+	{read, last}: Log,
+	{rooms}: IrcConnection,
+	delivery: Delivery,
+): Promise<ReadonlyMap<string, number>> {
+	const latest = {after: 0, before: last + 1, by: -1, text: ''} as const;
+	const times = new Map<string, number>();
+	const isOwn = (message: ChatMessage) => delivery.isWith(null, message);
+	for (const message of await readMatching(read, {...latest, limit: maxPrivate, room: privately}, isOwn))
+		times.set(delivery.bufferOf(message), message.at);
+	for (const room of rooms) {
+		const [message] = await readMatching(read, {...latest, limit: 1, room});
+		if (message) times.set(room, message.at);
+	}
+
+	return times;
+}
+
+/** Selects the targets strictly between two times, oldest first. `limit` counts from the time `from`. */
+function selectTargets(times: ReadonlyMap<string, number>, from: number, to: number, limit: number) {
+	const between = [...times].filter(([, at]) => Math.min(from, to) < at && at < Math.max(from, to));
+	between.sort(([, one], [, other]) => one - other);
+	return take(between, from <= to ? 1 : -1, limit);
+}
+
+/** Returns the first (`by` 1) or last (-1) `count` items. */
+const take = <Item>(items: readonly Item[], by: -1 | 1, count: number): readonly Item[] =>
+	by > 0 ? items.slice(0, count) : items.slice(Math.max(0, items.length - count));

@@ -1,0 +1,374 @@
+import {safeLine} from '../../common/safe-text.ts';
+import type {SubmitResult} from '../client/session.ts';
+import {maxAwayLength, type Presence, roomPattern} from '../protocol/events.ts';
+import {mainRoom, type Room, targetOf, toRoomName} from '../state/rooms.ts';
+import type {ClientRequest, Denial} from '../state/types.ts';
+import {maxHistory} from './chat-history.ts';
+import type {IrcConnection} from './irc-connection.ts';
+import {invitationTo, maskOf, maxLineBytes, serverName, toText} from './messages.ts';
+import type {People} from './people.ts';
+
+/** What the commands need from the gateway. */
+export type CommandHost = {
+	readonly people: People;
+	/** Connections that are not registered yet. */
+	readonly unregisteredCount: number;
+	/** All rooms in which somebody has written. */
+	rooms(): readonly Room[];
+	/** Says something in the name of a connection. */
+	submit(
+		connection: IrcConnection,
+		text: string,
+		target: ClientRequest['target'],
+		onResult: (result: SubmitResult) => void,
+	): void;
+	/** To all who are in one of these rooms, each once. */
+	broadcast(rooms: Iterable<string>, line: string): void;
+	onJoined(connection: IrcConnection, room: string): void;
+	onParted(connection: IrcConnection, room: string): void;
+	/** Answers CHATHISTORY. */
+	sendHistory(connection: IrcConnection, parameters: readonly string[]): void;
+	/** Away, or in other rooms. */
+	onPresenceChanged(connection: IrcConnection, away?: string | null): void;
+};
+
+type Command = (host: CommandHost, connection: IrcConnection, parameters: readonly string[]) => void;
+
+const maxJoinedRooms = 50;
+
+/** The commands of registered clients (RFC 2812), without those of operators and services. */
+export const commands: Readonly<Record<string, Command>> = {
+	JOIN(host, connection, [names]) {
+		if (names === '0') partAll(host, connection);
+		else for (const name of list(connection, 'JOIN', names)) join(host, connection, name);
+	},
+	PART(host, connection, [names, reason]) {
+		for (const name of list(connection, 'PART', names)) part(host, connection, name, reason);
+	},
+	PRIVMSG: (host, connection, parameters) => say(host, connection, parameters, connection),
+	NOTICE: (host, connection, parameters) => say(host, connection, parameters, null),
+	/** Has only tags, and those of clients are not passed on, as CLIENTTAGDENY says. */
+	TAGMSG() {},
+	TOPIC(host, connection, [name, text]) {
+		const room = toRoomName(name ?? '');
+		if (name === undefined) connection.reply('461', 'TOPIC :not enough parameters');
+		else if (!isRoomKnown(host, room)) connection.reply('403', `${name} :there is no such room`);
+		else if (!connection.rooms.has(room)) connection.reply('442', `${name} :you are not there`);
+		else if (text === undefined) sendTopic(host, connection, room, true);
+		else submit(host, connection, text.trim() === '' ? ' ' : text, targetOf(room, {isTopic: true}));
+	},
+	NAMES(host, connection, [names]) {
+		if (names === undefined) connection.reply('366', '* :end of NAMES');
+		else for (const name of names.split(',')) sendNames(host, connection, toRoomName(name));
+	},
+	LIST(host, connection, [names]) {
+		const wanted = names?.split(',').map(toRoomName);
+		const topics = new Map(host.rooms().map(({name, topic}) => [name, topic]));
+		const rooms = new Set([mainRoom, ...topics.keys(), ...host.people.in().flatMap(({rooms}) => rooms)]);
+		connection.reply('321', 'Channel :Users  Name');
+		for (const room of rooms)
+			if (!wanted || wanted.includes(room))
+				connection.reply(
+					'322',
+					`${room} ${host.people.in(room).length} :${safeLine(topics.get(room) ?? '')}`,
+				);
+		connection.reply('323', ':end of LIST');
+	},
+	CHATHISTORY: (host, connection, parameters) => host.sendHistory(connection, parameters),
+	WHO(host, connection, [mask = '*']) {
+		const isRoom = mask.startsWith('#');
+		const found = isRoom
+			? host.people.in(toRoomName(mask))
+			: host.people.in().filter(({nick}) => matchesMask(nick, mask));
+		for (const {away, nick, realName = nick, rooms, userName = nick} of found) {
+			const room = isRoom ? toRoomName(mask) : (rooms[0] ?? '*');
+			const flag = away === null ? 'H' : 'G';
+			connection.reply(
+				'352',
+				`${room} ${userName} ${serverName} ${serverName} ${nick} ${flag} :0 ${safeLine(realName)}`,
+			);
+		}
+
+		connection.reply('315', `${mask} :end of WHO`);
+	},
+	WHOIS(host, connection, parameters) {
+		const nick = parameters.at(-1);
+		if (nick === undefined) {
+			connection.reply('431', ':no nick given');
+			return;
+		}
+
+		const person = host.people.get(nick);
+		if (person) {
+			connection.reply('311', describe(person));
+			if (person.rooms.length > 0) connection.reply('319', `${person.nick} :${person.rooms.join(' ')}`);
+			connection.reply('312', `${person.nick} ${serverName} :a replicated chat`);
+			sendAway(connection, person);
+		} else connection.reply('401', `${nick} :nobody has this nick`);
+		connection.reply('318', `${nick} :end of WHOIS`);
+	},
+	WHOWAS({people}, connection, [nick, count]) {
+		if (nick === undefined) {
+			connection.reply('431', ':no nick given');
+			return;
+		}
+
+		const earlier = people.earlier(nick);
+		if (earlier.length === 0) connection.reply('406', `${nick} :nobody had this nick lately`);
+		for (const person of earlier.slice(0, Number(count) > 0 ? Number(count) : undefined)) {
+			connection.reply('314', describe(person));
+			connection.reply('312', `${person.nick} ${serverName} :${person.leftAt.toUTCString()}`);
+		}
+
+		connection.reply('369', `${nick} :end of WHOWAS`);
+	},
+	MODE(host, connection, [name = '', modes, mask]) {
+		const room = toRoomName(name);
+		if (room === toRoomName(connection.nick!)) {
+			if (modes === undefined) connection.reply('221', '+');
+			else if (/[^-+iw]/.test(modes)) connection.reply('501', ':unknown mode');
+		} else if (!name.startsWith('#'))
+			connection.reply(host.people.get(name) ? '502' : '401', `${name} :not yours`);
+		else if (!isRoomKnown(host, room)) connection.reply('403', `${name} :there is no such room`);
+		else if (modes === undefined) connection.reply('324', `${room} +n`);
+		else if (modes.replace('+', '') === 'b' && mask === undefined)
+			connection.reply('368', `${room} :end of the ban list`);
+		else connection.reply('482', `${room} :rooms have no operators`);
+	},
+	AWAY(host, connection, [reason = '']) {
+		host.onPresenceChanged(connection, reason === '' ? null : safeLine(reason).slice(0, maxAwayLength));
+		if (reason === '') connection.reply('305', ':you are back');
+		else connection.reply('306', ':you are marked as away');
+	},
+	ISON(host, connection, parameters) {
+		if (parameters.length === 0) connection.reply('461', 'ISON :not enough parameters');
+		else {
+			const nicks = parameters.flatMap(each => each.split(' '));
+			connection.reply('303', `:${nicks.flatMap(nick => host.people.get(nick)?.nick ?? []).join(' ')}`);
+		}
+	},
+	USERHOST(host, connection, nicks) {
+		const found = nicks.slice(0, 5).flatMap(nick => host.people.get(nick) ?? []);
+		const hosts = found.map(
+			({away, nick, userName = nick}) => `${nick}=${away === null ? '+' : '-'}${userName}@${serverName}`,
+		);
+		connection.reply('302', `:${hosts.join(' ')}`);
+	},
+	LUSERS: sendCounts,
+	MOTD: (_, connection) => connection.reply('422', ':there is no message of the day'),
+	VERSION: (_, connection) => connection.reply('351', `paxos-chat ${serverName} :a replicated chat`),
+	TIME: (_, connection) => connection.reply('391', `${serverName} :${new Date().toISOString()}`),
+	INFO(_, connection) {
+		connection.reply('371', ':a chat whose messages are decided by Multi-Paxos');
+		connection.reply('374', ':end of INFO');
+	},
+	KICK(host, connection, [name]) {
+		if (name === undefined) connection.reply('461', 'KICK :not enough parameters');
+		else if (isRoomKnown(host, toRoomName(name))) connection.reply('482', `${name} :rooms have no operators`);
+		else connection.reply('403', `${name} :there is no such room`);
+	},
+	INVITE(host, connection, [nick, name]) {
+		const room = toRoomName(name ?? '');
+		const person = host.people.get(nick ?? '');
+		if (name === undefined) connection.reply('461', 'INVITE :not enough parameters');
+		else if (!person) connection.reply('401', `${nick} :nobody has this nick`);
+		else if (!connection.rooms.has(room)) connection.reply('442', `${name} :you are not there`);
+		else if (person.rooms.includes(room)) connection.reply('443', `${nick} ${name} :is there already`);
+		else {
+			submit(host, connection, invitationTo(connection.nick!, room), targetOf(`@${person.nick}`));
+			connection.reply('341', `${person.nick} ${room}`);
+		}
+	},
+};
+
+/** Tells a client that it is registered, and what there is (RFC 2812, section 5.1). */
+export function sendWelcome(host: CommandHost, connection: IrcConnection): void {
+	connection.reply('001', `:Welcome to the chat, ${connection.nick}`);
+	connection.reply('002', `:Your host is ${serverName}, running version 1`);
+	connection.reply('003', ':Its rooms are replicated');
+	connection.reply('004', `${serverName} 1 i n`);
+	connection.reply(
+		'005',
+		'CASEMAPPING=ascii UTF8MAPPING=rfc8265 CHANTYPES=#& CHANMODES=b,,,n NICKLEN=16 CHANNELLEN=32 TOPICLEN=400 AWAYLEN=200 PREFIX=(ov)@+ CLIENTTAGDENY=* NETWORK=paxos-chat UTF8ONLY :are supported',
+	);
+	connection.reply('005', `CHATHISTORY=${maxHistory} MSGREFTYPES=msgid,timestamp :are supported`);
+	sendCounts(host, connection);
+	connection.reply('422', ':there is no message of the day');
+}
+
+/** Sends a client the numbers of people and rooms. */
+function sendCounts({people, unregisteredCount}: CommandHost, connection: IrcConnection): void {
+	const rooms = new Set(people.in().flatMap(each => each.rooms));
+	const {all, maxAll, maxOwn, own} = people.count();
+	connection.reply('251', `:there are ${all} users and 0 invisible on 1 server`);
+	connection.reply('252', '0 :operators online');
+	connection.reply('253', `${unregisteredCount} :unknown connections`);
+	connection.reply('254', `${rooms.size} :rooms`);
+	connection.reply('255', `:I have ${own} clients and 0 servers`);
+	connection.reply('265', `${own} ${maxOwn} :users of this gateway, and the most so far`);
+	connection.reply('266', `${all} ${maxAll} :users of the chat, and the most so far`);
+}
+
+const describe = ({nick, realName = nick, userName = nick}: Presence): string =>
+	`${nick} ${userName} ${serverName} * :${safeLine(realName)}`;
+
+function list(connection: IrcConnection, command: string, names: string | undefined): readonly string[] {
+	if (names !== undefined && names !== '') return names.split(',');
+	connection.reply('461', `${command} :not enough parameters`);
+	return [];
+}
+
+function join(host: CommandHost, connection: IrcConnection, name: string): void {
+	const room = toRoomName(name);
+	if (!roomPattern.test(room))
+		connection.reply('403', `${name} :a room is # and 1 to 31 letters, digits, _ or -`);
+	else if (connection.rooms.size >= maxJoinedRooms && !connection.rooms.has(room))
+		connection.reply('405', `${name} :you are in too many rooms`);
+	else if (!connection.rooms.has(room)) {
+		const line = `:${host.people.maskOf(connection.nick!)} JOIN ${room}\r\n`;
+		const isThere = isIn(host, connection, room);
+		connection.rooms.add(room);
+		host.onPresenceChanged(connection);
+		if (isThere) connection.write(line);
+		else host.broadcast([room], line);
+		sendTopic(host, connection, room, false);
+		sendNames(host, connection, room);
+		host.onJoined(connection, room);
+	}
+}
+
+function part(host: CommandHost, connection: IrcConnection, name: string, reason?: string): void {
+	const room = toRoomName(name);
+	if (!isRoomKnown(host, room)) connection.reply('403', `${name} :there is no such room`);
+	else if (connection.rooms.has(room)) {
+		const suffix = reason === undefined ? '' : ` :${safeLine(reason)}`;
+		const line = `:${host.people.maskOf(connection.nick!)} PART ${room}${suffix}\r\n`;
+		connection.write(line);
+		connection.rooms.delete(room);
+		host.onParted(connection, room);
+		if (!isIn(host, connection, room)) host.broadcast([room], line);
+	} else connection.reply('442', `${name} :you are not there`);
+}
+
+/** Also with another client. */
+const isIn = (host: CommandHost, {nick}: IrcConnection, room: string): boolean =>
+	host.people.get(nick!)?.rooms.includes(room) === true;
+
+function partAll(host: CommandHost, connection: IrcConnection): void {
+	for (const room of [...connection.rooms]) part(host, connection, room);
+}
+
+const isRoomKnown = (host: CommandHost, room: string): boolean =>
+	room === mainRoom || host.people.in(room).length > 0 || host.rooms().some(({name}) => name === room);
+
+function sendTopic(host: CommandHost, connection: IrcConnection, room: string, isAsked: boolean): void {
+	const known = host.rooms().find(({name}) => name === room);
+	if (known && known.topic !== '') {
+		connection.reply('332', `${room} :${safeLine(known.topic)}`);
+		connection.reply(
+			'333',
+			`${room} ${host.people.maskOf(known.topicBy)} ${Math.floor(known.topicAt / 1000)}`,
+		);
+	} else if (isAsked) connection.reply('331', `${room} :no topic is set`);
+}
+
+function sendNames(host: CommandHost, connection: IrcConnection, room: string): void {
+	const maxBytes = maxLineBytes - Buffer.byteLength(`:${serverName} 353 ${connection.nick} = ${room} :\r\n`);
+	let line = '';
+	for (const person of host.people.in(room)) {
+		const nick = connection.enabled.has('userhost-in-names')
+			? maskOf(person.nick, person.userName)
+			: person.nick;
+		if (Buffer.byteLength(`${line} ${nick}`) > maxBytes) {
+			connection.reply('353', `= ${room} :${line}`);
+			line = '';
+		}
+
+		line = line === '' ? nick : `${line} ${nick}`;
+	}
+
+	if (line !== '') connection.reply('353', `= ${room} :${line}`);
+	connection.reply('366', `${room} :end of NAMES`);
+}
+
+function sendAway(connection: IrcConnection, {away, nick}: Presence): void {
+	if (away !== null) connection.reply('301', `${nick} :${safeLine(away)}`);
+}
+
+/** `errors`: who is told what is wrong; null for notices, which are never answered. */
+function say(
+	host: CommandHost,
+	connection: IrcConnection,
+	[targets, message]: readonly string[],
+	errors: IrcConnection | null,
+): void {
+	if (targets === undefined) errors?.reply('411', ':no recipient given');
+	else if (message === undefined || message.trim() === '') errors?.reply('412', ':no text to send');
+	else {
+		const text = toText(connection.nick!, message);
+		if (text === undefined)
+			errors?.notify('this server does not pass on files, or questions of clients to each other');
+		else for (const target of targets.split(',')) sayTo(host, connection, target, text, errors);
+	}
+}
+
+function sayTo(
+	host: CommandHost,
+	connection: IrcConnection,
+	target: string,
+	text: string,
+	errors: IrcConnection | null,
+): void {
+	const room = toRoomName(target);
+	const kind = errors === null ? ({isNotice: true} as const) : undefined;
+	if (!target.startsWith('#')) {
+		const person = host.people.get(target);
+		if (person && errors) sendAway(errors, person);
+		submit(host, connection, text, targetOf(`@${target}`, kind), denial => {
+			if (denial === 'nameUnknown') errors?.reply('401', `${target} :nobody has this nick`);
+			return denial === 'nameUnknown';
+		});
+	} else if (connection.rooms.has(room)) submit(host, connection, text, targetOf(room, kind));
+	else if (isRoomKnown(host, room)) errors?.reply('404', `${target} :join the room first`);
+	else errors?.reply('403', `${target} :there is no such room`);
+}
+
+/** `onDenied`: returns whether it has told the client. */
+function submit(
+	host: CommandHost,
+	connection: IrcConnection,
+	text: string,
+	target: ClientRequest['target'],
+	onDenied: (denial: Denial | undefined) => boolean = () => false,
+): void {
+	connection.beginMessage();
+	host.submit(connection, text, target, result => {
+		if (result.status !== 'ok' && !onDenied(result.denial)) {
+			const where = result.status === 'failed' ? 'not in the chat' : 'perhaps not in the chat';
+			connection.notify(`${where}: ${result.reason}: ${text.slice(0, 100)}`);
+		}
+
+		connection.endMessage();
+	});
+}
+
+/** Masks have `*` for any characters, and `?` for one. A regular expression would take for ever with many `*`. */
+function matchesMask(nick: string, mask: string): boolean {
+	const [text, pattern] = [toRoomName(nick), toRoomName(mask)];
+	let [at, star, matched] = [0, -1, 0];
+	for (let index = 0; index < text.length; ) {
+		if (pattern[at] === '*') {
+			star = at++;
+			matched = index;
+		} else if (pattern[at] === '?' || pattern[at] === text[index]) {
+			at++;
+			index++;
+		} else if (star === -1) return false;
+		else {
+			at = star + 1;
+			index = ++matched;
+		}
+	}
+
+	return /^\**$/.test(pattern.slice(at));
+}

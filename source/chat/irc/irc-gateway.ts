@@ -1,0 +1,487 @@
+import {once} from 'node:events';
+import {type AddressInfo, createServer, type Server, type Socket} from 'node:net';
+import {setTimeout as sleep} from 'node:timers/promises';
+import {createServer as createEncryptedServer} from 'node:tls';
+import {AccessLog} from '../../common/access-log.ts';
+import {safeNick} from '../../common/safe-text.ts';
+import {SharedPlaces} from '../../common/shared-places.ts';
+import {Client} from '../client/client.ts';
+import type {ClientOptions} from '../client/client-options.ts';
+import type {Credentials} from '../client/credentials.ts';
+import type {OpenFailure, Session, SubmitResult} from '../client/session.ts';
+import type {ClusterConfig} from '../cluster.ts';
+import {personIdOf} from '../protocol/identity.ts';
+import {isPrivate, type Room, roomOf, toRoomName} from '../state/rooms.ts';
+import type {ChatMessage, ClientRequest} from '../state/types.ts';
+import {answerChatHistory} from './chat-history.ts';
+import {type CommandHost, commands, sendWelcome} from './commands.ts';
+import {Delivery, type DeliveryHost, lateMs, type Speaker} from './delivery.ts';
+import {DeliveryReceipts} from './delivery-receipts.ts';
+import {type Device, Devices, type DevicesFile} from './devices.ts';
+import {History} from './history.ts';
+import {IrcConnection, type IrcHost, registrationMs} from './irc-connection.ts';
+import type {IrcLine} from './line.ts';
+import {credentialsOfNick, credentialsOfPassword} from './login.ts';
+import {type TagOptions, toLines} from './messages.ts';
+import {People} from './people.ts';
+import {SharedLines} from './shared-lines.ts';
+
+export type IrcGatewayOptions = {
+	readonly cluster: ClusterConfig;
+	/** Of the gateway, and of IRC clients without a password whose nicks belong to this person. */
+	readonly credentials: Credentials;
+	/** Belongs to the user of the gateway, also before it was used. */
+	readonly nick?: string;
+	/** For connections from other machines, which then need a password: key and certificate in PEM. */
+	readonly certificate?: {readonly key: string; readonly cert: string} | undefined;
+	readonly devicesFile?: DevicesFile;
+	/** See ClientOptions. */
+	readonly onReplicas?: ClientOptions['onReplicas'];
+	/** See ClientOptions. */
+	readonly readTimeoutMs?: number;
+	readonly linesPerSecond?: number;
+	/** Most messages of a room that a client gets after it was away. It is told how many are left out. Default 100,000. */
+	readonly maxMissed?: number;
+	/** Writes a line for the operator. */
+	readonly log: (line: string) => void;
+};
+
+const maxConnections = 5000;
+/** The oldest makes room for another one. */
+const maxPerPerson = 20;
+/** Connections that are not registered yet. */
+const maxUnregistered = 1000;
+/** At the end of the chat there may be private messages. One for all is needed, which identifies the chat. */
+const subscribedMessages = 100;
+/** A replica that has just started may be behind for this time. */
+const maxBehindMs = 10_000;
+const presenceIntervalMs = 1000;
+/** When the gateway stops, it waits for the clients to confirm what they have received. */
+const maxConfirmMs = 2000;
+/** A client whose nick is not decided after this time is told why. */
+const explainAfterMs = 2000;
+
+const ambiguous =
+	'another client of yours looks like this one: name both, or one may miss messages after a break (docs/irc.md, Devices)';
+
+/** A server for IRC clients, which are clients of the cluster through it. All share one connection to a replica. */
+export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
+	readonly people = new People();
+	readonly needsPassword: boolean;
+	readonly linesPerSecond: number;
+	readonly maxMissed: number;
+	readonly #client: Client;
+	readonly #credentials: Credentials;
+	readonly #nick: string;
+	readonly #server: Server;
+	readonly #connections = new Set<IrcConnection>();
+	readonly accessLog: AccessLog;
+	readonly receipts = new DeliveryReceipts();
+	readonly #unregistered = new SharedPlaces(maxUnregistered);
+	readonly #registered = new SharedPlaces(maxConnections - maxUnregistered);
+	/** Of those who have logged in. */
+	readonly #deliveries = new Map<IrcConnection, Delivery>();
+	readonly #presenceTimer: NodeJS.Timeout;
+	/** Without a password, by the nick that the log decides about now, and the device. */
+	readonly #opening = new Map<string, IrcConnection>();
+	readonly history: History;
+	readonly #devices: Devices;
+	/** The last position when the state of the connection has changed. */
+	#reportedPosition = 0;
+	/** Resolves when the devices are known, and the chat up to what they have received. Nobody is let in earlier. */
+	#ready: Promise<void> | undefined;
+
+	constructor(options: IrcGatewayOptions) {
+		const {cluster, credentials, nick = '', certificate, devicesFile, log} = options;
+		this.linesPerSecond = options.linesPerSecond ?? 50;
+		this.maxMissed = options.maxMissed ?? 100_000;
+		this.#credentials = credentials;
+		this.accessLog = new AccessLog(log);
+		this.#nick = toRoomName(nick);
+		this.needsPassword = certificate !== undefined;
+		let wasOnline = false;
+		this.#client = new Client({
+			cluster,
+			credentials,
+			subscribeFrom: {last: subscribedMessages},
+			onMessages: messages => this.#onMessages(messages),
+			onRedacted: () => this.history.onRedacted(),
+			readTimeoutMs: options.readTimeoutMs,
+			onReadFailed: ({message}) => log(message),
+			onMismatch: reason => this.#notifyAll(reason, log),
+			onPeopleDenied: people => this.#disconnect(people),
+			...(options.onReplicas && {onReplicas: options.onReplicas}),
+			onConnectionStatus: ({state, description}) => {
+				if (state !== 'connecting') this.#reportedPosition = this.#client.store.lastPosition;
+				if (wasOnline && state !== 'connecting') this.#notifyAll(description, log);
+				else if (state === 'online') log(description);
+				wasOnline ||= state === 'online';
+			},
+		});
+		this.#client.subscribeToLoads();
+		this.history = new History(this.#client.store);
+		this.#devices = new Devices(devicesFile);
+		const onConnection = (socket: Socket) => void this.#connections.add(new IrcConnection(socket, this));
+		const timeout = {handshakeTimeout: registrationMs};
+		this.#server = certificate
+			? createEncryptedServer({...certificate, ...timeout, minVersion: 'TLSv1.2'}, onConnection)
+			: createServer(onConnection);
+		this.#server.maxConnections = maxConnections;
+		this.#server.on('connection', socket => this.#unregistered.add(socket));
+		this.#presenceTimer = setInterval(() => this.#updatePeople(), presenceIntervalMs);
+	}
+
+	/** Resolves with the port. Rejects if it is in use. */
+	async listen(host: string, port: number): Promise<number> {
+		await once(this.#server.listen(port, host), 'listening');
+		// Such as too many open files for one more connection. The others go on.
+		this.#server.on('error', () => {});
+		return (this.#server.address() as AddressInfo).port;
+	}
+
+	async close(): Promise<void> {
+		clearInterval(this.#presenceTimer);
+		this.#server.close();
+		const confirmed = Array.from(this.#deliveries.keys(), ({pings}) => pings.confirmed());
+		await Promise.race([Promise.all(confirmed), sleep(maxConfirmMs, undefined, {ref: false})]);
+		for (const [{pings}, delivery] of this.#deliveries) delivery.close(!pings.isAnswering);
+		// First, so that IRC clients are told which of their messages may be lost.
+		this.#client.close('the gateway stops');
+		for (const connection of this.#connections) connection.close('the gateway stops');
+	}
+
+	/**
+	 * After somebody has logged in for the first time, because then the replica has everything that was decided earlier. What
+	 * is old by then is no new message for anybody.
+	 */
+	async #getReady(): Promise<void> {
+		const {store} = this.#client;
+		const isAt = async (position: number) => {
+			const startedAt = performance.now();
+			while (this.position < position && performance.now() - startedAt < maxBehindMs) await sleep(20);
+			return this.position >= position;
+		};
+		await isAt(store.lastPosition);
+		await this.#devices.load(async ({at, client, position}) => {
+			if (!(await isAt(position))) return false;
+			const [message] = await this.#client.read({after: position - 1, before: position + 1, limit: 1});
+			return message?.client === client && message.at === at;
+		});
+		this.#devices.setSent(this.position);
+	}
+
+	get position(): number {
+		return this.#client.store.receivedPosition;
+	}
+
+	isLate({at, position}: ChatMessage): boolean {
+		// Clocks may differ, but what follows this position comes at once.
+		return position <= this.#reportedPosition && Date.now() - at > lateMs;
+	}
+
+	get unregisteredCount(): number {
+		return this.#connections.size - this.#deliveries.size;
+	}
+
+	get outputDelayMs(): number {
+		return Math.floor(this.#connections.size / 10);
+	}
+
+	get pingIntervalMs(): number {
+		return this.#connections.size;
+	}
+
+	isPassword(password: string): boolean {
+		return credentialsOfPassword(password) !== undefined;
+	}
+
+	async open(connection: IrcConnection, nick: string): Promise<OpenFailure | undefined> {
+		const {password} = connection;
+		const own = password === null ? undefined : credentialsOfPassword(password);
+		const key = toRoomName(nick);
+		if (!(await this.#isFree(connection, key, own))) return {reason: '', denial: 'nameTaken'};
+		const device = `${key} ${connection.deviceName}`;
+		if (!own) {
+			const earlier = this.#opening.get(device);
+			if (earlier?.isRegistered) return {reason: '', denial: 'nameTaken'};
+			// Without a quorum it waits, and may belong to a client that has gone and connects again.
+			earlier?.close('another client wants this nick');
+			this.#opening.set(device, connection);
+		}
+
+		const timer = setTimeout(() => this.#explainDelay(connection), explainAfterMs);
+		const failure = await this.#open(connection, nick, own);
+		clearTimeout(timer);
+		if (this.#opening.get(device) === connection) this.#opening.delete(device);
+		return failure;
+	}
+
+	/** Whether no other person uses this nick in an IRC client. Without a password, those who name their devices are one. */
+	async #isFree(connection: IrcConnection, key: string, own: Credentials | undefined): Promise<boolean> {
+		const isRival = ([other, {speaker}]: readonly [IrcConnection, Delivery]) =>
+			other !== connection &&
+			toRoomName(other.nick ?? '') === key &&
+			(own
+				? speaker.person !== personIdOf(own.identity.publicKey)
+				: connection.deviceName === null || connection.deviceName === other.deviceName);
+		const rivals = [...this.#deliveries].filter(isRival);
+		// Nobody ends the connection of somebody who has another password.
+		if (own) return rivals.length === 0;
+		const haveGone = await Promise.all(rivals.map(([other]) => this.#hasGone(other)));
+		return haveGone.every(Boolean);
+	}
+
+	/** A connection that is dead gives way. Nobody else may have noticed yet. */
+	async #hasGone(connection: IrcConnection): Promise<boolean> {
+		if (await connection.pings.answers()) return false;
+		this.onClosed(connection);
+		connection.close('another connection has taken the place of this one');
+		return true;
+	}
+
+	/**
+	 * Two clients that are connected at the same time are two devices, also if their users have not named them. Otherwise a
+	 * device is known by the nick, the name of the user and what the program can do.
+	 */
+	async #addDelivery(connection: IrcConnection, speaker: Speaker, nick: string): Promise<void> {
+		this.#ready ??= this.#getReady();
+		await this.#ready;
+		const {deviceName, enabled, names} = connection;
+		const ownName = deviceName ?? [toRoomName(nick), names.userName, ...[...enabled].sort()].join(' ');
+		const name = `${speaker.person} ${ownName}`;
+		const connected = new Set<Device>();
+		for (;;) {
+			const device = this.#devices.get(name, connected);
+			const [other] = [...this.#deliveries].find(each => each[1].device === device) ?? [];
+			if (!other) {
+				this.#setDelivery(connection, new Delivery(this, connection, speaker, device));
+				if (deviceName === null && this.#devices.isAmbiguous(name)) connection.notify(ambiguous);
+				return;
+			}
+
+			// If it has, somebody else may have taken its place meanwhile.
+			if (!(await this.#hasGone(other))) connected.add(device);
+		}
+	}
+
+	#setDelivery(connection: IrcConnection, delivery: Delivery): void {
+		const earlier = this.#deliveries.get(connection);
+		if (earlier) delivery.continueFrom(earlier);
+		// It may have ended in the meantime.
+		if (this.#connections.has(connection)) this.#deliveries.set(connection, delivery);
+		else this.#retire(delivery.speaker.session);
+	}
+
+	#explainDelay(connection: IrcConnection): void {
+		const {state, description} = this.#client.store.getSnapshot().connection;
+		if (state !== 'online') connection.notify(description);
+	}
+
+	async #open(
+		connection: IrcConnection,
+		nick: string,
+		own: Credentials | undefined,
+	): Promise<OpenFailure | undefined> {
+		const delivery = this.#deliveries.get(connection);
+		const speaker = delivery?.speaker;
+		if (speaker && own) return speaker.session.open(nick);
+		// Another nick has another session, whose messages come after those that wait in this one.
+		await speaker?.session.open();
+		// The nick may belong to the user of the gateway, who needs no password here.
+		const {word} = this.#credentials.identity;
+		// The user of the gateway may have the right to write by the secret of the cluster alone.
+		const candidates = own
+			? [own.identity.word === word ? undefined : own]
+			: [credentialsOfNick(word, nick), undefined];
+		if (!own && toRoomName(nick) === this.#nick) candidates.reverse();
+		let failure: OpenFailure | undefined;
+		for (const credentials of candidates) {
+			const session = this.#client.session(nick, {credentials});
+			// A client that connects again and again without a quorum leaves no sessions behind.
+			const onClose = () => this.#client.remove(session);
+			connection.socket.once('close', onClose);
+			failure = await session.open();
+			connection.socket.off('close', onClose);
+			if (!failure && !this.#connections.has(connection)) this.#retire(session);
+			else if (!failure) {
+				const {publicKey} = (credentials ?? this.#credentials).identity;
+				const next = {session, person: personIdOf(publicKey)};
+				if (delivery && speaker?.person === next.person) delivery.speaker = next;
+				else await this.#addDelivery(connection, next, nick);
+				if (speaker) this.#retire(speaker.session);
+			} else this.#client.remove(session);
+			// A client that is refused for another reason must not become the user of the gateway.
+			if (failure?.denial !== 'nameTaken') break;
+		}
+
+		return !own && failure?.denial === 'notMember'
+			? {...failure, reason: `${failure.reason}; only the nick ${this.#nick} needs none here`}
+			: failure;
+	}
+
+	onRegistered(connection: IrcConnection): void {
+		this.#unregistered.free(connection.socket);
+		this.#registered.add(connection.socket);
+		const delivery = this.#deliveries.get(connection)!;
+		const {person} = delivery.speaker;
+		const own = [...this.#deliveries].filter(([, {speaker}]) => speaker.person === person);
+		own.at(-maxPerPerson - 1)?.[0].refuse('you have too many connections');
+		this.onPresenceChanged(connection, null);
+		sendWelcome(this, connection);
+		connection.pings.begin();
+		delivery.beginPrivately();
+	}
+
+	onPing(connection: IrcConnection): () => void {
+		return this.#deliveries.get(connection)?.onPing() ?? (() => {});
+	}
+
+	save(devices: Iterable<Device>): void {
+		this.#devices.save(devices);
+	}
+
+	onCommand(connection: IrcConnection, {command, parameters}: IrcLine): void {
+		if (Object.hasOwn(commands, command)) commands[command]!(this, connection, parameters);
+		else connection.reply('421', `${command} :unknown command`);
+	}
+
+	onRenamed(connection: IrcConnection, from: string): void {
+		const away = this.people.get(from)?.away ?? null;
+		const mask = this.people.maskOf(from);
+		this.people.remove(from, performance.now());
+		this.onPresenceChanged(connection, away);
+		this.#broadcastAs(connection, `:${mask} NICK :${connection.nick}\r\n`);
+		this.#deliveries.get(connection)!.beginPrivately();
+	}
+
+	onClosed(connection: IrcConnection, reason?: string): void {
+		this.#connections.delete(connection);
+		const delivery = this.#deliveries.get(connection);
+		if (!delivery) return;
+		this.#deliveries.delete(connection);
+		this.#retire(delivery.speaker.session);
+		const {nick, rooms} = connection;
+		if (nick === null) return;
+		const hasLeft = reason !== undefined || connection.hasEnded;
+		// Its end may also arrive late, after a network was away.
+		delivery.close(!hasLeft || !connection.pings.isAnswering);
+		const other = this.#clientsOf(nick)[0];
+		if (other) {
+			this.onPresenceChanged(other);
+			return;
+		}
+
+		this.broadcast(rooms, `:${this.people.maskOf(nick)} QUIT :${reason ?? 'connection lost'}\r\n`);
+		this.people.remove(nick, performance.now());
+	}
+
+	rooms(): readonly Room[] {
+		return this.#client.store.getSnapshot().rooms;
+	}
+
+	submit(
+		connection: IrcConnection,
+		text: string,
+		target: ClientRequest['target'],
+		onResult: (result: SubmitResult) => void,
+	): void {
+		this.#deliveries.get(connection)!.speaker.session.submitUntracked(text, onResult, target);
+	}
+
+	broadcast(rooms: Iterable<string>, line: string): void {
+		const affected = [...rooms];
+		const bytes = Buffer.from(line);
+		for (const connection of this.#connections)
+			if (affected.some(room => connection.rooms.has(room))) connection.write(bytes);
+	}
+
+	sendHistory(connection: IrcConnection, parameters: readonly string[]): void {
+		const delivery = this.#deliveries.get(connection)!;
+		connection.beginMessage();
+		const log = {read: this.#client.store.read, last: this.position};
+		void answerChatHistory(log, connection, delivery, parameters).then(() => connection.endMessage());
+	}
+
+	onParted(connection: IrcConnection, room: string): void {
+		this.#deliveries.get(connection)!.end(room);
+		this.onPresenceChanged(connection);
+	}
+
+	/** Whoever is connected several times is in the rooms of all these clients. */
+	onPresenceChanged({names, nick}: IrcConnection, away?: string | null): void {
+		const before = this.people.get(nick!)?.away ?? null;
+		const rooms = new Set(this.#clientsOf(nick!).flatMap(each => [...each.rooms]));
+		this.people.set({...names, nick: nick!, rooms: [...rooms], away: away === undefined ? before : away});
+	}
+
+	#clientsOf(nick: string): IrcConnection[] {
+		return [...this.#deliveries.keys()].filter(each => each.nick === nick);
+	}
+
+	onJoined(connection: IrcConnection, room: string): void {
+		void this.#deliveries.get(connection)!.begin(room);
+	}
+
+	#disconnect(people: readonly string[]): void {
+		for (const [connection, {speaker}] of this.#deliveries)
+			if (people.includes(speaker.person)) connection.close('you may not read this chat any more');
+	}
+
+	/** What was said last is still on its way. */
+	#retire(session: Session): void {
+		void session.open().then(() => this.#client.remove(session));
+	}
+
+	/** To this connection, and to all who share a room with it. */
+	#broadcastAs(connection: IrcConnection, line: string): void {
+		if (connection.rooms.size === 0) connection.write(line);
+		else this.broadcast(connection.rooms, line);
+	}
+
+	/** Tells IRC clients who has come and gone elsewhere, and the replicas who is here. */
+	#updatePeople(): void {
+		const {people} = this.#client.store.getSnapshot();
+		for (const {hasLeft, joined, mask, parted} of this.people.update(people ?? [], performance.now())) {
+			if (hasLeft) this.broadcast(parted, `:${mask} QUIT :left\r\n`);
+			else for (const room of parted) this.broadcast([room], `:${mask} PART ${room}\r\n`);
+			for (const room of joined) this.broadcast([room], `:${mask} JOIN ${room}\r\n`);
+		}
+
+		for (const connection of this.#deliveries.keys()) if (connection.isRegistered) connection.tick();
+
+		this.save(Array.from(this.#deliveries.values(), ({device}) => device));
+		this.#client.setPresence(this.people.own);
+	}
+
+	#onMessages(messages: readonly ChatMessage[]): void {
+		const publicMessages = messages.filter(message => !isPrivate(message));
+		for (const message of messages.filter(isPrivate))
+			for (const delivery of this.#deliveries.values()) delivery.sendPrivate(message);
+		for (const [room, group] of Map.groupBy(publicMessages, roomOf)) this.#sendToRoom(room, group);
+		// Last, because connections write to their sockets in the next turn: a kill in between loses these messages.
+		this.#devices.setSent(this.position, publicMessages.at(-1));
+	}
+
+	#sendToRoom(room: string, messages: readonly ChatMessage[]): void {
+		const shared = new Map<string, SharedLines>();
+		for (const [connection, delivery] of this.#deliveries) {
+			if (!delivery.isCurrent(room)) continue;
+			const key = JSON.stringify(connection.tags satisfies TagOptions);
+			const lines =
+				shared.get(key) ?? new SharedLines(messages, message => this.#toLines(message, connection));
+			shared.set(key, lines);
+			if (!delivery.canSend(room, messages[0]!, lines.all.length)) continue;
+			if (connection.enabled.has('echo-message')) connection.deliver(lines.all);
+			else for (const part of lines.without(delivery.clients)) connection.deliver(part);
+		}
+	}
+
+	#toLines(message: ChatMessage, {tags}: IrcConnection): string {
+		return toLines(message, tags, this.people.maskOf(safeNick(message.nick)));
+	}
+
+	#notifyAll(text: string, log: (line: string) => void): void {
+		log(text);
+		for (const connection of this.#connections) if (connection.isRegistered) connection.notify(text);
+	}
+}

@@ -1,0 +1,126 @@
+import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {isPrivate, roomOf} from '../state/rooms.ts';
+import type {ChatMessage} from '../state/types.ts';
+import {splitText} from './line.ts';
+import {formatMsgid, lineIdOf} from './line-id.ts';
+
+/** What clients may ask for (IRCv3). */
+export const capabilities = [
+	'server-time',
+	'message-tags',
+	'echo-message',
+	'cap-notify',
+	'batch',
+	'multi-prefix',
+	'userhost-in-names',
+	'sasl',
+	'draft/chathistory',
+] as const;
+
+export const serverName = 'paxos-chat';
+
+/** Longest line with its end, in bytes. Tags have a limit of their own. */
+export const maxLineBytes = 512;
+
+export const maskOf = (nick: string, userName = nick): string => `${nick}!${userName}@${serverName}`;
+
+/** What clients that have asked for them get before each message (IRCv3 server-time and message-tags). */
+export type TagOptions = {readonly hasTime: boolean; readonly hasIds: boolean};
+
+/** A message of the chat as lines, each with its end: one for each of its rows, and more if a row is too long. */
+export function toLines(message: ChatMessage, tags: TagOptions, mask: string): string {
+	const {nick, target, text} = message;
+	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags);
+	if (target?.isTopic) return format([`TOPIC ${nameOf(message)} :${safeLine(text.trim())}`]);
+	const [, invitedTo] = (isPrivate(message) && invitation.exec(text)) || [];
+	if (invitedTo && text.startsWith(actionOf(nick))) return format([`INVITE ${nameOf(message)} ${invitedTo}`]);
+	return format(toTextCommands(message, mask));
+}
+
+/**
+ * An old message as lines. They change neither topics nor rooms. A client that knows no times gets notices that begin
+ * with the time, because programs must not answer notices.
+ */
+export function toHistoryLines(
+	message: ChatMessage,
+	{batch, ...tags}: TagOptions & {readonly batch: string | undefined},
+	mask: string,
+): string {
+	const {nick, target, text} = message;
+	const shown = target?.isTopic
+		? {...message, text: `${actionOf(nick)}has set the topic: ${text.trim()}`}
+		: message;
+	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags, batch);
+	if (batch !== undefined || tags.hasTime) return format(toTextCommands(shown, mask));
+	const author = shown.text.startsWith(actionOf(nick)) ? '' : `<${safeNick(nick)}> `;
+	const notice = {...shown, target: {...target, isNotice: true}} as const;
+	return format(toTextCommands(notice, mask, `[${timeOf(message)}] ${author}`));
+}
+
+const timeOf = ({at}: ChatMessage): string =>
+	`${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+
+/** Turns the commands of a message into lines: adds the tags, with a msgid for each, the sender and CRLF. */
+function formatLines(
+	{at, position}: ChatMessage,
+	commands: readonly string[],
+	mask: string,
+	{hasIds, hasTime}: TagOptions,
+	batch?: string,
+): string {
+	const sharedTags = [
+		...(batch === undefined ? [] : [`batch=${batch}`]),
+		...(hasTime ? [`time=${new Date(at).toISOString()}`] : []),
+	];
+	const lines = commands.map((command, index) => {
+		const id = formatMsgid(lineIdOf(position, index, commands.length));
+		const tags = hasIds ? [...sharedTags, `msgid=${id}`] : sharedTags;
+		return `${tags.length > 0 ? `@${tags.join(';')} ` : ''}:${mask} ${command}\r\n`;
+	});
+	return lines.join('');
+}
+
+const nameOf = (message: ChatMessage): string =>
+	isPrivate(message) ? safeNick(roomOf(message).slice(1)) : safeLine(roomOf(message));
+
+/** The screens write actions like this. */
+const actionOf = (nick: string): string => `* ${nick} `;
+
+/**
+ * Bytes that each line reserves for the sender's mask and the target: enough for any ASCII nick and user name.
+ * Names change over time, but the places where a text is split must not, because msgids refer to them.
+ */
+const reservedNickBytes = 16;
+const reservedMaskBytes = maskOf('n'.repeat(reservedNickBytes)).length;
+
+/** Splits a message into PRIVMSG or NOTICE commands. With a `label` before each, actions are plain text. */
+function toTextCommands(message: ChatMessage, mask: string, label = ''): readonly string[] {
+	const {nick, target} = message;
+	// It is empty if an administrator has removed it.
+	const text = message.text || '(removed)';
+	const action = actionOf(nick);
+	const isAction = label === '' && text.startsWith(action);
+	const [open, close] = isAction ? ['\u0001ACTION ', '\u0001'] : [label, ''];
+	const command = target?.isNotice ? 'NOTICE' : 'PRIVMSG';
+	const name = nameOf(message);
+	const maxBytes =
+		maxLineBytes -
+		Math.max(reservedMaskBytes, Buffer.byteLength(mask)) -
+		Math.max(reservedNickBytes, Buffer.byteLength(name)) -
+		Buffer.byteLength(`: ${command}  :${open}${close}\r\n`);
+	return (isAction ? text.slice(action.length) : text)
+		.split(/\r?\n/)
+		.flatMap(row => splitText(safeLine(row), maxBytes))
+		.map(part => `${command} ${name} :${open}${part === '' ? ' ' : part}${close}`);
+}
+
+/** Private messages, so that they reach everybody. */
+export const invitationTo = (nick: string, room: string): string => `* ${nick} invites you to ${room}`;
+const invitation = /^\* \S+ invites you to (#\S+)$/;
+
+/** The text of a PRIVMSG as it is said in the chat. Undefined for requests of clients to each other (CTCP). */
+export function toText(nick: string, text: string): string | undefined {
+	const action = /^\u0001ACTION (.*?)\u0001?$/s.exec(text)?.[1];
+	if (action !== undefined) return `* ${nick} ${action}`;
+	return text.startsWith('\u0001') ? undefined : text;
+}

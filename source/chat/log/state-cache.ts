@@ -1,0 +1,41 @@
+import {decodeChecksummed, encodeChecksummed} from '../../replication/disk/checksummed-json.ts';
+import {realFiles, writeAtomically} from '../../replication/disk/file-system.ts';
+import {readPrivate} from '../../replication/disk/private-files.ts';
+import type {LogPoint} from '../state/log-walk.ts';
+import type {StateSnapshot} from '../state/replicated-state.ts';
+import {decodeState, encodeState} from '../state/state-codec.ts';
+
+/** The state after a slot, and where the log up to there has marks: see ChatLog. */
+export type StateCache = {readonly state: StateSnapshot; readonly marks: readonly LogPoint[]};
+
+const format = 4;
+
+/**
+ * Stores a state, so that the next start need not read the whole chat log. Nothing depends on this file: without it, the
+ * state follows from the log.
+ */
+export async function writeStateCache(
+	path: string,
+	{state: {end, ...content}, marks}: StateCache,
+	files = realFiles,
+): Promise<void> {
+	const text = encodeChecksummed({format, end, marks: marks.map(toRow), state: encodeState(content)});
+	await writeAtomically(path, text, files);
+}
+
+/** Undefined if the file is missing, damaged, or of another version. */
+export async function readStateCache(path: string, read = readPrivate): Promise<StateCache | undefined> {
+	const {format: written, ...data} = decodeChecksummed((await read(path))?.text ?? '') ?? {};
+	if (written !== format) return undefined;
+	// Its checksum is right, so a replica has written it.
+	const {end, marks, state: encoded} = data as {end: LogPoint; marks: readonly Row[]; state: unknown};
+	const state = decodeState(encoded);
+	// The release before did not write which message has set a topic.
+	if (!state || state.rooms.some(({topic, position}) => topic !== '' && position === undefined))
+		return undefined;
+	return {state: {...state, end}, marks: marks.map(fromRow)};
+}
+
+type Row = readonly [slot: number, position: number, bytes: number, hash: string];
+const toRow = ({slot, position, bytes, hash: chain}: LogPoint): Row => [slot, position, bytes, chain];
+const fromRow = ([slot, position, bytes, chain]: Row): LogPoint => ({slot, position, bytes, hash: chain});

@@ -1,0 +1,500 @@
+import * as v from 'valibot';
+import {isCount} from '../../common/checks.ts';
+import {safeLine} from '../../common/safe-text.ts';
+import {decodeMessageRow, encodeMessageRow} from '../state/message-codec.ts';
+import {decodeClientRequest} from '../state/requests.ts';
+import type {Room} from '../state/rooms.ts';
+import {replicasSchema} from '../state/state-codec.ts';
+import {
+	type ChatMessage,
+	type ClientRequest,
+	type Denial,
+	denials,
+	type RequestResult,
+} from '../state/types.ts';
+import {
+	type AdminRequest,
+	type AttachSessions,
+	type Challenge,
+	type CommandResult,
+	checkedNamePattern,
+	clientIdPattern,
+	type EncodedMessagePage,
+	type HashRequest,
+	type HashResponse,
+	type Hello,
+	type IndexedResult,
+	type IndexedResults,
+	type KnownReplicas,
+	type MessagePage,
+	maxTextBytes,
+	nickPattern,
+	type Redactions,
+	type Rejection,
+	type ReplicaEvent,
+	type ResultRow,
+	type ServiceState,
+	type Status,
+	type Subscribe,
+	type Welcome,
+} from './events.ts';
+import {validateNick} from './nick-validation.ts';
+import {isNonce, isWord} from './nonce.ts';
+import {maxTopicBytes, validateTarget} from './target-validation.ts';
+
+/**
+ * Encodes and decodes the events between clients and replicas. Each `decode…` takes untrusted JSON and
+ * builds new objects with the fields of the type and nothing else. It returns undefined if that fails, and
+ * never throws. A list with one invalid item is invalid.
+ */
+
+// Requests, results and messages are rows, decoded by hand: this is the hot path.
+
+/** Checks the form only; see `validateRequest`. `clients`: the ids attached to this connection, by index. */
+export function decodeRequests(
+	value: unknown,
+	clients: ReadonlyMap<number, string>,
+): readonly ClientRequest[] | undefined {
+	return decodeRows(value, row => {
+		const [clientIndex] = row;
+		return decodeClientRequest(isCount(clientIndex) ? clients.get(clientIndex) : undefined, row);
+	});
+}
+
+/** `clientIndex`: the index of the receiving client on its connection. */
+export function encodeResult(clientIndex: number, result: RequestResult | Rejection): ResultRow {
+	const {status, session, sequence} = result;
+	switch (status) {
+		case 'ok':
+			return [clientIndex, session, sequence, result.position, result.slot];
+		case 'opened':
+			return [clientIndex, session, sequence, status, result.nonce];
+		case 'denied':
+			return [clientIndex, session, sequence, status, result.nonce, result.denial];
+		case 'expired':
+			return [clientIndex, session, sequence, status, result.unknownThrough];
+		case 'gap':
+			return [clientIndex, session, sequence, status];
+		case 'busy':
+		case 'refused':
+			return [clientIndex, session, sequence, status, result.reason];
+	}
+}
+
+export const createRejection = (
+	{client, session, sequence}: ClientRequest,
+	status: Rejection['status'],
+	reason: string,
+): Rejection => ({status, client, session, sequence, reason});
+
+export function decodeResults(value: unknown): IndexedResults | undefined {
+	return decodeRows(value, decodeResult);
+}
+
+export const encodeMessagePage = (page: MessagePage): EncodedMessagePage => ({
+	...page,
+	messages: page.messages.map(encodeMessageRow),
+});
+
+/** Also refuses pages whose messages are not in order, or not within the range. */
+export function decodeMessagePage(value: unknown): MessagePage | undefined {
+	if (typeof value !== 'object' || value === null) return undefined;
+	const {after, end, isLive, messages: rows} = {...value} as Record<keyof MessagePage, unknown>;
+	const messages = decodeRows(rows, decodeMessage);
+	if (!isCount(after) || !isCount(end) || typeof isLive !== 'boolean' || !messages) return undefined;
+	let last = after;
+	for (const {position} of messages) {
+		if (position <= last) return undefined;
+		last = position;
+	}
+
+	if (last > end) return undefined;
+	return {after, end, messages, isLive};
+}
+
+/** Why this request cannot be proposed, as text for people. Clients check it, too, before they send. */
+export function validateRequest(
+	{session, sequence, nick, text, opening, target}: ClientRequest,
+	isTrusted = false,
+): string | undefined {
+	const nickProblem = validateNick(nick);
+	if (nickProblem !== undefined) return nickProblem;
+	if (session === 0 && sequence === 0) {
+		if (opening?.change && !isTrusted) return 'that needs the secret of this cluster: see --data';
+		return isNonce(text)
+			? undefined
+			: 'a request that opens a session has a nonce of 32 hex digits for a text';
+	}
+
+	if (session === 0 || sequence === 0) return 'a request names its session and a sequence number from 1';
+	if (text === '') return 'the text is empty';
+	if (!text.isWellFormed()) return 'the text is not well-formed Unicode';
+	// A UTF-16 unit takes at most three bytes of UTF-8, so short texts need no counting.
+	if (text.length * 3 > maxTextBytes && Buffer.byteLength(text) > maxTextBytes)
+		return `the text is longer than ${maxTextBytes} bytes`;
+	return target && validateTarget(target, text);
+}
+
+function decodeResult(row: readonly unknown[]): IndexedResult | undefined {
+	const [clientIndex, session, sequence, outcome, detail, denial] = row;
+	if (!isCount(clientIndex) || !isCount(session) || !isCount(sequence)) return undefined;
+	if (isPositiveInteger(outcome)) {
+		if (row.length !== 5 || !isPositiveInteger(detail)) return undefined;
+		return {status: 'ok', clientIndex, session, sequence, position: outcome, slot: detail};
+	}
+
+	switch (outcome) {
+		case 'opened':
+			if (row.length !== 5 || !isNonce(detail)) return undefined;
+			return {status: outcome, clientIndex, nonce: detail, session, sequence};
+		case 'denied':
+			if (row.length !== 6 || session !== 0 || sequence !== 0 || !isNonce(detail)) return undefined;
+			if (!denials.includes(denial as Denial)) return undefined;
+			return {status: outcome, clientIndex, nonce: detail, session, sequence, denial: denial as Denial};
+		case 'expired':
+			if (row.length !== 5 || !isCount(detail)) return undefined;
+			return {status: outcome, clientIndex, session, sequence, unknownThrough: detail};
+		case 'gap':
+			return row.length === 4 ? {status: outcome, clientIndex, session, sequence} : undefined;
+		case 'busy':
+		case 'refused':
+			if (row.length !== 5 || typeof detail !== 'string' || detail.length > maxReasonLength) return undefined;
+			return {status: outcome, clientIndex, session, sequence, reason: safeLine(detail)};
+		default:
+			return undefined;
+	}
+}
+
+function decodeMessage(row: readonly unknown[]): ChatMessage | undefined {
+	const message = decodeMessageRow(row);
+	if (message === undefined || !clientIdPattern.test(message.client)) return undefined;
+	const {position, slot, sequence, at, text, target} = message;
+	if (text.length > maxTextBytes || (target?.room !== undefined && !checkedNamePattern.test(target.room)))
+		return undefined;
+	const areNumbersValid = [position, slot, sequence].every(isPositiveInteger) && isBoundedCount(at);
+	return areNumbersValid ? message : undefined;
+}
+
+function decodeRows<T>(
+	value: unknown,
+	decodeRow: (row: readonly unknown[]) => T | undefined,
+): T[] | undefined {
+	if (!Array.isArray(value)) return undefined;
+	const items: T[] = [];
+	for (const row of value as unknown[]) {
+		const item = Array.isArray(row) ? decodeRow(row) : undefined;
+		if (item === undefined) return undefined;
+		items.push(item);
+	}
+
+	return items;
+}
+
+/** A slot, a position, a time in milliseconds. Near 2 ** 53 there is no next number, and there are no dates. */
+export const maxCount = 2 ** 50;
+function isBoundedCount(value: unknown): value is number {
+	return isCount(value) && value <= maxCount;
+}
+
+/** Slots, positions and sequence numbers count from 1. */
+const isPositiveInteger = (value: unknown): value is number => isBoundedCount(value) && value > 0;
+
+// Other events are rare, and checked by schemas.
+
+const keysOf = <Name extends string>(names: Readonly<Record<Name, true>>): Name[] =>
+	Object.keys(names) as Name[];
+const roles: Readonly<Record<Status['role'], true>> = {
+	leader: true,
+	candidate: true,
+	follower: true,
+	nonVoting: true,
+};
+
+const maxReasonLength = 1000;
+const maxListLength = 10_000;
+export const count = v.custom<number>(isBoundedCount);
+const positiveInteger = v.custom<number>(isPositiveInteger);
+/** A view, or `noView`. */
+const view = v.union([count, v.literal(-1)]);
+const version = count;
+export const id = v.pipe(count, v.maxValue(1000));
+const nonce = v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/));
+const digest = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/));
+const name = v.pipe(v.string(), v.minLength(1), v.maxLength(128));
+const nick = v.pipe(v.string(), v.regex(nickPattern));
+const checkedName = v.pipe(v.string(), v.regex(checkedNamePattern));
+const probability = v.pipe(v.number(), v.minValue(0), v.maxValue(1));
+/** A sentence for people. Where it comes from is not known yet, or not trusted. */
+export const reason = v.pipe(v.string(), v.maxLength(maxReasonLength), v.transform(safeLine));
+export const replicaIds = v.pipe(v.array(id), v.maxLength(maxListLength));
+const slots = v.pipe(v.array(positiveInteger), v.maxLength(maxListLength));
+
+const signedPerson = {
+	publicKey: v.pipe(v.string(), v.regex(/^[\w-]{43}$/)),
+	signature: v.pipe(v.string(), v.regex(/^[\w-]{86}$/)),
+	invitation: v.nullable(v.pipe(v.string(), v.check(isWord))),
+};
+
+const identity = {cluster: name, rules: name};
+
+const serviceState = v.object({
+	view,
+	leader: v.nullable(id),
+	position: count,
+	appliedSlot: count,
+	hasQuorum: v.boolean(),
+	replicasToStart: v.optional(count, 0),
+	hole: v.nullable(positiveInteger),
+	fullDisks: replicaIds,
+});
+
+const status = v.object({
+	view,
+	leader: v.nullable(id),
+	role: v.picklist(keysOf(roles)),
+	voters: replicaIds,
+	isSuspecting: v.boolean(),
+	accepted: count,
+	decided: count,
+	delivered: count,
+	holes: slots,
+	waiting: count,
+	skips: slots,
+	id,
+	now: count,
+	appliedSlot: count,
+	messages: count,
+	hash: digest,
+	hashSlot: count,
+	compactedThrough: count,
+	clients: count,
+	connectedPeers: replicaIds,
+	faults: v.nullable(
+		v.object({
+			loss: probability,
+			isIsolated: v.boolean(),
+			dropped: count,
+		}),
+	),
+	counts: v.object({retriesAnswered: count, viewsEntered: count, noOps: count}),
+	slotStates: v.exactOptional(
+		v.object({
+			from: positiveInteger,
+			states: v.pipe(v.string(), v.regex(/^[END^A-]{0,1000}$/)),
+			views: v.pipe(v.array(view), v.maxLength(1000)),
+		}),
+	),
+	skippedSlot: v.nullable(v.object({slot: positiveInteger, remainingMs: v.nullable(count)})),
+	isDiskLow: v.boolean(),
+	logVersion: v.exactOptional(v.object({version: count, slot: count, latest: count})),
+});
+
+const viewChangeReason = v.variant('type', [
+	v.object({type: v.literal('voters'), voters: replicaIds}),
+	v.object({type: v.literal('suspected'), previousView: view}),
+	v.object({type: v.literal('message'), peer: id}),
+]);
+
+const suspicionReason = v.variant('type', [
+	v.object({type: v.picklist(['notSeenSinceStart', 'notSeenInView', 'silent', 'disconnected'])}),
+	v.object({
+		type: v.literal('noProgress'),
+		pending: v.variant('type', [
+			v.object({type: v.literal('hole'), slot: count}),
+			v.object({type: v.literal('requests'), count}),
+			v.object({type: v.literal('lag'), leaderSlot: count, ownSlot: count}),
+		]),
+	}),
+]);
+
+const reported = {
+	view,
+	replica: id,
+	at: count,
+	lastSlot: v.exactOptional(count),
+	suppressed: v.exactOptional(count),
+};
+
+const replicaEvent = v.variant('type', [
+	v.object({...reported, type: v.literal('viewEntered'), reason: viewChangeReason}),
+	v.object({...reported, type: v.literal('leaderSuspected'), reason: suspicionReason}),
+	v.object({...reported, type: v.literal('electionStarted'), fromSlot: count}),
+	v.object({...reported, type: v.literal('promiseReceived'), promises: count, needed: count}),
+	v.object({...reported, type: v.literal('leading'), fromSlot: count, promises: count}),
+	v.object({...reported, type: v.literal('following'), leader: id}),
+	v.object({...reported, type: v.literal('holeFound'), slot: count, highestDecidedSlot: count}),
+	v.object({
+		...reported,
+		type: v.picklist(['holeFilled', 'noOpProposed', 'slotSkipped', 'skipMissed', 'snapshotInstalled']),
+		slot: count,
+	}),
+	v.object({...reported, type: v.literal('reproposed'), slot: count, previousView: view}),
+	v.object({...reported, type: v.literal('snapshotNeeded'), slot: count, peer: id, compactedThrough: count}),
+	v.object({...reported, type: v.literal('votersProposed'), slot: count, voters: replicaIds}),
+	v.object({...reported, type: v.literal('queueFull'), pending: count}),
+	v.object({...reported, type: v.picklist(['backlogFull', 'messagesAccepted'])}),
+	v.object({...reported, type: v.literal('clockDiffers'), differenceMs: v.pipe(v.number(), v.safeInteger())}),
+	v.object({...reported, type: v.literal('diskSpaceLow'), freeBytes: count, reserveBytes: count}),
+	v.object({...reported, type: v.literal('diskSpaceFreed'), freeBytes: count}),
+	v.object({
+		...reported,
+		type: v.literal('connectionRefused'),
+		network: v.pipe(v.string(), v.regex(/^[\w.:%/-]{1,64}$/)),
+	}),
+	v.object({
+		...reported,
+		type: v.literal('clientLimited'),
+		nick: checkedName,
+		reason: v.picklist(['openRequests', 'person', 'network']),
+	}),
+	v.object({
+		...reported,
+		type: v.literal('messagesRefused'),
+		fullDisks: replicaIds,
+		f: count,
+		isForStrangers: v.boolean(),
+	}),
+	v.object({
+		...reported,
+		type: v.literal('faultInjected'),
+		by: checkedName,
+		fault: v.picklist(['kill', 'isolate', 'heal']),
+	}),
+	v.object({...reported, type: v.literal('lossInjected'), by: checkedName, probability}),
+	v.object({...reported, type: v.literal('skipRequested'), by: checkedName, slot: count}),
+	v.object({...reported, type: v.literal('started'), ownSlot: count}),
+	v.object({...reported, type: v.literal('recovered'), ownSlot: count, appliedSlot: count}),
+]);
+
+/** Stops at the first error, because an invalid payload may contain very many. */
+export const createDecoder =
+	<T>(schema: v.GenericSchema<unknown, T>) =>
+	(value: unknown): T | undefined => {
+		const result = v.safeParse(schema, value, {abortEarly: true});
+		return result.success ? result.output : undefined;
+	};
+
+export type GatewayHello = Exclude<Hello, {readonly role: 'replica'}>;
+
+export const decodeHello: (value: unknown) => GatewayHello | undefined = createDecoder(
+	v.variant('role', [
+		v.object({
+			role: v.picklist(['client', 'monitor']),
+			version,
+			...signedPerson,
+			proof: v.nullable(digest),
+		}),
+		v.object({role: v.literal('administrator'), version, nonce, proof: digest}),
+	]),
+);
+
+/** Of another version, whose hello may have another form, or of a replica that connects to the gateway by mistake. */
+export type OtherHello = {
+	readonly role: 'client' | 'monitor' | 'administrator' | 'replica';
+	readonly version: number;
+};
+export const decodeOtherHello: (value: unknown) => OtherHello | undefined = createDecoder(
+	v.object({role: v.picklist(['client', 'monitor', 'administrator', 'replica']), version}),
+);
+
+/** Secrets have 16 to 128 characters, enough that they cannot be guessed. */
+export const decodeAttachSessions: (value: unknown) => AttachSessions | undefined = createDecoder(
+	v.object({
+		secrets: v.pipe(
+			v.array(v.pipe(v.string(), v.minLength(16), v.maxLength(128))),
+			v.maxLength(maxListLength),
+		),
+		person: v.exactOptional(v.object(signedPerson)),
+	}),
+);
+
+export const decodeDetachSessions: (value: unknown) => readonly number[] | undefined = createDecoder(
+	v.pipe(v.array(count), v.maxLength(maxListLength)),
+);
+
+export const decodeSubscribe: (value: unknown) => Subscribe | undefined = createDecoder(
+	v.object({after: count, hasLoads: v.exactOptional(v.literal(true))}),
+);
+export const decodeHashRequest: (value: unknown) => HashRequest | undefined = createDecoder(
+	v.object({slot: count}),
+);
+
+export const decodeFaultCommand: (value: unknown) => AdminRequest | undefined = createDecoder(
+	v.variant('kind', [
+		v.object({by: nick, kind: v.picklist(['kill', 'isolate', 'heal'])}),
+		v.object({by: nick, kind: v.literal('skip'), slot: v.nullable(positiveInteger)}),
+		v.object({by: nick, kind: v.literal('loss'), probability}),
+		v.object({by: nick, kind: v.literal('replace'), ids: replicaIds}),
+	]),
+);
+
+export const decodeChallenge: (value: unknown) => Challenge | undefined = createDecoder(
+	v.object({
+		...{...identity, version, id, nonce},
+		directory: v.exactOptional(v.pipe(v.string(), v.maxLength(4096))),
+		proof: v.exactOptional(digest),
+	}),
+);
+
+export const decodeWelcome: (value: unknown) => Welcome | undefined = createDecoder(
+	v.object({
+		id,
+		proof: v.nullable(digest),
+		serviceState,
+		hasFaultInjection: v.boolean(),
+		canRead: v.exactOptional(v.literal(true)),
+	}),
+);
+
+/** The reason why the server is about to close the connection. */
+export const decodeRefused: (value: unknown) => string | undefined = createDecoder(reason);
+export const decodeServiceState: (value: unknown) => ServiceState | undefined = createDecoder(serviceState);
+export const decodeStatus: (value: unknown) => Status | undefined = createDecoder(status);
+/** Does not compile if the schema lacks a type of event: monitors would drop it, with all that is sent beside it. */
+type CompleteEvent = ReplicaEvent['type'] extends v.InferOutput<typeof replicaEvent>['type']
+	? ReplicaEvent
+	: never;
+export const decodeEvents: (value: unknown) => readonly ReplicaEvent[] | undefined = createDecoder<
+	readonly CompleteEvent[]
+>(v.pipe(v.array(replicaEvent), v.maxLength(maxListLength)));
+
+export const decodeReplicas: (value: unknown) => KnownReplicas | undefined = createDecoder(replicasSchema);
+export const decodeRooms: (value: unknown) => readonly Room[] | undefined = createDecoder(
+	v.pipe(
+		v.array(
+			v.object({
+				name: checkedName,
+				topic: v.pipe(v.string(), v.maxLength(maxTopicBytes)),
+				topicBy: reason,
+				topicAt: count,
+			}),
+		),
+		v.maxLength(maxListLength),
+	),
+);
+
+export const decodeRedactions: (value: unknown) => Redactions | undefined = createDecoder(
+	v.pipe(v.array(v.tuple([positiveInteger, nick])), v.maxLength(maxListLength)),
+);
+
+export const decodePeopleDenied: (value: unknown) => readonly string[] | undefined = createDecoder(
+	v.pipe(v.array(nonce), v.maxLength(maxListLength)),
+);
+
+/** The release before does not send it. */
+const newer = v.exactOptional(count);
+export const decodeHashResponse: (value: unknown) => HashResponse | undefined = createDecoder(
+	v.object({slot: count, hash: v.nullable(digest), appliedSlot: count, position: newer, accepted: newer}),
+);
+
+export const decodeCommandResult: (value: unknown) => CommandResult | undefined = createDecoder(
+	v.variant('ok', [
+		v.object({ok: v.literal(true), slot: v.exactOptional(positiveInteger)}),
+		v.object({
+			ok: v.literal(false),
+			reason,
+			slot: v.exactOptional(positiveInteger),
+			absent: v.exactOptional(replicaIds),
+		}),
+	]),
+);

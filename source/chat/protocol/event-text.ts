@@ -1,0 +1,243 @@
+import type {LogLevel} from '../../common/logger.ts';
+import {programName} from '../../common/program-name.ts';
+import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} from '../../consensus/index.ts';
+import {fullViewName, viewName} from '../../consensus/index.ts';
+import type {Denial} from '../state/types.ts';
+import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
+
+/**
+ * An event as a sentence without subject and full stop: the replica and the view are shown beside it. `slotName`: what
+ * to call its slot, if that is not shown beside it too.
+ */
+export function describeEvent(event: ReportedEvent, slotName = 'this slot'): string {
+	const {lastSlot, suppressed} = event;
+	const series = lastSlot === undefined ? '' : `, and so for each slot up to ${lastSlot}`;
+	return `${sentenceOf(event, slotName)}${series}${suppressed === undefined ? '' : ` (and ${suppressed} more of this kind before)`}`;
+}
+
+function sentenceOf(event: ReportedEvent, slotName: string): string {
+	switch (event.type) {
+		case 'viewEntered': {
+			const name = event.reason.type === 'voters' ? fullViewName(event.view) : viewName(event.view);
+			return `enters view ${name}: ${viewChangeReason(event.reason)}`;
+		}
+		case 'leaderSuspected':
+			return `suspects the leader of view ${viewName(event.view)}: ${suspicionReason(event.reason)}`;
+		case 'electionStarted':
+			return `asks for promises from slot ${event.fromSlot} on`;
+		case 'promiseReceived':
+			return `has ${event.promises} of ${event.needed} promises needed`;
+		case 'leading':
+			return `leads from slot ${event.fromSlot} on, with ${event.promises} promises`;
+		case 'following':
+			return `follows r${event.leader}`;
+		case 'holeFound':
+			return `everything waits for ${slotName}: slot ${event.highestDecidedSlot} is decided and this one is not`;
+		case 'holeFilled':
+			return 'the hole is filled';
+		case 'noOpProposed':
+			return `no promise held ${slotName}, proposes a no-op`;
+		case 'reproposed':
+			return `proposes again what view ${viewName(event.previousView)} left open`;
+		case 'slotSkipped':
+			return `skips ${slotName}, as requested`;
+		case 'skipMissed':
+			return `cannot skip ${slotName}: it was decided earlier, or under another leader`;
+		case 'snapshotNeeded':
+			return `is too far behind: fetches the chat log of r${event.peer}, at least up to slot ${event.compactedThrough}`;
+		case 'snapshotInstalled':
+			return 'goes on after the chat log that it has fetched';
+		case 'votersProposed':
+			return `proposes that ${listOf(event.voters)} decide from the next slot on`;
+		case 'queueFull':
+			return `holds ${event.pending} requests, and rejects more`;
+		case 'backlogFull':
+			return 'accepts nothing until its chat log is on disk: too much was decided since it was synced';
+		case 'diskSpaceLow':
+			return `its disk has ${event.freeBytes} bytes left, less than ${event.freeBytes < event.reserveBytes ? '' : 'twice '}reserveBytes (${event.reserveBytes}): free some space there`;
+		case 'diskSpaceFreed':
+			return `its disk has room again: ${event.freeBytes} bytes`;
+		case 'messagesRefused':
+			return `takes ${event.isForStrangers ? `new messages only from ${writersOfReserve}` : 'no new messages'}: ${describeFullDisks(event.fullDisks, event.f)}`;
+		case 'messagesAccepted':
+			return 'takes new messages again';
+		case 'clockDiffers':
+			return clockDifference(event.differenceMs);
+		case 'connectionRefused':
+			return `refuses connections from ${event.network}; its log says why`;
+		case 'clientLimited':
+			return `lets ${event.nick} wait, who ${clientLimitReasons[event.reason]}`;
+		case 'faultInjected':
+			return `${{kill: 'killed', isolate: 'isolated', heal: 'healed'}[event.fault]} by ${event.by}`;
+		case 'lossInjected':
+			return `loses ${Math.round(event.probability * 100)}% of received messages, ordered by ${event.by}`;
+		case 'skipRequested':
+			return `will skip ${slotName}, ordered by ${event.by}`;
+		case 'started':
+			return event.ownSlot === 0
+				? 'starts with an empty log'
+				: `starts with the log up to slot ${event.ownSlot} from its own disk`;
+		case 'recovered':
+			return describeRecovery(event.ownSlot, event.appliedSlot);
+	}
+}
+
+function clockDifference(differenceMs: number): string {
+	if (differenceMs === 0) return 'its clock agrees with most others again';
+	const seconds = Math.round(Math.abs(differenceMs) / 1000);
+	const [count, unit] =
+		seconds < 120
+			? [seconds, 'seconds']
+			: seconds < 7200
+				? [Math.round(seconds / 60), 'minutes']
+				: seconds < 172_800
+					? [Math.round(seconds / 3600), 'hours']
+					: [Math.round(seconds / 86_400), 'days'];
+	return `its clock is ${count} ${unit} ${differenceMs > 0 ? 'ahead of' : 'behind'} most others, whose time is used: set it`;
+}
+
+function viewChangeReason(reason: ViewChangeReason): string {
+	if (reason.type === 'voters') return `${listOf(reason.voters)} vote from here on`;
+	if (reason.type === 'message') return `r${reason.peer} is in it`;
+	return `a majority suspects the leader of view ${viewName(reason.previousView)}`;
+}
+
+function suspicionReason(reason: SuspicionReason): string {
+	switch (reason.type) {
+		case 'notSeenSinceStart':
+			return 'no heartbeat of a leader since this replica started';
+		case 'notSeenInView':
+			return 'no heartbeat of the leader in this view yet';
+		case 'silent':
+			return 'no heartbeat any more';
+		case 'disconnected':
+			return 'its connection closed, and its address refuses new ones';
+		case 'noProgress':
+			return `it sends heartbeats but makes no progress: ${pendingWork(reason.pending)}`;
+	}
+}
+
+function describeRecovery(ownSlot: Slot, appliedSlot: Slot): string {
+	if (ownSlot >= appliedSlot) return 'has recovered its log from its own disk';
+	const others = slotRange(ownSlot + 1, appliedSlot);
+	return ownSlot === 0
+		? `has got ${others} from the other replicas`
+		: `has recovered ${slotRange(1, ownSlot)} from its own disk, ${others} from the others`;
+}
+
+const listOf = (replicas: readonly ReplicaId[]): string => replicas.map(id => `r${id}`).join(' ');
+
+const slotRange = (first: Slot, last: Slot): string =>
+	first === last ? `slot ${first}` : `slots ${first} to ${last}`;
+
+function pendingWork(pending: PendingWork): string {
+	if (pending.type === 'hole') return `slot ${pending.slot} is a hole`;
+	if (pending.type === 'requests')
+		return pending.count === 1 ? '1 request is pending' : `${pending.count} requests are pending`;
+	return `it has delivered slot ${pending.leaderSlot}, this replica slot ${pending.ownSlot}`;
+}
+
+/** The level at which a replica logs an event. */
+export const levelOf = ({type}: Pick<ReportedEvent, 'type'>): LogLevel =>
+	warnings.has(type) ? 'warn' : 'info';
+
+const warnings: ReadonlySet<ReportedEvent['type']> = new Set([
+	'leaderSuspected',
+	'holeFound',
+	'slotSkipped',
+	'skipMissed',
+	'queueFull',
+	'backlogFull',
+	'diskSpaceLow',
+	'messagesRefused',
+	'clientLimited',
+	'connectionRefused',
+	'clockDiffers',
+	'faultInjected',
+	'lossInjected',
+]);
+
+/** A short name for events of the same kind, by which people group and filter them. */
+export const eventKind = (event: Pick<ReportedEvent, 'type'>): EventKind => eventKinds[event.type];
+
+export type EventKind = (typeof eventKinds)[ReportedEvent['type']];
+
+const eventKinds = {
+	viewEntered: 'view',
+	leaderSuspected: 'suspect',
+	electionStarted: 'election',
+	promiseReceived: 'election',
+	leading: 'leader',
+	following: 'leader',
+	holeFound: 'hole',
+	holeFilled: 'filled',
+	noOpProposed: 'no-op',
+	reproposed: 'reproposal',
+	slotSkipped: 'skip',
+	skipMissed: 'skip',
+	snapshotNeeded: 'lag',
+	snapshotInstalled: 'lag',
+	votersProposed: 'voters',
+	queueFull: 'busy',
+	backlogFull: 'busy',
+	diskSpaceLow: 'busy',
+	diskSpaceFreed: 'busy',
+	messagesRefused: 'busy',
+	messagesAccepted: 'busy',
+	clientLimited: 'busy',
+	connectionRefused: 'busy',
+	clockDiffers: 'clock',
+	faultInjected: 'fault',
+	lossInjected: 'fault',
+	skipRequested: 'skip',
+	started: 'start',
+	recovered: 'start',
+} as const satisfies Record<ReportedEvent['type'], string>;
+
+/** What somebody does whose requests have to wait, with the key of cluster.json. */
+export const clientLimitReasons = {
+	openRequests: 'has too many open requests',
+	person: 'writes too much (writeBytesPerSecond)',
+	network: 'shares a network that writes too much (writeBytesPerSecond)',
+} as const satisfies Record<ClientLimitedEvent['reason'], string>;
+
+/** For whom the second reserve of disk space is: see DiskSpace. */
+export const writersOfReserve = 'members and holders of the cluster secret';
+
+/** Why no new messages are accepted, as text for people. `f`: how many replicas may fail. */
+export function describeFullDisks(replicas: readonly ReplicaId[], f: number): string {
+	const ids = replicas.map(id => `r${id}`).join(' and ');
+	const disks = replicas.length === 1 ? `the disk of ${ids} is` : `the disks of ${ids} are`;
+	return `${disks} nearly full${replicas.length > f ? '' : ' and too few others are connected'}; free some space there`;
+}
+
+/** Tells the operator of a new cluster how many more replicas to start. `f`: how many replicas may fail. */
+export function describeFounding(replicasToStart: number, f: number): string {
+	const more = replicasToStart === 1 ? 'one more replica' : `${replicasToStart} more replicas`;
+	return `a new cluster needs ${2 * f} of its ${2 * f + 1} replicas for the first start: start ${more}`;
+}
+
+const denialTexts: Readonly<Record<Denial, string>> = {
+	nameTaken: 'this name, or one that looks like it, belongs to somebody else: choose another',
+	notMember: `this chat is for members: ask for an invitation, then run \`${programName} join\``,
+	readOnly: 'your invitation is for reading only',
+	invitationUnknown: 'this invitation was revoked, or never existed here: ask for a new one',
+	invitationExpired: 'this invitation has expired: ask for a new one',
+	invitationUsed: 'somebody has used this invitation: ask for a new one',
+	nameUnknown: 'nobody has this name',
+	replicasChanged:
+		'somebody else has changed the replicas at the same time: see `paxos-chat monitor --once`, and try again',
+	addressUsed: 'another replica has this address',
+	replicasEven:
+		'the number of replicas would be even, and no more of them could fail than with one less: add or remove two',
+	messageUnknown: 'there is no message with this number',
+	messageRedacted: 'this message was removed already',
+	releaseTooOld:
+		'not all replicas have been seen with this release yet: update the others, start those that are down, then try again',
+	tooManyPeople: 'this program may not bring so many people: join with an invitation made with --gateway',
+};
+
+export const isDenial = (reason: string): reason is Denial => Object.hasOwn(denialTexts, reason);
+
+/** Why somebody may not read or write, and what to do. */
+export const describeDenial = (denial: Denial): string => denialTexts[denial];

@@ -1,0 +1,50 @@
+import * as v from 'valibot';
+import {lineKinds} from '../state/log-lines.ts';
+import {privately} from '../state/rooms.ts';
+import {createDecoder, decodeMessagePage, maxCount} from './client-codec.ts';
+import {
+	checkedNamePattern,
+	type MessagePage,
+	maxSearchLength,
+	type ReadRequest,
+	type SlotReport,
+	slotsAround,
+} from './events.ts';
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(maxCount));
+
+const range = v.object({
+	after: count,
+	before: v.exactOptional(v.pipe(count, v.minValue(1))),
+	by: v.picklist([-1, 1]),
+	limit: v.pipe(count, v.minValue(1)),
+	room: v.exactOptional(v.union([v.pipe(v.string(), v.regex(checkedNamePattern)), v.literal(privately)])),
+	text: v.exactOptional(v.pipe(v.string(), v.maxLength(maxSearchLength))),
+});
+
+/** What clients want to read. See client-codec.ts. */
+export const decodeReadRequest: (value: unknown) => ReadRequest | undefined = createDecoder(
+	v.object({...range.entries, slot: v.exactOptional(count)}),
+);
+
+/** The same without slots, for other programs. */
+export const decodeRangeRequest: (value: unknown) => Omit<ReadRequest, 'slot'> | undefined =
+	createDecoder(range);
+
+const decodeSlotReport: (value: unknown) => SlotReport | undefined = createDecoder(
+	v.object({
+		slot: count,
+		kinds: v.pipe(v.array(v.picklist(lineKinds)), v.maxLength(lineKinds.length)),
+		from: count,
+		through: count,
+		noOps: v.pipe(v.array(count), v.maxLength(2 * slotsAround)),
+	}),
+);
+
+export function decodeReadAnswer(value: unknown): MessagePage | undefined {
+	const page = decodeMessagePage(value);
+	const {slot} = {...(value as {readonly slot?: unknown} | null)};
+	if (!page || slot === undefined) return page;
+	const report = decodeSlotReport(slot);
+	return report && {...page, slot: report};
+}

@@ -1,0 +1,23 @@
+import {rememberLast} from '../../common/remember-last.ts';
+import {mainRoom, toRoomName} from '../state/rooms.ts';
+import type {Target} from '../state/types.ts';
+import {nickPattern, roomPattern} from './events.ts';
+
+export const maxTopicBytes = 400;
+
+const isRoomName = rememberLast(
+	(room: string) => roomPattern.test(room) && room === toRoomName(room) && room !== mainRoom,
+);
+
+/** Why nobody can write there, or not this topic. */
+export function validateTarget({room, isTopic}: Target, text: string): string | undefined {
+	if (isTopic && Buffer.byteLength(text) > maxTopicBytes)
+		return `the topic is longer than ${maxTopicBytes} bytes`;
+	if (room === undefined) return undefined;
+	if (room.startsWith('@')) {
+		if (isTopic) return 'only a room has a topic';
+		return nickPattern.test(room.slice(1)) ? undefined : `nobody can have the name ${room.slice(1)}`;
+	}
+
+	return isRoomName(room) ? undefined : 'a room has the name # and 1 to 31 small letters, digits, _ or -';
+}

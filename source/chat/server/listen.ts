@@ -1,0 +1,69 @@
+import {lookup} from 'node:dns/promises';
+import {once} from 'node:events';
+import {existsSync} from 'node:fs';
+import {createServer, type Server} from 'node:net';
+import {resolve} from 'node:path';
+import {UserError} from '../../common/errors.ts';
+import {isLocal, isLoopback} from '../../common/local-address.ts';
+import {codeOf} from '../../common/system-errors.ts';
+import type {ReplicaId} from '../../consensus/index.ts';
+import {addressOf, type ClusterConfig} from '../cluster.ts';
+import {replicaPath} from '../directory/process-file.ts';
+import {toError} from './server-errors.ts';
+import type {ServerOptions} from './server-options.ts';
+
+/** Rejects like `listen`, and does not go on listening. */
+export async function tryToListen(id: ReplicaId, cluster: ClusterConfig): Promise<void> {
+	const server = createServer(socket => socket.destroy());
+	await listen(server, id, cluster);
+	server.close();
+}
+
+/** A replica that cannot listen leaves no new storage behind. */
+export async function tryBeforeFirstStart(
+	id: ReplicaId,
+	cluster: ClusterConfig,
+	data: string,
+): Promise<void> {
+	if (!existsSync(replicaPath(data, id))) await tryToListen(id, cluster);
+}
+
+/** Rejects with a UserError if another program has the port, or if this machine does not have the address. */
+export async function listen(server: Server, id: ReplicaId, {replicas}: ClusterConfig): Promise<void> {
+	const {bind, port} = addressOf({replicas}, id)!;
+	server.listen(port, bind);
+	await once(server, 'listening').catch(error => {
+		throw listenError(error, id, bind, port);
+	});
+}
+
+/**
+ * Why the replicas on other machines cannot reach this one, if so. Debian gives every machine a loopback address for
+ * its own name, in /etc/hosts.
+ */
+export async function findUnreachable(id: ReplicaId, {replicas}: ClusterConfig): Promise<string | undefined> {
+	const {bind, host} = addressOf({replicas}, id)!;
+	const {address} = await lookup(bind).catch(() => ({address: bind}));
+	if (!isLoopback(address)) return undefined;
+	const areLocal = await Promise.all(replicas.map(replica => isLocal(replica.host)));
+	if (areLocal.every(Boolean)) return undefined;
+	const where = address === bind ? address : `${bind} (${address} on this machine)`;
+	const addresses = isLoopback(host) ? 'an address of this machine as "host", and ' : '';
+	return `other machines cannot reach r${id} at ${where}: in cluster.json, give r${id} ${addresses}"bind": "0.0.0.0"`;
+}
+
+function listenError(error: unknown, id: ReplicaId, bind: string, port: number): UserError {
+	const code = codeOf(error);
+	const where = `r${id} cannot listen on ${bind}:${port}`;
+	if (code === 'EADDRINUSE')
+		return new UserError(
+			`${where}: another program uses the port; stop it and restart r${id}, or change cluster.json`,
+		);
+	if (code === 'EADDRNOTAVAIL')
+		return new UserError(`${where}: this machine does not have that address; start r${id} where it belongs`);
+	return new UserError(`${where}: ${toError(error).message}`);
+}
+
+/** The absolute path of DATA, if only this machine can connect. */
+export const localDirectory = ({cluster, dataDirectory}: Pick<ServerOptions, 'cluster' | 'dataDirectory'>) =>
+	cluster.replicas.every(({bind}) => isLoopback(bind)) ? {directory: resolve(dataDirectory)} : {};

@@ -1,0 +1,84 @@
+import type {Slot} from '../../../consensus/index.ts';
+import {viewName} from '../../../consensus/index.ts';
+import type {NetworkFaults} from '../../../replication/peers/fault-injection.ts';
+import type {ChatDriver} from '../../log/chat-machine.ts';
+import type {CommandResult, FaultEvent, FaultRequest} from '../../protocol/events.ts';
+
+/** How long `heal` waits for the no-op of a skipped slot to be decided. */
+const healTimeoutMs = 2000;
+const healPollMs = 10;
+/** For the report of a kill to reach the monitors. */
+const killReportMs = 50;
+
+const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
+
+/**
+ * Carries out a fault command of an administrator on this replica, and reports who ordered it. Resolves when it has
+ * taken effect. `kill` flushes nothing, and informs no peer.
+ */
+export async function executeFaultCommand(
+	command: FaultRequest,
+	driver: ChatDriver,
+	faults: NetworkFaults,
+	report: (event: FaultEvent) => void,
+	kill: () => void = () => process.kill(process.pid, 'SIGKILL'),
+): Promise<CommandResult> {
+	const reported = {view: Math.max(0, driver.replica.view), by: command.by};
+	switch (command.kind) {
+		case 'kill':
+			report({...reported, type: 'faultInjected', fault: command.kind});
+			await sleep(killReportMs);
+			kill();
+			return {ok: true};
+		case 'isolate':
+			faults.isolate();
+			report({...reported, type: 'faultInjected', fault: command.kind});
+			return {ok: true};
+		case 'heal': {
+			const hole = driver.replica.proposer.skippedSlot;
+			faults.heal();
+			driver.heal();
+			report({...reported, type: 'faultInjected', fault: command.kind});
+			return waitForSlot(hole, driver);
+		}
+		case 'loss':
+			faults.setLoss(command.probability);
+			report({...reported, type: 'lossInjected', probability: command.probability});
+			return {ok: true};
+		case 'skip': {
+			const result = skip(command.slot, driver);
+			if (result.ok) report({...reported, type: 'skipRequested', slot: result.slot!});
+			return result;
+		}
+	}
+}
+
+/** Waits until the slot that this leader has skipped on order is filled; 0 if it has skipped none. */
+async function waitForSlot(hole: Slot, driver: ChatDriver): Promise<CommandResult> {
+	const {learner} = driver.replica;
+	const deadline = performance.now() + healTimeoutMs;
+	while (learner.deliveredSlot < hole) {
+		if (performance.now() > deadline)
+			return {
+				ok: false,
+				reason: `the faults have ended, but slot ${hole} is still a hole: no majority filled it`,
+			};
+		await sleep(healPollMs);
+	}
+
+	return {ok: true};
+}
+
+function skip(wanted: Slot | null, driver: ChatDriver): CommandResult {
+	const {proposer, view, leader, options} = driver.replica;
+	if (proposer.phase !== 'leading') {
+		const who = leader === null ? 'it has no leader' : `r${leader} leads it`;
+		return {ok: false, reason: `r${options.id} does not lead view ${viewName(view)}: ${who}`};
+	}
+
+	const free = proposer.nextFreeSlot;
+	const slot = wanted ?? free;
+	if (slot < free) return {ok: false, reason: `slot ${slot} is proposed already`, slot: free};
+	driver.skip(slot);
+	return {ok: true, slot};
+}

@@ -1,0 +1,119 @@
+import {X509Certificate} from 'node:crypto';
+import type {IncomingMessage} from 'node:http';
+import {isLoopback} from '../../../common/local-address.ts';
+import type {ReplicaId, Slot} from '../../../consensus/index.ts';
+import {isMetricsToken} from '../../../replication/wire/authentication.ts';
+import type {PlainAnswer} from '../../gateway/http-server.ts';
+import type {ServiceState, Status} from '../../protocol/events.ts';
+
+/** What a replica knows about itself, for programs that watch it. Nothing of it names people, or what they write. */
+export type Watched = {
+	readonly status: Status;
+	readonly serviceState: ServiceState;
+	/** Why new messages are refused. */
+	readonly refusalReason: string | undefined;
+	/** Voters that answer, with this replica. */
+	readonly activeVoters: readonly ReplicaId[];
+	/** How far the replicas are that answer. */
+	readonly deliveredSlots: readonly Slot[];
+	readonly windowSlots: number;
+	readonly clockDifferenceMs: number;
+	/** In PEM. */
+	readonly certificate: string | undefined;
+};
+
+const slotsBehind = ({status, deliveredSlots}: Watched): number =>
+	Math.max(0, ...deliveredSlots.map(slot => slot - status.appliedSlot));
+
+/** Why this replica does not vote, is not up to date, or decides no messages. */
+function problemOf(watched: Watched): string | undefined {
+	const {status, serviceState, refusalReason, activeVoters, windowSlots} = watched;
+	const {id, role, voters, leader, isSuspecting} = status;
+	const {hasQuorum, hole} = serviceState;
+	if (refusalReason !== undefined) return refusalReason;
+	if (role === 'nonVoting') return `r${id} has no vote: its log, or that of the leader, says why`;
+	if (!hasQuorum)
+		return `no quorum: r${id} reaches ${activeVoters.length} of ${voters.length} voters, with itself`;
+	if (leader === null || isSuspecting) return 'no leader: the replicas are about to elect one';
+	if (hole !== null) return `a hole: all messages wait until slot ${hole} is decided`;
+	const missing = slotsBehind(watched);
+	return missing > windowSlots ? `r${id} catches up: it has still to get ${missing} slots` : undefined;
+}
+
+/** By name: what it means, and its value; undefined if there is none. The names of counters end in `_total`. */
+export const metrics: Readonly<
+	Record<string, readonly [help: string, read: (watched: Watched) => number | boolean | undefined]>
+> = {
+	paxos_chat_healthy: [
+		'Whether this replica votes and is up to date, and messages are decided; if not, /healthz says why.',
+		watched => problemOf(watched) === undefined,
+	],
+	paxos_chat_has_quorum: [
+		'Whether this replica reaches a majority of the voters.',
+		({serviceState}) => serviceState.hasQuorum,
+	],
+	paxos_chat_voters: ['Replicas that have a vote.', ({status}) => status.voters.length],
+	paxos_chat_voters_reached: [
+		'Voters that this replica reaches, with itself.',
+		({activeVoters}) => activeVoters.length,
+	],
+	paxos_chat_leading: ['Whether this replica leads.', ({status}) => status.role === 'leader'],
+	paxos_chat_views_total: [
+		'Views that this replica has entered since its start: each new leader begins one.',
+		({status}) => status.counts.viewsEntered,
+	],
+	paxos_chat_slots_behind: ['Slots that another replica has, and this one has not.', slotsBehind],
+	paxos_chat_messages_total: ['Messages in the log of this replica.', ({status}) => status.messages],
+	paxos_chat_clients: ['Clients that are connected to this replica.', ({status}) => status.clients],
+	paxos_chat_disk_low: [
+		'Whether the disk has less free space than twice reserveBytes.',
+		({status}) => status.isDiskLow,
+	],
+	paxos_chat_clock_difference_seconds: [
+		'By how much the clock differs from those of most replicas; 0 if by less than 10 seconds.',
+		({clockDifferenceMs}) => clockDifferenceMs / 1000,
+	],
+	paxos_chat_certificate_expiry_timestamp_seconds: [
+		'When the certificate expires, in Unix time.',
+		({certificate}) =>
+			certificate === undefined ? undefined : Date.parse(new X509Certificate(certificate).validTo) / 1000,
+	],
+};
+
+/** The text format of Prometheus. */
+const formatMetrics = (watched: Watched): string =>
+	Object.entries(metrics)
+		.flatMap(([name, [help, read]]) => {
+			const value = read(watched);
+			const type = name.endsWith('_total') ? 'counter' : 'gauge';
+			return value === undefined
+				? []
+				: `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${Number(value)}\n`;
+		})
+		.join('');
+
+/**
+ * Whether a program on this machine asks, or one that has the token. Not a web page in a browser on this machine, even if the
+ * name of its server leads here.
+ */
+function mayWatch({headers, socket}: IncomingMessage, secret: Buffer): boolean {
+	const {authorization, host = '', origin, 'sec-fetch-site': site = 'none'} = headers;
+	if (authorization) return isMetricsToken(/^Bearer (\w+)$/i.exec(authorization)?.[1], secret);
+	const [, name = ''] = /^\[?(.*?)\]?(?::\d+)?$/.exec(host) ?? [];
+	return isLoopback(socket.remoteAddress ?? '') && isLoopback(name) && !origin && site === 'none';
+}
+
+/** Answers `/healthz` and `/metrics`. */
+export function answerWatcher(
+	request: IncomingMessage,
+	secret: Buffer,
+	watched: () => Watched,
+): PlainAnswer | undefined {
+	const {url} = request;
+	if (url !== '/healthz' && url !== '/metrics') return undefined;
+	if (!mayWatch(request, secret))
+		return {status: 401, text: 'needs the token that `paxos-chat secret --metrics` prints\n'};
+	if (url === '/metrics') return {status: 200, text: formatMetrics(watched())};
+	const problem = problemOf(watched());
+	return problem === undefined ? {status: 200, text: 'ok\n'} : {status: 503, text: `${problem}\n`};
+}

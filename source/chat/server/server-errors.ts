@@ -1,0 +1,20 @@
+import {storageLostCode, UserError} from '../../common/errors.ts';
+import type {ReplicaId, Slot} from '../../consensus/index.ts';
+import type {ReplicaDirectory} from '../directory/replica-directory.ts';
+
+/** An error of whatever was thrown, which may come from another realm. */
+export const toError = (error: unknown): Error =>
+	typeof error === 'object' && error !== null && 'message' in error
+		? (error as Error)
+		: new Error(String(error));
+
+export const stateDiverged = (
+	{path}: ReplicaDirectory,
+	id: ReplicaId,
+	slot: Slot,
+	against: readonly ReplicaId[],
+) =>
+	new UserError(
+		`replica ${id} has another state after slot ${slot} than ${against.map(peer => `r${peer}`).join(' and ')}, which agree: ${path} is damaged; it stops, and the others go on without it`,
+		storageLostCode,
+	);

@@ -1,0 +1,128 @@
+import type {Slot} from '../../consensus/index.ts';
+import {chainStart, nextHash} from '../../replication/replica/hash-chain.ts';
+import {type RedactedSlots, withoutTexts} from './redaction.ts';
+
+/** Where a slot ends in chat.log. The file is the same on all replicas, so it ends there on each of them. */
+export type LogPoint = {
+	readonly slot: Slot;
+	/** How many messages there are up to here. */
+	readonly position: number;
+	readonly bytes: number;
+	/** The hash chain after the slot. */
+	readonly hash: string;
+};
+
+export const logStart: LogPoint = {slot: 0, position: 0, bytes: 0, hash: chainStart};
+
+/** The lines of a slot, and where they end. */
+export type LogSlot = {readonly end: LogPoint; readonly lines: Buffer};
+
+/**
+ * Walks along a chat.log: divides its bytes into slots, and computes the hash chain. Reads only the beginning of each line,
+ * as the hash covers every byte. Everything that reads logs does it in this way: a start, catching up, and `verify`.
+ * A log that begins with a whole state may do so at any slot and position.
+ */
+export class LogWalk {
+	/** After the last slot that is known to be complete. */
+	end: LogPoint;
+	/** The first byte at which no line of a chat log can stand. The walk ends there. */
+	damagedAt: number | undefined;
+	/** What follows `end`. */
+	#rest: Buffer = Buffer.alloc(0);
+	readonly #redacted: RedactedSlots;
+
+	/** `redacted`: slots that have lost texts. Their lines come without them, also if a crash has left some in the file. */
+	constructor(from: LogPoint, redacted: RedactedSlots = new Map()) {
+		this.end = from;
+		this.#redacted = redacted;
+	}
+
+	/**
+	 * Takes the next bytes. Returns the slots that end in them, because another one begins. With `memory`, the bytes are copied
+	 * there if there is room, and the lines of the slots are valid until the next call.
+	 */
+	add(bytes: Buffer, memory?: Buffer): LogSlot[] {
+		const slots: LogSlot[] = [];
+		const buffer = memory || this.#rest.length > 0 ? join(this.#rest, bytes, memory) : bytes;
+		const startByte = this.end.bytes;
+		let {slot, position} = this.end;
+		let slotStart = 0;
+		let start = 0;
+		for (let next = buffer.indexOf(10) + 1; next > 0; next = buffer.indexOf(10, start) + 1) {
+			const head = headAt(buffer, start);
+			const isFollowing =
+				head !== undefined &&
+				head.slot >= (start === slotStart ? slot + 1 : slot) &&
+				(head.position === position ||
+					head.position === position + 1 ||
+					(startByte + start === 0 && statePattern.test(buffer.toString('latin1', 0, 64))));
+			if (!isFollowing) {
+				this.damagedAt = startByte + start;
+				break;
+			}
+
+			if (head.slot !== slot && start > slotStart) {
+				slots.push(this.#complete(slot, position, buffer.subarray(slotStart, start)));
+				slotStart = start;
+			}
+
+			({slot, position} = head);
+			start = next;
+		}
+
+		this.#rest = buffer.subarray(slotStart, this.damagedAt === undefined ? buffer.length : start);
+		return slots;
+	}
+
+	/** Returns the last slot, if there is one: nothing follows it, except perhaps an unfinished line. */
+	finish(): LogSlot[] {
+		const lines = this.#rest.subarray(0, this.#rest.lastIndexOf(10) + 1);
+		const last = headAt(lines, lines.lastIndexOf(10, -2) + 1);
+		this.#rest = Buffer.alloc(0);
+		return last ? [this.#complete(last.slot, last.position, lines)] : [];
+	}
+
+	#complete(slot: Slot, position: number, found: Buffer): LogSlot {
+		const {bytes, hash} = this.end;
+		const redacted = this.#redacted.get(slot);
+		const lines = redacted ? withoutTexts(found, bytes, redacted) : found;
+		const next = nextHash(hash, lines);
+		const isRedacted = next === redacted?.redactedHash;
+		this.end = {slot, position, bytes: bytes + lines.length, hash: isRedacted ? redacted.hash : next};
+		return {end: this.end, lines};
+	}
+}
+
+function join(first: Buffer, second: Buffer, memory: Buffer = Buffer.alloc(0)): Buffer {
+	const length = first.length + second.length;
+	if (length > memory.length) return Buffer.concat([first, second]);
+	// The first part may be in the same memory.
+	memory.set(first);
+	memory.set(second, first.length);
+	return memory.subarray(0, length);
+}
+
+const positionKey = Buffer.from('{"position":');
+const slotKey = Buffer.from(',"slot":');
+const comma = 44;
+const statePattern = /^\{"position":\d+,"slot":\d+,"state":/;
+
+/**
+ * The position and the slot of the line that begins at this byte. Done by hand, because a regular expression takes ten
+ * times as long, which is longer than hashing the line.
+ */
+function headAt(bytes: Buffer, start: number): Pick<LogPoint, 'position' | 'slot'> | undefined {
+	const position = numberAfter(positionKey, bytes, start);
+	const slot = position && numberAfter(slotKey, bytes, position.end);
+	return slot && bytes[slot.end] === comma ? {position: position.value, slot: slot.value} : undefined;
+}
+
+function numberAfter(key: Buffer, bytes: Buffer, start: number) {
+	for (let index = 0; index < key.length; index++) if (bytes[start + index] !== key[index]) return undefined;
+	const first = start + key.length;
+	let end = first;
+	let value = 0;
+	for (let digit = bytes[end]! - 48; digit >= 0 && digit <= 9; digit = bytes[++end]! - 48)
+		value = 10 * value + digit;
+	return end > first ? {value, end} : undefined;
+}

@@ -1,0 +1,114 @@
+import {isCount} from '../../common/checks.ts';
+import {rememberLast} from '../../common/remember-last.ts';
+import type {Slot} from '../../consensus/index.ts';
+import {decodeTarget} from './requests.ts';
+import type {ChatMessage, Target} from './types.ts';
+
+/**
+ * Encodes a message as a line of chat.log, with its newline. The bytes must be the same on every replica and
+ * with every version of Node, because they are hashed. Therefore a fixed table says what is escaped, not a
+ * Unicode property. Also faster than JSON.stringify.
+ */
+export const encodeChatMessage = (message: ChatMessage): string => {
+	const {position, slot, client, sequence, nick, text, at, target} = message;
+	return `{"position":${position}${slotPart(slot)}${escapeText(client)}","sequence":${sequence}${nickPart(nick)}${targetPart(target)}${escapeText(text)}${timePart(at)}`;
+};
+
+// Consecutive messages share these parts. `join` returns a flat string; V8 would flatten the result of `+` again for each line.
+const slotPart = rememberLast((slot: Slot) => [',"slot":', slot, ',"client":"'].join(''));
+const nickPart = rememberLast((nick: string) => [',"nick":"', escapeText(nick), '"'].join(''));
+const targetPart = rememberLast((target?: Target) => [target && encodeTarget(target), ',"text":"'].join(''));
+const timePart = rememberLast((at: number) => ['","at":', at, '}\n'].join(''));
+
+function encodeTarget({room, readers, salt, isTopic, isNotice}: Target): string {
+	let text = room === undefined ? '' : `,"room":"${escapeText(room)}"`;
+	if (readers) text += `,"readers":["${readers.map(escapeText).join('","')}"]`;
+	if (salt !== undefined) text += `,"salt":"${escapeText(salt)}"`;
+	if (isTopic) text += ',"isTopic":true';
+	if (isNotice) text += ',"isNotice":true';
+	return text;
+}
+
+const messageKeys = new Set(['position', 'slot', 'client', 'sequence', 'nick', 'text', 'at']);
+
+/** Validates the object of such a line. Returns undefined if it is invalid. */
+export function decodeChatMessage(line: Readonly<Record<string, unknown>>): ChatMessage | undefined {
+	const {position, slot, client, sequence, nick, text, at} = line;
+	const row = [position, slot, client, sequence, nick, text, at];
+	const keys = Object.keys(line);
+	if (keys.length === row.length) return decodeMessageRow(row);
+	const {room} = line;
+	// The usual target. To collect other ones takes longer than all the rest.
+	if (keys.length === row.length + 1 && room !== undefined) return decodeMessageRow([...row, {room}]);
+	const target = Object.fromEntries(Object.entries(line).filter(([key]) => !messageKeys.has(key)));
+	return decodeMessageRow([...row, target]);
+}
+
+/** A message as replicas send it to clients. */
+export type MessageRow = readonly [
+	position: number,
+	slot: Slot,
+	client: string,
+	sequence: number,
+	nick: string,
+	text: string,
+	at: number,
+	target?: Target,
+];
+
+export const encodeMessageRow = (message: ChatMessage): MessageRow => {
+	const {position, slot, client, sequence, nick, text, at, target} = message;
+	return target
+		? [position, slot, client, sequence, nick, text, at, target]
+		: [position, slot, client, sequence, nick, text, at];
+};
+
+export function decodeMessageRow(row: readonly unknown[]): ChatMessage | undefined {
+	const [position, slot, client, sequence, nick, text, at] = row;
+	if (
+		(row.length !== 7 && row.length !== 8) ||
+		!isCount(position) ||
+		!isCount(slot) ||
+		!isCount(sequence) ||
+		!isCount(at)
+	)
+		return undefined;
+	if (typeof client !== 'string' || typeof nick !== 'string' || typeof text !== 'string') return undefined;
+	const message = {position, slot, client, sequence, nick, text, at};
+	if (row.length === 7) return message;
+	const target = decodeTarget(row[7]);
+	return target && {...message, target};
+}
+
+/** Most texts need no escape: printable ASCII, without quotes and backslashes. */
+const plainText = /^[ !#-[\]-~]*$/;
+
+/**
+ * Characters that are invisible or change how others are shown: control characters, soft hyphen, joiners, fillers,
+ * direction marks, separators, variation selectors, private use, lone surrogates, interlinear annotation and tags.
+ */
+const invisible = [
+	'\\u0000-\\u001f\\u007f-\\u009f\\u00ad\\u034f\\u061c\\u115f\\u1160\\u17b4\\u17b5\\u180b-\\u180f',
+	'\\u200b-\\u200f\\u2028-\\u202f\\u205f-\\u206f\\u3164\\ud800-\\udfff\\ue000-\\uf8ff\\ufe00-\\ufe0f',
+	'\\ufeff\\uffa0\\ufff0-\\ufffb\\ufffe\\uffff\\u{1bca0}-\\u{1bca3}\\u{1d173}-\\u{1d17a}',
+	'\\u{e0000}-\\u{e0fff}\\u{f0000}-\\u{10ffff}',
+].join('');
+const escapedInText = new RegExp(`["\\\\${invisible}]`, 'gu');
+const escapedInJson = new RegExp(`[${invisible}]`, 'gu');
+
+/** Encodes other data like the texts of messages: without invisible characters. */
+export const encodeVisibly = (data: object): string =>
+	JSON.stringify(data).replace(escapedInJson, escapeCharacter);
+
+function escapeText(text: string): string {
+	return plainText.test(text) ? text : text.replace(escapedInText, escapeCharacter);
+}
+
+/** Escapes each UTF-16 code unit as `\u` and four hex digits. Quotes and backslashes get a backslash. */
+function escapeCharacter(character: string): string {
+	if (character === '"' || character === '\\') return `\\${character}`;
+	let units = '';
+	for (let index = 0; index < character.length; index++)
+		units += `\\u${character.charCodeAt(index).toString(16).padStart(4, '0')}`;
+	return units;
+}

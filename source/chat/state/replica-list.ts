@@ -1,0 +1,54 @@
+import type {Configuration, ReplicaId, Slot} from '../../consensus/index.ts';
+import type {Denial, MemberChange, ReplicaPlace} from './types.ts';
+
+/** The replicas of a cluster as plain data. */
+export type ReplicaListState = {
+	/** The slot of the last change; 0: none was ever made, and the replicas are those of cluster.json. */
+	readonly slot: Slot;
+	readonly places: readonly ReplicaPlace[];
+	/** Lower ids are or were in use. An id never belongs to two machines. */
+	readonly nextId: ReplicaId;
+};
+
+export const noChange: ReplicaListState = {slot: 0, places: [], nextId: 0};
+
+/**
+ * Part of the replicated state: which replicas there are, once machines have come or gone. The leader gives votes to them, and
+ * takes those of others (rule R12). Everybody who connects learns their addresses from here.
+ */
+export class ReplicaList {
+	state: ReplicaListState;
+
+	constructor(from = noChange) {
+		this.state = from;
+	}
+
+	/** Returns why it cannot be done. */
+	change(
+		{places: given, after}: Extract<MemberChange, {type: 'replicas'}>,
+		slot: Slot,
+		voters: Configuration['voters'],
+	): Denial | undefined {
+		const known = this.state;
+		if (after !== known.slot) return 'replicasChanged';
+		const places = withoutDeparted(given, voters);
+		const ids = places.map(({id}) => id);
+		const isNew = (id: ReplicaId) => known.slot > 0 && !known.places.some(place => place.id === id);
+		if (new Set(ids).size < ids.length || ids.some(id => isNew(id) && id < known.nextId))
+			return 'replicasChanged';
+		if (new Set(places.map(({host, port}) => `${host}:${port}`)).size < places.length) return 'addressUsed';
+		// With one more than an odd number, no more of them may fail.
+		if (places.filter(({isLeaving}) => !isLeaving).length % 2 === 0) return 'replicasEven';
+		this.state = {slot, places, nextId: Math.max(known.nextId, ...ids.map(id => id + 1))};
+		return undefined;
+	}
+
+	/** To be called when others vote than before. */
+	onVoters(voters: Configuration['voters'], slot: Slot): void {
+		const places = withoutDeparted(this.state.places, voters);
+		if (places.length < this.state.places.length) this.state = {...this.state, slot, places};
+	}
+}
+
+const withoutDeparted = (places: readonly ReplicaPlace[], voters: Configuration['voters']) =>
+	places.filter(({id, isLeaving}) => !isLeaving || voters.some(voter => voter.id === id));

@@ -1,0 +1,407 @@
+import type {Slot} from '../../consensus/index.ts';
+import {noVoters} from '../../consensus/index.ts';
+import {nextHash} from '../../replication/replica/hash-chain.ts';
+import {RecentHashes} from '../../replication/replica/recent-hashes.ts';
+import {encodeLogLine, type LogLine} from './log-lines.ts';
+import {firstLogVersion, type LogVersion} from './log-version.ts';
+import {type LogPoint, logStart} from './log-walk.ts';
+import {Members, noMembers} from './members.ts';
+import {noChange, ReplicaList} from './replica-list.ts';
+import {requestFunctions} from './requests.ts';
+import {Rooms} from './rooms.ts';
+import {type Session, SessionTable} from './session-table.ts';
+import type {StateContent} from './state-codec.ts';
+import type {ChatMessage, Denial, Opener, Request, RequestResult, Value} from './types.ts';
+
+/** The whole replicated state, and the end of the log that leads to it. */
+export type StateSnapshot = StateContent & {readonly end: LogPoint};
+
+const emptyState: StateContent = {
+	sessions: [],
+	evictedThrough: 0,
+	configuration: noVoters,
+	members: noMembers,
+	rooms: [],
+	replicas: noChange,
+	logVersion: firstLogVersion,
+	redacted: [],
+};
+
+/** What a slot changed. */
+export type ApplyResult = {
+	/** Its lines in the chat log. */
+	readonly logText: string;
+	readonly messages: readonly ChatMessage[];
+	readonly results: readonly RequestResult[];
+	/** Requests that had been applied before, and were answered from the session table. */
+	readonly retries: number;
+};
+
+/** Slots whose hashes are kept, so that replicas that are not equally far can be compared. */
+const retainedHashes = 10_000;
+
+/**
+ * The replicated state: applies decided values in slot order, each request once and in the order of its
+ * session (rule R11), numbers the messages and chains their hashes.
+ *
+ * `apply` turns a value into lines of the chat log, and everything that changes follows from these lines alone. So
+ * `replay` comes from the log to the same state. Every replica must come to the same state, so nothing here may depend on a
+ * clock, a locale, a random number or a setting that differs between replicas.
+ */
+export class ReplicatedState {
+	readonly #maxSessions: number;
+	#sessions!: SessionTable;
+	/** Members, invitations, and the owners of names. */
+	members!: Members;
+	rooms = new Rooms();
+	replicas!: ReplicaList;
+	logVersion!: LogVersion;
+	/** The messages whose texts were removed, by position, and who has done it. */
+	redacted!: ReadonlyMap<number, string>;
+	/** The voters that decide the next slot (rule R12). */
+	configuration = noVoters;
+	readonly #hashes = new RecentHashes(retainedHashes);
+	#end: LogPoint;
+	/** Position of the last message, also within a slot. */
+	#position: number;
+
+	/**
+	 * `sessions`: how many are kept, at least 1. The same on every replica, because it changes what is applied.
+	 * `from`: a state to continue from.
+	 */
+	constructor({sessions}: {readonly sessions: number}, from: StateSnapshot = {...emptyState, end: logStart}) {
+		this.#maxSessions = sessions;
+		this.#end = from.end;
+		this.#position = from.end.position;
+		this.#hashes.add(from.end.slot, from.end.hash);
+		this.#restore(from);
+	}
+
+	/** Where the log ends that leads to this state. */
+	get end(): LogPoint {
+		return this.#end;
+	}
+
+	get appliedSlot(): Slot {
+		return this.#end.slot;
+	}
+
+	/** Position of the last message, from 1; 0 before the first. */
+	get position(): number {
+		return this.#position;
+	}
+
+	/** The hash chain after the applied slot: 64 hex digits. */
+	get hash(): string {
+		return this.#end.hash;
+	}
+
+	/** Undefined if the slot is not applied yet, or too old. */
+	hashAt(slot: Slot): string | undefined {
+		return this.#hashes.at(slot);
+	}
+
+	/** Applies the next slot. Throws if it is another one, as that would leave a gap in the log. */
+	apply(slot: Slot, {at, requests, next}: Value): ApplyResult {
+		if (slot !== this.appliedSlot + 1)
+			throw new Error(`cannot apply slot ${slot} after slot ${this.appliedSlot}`);
+		const messages: ChatMessage[] = [];
+		const results: RequestResult[] = [];
+		let logText = '';
+		let retries = 0;
+		const add = (line: LogLine) => {
+			logText += encodeLogLine(line);
+			return this.#change(line);
+		};
+
+		for (const request of requests) {
+			const {client, logVersion} = request;
+			if (logVersion !== undefined) {
+				if (!this.isObsolete(request)) add({position: this.#position, slot, logVersion});
+				continue;
+			}
+
+			const known = this.#sessions.get(client);
+			const kind = classify(request, known);
+			switch (kind) {
+				case 'openSession': {
+					const denial =
+						this.#denialOf(request) ?? add({position: this.#position, slot, at, openSession: request});
+					results.push(
+						denial ? deniedResult(request, denial) : openedResult(client, this.#sessions.get(client)!),
+					);
+					break;
+				}
+				case 'next': {
+					if (this.members.mayWrite(known!)) {
+						const message = messageOf(request, this.#position + 1, slot, at);
+						add(message);
+						messages.push(message);
+						results.push(okResult(client, known!));
+						break;
+					}
+
+					// For ever: a copy of this request may follow when the person has been invited again.
+					if (hasRights(known!)) add({position: this.#position, slot, endSession: client});
+					results.push(this.#expiredResult(request));
+					break;
+				}
+				case 'sessionOpened':
+					results.push(openedResult(client, known!));
+					break;
+				case 'retry':
+					retries++;
+					results.push(okResult(client, known!));
+					break;
+				case 'gap': {
+					const {session, sequence} = request;
+					results.push({status: kind, client, session, sequence});
+					break;
+				}
+				case 'expired':
+					results.push(this.#expiredResult(request));
+					break;
+				case 'superseded':
+					break;
+			}
+		}
+
+		if (next) add({position: this.#position, slot, ...next});
+		// Once a slot, after all of its requests. A session that was evicted and opened again within one slot
+		// would get the same name twice, and could apply a number twice.
+		const evicted = this.#sessions.evict();
+		if (evicted.length > 0) logText += encodeLogLine({position: this.#position, slot, evicted});
+		if (logText === '') add({position: this.#position, slot, noOp: true});
+		const bytes = this.#end.bytes + Buffer.byteLength(logText);
+		this.#endSlot({slot, position: this.#position, bytes, hash: nextHash(this.#end.hash, logText)});
+		return {logText, messages, results, retries};
+	}
+
+	/** Applies the lines of the next slot from a chat log. Returns its messages. */
+	replay(lines: readonly LogLine[], end: LogPoint): readonly ChatMessage[] {
+		const messages: ChatMessage[] = [];
+		for (const line of lines) {
+			this.#change(line);
+			if ('text' in line) messages.push(line);
+		}
+
+		this.#endSlot(end);
+		return messages;
+	}
+
+	/**
+	 * True if this request can have no effect any more, because it was applied or denied, or its session has expired. A
+	 * session has expired if it was opened in an applied slot and is not in the table. One that was opened in a
+	 * later slot is unknown to a replica that is behind.
+	 */
+	isObsolete(request: Request): boolean {
+		if (request.logVersion !== undefined) return request.logVersion <= this.logVersion.version;
+		const kind = this.#classify(request);
+		if (kind === 'openSession') return this.#denialOf(request) !== undefined;
+		return (
+			kind === 'retry' || kind === 'superseded' || kind === 'sessionOpened' || this.#isExpired(request, kind)
+		);
+	}
+
+	/** The result of an obsolete request, if its client may still wait for it. */
+	resultOf(request: Request): RequestResult | undefined {
+		const {client} = request;
+		const known = this.#sessions.get(client);
+		const kind = this.#classify(request);
+		if (kind === 'retry') return okResult(client, known!);
+		if (kind === 'sessionOpened') return openedResult(client, known!);
+		if (kind === 'openSession') {
+			const denial = this.#denialOf(request);
+			return denial && deniedResult(request, denial);
+		}
+
+		return this.#isExpired(request, kind) ? this.#expiredResult(request) : undefined;
+	}
+
+	/** The present state, from which another one can continue. */
+	state(): StateSnapshot {
+		return {
+			end: this.#end,
+			sessions: this.#sessions.state(),
+			evictedThrough: this.#sessions.evictedThrough,
+			configuration: this.configuration,
+			members: this.members.state(),
+			rooms: this.rooms.state(),
+			replicas: this.replicas.state,
+			logVersion: this.logVersion,
+			redacted: [...this.redacted],
+		};
+	}
+
+	/** The only place where the state changes, except that `apply` decides which sessions are evicted. */
+	#change(line: LogLine): Denial | undefined {
+		if ('text' in line) this.#addMessage(line);
+		else if ('openSession' in line) return this.#openSession(line.openSession, line.slot, line.at);
+		else if ('voters' in line) {
+			const {epoch, voters, slot} = line;
+			this.configuration = {epoch, voters};
+			this.replicas.onVoters(voters, slot);
+		} else if ('logVersion' in line) this.logVersion = {version: line.logVersion, slot: line.slot};
+		else if ('state' in line) {
+			this.#position = line.position;
+			// Rooms follow from the messages, if the log has them: where else a topic is written, it could not be removed.
+			this.#restore(this.#end.slot === 0 ? line.state : {...line.state, rooms: this.rooms.state()});
+		} else if ('endSession' in line) {
+			const session = this.#sessions.get(line.endSession);
+			if (session) this.#sessions.use(line.endSession, {...session, ...noRights});
+		} else if ('evicted' in line) for (const client of line.evicted) this.#sessions.forget(client);
+
+		return undefined;
+	}
+
+	#addMessage(message: ChatMessage): void {
+		const {position, slot, client, sequence, target} = message;
+		// Before the state in a restored log, messages may belong to sessions whose opening is not in it.
+		const known = this.#sessions.get(client);
+		const session = known ?? endedSession();
+		this.#position = position;
+		session.sequence = sequence;
+		session.position = position;
+		session.slot = slot;
+		this.members.countMessage(session.person);
+		this.#sessions.use(client, session, this.members.isRegular(session.person));
+		if (!known) this.#sessions.evict();
+		if (target) this.rooms.apply(message);
+	}
+
+	#openSession(request: Request, slot: Slot, at: number): Denial | undefined {
+		const {client, opener} = request;
+		const denial = opener && this.#execute(opener, request, slot, at);
+		if (denial) this.members.rememberDenial(requestFunctions.keyOf(request), denial);
+		else {
+			const session = newSession(slot, request, this.#sessions.get(client));
+			this.#sessions.use(client, session, this.members.isRegular(session.person));
+		}
+
+		return denial;
+	}
+
+	#execute(opener: Opener, {nick}: Request, slot: Slot, at: number): Denial | undefined {
+		const {change} = opener;
+		if (change?.type === 'replicas') return this.replicas.change(change, slot, this.configuration.voters);
+		return change?.type === 'redact' ? this.#redact(change.position, nick) : this.members.open(opener, at);
+	}
+
+	#redact(position: number, by: string): Denial | undefined {
+		if (position < 1 || position > this.#position) return 'messageUnknown';
+		if (this.redacted.has(position)) return 'messageRedacted';
+		this.redacted = new Map([...this.redacted, [position, by]]);
+		this.rooms.redact(position);
+		return undefined;
+	}
+
+	#restore(content: StateContent): void {
+		const {sessions, evictedThrough, configuration, members, rooms, replicas} = content;
+		const {version} = this.rooms;
+		this.#sessions = new SessionTable(this.#maxSessions, sessions, evictedThrough);
+		this.configuration = configuration;
+		this.members = new Members(members);
+		this.replicas = new ReplicaList(replicas);
+		this.logVersion = content.logVersion;
+		this.redacted = new Map(content.redacted);
+		this.rooms = new Rooms(rooms);
+		this.rooms.version = version + 1;
+	}
+
+	#endSlot(end: LogPoint): void {
+		this.#end = end;
+		this.#hashes.add(end.slot, end.hash);
+	}
+
+	#denialOf(request: Request): Denial | undefined {
+		return this.members.denialOf(requestFunctions.keyOf(request));
+	}
+
+	#expiredResult({client, session, sequence}: Request): RequestResult {
+		// Until the client opened the session that it has now, or the one that it had was evicted.
+		const unknownThrough = Math.max(this.#sessions.get(client)?.session ?? 0, this.#sessions.evictedThrough);
+		return {status: 'expired', client, session, sequence, unknownThrough};
+	}
+
+	#classify(request: Request): RequestKind {
+		return classify(request, this.#sessions.get(request.client));
+	}
+
+	#isExpired({session}: Request, kind: RequestKind): boolean {
+		return kind === 'expired' && session <= this.appliedSlot;
+	}
+}
+
+type RequestKind = 'openSession' | 'sessionOpened' | 'next' | 'retry' | 'superseded' | 'gap' | 'expired';
+
+/**
+ * Rule R11: a session applies number k + 1 only after k, and each number once. A message under another name than that of
+ * the session is not applied. Honest clients open the session again to change it.
+ */
+function classify({session, sequence, nick, text}: Request, known: Session | undefined): RequestKind {
+	if (session === 0 && sequence === 0) return known?.nonce === text ? 'sessionOpened' : 'openSession';
+	if (known?.session !== session) return 'expired';
+	if (sequence > known.sequence + 1) return 'gap';
+	if (sequence > known.sequence) return nick === known.nick ? 'next' : 'gap';
+	// A session that has applied nothing yet has no stored result, whatever number it continues from.
+	if (sequence === known.sequence && known.position > 0) return 'retry';
+	// The result is no longer stored. No client waits for it, because it has sent a later request.
+	return 'superseded';
+}
+
+/**
+ * Opening a session ends the one before, so that its late requests cannot use numbers of the new one. The
+ * numbers continue, so that a client and a number identify one message for ever.
+ */
+function newSession(slot: Slot, {nick, opener, text}: Request, previous: Session | undefined): Session {
+	const {isTrusted, nameKey, person} = opener ?? {isTrusted: true, nameKey: '', person: ''};
+	const sequence = previous?.sequence ?? 0;
+	return {
+		...{session: slot, nonce: text, nick, person, nameKey, isTrusted, isRegular: false},
+		...{sequence, position: 0, slot: 0},
+	};
+}
+
+/** The rights of a session that its person may not use any more. */
+const noRights = {person: '', isTrusted: false, isRegular: false};
+const hasRights = ({person, isTrusted}: Session): boolean => isTrusted || person !== '';
+
+/** No request can name a session of slot 0. Its client opens another one, and continues its numbers. */
+export const endedSession = (sequence = 0): Session => ({
+	...{session: 0, nonce: '', nick: '', nameKey: '', ...noRights},
+	...{sequence, position: 0, slot: 0},
+});
+
+function messageOf(request: Request, position: number, slot: Slot, at: number): ChatMessage {
+	const {client, sequence, nick, text, target} = request;
+	// Not with a spread, which takes longer.
+	return target
+		? {position, slot, client, sequence, nick, text, at, target}
+		: {position, slot, client, sequence, nick, text, at};
+}
+
+const deniedResult = ({client, text: nonce}: Request, denial: Denial): RequestResult => ({
+	status: 'denied',
+	client,
+	nonce,
+	session: 0,
+	sequence: 0,
+	denial,
+});
+
+const openedResult = (client: string, {session, nonce, sequence}: Session): RequestResult => ({
+	status: 'opened',
+	client,
+	nonce,
+	session,
+	sequence,
+});
+
+const okResult = (client: string, {session, sequence, position, slot}: Session): RequestResult => ({
+	status: 'ok',
+	client,
+	session,
+	sequence,
+	position,
+	slot,
+});

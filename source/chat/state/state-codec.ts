@@ -1,0 +1,92 @@
+import * as v from 'valibot';
+import {isCount} from '../../common/checks.ts';
+import type {Configuration, Slot} from '../../consensus/index.ts';
+import {decodeConfiguration} from '../../replication/wire/configuration-codec.ts';
+import {firstLogVersion, type LogVersion} from './log-version.ts';
+import type {MembersState} from './members.ts';
+import type {ReplicaListState} from './replica-list.ts';
+import {isLogVersion, placesSchema} from './requests.ts';
+import type {Room} from './rooms.ts';
+import type {SessionState} from './session-table.ts';
+import {denials} from './types.ts';
+
+/** What the replicas know after a slot, besides the log itself, as plain data. */
+export type StateContent = {
+	/** See SessionTable. */
+	readonly sessions: readonly SessionState[];
+	readonly evictedThrough: Slot;
+	/** The voters that decide the next slot (rule R12). */
+	readonly configuration: Configuration;
+	readonly members: MembersState;
+	readonly rooms: readonly Room[];
+	readonly replicas: ReplicaListState;
+	readonly logVersion: LogVersion;
+	/** See ReplicatedState. */
+	readonly redacted: ReadonlyArray<readonly [position: number, by: string]>;
+};
+
+/** Returns a state as compact data that JSON can carry. Sessions are rows. */
+export const encodeState = ({sessions, ...rest}: StateContent) => ({
+	...rest,
+	sessions: sessions.map(one => [
+		one.client,
+		one.session,
+		one.nonce,
+		one.sequence,
+		one.position,
+		one.slot,
+		one.nick,
+		one.person,
+		one.nameKey,
+		one.isTrusted,
+		one.isRegular,
+	]),
+});
+
+/** Validates untrusted data. Returns undefined if it is not a state. */
+export function decodeState(data: unknown): StateContent | undefined {
+	const result = v.safeParse(stateSchema, data);
+	const configuration = result.success ? decodeConfiguration(result.output.configuration) : undefined;
+	return result.success && configuration ? {...result.output, configuration} : undefined;
+}
+
+const text = v.string();
+const count = v.custom<number>(isCount);
+const people = v.array(v.tupleWithRest([text, count], text));
+
+const sessionSchema = v.pipe(
+	v.strictTuple([text, count, text, count, count, count, text, text, text, v.boolean(), v.boolean()]),
+	v.transform(([client, session, nonce, sequence, position, slot, ...opener]): SessionState => {
+		const [nick, person, nameKey, isTrusted, isRegular] = opener;
+		return {client, session, nonce, sequence, position, slot, nick, person, nameKey, isTrusted, isRegular};
+	}),
+);
+
+const roomsSchema = v.array(
+	v.object({name: text, topic: text, topicBy: text, topicAt: count, position: v.exactOptional(count)}),
+);
+
+export const replicasSchema = v.object({
+	slot: count,
+	places: placesSchema,
+	nextId: count,
+});
+
+const stateSchema = v.object({
+	sessions: v.array(sessionSchema),
+	evictedThrough: count,
+	configuration: v.unknown(),
+	members: v.object({
+		members: people,
+		strangers: people,
+		gateways: v.array(text),
+		denials: v.array(v.tuple([text, v.picklist(denials)])),
+		invitations: v.array(
+			v.tuple([text, v.picklist(['write', 'read', 'gateway']), count, count, text, v.nullable(text)]),
+		),
+	}),
+	rooms: roomsSchema,
+	replicas: replicasSchema,
+	logVersion: v.optional(v.object({version: v.custom<number>(isLogVersion), slot: count}), firstLogVersion),
+	redacted: v.optional(v.array(v.tuple([count, text])), []),
+});

@@ -1,0 +1,9 @@
+import type {JournalEntry} from '../../consensus/index.ts';
+
+/** The append-only log to which a replica writes before it sends. */
+export type DurableLog<Command> = {
+	/** Calls `done` once these entries, and all earlier ones, are durable. */
+	append(entries: readonly JournalEntry<Command>[], done: () => void): void;
+	/** Writes the entries with the next append, or when the disk is idle. A crash may lose them. */
+	defer(entries: readonly JournalEntry<Command>[]): void;
+};

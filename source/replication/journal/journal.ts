@@ -1,0 +1,347 @@
+import {dirname} from 'node:path';
+import {type LogPoint, logStart} from '../../chat/state/log-walk.ts';
+import {UserError} from '../../common/errors.ts';
+import {toUserError} from '../../common/system-errors.ts';
+import type {JournalEntry} from '../../consensus/index.ts';
+import {type FileOperations, type FileReader, realFiles, realReader} from '../disk/file-system.ts';
+import type {ValueCodec} from '../wire/value-codec.ts';
+import type {DurableLog} from './durable-log.ts';
+import {encodeEntry} from './entry-codec.ts';
+import type {JournalLengths} from './journal-lengths.ts';
+import {headerBytes, type JournalRecord, type RecordId, writeHeader} from './record.ts';
+import {RecordBuffer} from './record-buffer.ts';
+import {encodeStart, type RecoveredJournal, recoverJournal} from './recovery.ts';
+import {createSegment, listSegments, removeSegments, type Segment} from './segment.ts';
+
+export type JournalOptions<Command> = {
+	readonly values: ValueCodec<Command>;
+	/** See `createJournal`. Refused if it is without records, because they were lost. */
+	readonly directory: string;
+	readonly segmentBytes: number;
+	/**
+	 * Called once, with the first disk error; no `done` is called after it. The replica has to stop: a sync
+	 * that is repeated after a failed one may succeed although the data is lost.
+	 */
+	readonly onError: (error: UserError) => void;
+	/** Time without a write after which an empty record follows the last one. */
+	readonly idleMs?: number;
+	/** Runs something `ms` after the last `refresh`. */
+	readonly startTimer?: (run: () => void, ms: number) => {refresh(): unknown};
+	/** Without it, the loss of the last records cannot be noticed. */
+	readonly lengths?: JournalLengths;
+	readonly files?: FileOperations;
+	readonly reader?: FileReader;
+};
+
+export type OpenJournal<Command> = Pick<RecoveredJournal, 'start' | 'tornAt'> & {
+	readonly entries: readonly JournalEntry<Command>[];
+	readonly journal: Journal<Command>;
+};
+
+type PendingRecord = {
+	readonly buffer: RecordBuffer;
+	readonly callbacks: (() => void)[];
+	/** Whether it contains entries that were appended, not only deferred ones, which may be lost. */
+	isAwaited: boolean;
+	/** Whether it begins a new segment and replaces all older ones. */
+	readonly isRotation: boolean;
+	/** Assigned when the record is written. */
+	segment: number;
+};
+
+/**
+ * The write-ahead log of a replica: segments of chained records with checksums. Entries that are appended
+ * while a record is being written go into the next one (group commit).
+ *
+ * A crash can leave only the last record unfinished, and recovery discards it. So that damage to an
+ * acknowledged record is not mistaken for that, each one is soon followed by another: when the journal is
+ * idle or closed, by an empty record. JournalLengths knows, with some delay, which records were durable.
+ */
+export class Journal<Command> implements DurableLog<Command> {
+	/** Grows with each start. */
+	readonly run: number;
+	readonly #options: JournalOptions<Command>;
+	readonly #files: FileOperations;
+	#segment: Segment;
+	/** Created in advance, so that no append waits for it. */
+	#nextSegment: Segment | undefined;
+	#segmentPreparation: Promise<void> | undefined;
+	/** Perhaps it is still being written. */
+	#lastRecord: RecordId;
+	#lastDurableRecord: RecordId;
+	/** Whether the last record contains nothing that was acknowledged. */
+	#isLastRecordExpendable: boolean;
+	#bytesSinceRotation: number;
+
+	/** In order; new entries go into the last one. */
+	#queue: PendingRecord[] = [];
+	#writing: PendingRecord | undefined;
+	#spareBuffer: RecordBuffer | undefined;
+	readonly #idleTimer: {refresh(): unknown};
+	#isClosing = false;
+	#error: UserError | undefined;
+	readonly #failureCallbacks = new Set<(error: UserError) => void>();
+
+	private constructor(
+		options: JournalOptions<Command>,
+		segment: Segment,
+		{number, checksum, bytes}: JournalRecord,
+		bytesSinceRotation: number,
+	) {
+		this.#options = options;
+		this.#files = options.files ?? realFiles;
+		this.#segment = segment;
+		// Each start begins a segment.
+		this.run = segment.number;
+		this.#lastRecord = {number, checksum};
+		this.#lastDurableRecord = this.#lastRecord;
+		this.#isLastRecordExpendable = bytes.length === headerBytes;
+		this.#bytesSinceRotation = bytesSinceRotation;
+		const {idleMs = 100, startTimer = (run, ms) => setTimeout(run, ms).unref()} = options;
+		this.#idleTimer = startTimer(() => this.#onIdle(), idleMs);
+		this.#prepareNextSegment();
+	}
+
+	/**
+	 * Recovers the journal and discards an unfinished write. Rejects with a UserError if it is damaged. Copies
+	 * the last record to a new segment, because after a failed sync it may be readable but not durable.
+	 */
+	static async open<Command>(options: JournalOptions<Command>): Promise<OpenJournal<Command>> {
+		const {values, directory, segmentBytes, lengths, files = realFiles, reader = realReader} = options;
+		try {
+			const recovered = await recoverJournal(values, directory, lengths?.own, reader);
+			const {start, entries, tornAt, lastRecord, highestSegment, obsoleteSegments} = recovered;
+			const segment = await createSegment(
+				files,
+				directory,
+				highestSegment + 1,
+				segmentBytes,
+				lastRecord.bytes,
+			);
+			await removeSegments(files, directory, obsoleteSegments);
+			return {
+				journal: new Journal(options, segment, lastRecord, recovered.bytesSinceRotation),
+				start,
+				entries,
+				tornAt,
+			};
+		} catch (error) {
+			throw toUserError(directory, error);
+		}
+	}
+
+	get durableRecords(): number {
+		return this.#lastDurableRecord.number;
+	}
+
+	/** Shows when a checkpoint is due. */
+	get bytesSinceRotation(): number {
+		return this.#bytesSinceRotation;
+	}
+
+	append(entries: readonly JournalEntry<Command>[], done: () => void): void {
+		if (this.#isClosedOrFailed) return;
+		if (entries.length > 0 || this.#queue.length > 0) {
+			const record = this.#addToRecord(entries);
+			record.isAwaited = true;
+			record.callbacks.push(done);
+			this.#writeIfAwaited();
+		} else if (this.#writing) this.#writing.callbacks.push(done);
+		else queueMicrotask(done);
+	}
+
+	defer(entries: readonly JournalEntry<Command>[]): void {
+		if (this.#isClosedOrFailed || entries.length === 0) return;
+		this.#addToRecord(entries);
+		this.#idleTimer.refresh();
+	}
+
+	/** Resolves when the next segment exists. Without it, a rotation would delay later appends. */
+	async readyToRotate(): Promise<void> {
+		while (!this.#nextSegment && !this.#isClosedOrFailed) await this.#segmentPreparation;
+	}
+
+	/**
+	 * Begins a new journal with these entries, after everything that was appended or deferred so far. The chat log must be
+	 * durable up to `start`. Resolves when the older segments are removed. Rejects with a UserError if the disk fails or the
+	 * journal is closed.
+	 */
+	async rotate({start, entries}: JournalStart<Command>): Promise<void> {
+		this.#assertOpen();
+		const record = this.#beginRecord(true);
+		record.buffer.append(encodeStart(start));
+		for (const entry of entries) record.buffer.append(encodeEntry(this.#options.values, entry));
+		await this.#whenDurable(record);
+		const {directory, reader = realReader} = this.#options;
+		const segments = await listSegments(reader, directory);
+		const older = segments.filter(({number}) => number < record.segment).map(({path}) => path);
+		await removeSegments(this.#files, directory, older);
+	}
+
+	/** Writes pending entries and a final empty record. Later appends are ignored. */
+	async close(): Promise<void> {
+		if (this.#isClosedOrFailed) return this.#options.lengths?.save();
+		this.#isClosing = true;
+		await this.#whenDurable(this.#addToRecord([]));
+		if (!this.#isLastRecordExpendable) await this.#whenDurable(this.#addToRecord([]));
+		await this.#segmentPreparation;
+		await this.#options.lengths?.save();
+		await this.#files.close(this.#segment.fd);
+		if (this.#nextSegment) await this.#files.close(this.#nextSegment.fd);
+	}
+
+	get #isClosedOrFailed(): boolean {
+		return this.#isClosing || this.#error !== undefined;
+	}
+
+	#assertOpen(): void {
+		if (this.#isClosedOrFailed)
+			throw this.#error ?? new UserError(`${this.#options.directory}: the journal is closed`);
+	}
+
+	#addToRecord(entries: readonly JournalEntry<Command>[]): PendingRecord {
+		const record = this.#queue.at(-1) ?? this.#beginRecord(false);
+		for (const entry of entries) record.buffer.append(encodeEntry(this.#options.values, entry));
+		return record;
+	}
+
+	#beginRecord(isRotation: boolean): PendingRecord {
+		const buffer = this.#spareBuffer ?? new RecordBuffer();
+		this.#spareBuffer = undefined;
+		const record = {buffer, callbacks: [], isAwaited: isRotation, isRotation, segment: 0};
+		this.#queue.push(record);
+		return record;
+	}
+
+	#whenDurable(record: PendingRecord): Promise<void> {
+		return new Promise((resolve, reject) => {
+			this.#failureCallbacks.add(reject);
+			record.callbacks.push(() => {
+				this.#failureCallbacks.delete(reject);
+				resolve();
+			});
+			this.#writeIfAwaited();
+		});
+	}
+
+	/** Starts the next write if a callback is waiting. Deferred entries wait until the journal is idle. */
+	#writeIfAwaited(): void {
+		if (this.#queue.length > 1 || this.#queue[0]?.callbacks.length) this.#write();
+		else if (!this.#isClosedOrFailed) this.#idleTimer.refresh();
+	}
+
+	#onIdle(): void {
+		if (this.#writing || this.#isClosedOrFailed || (this.#queue.length === 0 && this.#isLastRecordExpendable))
+			return;
+		this.#addToRecord([]);
+		this.#write();
+	}
+
+	#write(): void {
+		const record = this.#queue[0];
+		if (record === undefined || this.#writing || this.#error) return;
+		const {bytes, length} = record.buffer;
+		const isFull = this.#segment.position + length > this.#options.segmentBytes;
+		if (record.isRotation || isFull) {
+			if (this.#nextSegment) this.#switchSegment(this.#nextSegment);
+			// Only a rotation waits for the next segment. Other records let the full one grow.
+			else if (record.isRotation) return;
+		}
+
+		this.#queue.shift();
+		this.#writing = record;
+		const number = this.#lastRecord.number + 1;
+		const checksum = writeHeader(bytes, length - headerBytes, number, this.#lastRecord.checksum);
+		this.#lastRecord = {number, checksum};
+		record.segment = this.#segment.number;
+		this.#writeRest(record, 0, length);
+	}
+
+	#writeRest(record: PendingRecord, from: number, length: number): void {
+		const {fd, position} = this.#segment;
+		this.#files.write(fd, record.buffer.bytes, from, length - from, position + from, (error, written) => {
+			if (error) this.#fail(error);
+			// A full disk writes a part, or nothing, and reports success.
+			else if (written === 0) this.#fail(new Error('the disk takes no more'));
+			else if (from + written < length) this.#writeRest(record, from + written, length);
+			else this.#sync(fd, record, length);
+		});
+	}
+
+	#sync(fd: number, record: PendingRecord, length: number): void {
+		const done = (failed: Error | null) => (failed ? this.#fail(failed) : this.#onSynced(record, length));
+		this.#files.fdatasync(fd, done);
+	}
+
+	#onSynced(record: PendingRecord, length: number): void {
+		if (this.#error) return;
+		this.#writing = undefined;
+		this.#segment.position += length;
+		this.#bytesSinceRotation = record.isRotation ? 0 : this.#bytesSinceRotation + length;
+		this.#isLastRecordExpendable = !record.isAwaited;
+		this.#spareBuffer = record.buffer.recycle();
+		// Not this record, because recovery may still discard the last one as unfinished.
+		this.#options.lengths?.updateOwn(this.#lastDurableRecord, this.#isLastRecordExpendable);
+		this.#lastDurableRecord = this.#lastRecord;
+		// Start the next write before the callbacks run: it has waited for this one.
+		this.#writeIfAwaited();
+		for (const done of record.callbacks) done();
+	}
+
+	#switchSegment(segment: Segment): void {
+		// Everything in it is synced, so an error of close can be ignored.
+		this.#files.close(this.#segment.fd).catch(() => {});
+		this.#segment = segment;
+		this.#nextSegment = undefined;
+		this.#prepareNextSegment();
+	}
+
+	#prepareNextSegment(): void {
+		const {directory, segmentBytes} = this.#options;
+		const number = this.#segment.number + 1;
+		this.#segmentPreparation = createSegment(
+			this.#files,
+			directory,
+			number,
+			segmentBytes,
+			Buffer.alloc(0),
+		).then(
+			segment => {
+				this.#nextSegment = segment;
+				if (this.#queue[0]?.isRotation) this.#write();
+			},
+			error => this.#fail(error),
+		);
+	}
+
+	#fail(error: unknown): void {
+		if (this.#error) return;
+		this.#error = toUserError(this.#segment.path, error);
+		this.#queue = [];
+		for (const reject of this.#failureCallbacks) reject(this.#error);
+		this.#options.onError(this.#error);
+	}
+}
+
+/** What a journal begins with: everything that the core needs besides the chat log up to `start`. */
+export type JournalStart<Command> = {
+	readonly start: LogPoint;
+	readonly entries: readonly JournalEntry<Command>[];
+};
+
+/** Creates a journal with one record, so that a journal without records is known to have lost them. */
+export async function createJournal<Command>(
+	values: ValueCodec<Command>,
+	directory: string,
+	{start, entries}: JournalStart<Command> = {start: logStart, entries: []},
+	files = realFiles,
+): Promise<void> {
+	await files.makeDirectory(directory);
+	const record = new RecordBuffer();
+	record.append(encodeStart(start));
+	for (const entry of entries) record.append(encodeEntry(values, entry));
+	writeHeader(record.bytes, record.length - headerBytes, 1, 0);
+	const {fd} = await createSegment(files, directory, 1, 0, record.bytes.subarray(0, record.length));
+	await files.close(fd);
+	await files.syncDirectory(dirname(directory));
+}

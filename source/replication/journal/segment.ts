@@ -1,0 +1,65 @@
+import {join} from 'node:path';
+import {type FileOperations, type FileReader, writeAll} from '../disk/file-system.ts';
+
+export type Segment = {
+	readonly number: number;
+	readonly path: string;
+	readonly fd: number;
+	position: number;
+};
+
+/** Linux caches a file in parts as large as its writes, and each sync goes through a whole part. */
+const zeros = Buffer.alloc(1 << 16);
+
+const segmentPath = (directory: string, number: number) =>
+	join(directory, `${String(number).padStart(8, '0')}.segment`);
+
+export async function listSegments(
+	reader: FileReader,
+	directory: string,
+): Promise<{number: number; path: string}[]> {
+	const names = await reader.list(directory);
+	return names
+		.filter(name => /^\d{8,}\.segment$/.test(name))
+		.map(name => ({number: Number.parseInt(name, 10), path: join(directory, name)}))
+		.sort((a, b) => a.number - b.number);
+}
+
+/**
+ * Creates a segment that begins with `head` and is filled with zeros. Later writes do not change its
+ * metadata, which halves the time of a sync. It is renamed to its final name once it is durable. If a crash
+ * interrupts this, the next start creates the same segment.
+ */
+export async function createSegment(
+	files: FileOperations,
+	directory: string,
+	number: number,
+	bytes: number,
+	head: Buffer,
+): Promise<Segment> {
+	const path = segmentPath(directory, number);
+	const unfinished = `${path}.new`;
+	const fd = await files.create(unfinished);
+	try {
+		for (let at = 0; at < bytes; at += zeros.length)
+			await writeAll(files, fd, zeros.subarray(0, Math.min(zeros.length, bytes - at)), at);
+		await writeAll(files, fd, head, 0);
+		await files.fsync(fd);
+		await files.rename(unfinished, path);
+		await files.syncDirectory(directory);
+	} catch (error) {
+		await files.close(fd);
+		throw error;
+	}
+	return {number, path, fd, position: head.length};
+}
+
+export async function removeSegments(
+	files: FileOperations,
+	directory: string,
+	paths: readonly string[],
+): Promise<void> {
+	if (paths.length === 0) return;
+	for (const path of paths) await files.unlink(path);
+	await files.syncDirectory(directory);
+}

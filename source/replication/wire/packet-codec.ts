@@ -1,0 +1,221 @@
+import {isCount} from '../../common/checks.ts';
+import type {CommandFunctions, Message, Proposal, Slot, Value, View} from '../../consensus/index.ts';
+import type {ValueCodec} from './value-codec.ts';
+
+/** What crosses a socket between replicas in one event: a row for each message. */
+export type Packet = readonly unknown[];
+
+/** How messages between replicas are written. */
+export type PacketCodec<Sent> = {
+	readonly encode: (messages: readonly Sent[]) => Packet;
+	/** The messages of an untrusted packet; undefined if one of them is invalid. Never throws. */
+	readonly decode: (packet: unknown) => Sent[] | undefined;
+	/** Keeps frames small: a new leader may propose a whole window in one step. Keeps the order. */
+	readonly split: (messages: readonly Sent[]) => ReadonlyArray<readonly Sent[]>;
+};
+
+/** How the messages that are not for the core are written. A row begins with their type. */
+export type OtherMessages<Other> = {
+	readonly encode: (message: Other) => readonly unknown[];
+	/** Undefined if it is no such message. The row is untrusted. */
+	readonly decode: (row: readonly unknown[]) => Other | undefined;
+	/** About how many characters it has. */
+	readonly lengthOf: (message: Other) => number;
+};
+
+/** Maximum of rows in a packet and of values in a message. Replicas send fewer. */
+const maxItems = 100_000;
+/** A packet is complete when its values have this many characters. */
+const targetPacketLength = 1_048_576;
+/** Never reached in practice, and far below the largest safe integer. */
+const maxView = 2 ** 52;
+
+/**
+ * Encodes and decodes messages between replicas. A message is a row: its type, then its fields in the order
+ * of types.ts. Values are included as text, so each is encoded once for all peers and for the journal.
+ *
+ * Decoding builds new objects field by field. A packet with one invalid row is invalid. This is the hot path,
+ * so there is no schema library: an accept with 400 requests of 100 bytes takes about 0.2 ms, nearly all of
+ * it in JSON.parse.
+ */
+export function createPacketCodec<Command, Other extends {readonly type: string}>(
+	values: ValueCodec<Command>,
+	{sizeOf}: Pick<CommandFunctions<Command>, 'sizeOf'>,
+	other: OtherMessages<Other>,
+): PacketCodec<Message<Command> | Other> {
+	type Sent = Message<Command> | Other;
+
+	function encodeMessage(sent: Sent): readonly unknown[] {
+		const message = sent as Message<Command>;
+		const {type} = message;
+		switch (type) {
+			case 'heartbeat':
+				return [
+					type,
+					message.view,
+					message.deliveredSlot,
+					message.isLeading,
+					message.isSuspecting,
+					message.skippedSlot,
+				];
+			case 'prepare':
+				return [type, message.view, message.fromSlot];
+			case 'promise': {
+				const accepted = message.accepted.map(({view, slot, value}) => [view, slot, values.encode(value)]);
+				return [type, message.view, message.fromSlot, message.untilSlot, accepted, message.unknownThrough];
+			}
+			case 'accept':
+				return [type, message.view, message.slot, values.encode(message.value)];
+			case 'accepted':
+				return [type, message.view, message.slot];
+			case 'request':
+				// Encoded as a value without a timestamp, so that requests have one form and one check everywhere.
+				return [type, values.encode({at: 0, requests: message.requests})];
+			case 'logRequest':
+				return [type, message.fromSlot];
+			case 'logEntries':
+				return [type, message.fromSlot, message.values.map(values.encode), message.deliveredSlot];
+			case 'compacted':
+				return [type, message.compactedThrough];
+			default:
+				return other.encode(sent as Other);
+		}
+	}
+
+	function decodeMessage(row: unknown): Sent | undefined {
+		if (!Array.isArray(row)) return undefined;
+		const [type, one, two, three, four, five] = row as unknown[];
+		switch (type) {
+			case 'heartbeat':
+				if (row.length !== 6 || !(isView(one) || one === -1) || !isCount(two) || !isCount(five))
+					return undefined;
+				if (typeof three !== 'boolean' || typeof four !== 'boolean') return undefined;
+				return {type, view: one, deliveredSlot: two, isLeading: three, isSuspecting: four, skippedSlot: five};
+			case 'prepare':
+				if (row.length !== 3 || !isView(one) || !isSlot(two)) return undefined;
+				return {type, view: one, fromSlot: two};
+			case 'promise': {
+				if (row.length !== 6 || !isView(one) || !isSlot(two) || !isCount(five)) return undefined;
+				if (three !== null && !isSlot(three)) return undefined;
+				const accepted = decodeList(four, decodeProposal);
+				return (
+					accepted && {
+						type,
+						view: one,
+						fromSlot: two,
+						untilSlot: three,
+						accepted,
+						unknownThrough: five,
+					}
+				);
+			}
+			case 'accept': {
+				const proposal = decodeProposal(row.slice(1));
+				return proposal && {type, ...proposal};
+			}
+			case 'accepted':
+				if (row.length !== 3 || !isView(one) || !isSlot(two)) return undefined;
+				return {type, view: one, slot: two};
+			case 'request': {
+				const value = row.length === 2 ? decodeWireValue(one) : undefined;
+				return value?.at === 0 ? {type, requests: value.requests} : undefined;
+			}
+			case 'logRequest':
+				return row.length === 2 && isSlot(one) ? {type, fromSlot: one} : undefined;
+			case 'logEntries': {
+				if (row.length !== 4 || !isSlot(one) || !isCount(three)) return undefined;
+				const entries = decodeList(two, decodeWireValue);
+				return entries && {type, fromSlot: one, values: entries, deliveredSlot: three};
+			}
+			case 'compacted':
+				return row.length === 2 && isSlot(one) ? {type, compactedThrough: one} : undefined;
+			default:
+				return other.decode(row);
+		}
+	}
+
+	function decodeProposal(row: unknown): Proposal<Command> | undefined {
+		if (!Array.isArray(row) || row.length !== 3) return undefined;
+		const [view, slot, text] = row as unknown[];
+		if (!isView(view) || !isSlot(slot)) return undefined;
+		const value = decodeWireValue(text);
+		return value && {view, slot, value};
+	}
+
+	/**
+	 * The text is written to the journal as received, and must be read from there as the same value. So it has to
+	 * be one line, start like the output of `values.encode`, and be valid UTF-8.
+	 */
+	function decodeWireValue(text: unknown): Value<Command> | undefined {
+		if (typeof text !== 'string' || !text.startsWith('{"at":')) return undefined;
+		if (text.includes('\n') || !text.isWellFormed()) return undefined;
+		return values.decode(text);
+	}
+
+	const textLengthOf = (value: Value<Command>) => values.encode(value).length;
+
+	function encodedLengthOf(sent: Sent): number {
+		const message = sent as Message<Command>;
+		switch (message.type) {
+			case 'accept':
+				return textLengthOf(message.value);
+			case 'logEntries':
+				return message.values.reduce((length, value) => length + textLengthOf(value), 0);
+			case 'promise':
+				return message.accepted.reduce((length, {value}) => length + textLengthOf(value), 0);
+			case 'request':
+				return message.requests.reduce((length, request) => length + sizeOf(request), 0);
+			case 'heartbeat':
+			case 'prepare':
+			case 'accepted':
+			case 'logRequest':
+			case 'compacted':
+				return 0;
+			default:
+				return other.lengthOf(sent as Other);
+		}
+	}
+
+	return {
+		encode: messages => messages.map(encodeMessage),
+		decode: packet => decodeList(packet, decodeMessage),
+		split(messages) {
+			if (messages.length < 2) return [messages];
+			const packets: Sent[][] = [];
+			let packet: Sent[] = [];
+			let length = 0;
+			for (const message of messages) {
+				packet.push(message);
+				length += encodedLengthOf(message);
+				if (length < targetPacketLength && packet.length < maxItems) continue;
+				packets.push(packet);
+				packet = [];
+				length = 0;
+			}
+
+			if (packet.length > 0) packets.push(packet);
+			return packets;
+		},
+	};
+}
+
+/** Undefined if one item is invalid, or if there are more than a replica sends. */
+export function decodeList<Item>(
+	list: unknown,
+	decodeItem: (item: unknown) => Item | undefined,
+): Item[] | undefined {
+	if (!Array.isArray(list) || list.length > maxItems) return undefined;
+	const items: Item[] = [];
+	for (const element of list as unknown[]) {
+		const item = decodeItem(element);
+		if (item === undefined) return undefined;
+		items.push(item);
+	}
+
+	return items;
+}
+
+const isView = (value: unknown): value is View => isCount(value) && value <= maxView;
+export const isSlot = (value: unknown): value is Slot => isCount(value) && value >= 1;
+export const isHash = (value: unknown): value is string =>
+	typeof value === 'string' && /^[0-9a-f]{64}$/.test(value);

@@ -1,0 +1,83 @@
+import {isCount} from '../../common/checks.ts';
+import type {Value} from '../../consensus/index.ts';
+import {decodeConfiguration} from './configuration-codec.ts';
+
+/** How a kind of command is written in a value: as data that JSON can carry. */
+export type CommandCodec<Command> = {
+	readonly encode: (command: Command) => unknown;
+	/** Undefined if it is no such command. The data is untrusted. */
+	readonly decode: (data: unknown) => Command | undefined;
+	/** Whether these commands may stand in a slot that names the next voters. */
+	readonly mayStandWithVoters?: (requests: readonly Command[]) => boolean;
+};
+
+/** How values are written in the journal, and sent to peers. */
+export type ValueCodec<Command> = {
+	/** The text of a value, without line breaks. */
+	readonly encode: (value: Value<Command>) => string;
+	/** Parses a value from untrusted text. Undefined if it is not a value. */
+	readonly parse: (text: string) => Value<Command> | undefined;
+	/** The same for a value that will soon be sent or written again: keeps its text. */
+	readonly decode: (text: string) => Value<Command> | undefined;
+};
+
+/**
+ * The leader encodes a value once; the same text is sent to all peers and written to the journal:
+ * `{"at":…,"requests":[…]}`, or for the voters of the next epoch
+ * `{"at":…,"requests":[],"next":{"epoch":…,"voters":[{"id":…,"storageId":"…"},…]}}`.
+ */
+export function createValueCodec<Command>({
+	encode: encodeCommand,
+	decode: decodeCommand,
+	mayStandWithVoters = requests => requests.length === 0,
+}: CommandCodec<Command>): ValueCodec<Command> {
+	const encodedValues = new WeakMap<Value<Command>, string>();
+
+	/** JSON needs six characters for a control character, while the core's memory limits count one. */
+	function remember(value: Value<Command>, text: string): void {
+		if (!text.includes('\\u00')) encodedValues.set(value, text);
+	}
+
+	function encode(value: Value<Command>): string {
+		const cached = encodedValues.get(value);
+		if (cached !== undefined) return cached;
+		const {at, requests, next} = value;
+		const text = JSON.stringify({at, requests: requests.map(encodeCommand), next});
+		remember(value, text);
+		return text;
+	}
+
+	function parse(text: string): Value<Command> | undefined {
+		let parsed: unknown;
+		try {
+			parsed = JSON.parse(text);
+		} catch {
+			return undefined;
+		}
+
+		if (typeof parsed !== 'object' || parsed === null) return undefined;
+		const {
+			at,
+			requests: rows,
+			next: nextObject,
+		} = parsed as {at?: unknown; requests?: unknown; next?: unknown};
+		const next = nextObject === undefined ? undefined : decodeConfiguration(nextObject);
+		if (Object.keys(parsed).length !== (next ? 3 : 2)) return undefined;
+		if (!isCount(at) || !Array.isArray(rows)) return undefined;
+		// Not with `push`, which reserves space for 16 more: most values have one request.
+		const requests = rows.map(row => decodeCommand(row));
+		if (!requests.every(request => request !== undefined)) return undefined;
+
+		// There is always a voter.
+		if (next && (next.voters.length === 0 || !mayStandWithVoters(requests))) return undefined;
+		return next ? {at, requests, next} : {at, requests};
+	}
+
+	function decode(text: string): Value<Command> | undefined {
+		const value = parse(text);
+		if (value) remember(value, text);
+		return value;
+	}
+
+	return {encode, parse, decode};
+}

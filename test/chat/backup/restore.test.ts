@@ -1,0 +1,416 @@
+import {execFile} from 'node:child_process';
+import {
+	appendFileSync,
+	cpSync,
+	mkdirSync,
+	readdirSync,
+	readFileSync,
+	renameSync,
+	rmSync,
+	writeFileSync,
+} from 'node:fs';
+import {join} from 'node:path';
+import {fileURLToPath} from 'node:url';
+import {promisify} from 'node:util';
+import {beforeEach, expect, test} from '@jest/globals';
+import {type RestoreOptions, restore} from '../../../source/chat/backup/restore.ts';
+import {verify} from '../../../source/chat/backup/verify.ts';
+import {defaults} from '../../../source/chat/cluster.ts';
+import {readConfig} from '../../../source/chat/config.ts';
+import {ensureCertificate, serverCertificate} from '../../../source/chat/directory/certificate.ts';
+import {readSecret} from '../../../source/chat/directory/cluster-secret.ts';
+import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
+import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
+import {createOpener} from '../../../source/chat/state/requests.ts';
+import type {JournalEntry, MemberChange, Request, Target, Value} from '../../../source/chat/state/types.ts';
+import {Journal} from '../../../source/replication/journal/journal.ts';
+import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {createSampleReplica, openJournalLengths, replicas, startStorage} from '../log/sample-replica.ts';
+
+let parent: string;
+let source: string;
+let target: string;
+let logged: string[];
+beforeEach(async () => {
+	parent = temporaryDirectory();
+	source = join(parent, 'old');
+	target = join(parent, 'new');
+	logged = [];
+});
+
+const cluster = {...defaults, segmentBytes: 4096, open: true, replicas};
+const options = {cluster, log: (line: string) => logged.push(line)};
+const restoreFrom = (source: string, dataDirectory = target, check?: RestoreOptions['check']) =>
+	restore({...options, source, dataDirectory, ...(check && {check})});
+const logOf = (data: string, id: number) => readFileSync(join(data, `replica-${id}/chat.log`), 'utf8');
+/** The log that was copied, without the state that follows it. */
+const copyOf = (data: string) => logOf(data, 0).replace(/.*\n$/, '');
+
+/** Starts a replica of the new cluster, which has nothing but its log. */
+const start = async (id: number, data = target) => (await startStorage(data, id)).chat;
+
+/** The state that was stored with the log of a replica is the one that follows from the log. */
+async function expectSnapshot(data: string) {
+	const path = join(data, 'replica-1/snapshot');
+	const written = readFileSync(path, 'utf8');
+	rmSync(path);
+	await start(1, data);
+	expect(readFileSync(path, 'utf8')).toBe(written);
+}
+
+const whole = {gaps: [], isDamaged: false, absentReplicas: []};
+
+test('all replicas of the new cluster have the longest log, and the same state', async () => {
+	const {chat} = await createSampleReplica(source, 0, 30, [12]);
+	await createSampleReplica(source, 1, 25);
+	expect(await restoreFrom(source)).toEqual({...whole, messages: chat.position});
+	expect(await verify(target)).toMatchObject({ok: true, replicas: [{id: 0}, {id: 1}, {id: 2}]});
+	expect(copyOf(target)).toBe(logOf(source, 0));
+	for (const id of [1, 2]) expect(logOf(target, id)).toBe(logOf(target, 0));
+	await expectSnapshot(target);
+	expect(await readSecret(target)).not.toEqual(await readSecret(source));
+	// It can be copied again.
+	const next = join(parent, 'next');
+	expect(await restoreFrom(target, next)).toEqual({...whole, messages: chat.position});
+	expect(copyOf(next).startsWith(logOf(target, 0))).toBe(true);
+	expect((await start(0, next)).state().sessions).toEqual((await start(0)).state().sessions);
+	expect(logged).toEqual([]);
+});
+
+test('sessions of the old cluster have ended, and their clients continue their numbers', async () => {
+	await createSampleReplica(source, 0, 7);
+	await restoreFrom(source);
+	const chat = await start(0);
+	const {position, appliedSlot: slot} = chat;
+	const request = {client: 'ada', session: 1, sequence: position + 1, nick: 'ada', text: 'again'};
+	expect(chat.resultOf(request)).toMatchObject({status: 'expired'});
+	const opening = {...request, session: 0, sequence: 0, text: 'a nonce'};
+	expect(chat.apply(slot + 1, {at: 1, requests: [request, opening]}).results).toMatchObject([
+		{status: 'expired'},
+		{status: 'opened', session: slot + 1, sequence: position},
+	]);
+});
+
+const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
+/** The request of somebody who has an invitation, or of an operator. */
+function opening(nameKey: string, change?: MemberChange): Request {
+	const isTrusted = change !== undefined;
+	const client = isTrusted ? 'operator' : nameKey;
+	const opener = {person: hash(client), nameKey, claimsName: true, isTrusted, invitation: hash(nameKey)};
+	return {
+		...{client, session: 0, sequence: 0, nick: nameKey, text: `nonce for ${nameKey}`},
+		opener: createOpener(change ? {...opener, change} : opener),
+	};
+}
+const invite = (name: string) =>
+	opening(name, {type: 'invite', invitation: hash(name), access: 'write', validForMs: 1_000_000});
+const write = (sequence: number, text: string, target: Target): Request => ({
+	...{client: 'alice', session: 2, sequence, nick: 'alice', text, target},
+});
+
+/** A closed chat: what each slot holds. */
+const closedChat: ReadonlyArray<readonly Request[]> = [
+	[invite('alice'), invite('eve'), invite('bob')],
+	[opening('alice'), opening('eve')],
+	[write(1, 'hi', {room: '#ops'}), write(2, 'on call: eve', {isTopic: true})],
+	[opening('eve', {type: 'revoke'})],
+	[write(3, 'bye, eve', {room: '#ops'})],
+];
+const decide = (slot: number) => ({at: 1000 + slot, requests: closedChat[slot - 1]!});
+
+test.each([[[]], [[2, 4]]])(
+	'members, names, invitations, rooms and topics are as before, with snapshots after slots %j',
+	async snapshotSlots => {
+		const {chat} = await createSampleReplica(source, 0, 5, snapshotSlots, false, {decide});
+		await createSampleReplica(source, 1, 5, [], false, {decide});
+		expect(await restoreFrom(source)).toEqual({...whole, messages: 3});
+		const {members, rooms} = (await start(2)).state();
+		expect({members, rooms}).toEqual({members: chat.members.state(), rooms: chat.rooms.state()});
+		expect(members.members).toEqual([[hash('alice'), 3, 'alice']]);
+		expect(rooms).toMatchObject([{topic: 'on call: eve'}, {name: '#ops'}]);
+	},
+);
+
+test('keeps the last messages only, and everything else that was known', async () => {
+	await createSampleReplica(source, 0, 5, [2], false, {decide});
+	await restoreFrom(source);
+	const {end, ...state} = (await start(0)).state();
+	for (const [last, texts] of [
+		[0, []],
+		// It is the second one of its slot.
+		[2, ['on call: eve', 'bye, eve']],
+		[9, ['hi', 'on call: eve', 'bye, eve']],
+	] as const) {
+		const dataDirectory = join(parent, `last-${last}`);
+		expect(await restore({...options, source, dataDirectory, last})).toEqual({...whole, messages: 3});
+		expect((await verify(dataDirectory)).ok).toBe(true);
+		await expectSnapshot(dataDirectory);
+		const written = [...logOf(dataDirectory, 1).matchAll(/"text":"([^"]*)"/g)].map(([, text]) => text);
+		expect(written).toEqual(texts);
+		const shorter = (await start(1, dataDirectory)).state();
+		const {slot, position} = end;
+		expect(shorter).toEqual({...state, end: {...shorter.end, slot, position}});
+	}
+});
+
+/** Closed chats of one replica of three, which was killed. Their last messages and changes are behind the snapshot. */
+test.each([
+	[3, 41, ['write allce', 'write bob', 'gateway tearn'], ['on call: alice']],
+	[4, 26, ['write allce', 'write carol', 'read dave'], ['on call: alice', 'the end']],
+])('reads what earlier versions have written, format %i', async (format, messages, invitations, topics) => {
+	cpSync(`test/chat/backup/earlier-chats/format-${format}`, source, {recursive: true});
+	const [name] = readdirSync(source);
+	const [old, data] = [join(source, name!), join(parent, 'again')];
+	const found = {...whole, messages, absentReplicas: [0, 1, 2].filter(id => name !== `replica-${id}`)};
+	const textsOf = (log: string) => Array.from(log.matchAll(/"text":"(.*?)"/g), ([, text]) => text);
+	const texts = textsOf(readFileSync(join(old, 'chat.log'), 'utf8'));
+	expect(await restoreFrom(source)).toEqual(found);
+	expect(textsOf(logOf(target, 0))).toEqual(texts);
+	expect((await verify(target)).ok).toBe(true);
+	const {members, rooms} = (await start(1)).state();
+	expect(members.members.map(([, , ...names]) => names)).toEqual([['allce']]);
+	expect(members.invitations.map(([, access, , , nameKey]) => `${access} ${nameKey}`)).toEqual(invitations);
+	expect(rooms.map(({topic}) => topic)).toEqual(topics);
+
+	// The journal is complete.
+	const snapshot = readFileSync(join(old, 'checkpoint'));
+	rmSync(join(old, 'checkpoint'));
+	expect(await restoreFrom(source, data)).toEqual(found);
+	expect((await start(1, data)).rooms.state()).toEqual(rooms);
+	expect(logged).toEqual([]);
+
+	writeFileSync(join(old, 'checkpoint'), snapshot);
+	const segment = join(old, 'journal/00000003.segment');
+	writeFileSync(segment, readFileSync(segment).fill(0, 1000, 1001));
+	const gaps = [expect.stringContaining('the last messages may be missing')];
+	expect(await restoreFrom(source, `${data}-2`)).toEqual({...found, isDamaged: true, gaps});
+	expect(textsOf(logOf(`${data}-2`, 0))).toEqual(texts);
+	expect(logged).toEqual([expect.stringContaining('its journal is damaged')]);
+	// The snapshot says who they are.
+	expect((await start(1, `${data}-2`)).state().members.members).not.toEqual([]);
+});
+
+const messages = (first: number, ...texts: readonly string[]): Value => ({
+	at: 5000,
+	requests: texts.map((text, index) => ({
+		...{client: 'ada', session: 1, sequence: first + index},
+		...{nick: 'ada', text},
+	})),
+});
+const accepted = (view: number, slot: number, value: Value): JournalEntry => ({
+	...{type: 'accepted', view, slot, value},
+});
+
+/** Writes a replica with 14 messages in 10 slots, and then these votes. */
+async function createVoter(id: number, ...votes: readonly JournalEntry[]) {
+	const replica = await createSampleReplica(source, id, 10);
+	await appendVotes(replica.journal, votes);
+	return replica;
+}
+
+async function appendVotes(directory: string, votes: readonly JournalEntry[]) {
+	const {journal} = await Journal.open({
+		values: chatValues,
+		directory,
+		segmentBytes: 4096,
+		onError: () => {},
+	});
+	for (let from = 0; from < votes.length; from += 1000)
+		await new Promise<void>(done => journal.append(votes.slice(from, from + 1000), done));
+	await journal.close();
+}
+
+test('a full journal fits into a small heap', async () => {
+	const slots = Array.from({length: 60_000}, (_, index) => 11 + index);
+	const text = 'a message '.repeat(8);
+	const votes = slots.flatMap((slot): JournalEntry[] => [
+		accepted(1, slot, messages(slot + 4, text)),
+		{type: 'decided', slot},
+	]);
+	await appendVotes((await createVoter(0)).journal, votes);
+	const program = fileURLToPath(new URL('./restore-process.ts', import.meta.url));
+	const {stdout} = await promisify(execFile)(process.execPath, [
+		...['--max-old-space-size=40', '--max-semi-space-size=1', '--disable-warning=ExperimentalWarning'],
+		...[program, source, target],
+	]);
+	expect(stdout).toBe(`${14 + slots.length} ok`);
+}, 60_000);
+
+const laterTexts = (data: string) =>
+	Array.from(logOf(data, 0).matchAll(/"text":"(.*?)"/g), ([, text]) => text).slice(14);
+
+test('has what a majority has accepted, although no replica knows yet that it was decided', async () => {
+	const [eleven, twelve] = [messages(15, 'eleven'), messages(16, 'twelve')];
+	// Replica 0 was alone with its proposals of view 3.
+	await createVoter(0, accepted(3, 11, messages(15, 'lost')), accepted(3, 12, messages(16, 'lost, too')));
+	for (const id of [1, 2]) await createVoter(id, accepted(4, 11, eleven), accepted(4, 12, twelve));
+	for (const [ids, absentReplicas] of [
+		[[0, 1, 2], []],
+		[[0, 2], []],
+		[[1], [0, 2]],
+	] as const) {
+		const some = join(parent, `some-${ids.join('-')}`);
+		for (const id of ids)
+			cpSync(join(source, `replica-${id}`), join(some, `replica-${id}`), {recursive: true});
+		expect(await restoreFrom(some, `${some}-new`)).toEqual({...whole, messages: 16, absentReplicas});
+		expect(laterTexts(`${some}-new`)).toEqual(['eleven', 'twelve']);
+	}
+});
+
+test('copies a log that is further than its journal, and completes a slot that was being written', async () => {
+	const twelve = messages(16, 'twelve', 'and more');
+	const {chat, chatLog} = await createVoter(
+		0,
+		accepted(3, 11, messages(15, 'lost')),
+		accepted(4, 12, twelve),
+	);
+	const {logText} = chat.apply(11, messages(15, 'eleven'));
+	const [firstLine] = chat.apply(12, twelve).logText.split('\n');
+	appendFileSync(chatLog, `${logText}${firstLine}\n`);
+	expect(await restoreFrom(source)).toEqual({...whole, messages: 17, absentReplicas: [1, 2]});
+	expect(laterTexts(target)).toEqual(['eleven', 'twelve', 'and more']);
+});
+
+test('an older copy counts as absent, and the source has one cluster', async () => {
+	const {storageId} = await createSampleReplica(source, 0, 5);
+	const {journalLengths: path} = await createSampleReplica(source, 1, 7);
+	const lengths = await openJournalLengths(path);
+	lengths.update({storageId, durableRecords: 100});
+	await lengths.save();
+	expect(await restoreFrom(source)).toEqual({...whole, messages: 10, absentReplicas: [0, 2]});
+	lengths.updateOwn({number: 100, checksum: 0}, true);
+	await lengths.save();
+	const gaps = ['journals are damaged, so the last messages may be missing'];
+	expect(await restoreFrom(source, join(parent, 'cut'))).toMatchObject({gaps, absentReplicas: [0, 2]});
+	const other = join(parent, 'other');
+	await createSampleReplica(other, 2, 5);
+	renameSync(join(other, 'replica-2'), join(source, 'replica-2'));
+	await expect(restoreFrom(source, join(parent, 'both'))).rejects.toThrow('replicas of several clusters');
+});
+
+test('messages of a damaged chat.log come from another one, or from the journal', async () => {
+	await createSampleReplica(source, 0, 30, [10, 20]);
+	await createSampleReplica(source, 1, 25, [10, 20]);
+	const path = (id: number) => join(source, `replica-${id}/chat.log`);
+	const text = logOf(source, 0);
+	const damage = (id: number, position: number) => {
+		const log = readFileSync(path(id));
+		const at = log.indexOf(`{"position":${position},`);
+		writeFileSync(path(id), log.fill(0, at, at + 90));
+	};
+	const expectWhole = async (name: string, absentReplicas: readonly number[] = []) => {
+		expect(await restoreFrom(source, join(parent, name))).toEqual({...whole, messages: 44, absentReplicas});
+		expect(copyOf(join(parent, name))).toBe(text);
+	};
+	// One letter: only the hash chain shows it.
+	writeFileSync(path(0), text.replace('message 3 ', 'massage 3 '));
+	await expectWhole('letter');
+	writeFileSync(path(0), text);
+	damage(0, 4);
+	damage(1, 20);
+	await expectWhole('both');
+	expect(logged).toEqual([0, 0, 1].map(id => expect.stringContaining(`${path(id)} is damaged`)));
+	rmSync(path(1));
+	writeFileSync(path(0), text);
+	damage(0, 40);
+	await expectWhole('end');
+	rmSync(join(source, 'replica-1'), {recursive: true});
+	await expectWhole('alone', [1, 2]);
+});
+
+test('says what is lost if nothing replaces it, and the caller can refuse that', async () => {
+	await createSampleReplica(source, 0, 30, [10, 20]);
+	const path = join(source, 'replica-0/chat.log');
+	const text = logOf(source, 0);
+	writeFileSync(path, text.replace(/.*"message 6 .*\n/, ''));
+	const refuse = ({gaps}: {gaps: readonly string[]}) => {
+		throw new Error(gaps.join());
+	};
+	await expect(restoreFrom(source, target, refuse)).rejects.toThrow(
+		'at least 23 messages after message 5 are lost',
+	);
+	expect(readdirSync(parent)).toEqual(['old']);
+	const damaged = {isDamaged: true, absentReplicas: [1, 2]};
+	const gaps = [expect.stringContaining(`${path} is damaged at byte`)];
+	expect(await restoreFrom(source)).toEqual({
+		...damaged,
+		messages: 5,
+		gaps: [...gaps, 'at least 23 messages after message 5 are lost'],
+	});
+	// Nobody knows which letter it is, so everything is kept.
+	writeFileSync(path, text.replace('message 3 ', 'massage 3 '));
+	gaps[0] = expect.stringContaining('its hash is another one');
+	expect(await restoreFrom(source, join(parent, 'letter'))).toEqual({...damaged, messages: 44, gaps});
+	rmSync(join(source, 'replica-0/snapshot'));
+	expect(await restoreFrom(source, join(parent, 'replayed'))).toEqual({...damaged, messages: 44, gaps});
+});
+
+test('a chat.log alone is enough, up to its unfinished end', async () => {
+	const {chat} = await createSampleReplica(source, 0, 5, [], false, {decide});
+	const text = logOf(source, 0);
+	const path = join(parent, 'chat.log');
+	writeFileSync(path, `${text}{"position":`);
+	expect(await restoreFrom(path)).toEqual({...whole, messages: 3});
+	expect(copyOf(target)).toBe(text);
+	const {members, rooms} = (await start(2)).state();
+	expect({members, rooms}).toEqual({members: chat.members.state(), rooms: chat.rooms.state()});
+
+	writeFileSync(path, text.replace(/"slot":4,.*/, '"slot":4,"ofALaterRelease":1}'));
+	const gaps = ['slot 4 has a line that this version does not know'];
+	expect(await restoreFrom(path, join(parent, 'later'))).toMatchObject({messages: 2, isDamaged: true, gaps});
+
+	// Of a version whose journal is not known any more, and whose log had only messages.
+	writeFileSync(join(source, 'replica-0/meta'), '{"format":1}');
+	writeFileSync(join(source, 'replica-0/chat.log'), text.replaceAll(/.*"(?:openSession|noOp)".*\n/g, ''));
+	expect(await restoreFrom(source, join(parent, 'earlier'))).toMatchObject({
+		...{messages: 3, isDamaged: false},
+		gaps: [expect.stringContaining('does not say who is a member')],
+	});
+	expect((await start(0, join(parent, 'earlier'))).rooms.state()).toEqual(rooms);
+	expect(logged).toEqual([
+		`${join(source, 'replica-0')} was written by another version: its journal cannot be read`,
+	]);
+});
+
+test('has the certificate that everybody knows who has joined', async () => {
+	await createSampleReplica(source, 0, 5);
+	const config = join(parent, 'cluster.json');
+	writeFileSync(config, JSON.stringify({f: 1, replicas, tls: true}));
+	await ensureCertificate(config, source, (await readSecret(source))!);
+	const encrypted = readConfig(config);
+	await restore({source, dataDirectory: target, cluster: encrypted, log: () => {}});
+	const [address] = encrypted.replicas;
+	expect(await serverCertificate(address!, target, (await readSecret(target))!)).toEqual(
+		await serverCertificate(address!, source, (await readSecret(source))!),
+	);
+});
+
+test('a crash on the way leaves no cluster, and a used directory is refused', async () => {
+	await createSampleReplica(source, 0, 5);
+	const unfinished = join(parent, '.new.unfinished');
+	mkdirSync(join(unfinished, 'replica-0'), {recursive: true, mode: 0o700});
+	writeFileSync(join(unfinished, 'secret'), 'half');
+	await restoreFrom(source);
+	expect(readdirSync(parent).sort()).toEqual(['new', 'old']);
+	expect((await verify(target)).ok).toBe(true);
+	await expect(restoreFrom(source)).rejects.toThrow('choose another --data, or move it away');
+	await expect(restoreFrom(source, source)).rejects.toThrow('rename it, and restore from the new name');
+	await expect(restoreFrom(join(parent, 'nowhere'), join(parent, 'other'))).rejects.toThrow('no such file');
+	expect(readdirSync(parent).sort()).toEqual(['new', 'old']);
+});
+
+test('a replica that loses its part of the restored log has no vote', async () => {
+	await createSampleReplica(source, 0, 5);
+	await restoreFrom(source);
+	writeFileSync(join(target, 'replica-0/chat.log'), '');
+	await expect(start(0)).rejects.toThrow('chat.log is damaged after byte 0');
+	// Another machine has only the secret.
+	const {entries} = await recoverJournal(chatValues, join(target, 'replica-1/journal'));
+	const voters = entries.flatMap(entry => ('value' in entry ? (entry.value?.next?.voters ?? []) : []));
+	rmSync(join(target, 'replica-1'), {recursive: true});
+	const {storageId, unlock} = await openReplicaDirectory({dataDirectory: target, id: 1});
+	await unlock();
+	expect(voters.map(({id}) => id)).toEqual([0, 1, 2]);
+	expect(voters.map(voter => voter.storageId)).not.toContain(storageId);
+});

@@ -1,0 +1,53 @@
+import {expect, test} from '@jest/globals';
+import {announcePresence, announceReadMarks} from '../../../source/chat/client/announcement.ts';
+import type {ReplicaConnection} from '../../../source/chat/client/connection.ts';
+import type {Presence} from '../../../source/chat/protocol/events.ts';
+
+const alice: Presence = {nick: 'alice', rooms: ['#main'], away: null};
+const bob: Presence = {...alice, nick: 'bob'};
+
+/** A connection that records what is sent on it. */
+function createConnection() {
+	const sent: unknown[] = [];
+	const emit = (name: string, people: unknown) => sent.push([name, people]) > 0;
+	return {sent, connection: {emit} as unknown as ReplicaConnection};
+}
+
+test('people are sent again to every replica, and at most once a second', () => {
+	const presence = announcePresence();
+	const [first, second] = [createConnection(), createConnection()];
+	presence.onConnected(first.connection, 0);
+	expect(first.sent).toEqual([]);
+	presence.set([alice]);
+	presence.sendIfDue(first.connection, 100);
+	presence.set([alice, bob]);
+	presence.sendIfDue(first.connection, 1099);
+	expect(first.sent).toEqual([['presence', [alice]]]);
+	presence.sendIfDue(first.connection, 1100);
+	presence.set([{...alice}, bob]);
+	presence.sendIfDue(first.connection, 5000);
+	expect(first.sent).toEqual([
+		['presence', [alice]],
+		['presence', [alice, bob]],
+	]);
+	presence.onConnected(second.connection, 5001);
+	expect(second.sent).toEqual([['presence', [alice, bob]]]);
+});
+
+test('a name that nobody can have does not hide the others', () => {
+	const presence = announcePresence();
+	const {connection, sent} = createConnection();
+	presence.set([{...alice, nick: 'system'}, {...alice, rooms: ['main']}, bob]);
+	presence.onConnected(connection, 0);
+	expect(sent).toEqual([['presence', [{...alice, rooms: []}, bob]]]);
+});
+
+test('what was read is sent at the end, however recently something was sent', () => {
+	const readMarks = announceReadMarks();
+	const {connection, sent} = createConnection();
+	readMarks.set([['#main', 1]]);
+	readMarks.onConnected(connection, 0);
+	readMarks.set([['#main', 2]]);
+	readMarks.sendIfDue(connection, Number.POSITIVE_INFINITY);
+	expect(sent.at(-1)).toEqual(['readMarks', [['#main', 2]]]);
+});

@@ -1,0 +1,758 @@
+import {describe, expect, test} from '@jest/globals';
+import type {Client} from '../../../source/chat/client/client.ts';
+import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
+import type {SubmitResult} from '../../../source/chat/client/session.ts';
+import {protocolVersion} from '../../../source/chat/protocol/events.ts';
+import type {ClientRequest} from '../../../source/chat/state/types.ts';
+import {
+	type FakeBehavior,
+	type FakeResult,
+	okOf,
+	refusedOf,
+	startFakeCluster,
+	until,
+} from './fake-replica.ts';
+import {createClient} from './fixtures.ts';
+
+const down = {isDown: true} as const;
+
+/** Fake replicas, a client with a session of alice, and what the client reports. It connects in a later turn. */
+async function startClient(count: number, options: Partial<ClientOptions> = {}, behaviors?: FakeBehavior[]) {
+	const fakes = await startFakeCluster(count, behaviors);
+	const descriptions: string[] = [];
+	const timeouts: string[] = [];
+	const client = createClient({
+		cluster: fakes.cluster,
+		onConnectionStatus: ({description}) => descriptions.push(description),
+		onTimeout: reason => timeouts.push(reason),
+		...options,
+	});
+	return {...fakes, client, session: client.session('alice'), descriptions, timeouts};
+}
+
+describe('Session', () => {
+	test('opens a session through the log, then numbers its messages from 1', async () => {
+		const {replicas, r0, chat, session} = await startClient(3);
+		const submitted = Promise.all([session.submit('one'), session.submit('two')]);
+		void session.open('bob');
+		const results = [...(await submitted), await session.submit('three')];
+		expect(results).toMatchObject([
+			{status: 'ok', sequence: 1, position: 1, retries: 0},
+			{status: 'ok', sequence: 2, position: 2},
+			{status: 'ok', sequence: 3, position: 3},
+		]);
+		expect(chat.messages.map(({nick, text}) => `${nick}: ${text}`)).toEqual([
+			'alice: one',
+			'alice: two',
+			'bob: three',
+		]);
+		expect(r0.submissions[0]).toEqual([
+			{
+				client: session.client,
+				session: 0,
+				sequence: 0,
+				nick: 'alice',
+				text: expect.stringMatching(/^[0-9a-f]{32}$/),
+				opening: {claimsName: true},
+			},
+		]);
+		// One request at a time, each by itself: two openings, because the name changes, and three messages.
+		expect(replicas.map(({submissions}) => submissions.map(requests => requests.length))).toEqual([
+			[1, 1, 1, 1, 1],
+			[],
+			[],
+		]);
+	});
+
+	test('is opened in advance, so that the first message is the next request', async () => {
+		const {r0, client, session, timeouts} = await startClient(1, {timeoutMs: 500});
+		await Promise.all([session.open(), session.open()]);
+		expect(r0.submissions.flat().map(({sequence}) => sequence)).toEqual([0]);
+		expect(await session.submit('one')).toMatchObject({status: 'ok', sequence: 1});
+		await session.open();
+		// A message does not wait for another opening.
+		const eager = client.session('bob');
+		void eager.open();
+		expect(await eager.submit('two')).toMatchObject({status: 'ok', sequence: 1});
+		expect(r0.submissions.flat().map(({sequence}) => sequence)).toEqual([0, 1, 0, 1]);
+		expect(timeouts).toEqual([]);
+	});
+
+	test('is not overdue while it is only opened in advance', async () => {
+		const {r0, session, timeouts} = await startClient(1, {timeoutMs: 50});
+		r0.behavior.submit = () => {};
+		void session.open();
+		await until('three attempts', () => r0.submissions.length >= 3);
+		expect(timeouts).toEqual([]);
+		session.submitUntracked('hello', () => {});
+		await until('the timeout', () => timeouts.length === 1);
+	});
+
+	test('sends the requests of all sessions of one turn in one event', async () => {
+		const {r0, client} = await startClient(1, {requestTimeoutMs: 10_000});
+		const sessions = Array.from({length: 500}, (_, index) => client.session(`n${index}`));
+		await new Promise<void>(resolve => {
+			let left = sessions.length;
+			for (const session of sessions)
+				session.submitUntracked('hello', result => {
+					expect(result.status).toBe('ok');
+					if (--left === 0) resolve();
+				});
+		});
+		// All openings, then all messages, because the results of the openings arrived in one event.
+		expect(r0.submissions.map(requests => requests.length)).toEqual([500, 500]);
+	});
+
+	test('splits a large batch into several events', async () => {
+		const {r0, client} = await startClient(1);
+		const results = Array.from({length: 300}, (_, index) =>
+			client.session(`n${index}`).submit('x'.repeat(4096)),
+		);
+		expect((await Promise.all(results)).every(({status}) => status === 'ok')).toBe(true);
+		const sizes = r0.submissions.map(requests => JSON.stringify(requests).length);
+		expect(Math.max(...sizes)).toBeLessThan(500_000);
+	});
+
+	test('takes a similar name if its own belongs to somebody else, and keeps it if a new one does', async () => {
+		const {replicas, chat, client} = await startClient(1);
+		const [replica] = replicas;
+		replica!.behavior.submit = (requests, socket) => {
+			const [request] = requests;
+			const {client, nick, text: nonce} = request!;
+			const isTaken = request!.session === 0 && ['alice', 'alice2', 'bob'].includes(nick);
+			if (!isTaken) replica!.applyRequests(requests, socket);
+			else
+				replica!.sendResults(socket, [
+					{status: 'denied', client, nonce, session: 0, sequence: 0, denial: 'nameTaken'},
+				]);
+		};
+		const renamed: unknown[] = [];
+		const session = client.session('alice', {onRenamed: (...names) => renamed.push(names)});
+		expect(await session.submit('one')).toMatchObject({status: 'ok'});
+		expect(await session.open('bob')).toMatchObject({denial: 'nameTaken'});
+		expect(await session.submit('two')).toMatchObject({status: 'ok'});
+		expect(await session.open('carol')).toBeUndefined();
+		expect(await session.submit('three')).toMatchObject({status: 'ok'});
+		expect(chat.messages.map(({nick}) => nick)).toEqual(['alice3', 'alice3', 'carol']);
+		expect(renamed).toEqual([
+			['alice3', 'alice'],
+			['carol', null],
+		]);
+		const strict = await client.session('alice').submit('four');
+		expect(strict).toMatchObject({status: 'failed', sequence: null, denial: 'nameTaken'});
+	});
+
+	test('fails invalid messages without sending them, and without using a sequence', async () => {
+		const {r0, client, session} = await startClient(1);
+		const [tooLong, noNick, fine] = await Promise.all([
+			session.submit('é'.repeat(2049)),
+			client.session('no such nick').submit('hi'),
+			session.submit('hi'),
+		]);
+		expect(tooLong).toEqual({
+			status: 'failed',
+			sequence: null,
+			retries: 0,
+			reason: 'the text is longer than 4096 bytes',
+		});
+		expect(noNick).toMatchObject({status: 'failed', reason: expect.stringContaining('a nick is')});
+		expect(fine).toMatchObject({status: 'ok', sequence: 1});
+		expect(r0.messageRequests).toHaveLength(1);
+	});
+
+	test('continues after the last sequence if it is created with the same secret', async () => {
+		const {cluster, client: first, session} = await startClient(1);
+		await session.submit('one');
+		await session.submit('two');
+		first.close();
+		const again = createClient({cluster}).session('alice', {secret: session.secret});
+		expect(again.client).toBe(session.client);
+		expect(await again.submit('three')).toMatchObject({status: 'ok', sequence: 3, position: 3});
+	});
+});
+
+describe('Client, retries', () => {
+	test('sends the same sequence to the next replica after a lost connection', async () => {
+		const {r0, r1, chat, client, session} = await startClient(3);
+		r0.onMessage(() => void r0.stop());
+		const result = await session.submit('hello');
+		expect(result).toMatchObject({status: 'ok', sequence: 1, retries: 1});
+		expect(r1.messageRequests).toEqual(r0.messageRequests);
+		expect(chat.messages).toHaveLength(1);
+		expect(client.retries).toBe(1);
+	});
+
+	test('does not duplicate a message whose result was lost', async () => {
+		const {r0, chat, session} = await startClient(3);
+		r0.onMessage(request => {
+			chat.apply(request);
+			void r0.stop();
+		});
+		const results = [await session.submit('one'), await session.submit('two')];
+		expect(results).toMatchObject([
+			{status: 'ok', position: 1, retries: 1},
+			{status: 'ok', position: 2, retries: 0},
+		]);
+		expect(chat.messages.map(({text}) => text)).toEqual(['one', 'two']);
+	});
+
+	test('skips a replica that is down, and reports it', async () => {
+		const {r0, r1, session, descriptions} = await startClient(3, {}, [down]);
+		expect(await session.submit('hello')).toMatchObject({status: 'ok', retries: 0});
+		expect(r1.messageRequests).toHaveLength(1);
+		const [p0, p1] = [r0, r1].map(({port}) => `127.0.0.1:${port}`);
+		expect(descriptions).toContain(`cannot reach r0 (${p0}): refused; trying r1 (${p1})`);
+		expect(descriptions.at(-1)).toBe('online via r1');
+	});
+
+	test('skips a replica that sends no challenge', async () => {
+		const {replicas, session} = await startClient(3, {}, [{sendsChallenge: false}]);
+		const result = await session.submit('hello');
+		expect(result).toMatchObject({status: 'ok', retries: 0});
+		expect(replicas[1]!.messageRequests).toHaveLength(1);
+	});
+
+	test.each([
+		['falls silent', false],
+		['sends no result for a message', true],
+	])('leaves a replica that %s', async (_how, answersRequests) => {
+		const {r0, r1, session} = await startClient(3);
+		r0.onMessage(() => {});
+		r0.behavior.answersRequests = answersRequests;
+		const result = await session.submit('hello');
+		expect(result).toMatchObject({status: 'ok', sequence: 1, retries: 1});
+		expect(r1.messageRequests).toEqual(r0.messageRequests);
+	});
+
+	test('says of no other replica that it does not answer', async () => {
+		const {descriptions} = await startClient(3, {}, [{answersRequests: false}]);
+		await until('it uses another one', () => /online via r[12]/.test(descriptions.at(-1) ?? ''));
+		expect(descriptions.filter(text => text.includes('does not answer'))).toEqual([
+			'waiting: r0 does not answer; trying others',
+		]);
+	});
+
+	test('uses the same replica if no other one is available', async () => {
+		const {r0, session} = await startClient(3, {requestTimeoutMs: 150}, [{}, down, down]);
+		let times = 0;
+		r0.onMessage((request, socket) => {
+			if (++times === 2) r0.applyRequests([request], socket);
+		});
+		const result = await session.submit('hello');
+		expect(result).toMatchObject({status: 'ok', sequence: 1, retries: 1});
+		expect(r0.hellos).toHaveLength(1);
+	});
+
+	test('continues after a pause if no replica can be reached', async () => {
+		const {replicas, client, session, descriptions} = await startClient(3, {}, [down, down, down]);
+		const result = session.submit('hello');
+		await until('the client is offline, and pauses', () => {
+			const {state, retryAt} = client.store.getSnapshot().connection;
+			return state === 'offline' && retryAt !== null;
+		});
+		expect(client.store.getSnapshot().connection.retryAt).toBeGreaterThan(0);
+		expect(client.store.getSnapshot().pending).toMatchObject([
+			{state: 'queued', text: 'hello', sequence: null},
+		]);
+		// The description is reported once, not in every round.
+		const rounds = new Set<number | null>();
+		await until(
+			'more rounds have failed',
+			() => rounds.add(client.store.getSnapshot().connection.retryAt).size > 3,
+		);
+		expect(descriptions.filter(text => text.startsWith('offline'))).toEqual([
+			'offline: no replica can be reached (r0 refused, r1 refused, r2 refused)',
+		]);
+		await replicas[2]!.start();
+		expect(await result).toMatchObject({status: 'ok', retries: 0});
+	});
+
+	test('repeats a busy request later on the same connection', async () => {
+		const {r0, session} = await startClient(3, {requestTimeoutMs: 1000});
+		let times = 0;
+		r0.onMessage((request, socket) => {
+			if (++times > 3) r0.applyRequests([request], socket);
+			else r0.sendResults(socket, [{...refusedOf(request, 'full'), status: 'busy'}]);
+		});
+		const results = await Promise.all([session.submit('one'), session.submit('two')]);
+		expect(results).toMatchObject([
+			{status: 'ok', sequence: 1, retries: 3},
+			{status: 'ok', sequence: 2, retries: 0},
+		]);
+		expect(r0.messageRequests.map(({sequence}) => sequence)).toEqual([1, 1, 1, 1, 2]);
+		expect(r0.hellos).toHaveLength(1);
+	});
+});
+
+describe('Session, results', () => {
+	test('returns one result per message, even if results arrive repeatedly and in any order', async () => {
+		const {r0, session} = await startClient(1);
+		const answers: FakeResult[] = [];
+		r0.onMessage((request, socket) => {
+			const {client, session, sequence} = request;
+			answers.push(okOf(request, sequence));
+			const unrelated: FakeResult[] = [
+				okOf({...request, sequence: sequence + 1}, 900),
+				okOf({...request, session: session + 1}, 901),
+				okOf({...request, client: 'f'.repeat(32)}, 902),
+				{status: 'expired', client, session: session + 1, sequence, unknownThrough: 0},
+				{status: 'opened', client, nonce: '0'.repeat(32), session, sequence: 7},
+			];
+			// Then all results so far, in both orders.
+			r0.sendResults(socket, unrelated);
+			r0.sendResults(socket, [...answers].reverse());
+			r0.sendResults(socket, answers);
+		});
+		const counts = new Map<string, number>();
+		const results = await Promise.all(
+			Array.from({length: 20}, (_, index) => {
+				const text = `m${index}`;
+				return new Promise<SubmitResult>(resolve =>
+					session.submitUntracked(text, result => {
+						counts.set(text, (counts.get(text) ?? 0) + 1);
+						resolve(result);
+					}),
+				);
+			}),
+		);
+		expect(results.map(result => (result.status === 'ok' ? result.position : result.reason))).toEqual(
+			Array.from({length: 20}, (_, index) => index + 1),
+		);
+		expect([...counts.values()].every(count => count === 1)).toBe(true);
+		expect(r0.messageRequests.map(({sequence}) => sequence)).toEqual(
+			Array.from({length: 20}, (_, index) => index + 1),
+		);
+	});
+
+	test('sends a message again after its session has ended, if it cannot be in the log', async () => {
+		const {r0, chat, client, session} = await startClient(1);
+		await session.submit('one');
+		chat.expire(session.client);
+		chat.unknownThrough = chat.slot;
+		await session.submit('two');
+		chat.expire(session.client);
+		chat.unknownThrough = 500;
+		r0.setServiceState({appliedSlot: 500});
+		await until('the client knows the slot', () => client.store.appliedSlot === 500);
+		await session.submit('three');
+		expect(chat.messages.map(({text}) => text)).toEqual(['one', 'two', 'three']);
+		// The numbers begin again when the name changes, too, so the client id must differ.
+		chat.expire(session.client);
+		expect(await session.open('bob')).toBeUndefined();
+		await session.submit('four');
+		expect(new Set(chat.messages.map(({client}) => client)).size).toBe(4);
+	});
+
+	test('returns unknown after it expired, and opens a new session for the next message', async () => {
+		const {r0, chat, session} = await startClient(1);
+		chat.unknownThrough = 1000;
+		await session.submit('one');
+		const {client} = session;
+		chat.expire(client);
+		const [two, three] = await Promise.all([session.submit('two'), session.submit('three')]);
+		expect(two).toMatchObject({status: 'unknown', sequence: 2});
+		expect(three).toMatchObject({status: 'ok', sequence: 1, position: 2});
+		expect(r0.messageRequests.map(({text}) => text)).toEqual(['one', 'two', 'three']);
+		expect(r0.messageRequests[2]!.session).toBeGreaterThan(r0.messageRequests[1]!.session);
+		expect(chat.messages.map(({text}) => text)).toEqual(['one', 'three']);
+		// Sequences begin at 1 again, so the client id must differ.
+		expect(chat.messages.map(({sequence}) => sequence)).toEqual([1, 1]);
+		expect(chat.messages[0]!.client).toBe(client);
+		expect(chat.messages[1]!.client).toBe(session.client);
+		expect(session.client).not.toBe(client);
+		// Private messages come only for people with an attached session, also before they write again.
+		chat.expire(session.client);
+		expect(await session.submit('four')).toMatchObject({status: 'unknown'});
+		await until('the new id is attached', () => r0.hasClient(session.client));
+	});
+
+	test('ignores a late result of the opening of an expired session', async () => {
+		const {r0, chat, session} = await startClient(1);
+		chat.unknownThrough = 1000;
+		await session.submit('one');
+		const old = r0.messageRequests[0]!.session;
+		chat.expire(session.client);
+		const {client} = session;
+		r0.behavior.submit = (requests, socket) => {
+			if (requests[0]!.sequence === 0)
+				r0.sendResults(socket, [
+					{status: 'opened', client, nonce: '0'.repeat(32), session: old, sequence: 0},
+				]);
+			r0.applyRequests(requests, socket);
+		};
+		expect(await session.submit('two')).toMatchObject({status: 'unknown'});
+		expect(await session.submit('three')).toMatchObject({status: 'ok', sequence: 1});
+	});
+
+	test('returns failed after a gap, and finds its sequence again', async () => {
+		const {chat, session} = await startClient(1);
+		await session.submit('one');
+		await session.submit('two');
+		chat.setSequence(session.client, 1);
+		expect(await session.submit('three')).toMatchObject({
+			status: 'failed',
+			reason: expect.stringContaining('not the next'),
+		});
+		expect(await session.submit('four')).toMatchObject({status: 'ok', sequence: 2});
+	});
+
+	test('returns failed after a refusal, and gives the sequence to the next message', async () => {
+		const {r0, session} = await startClient(1);
+		r0.onMessage((request, socket) => {
+			if (request.text === 'fine') r0.applyRequests([request], socket);
+			else r0.sendResults(socket, [refusedOf(request, 'not\u001b[2J here')]);
+		});
+		expect(await session.submit('bad')).toMatchObject({status: 'failed', sequence: 1, reason: 'not here'});
+		expect(await session.submit('fine')).toMatchObject({status: 'ok', sequence: 1});
+	});
+
+	test('returns unknown after the refusal of a retry, and does not use the sequence again', async () => {
+		const {r0, r1, chat, session} = await startClient(3);
+		r0.onMessage(request => {
+			chat.apply(request);
+			void r0.stop();
+		});
+		r1.onMessage((request, socket) => {
+			if (request.text === 'two') r1.applyRequests([request], socket);
+			else r1.sendResults(socket, [refusedOf(request, 'not entered')]);
+		});
+		expect(await session.submit('one')).toMatchObject({
+			status: 'unknown',
+			sequence: 1,
+			reason: 'not entered',
+		});
+		expect(await session.submit('two')).toMatchObject({status: 'ok', sequence: 2, position: 2});
+		expect(chat.messages.map(({text}) => text)).toEqual(['one', 'two']);
+	});
+
+	test('returns unknown for sent and failed for unsent messages when the client closes', async () => {
+		const {r0, client, session} = await startClient(1);
+		r0.onMessage(() => {});
+		const results = Promise.all([session.submit('one'), session.submit('two')]);
+		await until('the first is sent', () => r0.messageRequests.length === 1);
+		client.close();
+		expect(await results).toMatchObject([
+			{status: 'unknown', sequence: 1},
+			{status: 'failed', sequence: null},
+		]);
+		expect(await session.submit('three')).toMatchObject({status: 'failed', reason: 'the client was closed'});
+		expect(await client.session('bob').submit('four')).toMatchObject({status: 'failed', sequence: null});
+	});
+});
+
+describe('Client, validation', () => {
+	test('drops invalid events', async () => {
+		const positions: number[] = [];
+		const {r0, session} = await startClient(1, {
+			requestTimeoutMs: 10_000,
+			subscribeFrom: {after: 0},
+			onMessages: each => positions.push(...each.map(message => message.position)),
+		});
+		await session.submit('one');
+		const events = [
+			'challenge',
+			'welcome',
+			'results',
+			'messages',
+			'serviceState',
+			'status',
+			'events',
+			'hash',
+			'commandResult',
+			'x',
+		];
+		const invalidValues = [
+			null,
+			7,
+			'x',
+			[],
+			[null],
+			{},
+			{messages: [{}], isLive: true},
+			{__proto__: {a: 1}},
+			[[[]]],
+		];
+		for (const socket of r0.sockets)
+			for (const event of events)
+				for (const each of invalidValues)
+					(socket as {emit: (event: string, value: unknown) => void}).emit(event, each);
+		const position = 'one hundred';
+		for (const socket of r0.sockets) socket.emit('serviceState', {...r0.serviceState, position} as never);
+		expect(await session.submit('two')).toMatchObject({status: 'ok', position: 2, retries: 0});
+		expect(positions.every(each => each === 1)).toBe(true);
+	});
+
+	test.each(['0{', '44', '2', '51-["x",{"_placeholder":true,"num":0}]', '4{}'])(
+		'closes the connection after an invalid frame (%s)',
+		async frame => {
+			const {r0, r1, session} = await startClient(3);
+			await session.submit('one');
+			for (const socket of r0.sockets) socket.conn.write(frame);
+			expect(await session.submit('two')).toMatchObject({status: 'ok', sequence: 2});
+			await until('r0 is disconnected', () => r0.sockets.size === 0);
+			expect(r1.hellos).toHaveLength(1);
+		},
+	);
+
+	test('closes the connection to a replica that sends more than any replica queues', async () => {
+		const {r0, r1, session} = await startClient(3, {requestTimeoutMs: 10_000});
+		await session.submit('one');
+		for (const socket of r0.sockets) socket.conn.write(`2["x","${'x'.repeat(4_200_000)}"]`);
+		expect(await session.submit('two')).toMatchObject({status: 'ok', sequence: 2});
+		expect(r1.hellos).toHaveLength(1);
+	});
+
+	test('rejects a replica with another id or cluster', async () => {
+		const {cluster, replicas} = await startFakeCluster(5);
+		const other = await startFakeCluster(5, [], 'other');
+		const descriptions: string[] = [];
+		const [, a1, a2, , a4] = cluster.replicas;
+		const addresses = [{...a1!, id: 0}, a2!, {...other.cluster.replicas[3]!}, a4!];
+		const client = createClient({
+			cluster: {...cluster, replicas: addresses},
+			onConnectionStatus: ({description}) => descriptions.push(description),
+		});
+		const session = client.session('alice');
+		expect(await session.submit('hello')).toMatchObject({status: 'ok'});
+		expect(replicas[2]!.messageRequests).toHaveLength(1);
+		await replicas[2]!.stop();
+		expect(await session.submit('hello again')).toMatchObject({status: 'ok'});
+		expect(replicas[4]!.messageRequests).toHaveLength(1);
+		for (const reason of ['replica 1 answers at', 'belongs to another cluster'])
+			expect(descriptions.filter(description => description.includes(reason))).not.toEqual([]);
+	});
+});
+
+describe('Client', () => {
+	const connectionOf = (client: Client) => client.store.getSnapshot().connection;
+
+	test('uses replicas of the version before its own, and says what to update if all are older', async () => {
+		const older = {version: protocolVersion - 2};
+		const previous = {version: protocolVersion - 1};
+		const updated = await startFakeCluster(3, [older, previous, previous]);
+		const session = createClient({cluster: updated.cluster}).session('alice');
+		expect(await session.submit('hello')).toMatchObject({status: 'ok'});
+		// One alone may lie, or be another program.
+		for (const replica of updated.replicas.slice(1)) await replica.stop();
+		const waiting = createClient({cluster: updated.cluster});
+		await until('it has tried all', () => connectionOf(waiting).state === 'offline');
+		expect(connectionOf(waiting).isDenied).toBe(false);
+		const {cluster} = await startFakeCluster(3, [older, older, older]);
+		const client = createClient({cluster});
+		await until('it has tried all', () => connectionOf(client).state === 'offline');
+		expect(connectionOf(client)).toMatchObject({
+			isDenied: true,
+			description: `replica 2 speaks protocol ${protocolVersion - 2}, and this program ${protocolVersion - 1} and ${protocolVersion}: update it to the release between them first, and then to this one`,
+		});
+	});
+
+	test('moves to a replica with a quorum', async () => {
+		const {r0, r1, client, session} = await startClient(3);
+		await session.submit('one');
+		r0.setServiceState({hasQuorum: false});
+		await until('it is at r1', () => connectionOf(client).replica === 1);
+		expect(connectionOf(client)).toMatchObject({state: 'online', description: 'online via r1'});
+		expect(r1.hellos).toHaveLength(1);
+		await until('r0 is disconnected', () => r0.sockets.size === 0);
+	});
+
+	test('stays without any quorum, reports how many replicas are up, and continues later', async () => {
+		const {replicas, r0, r1, client, session} = await startClient(3, {requestTimeoutMs: 10_000});
+		await session.submit('one');
+		await Promise.all(replicas.slice(1).map(replica => replica.stop()));
+		r0.setServiceState({hasQuorum: false});
+		r0.behavior.submit = () => {};
+		const result = session.submit('two');
+		const description = 'no quorum: 1 of 3 replicas up; 2 must reach each other; messages wait';
+		await until('it is reported', () => connectionOf(client).description === description);
+		expect(connectionOf(client).state).toBe('no quorum');
+		expect(r0.hellos).toHaveLength(1);
+		await r1.start();
+		expect(await result).toMatchObject({status: 'ok', retries: 1});
+		expect(connectionOf(client)).toMatchObject({state: 'online', replica: 1});
+	});
+
+	test('reports full disks until there is space again', async () => {
+		const {r0, client, descriptions} = await startClient(3);
+		await until('it is online', () => connectionOf(client).state === 'online');
+		r0.setServiceState({fullDisks: [0, 2]});
+		await until('it waits', () => connectionOf(client).state === 'waiting');
+		r0.setServiceState({fullDisks: [2]});
+		await until('the other disk is reported', () => descriptions.at(-1)!.includes('too few'));
+		r0.setServiceState({fullDisks: []});
+		await until('it is online again', () => connectionOf(client).state === 'online');
+		expect(descriptions.slice(-3)).toEqual([
+			'no space: the disks of r0 and r2 are nearly full; free some space there; messages wait',
+			'no space: the disk of r2 is nearly full and too few others are connected; free some space there; messages wait',
+			'online via r0',
+		]);
+	});
+
+	test.concurrent('reports a persistent hole and a view without a leader', async () => {
+		const {r0, client} = await startClient(1);
+		await until('it is online', () => connectionOf(client).state === 'online');
+		r0.setServiceState({hole: 12});
+		await until('it waits', () => connectionOf(client).state === 'waiting');
+		expect(connectionOf(client).description).toBe('waiting: slot 12 is a hole');
+		r0.setServiceState({hole: null, leader: null, view: 6});
+		await until('it elects', () => connectionOf(client).state === 'electing');
+		expect(connectionOf(client).description).toBe('electing: view 6 has no leader yet');
+		r0.setServiceState({leader: 0});
+		await until('it is online', () => connectionOf(client).state === 'online');
+	});
+
+	test('times out as unreachable, or as no quorum if a replica has answered', async () => {
+		const {cluster, r0, client, session, timeouts} = await startClient(3, {timeoutMs: 300}, [{}, down, down]);
+		r0.behavior.submit = () => {};
+		await until('it has reached r0', () => client.wasReached);
+		session.submitUntracked('hello', () => {});
+		await until('it times out', () => timeouts.length > 0);
+		expect(timeouts).toEqual(['no quorum']);
+		await r0.stop();
+		const unconnected = createClient({cluster, timeoutMs: 300, onTimeout: reason => timeouts.push(reason)});
+		unconnected.session('alice').submitUntracked('hello', () => {});
+		await until('it times out', () => timeouts.length > 1);
+		expect(timeouts).toEqual(['no quorum', 'unreachable']);
+		expect([client.wasReached, unconnected.wasReached]).toEqual([true, false]);
+	});
+
+	test.concurrent('waits longer for the welcome after a failed round', async () => {
+		const {r0, session} = await startClient(1);
+		// With a constant timeout of a second it would never connect.
+		r0.behavior.challengeDelayMs = 1200;
+		await session.submit('hello');
+		expect(r0.messageRequests).toHaveLength(1);
+	}, 15_000);
+
+	test('notices that the log shows another message than the one that was acknowledged', async () => {
+		const mismatches: string[] = [];
+		const onMismatch = (reason: string) => mismatches.push(reason);
+		const {r0, chat, session} = await startClient(1, {subscribeFrom: 'now', onMismatch});
+		const publishLast = () => r0.publish(chat.messages.slice(-1));
+		await session.submit('one');
+		publishLast();
+		r0.behavior.submit = (requests, socket) => {
+			const [{client: id, session: slot, sequence}] = requests as [ClientRequest];
+			const position = chat.add('alice', 'forged', id, sequence);
+			// First the message, then the result, and the other way round.
+			if (sequence === 2) publishLast();
+			r0.sendResults(socket, [{status: 'ok', client: id, session: slot, sequence, position, slot: 9}]);
+		};
+		await session.submit('two');
+		await until('the first is noticed', () => mismatches.length === 1);
+		await session.submit('three');
+		publishLast();
+		await until('the second is noticed', () => mismatches.length === 2);
+		expect(mismatches).toEqual([expect.stringMatching(/^#2 is not/), expect.stringMatching(/^#3 is not/)]);
+	});
+
+	test.concurrent('learns from the answer to a probe that the log has grown, and requests what was lost', async () => {
+		const {r0, chat, client} = await startClient(1, {requestTimeoutMs: 200, subscribeFrom: 'now'});
+		const {store} = client;
+		await until('it follows the chat', () => r0.subscriptions.length === 1);
+		chat.add('bob', 'lost');
+		r0.setStatus({appliedSlot: 7});
+		await until('the message is here', () => store.getSnapshot().messages.length === 1);
+		expect([store.appliedSlot, store.lastPosition]).toEqual([7, 1]);
+	});
+
+	test('does not time out without pending messages', async () => {
+		const {session, timeouts} = await startClient(1, {timeoutMs: 500});
+		await session.open();
+		await session.submit('one');
+		await new Promise(resolve => setTimeout(resolve, 1200));
+		await session.submit('two');
+		expect(timeouts).toEqual([]);
+	});
+
+	test('shows a message as queued, sent, retried and decided', async () => {
+		const {r0, client, session} = await startClient(3);
+		r0.onMessage(() => {});
+		const seen: string[] = [];
+		const recordState = () => {
+			const pending = client.store.getSnapshot().pending[0];
+			if (pending && seen.at(-1) !== pending.state) seen.push(pending.state);
+		};
+		client.store.subscribe(recordState);
+		await session.submit('hello');
+		await until('the last state is shown', () => seen.includes('decided'));
+		expect(seen).toEqual(['queued', 'sent', 'retried', 'decided']);
+		const [pending] = client.store.getSnapshot().pending;
+		expect(pending).toMatchObject({
+			client: session.client,
+			sequence: 1,
+			text: 'hello',
+			replicas: [0, 1],
+			retries: 1,
+			position: 1,
+		});
+		client.store.forget(pending!.key);
+		await Promise.resolve();
+		expect(client.store.getSnapshot().pending).toEqual([]);
+	});
+
+	test('withdraws a message that was not sent yet', async () => {
+		const {r0, client, session} = await startClient(1, {requestTimeoutMs: 10_000});
+		const delayed: Array<() => void> = [];
+		r0.onMessage((request, socket) => delayed.push(() => r0.applyRequests([request], socket)));
+		const results = ['one', 'two', 'three'].map(text => session.submit(text));
+		await until('the first is in flight', () => delayed.length === 1);
+		const [one, two] = client.store.getSnapshot().pending;
+		expect([session.withdraw(one!.key), session.withdraw(two!.key), session.withdraw(99)]).toEqual([
+			false,
+			true,
+			false,
+		]);
+		delete r0.behavior.submit;
+		delayed[0]!();
+		expect(await Promise.all(results)).toMatchObject([
+			{status: 'ok', sequence: 1},
+			{status: 'failed', sequence: null, reason: 'withdrawn'},
+			{status: 'ok', sequence: 2},
+		]);
+		expect(r0.messageRequests.map(({text}) => text)).toEqual(['one', 'three']);
+	});
+
+	test('withdraws the first message before a replica is reached', async () => {
+		const {r0, client, session} = await startClient(1, {}, [down]);
+		const results = ['one', 'two'].map(text => session.submit(text));
+		expect(session.withdraw(client.store.getSnapshot().pending[0]!.key)).toBe(true);
+		await r0.start();
+		expect(await Promise.all(results)).toMatchObject([{status: 'failed'}, {status: 'ok', sequence: 1}]);
+		expect(r0.messageRequests.map(({text}) => text)).toEqual(['two']);
+	});
+
+	test('does not show untracked messages in the store', async () => {
+		const {client, session} = await startClient(1);
+		await new Promise(resolve => session.submitUntracked('hello', resolve));
+		expect(client.store.getSnapshot().pending).toEqual([]);
+	});
+
+	test('measures the round trip time', async () => {
+		const {client} = await startClient(1);
+		await until('it is known', () => connectionOf(client).roundTripMs !== null);
+		expect(connectionOf(client).roundTripMs).toBeGreaterThan(0);
+	});
+
+	test('moves to a replica on request, and back if that one fails at once', async () => {
+		const {replicas, client} = await startClient(3, {}, [{}, {sendsChallenge: false}]);
+		const at = () => connectionOf(client).state === 'online' && connectionOf(client).replica;
+		await until('it is online', () => at() === 0);
+		// Replica 1 accepts nobody. Meanwhile the old connection is used.
+		client.moveTo(1);
+		await client.session('alice').submit('to the old replica');
+		expect(replicas.map(({messageRequests}) => messageRequests.length)).toEqual([1, 0, 0]);
+		client.moveTo(2);
+		await until('it has moved', () => at() === 2);
+		await client.session('alice').submit('to the new replica');
+		expect(replicas.map(({messageRequests}) => messageRequests.length)).toEqual([1, 0, 1]);
+		await replicas[2]!.stop();
+		await until('it is back', () => at() === 0);
+	}, 10_000);
+
+	test('connects first to the replica of `via`', async () => {
+		const {replicas, session} = await startClient(3, {via: 2});
+		await session.submit('hello');
+		expect(replicas.map(({messageRequests}) => messageRequests.length)).toEqual([0, 0, 1]);
+	});
+});

@@ -1,0 +1,369 @@
+import {createServer, type Server as HttpServer} from 'node:http';
+import type {AddressInfo} from 'node:net';
+import {Server, type Socket} from 'socket.io';
+import {decodeRequests, encodeMessagePage, encodeResult} from '../../../source/chat/protocol/client-codec.ts';
+import {
+	type Challenge,
+	type ClientToServer,
+	type Hello,
+	paths,
+	protocolVersion,
+	type ReadRequest,
+	type Rejection,
+	type ServerToClient,
+	type ServiceState,
+	type Status,
+	type Subscribe,
+} from '../../../source/chat/protocol/events.ts';
+import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
+import type {ChatMessage, Request, RequestResult} from '../../../source/chat/state/types.ts';
+import type {ReplicaId} from '../../../source/consensus/index.ts';
+import {onCleanup} from '../../support/cleanup.ts';
+import {rangeOf} from '../../support/message-range.ts';
+import {readFrom} from '../../support/message-reader.ts';
+import {clusterAt, messageAt} from './fixtures.ts';
+
+export type FakeSocket = Socket<ClientToServer, ServerToClient>;
+/** A result with the client id instead of the client index. */
+export type FakeResult = RequestResult | Rejection;
+
+export const healthyState: ServiceState = {
+	view: 0,
+	leader: 0,
+	position: 0,
+	appliedSlot: 0,
+	hasQuorum: true,
+	hole: null,
+	replicasToStart: 0,
+	fullDisks: [],
+};
+
+export const okOf = ({client, session, sequence}: Request, position = 1) =>
+	({status: 'ok', client, session, sequence, position, slot: position}) as const;
+
+export const refusedOf = ({client, session, sequence}: Request, reason: string) =>
+	({status: 'refused', client, session, sequence, reason}) as const;
+
+/** The chat that all fake replicas of a test share, in place of consensus. */
+export class FakeChat {
+	readonly messages: ChatMessage[] = [];
+	slot = 0;
+	/** What it says about requests of sessions that have ended. */
+	unknownThrough = 0;
+	readonly #sessions = new Map<string, {session: number; sequence: number; ok: FakeResult | null}>();
+
+	apply({client, session, sequence, nick, text}: Request): FakeResult | undefined {
+		const stored = this.#sessions.get(client);
+		this.slot++;
+		if (session === 0) {
+			const open = stored ?? {session: this.slot, sequence: 0, ok: null};
+			this.#sessions.set(client, open);
+			return {status: 'opened', client, nonce: text, session: open.session, sequence: open.sequence};
+		}
+
+		const {unknownThrough} = this;
+		if (stored?.session !== session) return {status: 'expired', client, session, sequence, unknownThrough};
+		if (sequence > stored.sequence + 1) return {status: 'gap', client, session, sequence};
+		if (sequence < stored.sequence) return undefined;
+		if (sequence === stored.sequence) return stored.ok ?? undefined;
+		const {slot} = this;
+		const position = this.add(nick, text, client, sequence);
+		stored.sequence = sequence;
+		stored.ok = {status: 'ok', client, session, sequence, position, slot};
+		return stored.ok;
+	}
+
+	/** Adds a message; returns its position. */
+	add(nick: string, text: string, client = clientIdOf(nick), sequence = this.messages.length + 1): number {
+		const position = this.messages.length + 1;
+		this.messages.push(messageAt(position, {slot: Math.max(1, this.slot), client, sequence, nick, text}));
+		return position;
+	}
+
+	/** Removes the session from the session table. */
+	expire(client: string): void {
+		this.#sessions.delete(client);
+	}
+
+	setSequence(client: string, sequence: number): void {
+		this.#sessions.get(client)!.sequence = sequence;
+	}
+}
+
+/** Replaces parts of the behavior of a fake replica. */
+export type FakeBehavior = {
+	/** Default: the shared chat applies the requests. */
+	submit?: (requests: readonly Request[], socket: FakeSocket) => void;
+	subscribe?: (request: Subscribe, socket: FakeSocket) => void;
+	read?: (request: ReadRequest, socket: FakeSocket) => void;
+	/** It has an address, and refuses connections until it is started. */
+	isDown?: true;
+	/** False: like a replica of the release before. */
+	canRead?: false;
+	/** False: it accepts connections and sends nothing, like a stopped process. */
+	sendsChallenge?: boolean;
+	/** The version of the protocol that it claims to use. */
+	version?: number;
+	/** Replaces the challenge, for example by a recorded one. */
+	challenge?: (socket: FakeSocket) => Promise<Challenge>;
+	challengeDelayMs?: number;
+	/** False: it sends no hashes and statuses. */
+	answersRequests?: boolean;
+	hash?: (slot: number) => string | null;
+	/** End of its log. Default: the end of the shared chat. */
+	lastPosition?: () => number;
+};
+
+/** A scripted replica behind a real socket.io server, without consensus. */
+export class FakeReplica {
+	readonly id: ReplicaId;
+	readonly chat: FakeChat;
+	readonly behavior: FakeBehavior;
+	serviceState = healthyState;
+	status: Status;
+	readonly hellos: Hello[] = [];
+	readonly submissions: Array<readonly Request[]> = [];
+	readonly subscriptions: number[] = [];
+	readonly sockets = new Set<FakeSocket>();
+	/** Client ids of each connection, by client index. */
+	readonly #clients = new Map<FakeSocket, string[]>();
+	pageMessages = 10;
+	port = 0;
+	readonly #replicas: number;
+	readonly #identity: string;
+	#http: HttpServer | null = null;
+	#server: Server<ClientToServer, ServerToClient> | null = null;
+
+	constructor(
+		id: ReplicaId,
+		replicas: number,
+		chat: FakeChat,
+		behavior: FakeBehavior = {},
+		identity = 'fake',
+	) {
+		this.#identity = identity;
+		this.id = id;
+		this.#replicas = replicas;
+		this.chat = chat;
+		this.behavior = behavior;
+		this.status = statusOf(id);
+	}
+
+	/** Listens, after a restart on the same port as before. */
+	async start(): Promise<void> {
+		const http = createServer();
+		const server = new Server<ClientToServer, ServerToClient>(http, {
+			path: paths.clients,
+			transports: ['websocket'],
+			serveClient: false,
+		});
+		server.on('connection', socket => this.#onConnection(socket));
+		await new Promise<void>(resolve => http.listen(this.port, '127.0.0.1', resolve));
+		this.port = (http.address() as AddressInfo).port;
+		this.#http = http;
+		this.#server = server;
+	}
+
+	/** Ends all connections and refuses new ones, like a killed process. */
+	async stop(): Promise<void> {
+		const http = this.#http;
+		if (http === null) return;
+		this.#http = null;
+		for (const socket of this.sockets) socket.conn.request.socket.destroy();
+		http.closeAllConnections();
+		await this.#server?.close();
+	}
+
+	get lastPosition(): number {
+		return this.behavior.lastPosition?.() ?? this.chat.messages.length;
+	}
+
+	setServiceState(change: Partial<ServiceState>): void {
+		this.serviceState = {...this.serviceState, ...change};
+		for (const socket of this.sockets) socket.emit('serviceState', this.serviceState);
+	}
+
+	/** Sends new messages to all connections. */
+	publish(messages: readonly ChatMessage[]): void {
+		for (const socket of this.sockets)
+			socket.emit('messages', encodeMessagePage({...rangeOf(messages), isLive: true}));
+	}
+
+	/** Adds a message of somebody else to the chat, and sends it to all connections. */
+	say(text: string): void {
+		this.chat.add('bob', text);
+		this.publish(this.chat.messages.slice(-1));
+	}
+
+	/** All requests received, without session openings. */
+	get messageRequests(): readonly Request[] {
+		return this.submissions.flat().filter(({sequence}) => sequence > 0);
+	}
+
+	/** Opens sessions as usual, and calls `handle` for each message. */
+	onMessage(handle: (request: Request, socket: FakeSocket) => void): void {
+		this.behavior.submit = (requests, socket) => {
+			for (const request of requests) {
+				if (request.sequence === 0) this.applyRequests([request], socket);
+				else handle(request, socket);
+			}
+		};
+	}
+
+	setStatus(change: Partial<Status>): void {
+		this.status = {...this.status, ...change};
+	}
+
+	#onConnection(socket: FakeSocket): void {
+		this.sockets.add(socket);
+		socket.on('disconnect', () => this.sockets.delete(socket));
+		if (this.behavior.sendsChallenge === false) return;
+		const identity = {cluster: this.#identity, replicas: this.#replicas, rules: 'fake'};
+		const sendChallenge = () =>
+			socket.emit('challenge', {
+				...identity,
+				version: this.behavior.version ?? protocolVersion,
+				id: this.id,
+				nonce: newNonce(),
+			});
+		const {challenge, challengeDelayMs} = this.behavior;
+		if (challenge) void challenge(socket).then(forged => socket.emit('challenge', forged));
+		else if (challengeDelayMs === undefined) sendChallenge();
+		else setTimeout(sendChallenge, challengeDelayMs);
+		socket.on('hello', hello => {
+			this.hellos.push(hello);
+			this.serviceState = {...this.serviceState, position: this.lastPosition, appliedSlot: this.chat.slot};
+			socket.emit('welcome', {
+				id: this.id,
+				proof: null,
+				serviceState: this.serviceState,
+				hasFaultInjection: true,
+				...(this.behavior.canRead !== false && {canRead: true}),
+			});
+			if (hello.role === 'monitor') this.#startStatusReports(socket);
+		});
+		const clients: string[] = [];
+		this.#clients.set(socket, clients);
+		socket.on('attachSessions', ({secrets}) => void clients.push(...secrets.map(clientIdOf)));
+		socket.on('submit', rows => {
+			const requests = decodeRequests(rows, new Map(clients.entries())) as readonly Request[];
+			this.submissions.push(requests);
+			if (this.behavior.submit) this.behavior.submit(requests, socket);
+			else this.applyRequests(requests, socket);
+		});
+		socket.on('subscribe', request => {
+			this.subscriptions.push(request.after);
+			if (this.behavior.subscribe) this.behavior.subscribe(request, socket);
+			else this.sendPage(request, socket);
+		});
+		socket.on('read', request => {
+			if (this.behavior.read) this.behavior.read(request, socket);
+			else this.answerRead(request, socket);
+		});
+		socket.on('hash', ({slot}) => {
+			if (this.behavior.answersRequests === false) return;
+			const isKnown = slot <= this.status.appliedSlot;
+			const hash = this.behavior.hash ? this.behavior.hash(slot) : isKnown ? 'a'.repeat(64) : null;
+			const {accepted, appliedSlot} = this.status;
+			socket.emit('hash', {slot, hash, appliedSlot, accepted, position: this.lastPosition});
+		});
+	}
+
+	#startStatusReports(socket: FakeSocket): void {
+		const sendStatus = () =>
+			void (this.behavior.answersRequests !== false && socket.emit('status', this.status));
+		sendStatus();
+		const timer = setInterval(sendStatus, 100);
+		socket.on('disconnect', () => clearInterval(timer));
+	}
+
+	/** Applies requests to the shared chat, and sends all results in one event. */
+	applyRequests(requests: readonly Request[], socket: FakeSocket): void {
+		const results = requests.flatMap(request => this.chat.apply(request) ?? []);
+		this.sendResults(socket, results);
+	}
+
+	hasClient(client: string): boolean {
+		return [...this.#clients.values()].some(clients => clients.includes(client));
+	}
+
+	/** Clients that are not attached to the connection get an unused index. */
+	sendResults(socket: FakeSocket, results: readonly FakeResult[]): void {
+		const clients = this.#clients.get(socket)!;
+		const indexOf = (client: string) => (clients.includes(client) ? clients.lastIndexOf(client) : 4000);
+		socket.emit(
+			'results',
+			results.map(result => encodeResult(indexOf(result.client), result)),
+		);
+	}
+
+	answerRead(request: ReadRequest, socket: FakeSocket): void {
+		const range = readFrom(this.chat.messages.slice(0, this.lastPosition), request);
+		socket.emit('read', encodeMessagePage({...range, isLive: false}));
+	}
+
+	sendPage({after}: Subscribe, socket: FakeSocket): void {
+		const messages = this.chat.messages.slice(after, Math.min(this.lastPosition, after + this.pageMessages));
+		socket.emit(
+			'messages',
+			encodeMessagePage({...rangeOf(messages, after), isLive: after + messages.length >= this.lastPosition}),
+		);
+	}
+}
+
+/** Starts fake replicas on free ports, and returns the matching configuration. */
+export async function startFakeCluster(
+	count: number,
+	behaviors: readonly FakeBehavior[] = [],
+	identity = 'fake',
+) {
+	const chat = new FakeChat();
+	const replicas = Array.from(
+		{length: count},
+		(_, id) => new FakeReplica(id, count, chat, behaviors[id], identity),
+	);
+	onCleanup(() => Promise.all(replicas.map(replica => replica.stop())));
+	await Promise.all(replicas.map(replica => replica.start()));
+	await Promise.all(replicas.map(replica => replica.behavior.isDown && replica.stop()));
+	const cluster = clusterAt(...replicas.map(({port}) => port));
+	return {cluster, replicas, r0: replicas[0]!, r1: replicas[1]!, chat};
+}
+
+export function statusOf(id: ReplicaId, change: Partial<Status> = {}): Status {
+	return {
+		view: 0,
+		leader: 0,
+		role: id === 0 ? 'leader' : 'follower',
+		voters: [0, 1, 2],
+		isSuspecting: false,
+		accepted: 0,
+		decided: 0,
+		delivered: 0,
+		holes: [],
+		waiting: 0,
+		skips: [],
+		skippedSlot: null,
+		isDiskLow: false,
+		id,
+		now: 1_790_000_000_000,
+		appliedSlot: 0,
+		messages: 0,
+		hash: '0'.repeat(64),
+		hashSlot: 0,
+		compactedThrough: 0,
+		clients: 0,
+		connectedPeers: [],
+		faults: null,
+		counts: {retriesAnswered: 0, viewsEntered: 0, noOps: 0},
+		...change,
+	};
+}
+
+/** Polls until `condition` is true; fails with `description` after `timeoutMs`. */
+export async function until(description: string, condition: () => boolean, timeoutMs = 5000): Promise<void> {
+	const deadline = performance.now() + timeoutMs;
+	while (!condition()) {
+		if (performance.now() > deadline) throw new Error(`timed out waiting until ${description}`);
+		await new Promise(resolve => setTimeout(resolve, 5));
+	}
+}

@@ -1,0 +1,500 @@
+import {once} from 'node:events';
+import {type AddressInfo, connect, createServer} from 'node:net';
+import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {Monitor, type MonitorOptions} from '../../../source/chat/client/monitor.ts';
+import {MonitorStore} from '../../../source/chat/client/monitor-store.ts';
+import type {ServiceState, Status} from '../../../source/chat/protocol/events.ts';
+import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
+import {type FakeBehavior, startFakeCluster, statusOf, until} from './fake-replica.ts';
+import {placesOf, viewEntered} from './fixtures.ts';
+
+const createMonitor = (options: MonitorOptions) => closeAfterTest(new Monitor(options));
+
+const progress = (slot: number) => ({
+	accepted: slot,
+	decided: slot,
+	delivered: slot,
+	appliedSlot: slot,
+	hashSlot: slot,
+});
+
+/** Fake replicas that have applied all slots up to this one. */
+async function startAt(slot: number, count = 3, behaviors?: readonly FakeBehavior[], identity?: string) {
+	const fakes = await startFakeCluster(count, behaviors, identity);
+	for (const replica of fakes.replicas) replica.setStatus(progress(slot));
+	return fakes;
+}
+
+/** The report about a cluster in which a replica of another one uses the address of r2. */
+async function reportWithForeigner(...behaviors: readonly FakeBehavior[]) {
+	const {cluster} = await startAt(7, 3, behaviors);
+	const foreign = await startAt(7, 3, [{}, {}, {hash: () => 'b'.repeat(64)}], 'other');
+	const replicas = cluster.replicas.with(2, foreign.cluster.replicas[2]!);
+	return createMonitor({cluster: {...cluster, replicas}}).once();
+}
+
+describe('Monitor.once', () => {
+	test('reports the state of each replica and compares them at one slot', async () => {
+		const {cluster, replicas} = await startFakeCluster(3);
+		for (const replica of replicas) replica.setStatus({...progress(40), messages: 30});
+		const report = await createMonitor({cluster}).once();
+		expect(report).toMatchObject({agreement: 'identical', comparedAt: 40, leftOut: []});
+		expect(report.replicas[1]).toEqual({
+			id: 1,
+			address: `127.0.0.1:${replicas[1]!.port}`,
+			state: 'up',
+			epoch: 0,
+			why: null,
+			view: 0,
+			leader: 0,
+			role: 'follower',
+			voters: [0, 1, 2],
+			accepted: 40,
+			decided: 40,
+			executed: 40,
+			messages: 30,
+			hash: 'a'.repeat(64),
+			hashSlot: 40,
+			holes: [],
+			waiting: 0,
+			skips: [],
+			clients: 0,
+			hears: [],
+			faults: null,
+			counts: {retriesAnswered: 0, viewsEntered: 0, noOps: 0},
+		});
+	}, 10_000);
+
+	test('includes everything that a majority has accepted before', async () => {
+		const {cluster, replicas} = await startAt(40);
+		// Acknowledged by replicas 1 and 2, and not yet applied anywhere.
+		for (const replica of replicas.slice(1)) replica.setStatus({accepted: 41});
+		const asked = new Set<number>();
+		for (const {behavior, id} of replicas) {
+			behavior.hash = () => {
+				asked.add(id);
+				return 'a'.repeat(64);
+			};
+		}
+
+		const once = createMonitor({cluster}).once();
+		await until('all three are asked', () => asked.size === 3);
+		for (const replica of replicas) replica.setStatus(progress(41));
+		expect(await once).toMatchObject({freshThrough: 41});
+	});
+
+	test('says that it may be out of date if the slot stays undecided, or too few voters answer', async () => {
+		const hole = await startFakeCluster(3);
+		for (const replica of hole.replicas) replica.setStatus({...progress(40), accepted: 42});
+		const minority = await startAt(40, 3, [{}, {isDown: true}, {isDown: true}]);
+		const reports = [hole, minority].map(({cluster}) => createMonitor({cluster}).once());
+		expect((await Promise.all(reports)).map(({freshThrough}) => freshThrough)).toEqual([null, null]);
+	}, 10_000);
+
+	test('compares replicas at one slot while they apply new ones', async () => {
+		const {cluster, replicas} = await startFakeCluster(3);
+		let slot = 100;
+		const advance = () => {
+			slot += 50;
+			for (const [id, replica] of replicas.entries()) replica.setStatus(progress(slot - 3 * id));
+		};
+		advance();
+		const timer = setInterval(advance, 10);
+		onCleanup(() => clearInterval(timer));
+		for (const replica of replicas)
+			replica.behavior.hash = slot =>
+				slot <= replica.status.appliedSlot ? slot.toString(16).padStart(64, '0') : null;
+		const report = await createMonitor({cluster}).once();
+		expect(report.agreement).toBe('identical');
+		expect(report.replicas.map(({state, hashSlot}) => [state, hashSlot])).toEqual(
+			replicas.map(() => ['up', report.comparedAt]),
+		);
+		expect(report.comparedAt).toBeGreaterThan(100);
+	});
+
+	test('reports unreachable and silent replicas as down, with null for unknown values', async () => {
+		const {cluster} = await startAt(7, 5, [{}, {}, {isDown: true}, {answersRequests: false}]);
+		const start = performance.now();
+		const report = await createMonitor({cluster}).once();
+		expect(performance.now() - start).toBeLessThan(3500);
+		expect(report.replicas.map(({state}) => state)).toEqual(['up', 'up', 'down', 'down', 'up']);
+		expect(report.replicas[2]).toMatchObject({
+			why: 'refused',
+			view: null,
+			role: null,
+			executed: null,
+			hash: null,
+			faults: null,
+		});
+		expect(report).toMatchObject({agreement: 'identical', comparedAt: 7});
+	}, 10_000);
+
+	const isolated = {faults: {loss: 0, isIsolated: true, dropped: 0}};
+	const newStorage = {role: 'nonVoting'} as const;
+	const noLeader = {role: 'follower', leader: null} as const;
+	const healthCases: ReadonlyArray<
+		[state: string, why: RegExp | null, service: Partial<ServiceState>, Record<number, Partial<Status>>]
+	> = [
+		['ok', null, {}, {}],
+		['degraded', /^messages are accepted, but r2 is isolated$/, {}, {2: isolated}],
+		['degraded', /^messages are accepted, but r2 does not vote$/, {}, {2: newStorage}],
+		['degraded', /^messages are accepted, but the disk of r1 is nearly full$/, {}, {1: {isDiskLow: true}}],
+		['unavailable', /^no quorum: 1 of 3 replicas can vote/, {}, {1: isolated, 2: newStorage}],
+		['unavailable', /^no leader: /, {}, {0: noLeader, 1: noLeader, 2: noLeader}],
+		['unavailable', /^no quorum: r0 leads, and reaches too few/, {hasQuorum: false}, {}],
+		['unavailable', /^no space: the disks of r0 and r2 are nearly full; /, {fullDisks: [0, 2]}, {}],
+		['unavailable', /^a hole: all messages wait until slot 8 is decided$/, {hole: 8}, {}],
+	];
+	test('says whether messages are accepted', async () => {
+		// Some of them wait for two seconds, all at the same time.
+		const reports = healthCases.map(async ([, , service, changes]) => {
+			const {cluster, replicas} = await startFakeCluster(3);
+			for (const [id, replica] of replicas.entries()) {
+				replica.setStatus(changes[id] ?? {});
+				replica.setServiceState(service);
+			}
+
+			return createMonitor({cluster}).once();
+		});
+		for (const [index, {state, why}] of (await Promise.all(reports)).entries()) {
+			const [expectedState, expectedWhy] = healthCases[index]!;
+			expect({state, why}).toEqual({
+				state: expectedState,
+				why: expectedWhy && expect.stringMatching(expectedWhy),
+			});
+		}
+	}, 10_000);
+
+	test('does not take a short hole for a problem', async () => {
+		const {cluster, replicas} = await startFakeCluster(3);
+		replicas[0]!.setServiceState({hole: 8});
+		const monitor = createMonitor({cluster});
+		await until('the first hole', () => replicas[0]!.hellos.length > 0);
+		const report = monitor.once();
+		setTimeout(() => replicas[0]!.setServiceState({hole: 9}), 500);
+		expect(await report).toMatchObject({state: 'ok', why: null});
+	});
+
+	test('reports a replica as up although each of its answers takes 700 ms', async () => {
+		const {cluster} = await startFakeCluster(1);
+		const {port} = cluster.replicas[0]!;
+		const slowLink = createServer(incoming => {
+			const outgoing = connect(port, '127.0.0.1');
+			for (const [from, to] of [
+				[incoming, outgoing],
+				[outgoing, incoming],
+			] as const) {
+				from.on('data', data => setTimeout(() => to.write(data), 350));
+				from.on('error', () => to.destroy());
+				from.on('close', () => to.destroy());
+			}
+		}).listen(0, '127.0.0.1');
+		await once(slowLink, 'listening');
+		onCleanup(() => slowLink.close());
+		const replicas = cluster.replicas.map(address => ({
+			...address,
+			port: (slowLink.address() as AddressInfo).port,
+		}));
+		const report = await createMonitor({cluster: {...cluster, replicas}}).once();
+		expect(report.replicas).toMatchObject([{state: 'up', why: null}]);
+	}, 10_000);
+
+	test('does not compare a replica of another cluster that uses the address of one', async () => {
+		// The foreign one answers first.
+		const report = await reportWithForeigner({challengeDelayMs: 100}, {challengeDelayMs: 100});
+		expect(report).toMatchObject({state: 'degraded', agreement: 'identical'});
+		expect(report.replicas[2]).toMatchObject({state: 'down', why: 'belongs to another cluster'});
+	});
+
+	test('does not take the answer of another cluster for a vote', async () => {
+		const report = await reportWithForeigner({}, {isDown: true});
+		expect(report).toMatchObject({freshThrough: null, agreement: 'unknown'});
+	});
+
+	test('reports an unknown agreement if all replicas are down', async () => {
+		const {cluster} = await startFakeCluster(3, [{isDown: true}, {isDown: true}, {isDown: true}]);
+		const report = await createMonitor({cluster}).once();
+		expect(report).toMatchObject({agreement: 'unknown', comparedAt: null});
+		expect(report.replicas.map(({state}) => state)).toEqual(['down', 'down', 'down']);
+	});
+
+	test('distinguishes electing from behind by many slots and behind for two seconds', async () => {
+		const {cluster, replicas} = await startFakeCluster(5);
+		const [r0, r1, r2, r3, r4] = replicas;
+		r0!.setStatus(progress(5000));
+		r1!.setStatus(progress(3999));
+		r2!.setStatus(progress(4990));
+		r3!.setStatus({...progress(5000), leader: null, view: 3, role: 'candidate'});
+		r4!.setStatus(progress(4900));
+		const once = createMonitor({cluster}).once();
+		// r4 is a little behind and catches up during the report; r2 does not.
+		await until('r4 is connected', () => r4!.hellos.length > 0);
+		r4!.setStatus(progress(5000));
+		const report = await once;
+		expect(report.replicas.map(({state}) => state)).toEqual(['up', 'behind', 'behind', 'electing', 'up']);
+		expect(report.replicas.map(({why}) => why)).toEqual([
+			null,
+			'1001 slots behind',
+			'10 slots and more than 2 s behind',
+			'knows no leader in view 3',
+			null,
+		]);
+		expect(report).toMatchObject({agreement: 'identical', comparedAt: 3999});
+	}, 10_000);
+
+	test('leaves a replica that is too far behind out of the comparison', async () => {
+		const {cluster, replicas} = await startFakeCluster(3);
+		for (const replica of replicas) {
+			replica.setStatus(progress(replica.id === 2 ? 10 : 30_000));
+			replica.behavior.hash = slot => (replica.id !== 2 && slot < 20_000 ? null : 'b'.repeat(64));
+		}
+
+		const report = await createMonitor({cluster}).once();
+		expect(report).toMatchObject({agreement: 'identical', comparedAt: 30_000, leftOut: [2]});
+		expect(report.replicas[2]).toMatchObject({
+			state: 'behind',
+			why: '29990 slots behind; too far behind to be compared',
+			hash: '0'.repeat(64),
+			hashSlot: 10,
+		});
+	}, 10_000);
+
+	test('keeps reporting a divergence', async () => {
+		const {cluster, replicas} = await startAt(9);
+		for (const {id, behavior} of replicas) behavior.hash = () => (id === 1 ? 'b' : 'a').repeat(64);
+
+		const monitor = createMonitor({cluster, compareIntervalMs: 50});
+		const report = await monitor.once();
+		expect(report).toMatchObject({agreement: 'diverged', comparedAt: 9});
+		expect(report.replicas.map(({hash}) => hash?.[0])).toEqual(['a', 'b', 'a']);
+		for (const replica of replicas) replica.behavior.hash = () => 'c'.repeat(64);
+		expect((await monitor.once()).agreement).toBe('diverged');
+	});
+});
+
+describe('Monitor', () => {
+	test('follows a replica through a restart, and collects its events', async () => {
+		const {cluster, r0} = await startAt(3);
+		const {store} = createMonitor({cluster, compareIntervalMs: 100});
+		const states = () => store.getSnapshot().replicas.map(({state}) => state);
+		await until('all are up', () => states().every(state => state === 'up'));
+		await until('they are compared', () => store.getSnapshot().agreement.comparedAt === 3);
+		await until('the round trip times are known', () =>
+			store.getSnapshot().replicas.every(({roundTripMs}) => roundTripMs !== null),
+		);
+		await r0.stop();
+		await until('it is down', () => states()[0] === 'down');
+		// Its last status is kept.
+		expect(store.getSnapshot().replicas[0]!.status?.appliedSlot).toBe(3);
+		await r0.start();
+		await until('it is up', () => states()[0] === 'up');
+		for (const socket of r0.sockets) socket.emit('events', [viewEntered(1, 0, 1), viewEntered(2, 2, 1)]);
+		await until('the event is here', () => store.getSnapshot().events.length > 0);
+		expect(store.getSnapshot().events).toMatchObject([{view: 1, replica: 0}]);
+	}, 10_000);
+
+	test('dial connects at once, and only once', async () => {
+		const {cluster, r0} = await startFakeCluster(3);
+		// This monitor never reconnects on its own.
+		const clock = jest.spyOn(globalThis, 'setInterval').mockReturnValueOnce(setTimeout(() => {}, 0));
+		const monitor = createMonitor({cluster});
+		clock.mockRestore();
+		const untilStateIs = (state: string) =>
+			until(`it is ${state}`, () => {
+				monitor.store.refresh(Date.now());
+				return monitor.store.replica(0)!.state === state;
+			});
+		await untilStateIs('up');
+		await r0.stop();
+		await untilStateIs('down');
+		await r0.start();
+		monitor.dial(0);
+		monitor.dial(0);
+		await untilStateIs('up');
+		expect(r0.hellos).toHaveLength(2);
+		await r0.stop();
+		await untilStateIs('down');
+		await r0.start();
+		monitor.close();
+		monitor.dial(0);
+		expect(r0.hellos).toHaveLength(2);
+	}, 10_000);
+
+	test('drops invalid events', async () => {
+		const {cluster, r0} = await startFakeCluster(1);
+		const {store} = createMonitor({cluster});
+		await until('it is up', () => store.getSnapshot().replicas[0]!.state === 'up');
+		for (const socket of r0.sockets)
+			for (const event of ['status', 'events', 'hash'])
+				for (const value of [
+					null,
+					{},
+					[{}],
+					{...statusOf(0), appliedSlot: -1},
+					{...statusOf(5), appliedSlot: 99},
+				])
+					(socket as {emit: (event: string, value: unknown) => void}).emit(event, value);
+		r0.setStatus({appliedSlot: 4});
+		await until(
+			'a valid status is accepted',
+			() => store.getSnapshot().replicas[0]!.status?.appliedSlot === 4,
+		);
+		expect(store.appliedSlot).toBe(4);
+		expect(store.getSnapshot().events).toEqual([]);
+	});
+});
+
+test('Monitor follows the system clock after the machine has slept', async () => {
+	const {cluster, replicas} = await startFakeCluster(1);
+	const {store} = createMonitor({cluster});
+	await until('it is up', () => store.replica(0)!.state === 'up');
+	const wakeTime = Date.now() + 3_600_000;
+	const clock = jest.spyOn(Date, 'now').mockReturnValue(wakeTime);
+	onCleanup(() => clock.mockRestore());
+	await replicas[0]!.stop();
+	await until('it is down', () => store.replica(0)!.state === 'down');
+	expect(store.replica(0)!.sinceMs).toBeGreaterThanOrEqual(wakeTime);
+}, 10_000);
+
+describe('MonitorStore', () => {
+	const start = 1_790_000_000_000;
+	let store: MonitorStore;
+	beforeEach(() => {
+		store = new MonitorStore(placesOf('a b'), start);
+	});
+
+	test('reports a replica as down after a second without a status', () => {
+		expect(store.getSnapshot().replicas[0]).toMatchObject({
+			state: 'unknown',
+			description: 'no status received yet',
+			sinceMs: start,
+		});
+		store.onStatus(statusOf(0), start + 100);
+		store.refresh(start + 1100);
+		expect(store.replica(0)).toMatchObject({state: 'up', sinceMs: start + 100, address: 'a:1'});
+		store.refresh(start + 1101);
+		expect(store.replica(0)).toMatchObject({state: 'down', sinceMs: start + 1101, lastSeenAt: start + 100});
+	});
+
+	test('reports a replica as behind after 1,000 slots or two seconds', () => {
+		const stateAfter = (ms: number, first: number, second: number) => {
+			store.onStatus(statusOf(0, {appliedSlot: first}), start + ms);
+			store.onStatus(statusOf(1, {appliedSlot: second}), start + ms);
+			return store.replica(1)!.state;
+		};
+		expect(stateAfter(0, 1000, 0)).toBe('up');
+		expect(stateAfter(200, 1001, 0)).toBe('behind');
+		expect(stateAfter(400, 1001, 900)).toBe('up');
+		// Slot 1001 was applied at 200 ms: a replica without it at 2200 ms is two seconds behind.
+		expect(stateAfter(2100, 1500, 1000)).toBe('up');
+		expect(stateAfter(2200, 1500, 1000)).toBe('behind');
+		expect(stateAfter(2300, 1500, 1001)).toBe('up');
+		expect(stateAfter(4100, 1500, 1499)).toBe('behind');
+	});
+
+	test('names who killed a replica until it answers again', () => {
+		store.onStatus(statusOf(0), start);
+		store.onEvents([{type: 'faultInjected', fault: 'kill', by: 'ta', view: 0, replica: 0, at: start}], start);
+		expect(store.replica(0)).toMatchObject({state: 'down', killedBy: 'ta'});
+		store.onStatus(statusOf(0), start + 5);
+		store.onDisconnected(0, 'refused', start + 10);
+		expect(store.replica(0)).toMatchObject({state: 'down', killedBy: 'ta', description: 'refused'});
+
+		store.setStarting(0, true);
+		expect(store.replica(0)).toMatchObject({state: 'down', isStarting: true});
+		store.onStatus(statusOf(0), start + 500);
+		store.onDisconnected(0, 'refused', start + 600);
+		expect(store.replica(0)).toMatchObject({state: 'down', killedBy: null, isStarting: false});
+	});
+
+	test('names peers that reach a replica only if an attempt from here has failed since', () => {
+		const reachedBy = () => store.replica(0)!.reachedBy;
+		const onPeerStatus = (at: number) => store.onStatus(statusOf(1, {connectedPeers: [0]}), at);
+		store.onStatus(statusOf(0), start);
+		onPeerStatus(start);
+		store.onDisconnected(0, 'connection lost', start + 1);
+		// For a while, the peer has not noticed yet.
+		onPeerStatus(start + 1000);
+		store.onDisconnected(0, 'refused', start + 1001);
+		expect(reachedBy()).toEqual([]);
+		// The replica has restarted. The next attempt from here will show whether it can be reached.
+		onPeerStatus(start + 5000);
+		expect(reachedBy()).toEqual([]);
+		store.onDisconnected(0, 'refused', start + 5001);
+		expect(reachedBy()).toEqual([1]);
+		store.onStatus(statusOf(0), start + 5500);
+		expect(reachedBy()).toEqual([]);
+	});
+
+	test('does not report a replica as down that has only not answered yet', () => {
+		store.onDisconnected(0, 'no answer', start + 1000);
+		store.onDisconnected(1, 'refused', start + 1000);
+		expect(store.getSnapshot().replicas.map(({state}) => state)).toEqual(['unknown', 'down']);
+		store.refresh(start + 3001);
+		expect(store.replica(0)).toMatchObject({state: 'down', description: 'no answer'});
+	});
+
+	test('does not take its own pause for the silence of the replicas', () => {
+		store.onStatus(statusOf(0), start);
+		store.onResumed(start + 60_000);
+		store.refresh(start + 60_000);
+		expect(store.replica(0)!.state).toBe('up');
+		store.refresh(start + 61_001);
+		expect(store.replica(0)!.state).toBe('down');
+		// Its connections may have ended meanwhile.
+		store.onStatus(statusOf(0), start + 62_000);
+		store.onResumed(start + 90_000);
+		store.onDisconnected(0, 'connection lost', start + 90_000);
+		expect(store.replica(0)!.state).toBe('up');
+		store.refresh(start + 91_001);
+		expect(store.replica(0)!.state).toBe('down');
+	});
+
+	test('does not count old messages of a replica that answers later as new', () => {
+		store.onStatus(statusOf(0, {messages: 10}), start);
+		store.onStatus(statusOf(1, {messages: 9000}), start + 100);
+		store.refresh(start + 1000);
+		expect(store.getSnapshot().throughput.perSecond).toBe(0);
+		store.onStatus(statusOf(1, {messages: 9005}), start + 2000);
+		expect(store.getSnapshot().throughput.perSecond).toBe(5);
+	});
+
+	test('keeps the messages per second of the last minute', () => {
+		for (let second = 0; second <= 90; second++)
+			store.onStatus(statusOf(0, {messages: 500 + second * 10}), start + second * 1000);
+		expect(store.getSnapshot().throughput.perSecond).toBe(10);
+		expect(store.getSnapshot().throughput.history).toEqual(Array.from({length: 60}, () => 10));
+	});
+
+	test('keeps an event once that is received again', () => {
+		const event = (replica: number, at: number) => viewEntered(1, replica, at);
+		store.onEvents([event(0, 1), event(0, 2)], start);
+		const before = store.getSnapshot();
+		store.onEvents([event(0, 1), event(0, 2)], start);
+		expect(store.getSnapshot().events).toBe(before.events);
+		store.onEvents([event(0, 2), event(0, 3), event(1, 1)], start);
+		expect(store.getSnapshot().events.map(({replica, at}) => [replica, at])).toEqual([
+			[0, 1],
+			[0, 2],
+			[0, 3],
+			[1, 1],
+		]);
+	});
+
+	test('keeps 2,000 events', () => {
+		for (let page = 0; page < 30; page++)
+			store.onEvents(
+				Array.from({length: 100}, (_, index) => ({
+					type: 'snapshotInstalled' as const,
+					view: 0,
+					slot: page * 100 + index,
+					replica: 0,
+					at: start,
+				})),
+				start,
+			);
+		const {events} = store.getSnapshot();
+		expect(events).toHaveLength(2000);
+		expect(events.at(-1)).toMatchObject({slot: 2999});
+	});
+});

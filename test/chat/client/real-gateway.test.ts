@@ -1,0 +1,34 @@
+import {expect, test} from '@jest/globals';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {startGateway} from '../gateway/fixtures.ts';
+import {clusterAt, createClient} from './fixtures.ts';
+
+test('a client uses any number of sessions one after the other', async () => {
+	const chat = new ReplicatedState({sessions: 100});
+	const {gateway, port} = await startGateway({
+		id: 0,
+		limits: {clientsPerConnection: 3},
+		handlers: {
+			submit: requests => gateway.sendResults(chat.apply(chat.appliedSlot + 1, {at: 1, requests}).results),
+		},
+	});
+	const states: string[] = [];
+	const client = createClient({
+		cluster: clusterAt(port),
+		onConnectionStatus: ({state}) => states.push(state),
+	});
+	const lasting = client.session('lasting');
+	for (let count = 0; count < 60; count++) {
+		const session = client.session(`n${count}`);
+		for (const result of await Promise.all([session.submit('hi'), lasting.submit('still here')]))
+			expect(result.status).toBe('ok');
+		client.remove(session);
+		// Removed before it is sent.
+		const unused = client.session('unused');
+		void unused.open();
+		client.remove(unused);
+	}
+
+	expect(chat.position).toBe(120);
+	expect(states).not.toContain('offline');
+});

@@ -1,0 +1,203 @@
+import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {type ClientSnapshot, ClientStore} from '../../../source/chat/client/client-store.ts';
+import {isUnloaded, type Omission} from '../../../source/chat/client/message-history.ts';
+import {isLoad, loadRoom, mainRoom} from '../../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {rangeOf} from '../../support/message-range.ts';
+import {readFrom} from '../../support/message-reader.ts';
+import {messagesFrom} from './fixtures.ts';
+
+describe('Store', () => {
+	beforeEach(() => {
+		jest.useFakeTimers();
+	});
+	afterEach(() => {
+		jest.useRealTimers();
+	});
+
+	test('returns the same snapshot until the listeners are called', () => {
+		const store = new ClientStore();
+		let callCount = 0;
+		store.subscribe(() => callCount++);
+		const before = store.getSnapshot();
+		store.append(rangeOf(messagesFrom(1, 3)));
+		expect(store.getSnapshot()).toBe(before);
+		jest.runAllTimers();
+		expect(callCount).toBe(1);
+		expect(store.getSnapshot()).not.toBe(before);
+		expect(store.getSnapshot()).toBe(store.getSnapshot());
+		expect(before.messages).toEqual([]);
+	});
+
+	test('calls the listeners at most ten times a second, and after the last change', () => {
+		const store = new ClientStore();
+		const times: number[] = [];
+		store.subscribe(() => times.push(performance.now()));
+		for (let position = 1; position <= 450; position++) {
+			store.append(rangeOf(messagesFrom(position, 1)));
+			jest.advanceTimersByTime(1);
+		}
+
+		jest.runAllTimers();
+		expect(times).toEqual([0, 100, 200, 300, 400, 500]);
+		expect(store.getSnapshot().lastPosition).toBe(450);
+	});
+
+	test('calls the listeners once at the end of a turn with user actions', () => {
+		const store = new ClientStore();
+		let callCount = 0;
+		store.subscribe(() => callCount++);
+		store.append(rangeOf(messagesFrom(1, 1)));
+		const key = store.addPending('a'.repeat(32), 'alice', 'hi');
+		store.markSent(key, {client: 'a'.repeat(32), sequence: 1}, 0);
+		store.complete(key, {state: 'decided', position: 1, slot: 1});
+		expect(callCount).toBe(0);
+		jest.runAllTicks();
+		expect(callCount).toBe(1);
+		expect(store.getSnapshot()).toMatchObject({pending: [{state: 'decided', position: 1}], lastPosition: 1});
+		// That call included the appended message.
+		jest.runAllTimers();
+		expect(callCount).toBe(1);
+	});
+
+	test('returns the latest state without listeners', () => {
+		const store = new ClientStore();
+		store.append(rangeOf(messagesFrom(1, 2)));
+		expect(store.getSnapshot().messages).toHaveLength(2);
+		const unsubscribe = store.subscribe(() => {});
+		unsubscribe();
+		store.append(rangeOf(messagesFrom(3, 2)));
+		expect(store.getSnapshot().messages).toHaveLength(4);
+	});
+});
+
+describe('ClientStore', () => {
+	test('keeps about the last 5,000 messages, and says what is missing', () => {
+		const store = new ClientStore();
+		for (let page = 0; page < 130; page++) store.append(rangeOf(messagesFrom(1 + page * 100, 100)));
+		const {messages, entries} = store.getSnapshot();
+		const [gap] = entries as [Omission];
+		expect(messages.length).toBeGreaterThan(4990);
+		expect(messages.length).toBeLessThanOrEqual(6000);
+		expect(gap).toMatchObject({omitted: 'unloaded', first: 1, position: messages[0]!.position - 1});
+		expect(messages.every(({position}, index) => position === gap.position + 1 + index)).toBe(true);
+		expect(messages.at(-1)!.position).toBe(13_000);
+	});
+
+	test('loads the history on request, and drops it when it is released', async () => {
+		const all = messagesFrom(1, 30_500);
+		const store = new ClientStore(async request => readFrom(all, request));
+		store.append(rangeOf(messagesFrom(30_001, 500)));
+		const loading = store.loadHistory(30_001, -1);
+		expect(store.getSnapshot().isLoading).toBe(true);
+		await loading;
+		expect(store.getSnapshot()).toMatchObject({isLoading: false, messages: {length: 1000}});
+		// Far back: the messages between are not loaded.
+		expect(await store.reveal(1000)).toBe(true);
+		const gapsIn = ({entries}: ClientSnapshot) =>
+			entries.filter(isUnloaded).map(({first, position}) => [first, position]);
+		expect(gapsIn(store.getSnapshot())).toEqual([
+			[1, 750],
+			[1250, 29_500],
+		]);
+		await store.loadHistory(1249, 1);
+		expect(gapsIn(store.getSnapshot())[1]).toEqual([1750, 29_500]);
+		for (let page = 0; page < 60; page++) {
+			const [, gap] = store.getSnapshot().entries.filter(isUnloaded);
+			if (gap !== undefined) await store.loadHistory(gap.first - 1, 1);
+		}
+
+		expect(store.getSnapshot().entries.length).toBeLessThanOrEqual(20_000);
+		expect(store.getSnapshot().messages.at(-1)!.position).toBe(30_500);
+		store.releaseHistory();
+		expect(store.getSnapshot().entries).toHaveLength(5000);
+	});
+
+	test('stops loading when a read fails', async () => {
+		const store = new ClientStore(() => Promise.reject(new Error('no answer')));
+		store.append(rangeOf(messagesFrom(1001, 5)));
+		await expect(store.loadHistory(1001, -1)).rejects.toThrow('no answer');
+		expect(store.getSnapshot().isLoading).toBe(false);
+	});
+
+	test('loads the history of one room without that of the others', async () => {
+		// One message in a hundred is in #ops.
+		const all = messagesFrom(1, 30_000).map(message =>
+			message.position % 100 === 0 ? {...message, target: {room: '#ops'}} : message,
+		);
+		const store = new ClientStore(async request => readFrom(all, request));
+		store.append(rangeOf(all.slice(-500)));
+		const ops = {name: '#ops', room: '#ops', includes: ({target}: ChatMessage) => target?.room === '#ops'};
+		const positionsOf = (part: typeof ops) =>
+			store
+				.getSnapshot()
+				.messages.filter(part.includes)
+				.map(({position}) => position);
+		await store.loadHistory(29_501, -1, ops);
+		expect(positionsOf(ops)).toHaveLength(5 + 50);
+		await store.loadHistory(positionsOf(ops)[0]!, -1, ops);
+		expect(positionsOf(ops)).toEqual(Array.from({length: 105}, (_, index) => 19_600 + 100 * index));
+		expect(store.getSnapshot().messages).toHaveLength(500 + 100);
+		// What was left out can be loaded, and takes nothing away.
+		const main = {name: '#main', room: '#main', includes: (message: ChatMessage) => !ops.includes(message)};
+		await store.loadHistory(29_501, -1, main);
+		expect(positionsOf(main)).toHaveLength(2 * 495);
+		expect(positionsOf(ops)).toHaveLength(105);
+	});
+
+	test('has the messages of loads only if somebody reads their room', async () => {
+		const load = messagesFrom(3, 12_998).map(message => ({...message, target: {room: loadRoom}}));
+		const all = [...messagesFrom(1, 2), ...load, ...messagesFrom(13_001, 1)];
+		const store = new ClientStore(async request => readFrom(all, request));
+		store.append({...rangeOf(all), messages: all.filter(message => !isLoad(message))});
+		const unsent = {omitted: 'unsent', first: 3, position: 13_000};
+		expect(store.getSnapshot().entries).toMatchObject([
+			{position: 1},
+			{position: 2},
+			unsent,
+			{position: 13_001},
+		]);
+		const main = {name: mainRoom, room: mainRoom, includes: (message: ChatMessage) => !isLoad(message)};
+		await store.loadHistory(13_001, -1, main);
+		expect(store.getSnapshot().messages).toHaveLength(3);
+		await store.loadHistory(13_002, -1, {name: loadRoom, room: loadRoom, includes: isLoad});
+		expect(store.getSnapshot().messages).toHaveLength(3 + 500);
+		expect(await store.reveal(9000)).toBe(true);
+		expect(store.getSnapshot().messages).toHaveLength(3 + 500 + 499);
+	});
+
+	test('keeps all messages without a result, and the last 200 that were decided or failed', () => {
+		const store = new ClientStore();
+		const waiting = store.addPending('a'.repeat(32), 'alice', 'waits');
+		for (let count = 0; count < 500; count++) {
+			const key = store.addPending('a'.repeat(32), 'alice', `m${count}`);
+			store.complete(key, {state: 'failed', reason: 'x'});
+		}
+
+		const {pending} = store.getSnapshot();
+		expect(pending).toHaveLength(201);
+		expect(pending[0]!.key).toBe(waiting);
+		expect(pending[1]!.text).toBe('m300');
+		store.forget(waiting);
+		expect(store.getSnapshot().pending).toHaveLength(201);
+		for (let count = 0; count < 300; count++)
+			store.complete(store.addPending('a'.repeat(32), 'alice', 'later'), {state: 'decided', position: count});
+		expect(store.getSnapshot().pending).toHaveLength(401);
+		expect(store.getSnapshot().pending[1]!.text).toBe('m300');
+	});
+
+	test('keeps the people that a replica may miss because it has just started', () => {
+		const store = new ClientStore();
+		const nicksAfter = (nicks: string, isComplete: boolean) => {
+			const people = Array.from(nicks, nick => ({nick, rooms: [], away: null}));
+			store.setPeople({people, isComplete});
+			const snapshot = store.getSnapshot();
+			return [snapshot.people?.map(({nick}) => nick).join(''), snapshot.hasAllPeople];
+		};
+		expect(store.getSnapshot().people).toBeNull();
+		expect(nicksAfter('b', false)).toEqual(['b', false]);
+		expect(nicksAfter('abd', true)).toEqual(['abd', true]);
+		expect(nicksAfter('c', false)).toEqual(['abcd', true]);
+		expect(nicksAfter('bc', true)).toEqual(['bc', true]);
+	});
+});

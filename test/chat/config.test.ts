@@ -1,0 +1,177 @@
+import {writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {describe, expect, test} from '@jest/globals';
+import {defaults, rulesHash, tunables} from '../../source/chat/cluster.ts';
+import {parseConfig, readConfig, testSettings} from '../../source/chat/config.ts';
+import {UserError} from '../../source/common/errors.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+
+const validFile = {
+	f: 1,
+	replicas: [
+		{id: 0, host: '127.0.0.1', port: 7100},
+		{id: 1, host: '127.0.0.1', port: 7101},
+		{id: 2, host: '127.0.0.1', port: 7102},
+	],
+};
+const withReplica = (index: number, change: object) => ({
+	...validFile,
+	replicas: validFile.replicas.map((replica, at) => (at === index ? {...replica, ...change} : replica)),
+});
+
+function errorOf(text: string): string {
+	try {
+		parseConfig(text, 'cluster.json');
+	} catch (error) {
+		expect(error).toBeInstanceOf(UserError);
+		expect((error as UserError).exitCode).toBe(2);
+		return (error as UserError).message;
+	}
+
+	throw new Error('the file was accepted');
+}
+
+describe('parseConfig with a valid file', () => {
+	test('fills in all defaults', () => {
+		const cluster = parseConfig(JSON.stringify(validFile), 'cluster.json');
+		expect(cluster).toEqual({
+			...defaults,
+			open: true,
+			f: 1,
+			replicas: validFile.replicas.map(replica => ({...replica, bind: '127.0.0.1'})),
+		});
+	});
+
+	test('keeps the values of the file, sorts replicas by id, and uses bind', () => {
+		const text = JSON.stringify({
+			...validFile,
+			patienceMs: 700,
+			skipHoldMs: 0,
+			replicas: [
+				{id: 2, host: '127.0.0.3', port: 7100, bind: '0.0.0.0'},
+				{id: 0, host: 'localhost', port: 7100},
+				{id: 1, host: '::1', port: 7100},
+			],
+		});
+		const cluster = parseConfig(`\uFEFF${text}`, 'cluster.json');
+		expect(cluster.patienceMs).toBe(700);
+		expect(cluster.skipHoldMs).toBe(0);
+		expect(cluster.replicas).toEqual([
+			{id: 0, host: 'localhost', port: 7100, bind: 'localhost'},
+			{id: 1, host: '::1', port: 7100, bind: '::1'},
+			{id: 2, host: '127.0.0.3', port: 7100, bind: '0.0.0.0'},
+		]);
+	});
+
+	test('names what was a setting once, and ignores it', () => {
+		const text = JSON.stringify({...validFile, tickMs: 5, windowSlots: 'many', patienceMs: 700});
+		const isTest = process.env[testSettings];
+		delete process.env[testSettings];
+		const {ignoredKeys, tickMs, windowSlots, patienceMs} = parseConfig(text, 'cluster.json');
+		process.env[testSettings] = isTest;
+		expect(ignoredKeys).toEqual(['tickMs', 'windowSlots']);
+		expect({tickMs, windowSlots, patienceMs}).toEqual({
+			...{tickMs: defaults.tickMs, windowSlots: defaults.windowSlots, patienceMs: 700},
+		});
+	});
+
+	test('accepts one replica, and many', () => {
+		for (const f of [0, 2, 50]) {
+			const replicas = Array.from({length: 2 * f + 1}, (_, id) => ({id, host: 'localhost', port: 7000 + id}));
+			expect(parseConfig(JSON.stringify({f, replicas}), 'x').replicas).toHaveLength(2 * f + 1);
+		}
+	});
+
+	test('has defaults within their ranges', () => {
+		for (const [value, min, max] of Object.values(tunables)) {
+			expect(value).toBeGreaterThanOrEqual(min);
+			expect(value).toBeLessThanOrEqual(max);
+		}
+	});
+});
+
+describe('parseConfig refuses an invalid file in one line with the path of the value', () => {
+	const wholePort = 'must be a whole number from 1 to 65535';
+	const table: ReadonlyArray<readonly [file: unknown, line: string]> = [
+		[[], 'must be an object, is []'],
+		['f', 'must be an object, is "f"'],
+		[{}, 'f: is missing'],
+		[{f: 1}, 'replicas: is missing'],
+		[{...validFile, tls: false}, 'tls: must be true, or left out, is false'],
+		[{...validFile, certificate: 'ants'}, 'certificate: must be a certificate in base64, is "ants"'],
+		[{...validFile, f: '1'}, 'f: must be a whole number from 0 to 50, is "1"'],
+		[{...validFile, f: 1.5}, 'f: must be a whole number from 0 to 50, is 1.5'],
+		[{...validFile, f: -1}, 'f: must be a whole number from 0 to 50, is -1'],
+		[{...validFile, f: 2}, 'replicas: must be 5 (2f + 1) with "f": 2, are 3'],
+		[{...validFile, replicas: []}, 'replicas: must be 3 (2f + 1) with "f": 1, are 0'],
+		[{...validFile, replicas: {}}, 'replicas: must be a list of replicas, is {}'],
+		[{...validFile, replicas: [1, 2, 3]}, 'replicas[0]: must be an object, is 1'],
+		[withReplica(1, {port: 'x'}), `replicas[1].port: ${wholePort}, is "x"`],
+		[withReplica(1, {port: 0}), `replicas[1].port: ${wholePort}, is 0`],
+		[withReplica(1, {port: 65_536}), `replicas[1].port: ${wholePort}, is 65536`],
+		[withReplica(1, {port: null}), `replicas[1].port: ${wholePort}, is null`],
+		[withReplica(1, {port: undefined}), 'replicas[1].port: is missing'],
+		[withReplica(2, {host: ''}), 'replicas[2].host: must be a host name or an IP address, is ""'],
+		[withReplica(2, {host: 'a b'}), 'replicas[2].host: must be a host name or an IP address, is "a b"'],
+		[
+			withReplica(2, {host: 'http://a'}),
+			'replicas[2].host: must be a host name or an IP address, is "http://a"',
+		],
+		[withReplica(2, {host: '1.2.3'}), 'replicas[2].host: must be a host name or an IP address, is "1.2.3"'],
+		[withReplica(2, {host: 7}), 'replicas[2].host: must be a host name or an IP address, is 7'],
+		[
+			withReplica(0, {host: '0.0.0.0'}),
+			'replicas[0].host: must be what the other replicas dial, is "0.0.0.0"; put where to listen into "bind"',
+		],
+		[withReplica(0, {bind: 5}), 'replicas[0].bind: must be a host name or an IP address, is 5'],
+		[withReplica(0, {prot: 5}), 'replicas[0].prot: unknown key; did you mean port?'],
+		[withReplica(2, {id: 1}), 'replicas[2].id: 1 is the id of replicas[1] too'],
+		[withReplica(2, {id: 3}), 'replicas[2].id: must be from 0 to 2, is 3'],
+		[withReplica(2, {id: -1}), 'replicas[2].id: must be a whole number from 0 to 100, is -1'],
+		[withReplica(2, {port: 7100}), 'replicas[2]: 127.0.0.1:7100 is the address of replicas[0] too'],
+		[{...validFile, colour: 'red'}, 'colour: unknown key'],
+		[{...validFile, patience: 5}, 'patience: unknown key; did you mean patienceMs?'],
+		[{...validFile, 'a b': 5}, '"a b": unknown key'],
+		[{...validFile, patienceMs: 0}, 'patienceMs: must be a whole number from 300 to 600000, is 0'],
+		[
+			{...validFile, connections: 'a'.repeat(100)},
+			`connections: must be a whole number from 1 to 100000, is "${'a'.repeat(59)}…`,
+		],
+	];
+	for (const [file, line] of table)
+		test(line, () => {
+			expect(errorOf(JSON.stringify(file))).toBe(`cluster.json: ${line}`);
+		});
+
+	const texts: ReadonlyArray<readonly [text: string, line: string]> = [
+		['', 'line 1, column 1: is not JSON: unexpected end'],
+		['{"f": 1,\n}', 'line 2, column 1: is not JSON: expected double-quoted property name'],
+		['{"f": 1\n "replicas": []}', "line 2, column 2: is not JSON: expected ',' or '}' after property value"],
+		['{\n\t"f": one\n}', 'line 2, column 7: is not JSON: unexpected character'],
+		['// what\n{}', 'line 1, column 1: is not JSON: unexpected character'],
+		['{\n  "f": [1,\n', 'line 3, column 1: is not JSON: unexpected end'],
+	];
+	for (const [text, line] of texts)
+		test(line, () => {
+			expect(errorOf(text)).toBe(`cluster.json: ${line}`);
+		});
+});
+
+test('readConfig reads a file, and names one that is missing, a directory or too long', () => {
+	const directory = temporaryDirectory();
+	const path = join(directory, 'cluster.json');
+	const advice = 'name the file with --config FILE';
+	expect(() => readConfig(path)).toThrow(`${path}: no such file; ${advice}`);
+	expect(() => readConfig(directory)).toThrow(`${directory}: is a directory; ${advice}`);
+	writeFileSync(path, ' '.repeat(1_048_577));
+	expect(() => readConfig(path)).toThrow(`${path}: is longer than 1048576 bytes; ${advice}`);
+	writeFileSync(path, JSON.stringify(validFile));
+	expect(readConfig(path).f).toBe(1);
+});
+
+test('rulesHash changes only with settings that change the replicated state', () => {
+	const rules = (change: object) => rulesHash(parseConfig(JSON.stringify({...validFile, ...change}), 'x'));
+	expect(rules({patienceMs: 900})).toBe(rules({}));
+	expect(rules({sessions: 9})).not.toBe(rules({}));
+	expect(rules({})).toMatch(/^[0-9a-f]{32}$/);
+});

@@ -1,0 +1,411 @@
+import {spawn} from 'node:child_process';
+import {once} from 'node:events';
+import {
+	chmodSync,
+	existsSync,
+	mkdirSync,
+	readdirSync,
+	readFileSync,
+	renameSync,
+	rmSync,
+	statSync,
+	symlinkSync,
+	unlinkSync,
+	utimesSync,
+	writeFileSync,
+} from 'node:fs';
+import {networkInterfaces} from 'node:os';
+import {join} from 'node:path';
+import {fileURLToPath} from 'node:url';
+import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import type {ReplicaAddress} from '../../../source/chat/cluster.ts';
+import {ensureFounded, found} from '../../../source/chat/directory/founding.ts';
+import {openReplicaDirectory, replaceStorage} from '../../../source/chat/directory/replica-directory.ts';
+import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
+import {UserError} from '../../../source/common/errors.ts';
+import {isLocal} from '../../../source/common/local-address.ts';
+import {encodeChecksummed} from '../../../source/replication/disk/checksummed-json.ts';
+import {lockName} from '../../../source/replication/disk/directory-lock.ts';
+import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
+import {clusterIdOf} from '../../../source/replication/wire/authentication.ts';
+import {onCleanup} from '../../support/cleanup.ts';
+import {createNamespaces} from '../../support/namespaces.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {testWithTools} from '../../support/tools.ts';
+import {ensureSecret} from '../log/sample-replica.ts';
+
+let parent: string;
+let dataDirectory: string;
+
+beforeEach(async () => {
+	parent = temporaryDirectory();
+	dataDirectory = join(parent, 'data');
+});
+
+const clusterOn = (replicas: number, host = '127.0.0.1') => ({
+	replicas: Array.from(
+		{length: replicas},
+		(_, id): ReplicaAddress => ({id, host, port: 7100 + id, bind: host}),
+	),
+});
+
+const open = async (id = 0) => {
+	await ensureSecret(dataDirectory);
+	return openWithSecret(id);
+};
+
+const openWithSecret = async (id = 0) => {
+	const directory = await openReplicaDirectory({dataDirectory, id});
+	onCleanup(directory.unlock);
+	return directory;
+};
+
+const openAndUnlock = async (id = 0) => {
+	const directory = await open(id);
+	await directory.unlock();
+	return directory;
+};
+
+const refusal = async (run: () => Promise<unknown>, exitCode: number): Promise<string> => {
+	const error = await run().then(
+		() => undefined,
+		error => error,
+	);
+	expect(error).toBeInstanceOf(UserError);
+	expect(error.exitCode).toBe(exitCode);
+	expect(error.message).not.toContain('\n');
+	return error.message;
+};
+
+const namesIn = (path: string) =>
+	readdirSync(path)
+		.filter(name => name !== lockName)
+		.sort();
+const modeOf = (path: string) => statSync(path).mode & 0o777;
+
+describe('openReplicaDirectory', () => {
+	test('creates private storage once, and opens the same storage later', async () => {
+		const first = await openAndUnlock();
+		expect(first.path).toBe(join(dataDirectory, 'replica-0'));
+		for (const path of [dataDirectory, first.path, first.journal]) expect(modeOf(path)).toBe(0o700);
+		for (const name of ['secret', 'replica-0.used', 'replica-0/meta'])
+			expect(modeOf(join(dataDirectory, name))).toBe(0o600);
+		expect(readdirSync(first.journal).map(name => modeOf(join(first.journal, name)))).toEqual([0o600]);
+		const again = await openAndUnlock();
+		expect(again).toEqual({...first, unlock: again.unlock});
+		expect(again.clusterId).toBe(clusterIdOf(again.secret));
+		expect(again.clusterId).toMatch(/^[0-9a-f]{32}$/);
+		expect(again.secret.toString('hex')).not.toContain(again.clusterId);
+	});
+
+	test('creates storage for all replicas that start at the same time', async () => {
+		await ensureSecret(dataDirectory);
+		const directories = await Promise.all([0, 1, 2, 3, 4].map(id => open(id)));
+		expect(new Set(directories.map(({clusterId}) => clusterId)).size).toBe(1);
+		expect(new Set(directories.map(({storageId}) => storageId)).size).toBe(5);
+		expect(readdirSync(dataDirectory).filter(name => name.endsWith('.new'))).toEqual([]);
+	});
+
+	const refuseUntilHolderIsKilled = async (commandPrefix: readonly string[]) => {
+		const {unlock} = await open();
+		expect(await refusal(() => open(), 1)).toContain('in use by another process');
+		await unlock();
+		const lockHolder = fileURLToPath(new URL('lock-holder-process.ts', import.meta.url));
+		const [command = '', ...args] = [...commandPrefix, process.execPath, lockHolder, dataDirectory];
+		const child = spawn(command, args, {
+			stdio: ['ignore', 'pipe', 'inherit'],
+			env: {...process.env, NODE_OPTIONS: '--disable-warning=ExperimentalWarning'},
+		});
+		await once(child.stdout, 'data');
+		expect(await refusal(() => open(), 1)).toContain('in use by another process');
+		// The lock belongs to the directory, not to its path.
+		renameSync(dataDirectory, join(parent, 'moved'));
+		dataDirectory = join(parent, 'moved');
+		expect(await refusal(() => open(), 1)).toContain('in use by another process');
+		const exit = once(child, 'exit');
+		child.kill('SIGKILL');
+		await exit;
+		await open();
+	};
+
+	test('refuses a directory of another process until that is killed', () => refuseUntilHolderIsKilled([]));
+
+	const namespaces = createNamespaces(['elsewhere']);
+	testWithTools(['ip'], namespaces ? undefined : 'this user must not create network namespaces')(
+		'refuses a directory of a process in another network namespace, as of a container',
+		() => refuseUntilHolderIsKilled(namespaces!.commandPrefix(0)),
+	);
+
+	test('lets one of many processes have a directory that they want at the same time', async () => {
+		const script = `
+			import {once} from 'node:events';
+			import {lockDirectory} from './source/replication/disk/directory-lock.ts';
+			console.log('ready');
+			await once(process.stdin, 'data');
+			console.log((await lockDirectory(process.argv[1])) ? 'locked' : 'refused');
+			await once(process.stdin, 'end');`;
+		const args = ['--disable-warning=ExperimentalWarning', '--input-type=module', '-e', script, parent];
+		const children = Array.from({length: 8}, () =>
+			spawn(process.execPath, args, {
+				stdio: ['pipe', 'pipe', 'inherit'],
+				env: {...process.env, NODE_OPTIONS: ''},
+			}),
+		);
+		const nextLines = () => Promise.all(children.map(async ({stdout}) => String(await once(stdout, 'data'))));
+		await nextLines();
+		const results = nextLines();
+		for (const {stdin} of children) stdin.write('go');
+		expect((await results).filter(line => line === 'locked\n')).toHaveLength(1);
+		await Promise.all(
+			children.map(child => {
+				child.stdin.end();
+				return once(child, 'exit');
+			}),
+		);
+	});
+
+	test('refuses a directory on a shared disk while another machine renews its lease', async () => {
+		const {path} = await openAndUnlock();
+		const lease = join(path, 'lease');
+		expect(existsSync(lease)).toBe(false);
+		writeFileSync(lease, 'another machine');
+		let renewals = 0;
+		const otherMachine = setInterval(() => utimesSync(lease, ++renewals, renewals), 100);
+		expect(await refusal(() => open(), 1)).toContain('in use by another machine');
+		clearInterval(otherMachine);
+
+		// That machine has crashed. Waiting for the end of its lease takes a tenth of the time here.
+		const now = performance.now.bind(performance);
+		const clock = jest.spyOn(performance, 'now').mockImplementation(() => 10 * now());
+		const {lost} = await open().finally(() => clock.mockRestore());
+		// Or it was frozen, and another one has taken its place.
+		writeFileSync(lease, 'another machine');
+		await expect(lost).rejects.toThrow('in use by another machine, which has started this replica');
+	});
+
+	test('does not create new storage for a replica whose storage is lost', async () => {
+		const {path} = await openAndUnlock(1);
+		await openAndUnlock(0);
+		rmSync(path, {recursive: true});
+		expect(await refusal(() => open(1), 6)).toContain(
+			'is gone (is its disk mounted?): this replica does not',
+		);
+		expect(existsSync(path)).toBe(false);
+		await open(0);
+		await open(2);
+	});
+
+	test('refuses storage of another replica, cluster size or cluster', async () => {
+		await openAndUnlock(0);
+		await openAndUnlock(1);
+		renameSync(join(dataDirectory, 'replica-0'), join(parent, 'zero'));
+		renameSync(join(dataDirectory, 'replica-1'), join(dataDirectory, 'replica-0'));
+		expect(await refusal(() => open(0), 2)).toContain('is the storage of replica 1, not of replica 0');
+		expect(await refusal(() => open(1), 6)).toContain('is gone');
+		renameSync(join(dataDirectory, 'replica-0'), join(dataDirectory, 'replica-1'));
+
+		unlinkSync(join(dataDirectory, 'secret'));
+		expect(await refusal(() => openWithSecret(1), 2)).toContain('put the secret of the cluster there first');
+		// No new secret is created, because the other replicas would refuse it.
+		await expect(found(dataDirectory, [0])).rejects.toThrow(
+			'secret is gone, but replicas here were started with it: put it back',
+		);
+		await ensureSecret(join(parent, 'elsewhere'));
+		renameSync(join(parent, 'elsewhere', 'secret'), join(dataDirectory, 'secret'));
+		expect(await refusal(() => open(1), 2)).toContain('replica-1 belongs to another cluster');
+	});
+
+	test('refuses storage with a damaged or missing meta file', async () => {
+		const {path} = await openAndUnlock();
+		const meta = readFileSync(join(path, 'meta'), 'utf8');
+		for (const text of [
+			'',
+			'{',
+			'null',
+			'[]',
+			encodeChecksummed({format: 5}),
+			meta.replace('"id":0', '"id":"0"'),
+		]) {
+			writeFileSync(join(path, 'meta'), text);
+			expect(await refusal(() => open(), 6)).toContain('meta is damaged');
+		}
+		unlinkSync(join(path, 'meta'));
+		expect(await refusal(() => open(), 6)).toContain('meta is missing');
+	});
+
+	test('names the way to keep the messages of another version', async () => {
+		const {path} = await openAndUnlock();
+		const {cluster} = JSON.parse(readFileSync(join(path, 'meta'), 'utf8'));
+		const identity = {cluster, id: 0, replicas: 3, incarnation: 'f'.repeat(32)};
+		for (const text of [
+			`${JSON.stringify({format: 1, ...identity})}\n`,
+			encodeChecksummed({format: 2, ...identity, isNewcomer: false}),
+		]) {
+			writeFileSync(join(path, 'meta'), text);
+			expect(await refusal(() => open(), 2)).toContain('another version of paxos-chat: to keep its messages');
+		}
+	});
+});
+
+describe('replaceStorage', () => {
+	const replace = (id: number) => replaceStorage({dataDirectory, id});
+
+	test('sets old storage aside, also if only the file beside it is left', async () => {
+		const {path, storageId} = await openAndUnlock(1);
+		expect(await replace(1)).toEqual({setAside: `${path}.lost-1`});
+		const {storageId: second} = await openAndUnlock(1);
+		expect(second).not.toBe(storageId);
+		expect(readFileSync(join(`${path}.lost-1`, 'meta'), 'utf8')).toContain(storageId);
+		expect(await replace(1)).toEqual({setAside: `${path}.lost-2`});
+		await openAndUnlock(1);
+		rmSync(path, {recursive: true});
+		expect(await replace(1)).toEqual({setAside: undefined});
+		expect((await open(1)).storageId).not.toBe(second);
+	});
+
+	test('keeps storage that has never been used, and storage in use', async () => {
+		await openAndUnlock(1);
+		await replace(1);
+		const meta = () => readFileSync(join(dataDirectory, 'replica-1/meta'), 'utf8');
+		const before = meta();
+		// Repeating the command creates no third storage.
+		expect(await replace(1)).toEqual({setAside: undefined});
+		expect(meta()).toBe(before);
+		await open(1);
+		expect(await replace(1)).toBe('inUse');
+		expect(meta()).toBe(before);
+	});
+
+	test('refuses a directory without a secret', async () => {
+		const run = () => replaceStorage({dataDirectory, id: 0});
+		expect(await refusal(run, 2)).toContain(
+			`there is no ${join(dataDirectory, 'secret')}: name the directory`,
+		);
+		expect(existsSync(dataDirectory)).toBe(false);
+	});
+});
+
+describe('the data directory', () => {
+	test('is refused if it is a symbolic link or holds one', async () => {
+		await openAndUnlock();
+		const real = join(parent, 'real');
+		renameSync(dataDirectory, real);
+		symlinkSync(real, dataDirectory);
+		expect(await refusal(() => open(), 2)).toContain('is a symbolic link');
+		unlinkSync(dataDirectory);
+		renameSync(real, dataDirectory);
+		for (const name of ['secret', 'replica-0', 'replica-0/meta']) {
+			const path = join(dataDirectory, name);
+			renameSync(path, join(parent, 'elsewhere'));
+			symlinkSync(join(parent, 'elsewhere'), path);
+			expect(await refusal(() => open(), 2)).toContain(`${path} is a symbolic link`);
+			unlinkSync(path);
+			renameSync(join(parent, 'elsewhere'), path);
+		}
+		await open();
+	});
+
+	test('is made private if it belongs to replicas, and refused if it holds other files', async () => {
+		mkdirSync(dataDirectory, {mode: 0o755});
+		await openAndUnlock();
+		expect(modeOf(dataDirectory)).toBe(0o700);
+		chmodSync(dataDirectory, 0o755);
+		await openAndUnlock();
+		expect(modeOf(dataDirectory)).toBe(0o700);
+
+		dataDirectory = join(parent, 'pictures');
+		mkdirSync(dataDirectory, {mode: 0o755});
+		writeFileSync(join(dataDirectory, 'cat.png'), '');
+		expect(await refusal(() => open(), 2)).toContain('is open to other users');
+		expect(modeOf(dataDirectory)).toBe(0o755);
+	});
+
+	test('is refused if it is a file', async () => {
+		writeFileSync(dataDirectory, '');
+		expect(await refusal(() => open(), 2)).toContain('is not a directory');
+	});
+});
+
+describe('founding a cluster', () => {
+	const journalOf = (id: number) => recoverJournal(chatValues, join(dataDirectory, `replica-${id}/journal`));
+	const votersOf = async (id: number) =>
+		(await journalOf(id)).entries.map(entry => 'value' in entry && entry.value?.next);
+
+	test('happens once, with one storage for each of its voters', async () => {
+		const isNew = await Promise.all(Array.from({length: 8}, () => found(dataDirectory, [0, 2])));
+		expect(isNew.filter(Boolean)).toHaveLength(1);
+		expect(namesIn(dataDirectory)).toEqual(['replica-0', 'replica-2', 'secret']);
+		expect(modeOf(join(dataDirectory, 'secret'))).toBe(0o600);
+		const {storageId: first} = await open(0);
+		const {storageId: second} = await open(2);
+		const voters = [
+			{id: 0, storageId: first},
+			{id: 2, storageId: second},
+		];
+		expect([await votersOf(0), await votersOf(2)]).toEqual([[{epoch: 0, voters}], [{epoch: 0, voters}]]);
+		expect((await open(1)).storageId).not.toBe(first);
+		expect(await votersOf(1)).toEqual([]);
+	});
+
+	test('begins with the first start if all replicas are on this machine', async () => {
+		const secret = await ensureFounded(dataDirectory, clusterOn(3));
+		expect(await ensureFounded(dataDirectory, clusterOn(3))).toEqual(secret);
+		expect(await votersOf(1)).toMatchObject([{voters: [{id: 0}, {id: 1}, {id: 2}]}]);
+		const elsewhere = [...clusterOn(2).replicas, {id: 2, host: '192.0.2.7', port: 7100, bind: '192.0.2.7'}];
+		expect(await refusal(() => ensureFounded(join(parent, 'other'), {replicas: elsewhere}), 2)).toMatch(
+			/^no secret: run `paxos-chat secret` on one machine and copy .*\/secret to the others$/,
+		);
+		expect(existsSync(join(parent, 'other'))).toBe(false);
+	});
+
+	test('goes on after a crash, or begins anew', async () => {
+		await found(dataDirectory, [0, 1, 2]);
+		const storage = () => readFileSync(join(dataDirectory, 'replica-0/meta'), 'utf8');
+		const before = storage();
+		// After a crash the secret, which is moved last, and maybe some storage are still where they were created.
+		const unfinished = join(dataDirectory, 'founding');
+		mkdirSync(unfinished, {mode: 0o700});
+		for (const name of ['secret', 'replica-1', 'replica-0'])
+			renameSync(join(dataDirectory, name), join(unfinished, name));
+		expect(await found(dataDirectory, [0, 1, 2])).toBe(true);
+		expect(storage()).toBe(before);
+		expect(namesIn(dataDirectory)).toEqual(['replica-0', 'replica-1', 'replica-2', 'secret']);
+
+		// Without the secret, which is written last, nothing there was used.
+		dataDirectory = join(parent, 'other');
+		mkdirSync(join(dataDirectory, 'founding', 'replica-0.new'), {recursive: true, mode: 0o700});
+		chmodSync(dataDirectory, 0o700);
+		expect(await found(dataDirectory, [0])).toBe(true);
+		expect(namesIn(dataDirectory)).toEqual(['replica-0', 'secret']);
+	});
+});
+
+describe('the cluster secret', () => {
+	test('is refused if other users can read it', async () => {
+		await ensureSecret(dataDirectory);
+		for (const mode of [0o640, 0o604, 0o660]) {
+			chmodSync(join(dataDirectory, 'secret'), mode);
+			expect(await refusal(() => open(), 2)).toContain('chmod 600');
+		}
+	});
+
+	test('is refused if it is malformed', async () => {
+		mkdirSync(dataDirectory, {mode: 0o700});
+		for (const text of ['', 'abc\n', `${'g'.repeat(64)}\n`, `${'a'.repeat(65)}\n`]) {
+			writeFileSync(join(dataDirectory, 'secret'), text, {mode: 0o600});
+			const message = await refusal(() => open(), 2);
+			expect(message).toContain('holds no secret');
+			if (text.length > 1) expect(message).not.toContain(text.trim());
+		}
+	});
+});
+
+test('isLocal recognizes the addresses of this machine', async () => {
+	const own = Object.values(networkInterfaces()).flatMap(
+		addresses => addresses?.map(({address}) => address) ?? [],
+	);
+	for (const host of ['127.0.0.1', '127.9.9.9', '::1', 'localhost', '::ffff:127.0.0.1', ...own])
+		expect([host, await isLocal(host)]).toEqual([host, true]);
+	for (const host of ['192.0.2.1', '2001:db8::1', '128.0.0.1', 'no-such-host.invalid'])
+		expect([host, await isLocal(host)]).toEqual([host, false]);
+});

@@ -1,0 +1,157 @@
+import {describe, expect, test} from '@jest/globals';
+import {
+	type Credentials,
+	helloOf,
+	newCredentials,
+	signedPersonOf,
+} from '../../../source/chat/client/credentials.ts';
+import type {Challenge} from '../../../source/chat/protocol/events.ts';
+import {
+	createIdentity,
+	invitationHashOf,
+	newWord,
+	personIdOf,
+} from '../../../source/chat/protocol/identity.ts';
+import {newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {
+	connectClient,
+	createRequest,
+	refusalOf,
+	secret,
+	secretOf,
+	startGateway,
+	TestClient,
+} from './fixtures.ts';
+
+describe('the hello of a client', () => {
+	test('is refused with the signature of another connection, or an invalid proof of the secret', async () => {
+		const {port} = await startGateway();
+		const first = new TestClient(port);
+		const hello = helloOf('client', newCredentials(), await first.next('challenge'));
+		expect(await refusalOf(port, () => hello)).toBe('invalid signature');
+		const forged = (challenge: Challenge) => ({
+			...helloOf('client', newCredentials(), challenge),
+			proof: '0'.repeat(64),
+		});
+		expect(await refusalOf(port, forged)).toContain('the secret differs');
+		first.socket.emit('hello', hello);
+		await first.next('welcome');
+	});
+
+	test('cannot be passed on by a server with another certificate', async () => {
+		const {port} = await startGateway({certificate: 'own'});
+		const refusalFor = (certificate: string, credentials: Credentials) =>
+			refusalOf(port, challenge => helloOf('client', credentials, challenge, certificate));
+		expect(await refusalFor('other', newCredentials())).toBe('invalid signature');
+		expect(await refusalFor('other', {...newCredentials(), secret})).toContain('invalid proof');
+		await expect(refusalFor('own', {...newCredentials(), secret})).rejects.toThrow('the hello was accepted');
+	});
+
+	test('proves nothing with the secret of another cluster', async () => {
+		const {port} = await startGateway();
+		await connectClient(port, {...newCredentials(), secret: Buffer.alloc(32, 1)});
+	});
+
+	test('says who opens a session', async () => {
+		const {port, requests} = await startGateway({isOpen: false, handlers: {readDenial: () => undefined}});
+		const [member, operator] = [newCredentials(), {...newCredentials(), secret}];
+		const word = newWord();
+		for (const credentials of [{...member, invitation: word}, operator]) {
+			const client = await connectClient(port, credentials);
+			client.attachSessions('a');
+			client.submit({...createRequest('a', 0, 'ab'.repeat(16)), session: 0, nick: 'Alice'});
+			client.submit(createRequest('a', 1));
+			await client.waitForServer();
+		}
+
+		const opener = {nameKey: 'allce', claimsName: true};
+		expect(requests.map(({opener}) => opener)).toEqual([
+			{
+				...opener,
+				person: personIdOf(member.identity.publicKey),
+				isTrusted: false,
+				invitation: invitationHashOf(word),
+			},
+			undefined,
+			{...opener, person: personIdOf(operator.identity.publicKey), isTrusted: true, invitation: null},
+			undefined,
+		]);
+	});
+});
+
+test('a closed chat is closed to strangers, also those who were members', async () => {
+	const members = new Set<string>();
+	const {port} = await startGateway({
+		isOpen: false,
+		handlers: {readDenial: person => (members.has(person) ? undefined : 'notMember')},
+	});
+	const identity = createIdentity();
+	for (const role of ['client', 'monitor'] as const)
+		expect(await refusalOf(port, challenge => helloOf(role, {identity}, challenge))).toBe('notMember');
+
+	members.add(personIdOf(identity.publicKey));
+	const member = await connectClient(port, {identity});
+	const operator = await new TestClient(port).hello('monitor', {identity: createIdentity(), secret});
+	members.clear();
+	expect(await member.next('refused')).toBe('notMember');
+	await operator.waitForServer();
+});
+
+test('only those who know the secret may change members', async () => {
+	const {port, requests} = await startGateway();
+	const opening = {...createRequest('a', 0, 'ab'.repeat(16)), session: 0};
+	const change = {type: 'revoke'} as const;
+	for (const credentials of [newCredentials(), {...newCredentials(), secret}]) {
+		const client = await connectClient(port, credentials);
+		client.attachSessions('a');
+		client.submit({...opening, opening: {claimsName: false, change}});
+		await client.waitForServer();
+		if (!('secret' in credentials))
+			expect(await client.next('results')).toMatchObject([
+				{status: 'refused', reason: 'that needs the secret of this cluster: see --data'},
+			]);
+	}
+
+	expect(requests).toHaveLength(1);
+});
+
+test('people whose sessions are detached make room for others', async () => {
+	const {gateway, port, requests} = await startGateway();
+	const client = new TestClient(port);
+	const challenge = await client.next('challenge');
+	client.socket.emit('hello', helloOf('client', newCredentials(), challenge));
+	await client.next('welcome');
+	const people = Array.from({length: 10}, () => newCredentials());
+	for (const [index, credentials] of people.entries()) {
+		const person = signedPersonOf(credentials, challenge);
+		client.socket.emit('attachSessions', {secrets: [secretOf(`p${index}`)], person});
+		// The first one stays. The eighth place is free each time.
+		if (index > 6) client.socket.emit('detachSessions', [index]);
+	}
+
+	await client.waitForServer();
+	const opening = [10, 0, 0, 'late', newNonce()] as const;
+	client.socket.emit('attachSessions', {
+		secrets: [secretOf('p10')],
+		person: signedPersonOf(people[9]!, challenge),
+	});
+	client.socket.emit('submit', [opening]);
+	await client.waitForServer();
+	expect(requests).toHaveLength(1);
+	expect(gateway.clients).toBe(1);
+});
+
+test('a connection that is no gateway brings few people, as each signature takes time', async () => {
+	const {port} = await startGateway();
+	const client = new TestClient(port);
+	const challenge = await client.next('challenge');
+	client.socket.emit('hello', helloOf('client', newCredentials(), challenge));
+	await client.next('welcome');
+	const bring = (credentials: Credentials) =>
+		client.socket.emit('attachSessions', {secrets: [], person: signedPersonOf(credentials, challenge)});
+	const first = newCredentials();
+	for (let count = 0; count < 30; count++) bring(first);
+	await client.waitForServer();
+	for (let count = 0; count < 16; count++) bring(newCredentials());
+	expect(await client.next('refused')).toBe('too many people came with this program');
+});

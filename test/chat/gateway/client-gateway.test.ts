@@ -1,0 +1,817 @@
+import {once} from 'node:events';
+import {Agent, request as httpRequest} from 'node:http';
+import {connect} from 'node:net';
+import {describe, expect, jest, test} from '@jest/globals';
+import {WebSocket} from 'ws';
+import {helloOf, newCredentials, signedPersonOf} from '../../../source/chat/client/credentials.ts';
+import {
+	type CommandResult,
+	paths,
+	protocolVersion,
+	type Status,
+} from '../../../source/chat/protocol/events.ts';
+import {personIdOf} from '../../../source/chat/protocol/identity.ts';
+import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {Members, noMembers} from '../../../source/chat/state/members.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {AccessLog} from '../../../source/common/access-log.ts';
+import {createSocketServer} from '../../../source/common/sockets/socket-server.ts';
+import {closeAfterTest} from '../../support/cleanup.ts';
+import {healthyState, okOf, refusedOf} from '../client/fake-replica.ts';
+import {viewEntered} from '../client/fixtures.ts';
+import {
+	administratorHello,
+	connectAdministrator,
+	connectClient,
+	connectMonitor,
+	createRequest,
+	enginePath,
+	identity,
+	openRawClient,
+	openRawSocket,
+	refusalOf,
+	secret,
+	secretOf,
+	startGateway,
+	startWithClient,
+	TestClient,
+	tcpOf,
+	waitForClose,
+} from './fixtures.ts';
+
+async function until(condition: () => boolean): Promise<void> {
+	while (!condition()) await new Promise(resolve => setImmediate(resolve));
+}
+
+const chatOf = (members: Members) => Object.assign(new ReplicatedState({sessions: 1}), {members});
+
+/** Resolves when the gateway has refused to open a WebSocket for this page. */
+async function expectBadRequest(port: number, query = ''): Promise<void> {
+	const page = new WebSocket(`ws://127.0.0.1:${port}${enginePath}${query}`, {origin: 'http://evil.example'});
+	const [error] = (await once(page, 'error')) as [Error];
+	expect(error.message).toContain('400');
+}
+
+describe('ClientGateway: handshake', () => {
+	test('sends the identity of the server first, and the service state at the end', async () => {
+		const {port, gateway} = await startGateway();
+		const client = new TestClient(port);
+		const challenge = await client.next('challenge');
+		expect(challenge).toEqual({...identity, version: protocolVersion, id: 1, nonce: expect.any(String)});
+		expect(gateway.clients).toBe(0);
+		client.socket.emit('hello', helloOf('client', newCredentials(), challenge));
+		expect(await client.next('welcome')).toEqual({
+			id: 1,
+			proof: null,
+			canRead: true,
+			serviceState: healthyState,
+			hasFaultInjection: true,
+		});
+		expect(gateway.clients).toBe(1);
+		client.close();
+		await until(() => gateway.clients === 0);
+	});
+
+	test('counts only clients', async () => {
+		const {port, gateway} = await startGateway();
+		for (const connect of [connectClient, connectMonitor, connectClient, connectAdministrator])
+			await connect(port);
+		expect(gateway.clients).toBe(2);
+	});
+
+	test('sends a new nonce to each connection', async () => {
+		const {port} = await startGateway();
+		const nonces = await Promise.all(
+			Array.from({length: 10}, async () => (await new TestClient(port).next('challenge')).nonce),
+		);
+		expect(new Set(nonces).size).toBe(10);
+	});
+
+	test('answers a program of the version before, which names none, in that version', async () => {
+		const {port} = await startGateway();
+		const client = new TestClient(port, {query: {}});
+		const challenge = await client.next('challenge');
+		expect(challenge.version).toBe(protocolVersion - 1);
+		const credentials = {...newCredentials(), secret};
+		client.socket.emit('hello', helloOf('client', credentials, challenge));
+		await client.next('welcome');
+		const person = signedPersonOf(newCredentials(), challenge);
+		client.socket.emit('attachSessions', {secrets: ['0'.repeat(32)], person});
+		await client.waitForServer();
+	});
+
+	test('refuses another protocol version', async () => {
+		const {port} = await startGateway();
+		const reason = await refusalOf(port, () => ({role: 'client', version: protocolVersion + 1}));
+		const versions = `uses protocol ${protocolVersion}, not ${protocolVersion + 1}`;
+		expect(reason).toBe(`replica 1 ${versions}: update the older one`);
+	});
+
+	test('refuses replicas, and names their path', async () => {
+		const {port} = await startGateway();
+		const hello = {...identity, role: 'replica', version: protocolVersion, id: 2, proof: '0'.repeat(64)};
+		expect(await refusalOf(port, ({nonce}) => ({...hello, nonce}))).toBe('replicas connect to /peers/');
+	});
+
+	test('closes connections without a hello', async () => {
+		const {port, gateway} = await startGateway({limits: {helloTimeoutMs: 500}});
+		const silent = new TestClient(port);
+		expect(await silent.next('refused')).toBe('no hello within 0.5 s');
+		await silent.closed;
+		// The same holds for a connection that never joins a namespace.
+		const silentSocket = await openRawSocket(port);
+		await waitForClose(silentSocket);
+		expect(gateway.clients).toBe(0);
+	});
+
+	test('accepts one hello for each connection', async () => {
+		const {client, gateway} = await startWithClient({limits: {protocolErrors: 2}});
+		client.socket.emit('hello', {role: 'replica', version: protocolVersion});
+		await client.waitForServer();
+		expect(client.unreadCount('welcome')).toBe(0);
+		gateway.publisher.sendStatus({} as Status);
+		await client.waitForServer();
+		expect(client.unreadCount('status')).toBe(0);
+		client.socket.emit('hello', {role: 'replica', version: protocolVersion});
+		expect(await client.next('refused')).toContain('an unexpected event');
+	});
+
+	test('refuses other events before the hello', async () => {
+		const {port, requests} = await startGateway({limits: {protocolErrors: 3}});
+		const client = new TestClient(port);
+		await client.next('challenge');
+		client.attachSessions('a');
+		client.submit(createRequest('a', 1));
+		client.socket.emit('subscribe', {after: 0});
+		expect(await client.next('refused')).toContain('an unexpected event');
+		await client.closed;
+		expect(requests).toEqual([]);
+	});
+});
+
+describe('ClientGateway: administrators', () => {
+	test('proves the secret to an administrator that has proved it, and refuses a replayed proof', async () => {
+		const {port} = await startGateway();
+		const client = new TestClient(port);
+		const {answer, hello} = administratorHello(await client.next('challenge'));
+		client.socket.emit('hello', hello);
+		expect((await client.next('welcome')).proof).toBe(answer);
+		expect(await refusalOf(port, () => hello)).toContain('invalid proof');
+	});
+
+	test('refuses another secret', async () => {
+		const {port} = await startGateway();
+		const reason = await refusalOf(port, challenge => administratorHello(challenge, Buffer.alloc(32)).hello);
+		expect(reason).toBe('invalid proof: the secret differs from that of replica 1');
+	});
+
+	test('executes fault commands', async () => {
+		const result = {ok: false, reason: 'slot 3 is proposed already', slot: 9} as const;
+		const executeCommand = jest.fn(async (_command: unknown) => result);
+		const {port} = await startGateway({handlers: {executeCommand}});
+		const client = await connectAdministrator(port);
+		client.socket.emit('faultCommand', {by: 'ta', kind: 'skip', slot: 3, extra: 1});
+		expect(await client.next('commandResult')).toEqual(result);
+		expect(executeCommand.mock.calls.map(([command]) => command)).toEqual([
+			{by: 'ta', kind: 'skip', slot: 3},
+		]);
+	});
+
+	test('executes one fault command at a time', async () => {
+		const {promise, resolve: finish} = Promise.withResolvers<CommandResult>();
+		const {port} = await startGateway({handlers: {executeCommand: () => promise}});
+		const client = await connectAdministrator(port);
+		client.socket.emit('faultCommand', {by: 'ta', kind: 'isolate'});
+		client.socket.emit('faultCommand', {by: 'ta', kind: 'heal'});
+		expect(await client.next('commandResult')).toEqual({
+			ok: false,
+			reason: 'the previous fault command is still running: try again later',
+		});
+		finish({ok: true});
+		expect(await client.next('commandResult')).toEqual({ok: true});
+	});
+
+	test('refuses fault commands without --faults', async () => {
+		const logged: string[] = [];
+		const accessLog = new AccessLog(line => logged.push(line));
+		const {port} = await startGateway({hasFaultInjection: false, accessLog});
+		const client = await connectAdministrator(port);
+		client.socket.emit('faultCommand', {by: 'ta', kind: 'kill'});
+		const reason = 'replica 1 accepts no fault commands: start it with --faults';
+		expect(await client.next('commandResult')).toEqual({ok: false, reason});
+		expect(logged).toEqual([`127.0.0.1: ta sends the command kill; refused: ${reason}`]);
+	});
+
+	test('refuses fault commands of clients and monitors, and logs who sent them', async () => {
+		const commands: unknown[] = [];
+		const logged: string[] = [];
+		const {port} = await startGateway({
+			handlers: {executeCommand: command => Promise.resolve({ok: true, slot: commands.push(command)})},
+			limits: {protocolErrors: 3},
+			accessLog: new AccessLog(line => logged.push(line)),
+		});
+		const connectOnly = (port: number) => Promise.resolve(new TestClient(port));
+		for (const connect of [connectClient, connectMonitor, connectOnly]) {
+			const client = await connect(port);
+			for (let strike = 0; strike < 3; strike++) client.socket.emit('faultCommand', {by: 'ta', kind: 'kill'});
+			expect(await client.next('commandResult')).toMatchObject({
+				ok: false,
+				reason: expect.stringContaining('only'),
+			});
+			await client.closed;
+		}
+
+		expect(commands).toEqual([]);
+		expect(logged).toEqual([
+			expect.stringMatching(/^127\.0\.0\.1: ta sends the command kill; refused: only administrators/),
+			expect.stringMatching(/^127\.0\.0\.1: refused: too many protocol errors/),
+		]);
+	});
+});
+
+describe('ClientGateway: connections', () => {
+	test('refuses web pages', async () => {
+		const {port} = await startGateway();
+		await expectBadRequest(port);
+		const client = new TestClient(port, {extraHeaders: {origin: `http://127.0.0.1:${port}`}});
+		expect(await client.failed).toBeInstanceOf(Error);
+	});
+
+	test('refuses long polling, old protocol versions and other namespaces', async () => {
+		const {port} = await startGateway();
+		const ask = httpRequest({port, path: `${paths.clients}?EIO=4&transport=polling`}).end();
+		const [response] = await once(ask, 'response');
+		expect(response.statusCode).toBe(400);
+		response.resume();
+		const old = new WebSocket(`ws://127.0.0.1:${port}${paths.clients}?EIO=3&transport=websocket`);
+		await waitForClose(old);
+		const elsewhere = await openRawSocket(port);
+		elsewhere.send('40/admin,');
+		await waitForClose(elsewhere);
+	});
+
+	test('refuses to replace an open connection', async () => {
+		const {port} = await startGateway();
+		const first = closeAfterTest(new WebSocket(`ws://127.0.0.1:${port}${enginePath}`));
+		const {sid} = JSON.parse(String((await once(first, 'message'))[0]).slice(1));
+		for (const name of ['sid', 's%69d']) await expectBadRequest(port, `&${name}=${sid}`);
+	});
+
+	test('the oldest connection of the network with most makes room for another one', async () => {
+		const {port} = await startGateway({connections: 3});
+		const agent = new Agent({localAddress: '127.0.0.2'}) as unknown as string;
+		const other = await new TestClient(port, {agent}).hello('client');
+		const greedy = [await connectClient(port), await connectMonitor(port)];
+		const late = await connectClient(port);
+		expect(await greedy[0]!.next('refused')).toBe('others need this place: try another replica');
+		// Whoever knows the secret takes none.
+		await connectAdministrator(port);
+		await connectClient(port, {...newCredentials(), secret});
+		for (const client of [other, late]) await client.waitForServer();
+	});
+
+	test('regulars keep their places, however many strangers come from their network', async () => {
+		const credentials = newCredentials();
+		const person = personIdOf(credentials.identity.publicKey);
+		const members = new Members({...noMembers, strangers: [[person, 8, 'regular']]});
+		const {port} = await startGateway({connections: 4, handlers: {chat: () => chatOf(members)}});
+		const regular = await connectClient(port, credentials);
+		for (let count = 0; count < 10; count++) await connectClient(port);
+		await regular.waitForServer();
+	});
+
+	test('connections without a hello take no place of others', async () => {
+		const {port} = await startGateway({connections: 3});
+		// Some are closed before they are open.
+		await Promise.allSettled(Array.from({length: 30}, () => openRawSocket(port)));
+		for (const connect of [connectAdministrator, connectClient, connectMonitor, connectClient])
+			await connect(port);
+	});
+
+	test('shares its port with the server for peers, and closes connections to other paths', async () => {
+		const {httpServer, port} = await startGateway();
+		const peers = createSocketServer(httpServer, {path: paths.peers});
+		const met = new Promise(resolve => peers.on('connection', resolve));
+		const peer = new TestClient(port, {path: paths.peers});
+		await met;
+		await connectClient(port);
+		const lost = new WebSocket(`ws://127.0.0.1:${port}/elsewhere/`);
+		await once(lost, 'error');
+		expect(peer.socket.connected).toBe(true);
+		peer.close();
+		peers.disconnectSockets(true);
+	});
+
+	test('lets a connection join once', async () => {
+		const {port, gateway} = await startGateway();
+		const many = await openRawSocket(port);
+		for (let again = 0; again < 100; again++) many.send('40');
+		await waitForClose(many);
+		const back = await openRawClient(port);
+		expect(gateway.clients).toBe(1);
+		for (const frame of ['41', '40', '41', '40']) back.send(frame);
+		await waitForClose(back);
+		await until(() => gateway.clients === 0);
+	});
+});
+
+describe('ClientGateway: requests', () => {
+	test('passes on valid requests of attached clients, and refuses others with a reason', async () => {
+		const {client, requests} = await startWithClient();
+		client.attachSessions('a', 'b');
+		const opening = {...createRequest('b', 0, newNonce()), session: 0};
+		const long = createRequest('a', 2, 'x'.repeat(4097));
+		const alias = {...createRequest('b', 3), nick: 'system'};
+		client.submit(createRequest('a', 1), long, opening, alias, createRequest('b', 4));
+		expect(await client.next('results')).toEqual([
+			refusedOf(long, 'the text is longer than 4096 bytes'),
+			refusedOf(alias, 'the nick system is taken'),
+		]);
+		expect(requests).toMatchObject([createRequest('a', 1), opening, createRequest('b', 4)]);
+	});
+
+	test('limits the pending requests of a connection, and counts repeated ones once', async () => {
+		const {client, gateway, requests} = await startWithClient({limits: {requestsPerConnection: 3}});
+		client.attachSessions('a', 'b', 'c', 'd');
+		const opening = {...createRequest('c', 0, newNonce()), session: 0};
+		const first = [createRequest('a', 1), createRequest('b', 1), opening];
+		client.submit(...first, createRequest('d', 1));
+		client.submit(...first);
+		expect(await client.next('results')).toEqual([
+			expect.objectContaining({status: 'busy', client: clientIdOf(secretOf('d')), sequence: 1}),
+		]);
+		expect(requests).toMatchObject([...first, ...first]);
+		// Each result frees a place, also that of a request that opens a session.
+		const {client: c} = opening;
+		gateway.sendResults([{status: 'opened', client: c, nonce: opening.text, session: 77, sequence: 0}]);
+		client.submit(createRequest('d', 1), createRequest('d', 2));
+		expect((await client.next('results'))[0]).toMatchObject({status: 'opened', session: 77});
+		expect(await client.next('results')).toMatchObject([{status: 'busy', sequence: 2}]);
+		expect(requests.at(-1)).toEqual(createRequest('d', 1));
+		gateway.sendResults([{...refusedOf(first[0]!, 'full'), status: 'busy'}, okOf(first[1]!)]);
+		expect(await client.next('results')).toHaveLength(2);
+		client.submit(createRequest('a', 1), createRequest('b', 2), createRequest('b', 3));
+		expect(await client.next('results')).toMatchObject([{status: 'busy', sequence: 3}]);
+	});
+
+	test('does not count requests that were repeated after a later one was answered', async () => {
+		const {client, gateway, requests} = await startWithClient({limits: {requestsPerConnection: 2}});
+		client.attachSessions('a');
+		for (let sequence = 2; sequence < 10; sequence++) {
+			client.submit(createRequest('a', sequence - 1), createRequest('a', sequence));
+			await client.waitForServer();
+			gateway.sendResults([okOf(createRequest('a', sequence), sequence)]);
+			expect(await client.next('results')).toMatchObject([{status: 'ok', sequence}]);
+		}
+
+		expect(requests).toHaveLength(16);
+	});
+
+	test('others do not wait for a connection that sends thousands of packets at once', async () => {
+		const {port, requests} = await startGateway();
+		const [flood, other] = [await connectClient(port), await connectClient(port)];
+		flood.attachSessions('flood');
+		other.attachSessions('other');
+		// Repeated ones, because few may be pending.
+		for (let count = 0; count < 3000; count++) flood.submit(createRequest('flood', 1 + (count % 10)));
+		other.submit(createRequest('other', 1, 'hello'));
+		await until(() => requests.length === 3001);
+		expect(requests.findIndex(({text}) => text === 'hello')).toBeLessThan(500);
+	});
+
+	test('sends all results for a connection in one event', async () => {
+		const {gateway, port} = await startGateway();
+		const [alice, bob] = [await connectClient(port), await connectClient(port)];
+		alice.attachSessions('a1', 'a2');
+		bob.attachSessions('b');
+		await Promise.all([alice.waitForServer(), bob.waitForServer()]);
+		const results = ['a1', 'b', 'elsewhere', 'a2'].map((name, index) =>
+			okOf(createRequest(name, 1), index + 1),
+		);
+		gateway.sendResults(results);
+		gateway.sendResults([results[1]!]);
+		expect(await alice.next('results')).toEqual([results[0], results[3]]);
+		expect(await bob.next('results')).toEqual([results[1]]);
+		expect(await bob.next('results')).toEqual([results[1]]);
+		await alice.waitForServer();
+		expect(alice.unreadCount('results')).toBe(0);
+	});
+
+	test('sends results to the connection that used the client last', async () => {
+		const {gateway, port} = await startGateway({limits: {requestsPerConnection: 1}});
+		const [old, fresh] = [await connectClient(port), await connectClient(port)];
+		const result = okOf(createRequest('a', 1));
+		old.attachSessions('a', 'b');
+		old.submit(createRequest('a', 1));
+		await old.waitForServer();
+		fresh.attachSessions('a');
+		await fresh.waitForServer();
+		gateway.sendResults([result]);
+		expect(await fresh.next('results')).toEqual([result]);
+		// The request no longer counts for the old connection.
+		old.submit(createRequest('b', 1));
+		await old.waitForServer();
+		expect(old.unreadCount('results')).toBe(0);
+		gateway.sendResults([{...result, client: clientIdOf(secretOf('b'))}]);
+		await old.next('results');
+		old.submit(createRequest('a', 1));
+		await old.waitForServer();
+		gateway.sendResults([result]);
+		expect(await old.next('results')).toEqual([result]);
+		fresh.close();
+		await fresh.closed;
+		gateway.sendResults([result]);
+		expect(await old.next('results')).toEqual([result]);
+	});
+
+	const attachThousands = (client: TestClient) => {
+		for (let packet = 0; packet < 4; packet++)
+			client.attachSessions(...Array.from({length: 1000}, (_, index) => `c${packet}-${index}`));
+	};
+	const rooms = Array.from({length: 50}, (_, room) => `#${room}`.padEnd(32, 'x'));
+	const people = Array.from({length: 20}, (_, person) => ({nick: `eve${person}`, rooms, away: null}));
+	test.each([
+		['thousands of attached clients', 20, attachThousands],
+		['people in many rooms', 3, (client: TestClient) => void client.socket.emit('presence', people)],
+	])('a connection takes several places for %s', async (_what, connections, grow) => {
+		const {port, client: other} = await startWithClient({connections});
+		const greedy = await connectClient(port);
+		grow(greedy);
+		expect(await greedy.next('refused')).toBe('others need this place: try another replica');
+		await other.waitForServer();
+	});
+
+	test('messages for everybody take no places of those who read them', async () => {
+		const {port, gateway, log} = await startGateway({connections: 12, limits: {sweepIntervalMs: 1000}});
+		const readers = await Promise.all(Array.from({length: 10}, () => connectClient(port)));
+		for (const reader of readers) reader.socket.emit('subscribe', {after: 0});
+		for (const reader of readers) expect(await reader.next('messages')).toMatchObject({isLive: true});
+		gateway.publishMessages(log.write(50, 'x'.repeat(2000)));
+		for (const reader of readers) expect(await reader.next('messages')).toMatchObject({end: 50});
+		for (const reader of readers) await reader.waitForServer();
+	});
+
+	test('clients that were detached take no places, and their results go nowhere', async () => {
+		const limits = {clientsPerConnection: 2, requestsPerConnection: 2};
+		const {client, gateway, requests} = await startWithClient({limits});
+		client.attachSessions('a', 'b');
+		client.submit(createRequest('a', 1), createRequest('b', 1));
+		client.socket.emit('detachSessions', [0, 0, 7]);
+		client.attachSessions('c');
+		client.submit(createRequest('c', 1));
+		await client.waitForServer();
+		expect(requests.map(each => each.client)).toEqual(
+			['a', 'b', 'c'].map(name => clientIdOf(secretOf(name))),
+		);
+		const results = requests.map(request => okOf(request));
+		gateway.sendResults(results);
+		expect(await client.next('results')).toEqual(results.slice(1));
+		// Its index never stands for another client.
+		client.submit(createRequest('a', 2));
+		await client.waitForServer();
+		expect(requests).toHaveLength(3);
+		client.attachSessions('d');
+		expect(await client.next('refused')).toBe('a connection can attach at most 2 clients');
+	});
+});
+
+describe('ClientGateway: protocol errors', () => {
+	test.each([
+		['an unknown event', 'shout', {}],
+		['an unknown event', 'welcome', {}],
+		['a malformed event', 'subscribe', {after: -1}],
+		['a malformed event', 'submit', [{client: 1}]],
+		['a malformed event', 'submit', [[0, 1, 1, 'alice', 'of a client that is not attached']]],
+		['a malformed event', 'hash', undefined],
+	])('closes the connection after several errors: %s (%s)', async (reason, event, payload) => {
+		const {client} = await startWithClient({limits: {protocolErrors: 3}});
+		client.socket.emit(event, payload);
+		client.socket.emit(event, payload, () => {});
+		await client.waitForServer();
+		client.socket.emit(event, payload);
+		expect(await client.next('refused')).toBe(`too many protocol errors, the last one: ${reason}`);
+		await client.closed;
+	});
+
+	test('refuses requests and subscriptions of monitors and administrators', async () => {
+		const {port, requests} = await startGateway({limits: {protocolErrors: 4}});
+		for (const connect of [connectMonitor, connectAdministrator]) {
+			const client = await connect(port);
+			client.attachSessions('a');
+			client.submit(createRequest('a', 1));
+			client.socket.emit('subscribe', {after: 0});
+			client.socket.emit('subscribe', {after: 0});
+			expect(await client.next('refused')).toContain('an unexpected event');
+			expect(client.unreadCount('messages')).toBe(0);
+		}
+
+		expect(requests).toEqual([]);
+	});
+
+	test('refuses packets that take long to parse, and long ones of strangers before they have arrived', async () => {
+		const {port} = await startGateway();
+		const nested = await connectClient(port);
+		nested.socket.emit('presence', JSON.parse('['.repeat(1000) + ']'.repeat(1000)));
+		expect(await nested.closed).toBeTruthy();
+		// Brackets in texts are fine.
+		const client = await connectClient(port);
+		client.attachSessions('a');
+		client.submit(createRequest('a', 1, `\\"${'['.repeat(1000)}`));
+		await client.waitForServer();
+		const long = await openRawClient(port);
+		const tcp = tcpOf(long);
+		// The beginning of a frame of 300,000 bytes.
+		tcp.write(Buffer.from([0x81, 0xff, 0, 0, 0, 0, 0, 4, 0x93, 0xe0, 0, 0, 0, 0]));
+		await waitForClose(long);
+		const operator = await connectClient(port, {...newCredentials(), secret});
+		operator.socket.emit('presence', [{nick: 'x'.repeat(300_000)}]);
+		await operator.waitForServer();
+	});
+
+	test('takes long packets as soon as somebody is a gateway', async () => {
+		let members = new Members();
+		const {gateway, port} = await startGateway({handlers: {chat: () => chatOf(members)}});
+		const credentials = newCredentials();
+		const team = await connectClient(port, credentials);
+		const monitor = await connectMonitor(port);
+		const person = personIdOf(credentials.identity.publicKey);
+		members = new Members({...noMembers, members: [[person, 0, 'team']], gateways: [person]});
+		// The second one is sent with the next sweep.
+		for (const position of [1, 2]) {
+			gateway.publisher.setServiceState({...healthyState, position});
+			await monitor.next('serviceState');
+		}
+
+		team.socket.emit('presence', [{nick: 'x'.repeat(300_000)}]);
+		await team.waitForServer();
+	});
+
+	test('closes connections that send a message in many parts', async () => {
+		const {port} = await startGateway();
+		for (const connect of [openRawSocket, openRawClient]) {
+			const client = await connect(port);
+			for (let part = 0; part < 20; part++) client.send('4', {fin: false});
+			expect((await once(client, 'close'))[0]).toBe(1008);
+		}
+	});
+
+	test('closes connections that send the hello byte by byte', async () => {
+		const {port} = await startGateway();
+		const client = await openRawSocket(port);
+		const tcp = tcpOf(client).setNoDelay();
+		// The beginning of a text of 16,000 bytes.
+		tcp.write(Buffer.from([0x81, 0xfe, 0x3e, 0x80, 0, 0, 0, 0]));
+		const closed = once(client, 'close');
+		while (client.readyState === WebSocket.OPEN) {
+			tcp.write('4');
+			await new Promise(resolve => setImmediate(resolve));
+		}
+
+		expect((await closed)[0]).toBe(1008);
+	});
+
+	test('closes connections that send binary data', async () => {
+		const {port} = await startGateway();
+		const client = await openRawClient(port);
+		client.send('459-["submit",{"_placeholder":true,"num":0}]');
+		client.send(Buffer.alloc(1000));
+		await waitForClose(client);
+	});
+
+	test('drops the data of the connect packet', async () => {
+		const {port} = await startGateway();
+		const client = await openRawSocket(port);
+		client.send(
+			`40{"__proto__":{"role":"administrator"},"role":["administrator"],"x":"${'x'.repeat(1000)}"}`,
+		);
+		const [connected] = await once(client, 'message');
+		expect(String(connected)).toContain('40{"sid"');
+		client.send('42["faultCommand",{"kind":"kill"}]');
+		client.send(`42["hello",{"role":"client","version":${protocolVersion + 1}}]`);
+		let frame = '';
+		while (!frame.startsWith('42["refused"')) frame = String((await once(client, 'message'))[0]);
+		expect(frame).toContain('update the older one');
+	});
+});
+
+describe('ClientGateway: failing handlers', () => {
+	test.each([
+		['submit', {submit: fail}],
+		['hash', {hash: fail}],
+		['faultCommand', {executeCommand: () => Promise.reject(new Error('broken'))}],
+		['faultCommand', {executeCommand: fail}],
+	])('reports an error in %s, and closes the connection', async (event, handlers) => {
+		const fixture = await startGateway({handlers});
+		const client = await (event === 'faultCommand' ? connectAdministrator : connectClient)(fixture.port);
+		client.attachSessions('a');
+		const payloads: Record<string, unknown> = {
+			submit: [[0, 1, 1, 'alice', 'hi']],
+			hash: {slot: 1},
+			faultCommand: {by: 'ta', kind: 'heal'},
+		};
+		client.socket.emit(event, payloads[event]);
+		expect(await client.next('refused')).toBe('replica 1 failed: try another');
+		await client.closed;
+		expect(fixture.errors.splice(0)).toEqual([new Error('broken')]);
+	});
+
+	test('reports an error while reading the chat log, and closes the connection', async () => {
+		const {client, ...fixture} = await startWithClient();
+		fixture.log.write(1);
+		fixture.log.beforeRead = () => Promise.reject(new Error('broken'));
+		client.socket.emit('subscribe', {after: 0});
+		expect(await client.next('refused')).toBe('this replica cannot read its chat log: try another');
+		expect(fixture.errors.splice(0)).toEqual([new Error('broken')]);
+	});
+
+	function fail(): never {
+		throw new Error('broken');
+	}
+});
+
+describe('ClientGateway: broadcasts', () => {
+	const status = () => ({id: 0, appliedSlot: 7}) as Status;
+	test('sends the service state at once if it changed, and later to monitors if only the log grew', async () => {
+		const {client, gateway, port} = await startWithClient({limits: {sweepIntervalMs: 1_000_000}});
+		const monitor = await connectMonitor(port);
+		const nextStates = () => Promise.all([client, monitor].map(each => each.next('serviceState')));
+		gateway.publisher.setServiceState(healthyState);
+		expect(await nextStates()).toEqual([healthyState, healthyState]);
+		for (let position = 1; position < 100; position++)
+			gateway.publisher.setServiceState({...healthyState, position});
+		const noQuorum = {...healthyState, position: 100, hasQuorum: false};
+		gateway.publisher.setServiceState(noQuorum);
+		expect(await nextStates()).toEqual([noQuorum, noQuorum]);
+		await Promise.all([client.waitForServer(), monitor.waitForServer()]);
+		expect(client.unreadCount('serviceState') + monitor.unreadCount('serviceState')).toBe(0);
+
+		const swept = await startGateway();
+		const other = await connectClient(swept.port);
+		const otherMonitor = await connectMonitor(swept.port);
+		swept.gateway.publisher.setServiceState(healthyState);
+		swept.gateway.publisher.setServiceState({...healthyState, position: 5});
+		expect(await otherMonitor.next('serviceState')).toEqual(healthyState);
+		expect(await otherMonitor.next('serviceState')).toEqual({...healthyState, position: 5});
+		await other.waitForServer();
+		expect(other.unreadCount('serviceState')).toBe(1);
+	});
+
+	test('sends status and events to monitors only', async () => {
+		const {gateway, port} = await startGateway({handlers: {status}});
+		const monitor = await connectMonitor(port);
+		expect(await monitor.next('status')).toEqual({id: 0, appliedSlot: 7});
+		const client = await connectClient(port);
+		const event = viewEntered(1, 1, 1);
+		gateway.publisher.sendStatus({id: 1} as Status);
+		gateway.publisher.sendEvents([event]);
+		gateway.publisher.sendEvents([]);
+		gateway.publisher.sendEvents([event, event]);
+		expect(await monitor.next('status')).toEqual({id: 1});
+		expect(await monitor.next('events')).toEqual([event]);
+		expect(await monitor.next('events')).toEqual([event, event]);
+		await client.waitForServer();
+		expect(client.unreadCount('status') + client.unreadCount('events')).toBe(0);
+	});
+
+	test('sends the last hundred events to a new monitor', async () => {
+		const {gateway, port} = await startGateway({handlers: {status}});
+		const event = (at: number) => viewEntered(at, 0, at);
+		for (let at = 1; at <= 130; at++) gateway.publisher.sendEvents([event(at)]);
+		const late = await connectMonitor(port);
+		expect(await late.next('status')).toEqual({id: 0, appliedSlot: 7});
+		expect(await late.next('events')).toEqual(Array.from({length: 100}, (_, index) => event(31 + index)));
+		gateway.publisher.sendEvents([event(131)]);
+		expect(await late.next('events')).toEqual([event(131)]);
+	});
+
+	test('answers requests for a hash', async () => {
+		const {port} = await startGateway({
+			handlers: {hash: slot => ({slot, hash: 'f'.repeat(64), appliedSlot: 9})},
+		});
+		for (const connect of [connectClient, connectMonitor, connectAdministrator]) {
+			const client = await connect(port);
+			client.socket.emit('hash', {slot: 5});
+			expect(await client.next('hash')).toEqual({slot: 5, hash: 'f'.repeat(64), appliedSlot: 9});
+		}
+	});
+});
+
+describe('ClientGateway: connections that do not read', () => {
+	/** Sends a frame until the connection is closed, and returns how often. */
+	async function repeat(socket: WebSocket, send: (onSent: () => void) => void): Promise<number> {
+		let frames = 0;
+		const closed = waitForClose(socket);
+		for (; socket.readyState === WebSocket.OPEN; frames++) {
+			await new Promise<void>(send);
+			if (frames % 100 === 0) await new Promise(resolve => setImmediate(resolve));
+		}
+
+		await closed;
+		return frames;
+	}
+
+	test('closes them when too much is queued', async () => {
+		const {gateway, port} = await startGateway({
+			handlers: {hash: slot => ({slot, hash: 'f'.repeat(50_000), appliedSlot: 1})},
+		});
+		const silentSocket = await openRawClient(port);
+		tcpOf(silentSocket).pause();
+		// The system's buffers take some answers, and the queue four megabytes.
+		const ask = (onSent: () => void) => silentSocket.send('42["hash",{"slot":1}]', onSent);
+		expect(await repeat(silentSocket, ask)).toBeLessThan(2000);
+		await until(() => gateway.clients === 0);
+	});
+
+	test.each([
+		['before', openRawSocket],
+		['after', openRawClient],
+	])('closes them when they send pings, %s the hello', async (_when, connect) => {
+		const {port} = await startGateway();
+		const silentSocket = await connect(port);
+		tcpOf(silentSocket).pause();
+		// The system's buffers take the first ones.
+		const ping = (onSent: () => void) => silentSocket.ping('x'.repeat(125), true, onSent);
+		expect(await repeat(silentSocket, ping)).toBeLessThan(150_000);
+	});
+
+	test('closes them when a small queue does not shrink for too long', async () => {
+		const {gateway, port} = await startGateway({limits: {stallMs: 200}});
+		const silentSocket = await openRawClient(port);
+		silentSocket.send(`42["attachSessions",{"secrets":["${secretOf('a')}"]}]`);
+		silentSocket.send('42["hash",{"slot":1}]');
+		await once(silentSocket, 'message');
+		tcpOf(silentSocket).pause();
+		const refused = refusedOf(createRequest('a', 1), 'x'.repeat(100_000));
+		// Enough to fill the system's buffers, but less than the hard limits.
+		for (let answer = 0; answer < 100; answer++) {
+			gateway.sendResults([refused]);
+			await new Promise(resolve => setImmediate(resolve));
+			if (answer === 60) expect(gateway.clients).toBe(1);
+		}
+
+		await until(() => gateway.clients === 0);
+	});
+
+	test('sends monitors no new status until they have read the queued ones', async () => {
+		const {gateway, port} = await startGateway({
+			limits: {softPackets: 20},
+			handlers: {status: () => ({now: 0}) as Status},
+		});
+		const silentSocket = await openRawClient(port, 'monitor');
+		const seen: number[] = [];
+		silentSocket.on('message', data => {
+			const frame = String(data);
+			if (frame.startsWith('42["status"')) seen.push(JSON.parse(frame.slice(2))[1].now);
+		});
+		const monitor = await connectMonitor(port);
+		const hash = 'f'.repeat(100_000);
+		const show = async (now: number) => {
+			gateway.publisher.sendStatus({now, hash} as Status);
+			expect((await monitor.next('status')).now).toBe(now);
+		};
+
+		expect((await monitor.next('status')).now).toBe(0);
+		tcpOf(silentSocket).pause();
+		for (let now = 1; now <= 200; now++) await show(now);
+		tcpOf(silentSocket).resume();
+		// It reads the oldest ones, then there is a gap, then the newest ones.
+		let now = 201;
+		while ((seen.at(-1) ?? 0) <= 200) await show(now++);
+		expect(seen.find(each => each > 0)).toBe(1);
+		expect(seen.length).toBeLessThan(190);
+	});
+});
+
+describe('ClientGateway: close', () => {
+	test('closes all connections, sends nothing more and refuses new ones', async () => {
+		const {gateway, log, port} = await startGateway();
+		const connected = [await connectClient(port), await connectMonitor(port)];
+		const silentSocket = await openRawSocket(port);
+		const isClosed = waitForClose(silentSocket);
+		connected[0]!.socket.emit('subscribe', {after: 0});
+		await connected[0]!.next('messages');
+		const closing = gateway.close();
+		gateway.publishMessages(log.write(1));
+		gateway.publisher.setServiceState({...healthyState, view: 3});
+		gateway.publisher.sendStatus({} as Status);
+		await closing;
+		await Promise.all([...connected.map(each => each.closed), isClosed]);
+		expect(connected[0]!.unreadCount('messages') + connected[0]!.unreadCount('serviceState')).toBe(0);
+		expect(await new TestClient(port).failed).toBeInstanceOf(Error);
+		await gateway.close();
+	});
+
+	test('does not wait for connections that do not read', async () => {
+		const {gateway, port} = await startGateway();
+		const socket = connect(port, '127.0.0.1');
+		socket.write(
+			`GET ${paths.clients}?EIO=4&transport=websocket HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n`,
+		);
+		await once(socket, 'data');
+		socket.pause();
+		const before = performance.now();
+		await gateway.close();
+		expect(performance.now() - before).toBeLessThan(1900);
+		socket.destroy();
+	});
+});

@@ -1,0 +1,324 @@
+import {on, once} from 'node:events';
+import type {AddressInfo, Socket} from 'node:net';
+import {io} from 'socket.io-client';
+import {WebSocket} from 'ws';
+import {type Credentials, helloOf, newCredentials} from '../../../source/chat/client/credentials.ts';
+import {
+	ClientGateway,
+	type GatewayHandlers,
+	type GatewayOptions,
+} from '../../../source/chat/gateway/client-gateway.ts';
+import {createReplicaHttpServer} from '../../../source/chat/gateway/http-server.ts';
+import {decodeMessagePage, decodeResults} from '../../../source/chat/protocol/client-codec.ts';
+import {
+	type Challenge,
+	type ClusterIdentity,
+	type MessagePage,
+	type MessageRange,
+	paths,
+	protocolVersion,
+	type Rejection,
+	type ServerToClient,
+} from '../../../source/chat/protocol/events.ts';
+import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {encodeRequest} from '../../../source/chat/state/requests.ts';
+import type {ChatMessage, ClientRequest, Request, RequestResult} from '../../../source/chat/state/types.ts';
+import {clusterIdOf, proofOf} from '../../../source/replication/wire/authentication.ts';
+import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
+import {rangeOf} from '../../support/message-range.ts';
+import {readNoSlot, sectionOf} from '../../support/message-reader.ts';
+import {healthyState, statusOf} from '../client/fake-replica.ts';
+import {messageAt} from '../client/fixtures.ts';
+
+/** A gateway on a port of its own, and clients for it. */
+
+export const secret = Buffer.alloc(32, 7);
+export const identity: ClusterIdentity = {
+	cluster: clusterIdOf(secret),
+	rules: 'r'.repeat(64),
+};
+
+/** A chat log on a slow disk. */
+export class SlowLog {
+	readonly messages: ChatMessage[] = [];
+	/** Called before each read returns. Tests replace it to delay or fail reads. */
+	beforeRead: () => Promise<void> = () => new Promise(resolve => setImmediate(resolve));
+	reads = 0;
+
+	read = async (after: number, limit: number, bytes: number): Promise<MessageRange> => {
+		this.reads++;
+		await this.beforeRead();
+		const page = this.messages.slice(after, after + limit);
+		let size = 0;
+		const last = page.findIndex(({text}) => {
+			size += text.length;
+			return size >= bytes;
+		});
+		return rangeOf(last === -1 ? page : page.slice(0, last + 1), after);
+	};
+
+	/** Each hundred messages are a section. */
+	readSection = async (position: number) => {
+		await this.beforeRead();
+		const last = Math.min(position, this.messages.length);
+		const after = 100 * Math.max(0, Math.ceil(last / 100) - 1);
+		return sectionOf(this.messages.slice(after, after + 100), after);
+	};
+
+	/** Appends messages and returns them. */
+	write(count: number, text = 'hi'): readonly ChatMessage[] {
+		const first = this.messages.length + 1;
+		const messages = Array.from({length: count}, (_, index) =>
+			messageAt(first + index, {text, at: first + index}),
+		);
+		this.messages.push(...messages);
+		return messages;
+	}
+}
+
+export type GatewayFixture = Awaited<ReturnType<typeof startGateway>>;
+
+type GatewayFixtureOptions = Partial<Omit<GatewayOptions, 'handlers'>> & {
+	readonly handlers?: Partial<GatewayHandlers>;
+	readonly connections?: number;
+};
+
+export async function startGateway({connections = 1000, handlers, ...options}: GatewayFixtureOptions = {}) {
+	const {httpServer, places} = createReplicaHttpServer({places: connections, total: 2000});
+	const log = new SlowLog();
+	const received: Request[] = [];
+	/** Fail the test, unless it takes them out. */
+	const errors: unknown[] = [];
+	const gateway = new ClientGateway({
+		id: 1,
+		identity,
+		secret,
+		isOpen: true,
+		hasFaultInjection: true,
+		httpServer,
+		places,
+		...options,
+		limits: {sweepIntervalMs: 20, ...options.limits},
+		handlers: {
+			submit: requests => received.push(...requests),
+			readMessages: log.read,
+			readSection: log.readSection,
+			readSlot: readNoSlot,
+			lastPosition: () => log.messages.length,
+			hash: slot => ({slot, hash: null, appliedSlot: log.messages.length}),
+			readDenial: () => undefined,
+			sendToPeers: () => {},
+			saveReadMarks: async () => {},
+			chat: () => new ReplicatedState({sessions: 1}),
+			executeCommand: () => Promise.resolve({ok: true}),
+			status: () => statusOf(0),
+			serviceState: () => healthyState,
+			onError: error => errors.push(error),
+			...handlers,
+		},
+	});
+	httpServer.listen(0, '127.0.0.1');
+	await once(httpServer, 'listening');
+	const close = async () => {
+		await gateway.close();
+		httpServer.close();
+		httpServer.closeAllConnections();
+		await once(httpServer, 'close');
+	};
+	onCleanup(async () => {
+		await close();
+		if (errors.length > 0) throw errors[0];
+	});
+	const {port} = httpServer.address() as AddressInfo;
+	return {gateway, log, requests: received, errors, httpServer, port, close};
+}
+
+/** A gateway, and a client that it has welcomed. */
+export async function startWithClient(options?: GatewayFixtureOptions) {
+	const fixture = await startGateway(options);
+	return {...fixture, client: await connectClient(fixture.port)};
+}
+
+type ReceivedEvents = Omit<
+	{[Event in keyof ServerToClient]: Parameters<ServerToClient[Event]>[0]},
+	'results' | 'messages' | 'read'
+> & {
+	results: ReadonlyArray<RequestResult | Rejection>;
+	messages: MessagePage;
+	read: MessagePage;
+};
+
+/** Uses the socket.io client. Received events are queued until a test asks for them. */
+export class TestClient {
+	readonly socket;
+	readonly #received = new Map<string, unknown[]>();
+	readonly #waiting = new Map<string, (value: unknown) => void>();
+	/** Ids of the attached clients, by index. */
+	readonly #clients: string[] = [];
+	readonly closed: Promise<string>;
+	readonly failed: Promise<Error>;
+
+	constructor(port: number, options: object = {}) {
+		this.socket = io(`http://127.0.0.1:${port}`, {
+			path: paths.clients,
+			query: {version: protocolVersion},
+			transports: ['websocket'],
+			reconnection: false,
+			forceNew: true,
+			...options,
+		});
+		closeAfterTest(this);
+		this.closed = new Promise(resolve => this.socket.on('disconnect', resolve));
+		this.failed = new Promise(resolve => this.socket.on('connect_error', resolve));
+		this.socket.onAny((event: string, data: unknown) => {
+			const value = this.#decode(event, data);
+			const waiting = this.#waiting.get(event);
+			this.#waiting.delete(event);
+			if (waiting) waiting(value);
+			else this.#received.set(event, [...(this.#received.get(event) ?? []), value]);
+		});
+	}
+
+	attachSessions(...names: readonly string[]): void {
+		const secrets = names.map(secretOf);
+		this.#clients.push(...secrets.map(clientIdOf));
+		this.socket.emit('attachSessions', {secrets});
+	}
+
+	submit(...requests: readonly ClientRequest[]): void {
+		this.socket.emit(
+			'submit',
+			requests.map(request => encodeRequest(this.#clients.lastIndexOf(request.client), request)),
+		);
+	}
+
+	/** Decodes rows, so that tests see messages and results. */
+	#decode(event: string, data: unknown): unknown {
+		if (event === 'messages' || event === 'read') return decodeMessagePage(data);
+		if (event !== 'results') return data;
+		return decodeResults(data)?.map(({clientIndex, ...result}) => ({
+			...result,
+			client: this.#clients[clientIndex],
+		}));
+	}
+
+	next<Event extends keyof ReceivedEvents>(event: Event): Promise<ReceivedEvents[Event]> {
+		const [first, ...rest] = this.#received.get(event) ?? [];
+		if (first === undefined) return new Promise(resolve => this.#waiting.set(event, resolve as () => void));
+		this.#received.set(event, rest);
+		return Promise.resolve(first as ReceivedEvents[Event]);
+	}
+
+	/** Number of queued events with this name. */
+	unreadCount(event: keyof ReceivedEvents): number {
+		return this.#received.get(event)?.length ?? 0;
+	}
+
+	/** Resolves when the server has handled all earlier events. */
+	async waitForServer(): Promise<void> {
+		this.socket.emit('hash', {slot: 0});
+		await this.next('hash');
+	}
+
+	async hello(role: 'client' | 'monitor', credentials = newCredentials()): Promise<this> {
+		this.socket.emit('hello', helloOf(role, credentials, await this.next('challenge')));
+		await this.next('welcome');
+		return this;
+	}
+
+	close(): void {
+		this.socket.disconnect();
+	}
+}
+
+export const connectClient = (port: number, credentials?: Credentials): Promise<TestClient> =>
+	new TestClient(port).hello('client', credentials);
+export const connectMonitor = (port: number): Promise<TestClient> => new TestClient(port).hello('monitor');
+
+/** Answers the challenge with this hello. Returns the reason of the refusal, after the connection was closed. */
+export async function refusalOf(port: number, helloFor: (challenge: Challenge) => object): Promise<string> {
+	const client = new TestClient(port);
+	client.socket.emit('hello', helloFor(await client.next('challenge')));
+	const answer = await Promise.race([client.next('refused'), client.next('welcome')]);
+	if (typeof answer !== 'string') throw new Error('the hello was accepted');
+	await client.closed;
+	return answer;
+}
+
+/** The hello of an administrator with this secret, and the proof that the server has to answer. */
+export function administratorHello({id, version, nonce: serverNonce, ...identity}: Challenge, key = secret) {
+	const dialerNonce = newNonce();
+	const handshake = {
+		...identity,
+		version,
+		role: 'administrator',
+		server: id,
+		serverNonce,
+		dialer: null,
+		dialerNonce,
+	} as const;
+	return {
+		hello: {
+			role: 'administrator',
+			version,
+			nonce: dialerNonce,
+			proof: proofOf(key, 'dialer', handshake),
+		},
+		answer: proofOf(key, 'server', handshake),
+	};
+}
+
+export async function connectAdministrator(port: number): Promise<TestClient> {
+	const client = new TestClient(port);
+	client.socket.emit('hello', administratorHello(await client.next('challenge')).hello);
+	await client.next('welcome');
+	return client;
+}
+
+export const enginePath = `${paths.clients}?EIO=4&transport=websocket`;
+
+/** A WebSocket for single frames. */
+export async function openRawSocket(port: number): Promise<WebSocket> {
+	const socket = new WebSocket(`ws://127.0.0.1:${port}${enginePath}`);
+	socket.on('error', () => {});
+	onCleanup(() => socket.terminate());
+	await once(socket, 'message');
+	return socket;
+}
+
+/** A WebSocket for single frames, after the handshake. */
+export async function openRawClient(port: number, role: 'client' | 'monitor' = 'client'): Promise<WebSocket> {
+	const socket = await openRawSocket(port);
+	socket.send('40');
+	for await (const [data] of on(socket, 'message', {close: ['close']})) {
+		const frame = String(data);
+		if (frame.startsWith('42["challenge"')) {
+			const [, challenge] = JSON.parse(frame.slice(2)) as [string, Challenge];
+			socket.send(`42${JSON.stringify(['hello', helloOf(role, newCredentials(), challenge)])}`);
+		}
+
+		if (frame.startsWith('42["welcome"')) return socket;
+	}
+
+	throw new Error('no welcome');
+}
+
+export const waitForClose = (socket: WebSocket): Promise<void> =>
+	new Promise(resolve => {
+		if (socket.readyState === WebSocket.CLOSED) resolve();
+		socket.on('error', () => {});
+		socket.on('close', () => resolve());
+	});
+
+/** The TCP socket, which tests pause to stop reading. */
+export const tcpOf = (socket: WebSocket): Socket => (socket as unknown as {_socket: Socket})._socket;
+
+export const secretOf = (name: string): string => name.padEnd(32, '.');
+export const createRequest = (name: string, sequence: number, text = 'hi'): Request => ({
+	client: clientIdOf(secretOf(name)),
+	session: 1,
+	sequence,
+	nick: 'alice',
+	text,
+});

@@ -1,0 +1,240 @@
+import {beforeEach, describe, expect, test} from '@jest/globals';
+import {newCredentials} from '../../../source/chat/client/credentials.ts';
+import {PresenceTable} from '../../../source/chat/gateway/presence-table.ts';
+import type {PeerPeople, Presence} from '../../../source/chat/protocol/events.ts';
+import {personIdOf} from '../../../source/chat/protocol/identity.ts';
+import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
+import {decodePeerPeople, decodePeople} from '../../../source/chat/protocol/presence-codec.ts';
+import {Members} from '../../../source/chat/state/members.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {connectClient, connectMonitor, secret, startGateway} from './fixtures.ts';
+
+const here = (nick: string, rooms = ['#main'], away: string | null = null): Presence => ({nick, rooms, away});
+const nicksOf = (people: readonly Presence[]) => people.map(({nick}) => nick).join(' ');
+
+describe('PresenceTable', () => {
+	let members: Members;
+	let table: PresenceTable;
+	const connectionOf = (person: string, network = person, invitation: string | null = null) => ({
+		visitor: {person, invitation},
+		network,
+		hasPerson: (other: string) => other === person,
+	});
+	const claim = (person: string, nick: string) =>
+		members.open({person, nameKey: nameKeyOf(nick), claimsName: true, isTrusted: true, invitation: null}, 0);
+	const everybody = (now: number) => nicksOf(table.lists(now).all.people);
+	beforeEach(() => {
+		members = new Members();
+		table = new PresenceTable(0, () => members);
+	});
+
+	test('lists the people of all replicas in order of their nicks', () => {
+		table.setClient(connectionOf('a'), [here('dora'), here('alice')], true);
+		table.setPeer(2, {connected: [here('bob')], lost: []});
+		expect(everybody(1)).toBe('alice bob dora');
+		expect(nicksOf(table.lists(1).own.connected)).toBe('dora alice');
+	});
+
+	test('keeps whoever loses the connection for 10 s', () => {
+		const connection = connectionOf('a');
+		table.setClient(connection, [here('alice')], true);
+		table.loseClient(connection, 1000);
+		expect(table.lists(10_999)).toMatchObject({
+			own: {connected: [], lost: [here('alice')]},
+			all: {people: [here('alice')]},
+		});
+		expect(everybody(11_000)).toBe('');
+	});
+
+	test('keeps the people of a lost peer for 10 s, also if it is back earlier without them', () => {
+		table.setPeer(2, {connected: [here('alice')], lost: [here('bob')]});
+		table.losePeer(2, 1000);
+		table.losePeer(2, 5000);
+		table.setPeer(2, {connected: [], lost: []});
+		expect(everybody(10_999)).toBe('alice bob');
+		expect(everybody(11_000)).toBe('');
+	});
+
+	test('forgets at once who is not named any more', () => {
+		const connection = connectionOf('a');
+		table.setClient(connection, [here('alice')], true);
+		table.setClient(connection, [here('alice2')], true);
+		table.setPeer(1, {connected: [here('bob')], lost: []});
+		table.setPeer(1, {connected: [], lost: []});
+		expect(everybody(1)).toBe('alice2');
+	});
+
+	test('prefers what an open connection says to a lost one', () => {
+		table.setPeer(2, {connected: [], lost: [here('alice', ['#main', '#ops'])]});
+		table.setClient(connectionOf('a'), [here('alice', ['#main'], 'lunch')], true);
+		expect(table.lists(1).all.people).toEqual([here('alice', ['#main'], 'lunch')]);
+	});
+
+	test('knows what somebody said last, after several connections', () => {
+		table.setPeer(2, {connected: [here('alice')], lost: []});
+		table.losePeer(2, 1);
+		const connection = connectionOf('a');
+		table.setClient(connection, [here('alice', [], 'lunch')], true);
+		table.lists(1000);
+		table.loseClient(connection, 1001);
+		expect(table.lists(1002).all.people).toEqual([here('alice', [], 'lunch')]);
+		expect(everybody(11_000)).toBe('alice');
+	});
+
+	test('makes lists that peers and clients accept, also if somebody is in other rooms on each device', () => {
+		for (const device of ['a', 'b']) {
+			const rooms = Array.from({length: 50}, (_, room) => `#${device}${room}`);
+			table.setClient(connectionOf(device), [here('alice', rooms)], true);
+		}
+
+		const {own, all} = table.lists(1);
+		expect(decodePeerPeople(own)).toEqual(own);
+		expect(decodePeople(all)).toEqual(all);
+	});
+
+	test('joins the rooms of several connections, of which all must be away', () => {
+		table.setClient(connectionOf('a'), [here('alice', ['#main', '#ops'], 'lunch')], true);
+		table.setPeer(1, {connected: [here('alice', ['#main', '#dev'], '')], lost: []});
+		expect(table.lists(1).all.people).toEqual([here('alice', ['#main', '#ops', '#dev'], 'lunch')]);
+		table.setClient(connectionOf('a'), [here('alice', [])], true);
+		expect(table.lists(1).all.people).toEqual([here('alice', ['#main', '#ops', '#dev'])]);
+	});
+
+	test('shows nobody under a name that belongs to somebody else, whenever that begins', () => {
+		table.setClient(connectionOf('mallory'), [here('Alice')], true);
+		expect(everybody(1)).toBe('Alice');
+		claim('alice', 'alice');
+		expect(everybody(2)).toBe('');
+	});
+
+	test('says for 10 s after its start that people may be missing', () => {
+		expect([9999, 10_000].map(now => table.lists(now).all.isComplete)).toEqual([false, true]);
+	});
+
+	test('limits the list, at the cost of whoever brings most people', () => {
+		const reason = 'x'.repeat(200);
+		for (let connection = 0; connection < 10; connection++)
+			table.setClient(
+				connectionOf('a'),
+				Array.from({length: 1000}, (_, index) => here(`bot${connection}-${index}`, [], reason)),
+				true,
+			);
+		table.setClient(connectionOf('b'), [here('zoe')], true);
+		const {all, own} = table.lists(1);
+		expect(nicksOf(own.connected).slice(0, 3)).toBe('zoe');
+		expect(all.people.at(-1)).toEqual(here('zoe'));
+		expect(all.people.length).toBeGreaterThan(1000);
+		expect(JSON.stringify(all).length).toBeLessThan(600_000);
+	});
+
+	test('shows one name of whoever has said nothing, and few people of a network', () => {
+		const names = (connection: number) =>
+			Array.from({length: 20}, (_, index) => here(`x${connection}-${index}`));
+		for (let count = 0; count < 60; count++) table.setClient(connectionOf('eve', 'net'), names(count), false);
+		expect(everybody(0)).toBe('x0-0');
+		for (let count = 60; count < 120; count++)
+			table.setClient(connectionOf(`eve${count}`, 'net'), names(count), false);
+		table.setClient(connectionOf('bob'), [here('bob')], false);
+		expect(everybody(1000).split(' ')).toHaveLength(9);
+		expect(everybody(2000)).toContain('bob');
+	});
+
+	test('shows few changes of newcomers, also if they come again or as others', () => {
+		const lists = new Set<string>();
+		let connections = Array.from({length: 10}, (_, index) => connectionOf(`eve${index}`, 'net'));
+		for (let second = 0; second < 120; second++) {
+			for (const connection of connections) table.loseClient(connection, second * 1000);
+			if (second % 2 === 0)
+				connections = connections.map((_, index) => connectionOf(`eve${(second % 7) * 10 + index}`, 'net'));
+			for (const connection of connections)
+				table.setClient(connection, second % 3 === 0 ? [] : [here(`x${second}`, [`#r${second}`])], false);
+			lists.add(JSON.stringify(table.lists(second * 1000).all.people));
+		}
+
+		expect(lists.size).toBeLessThan(40);
+	});
+
+	test('shows the text of those who have said something, and all that regulars do', () => {
+		const connection = connectionOf('ann');
+		const ann = {...here('ann', ['#main'], 'see example.com'), realName: 'example.com'};
+		claim('ann', 'ann');
+		claim('ann', 'ann2');
+		const change = (now: number, ...people: readonly Presence[]) => {
+			table.setClient(connection, people, false);
+			return table.lists(now).all.people;
+		};
+		expect(change(0, ann)).toEqual([here('ann', ['#main'], '')]);
+		members.countMessage('ann');
+		expect(change(30_000, ann)).toEqual([ann]);
+		expect(change(31_000, here('ann'))).toEqual([ann]);
+		for (let count = 1; count < 8; count++) members.countMessage('ann');
+		expect(nicksOf(change(60_000, here('ann'), here('ann2')))).toBe('ann ann2');
+		expect(nicksOf(change(61_000, here('ann2')))).toBe('ann2');
+	});
+
+	test('whoever was invited for reading has the name of the invitation, and shows no text', () => {
+		const change = {type: 'invite', invitation: 'word', access: 'read', validForMs: 1000} as const;
+		const opener = {person: 'ann', nameKey: nameKeyOf('press'), claimsName: false, isTrusted: true};
+		members.open({...opener, invitation: null, change}, 0);
+		const press = {...here('Press', ['#main'], 'see example.com'), realName: 'example.com', userName: 'ads'};
+		table.setClient(connectionOf('guest', 'net', 'word'), [here('ann'), press], false);
+		expect(table.lists(0).all.people).toEqual([here('Press', ['#main'], '')]);
+	});
+});
+
+describe('PresenceExchange', () => {
+	test('tells the subscribers and the peers who is present', async () => {
+		const sent: PeerPeople[] = [];
+		const {port, gateway} = await startGateway({
+			handlers: {sendToPeers: (_event, people) => sent.push(people as PeerPeople)},
+		});
+		const [reader, silent] = [await connectClient(port), await connectClient(port)];
+		reader.socket.emit('subscribe', {after: 0});
+		expect((await reader.next('people')).people).toEqual([]);
+		silent.socket.emit('presence', [here('alice')]);
+		expect(await reader.next('people')).toEqual({people: [here('alice')], isComplete: false});
+		expect(sent.at(-1)).toEqual({connected: [here('alice')], lost: []});
+		const {peerEvents} = gateway;
+		expect(peerEvents.greeting()).toContainEqual(['people', sent.at(-1)]);
+		expect(peerEvents.receive(0, 'people', {connected: 'bob'})).toBe(false);
+		expect(peerEvents.receive(0, 'people', {connected: [here('bob')], lost: []})).toBe(true);
+		expect(nicksOf((await reader.next('people')).people)).toBe('alice bob');
+		// Nothing is sent without a change, and nothing to those who do not follow the chat.
+		for (let round = 0; round < 5; round++) await silent.waitForServer();
+		expect([reader.unreadCount('people'), silent.unreadCount('people')]).toEqual([0, 0]);
+	});
+
+	test('accepts people from clients only, in the right form, and under their own names', async () => {
+		const owner = newCredentials();
+		const ownerId = personIdOf(owner.identity.publicKey);
+		const chat = new ReplicatedState({sessions: 1});
+		const opener = {person: ownerId, nameKey: nameKeyOf('alice'), claimsName: true};
+		chat.members.open({...opener, isTrusted: true, invitation: null}, 0);
+		const {port} = await startGateway({handlers: {chat: () => chat}});
+		const [reader, other] = [await connectClient(port, owner), await connectClient(port)];
+		const monitor = await connectMonitor(port);
+		monitor.socket.emit('presence', [here('monitor')]);
+		for (const wrong of [
+			null,
+			{},
+			[here('two words')],
+			[here('system')],
+			[{...here('bob'), away: 'x'.repeat(201)}],
+			Array(1001).fill(here('bob')),
+		])
+			other.socket.emit('presence', wrong);
+		other.socket.emit('presence', [here('alice'), here('bob', ['main', '#main', '#Main'])]);
+		await Promise.all([other.waitForServer(), monitor.waitForServer()]);
+		reader.socket.emit('subscribe', {after: 0});
+		expect(nicksOf((await reader.next('people')).people)).toBe('bob');
+		reader.socket.emit('presence', [here('alice', ['#ops'])]);
+		expect((await reader.next('people')).people).toEqual([here('alice', ['#ops']), here('bob')]);
+		// Only a gateway brings many.
+		const crowd = Array.from({length: 1000}, (_, index) => here(`u${index}`));
+		other.socket.emit('presence', crowd);
+		await other.waitForServer();
+		const gateway = await connectClient(port, {...newCredentials(), secret});
+		gateway.socket.emit('presence', crowd);
+		expect((await reader.next('people')).people).toHaveLength(1002);
+	});
+});

@@ -1,0 +1,33 @@
+import {expect, test} from '@jest/globals';
+import type {ClientServer} from '../../../source/chat/gateway/client-connection.ts';
+import {Publisher} from '../../../source/chat/gateway/publisher.ts';
+import {type Room, Rooms} from '../../../source/chat/state/rooms.ts';
+import {statusOf} from '../client/fake-replica.ts';
+
+test('many clients receive a long list of rooms seldom, and in the end the latest one', () => {
+	const sent: Array<readonly Room[]> = [];
+	const server = {to: () => ({emit: (_event: string, list: readonly Room[]) => sent.push(list)})};
+	const list = Array.from({length: 500}, (_, index) => {
+		return {name: `#r${index}`, topic: 'x'.repeat(400), topicBy: 'eve', topicAt: 1};
+	});
+	const rooms = new Rooms(list);
+	const publisher = new Publisher({
+		server: server as unknown as ClientServer,
+		connections: new Map(),
+		chat: () => ({rooms, redacted: new Map()}),
+		status: () => statusOf(0),
+	});
+	const message = {position: 1, slot: 1, client: 'c', sequence: 1, nick: 'eve', at: 1};
+	for (let second = 0; second < 60; second++) {
+		rooms.apply({...message, text: `topic ${second}`, target: {room: '#r0', isTopic: true}});
+		publisher.sendChanges(1000, second * 1000);
+	}
+
+	expect(sent.length).toBeLessThan(5);
+	publisher.sendChanges(1000, 100_000);
+	expect(sent.at(-1)!.at(-1)!.topic).toBe('topic 59');
+	publisher.sendChanges(1000, 200_000);
+	rooms.apply({...message, text: 'now', target: {room: '#r0', isTopic: true}});
+	publisher.sendChanges(10, 200_000);
+	expect(sent.at(-1)!.at(-1)!.topic).toBe('now');
+});

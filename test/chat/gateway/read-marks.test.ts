@@ -1,0 +1,139 @@
+import {setImmediate} from 'node:timers/promises';
+import {expect, test} from '@jest/globals';
+import {newCredentials} from '../../../source/chat/client/credentials.ts';
+import {ReadMarkExchange} from '../../../source/chat/gateway/read-mark-exchange.ts';
+import type {PeopleReadMarks, ReadMarks} from '../../../source/chat/protocol/events.ts';
+import {personIdOf} from '../../../source/chat/protocol/identity.ts';
+import {maxReaders} from '../../../source/chat/protocol/read-marks-codec.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {connectClient, startGateway} from './fixtures.ts';
+
+const createExchange = (
+	chat = new ReplicatedState({sessions: 1}),
+	saveReadMarks = async (_marks: PeopleReadMarks) => {},
+) => {
+	const sent: PeopleReadMarks[] = [];
+	const exchange = new ReadMarkExchange({
+		chat: () => chat,
+		sendToPeers: (_event, marks) => sent.push(marks),
+		saveReadMarks,
+	});
+	return {exchange, sent};
+};
+
+/** As in `#main 5 @bob 8`. */
+const marksOf = (text: string): ReadMarks =>
+	Array.from(text.matchAll(/(\S+) (\d+)/g), ([, room, position]) => [room!, Number(position)] as const);
+
+test('read marks only grow, and the peers are told what is new', async () => {
+	const {exchange, sent} = createExchange();
+	exchange.add([['ann', marksOf('#main 5 #ops 3')]]);
+	exchange.add([['ann', marksOf('#main 4 @bob 8')]]);
+	exchange.publish([], 0);
+	await setImmediate();
+	expect(sent).toEqual([[['ann', marksOf('@bob 8 #main 5 #ops 3')]]]);
+	// In another order, and by way of another replica.
+	const other = createExchange();
+	other.exchange.add([['ann', marksOf('@bob 8 #main 4')]]);
+	other.exchange.add([['ann', marksOf('#ops 3 #main 5')]]);
+	for (const [from, to] of [
+		[exchange, other.exchange],
+		[other.exchange, exchange],
+	] as const)
+		to.add(from.all);
+	exchange.publish([], 10_000);
+	expect(sent).toHaveLength(1);
+	expect(other.exchange.all).toEqual(exchange.all);
+	exchange.add([['bob', marksOf('#main 1')]]);
+	exchange.publish([], 10_001);
+	exchange.publish([], 13_001);
+	expect(sent.slice(1)).toEqual([[['bob', marksOf('#main 1')]]]);
+});
+
+test('marks are not stored again before the last ones are on disk', async () => {
+	const stored = Promise.withResolvers<void>();
+	const sent: PeopleReadMarks[] = [];
+	const {exchange} = createExchange(undefined, marks => {
+		sent.push(marks);
+		return stored.promise;
+	});
+	for (const position of [1, 2]) {
+		exchange.add([['ann', [['#main', position]]]]);
+		exchange.publish([], position * 10_000);
+	}
+
+	expect(sent).toHaveLength(1);
+	stored.resolve();
+	await stored.promise;
+	await Promise.resolve();
+	exchange.publish([], 30_000);
+	expect(sent[1]).toEqual([['ann', [['#main', 2]]]]);
+});
+
+test('the conversations with the latest messages stay, and strangers displace no regulars', () => {
+	const chat = new ReplicatedState({sessions: 1});
+	chat.members.open({person: 'ann', nameKey: 'ann', claimsName: true, isTrusted: true, invitation: null}, 0);
+	for (let count = 0; count < 8; count++) chat.members.countMessage('ann');
+	const {exchange} = createExchange(chat);
+	const marks = Array.from({length: 50}, (_, room) => [`#r${room}`, room + 1] as const);
+	exchange.add([['ann', marks]]);
+	exchange.add([['ann', marksOf('#new 60')]]);
+	for (let position = 1; position <= 1500; position++)
+		exchange.add([[`eve${position}`, [['#main', position]]]]);
+	const people = new Map(exchange.all);
+	expect(people.size).toBeLessThanOrEqual(maxReaders);
+	expect(people.get('ann')).toEqual([['#new', 60], ...marks.slice(1).reverse()]);
+	expect([people.has('eve500'), people.has('eve700'), people.has('eve1500')]).toEqual([false, true, true]);
+});
+
+test('replicas that know more people than they keep do not go on telling each other', async () => {
+	const [one, other] = [createExchange(), createExchange()];
+	for (let position = 1; position <= maxReaders; position++) {
+		one.exchange.add([[`ann${position}`, [['#main', position]]]]);
+		other.exchange.add([[`bob${position}`, [['#main', position]]]]);
+	}
+
+	for (let round = 1; round <= 5; round++) {
+		for (const {exchange} of [one, other]) exchange.publish([], round * 10_000);
+		await setImmediate();
+		for (const marks of one.sent.splice(0)) other.exchange.add(marks);
+		for (const marks of other.sent.splice(0)) one.exchange.add(marks);
+	}
+
+	for (const {exchange, sent} of [one, other]) {
+		exchange.publish([], 100_000);
+		expect(sent).toEqual([]);
+	}
+});
+
+test('a person may tell the replica what was read as often as the connection lasts', async () => {
+	const sent: PeopleReadMarks[] = [];
+	const fixture = await startGateway({
+		handlers: {
+			sendToPeers(event, marks) {
+				if (event === 'readMarks') sent.push(marks as PeopleReadMarks);
+			},
+		},
+	});
+	const credentials = newCredentials();
+	const connect = (who = credentials) => connectClient(fixture.port, who);
+	const [desktop, phone, stranger] = [await connect(), await connect(), await connect(newCredentials())];
+	for (const wrong of [null, [['two words', 1]], [['#main', -1]], Array(51).fill(['#main', 1])])
+		desktop.socket.emit('readMarks', wrong as never);
+	for (let position = 1; position <= 600; position++) desktop.socket.emit('readMarks', [['#main', position]]);
+	while ((await phone.next('readMarks'))[0]?.[1] !== 600);
+	const late = await connect();
+	expect(await late.next('readMarks')).toEqual([['#main', 600]]);
+	await stranger.waitForServer();
+	expect(stranger.unreadCount('readMarks')).toBe(0);
+	expect(sent[0]!.map(([person]) => person)).toEqual([personIdOf(credentials.identity.publicKey)]);
+	expect(fixture.requests).toEqual([]);
+});
+
+test('a peer that connects is told all read marks', async () => {
+	const {peerEvents} = (await startGateway()).gateway;
+	const marks = [['0a'.repeat(16), marksOf('#main 5')]];
+	expect(peerEvents.receive(0, 'readMarks', [['ann']])).toBe(false);
+	expect(peerEvents.receive(0, 'readMarks', marks)).toBe(true);
+	expect(peerEvents.greeting()).toContainEqual(['readMarks', marks]);
+});

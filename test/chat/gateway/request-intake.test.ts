@@ -1,0 +1,303 @@
+import {beforeEach, describe, expect, test} from '@jest/globals';
+import {defaults} from '../../../source/chat/cluster.ts';
+import type {ClientConnection} from '../../../source/chat/gateway/client-connection.ts';
+import {RequestIntake, type RequestIntakeOptions} from '../../../source/chat/gateway/request-intake.ts';
+import type {Rejection} from '../../../source/chat/protocol/events.ts';
+import type {Request} from '../../../source/chat/state/types.ts';
+
+/** A core that holds what it gets until a test says that it was decided. Each request has 100 bytes. */
+let held: Request[];
+let rejected: Rejection[];
+let refusal: string | undefined;
+let refusalOfStrangers: string | undefined;
+let scheduled: Array<() => void>;
+let limited: string[];
+let now: number;
+let batchBytes: number;
+let queueRequests: number;
+let options: RequestIntakeOptions;
+let intake: RequestIntake;
+
+beforeEach(() => {
+	held = [];
+	rejected = [];
+	refusal = undefined;
+	refusalOfStrangers = undefined;
+	scheduled = [];
+	limited = [];
+	now = 0;
+	// Room for four requests in the core.
+	batchBytes = 100;
+	queueRequests = 20;
+	const requests = {
+		get size() {
+			return held.length;
+		},
+		get clientBytes() {
+			return held.length * 100;
+		},
+	};
+	const submit = (given: readonly Request[], reason?: string) => {
+		if (reason === undefined) held.push(...given);
+		return {results: [], refused: reason === undefined ? [] : given};
+	};
+	options = {
+		// Everybody may write 1,024 requests at once, and one a second.
+		cluster: {
+			writeBytesPerSecond: 200,
+			get batchBytes() {
+				return batchBytes;
+			},
+			get queueRequests() {
+				return queueRequests;
+			},
+		},
+		service: () => ({replica: {requests}, submit}),
+		members: () => ({
+			isMember: person => person.startsWith('member'),
+			isRegular: person => /^(?:member|regular)/.test(person),
+		}),
+		refusalReason: isStranger => refusal ?? (isStranger ? refusalOfStrangers : undefined),
+		schedule: run => scheduled.push(run),
+		onAnswered: () => {},
+		onRejected: rejections => rejected.push(...rejections),
+		onLimited: (address, nick, reason) => limited.push(`${address} ${nick} ${reason}`),
+		now: () => now,
+	};
+	intake = new RequestIntake(options);
+});
+
+/** The end of a turn of the event loop. */
+const endTurn = () => {
+	while (scheduled.length > 0) scheduled.shift()!();
+};
+const decide = (count: number): string[] => {
+	const decided = held.splice(0, count).map(({client, sequence}) => `${client}${sequence}`);
+	intake.submitSoon();
+	endTurn();
+	return decided;
+};
+const connect = (nonce: string, isTrusted = false, network = '127.0.0.1') => {
+	const visitor = {person: nonce, isTrusted};
+	const others = new Map<string, typeof visitor>();
+	return {
+		nonce,
+		address: '127.0.0.1',
+		networks: [network],
+		visitor,
+		others,
+		visitorOf: () => visitor,
+		isClosed: false,
+	} as unknown as ClientConnection & {isClosed: boolean};
+};
+const submit = (connection: ClientConnection, count: number, text = '') => {
+	const client = connection.nonce;
+	const requestOf = (_: unknown, index: number): Request => ({
+		...{client, session: 1, sequence: index + 1, nick: client, text},
+	});
+	intake.add(Array.from({length: count}, requestOf), connection);
+	endTurn();
+};
+
+describe('RequestIntake', () => {
+	test('passes everything on at once while the core has room', () => {
+		submit(connect('a', true), 4);
+		expect(held).toHaveLength(4);
+	});
+
+	test('collects requests while earlier ones are being decided, until the next tick at most', () => {
+		for (const name of 'abc') submit(connect(name, true), 1);
+		expect(held).toHaveLength(1);
+		intake.submitSoon();
+		endTurn();
+		expect(held).toHaveLength(3);
+	});
+
+	test('a client with few requests does not wait for one with many', () => {
+		submit(connect('a', true), 15);
+		expect(held).toHaveLength(4);
+		submit(connect('b', true), 1);
+		expect(decide(4)).toEqual(['a1', 'a2', 'a3', 'a4']);
+		expect(decide(4)).toContain('b1');
+	});
+
+	test('submits everything in the end, a repeated request once', () => {
+		const a = connect('a', true);
+		submit(a, 15);
+		submit(a, 15);
+		const decided = new Set(Array.from({length: 10}, () => decide(3)).flat());
+		expect([...decided]).toEqual(Array.from({length: 15}, (_, index) => `a${index + 1}`));
+		expect(held).toEqual([]);
+	});
+
+	test('drops the requests of closed connections', () => {
+		const a = connect('a', true);
+		submit(a, 15);
+		submit(connect('b', true), 3);
+		a.isClosed = true;
+		expect([...decide(4), ...decide(4)].slice(4)).toEqual(['b1', 'b2', 'b3']);
+		expect(held).toEqual([]);
+	});
+
+	test('tells those to wait who have more than their share, when too many requests wait', () => {
+		submit(connect('a'), 25);
+		expect(rejected).toHaveLength(5);
+		expect(rejected[0]).toMatchObject({status: 'busy', client: 'a', sequence: 21});
+		expect(limited).toEqual(['127.0.0.1 a openRequests']);
+		submit(connect('b'), 12);
+		expect(rejected.slice(5).map(({client, sequence}) => `${client}${sequence}`)).toEqual(['b11', 'b12']);
+	});
+
+	test('fills only a small part of a batch with requests of people, so that little is ahead of others', () => {
+		batchBytes = 800;
+		submit(connect('regular'), 10);
+		expect(held).toHaveLength(1);
+		submit(connect('a'), 10);
+		expect(held).toHaveLength(1);
+		submit(connect('operator', true), 5);
+		expect(held.map(({client}) => client)).toEqual(['regular', ...Array<string>(5).fill('operator')]);
+	});
+
+	test('takes a few requests of strangers, from however many networks, then none for a while', () => {
+		batchBytes = 9600;
+		for (let index = 0; index < 16; index++) submit(connect(`s${index}`, false, `10.0.0.${index}`), 10);
+		expect(held.map(({client}) => client)).toEqual(['s0', 's0', 's0']);
+		const decidedAt: number[] = [];
+		for (now = 1; now <= 100; now++) for (const _ of decide(100)) decidedAt.push(now);
+		expect(decidedAt).toEqual([1, 1, 1, 31, 31, 31, 61, 61, 61, 91, 91, 91]);
+	});
+
+	test('lets strangers pause for longer after a long text, which all readers get', () => {
+		batchBytes = 3200;
+		submit(connect('stranger'), 10, 'x'.repeat(3072));
+		const decidedAt: number[] = [];
+		for (now = 1; now <= 100; now++) for (const _ of decide(100)) decidedAt.push(now);
+		expect(decidedAt).toEqual([1, 41, 81]);
+	});
+
+	test('reads nothing from strangers for a second when they write too much', () => {
+		const connections = [connect('stranger'), connect('regular'), connect('operator', true)];
+		for (const connection of connections) submit(connection, 25);
+		expect(connections.map(({readsAt}) => readsAt)).toEqual([1000, undefined, undefined]);
+	});
+
+	test('goes on reading what a regular sends on the same connection as a stranger who writes too much', () => {
+		const connection = connect('stranger');
+		(connection.others as Map<string, object>).set('regular', {person: 'regular', isTrusted: false});
+		submit(connection, 25);
+		expect([rejected.length, connection.readsAt]).toEqual([5, undefined]);
+	});
+
+	test('has room for a regular when strangers have taken theirs', () => {
+		batchBytes = 3200;
+		submit(connect('stranger'), 10);
+		submit(connect('regular'), 1);
+		expect(held.map(({client}) => client)).toEqual(['stranger', 'regular']);
+	});
+
+	test('keeps most of a large queue for those who know the cluster secret', () => {
+		queueRequests = 20_000;
+		for (const stranger of ['a', 'b', 'c']) submit(connect(stranger), 1000);
+		const count = rejected.length;
+		expect(count).toBeGreaterThan(0);
+		submit(connect('operator', true), 1000);
+		expect(rejected).toHaveLength(count);
+	});
+
+	test('limits what a member writes, and what the newcomers of a network write together', () => {
+		const mayWrite = (connection: ClientConnection) => {
+			submit(connection, 1);
+			return decide(1).length === 1;
+		};
+		const member = connect('member');
+		const strangers = Array.from({length: 8}, (_, index) => connect(`s${index}`));
+		// As fast as strangers may write. They save up a hundredth meanwhile.
+		for (; now < 10_350; now += 10) expect(mayWrite(strangers[(now / 10) % 8]!)).toBe(true);
+		for (let count = 0; count <= 1024; count++) expect(mayWrite(member)).toBe(true);
+		expect([mayWrite(member), mayWrite(strangers[0]!)]).toEqual([false, false]);
+		expect(rejected.map(({client}) => client)).toEqual(['member', 's0']);
+		expect(limited).toEqual(['127.0.0.1 s2 network', '127.0.0.1 member person']);
+		expect([mayWrite(connect('operator', true)), mayWrite(connect('member 2'))]).toEqual([true, true]);
+		// What was rejected has kept its turn, and strangers take turns.
+		submit(strangers[0]!, 8);
+		for (const stranger of strangers.slice(1)) submit(stranger, 1);
+		const decided: string[] = [];
+		for (let second = 0; second < 8; second++) {
+			now += 1000;
+			for (let count = 0; count < 3; count++) decided.push(...decide(1));
+		}
+
+		expect(decided.filter(name => name.startsWith('member'))).toEqual(['member1']);
+		expect(new Set(decided.filter(name => name.startsWith('s'))).size).toBe(8);
+	});
+
+	test('gives the regulars of a network one budget, in which a light writer goes first', () => {
+		const mayWrite = (connection: ClientConnection) => {
+			submit(connection, 1);
+			return decide(1).length === 1;
+		};
+		for (let count = 0; count <= 1024; count++) expect(mayWrite(connect(`regular ${count}`))).toBe(true);
+		submit(connect('regular heavy'), 10);
+		expect(held).toEqual([]);
+		now += 1000;
+		decide(0);
+		expect(decide(1)).toEqual(['regular heavy1']);
+		submit(connect('regular light'), 1);
+		now += 1000;
+		decide(0);
+		expect(decide(1)).toEqual(['regular light1']);
+		expect(mayWrite(connect('regular elsewhere', false, '10.0.0.1'))).toBe(true);
+	});
+
+	test('gives the uninvited people behind a gateway one budget', () => {
+		for (let count = 0; count < 1100; count++) {
+			const connection = connect(`guest ${count}`);
+			Object.assign(connection.visitor!, {isBehindGateway: true});
+			submit(connection, 1);
+			expect(decide(1)).toHaveLength(count <= 1024 ? 1 : 0);
+		}
+	});
+
+	test('never delays 200 regulars behind one address who each write a line every 15 s', () => {
+		intake = new RequestIntake({...options, cluster: defaults});
+		for (let count = 0; now < 3_600_000; now += 75, count++) {
+			submit(connect(`regular ${count % 200}`), 1, 'x'.repeat(100));
+			decide(1);
+		}
+
+		expect(rejected).toEqual([]);
+	});
+
+	test('lets no network open thousands of sessions at once, which would end those of others', () => {
+		const mayOpen = (person: string, isTrusted = false) => {
+			const opening = {client: person, session: 0, sequence: 0, nick: 'a', text: ''};
+			intake.add([opening], connect(person, isTrusted));
+			endTurn();
+			return decide(1).length === 1;
+		};
+		let count = 0;
+		for (; mayOpen(`stranger ${count}`); now += 10) count++;
+		// With the default settings, twenty times as many.
+		expect(count).toBe(26);
+		expect([mayOpen('late'), mayOpen('regular'), mayOpen('operator', true)]).toEqual([false, true, true]);
+	});
+
+	test('refuses waiting requests, too, when nothing new may be written', () => {
+		submit(connect('a', true), 15);
+		refusal = 'the disk is full';
+		expect(decide(4)).toHaveLength(4);
+		expect(rejected).toHaveLength(11);
+		expect(rejected[0]).toMatchObject({status: 'busy', reason: refusal});
+	});
+
+	test('keeps the reserve of the disks for members and operators', () => {
+		refusalOfStrangers = 'the disk is nearly full';
+		submit(connect('stranger'), 2);
+		submit(connect('regular'), 1);
+		submit(connect('member'), 1);
+		submit(connect('operator', true), 1);
+		expect(rejected).toHaveLength(3);
+		expect(rejected[0]).toMatchObject({status: 'busy', client: 'stranger', reason: refusalOfStrangers});
+		expect(held.map(({client}) => client)).toEqual(['member', 'operator']);
+	});
+});

@@ -1,0 +1,134 @@
+import {setImmediate as nextTurn} from 'node:timers/promises';
+import {afterEach, expect, jest, test} from '@jest/globals';
+import {SharedTime} from '../../../source/chat/gateway/shared-time.ts';
+
+const spin = (ms: number) => {
+	for (const end = performance.now() + ms; performance.now() < end; );
+};
+
+/** Stops the clock, so that a busy machine changes nothing. Returns the function by which it goes on. */
+function simulateClock(): (ms: number) => void {
+	let now = 0;
+	jest.spyOn(performance, 'now').mockImplementation(() => now);
+	return ms => {
+		now += ms;
+	};
+}
+afterEach(() => {
+	jest.restoreAllMocks();
+});
+
+test('gives many short turns as much time as a long one for a crowd', async () => {
+	const advance = simulateClock();
+	const time = new SharedTime();
+	let order = '';
+	const work = (name: string, ms: number) => () => {
+		advance(ms);
+		order += name;
+	};
+	for (let count = 0; count < 4; count++) time.addForMany(work('M', 2));
+	for (let count = 0; count < 6; count++) time.add(['10.0.0.1'], work('s', 0.5));
+	while (order.length < 10) await nextTurn();
+	expect(order).toBe('MssssMssMM');
+});
+
+test('leaves half of the time for other things, a few milliseconds after each other', async () => {
+	const time = new SharedTime(0);
+	const start = performance.now();
+	let done = 0;
+	for (let count = 0; count < 50; count++)
+		time.add(['10.0.0.1'], () => {
+			spin(2);
+			done++;
+		});
+	let most = 0;
+	for (let before = 0; done < 50; before = done) {
+		await nextTurn();
+		most = Math.max(most, done - before);
+	}
+
+	expect(most).toBeLessThanOrEqual(3);
+	expect(performance.now() - start).toBeGreaterThan(150);
+});
+
+test('makes no pause for a crowd that comes at once, after a calm', async () => {
+	const advance = simulateClock();
+	const pause = jest.spyOn(globalThis, 'setTimeout');
+	const time = new SharedTime(100);
+	const work = async (count: number) => {
+		for (let left = count; left > 1; left--) time.add(['10.0.0.1'], () => advance(2));
+		await new Promise<void>(done => time.add(['10.0.0.1'], done));
+	};
+	await work(40);
+	expect(pause).not.toHaveBeenCalled();
+	await work(100);
+	expect(pause.mock.calls.reduce((sum, [, ms]) => sum + ms!, 0)).toBeGreaterThan(50);
+});
+
+test('counts what is done after the call', async () => {
+	const time = new SharedTime();
+	let done = 0;
+	for (let count = 0; count < 20; count++) time.add(['10.0.0.1'], () => done++, 1);
+	await nextTurn();
+	expect(done).toBeLessThanOrEqual(5);
+	while (done < 20) await nextTurn();
+});
+
+test('counts what a packet causes in the next tick', async () => {
+	const time = new SharedTime();
+	let done = 0;
+	const work = () => {
+		spin(2);
+		done++;
+	};
+	for (let count = 0; count < 20; count++) time.add(['10.0.0.1'], () => process.nextTick(work));
+	await nextTurn();
+	expect(done).toBeLessThanOrEqual(3);
+	// The rest would spin for ever in a later test that stops the clock.
+	while (done < 20) await nextTurn();
+});
+
+test('gives nobody a turn before the promise of the last one resolves', async () => {
+	const time = new SharedTime();
+	const page = Promise.withResolvers<void>();
+	const other = Promise.withResolvers<void>();
+	let isPageRead = false;
+	time.add(['10.0.0.1'], () => page.promise);
+	time.add(['10.0.0.2'], () => {
+		expect(isPageRead).toBe(true);
+		other.resolve();
+	});
+	for (let turn = 0; turn < 5; turn++) await nextTurn();
+	isPageRead = true;
+	page.resolve();
+	await other.promise;
+});
+
+test('lets people and new messages wait for one stranger, from however many networks they come', async () => {
+	simulateClock();
+	const time = new SharedTime();
+	let strangers = 0;
+	let isDone = false;
+	const addStranger = (network: string) => {
+		time.add(
+			[network],
+			() => {
+				strangers++;
+				if (!isDone) addStranger(network);
+			},
+			1,
+		);
+	};
+	const turnOf = (add: (run: () => void) => void) => new Promise<void>(resolve => add(resolve));
+	const waits: number[] = [];
+	for (let network = 0; network < 100; network++) addStranger(`10.0.0.${network}`);
+	for (let count = 0; count < 10; count++) {
+		const before = strangers;
+		await turnOf(run => time.add(['ada'], run));
+		await turnOf(run => time.addForMany(run));
+		waits.push(strangers - before);
+	}
+
+	isDone = true;
+	expect(Math.max(...waits)).toBeLessThan(10);
+});

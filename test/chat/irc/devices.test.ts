@@ -1,0 +1,115 @@
+import {describe, expect, test} from '@jest/globals';
+import {Devices, type DevicesFile, setRoom} from '../../../source/chat/irc/devices.ts';
+import {createDevicesFile} from './devices-file.ts';
+
+const message = {position: 7, slot: 9, client: 'zoe', sequence: 1, nick: 'zoe', text: 'hi', at: 1000};
+
+async function createDevices(file: DevicesFile, isSameChat = true) {
+	const devices = new Devices(file);
+	await devices.load(async ({at, client, position}) => {
+		expect([at, client, position]).toEqual([1000, 'zoe', 7]);
+		return isSameChat;
+	});
+	return devices;
+}
+
+/** Creates the file that a killed gateway leaves: a phone was connected, and a laptop had left. */
+async function createSavedFile() {
+	const file = createDevicesFile();
+	const devices = await createDevices(file);
+	devices.setSent(7, message);
+	const [laptop, phone] = [devices.get('laptop'), devices.get('phone')];
+	laptop.rooms.set('#main', {received: 3, sent: 4});
+	phone.rooms.set('#main', {received: 6, sent: Number.POSITIVE_INFINITY});
+	devices.save([laptop, phone]);
+	devices.setSent(8);
+	return file;
+}
+
+async function loadFrom(file: DevicesFile, isSameChat = true) {
+	const devices = await createDevices(file, isSameChat);
+	return ['laptop', 'phone'].map(name => devices.get(name).rooms.get('#main'));
+}
+
+describe('Devices', () => {
+	const saved = [
+		{received: 3, sent: 4},
+		{received: 6, sent: 8},
+	];
+
+	test('know after a kill what was confirmed, and what may have arrived', async () => {
+		const file = await createSavedFile();
+		expect(await loadFrom(file)).toEqual(saved);
+		// The process was killed while it wrote.
+		file.append('{"sent":9');
+		expect(await loadFrom(file)).toEqual(saved);
+		expect(await loadFrom(file, false)).toEqual([undefined, undefined]);
+	});
+
+	test('are known again if the gateway was killed before anybody had written', async () => {
+		const file = createDevicesFile();
+		const devices = await createDevices(file);
+		devices.setSent(0);
+		const phone = devices.get('phone');
+		phone.rooms.set('#main', {received: 0, sent: Number.POSITIVE_INFINITY});
+		devices.save([phone]);
+		expect((await createDevices(file)).get('phone').rooms.get('#main')).toEqual({received: 0, sent: 0});
+	});
+
+	test('do not replace the file before they have read it', async () => {
+		const file = await createSavedFile();
+		const devices = new Devices(file);
+		devices.setSent(9, message);
+		devices.save([devices.get('phone')]);
+		expect(await loadFrom(file)).toEqual(saved);
+	});
+
+	test('write the file anew when it grows, or could not be written', async () => {
+		const file = await createSavedFile();
+		const devices = await createDevices(file);
+		const phone = devices.get('phone');
+		devices.save([phone]);
+		for (let position = 0; position < 30_000; position++) devices.setSent(position, message);
+		expect(file.text.length).toBeLessThan(1_100_000);
+		const {append} = file;
+		file.append = text => {
+			append(text.slice(0, 10));
+			throw new Error('the disk is full');
+		};
+		phone.note = 'new';
+		devices.save([phone]);
+		file.append = append;
+		devices.setSent(30_000);
+		expect((await createDevices(file)).get('phone').note).toBe('new');
+	});
+
+	test('remember a limited number of rooms that somebody has left', () => {
+		const {rooms} = new Devices().get('bot');
+		for (let room = 0; room < 1000; room++) {
+			setRoom(rooms, `#${room}`, {received: 1, sent: 1});
+			setRoom(rooms, '#main', {received: room, sent: room});
+		}
+
+		expect(rooms.size).toBe(100);
+		expect(rooms.get('#main')?.received).toBe(999);
+	});
+
+	test('give a client without a name of its own the place of the one that was here last', () => {
+		const devices = new Devices();
+		const old = devices.get('ann');
+		const recent = devices.get('ann', new Set([old]));
+		old.rooms.set('#main', {received: 3, sent: 3});
+		recent.rooms.set('#main', {received: 8, sent: 8});
+		expect(devices.get('ann')).toBe(recent);
+		expect(devices.get('ann', new Set([recent]))).toBe(old);
+		expect(devices.isAmbiguous('ann')).toBe(true);
+		expect(devices.get('ann', new Set([recent, old])).rooms.size).toBe(0);
+		expect(devices.get('ann server-time')).not.toBe(recent);
+	});
+
+	test('begin anew with a file that is damaged', async () => {
+		const file = createDevicesFile();
+		for (const text of ['', '{', 'null\n', '{"sent":1}\n', '{"sent":1,"knownMessage":{"position":null}}\n'])
+			expect(await loadFrom({...file, read: () => text})).toEqual([undefined, undefined]);
+	});
+});

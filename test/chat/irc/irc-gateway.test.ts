@@ -1,0 +1,1170 @@
+import {once} from 'node:events';
+import {connect, type Socket} from 'node:net';
+import {connect as connectEncrypted} from 'node:tls';
+import {describe, expect, jest, test} from '@jest/globals';
+import {type Credentials, newCredentials} from '../../../source/chat/client/credentials.ts';
+import {decodeInvitation, encodeInvitation} from '../../../source/chat/client/invitation.ts';
+import {ownCertificate} from '../../../source/chat/directory/certificate.ts';
+import {IrcGateway, type IrcGatewayOptions} from '../../../source/chat/irc/irc-gateway.ts';
+import type {Presence} from '../../../source/chat/protocol/events.ts';
+import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
+import {targetOf} from '../../../source/chat/state/rooms.ts';
+import type {Access, ChatMessage} from '../../../source/chat/state/types.ts';
+import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {type FakeChat, startFakeCluster, until} from '../client/fake-replica.ts';
+import {TestClient} from '../gateway/fixtures.ts';
+import {startCluster} from '../server/test-cluster.ts';
+import {createDevicesFile} from './devices-file.ts';
+
+/** An IRC client that sends and collects lines. */
+class TestIrcClient {
+	readonly socket: Socket;
+	text = '';
+	/** A dead connection does not. */
+	answersPings = true;
+
+	constructor(port: number, isEncrypted = false) {
+		this.socket = isEncrypted
+			? connectEncrypted({port, host: '127.0.0.1', rejectUnauthorized: false})
+			: connect(port, '127.0.0.1');
+		this.socket.setEncoding('utf8').on('data', (data: string) => {
+			this.text += data;
+			if (this.answersPings && data.includes('PING :'))
+				for (const [, token] of data.matchAll(/^PING (.*)\r$/gm)) this.send(`PONG ${token}`);
+		});
+		this.socket.on('error', () => {});
+		onCleanup(() => this.socket.destroy());
+	}
+
+	send(...lines: readonly string[]): void {
+		this.socket.write(lines.map(line => `${line}\r\n`).join(''));
+	}
+
+	async waitFor(pattern: RegExp): Promise<void> {
+		await until(`${pattern} arrives`, () => pattern.test(this.text)).catch((error: Error) => {
+			throw new Error(`${error.message}; received:\n${this.text}`);
+		});
+	}
+
+	async join(nick: string): Promise<this> {
+		this.send(`NICK ${nick}`, 'USER u 0 * :Real Name', 'JOIN #main');
+		await this.waitFor(/ 366 .*\r\n/);
+		return this;
+	}
+}
+
+/** The lines of a SASL login: parts of 400 characters, and a shorter one or `+` at the end. */
+function saslLinesOf(password: string, authorizedAs = ''): string[] {
+	const text = Buffer.from(`${authorizedAs}\0alice\0${password}`).toString('base64');
+	const parts = text.match(/.{1,400}/g)!;
+	if (text.length % 400 === 0) parts.push('+');
+	return ['AUTHENTICATE PLAIN', ...parts.map(part => `AUTHENTICATE ${part}`)];
+}
+
+async function startIrc(options: Partial<IrcGatewayOptions> = {}) {
+	const fake = await startFakeCluster(1);
+	const logged: string[] = [];
+	const log = (line: string) => void logged.push(line);
+	const gateway = closeAfterTest(
+		new IrcGateway({cluster: fake.cluster, credentials: newCredentials(), log, ...options}),
+	);
+	const port = await gateway.listen('127.0.0.1', 0);
+	const replica = fake.r0;
+	// Real replicas publish a message before its result.
+	replica.behavior.submit = (requests, socket) => {
+		const before = fake.chat.messages.length;
+		const results = requests.flatMap(request => fake.chat.apply(request) ?? []);
+		replica.publish(fake.chat.messages.slice(before));
+		replica.sendResults(socket, results);
+	};
+	return {...fake, logged, replica, port, connect: () => new TestIrcClient(port)};
+}
+
+/** Adds an old message of carol. */
+function say(chat: FakeChat, text: string, change: Partial<ChatMessage>): void {
+	chat.add('carol', text);
+	chat.messages.push({...chat.messages.pop()!, ...change});
+}
+
+describe('an IRC client', () => {
+	test('takes part in the chat, and does not see its own lines unless it asks for them', async () => {
+		const {chat, replica, connect: open} = await startIrc();
+		chat.add('carol', 'from before');
+		const alice = await open().join('alice');
+		const bob = open();
+		bob.send('CAP LS 302', 'NICK bob', 'USER b 0 * :b', 'CAP REQ :echo-message server-time');
+		await bob.waitFor(/CAP \* ACK :echo-message server-time/);
+		expect(bob.text).not.toContain(' 001 ');
+		bob.send('CAP END', 'JOIN #MAIN');
+		await bob.waitFor(/^@time=\S+ :carol!carol@paxos-chat PRIVMSG #main :from before\r\n/m);
+		await bob.waitFor(/353 bob = #main :alice bob\r\n/);
+		await alice.waitFor(/:bob!b@paxos-chat JOIN #main\r\n/);
+		alice.send('PRIVMSG #main :hello bob');
+		bob.send('PRIVMSG #main :\u0001ACTION waves\u0001');
+		await bob.waitFor(/^@time=\S+ :alice!\S+ PRIVMSG #main :hello bob\r$/m);
+		await bob.waitFor(/:bob!\S+ PRIVMSG #main :\u0001ACTION waves\u0001/);
+		await alice.waitFor(/:bob!\S+ PRIVMSG #main :\u0001ACTION waves\u0001/);
+		// It could take old messages for new ones.
+		expect(alice.text).not.toMatch(/from before|hello bob/);
+		expect(
+			chat.messages
+				.slice(1)
+				.map(({nick, text}) => `${nick}: ${text}`)
+				.sort(),
+		).toEqual(['alice: hello bob', 'bob: * bob waves']);
+		alice.send('QUIT');
+		await bob.waitFor(/:alice!\S+ QUIT/);
+		expect(replica.sockets.size).toBe(1);
+	});
+
+	test('gets what was said last in a room when it joins, however long ago', async () => {
+		const {chat, connect: open} = await startIrc();
+		say(chat, 'long ago', {target: {room: '#ops'}});
+		for (let count = 0; count < 6000; count++) chat.add('carol', 'chatter');
+		const alice = open();
+		alice.send('CAP REQ :server-time', 'NICK alice', 'USER a 0 * :a', 'CAP END', 'JOIN #ops');
+		await alice.waitFor(/^@time=\S+ :carol!\S+ PRIVMSG #ops :long ago\r$/m);
+		expect(alice.text).not.toContain('chatter');
+	});
+
+	test('gets what was written while the gateway had no connection as history, so that no bot does it', async () => {
+		const {chat, replica, connect: open} = await startIrc();
+		const bot = await open().join('bot');
+		const ann = open();
+		ann.send('CAP REQ :batch draft/chathistory', 'CAP END');
+		await ann.join('ann');
+		const loseConnection = () => {
+			for (const socket of replica.sockets) socket.disconnect(true);
+		};
+		say(chat, '!deploy', {at: Date.now() - 60_000});
+		loseConnection();
+		await bot.waitFor(/NOTICE #main :\[.* UTC\] <carol> !deploy\r/);
+		await ann.waitFor(/BATCH \+(\S+) chathistory #main\r\n@batch=\1 :carol!\S+ PRIVMSG #main :!deploy\r/);
+		// A leader has died, and the next one has decided this.
+		say(chat, '!status', {at: Date.now()});
+		loseConnection();
+		for (const client of [bot, ann]) await client.waitFor(/^:carol!\S+ PRIVMSG #main :!status\r/m);
+		// The clock of the chat is wrong.
+		say(chat, '!restart', {at: 0});
+		replica.publish(chat.messages.slice(-1));
+		for (const client of [bot, ann]) await client.waitFor(/^:carol!\S+ PRIVMSG #main :!restart\r/m);
+	});
+
+	test('that logs in while the gateway catches up gets the rest as history, too', async () => {
+		const {chat, replica, connect: open} = await startIrc();
+		const bot = await open().join('bot');
+		const held: Array<() => void> = [];
+		replica.behavior.subscribe = (request, socket) => {
+			if (request.after < replica.pageMessages) replica.sendPage(request, socket);
+			else held.push(() => replica.sendPage(request, socket));
+		};
+		for (let number = 1; number <= 15; number++) say(chat, `!deploy ${number}`, {at: Date.now() - 60_000});
+		for (const socket of replica.sockets) socket.disconnect(true);
+		await until('the second page is requested', () => held.length > 0);
+		const ann = open();
+		ann.answersPings = false;
+		ann.send('CAP REQ :batch message-tags', 'CAP END');
+		await ann.join('ann');
+		await ann.waitFor(/ :!deploy 1\r/);
+		delete replica.behavior.subscribe;
+		for (const send of held) send();
+		await bot.waitFor(/ !deploy 15\r/);
+		ann.answersPings = true;
+		ann.send(`PONG ${ann.text.match(/(?<=^PING ).*(?=\r)/gm)!.at(-1)}`);
+		await ann.waitFor(/ :!deploy 15\r/);
+		expect(ann.text.match(/^@batch=\S+ :carol!/gm)).toHaveLength(15);
+	});
+
+	test('is not let in before the gateway has read the history, and gets none of it as new', async () => {
+		const {chat, replica, connect: open} = await startIrc();
+		for (let number = 1; number <= 25; number++) chat.add('carol', `old ${number}`);
+		const held: Array<() => void> = [];
+		replica.behavior.subscribe = (request, socket) => void held.push(() => replica.sendPage(request, socket));
+		const bot = open();
+		const joined = bot.join('bot');
+		await until('its session is opened', () => replica.submissions.length > 0);
+		// Each page takes a round trip, which is longer than the rest of a login.
+		for (let page = 1; page <= 3; page++) {
+			await until('a page is requested', () => held.length > 0);
+			expect(bot.text).not.toContain(' 001 ');
+			held.shift()!();
+		}
+
+		await joined;
+		chat.add('carol', 'new');
+		replica.publish(chat.messages.slice(-1));
+		await bot.waitFor(/PRIVMSG #main :new\r/);
+		expect(bot.text).not.toContain('PRIVMSG #main :old');
+	});
+
+	test('stays connected while its network is away for minutes, and its lines arrive afterwards', async () => {
+		const intervals = jest.spyOn(globalThis, 'setInterval');
+		onCleanup(() => jest.restoreAllMocks());
+		const {chat, connect: open} = await startIrc();
+		const periodicChecks = intervals.mock.calls.map(([check]) => check as () => void);
+		const alice = await open().join('alice');
+		alice.answersPings = false;
+		const now = performance.now.bind(performance);
+		for (const awayMs of [150_000, 300_000, 450_000]) {
+			jest.spyOn(performance, 'now').mockImplementation(() => now() + awayMs);
+			for (const check of periodicChecks) check();
+		}
+
+		await alice.waitFor(/^PING /m);
+		alice.send('PRIVMSG #main :typed meanwhile');
+		await until('it is in the chat', () => chat.messages.at(-1)?.text === 'typed meanwhile');
+	});
+
+	test('may write while the gateway reaches no replica, and its lines arrive afterwards', async () => {
+		const {chat, replica, connect: open} = await startIrc();
+		const alice = await open().join('alice');
+		await replica.stop();
+		alice.send('PRIVMSG #main :first', 'PRIVMSG #main :second', 'WHOIS alice');
+		await alice.waitFor(/ 318 /);
+		await replica.start();
+		await until('both are in the chat', () => chat.messages.length === 2);
+		expect(chat.messages.map(({text}) => text)).toEqual(['first', 'second']);
+	});
+
+	test('is told prefixes in a form that strict clients accept, and how names are folded', async () => {
+		const {connect: open} = await startIrc();
+		const zoe = await open().join('Zoë');
+		// catgirl ends its login if the value is empty.
+		expect(zoe.text).toMatch(/ 005 .* PREFIX=\(\w+\)[^\w ]+ /);
+		expect(zoe.text).toMatch(/ 005 .* UTF8MAPPING=rfc8265 /);
+		const other = open();
+		for (const nick of ['ZOË', 'ｚｏë']) {
+			other.send(`NICK ${nick}`, 'USER u 0 * :u');
+			await other.waitFor(new RegExp(` 433 \\* ${nick} `));
+		}
+	});
+
+	test('scrolls back with CHATHISTORY, by messages and by times', async () => {
+		const {chat, connect: open} = await startIrc();
+		const start = Date.UTC(2026, 11, 24, 12);
+		for (let count = 1; count <= 300; count++)
+			say(chat, `m${count}`, {
+				at: start + 1000 * count,
+				...(count % 2 === 0 && {target: {room: '#ops'}}),
+			});
+		const alice = open();
+		alice.send('CAP REQ :batch server-time message-tags draft/chathistory', 'NICK alice', 'USER a 0 * :a');
+		alice.send('CAP END', 'JOIN #ops');
+		await alice.waitFor(/ 366 .*\r\n/);
+		await alice.waitFor(/005 alice CHATHISTORY=100 MSGREFTYPES=msgid,timestamp /);
+		const ask = async (request: string) => {
+			alice.text = '';
+			alice.send(`CHATHISTORY ${request}`);
+			await alice.waitFor(/BATCH -\S+\r\n|FAIL .*\r\n/);
+			return [...alice.text.matchAll(/PRIVMSG \S+ :m(\d+)|CHATHISTORY (?:TARGETS )?(\S+)/g)].map(
+				([, number, word]) => word ?? Number(number),
+			);
+		};
+		const timeOf = (count: number) => `timestamp=${new Date(start + 1000 * count).toISOString()}`;
+		expect(await ask('LATEST #ops * 3')).toEqual([296, 298, 300]);
+		expect(alice.text).toMatch(
+			/^:paxos-chat BATCH \+(\S+) chathistory #ops\r\n@batch=\1;time=\S+;msgid=296 :carol!/,
+		);
+		expect(await ask('LATEST #ops msgid=296 50')).toEqual([298, 300]);
+		expect(await ask('BEFORE #ops msgid=296 2')).toEqual([292, 294]);
+		expect(await ask(`BEFORE #main ${timeOf(101)} 2`)).toEqual([97, 99]);
+		expect(await ask(`AFTER #main ${timeOf(101)} 2`)).toEqual([103, 105]);
+		expect(await ask('AROUND #ops msgid=100 4')).toEqual([96, 98, 100, 102]);
+		expect(await ask(`BETWEEN #ops msgid=100 ${timeOf(106)} 9`)).toEqual([102, 104]);
+		expect(await ask(`BETWEEN #ops ${timeOf(106)} msgid=100 1`)).toEqual([104]);
+		expect(await ask('BEFORE #ops msgid=99999999999999999999 1')).toEqual([300]);
+		expect(await ask('AFTER #ops msgid=301 1')).toEqual([]);
+		expect(await ask('BEFORE #ops msgid=0 1')).toEqual([]);
+		expect(await ask('LATEST #ops * 1000')).toHaveLength(100);
+		expect(await ask('LATEST #nobody * 5')).toEqual([]);
+		expect(await ask(`TARGETS ${timeOf(1)} ${timeOf(400)} 10`)).toEqual(['#ops']);
+		for (const wrong of [
+			'',
+			'LATEST',
+			'BEFORE #ops * 5',
+			'BEFORE #ops msgid=x 5',
+			'LATEST #ops * x',
+			'LATEST #ops * 1.5',
+			'LATEST #ops * 0x10',
+			'LATEST #ops 5',
+			'LATEST #ops * * 5',
+			'BEFORE #ops msgid=5 msgid=9 5',
+			'BEFORE #ops timestamp=5 5',
+			'TARGETS msgid=1 msgid=400 5',
+			'FIRST #ops * 5',
+		])
+			expect(await ask(wrong)).toEqual(['INVALID_PARAMS']);
+	});
+
+	test('gets a unique msgid for each line of a message, and pages through history by lines', async () => {
+		const {chat, replica, connect: open} = await startIrc();
+		const carol = await open().join('carol');
+		const alice = open();
+		alice.send('CAP REQ :batch message-tags draft/chathistory', 'CAP END');
+		await alice.join('alice');
+		for (const text of ['one', 'a\nb\nc', 'x'.repeat(700), 'last']) chat.add('carol', text);
+		replica.publish(chat.messages);
+		await alice.waitFor(/ :last\r/);
+		const received = () =>
+			Array.from(alice.text.matchAll(/msgid=(\S+) \S+ PRIVMSG #main :(.*)/g), ([, id, text]) => ({id, text}));
+		const live = received();
+		expect(live.map(({id}) => id)).toEqual(['1', '2-1', '2-2', '2', '3-1', '3', '4']);
+		// This changes the length of her mask, which must not move the place where a long text is split.
+		carol.send('QUIT');
+		await alice.waitFor(/ QUIT /);
+		const ask = async (request: string) => {
+			alice.text = '';
+			alice.send(`CHATHISTORY ${request}`);
+			await alice.waitFor(/BATCH -\S+\r\n/);
+			return received();
+		};
+		expect(await ask('LATEST #MAIN * 50')).toEqual(live);
+		expect(alice.text).toContain(' chathistory #main\r');
+		expect(await ask('LATEST #main * 2')).toEqual(live.slice(-2));
+		for (const [index, {id}] of live.entries()) {
+			expect(await ask(`BEFORE #main msgid=${id} 2`)).toEqual(live.slice(0, index).slice(-2));
+			expect(await ask(`AFTER #main msgid=${id} 2`)).toEqual(live.slice(index + 1, index + 3));
+			expect(await ask(`AROUND #main msgid=${id} 1`)).toEqual([live[index]]);
+		}
+
+		expect(await ask('BETWEEN #main msgid=2-1 msgid=4 2')).toEqual(live.slice(2, 4));
+		expect(await ask('BETWEEN #main msgid=4 msgid=2-1 2')).toEqual(live.slice(4, 6));
+		expect(await ask('BETWEEN #main msgid=2 msgid=2-1 9')).toEqual([live[2]]);
+	});
+
+	test('gets CHATHISTORY TARGETS by their latest message, counted from the first timestamp', async () => {
+		const {chat, connect: open} = await startIrc();
+		for (const [index, room] of ['#a', '#b', '#c', '#d', '#a'].entries())
+			say(chat, 'hello', {at: 1000 * (index + 1), target: {room}});
+		const alice = open();
+		alice.send('CAP REQ :batch draft/chathistory', 'CAP END');
+		await alice.join('alice');
+		alice.send('JOIN #a,#b,#c,#d');
+		const ask = async (from: number, to: number, limit: number) => {
+			alice.text = '';
+			const times = [from, to].map(time => `timestamp=${new Date(time).toISOString()}`);
+			alice.send(`CHATHISTORY TARGETS ${times.join(' ')} ${limit}`);
+			await alice.waitFor(/BATCH -\S+\r\n/);
+			return alice.text.match(/(?<=TARGETS )\S+/g);
+		};
+		expect(await ask(0, 9000, 2)).toEqual(['#b', '#c']);
+		expect(await ask(9000, 0, 2)).toEqual(['#d', '#a']);
+		expect(await ask(0, 4000, 9)).toEqual(['#b', '#c']);
+	});
+
+	test('is told when the log cannot be read, and gets history again afterwards', async () => {
+		const {chat, logged, replica, connect: open} = await startIrc({readTimeoutMs: 200});
+		say(chat, 'long ago', {target: {room: '#ops'}});
+		for (let count = 0; count < 200; count++) chat.add('carol', 'chatter');
+		replica.behavior.read = (request, socket) => {
+			if (request.room !== '#ops') replica.answerRead(request, socket);
+		};
+		const alice = open();
+		alice.send('CAP REQ :server-time', 'NICK alice', 'USER a 0 * :a', 'CAP END', 'JOIN #ops');
+		await alice.waitFor(/NOTICE #ops :earlier messages could not be read; to read them: /);
+		alice.send('CHATHISTORY LATEST #ops * 5');
+		await alice.waitFor(/FAIL CHATHISTORY MESSAGE_ERROR LATEST #ops :/);
+		expect(logged.filter(line => line.startsWith('cannot read the chat log'))).toHaveLength(2);
+		delete replica.behavior.read;
+		say(chat, 'new', {target: {room: '#ops'}});
+		replica.publish(chat.messages.slice(-1));
+		await alice.waitFor(/PRIVMSG #ops :new\r/);
+		const bob = open();
+		bob.send('CAP REQ :server-time', 'NICK bob', 'USER b 0 * :b', 'CAP END', 'JOIN #ops');
+		await bob.waitFor(/PRIVMSG #ops :long ago\r/);
+	});
+
+	test('gets another nick only if it is free', async () => {
+		const {replica, connect: open} = await startIrc();
+		const {submit} = replica.behavior;
+		replica.behavior.submit = (requests, socket) => {
+			const taken = requests.filter(({session, nick}) => session === 0 && nick === 'eve');
+			submit!(
+				requests.filter(request => !taken.includes(request)),
+				socket,
+			);
+			replica.sendResults(
+				socket,
+				taken.map(({client, text: nonce}) => ({
+					status: 'denied',
+					client,
+					nonce,
+					session: 0,
+					sequence: 0,
+					denial: 'nameTaken',
+				})),
+			);
+		};
+		const alice = await open().join('alice');
+		const other = open();
+		other.send('NICK Alice', 'USER u 0 * :u');
+		await other.waitFor(/ 433 \* Alice /);
+		other.send('NICK eve');
+		await other.waitFor(/ 433 \* eve /);
+		other.send('NICK no+good');
+		await other.waitFor(/ 432 \* no\+good /);
+		other.send('NICK dan');
+		await other.waitFor(/ 001 dan /);
+		alice.send('NICK eve', 'NICK anna');
+		await alice.waitFor(/ 433 alice eve /);
+		await alice.waitFor(/:alice!\S+ NICK :anna/);
+	});
+
+	test.each([
+		['an unknown command', 'FLY away', / 421 alice FLY /],
+		['a room whose name is invalid', 'JOIN #a.b', / 403 alice #a\.b /],
+		['a message to a room that nobody knows', 'PRIVMSG #none :hi', / 403 alice #none /],
+		['somebody who wants to be an operator', 'MODE #main +o alice', / 482 alice #main /],
+		['nothing to say', 'PRIVMSG #main :', / 412 alice /],
+		['a very long line', `PRIVMSG #main :${'x'.repeat(9000)}`, / 417 alice /],
+		['a question about modes', 'MODE #main +b', / 368 alice #main /],
+		['a ban', 'MODE #main +b zoe', / 482 alice #main /],
+		[
+			'a question to another client',
+			'PRIVMSG zoe :\u0001VERSION\u0001',
+			/ NOTICE alice :.* questions of clients/,
+		],
+		['a question about people', 'WHOIS nobody', / 401 alice nobody [\s\S]* 318 alice nobody /],
+		['a mask', 'WHO a*?c*', / 352 alice #main u \S+ \S+ alice /],
+	])('gets the usual reply to %s', async (_, line, reply) => {
+		const {connect: open} = await startIrc();
+		const alice = await open().join('alice');
+		alice.send(line, 'PING :done');
+		await alice.waitFor(/PONG paxos-chat :done/);
+		expect(alice.text).toMatch(reply);
+	});
+
+	test('that sends garbage disturbs nobody', async () => {
+		const {chat, connect: open} = await startIrc();
+		const alice = await open().join('alice');
+		const eve = await open().join('eve');
+		eve.send('PRIVMSG #main :\ufffd is a character');
+		eve.socket.write(
+			Buffer.from([0xff, 0x00, 0x0d, 0x0a, 0x50, 0x52, 0x49, 0x56, 0x4d, 0x53, 0x47, 0x20, 0xff, 0x0a]),
+		);
+		eve.socket.write('x'.repeat(100_000));
+		eve.send('', ':', '@', 'PRIVMSG', 'NICK', 'CAP', 'CAP REQ', 'MODE', 'JOIN', 'PING :still here');
+		await eve.waitFor(/FAIL PRIVMSG INVALID_UTF8/);
+		await eve.waitFor(/PONG paxos-chat :still here/);
+		alice.send('PRIVMSG #main :fine');
+		await eve.waitFor(/PRIVMSG #main :fine/);
+		expect(chat.messages.map(({text}) => text)).toEqual(['\ufffd is a character', 'fine']);
+		const closed = once(eve.socket, 'close');
+		eve.socket.destroy();
+		await closed;
+		await alice.waitFor(/:eve!\S+ QUIT/);
+	});
+
+	test('that asks without a pause has to wait, and delays nobody', async () => {
+		const {connect: open} = await startIrc();
+		const alice = await open().join('alice');
+		alice.send(...Array.from({length: 2000}, () => 'WHO #main'), 'PING end');
+		const bob = await open().join('bob');
+		bob.send('PING bob');
+		await bob.waitFor(/PONG paxos-chat :bob/);
+		const answers = () => alice.text.split(' 315 ').length - 1;
+		await until('the burst is answered', () => answers() >= 400);
+		expect(answers()).toBeLessThan(700);
+		// It is read on.
+		const before = answers();
+		await until('more answers', () => answers() > before);
+	});
+
+	test('is no web page, and has a limited number of connections', async () => {
+		const {chat, connect: open, logged} = await startIrc();
+		const page = open();
+		page.send('POST / HTTP/1.1', 'Host: 127.0.0.1', '', 'NICK eve', 'USER e 0 * :e', 'JOIN #main');
+		page.send('PRIVMSG #main :from a web page');
+		await page.waitFor(/ERROR :this is no web server/);
+		const clients: TestIrcClient[] = [];
+		const password = `PASS ${newWord()}`;
+		for (let count = 0; count < 21; count++) {
+			clients.push(open());
+			clients.at(-1)!.send(password);
+			await clients.at(-1)!.join('alice');
+		}
+
+		await clients[0]!.waitFor(/ERROR :you have too many connections/);
+		clients[1]!.send('PING still');
+		await clients[1]!.waitFor(/PONG paxos-chat :still/);
+		expect(chat.messages).toEqual([]);
+		expect(logged.filter(line => line.includes('refused'))).toEqual([
+			'127.0.0.1: refused: this is no web server',
+			'127.0.0.1: refused: you have too many connections',
+		]);
+	});
+
+	test('keeps the order of its messages under another nick', async () => {
+		const {chat, connect: open} = await startIrc();
+		const alice = await open().join('alice');
+		const lines = Array.from({length: 10}, (_, index) => `PRIVMSG #main :${index}`);
+		alice.send(...lines.slice(0, 7), 'NICK anna', ...lines.slice(7), 'PING :done');
+		await alice.waitFor(/PONG \S+ :done/);
+		expect(chat.messages.map(({text}) => text).join('')).toBe('0123456789');
+	});
+
+	test('may say something after its end, and disturbs nobody', async () => {
+		const {chat, connect: open} = await startIrc();
+		const alice = await open().join('alice');
+		const eve = await open().join('eve');
+		eve.send('QUIT', 'PRIVMSG #main :one more thing', 'JOIN #ops', 'PART #main', 'NICK zed');
+		await eve.waitFor(/ERROR :bye/);
+		alice.send('WHO *', 'PING :done');
+		await alice.waitFor(/PONG \S+ :done/);
+		expect(alice.text.match(/ 352 .* :0/g)).toEqual([expect.stringContaining(' alice H ')]);
+		expect(chat.messages).toHaveLength(0);
+	});
+
+	test('gets messages with very many rows, new and old, and stays connected', async () => {
+		const {chat, replica, connect: open} = await startIrc();
+		const connect = () => {
+			const client = open();
+			client.send('CAP REQ :server-time message-tags', 'CAP END');
+			return client.join('alice');
+		};
+		const write = (first: number) => {
+			for (let number = first; number < first + 50; number++)
+				chat.add('eve', `${'a\n'.repeat(2000)}message ${number}`);
+			replica.publish(chat.messages.slice(-50));
+		};
+		const receive = async (client: TestIrcClient, first: number) => {
+			await client.waitFor(new RegExp(` :message ${first + 49}\r`));
+			const numbers = Array.from(client.text.matchAll(/ :message (\d+)\r/g), ([, number]) => Number(number));
+			expect(numbers).toEqual(Array.from({length: 50}, (_, index) => first + index));
+		};
+		const alice = await connect();
+		write(0);
+		await receive(alice, 0);
+		await alice.waitFor(/ :message 49\r[\s\S]*PING/);
+		alice.send('PING :read');
+		await alice.waitFor(/PONG \S+ :read/);
+		alice.send('QUIT');
+		await alice.waitFor(/ERROR :bye/);
+		write(50);
+		await receive(await connect(), 50);
+	});
+
+	test('with a long name does not delay others by masks with many stars', async () => {
+		const {connect: open} = await startIrc();
+		// Each of these letters stands for 18.
+		const eve = await open().join('\ufdfa'.repeat(16));
+		eve.send(`WHO ${'*?'.repeat(20)}x`, 'PING :done');
+		await eve.waitFor(/ 315 [\s\S]*PONG \S+ :done/);
+	});
+
+	test('may ask for more than it has read, and gets it all', async () => {
+		const {connect: open} = await startIrc({linesPerSecond: 10_000});
+		const alice = await open().join('alice');
+		alice.socket.pause();
+		const question = `NAMES ${Array(70).fill('#main').join(',')}`;
+		alice.send(...Array<string>(1000).fill(question), 'PING :done');
+		const bob = await open().join('bob');
+		bob.send('PING :still here');
+		await bob.waitFor(/PONG \S+ :still here/);
+		alice.socket.resume();
+		// A search in so much text, again and again, would take most of the time.
+		await until('most has arrived', () => alice.text.length > 4_000_000);
+		await alice.waitFor(/PONG \S+ :done\r\n$/);
+	});
+});
+
+/** Waits until the gateway has the answer to its ping, which confirms the message "confirmed". */
+async function untilConfirmed(client: TestIrcClient): Promise<void> {
+	await client.waitFor(/ :confirmed\r[\s\S]*PING/);
+	client.send('PING :done');
+	await client.waitFor(/PONG \S+ :done/);
+}
+
+/** A gateway for a real cluster, by default of one replica, and a client library that is connected to it. */
+async function startRealIrc(
+	options: Partial<IrcGatewayOptions> = {},
+	{f = 0, ...settings}: {f?: number; open?: boolean} = {},
+) {
+	const cluster = await startCluster(f, settings);
+	const credentials = await cluster.operator();
+	const gateway = closeAfterTest(
+		new IrcGateway({
+			cluster: cluster.config,
+			credentials,
+			log: () => {},
+			...options,
+		}),
+	);
+	const port = await gateway.listen('127.0.0.1', 0);
+	const createClient = (credentials?: Credentials) => {
+		const texts: string[] = [];
+		const client = cluster.connect({
+			via: f,
+			...(credentials && {credentials}),
+			subscribeFrom: {after: 0},
+			onMessages: messages => void texts.push(...messages.map(({text}) => text)),
+		});
+		return {client, texts};
+	};
+	return {
+		cluster,
+		createClient,
+		credentials,
+		gateway,
+		open: () => new TestIrcClient(port, options.certificate !== undefined),
+	};
+}
+
+/** A gateway that can be restarted, and a client of the cluster that writes. */
+async function startWithDevices(options: Partial<IrcGatewayOptions> = {}) {
+	const devicesFile = createDevicesFile();
+	const credentials = newCredentials();
+	const {cluster, createClient, open} = await startRealIrc({credentials, devicesFile, ...options});
+	let connect = open;
+	return {
+		devicesFile,
+		zoe: createClient().client.session('zoe'),
+		async open(device: string, capabilities = 'batch server-time message-tags') {
+			const client = connect();
+			client.send(`CAP REQ :${capabilities}`, 'NICK ann', `USER ann@${device} 0 * :Ann`);
+			client.send('CAP END', 'JOIN #main');
+			await client.waitFor(/ 366 /);
+			return client;
+		},
+		/** As if it was killed: the file stays as it is. */
+		async restart() {
+			const file = createDevicesFile(devicesFile.text);
+			const next = closeAfterTest(
+				new IrcGateway({cluster: cluster.config, credentials, devicesFile: file, log: () => {}}),
+			);
+			const port = await next.listen('127.0.0.1', 0);
+			connect = () => new TestIrcClient(port);
+		},
+	};
+}
+
+describe('the IRC gateway of a cluster', () => {
+	test('lets any number of people in one after the other, also without an invitation of its own', async () => {
+		const {open} = await startRealIrc({credentials: newCredentials()});
+		const lasting = await open().join('lasting');
+		for (let count = 0; count < 20; count++) {
+			const client = await open().join(`u${count}`);
+			client.send('PRIVMSG lasting :hi', 'QUIT');
+			await lasting.waitFor(new RegExp(`:u${count}!\\S+ PRIVMSG lasting :hi`));
+		}
+	}, 30_000);
+
+	test('shows one name of a stranger who has said nothing and names many people on many connections', async () => {
+		const {cluster, open} = await startRealIrc();
+		const alice = await open().join('alice');
+		const credentials = newCredentials();
+		const here = (nick: string): Presence => ({nick, rooms: ['#main'], away: null});
+		for (let connection = 0; connection < 5; connection++) {
+			const stranger = await new TestClient(cluster.config.replicas[0]!.port).hello('client', credentials);
+			stranger.socket.emit(
+				'presence',
+				Array.from({length: 20}, (_, index) => here(`x${connection}-${index}`)),
+			);
+			await stranger.waitForServer();
+		}
+
+		// The list with bob is made after all those of the stranger have arrived.
+		cluster.connect().setPresence([here('bob')]);
+		await alice.waitFor(/:bob!\S+ JOIN /);
+		alice.send('WHO #main');
+		await alice.waitFor(/ 315 /);
+		expect(alice.text.match(/^:x\S+ JOIN /gm)).toHaveLength(1);
+		expect(alice.text.match(/ 352 /g)).toHaveLength(3);
+	});
+
+	test('has all rooms, with their topics and their people', async () => {
+		const {createClient, open} = await startRealIrc();
+		const {client} = createClient();
+		const zoe = client.session('zoe');
+		await zoe.submit('release on Friday', targetOf('#ops', {isTopic: true}));
+		client.setPresence([{nick: 'zoe', rooms: ['#ops'], away: 'lunch'}]);
+		const alice = await open().join('alice');
+		alice.send('JOIN #Ops');
+		await alice.waitFor(/ 332 alice #ops :release on Friday\r\n[\s\S]* 366 alice #ops /);
+		await alice.waitFor(/(?: 353 alice = #ops :.*zoe|:zoe!\S+ JOIN #ops)/);
+		await zoe.submit('hi all', targetOf('#ops'));
+		await zoe.submit('not here', targetOf('#dev'));
+		alice.send('PRIVMSG #ops :hi zoe', 'TOPIC #ops :done', 'WHO #ops', 'LIST #dev');
+		await alice.waitFor(/:zoe!\S+ PRIVMSG #ops :hi all/);
+		await alice.waitFor(/:alice!\S+ TOPIC #ops :done/);
+		await alice.waitFor(/ 352 alice #ops zoe \S+ \S+ zoe G /);
+		await alice.waitFor(/ 322 alice #dev 0 /);
+		expect(alice.text).not.toContain('not here');
+	});
+
+	test('gives private messages to their recipient only, also after a time without a connection', async () => {
+		const {createClient, open} = await startRealIrc();
+		const [alice, bob, eve] = [
+			await open().join('alice'),
+			await open().join('bob'),
+			await open().join('eve'),
+		];
+		alice.send('PRIVMSG bob :psst', 'PRIVMSG nobody :hello?');
+		// When he has answered the ping, the message is confirmed, and does not come again.
+		await bob.waitFor(/:alice!\S+ PRIVMSG bob :psst\r\n[\s\S]*PING /);
+		await alice.waitFor(/ 401 alice nobody /);
+		bob.send('QUIT :lunch');
+		await eve.waitFor(/:bob!\S+ QUIT :lunch/);
+		const zoe = createClient().client.session('zoe');
+		await zoe.submit('while you were away', targetOf('@bob'));
+		// More than are read at once.
+		await Promise.all(Array.from({length: 120}, () => zoe.submit('and so on')));
+		await zoe.submit('also this', targetOf('@bob'));
+		await zoe.submit('for all');
+		const again = await open().join('bob');
+		// This client knows no times. Programs do not answer notices.
+		await again.waitFor(/:zoe!\S+ NOTICE bob :\[.* UTC\] <zoe> while you were away[\s\S]+<zoe> also this/);
+		await again.waitFor(/NOTICE #main :\[.* UTC\] <zoe> for all/);
+		again.send('PRIVMSG #main :I am back');
+		for (const other of [alice, eve]) await other.waitFor(/I am back/);
+		expect(again.text).not.toContain('psst');
+		expect(alice.text + eve.text).not.toMatch(/:psst|while you/);
+		again.send('CHATHISTORY LATEST ALICE * 9');
+		await again.waitFor(/NOTICE bob :\[.* UTC\] <alice> psst/);
+		eve.send('CHATHISTORY LATEST bob * 9', 'CHATHISTORY LATEST #main * 1', 'PING :asked');
+		await eve.waitFor(/<bob> I am back[\s\S]+PONG \S+ :asked/);
+		expect(eve.text).not.toMatch(/psst|while you/);
+	});
+
+	test('keeps private messages for somebody who uses another nick for a while', async () => {
+		const {createClient, open} = await startRealIrc();
+		const bob = await open().join('bob');
+		const zoe = createClient().client.session('zoe');
+		await zoe.submit('before', targetOf('@bob'));
+		await bob.waitFor(/ :before\r/);
+		bob.send('NICK bob_afk');
+		await bob.waitFor(/ NICK :bob_afk\r/);
+		await zoe.submit('meanwhile', targetOf('@bob'));
+		await zoe.submit('for all');
+		await bob.waitFor(/ :for all\r/);
+		expect(bob.text).not.toContain('meanwhile');
+		bob.send('NICK bob');
+		await bob.waitFor(/ NICK :bob\r[\s\S]* NOTICE bob :.* <zoe> meanwhile\r/);
+		await zoe.submit('after', targetOf('@bob'));
+		await bob.waitFor(/ :after\r/);
+		for (const text of ['before', 'meanwhile', 'for all', 'after'])
+			expect(bob.text.split(text)).toHaveLength(2);
+	});
+
+	test('gives its user the nick that he has on the screen, also if he uses it in an IRC client first', async () => {
+		const credentials = newCredentials();
+		const {createClient, open} = await startRealIrc({credentials, nick: 'Alice'});
+		await open().join('alice');
+		await open().join('bob');
+		const {client} = createClient(credentials);
+		expect(await client.session('alice').open()).toBeUndefined();
+		expect(await client.session('bob').open()).toMatchObject({denial: 'nameTaken'});
+	});
+
+	test.concurrent('says why nobody can log in without a quorum, and keeps the nick for whoever connects again', async () => {
+		const {cluster, open} = await startRealIrc({}, {f: 1});
+		await Promise.all([cluster.stop(1), cluster.stop(2)]);
+		for (let attempt = 0; attempt < 2; attempt++) {
+			const alice = open();
+			alice.send('NICK alice', 'USER a 0 * :a', 'JOIN #main');
+			await alice.waitFor(/ 433 |NOTICE \* :(?:no quorum|waiting)/);
+			expect(alice.text).not.toContain(' 433 ');
+			alice.socket.end();
+		}
+
+		await cluster.start(1);
+		await open().join('alice');
+	});
+
+	test.concurrent('says who people are and were, and passes notices and invitations on', async () => {
+		const {createClient, open} = await startRealIrc();
+		const {client, texts} = createClient();
+		const [alice, bob] = [await open().join('alice'), await open().join('bob')];
+		alice.send('JOIN #ops', 'INVITE bob #ops', 'NOTICE bob :psst', 'NOTICE #main :backup done', 'WHOIS bob');
+		await alice.waitFor(/ 341 alice bob #ops[\s\S]* 311 alice bob u paxos-chat \* :Real Name\r\n/);
+		await bob.waitFor(/:alice!u@paxos-chat INVITE bob #ops\r\n/);
+		await bob.waitFor(/:alice!u@paxos-chat NOTICE bob :psst\r\n/);
+		await bob.waitFor(/:alice!u@paxos-chat NOTICE #main :backup done\r\n/);
+		await until('the notice is in the chat', () => texts.includes('backup done'));
+		// Other gateways know it, too.
+		const isBob = ({nick, realName}: Presence) => nick === 'bob' && realName === 'Real Name';
+		await until('his name is known', () => client.store.getSnapshot().people?.some(isBob) === true);
+		bob.send('QUIT');
+		await alice.waitFor(/:bob!u@paxos-chat QUIT/);
+		alice.send('WHOWAS bob', 'WHOWAS nobody', 'LUSERS');
+		await alice.waitFor(/ 314 alice bob u paxos-chat \* :Real Name\r\n.* 312 .*\r\n.* 369 alice bob /);
+		await alice.waitFor(/ 406 alice nobody .*\r\n.* 369 alice nobody /);
+		await alice.waitFor(/ 265 alice 1 2 :/);
+	});
+
+	test('gives each device what it has missed, once, also after a restart of the gateway', async () => {
+		const {devicesFile, open, restart, zoe} = await startWithDevices();
+		const [laptop, phone] = [await open('laptop'), await open('phone')];
+		await zoe.submit('both');
+		await zoe.submit('privately both', targetOf('@ann'));
+		for (const device of [laptop, phone]) await device.waitFor(/PRIVMSG ann :privately both/);
+		laptop.send('PRIVMSG #main :from the laptop', 'PRIVMSG zoe :a secret', 'PING :said');
+		await laptop.waitFor(/PONG \S+ :said/);
+		// Also what the same person writes on another device.
+		await phone.waitFor(/:ann!\S+ PRIVMSG #main :from the laptop/);
+		await phone.waitFor(/:ann!\S+ PRIVMSG zoe :a secret/);
+		laptop.send('QUIT');
+		await laptop.waitFor(/ERROR :bye/);
+		await zoe.submit('phone only');
+		await zoe.submit('privately phone only', targetOf('@ann'));
+		await phone.waitFor(/PRIVMSG ann :privately phone only/);
+		const again = await open('laptop');
+		await again.waitFor(/PRIVMSG #main :phone only/);
+		await again.waitFor(/PRIVMSG ann :privately phone only/);
+		expect(again.text).not.toMatch(/both|from the laptop|a secret/);
+
+		await zoe.submit('sent before the kill');
+		await until('both have confirmed it', () => {
+			const confirmed = devicesFile.text.matchAll(/^\["\S+ (\w+) 1",.*\["#main",7,null\]/gm);
+			return new Set(Array.from(confirmed, ([, device]) => device)).size === 2;
+		});
+		await restart();
+		await zoe.submit('while the gateway was away');
+		// Both connect again at once.
+		for (const next of await Promise.all([open('phone'), open('laptop')])) {
+			await next.waitFor(/PRIVMSG #main :while the gateway was away/);
+			await next.waitFor(/NOTICE ann :the gateway was interrupted/);
+			expect(next.text).not.toMatch(/both|phone only|before the kill/);
+		}
+	});
+
+	test('says how much is left out for somebody who has missed much in a room, and how to read it', async () => {
+		const {open, zoe} = await startWithDevices({maxMissed: 10});
+		const ann = await open('laptop');
+		ann.send('QUIT');
+		await ann.waitFor(/ERROR :bye/);
+		for (let number = 1; number <= 15; number++) {
+			await zoe.submit(`line ${number}`);
+			if (number <= 9) await zoe.submit('psst', targetOf('@ann'));
+		}
+
+		const linesOf = ({text}: TestIrcClient) =>
+			Array.from(text.matchAll(/ :line (\d+)\r/g), ([, n]) => Number(n));
+		const again = await open('laptop');
+		await again.waitFor(/ :line 15\r/);
+		expect(linesOf(again)).toEqual([6, 7, 8, 9, 10, 11, 12, 13, 14, 15]);
+		await until('the private messages arrive', () => again.text.split(' :psst\r').length === 10);
+		const notices = again.text.match(/(?<=NOTICE \S+ :you have missed ).*(?=\r)/g);
+		expect(notices).toEqual([
+			'15 messages: the first 5 are left out here; to read them: /quote CHATHISTORY AFTER #main msgid=0 100',
+		]);
+		again.text = '';
+		again.send(notices![0]!.replace(/.*quote /, ''));
+		await again.waitFor(/BATCH -/);
+		expect(linesOf(again).slice(0, 5)).toEqual([1, 2, 3, 4, 5]);
+	});
+
+	test.concurrent('sends again what a dead connection has not received, and gives its nick to the next one at once', async () => {
+		const {open, zoe} = await startWithDevices();
+		const ann = await open('laptop');
+		await zoe.submit('confirmed');
+		await untilConfirmed(ann);
+		ann.answersPings = false;
+		await zoe.submit('lost');
+		await ann.waitFor(/PRIVMSG #main :lost/);
+		const again = await open('laptop');
+		await again.waitFor(/NOTICE #main :1 message may come again\r[\s\S]* PRIVMSG #main :lost/);
+		await again.waitFor(/NOTICE ann :the connection was lost: what you wrote after .* has not arrived/);
+		expect(again.text).not.toMatch(/confirmed| 433 /);
+		await ann.waitFor(/ERROR :another connection/);
+	});
+
+	test.concurrent('gives the nick of a dead connection to the next one, also if the device has no name', async () => {
+		const {open} = await startRealIrc();
+		const dead = await open().join('amy');
+		dead.answersPings = false;
+		expect((await open().join('amy')).text).not.toContain(' 433 ');
+		await dead.waitFor(/ERROR :another connection/);
+	});
+
+	test('sends no line twice after it was killed while a client got old messages', async () => {
+		const {open, restart, zoe} = await startWithDevices();
+		const ann = await open('laptop');
+		ann.send('PING :done');
+		await ann.waitFor(/PONG \S+ :done/);
+		ann.send('QUIT');
+		await ann.waitFor(/ERROR :bye/);
+		await Promise.all(Array.from({length: 60}, (_, index) => zoe.submit(`line ${index}`)));
+		const linesOf = ({text}: TestIrcClient): readonly string[] => text.match(/ :line \d+(?=\r)/g) ?? [];
+		const interrupted = await open('laptop');
+		await until('some lines arrive', () => linesOf(interrupted).length >= 10);
+		interrupted.answersPings = false;
+		interrupted.send('PING :done');
+		await interrupted.waitFor(/PONG \S+ :done/);
+		await restart();
+		interrupted.socket.destroy();
+		const before = linesOf(interrupted);
+		const again = await open('laptop');
+		await zoe.submit('the end');
+		await again.waitFor(/ :the end\r/);
+		expect([...before, ...linesOf(again)]).toEqual(Array.from({length: 60}, (_, index) => ` :line ${index}`));
+	});
+
+	test('repeats nothing after it was killed for a client that says what it has', async () => {
+		const {open, restart, zoe} = await startWithDevices();
+		const openPhone = () => open('phone', 'batch message-tags draft/chathistory');
+		const phone = await openPhone();
+		await zoe.submit('new');
+		await phone.waitFor(/^@msgid=1 :zoe!\S+ PRIVMSG #main :new\r/m);
+		await restart();
+		await zoe.submit('missed');
+		const again = await openPhone();
+		again.send('CHATHISTORY AFTER #main msgid=1 100');
+		await again.waitFor(/^@batch=\S+;msgid=2 :zoe!\S+ PRIVMSG #main :missed\r[\s\S]*BATCH -/m);
+		expect(again.text.match(/PRIVMSG/g)).toHaveLength(1);
+	});
+
+	test('says what may be missing if it is killed right after a network has failed, and how to read it', async () => {
+		const {devicesFile, open, restart, zoe} = await startWithDevices();
+		const ann = await open('laptop');
+		await zoe.submit('confirmed');
+		await untilConfirmed(ann);
+		ann.socket.pause();
+		await zoe.submit('lost');
+		await until('it was sent', () => devicesFile.text.includes('{"sent":2,'));
+		await restart();
+		const again = await open('laptop');
+		await again.waitFor(/NOTICE #main :1 message may not have arrived; to read them: .*\r/);
+		expect(again.text).not.toMatch(/ :(confirmed|lost)\r/);
+		again.send(/NOTICE #main :1 .*quote (.*)\r/.exec(again.text)![1]!);
+		await again.waitFor(/ :lost\r/);
+		expect(again.text).not.toContain(' :confirmed');
+	});
+
+	test('sends again what a client has not confirmed that did not answer any more when it was killed', async () => {
+		const {open, restart, zoe} = await startWithDevices();
+		const ann = await open('laptop');
+		await zoe.submit('confirmed');
+		await untilConfirmed(ann);
+		ann.answersPings = false;
+		const linesOf = ({text}: TestIrcClient): readonly string[] => text.match(/ :line \d+(?=\r)/g) ?? [];
+		let count = 0;
+		while (count - linesOf(ann).length < 20) await zoe.submit(`line ${count++}`);
+		await restart();
+		const again = await open('laptop');
+		await until('all lines arrive', () => linesOf(again).length >= count);
+		expect(linesOf(again)).toEqual(Array.from({length: count}, (_, index) => ` :line ${index}`));
+		expect(again.text).toMatch(/NOTICE #main :(1 message|\d+ messages) may come again\r/);
+		expect(again.text).not.toContain(' :confirmed');
+	});
+
+	test('keeps new messages for a client that does not confirm others, and sends each once', async () => {
+		const {open, zoe} = await startWithDevices();
+		const ann = await open('laptop');
+		await zoe.submit('confirmed');
+		await untilConfirmed(ann);
+		ann.answersPings = false;
+		const numbers = () =>
+			Array.from(ann.text.matchAll(/ PRIVMSG #main :line (\d+)\r/g), ([, n]) => Number(n));
+		let count = 0;
+		while (count - numbers().length < 20) await zoe.submit(`line ${count++}`);
+		ann.answersPings = true;
+		ann.send(`PONG ${ann.text.match(/(?<=^PING ).*(?=\r)/gm)!.at(-1)}`);
+		await until('all lines have arrived', () => numbers().length >= count);
+		expect(numbers()).toEqual(Array.from({length: count}, (_, index) => index));
+		expect(ann.text).not.toContain('BATCH');
+	});
+
+	const testOnLinux = process.platform === 'linux' ? test : test.skip;
+	testOnLinux('knows at once what has arrived at the machine of a client that is asked seldom', async () => {
+		const {devicesFile, open, restart, zoe} = await startWithDevices();
+		// Like irssi, it is asked every three seconds.
+		const openPhone = () => open('phone', 'server-time');
+		const ann = await openPhone();
+		ann.answersPings = false;
+		await zoe.submit('in the room');
+		await zoe.submit('privately', targetOf('@ann'));
+		await until('both have arrived', () => /^\["\S+ phone 1",.*\["#main",2,null\]/m.test(devicesFile.text));
+		await restart();
+		const again = await openPhone();
+		await zoe.submit('new');
+		await again.waitFor(/ :new\r/);
+		expect(again.text).not.toMatch(/ :(in the room|privately)\r|messages? may not have arrived/);
+	});
+
+	test('shows private messages of the same person under another nick with their recipient', async () => {
+		const {createClient, open} = await startRealIrc();
+		const zoe = createClient().client.session('zoe');
+		await zoe.open();
+		const password = `PASS ${newWord()}`;
+		const [laptop, phone] = [open(), open()];
+		laptop.send(password, 'NICK ann', 'USER a@laptop 0 * :a');
+		phone.send(password, 'NICK ann_phone', 'USER a@phone 0 * :a');
+		for (const client of [laptop, phone]) await client.waitFor(/ 422 /);
+		phone.send('PRIVMSG zoe :a secret');
+		await laptop.waitFor(/:ann!\S+ PRIVMSG zoe :a secret\r/);
+	});
+
+	test('refuses people whom it may not bring, instead of taking them for its user', async () => {
+		const {open} = await startRealIrc({credentials: newCredentials()});
+		const people = await Promise.all(Array.from({length: 8}, (_, index) => open().join(`u${index}`)));
+		const refused = async () => {
+			const ninth = open();
+			ninth.send('NICK u8', 'USER u 0 * :u');
+			await ninth.waitFor(/ 001 |ERROR :/);
+			return ninth.text.includes('ERROR :this program may not bring so many people');
+		};
+		expect(await refused()).toBe(true);
+		people[0]!.send('QUIT');
+		await people[1]!.waitFor(/:u0!\S+ QUIT/);
+		// The place is free soon.
+		while (await refused());
+	});
+
+	test('knows people by their passwords, if it can be reached from other machines', async () => {
+		const directory = temporaryDirectory();
+		const logged: string[] = [];
+		const {createClient, open} = await startRealIrc({
+			certificate: await ownCertificate(directory),
+			log: line => void logged.push(line),
+		});
+		const own = newCredentials();
+		const {client, texts} = createClient(own);
+		expect(await client.session('alice').open()).toBeUndefined();
+		const stranger = open();
+		stranger.send('NICK alice', 'USER a 0 * :a');
+		await stranger.waitFor(/ 464 [\s\S]*ERROR/);
+		const alice = open();
+		alice.send('CAP REQ :sasl', 'NICK alice', 'USER a 0 * :a', ...saslLinesOf('guess'));
+		await alice.waitFor(/AUTHENTICATE \+[\s\S]* 904 /);
+		expect(logged).toContain('127.0.0.1: refused: wrong password');
+		const {word} = own.identity;
+		alice.send(...saslLinesOf(word, 'a'.repeat(300 - `\0alice\0${word}`.length)));
+		await alice.waitFor(/ 903 /);
+		alice.send('CAP END');
+		await alice.waitFor(/ 001 alice /);
+		alice.send('PRIVMSG alice :a note to myself');
+		await until('the same person has it', () => texts.includes('a note to myself'));
+		const bob = open();
+		bob.send(`PASS ${newWord()}`, 'NICK alice', 'USER b 0 * :b');
+		await bob.waitFor(/ 433 \* alice /);
+	});
+
+	test('goes on for others when a client disconnects whose lines still wait', async () => {
+		const {open} = await startRealIrc();
+		const [alice, bob] = [await open().join('alice'), await open().join('bob')];
+		alice.send(...Array.from({length: 1000}, (_, index) => `PRIVMSG #main :line ${index}`));
+		await bob.waitFor(/ :line 30\r/);
+		alice.socket.resetAndDestroy();
+		await bob.waitFor(/:alice!\S+ QUIT/);
+		bob.send('PRIVMSG #main :still here', 'PING :said');
+		await bob.waitFor(/PONG \S+ :said/);
+	});
+
+	test('says which messages may be lost when it stops', async () => {
+		const {cluster, gateway, open} = await startRealIrc({}, {f: 1});
+		const alice = await open().join('alice');
+		await Promise.all([cluster.stop(0), cluster.stop(1)]);
+		alice.send('PRIVMSG #main :first', 'PRIVMSG #main :second', 'WHOIS alice');
+		await alice.waitFor(/ 318 /);
+		await gateway.close();
+		await alice.waitFor(/ERROR/);
+		// The first one may have reached a replica.
+		expect(alice.text).toMatch(/not in the chat: .*: first\r[\s\S]* :not in the chat: .*: second\r/);
+	});
+
+	test('shows somebody with two clients as one person, in the rooms of both', async () => {
+		const {open} = await startRealIrc();
+		const login = [`PASS ${newWord()}`, 'NICK ann', 'USER a 0 * :a'];
+		const [desktop, phone, bob] = [open(), open(), open()];
+		// Both connect again at once after an interruption.
+		desktop.send(...login, 'JOIN #main');
+		phone.send(...login);
+		await desktop.waitFor(/ 366 /);
+		await phone.waitFor(/ 001 ann /);
+		// Without names, they could take the place of each other later.
+		expect(desktop.text + phone.text).toContain('another client of yours looks like this one');
+		await bob.join('bob');
+		bob.send('NAMES #main');
+		await bob.waitFor(/ 366 [\s\S]* 366 /);
+		expect(bob.text.match(/#main :.*/g)![2]).toBe('#main :ann bob');
+		phone.send('JOIN #main', 'JOIN #ops', 'PART #main', 'QUIT');
+		await phone.waitFor(/PART #main/);
+		desktop.send('PART #main');
+		await bob.waitFor(/PART #main/);
+		expect(bob.text).not.toMatch(/ann\S+ (JOIN|QUIT)|PART[\s\S]*PART/);
+		await until('ann is in no room', () => {
+			bob.send('WHOIS ann');
+			return / 311 .*\r\n.* 312 /.test(bob.text);
+		});
+	});
+
+	test('lets members of a closed chat in with their invitations, until they are revoked', async () => {
+		const directory = temporaryDirectory();
+		const certificate = await ownCertificate(directory);
+		const secret = newWord();
+		const {cluster, credentials, open} = await startRealIrc({certificate}, {open: false});
+		const operator = cluster.connect({credentials: await cluster.operator()});
+		const invite = async (nick: string, access: Access, word = newWord()) => {
+			const change = {
+				type: 'invite',
+				invitation: invitationHashOf(word),
+				access,
+				validForMs: 60_000,
+			} as const;
+			expect(await operator.changeMembers(change, nick)).toBeUndefined();
+			return encodeInvitation(cluster.config, {cluster: '0'.repeat(32), word, nick});
+		};
+		const login = async (password: string) => {
+			const client = open();
+			client.send(`PASS ${password}`, 'NICK bob', 'USER b 0 * :b', 'JOIN #main');
+			await client.waitFor(/ 366 |ERROR/);
+			return client;
+		};
+		expect((await login(secret)).text).toContain('this chat is for members');
+		const invitation = await invite('bob', 'write');
+		const bob = await login(invitation);
+		bob.send('PRIVMSG #main :hi', 'PART #main', 'PING :parted');
+		await bob.waitFor(/PONG \S+ :parted/);
+		await operator.session('ann').submit('missed');
+		bob.send('JOIN #main');
+		await bob.waitFor(/NOTICE #main :.* missed/);
+		expect(bob.text).not.toContain('PRIVMSG #main :hi');
+		bob.send('QUIT');
+		// The invitation is the password from now on. That of an encrypted cluster is longer than a line of IRC.
+		const replicas = cluster.config.replicas.map(replica => ({...replica, certificate: certificate.cert}));
+		const {word} = decodeInvitation(invitation).invitation;
+		const long = encodeInvitation(
+			{...cluster.config, replicas},
+			{cluster: '0'.repeat(32), word, nick: 'bob'},
+		);
+		const again = open();
+		again.send('CAP REQ :sasl', 'NICK bob', 'USER b 0 * :b', ...saslLinesOf(long), 'CAP END');
+		await again.waitFor(/ 001 bob |ERROR/);
+		expect(again.text).toContain(' 001 bob ');
+		expect((await login(`invitation-${word}`)).text).toContain(' 001 bob ');
+		expect(await operator.changeMembers({type: 'revoke'}, 'bob')).toBeUndefined();
+		await again.waitFor(/ERROR :you may not read this chat any more/);
+		// A gateway with the secret of the cluster needs no membership for its user.
+		expect((await login(credentials.identity.word)).text).toContain(' 001 bob ');
+	});
+
+	test('lets its user into a closed chat, and tells others on this machine which nick that is', async () => {
+		const {open} = await startRealIrc({nick: 'ann'}, {open: false});
+		await open().join('ann');
+		const bob = open();
+		bob.send('NICK bob', 'USER b 0 * :b');
+		await bob.waitFor(/ERROR :this chat is for members: .*; only the nick ann needs none here/);
+	});
+
+	test('gives thirty clients each message once, in one order, while the leader dies', async () => {
+		const {cluster, open} = await startRealIrc({}, {f: 1});
+		const clients = await Promise.all(Array.from({length: 30}, (_, index) => open().join(`u${index}`)));
+		const textsOf = ({text}: TestIrcClient) => text.match(/PRIVMSG #main :\d+ from u\d+/g) ?? [];
+		for (let round = 0; round < 4; round++) {
+			for (const [index, client] of clients.entries())
+				if (index > 0) client.send(`PRIVMSG #main :${round} from u${index}`);
+			if (round === 2) await cluster.stop(0);
+			await until('a listener has the round', () => textsOf(clients[0]!).length >= (round + 1) * 29);
+		}
+
+		const order = textsOf(clients[0]!);
+		expect(new Set(order).size).toBe(4 * 29);
+		for (const [index, client] of clients.entries()) {
+			const expected = order.filter(text => !text.endsWith(` u${index}`));
+			await until('everybody has everything', () => textsOf(client).length >= expected.length);
+			expect(textsOf(client)).toEqual(expected);
+		}
+	}, 30_000);
+});

@@ -1,0 +1,103 @@
+import {expect, test} from '@jest/globals';
+import fc from 'fast-check';
+import {parseLine, splitText} from '../../../source/chat/irc/line.ts';
+import {invitationTo, maxLineBytes, toLines, toText} from '../../../source/chat/irc/messages.ts';
+import {SharedLines} from '../../../source/chat/irc/shared-lines.ts';
+
+test.each([
+	['nick alice', 'NICK', ['alice']],
+	[':old!u@h PRIVMSG #main :hello  world :)', 'PRIVMSG', ['#main', 'hello  world :)']],
+	['@time=x;a=b :p  USER  a 0 * :Alice A', 'USER', ['a', '0', '*', 'Alice A']],
+	['PRIVMSG #main :', 'PRIVMSG', ['#main', '']],
+	['PING', 'PING', []],
+	[
+		'PRIVMSG #a :\u0002bold\u000f, \u000304,12red\u0003, \u0004ff0000too',
+		'PRIVMSG',
+		['#a', 'bold, red, too'],
+	],
+])('parses %s', (line, command, parameters) => {
+	expect(parseLine(line)).toEqual({command, parameters});
+});
+
+test('a line without a command is none', () => {
+	for (const line of ['', '   ', ':prefix ', '@tag ']) expect(parseLine(line)).toBeUndefined();
+});
+
+test('long texts are split without a loss, between words where possible', () => {
+	expect(splitText('one two three', 8)).toEqual(['one two ', 'three']);
+	fc.assert(
+		fc.property(fc.string({unit: 'binary', maxLength: 300}), fc.integer({min: 8, max: 60}), (text, bytes) => {
+			const wellFormed = text.toWellFormed();
+			const parts = splitText(wellFormed, bytes);
+			expect(parts.join('')).toBe(wellFormed);
+			for (const part of parts) expect(Buffer.byteLength(part)).toBeLessThanOrEqual(bytes);
+		}),
+	);
+});
+
+const messageOf = (text: string) => ({
+	position: 1,
+	slot: 1,
+	client: 'c',
+	sequence: 1,
+	nick: 'alice',
+	text,
+	at: Date.UTC(2026, 0, 2),
+});
+
+const mask = 'alice!alice@paxos-chat';
+const plain = {hasTime: false, hasIds: false};
+
+test('a message becomes lines that every client can read, with the time for those that want it', () => {
+	expect(toLines(messageOf('one\ntwo'), plain, mask)).toBe(
+		':alice!alice@paxos-chat PRIVMSG #main :one\r\n:alice!alice@paxos-chat PRIVMSG #main :two\r\n',
+	);
+	expect(toLines(messageOf('hi'), {hasTime: true, hasIds: true}, mask)).toMatch(
+		/^@time=2026-01-02T00:00:00\.000Z;msgid=1 :alice!/,
+	);
+	expect(toLines(messageOf('* alice waves'), plain, mask)).toContain(':\u0001ACTION waves\u0001\r\n');
+	const hostile = toLines(messageOf('a\r\u0000b\u0001\nQUIT\n'), plain, mask);
+	for (const line of hostile.split('\r\n').slice(0, -1)) expect(line).toMatch(/^:alice!.* PRIVMSG #main :/);
+	expect(hostile).not.toMatch(/[\u0000\u0001]/);
+	for (const line of toLines(messageOf('é'.repeat(2048)), plain, mask).split('\r\n'))
+		expect(Buffer.byteLength(line) + 2).toBeLessThanOrEqual(maxLineBytes);
+});
+
+test('actions are written as the screens write them', () => {
+	expect(toText('alice', '\u0001ACTION waves\u0001')).toBe('* alice waves');
+	expect(toText('alice', '\u0001VERSION\u0001')).toBeUndefined();
+	expect(toText('alice', 'hi')).toBe('hi');
+});
+
+test('a topic that was removed is empty', () => {
+	const message = {...messageOf(' '), target: {room: '#ops', isTopic: true}} as const;
+	expect(toLines(message, plain, mask)).toBe(':alice!alice@paxos-chat TOPIC #ops :\r\n');
+});
+
+test('an invitation and a notice are what IRC clients expect', () => {
+	const invitation = {...messageOf(invitationTo('alice', '#ops')), target: {room: '@bob', readers: []}};
+	expect(toLines(invitation, plain, mask)).toBe(':alice!alice@paxos-chat INVITE bob #ops\r\n');
+	expect(toLines({...invitation, target: {room: '#dev'}}, plain, mask)).toContain(
+		'ACTION invites you to #ops',
+	);
+	const notice = {...messageOf('done'), target: {isNotice: true}} as const;
+	expect(toLines(notice, plain, mask)).toBe(':alice!alice@paxos-chat NOTICE #main :done\r\n');
+});
+
+test('lines for many clients are made once, and each gets those of the others', () => {
+	const messages = ['é', 'b', 'c', 'd'].map((text, index) => ({...messageOf(text), client: 'xyxz'[index]!}));
+	let count = 0;
+	const lines = new SharedLines(messages, ({text}) => {
+		count++;
+		return `${text};`;
+	});
+	const textFor = (...clients: readonly string[]) => Buffer.concat(lines.without(clients)).toString();
+	expect(['x', 'y', 'z', 'other'].map(client => textFor(client))).toEqual([
+		'b;d;',
+		'é;c;d;',
+		'é;b;c;',
+		'é;b;c;d;',
+	]);
+	expect(textFor('z', 'x')).toBe('b;');
+	expect(count).toBe(messages.length);
+});

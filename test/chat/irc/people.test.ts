@@ -1,0 +1,49 @@
+import {expect, test} from '@jest/globals';
+import {People} from '../../../source/chat/irc/people.ts';
+
+const here = (nick: string, ...rooms: readonly string[]) => ({nick, rooms, away: null});
+
+test('IRC clients are told once who comes and goes elsewhere', () => {
+	const people = new People();
+	const mask = 'Zoe!Zoe@paxos-chat';
+	expect(people.update([here('Zoe', '#main', '#ops')], 0)).toEqual([
+		{nick: 'Zoe', joined: ['#main', '#ops'], parted: [], hasLeft: false, mask},
+	]);
+	expect(people.update([here('Zoe', '#main', '#ops')], 1000)).toEqual([]);
+	expect(people.update([here('Zoe', '#main')], 2000)).toEqual([
+		{nick: 'Zoe', joined: [], parted: ['#ops'], hasLeft: false, mask},
+	]);
+	expect(people.get('zoe')).toEqual(here('Zoe', '#main'));
+	expect(people.update([], 3000)).toEqual([
+		{nick: 'Zoe', joined: [], parted: ['#main'], hasLeft: true, mask},
+	]);
+});
+
+test('the list of the replicas says nothing new about people of this gateway, until some time after they left', () => {
+	const people = new People();
+	people.set(here('bob', '#main'));
+	expect(people.update([], 0)).toEqual([]);
+	expect(people.update([here('bob')], 0)).toEqual([]);
+	expect(people.in('#main')).toEqual([here('bob', '#main')]);
+	expect(people.own).toHaveLength(1);
+	people.remove('Bob', 1000);
+	expect(people.update([here('bob', '#main')], 2000)).toEqual([]);
+	expect([people.in(), people.own]).toEqual([[], []]);
+	// He is still connected from elsewhere.
+	expect(people.update([here('bob', '#main')], 20_000)).toMatchObject([{nick: 'bob', joined: ['#main']}]);
+});
+
+test('those who have left are remembered for a while, with what they said about themselves', () => {
+	const people = new People();
+	const bob = (realName: string) => ({...here('bob', '#main'), userName: 'b', realName});
+	people.set(bob('Bob'));
+	expect(people.maskOf('bob')).toBe('bob!b@paxos-chat');
+	people.remove('bob', 0);
+	people.set(bob('Robert'));
+	people.remove('bob', 0);
+	people.update([here('Zoe')], 0);
+	people.update([], 1000);
+	expect(people.earlier('BOB').map(({realName}) => realName)).toEqual(['Robert', 'Bob']);
+	expect(people.earlier('zoe')).toHaveLength(1);
+	expect(people.count()).toEqual({own: 0, maxOwn: 0, all: 0, maxAll: 1});
+});

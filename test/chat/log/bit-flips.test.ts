@@ -1,0 +1,170 @@
+import {existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {isDeepStrictEqual} from 'node:util';
+import {expect, jest, test} from '@jest/globals';
+import {verify} from '../../../source/chat/backup/verify.ts';
+import {requestFunctions} from '../../../source/chat/state/requests.ts';
+import type {Request} from '../../../source/chat/state/types.ts';
+import {UserError} from '../../../source/common/errors.ts';
+import {defaultOptions, Replica} from '../../../source/consensus/index.ts';
+import {Random} from '../../../source/simulation/random.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {createSampleReplica, openJournalLengths, replaceDirectory, startStorage} from './sample-replica.ts';
+
+/** Number of bits to flip, for example BIT_FLIPS=2000. */
+const flipCount = Number(process.env.BIT_FLIPS ?? 200);
+jest.setTimeout(60_000 + flipCount * 100);
+
+const peers = [1, 2].map(peer => ({storageId: String(peer).repeat(32), durableRecords: 5}));
+
+type StartResult = {
+	/** All but the votes. */
+	readonly state: readonly unknown[];
+	readonly votes: readonly string[];
+	readonly entries: readonly string[];
+	/** Number of records in the journal of each peer. */
+	readonly lengths: readonly number[];
+	/** The journal ended with an unfinished write. */
+	readonly isTorn: boolean;
+	readonly warnings: readonly string[];
+};
+
+/** Does all that a replica does before it serves messages. Throws a UserError if the start is refused. */
+async function start(dataDirectory: string): Promise<StartResult> {
+	let replica!: Replica<Request>;
+	const storage = await startStorage(dataDirectory, 0, async ({entries, chat, chatLog}) => {
+		for (const _ of chatLog.marks) await chatLog.checkNext();
+		const options = {...defaultOptions, id: 0, storageId: '0'.repeat(32)};
+		const {appliedSlot: slot, configuration} = chat;
+		replica = new Replica(options, requestFunctions, entries, {slot, configuration});
+		for (const decision of replica.step({type: 'tick', now: 0}).decisions) {
+			const {logText} = chat.apply(decision.slot, decision.value);
+			await new Promise<void>(resolve => chatLog.append(logText, chat.end, resolve));
+		}
+	});
+	const {paths, chat, entries, journalLengths, logged} = storage;
+	const warnings = logged.filter(line => !line.startsWith('the last write before this start was unfinished'));
+	return {
+		state: [
+			paths.clusterId,
+			paths.storageId,
+			replica.view,
+			chat.state(),
+			readFileSync(paths.chatLog, 'utf8'),
+		],
+		votes: [...replica.acceptor.accepted.values()].map(vote => JSON.stringify(vote)),
+		entries: entries.map(entry => JSON.stringify(entry)),
+		lengths: peers.map(({storageId}) => journalLengths.of(storageId)),
+		isTorn: warnings.length < logged.length,
+		warnings,
+	};
+}
+
+/** The files of a replica in `data`, the names of those with content, and a start with them. `restore` undoes all changes. */
+async function createFiles(isKilled: boolean) {
+	const [original, data] = [temporaryDirectory(), temporaryDirectory()];
+	const {journalLengths} = await createSampleReplica(original, 0, 40, [10, 20], isKilled);
+	const lengths = await openJournalLengths(journalLengths);
+	for (const peer of peers) lengths.update(peer);
+	await lengths.save();
+	const hasContent = (path: string) => statSync(path).isFile() && readFileSync(path).some(byte => byte !== 0);
+	const names = readdirSync(original, {recursive: true, encoding: 'utf8'}).filter(name =>
+		hasContent(join(original, name)),
+	);
+	const restore = () => replaceDirectory(original, data);
+	restore();
+	return {data, names, restore, healthy: await start(data)};
+}
+
+/**
+ * Effect of damage on a start. 'silent' is the bug: the replica starts with less or
+ * other data and no warning. 'warned' means that it warns and has all data. 'rewritten'
+ * means that the chat log was cut and written again from the journal. 'forgotten' means
+ * that only the lengths of other journals are lost, which the peers report again.
+ */
+type Outcome = 'refused' | 'warned' | 'harmless' | 'rewritten' | 'forgotten' | 'cut as a torn end' | 'silent';
+
+async function outcomeOf(data: string, name: string, healthy: StartResult): Promise<Outcome> {
+	const path = join(data, name);
+	const before = existsSync(path) ? readFileSync(path) : undefined;
+	// Verify first, because a start repairs files.
+	const {ok} = await verify(data).catch(error => {
+		if (!(error instanceof UserError)) throw error;
+		return {ok: false};
+	});
+	try {
+		const {state, votes, entries, lengths, isTorn, warnings} = await start(data);
+		if (!isDeepStrictEqual(lengths, healthy.lengths)) {
+			const isKnown = before === undefined || warnings.some(line => line.includes('begins anew'));
+			return isKnown && lengths.every(length => length === 0) ? 'forgotten' : 'silent';
+		}
+
+		const isComplete = isDeepStrictEqual(state, healthy.state);
+		if (isComplete && isDeepStrictEqual(votes, healthy.votes)) {
+			const isUnchanged = before !== undefined && readFileSync(path).equals(before);
+			return name.endsWith('chat.log') && !isUnchanged ? 'rewritten' : 'harmless';
+		}
+
+		if (warnings.length > 0) return isComplete ? 'warned' : 'silent';
+		// Only the entries of the last record may be missing.
+		const isShorter = entries.every((entry, index) => entry === healthy.entries[index]);
+		const isLast = isShorter && healthy.entries.length - entries.length <= 2;
+		return isTorn && isLast && ok ? 'cut as a torn end' : 'silent';
+	} catch (error) {
+		if (!(error instanceof UserError)) throw error;
+		return 'refused';
+	}
+}
+
+test('a missing file is refused, unless another one holds the same data', async () => {
+	const {data, names, restore, healthy} = await createFiles(false);
+	const outcomes: Record<string, Outcome> = {};
+	for (const name of names) {
+		restore();
+		rmSync(join(data, name));
+		outcomes[name] = await outcomeOf(data, name, healthy);
+	}
+	// The state follows from the chat log without its cache. The peers report their lengths again. Who ran the replica before
+	// does not matter.
+	const {
+		'replica-0/snapshot': withoutCache,
+		'replica-0/peers': withoutLengths,
+		'replica-0/process': withoutProcess,
+		...others
+	} = outcomes;
+	expect([withoutCache, withoutLengths, withoutProcess]).toEqual(['harmless', 'forgotten', 'harmless']);
+	for (const name of ['meta', 'chat.log']) expect(others[`replica-0/${name}`]).toBe('refused');
+	expect(new Set(Object.values(others))).toEqual(new Set(['refused']));
+});
+
+test.each([
+	{how: 'closed', isKilled: false},
+	{how: 'killed', isKilled: true},
+])(
+	`no flipped bit in the files of a replica that was $how is overlooked, in ${flipCount / 2} trials`,
+	async ({isKilled}) => {
+		const {data, names, restore, healthy} = await createFiles(isKilled);
+		for (const file of ['secret', 'meta', 'peers', 'snapshot', 'chat.log', '.segment'])
+			expect(names.some(name => name.endsWith(file))).toBe(true);
+		const random = new Random(isKilled ? 1 : 2);
+		const outcomes: Partial<Record<Outcome, number>> = {};
+		const silent: string[] = [];
+		for (let flip = 0; flip < flipCount / 2; flip++) {
+			restore();
+			const name = names[flip % names.length]!;
+			const content = readFileSync(join(data, name));
+			const at = random.below(content.findLastIndex(byte => byte !== 0) + 1);
+			const bit = random.below(8);
+			content[at]! ^= 1 << bit;
+			writeFileSync(join(data, name), content);
+			const outcome = await outcomeOf(data, name, healthy);
+			outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
+			if (name.endsWith('chat.log')) expect(['refused', 'rewritten']).toContain(outcome);
+			if (outcome === 'silent') silent.push(`${name}: bit ${bit} of byte ${at}`);
+		}
+
+		expect(silent).toEqual([]);
+		expect(outcomes.refused).toBeGreaterThan(flipCount / 8);
+		if (process.env.BIT_FLIPS) process.stderr.write(`${JSON.stringify(outcomes)}\n`);
+	},
+);

@@ -1,0 +1,325 @@
+import {readFileSync, statSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import fc from 'fast-check';
+import {ChatLog} from '../../../source/chat/log/chat-log.ts';
+import {encodeLogLine} from '../../../source/chat/state/log-lines.ts';
+import {type LogPoint, LogWalk, logStart} from '../../../source/chat/state/log-walk.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {UserError} from '../../../source/common/errors.ts';
+import {type LogFile, realLogFileSystem} from '../../../source/replication/disk/file-system.ts';
+import {rangeOf} from '../../support/message-range.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+
+// The real disk may be busy.
+jest.setTimeout(30_000);
+
+let directory = '';
+let path = '';
+beforeEach(() => {
+	directory = temporaryDirectory();
+	path = join(directory, 'chat.log');
+});
+
+const rethrow = (error: Error): void => {
+	throw error;
+};
+const empty = {marks: [logStart], end: logStart};
+const open = (to: Parameters<typeof ChatLog.open>[1] = empty) => ChatLog.open(path, to, rethrow);
+
+/** Slots with a message each, after the one that opens the session. */
+function slotsOf(texts: readonly string[]) {
+	const chat = new ReplicatedState({sessions: 1});
+	return ['', ...texts].map((text, sequence) => {
+		const request = {client: 'c', session: sequence && 1, sequence, nick: 'alice', text};
+		const {logText, messages} = chat.apply(sequence + 1, {at: 1000 + sequence, requests: [request]});
+		return {logText, messages, end: chat.end};
+	});
+}
+
+type Slots = ReturnType<typeof slotsOf>;
+const textOf = (slots: Slots) => slots.map(({logText}) => logText).join('');
+const append = (log: ChatLog, {logText, end}: Slots[number]) =>
+	new Promise<void>(resolve => log.append(logText, end, resolve));
+
+async function logOf(slots: Slots): Promise<ChatLog> {
+	const log = await open();
+	for (const {logText, end} of slots) {
+		log.append(logText, end, () => {});
+		// Several slots are written at once.
+		if (end.slot % 5 === 0) await log.sync();
+	}
+
+	await log.sync();
+	return log;
+}
+
+test('opens a file that only its owner can read, up to the end of the state, and appends from there', async () => {
+	const slots = slotsOf(['one', 'two', 'three']);
+	writeFileSync(path, textOf(slots).slice(0, -10), {mode: 0o644});
+	const {end} = slots[2]!;
+	const log = await open({marks: [logStart], end});
+	expect([statSync(path).size, statSync(path).mode & 0o777]).toEqual([end.bytes, 0o600]);
+	expect((await log.read(0, 10)).messages.map(({text}) => text)).toEqual(['one', 'two']);
+	await append(log, slots[3]!);
+	await log.close();
+	expect(readFileSync(path, 'utf8')).toBe(textOf(slots));
+
+	const longer = {...slots[3]!.end, bytes: slots[3]!.end.bytes + 1};
+	const error = await open({marks: [logStart], end: longer}).catch((error: unknown) => error);
+	expect(error).toBeInstanceOf(UserError);
+	expect((error as UserError).message).toMatch(/^\S+chat\.log is damaged after byte \d+, [^\n]*$/);
+	expect(readFileSync(path, 'utf8')).toBe(textOf(slots));
+});
+
+describe('ChatLog.append', () => {
+	test('calls back in order, when the lines are in the file, and before a later sync resolves', async () => {
+		const log = await open();
+		const done: number[] = [];
+		const slots = slotsOf(Array.from({length: 300}, (_, index) => 'ü'.repeat(index)));
+		for (const {logText, end} of slots)
+			log.append(logText, end, () => {
+				expect(statSync(path).size).toBeGreaterThanOrEqual(end.bytes);
+				done.push(end.slot);
+			});
+		expect(done).toEqual([]);
+		await log.sync();
+		expect(done).toEqual(slots.map(({end}) => end.slot));
+		expect(readFileSync(path, 'utf8')).toBe(textOf(slots));
+		await log.close();
+	});
+
+	test('is finished before close resolves, and impossible afterwards', async () => {
+		const log = await open();
+		const [first, second] = slotsOf(['one']);
+		log.append(first!.logText, first!.end, () => {});
+		await log.close();
+		log.append(second!.logText, second!.end, () => expect('called').toBe('never'));
+		await expect(log.sync()).rejects.toThrow('closed');
+		expect(readFileSync(path, 'utf8')).toBe(first!.logText);
+	});
+});
+
+describe('ChatLog.read', () => {
+	const texts = fc.array(fc.oneof(fc.nat(40), fc.nat(40), fc.nat(4096), fc.constant(30_000)), {
+		maxLength: 150,
+	});
+	const character = fc.constantFrom('x', '"', '\n', 'ü', '世', '{"position":7,');
+	const slots = fc
+		.tuple(texts, character)
+		.map(([lengths, unit]) => slotsOf(lengths.map(length => unit.repeat(Math.ceil(length / unit.length)))));
+
+	test('returns the same pages as a list in memory, for messages of any length and content', async () => {
+		const requests = fc.array(fc.tuple(fc.nat(160), fc.nat(200), fc.constantFrom(2000, 262_144)), {
+			minLength: 5,
+			maxLength: 20,
+		});
+		await fc.assert(
+			fc.asyncProperty(slots, requests, async (all, pages) => {
+				const log = await logOf(all);
+				const messages = all.flatMap(each => each.messages);
+				for (const [after, limit, bytes] of pages) {
+					const {messages: page, ...range} = await log.read(after, limit, bytes);
+					expect(range).toEqual({after, end: after + page.length});
+					expect(page).toEqual(messages.slice(after, after + page.length));
+					const sizes = page.map(({text}) => 2 * text.length + 100);
+					const sizeOf = (count: number) => sizes.slice(0, count).reduce((one, other) => one + other, 0);
+					expect(sizeOf(page.length - 1)).toBeLessThan(bytes);
+					const isFull = page.length >= limit || sizeOf(page.length) >= bytes;
+					expect(isFull || after + page.length >= messages.length).toBe(true);
+				}
+
+				await log.close();
+			}),
+			{numRuns: 40},
+		);
+	});
+
+	test('says that the log has nothing before its first message', async () => {
+		const all = slotsOf(Array.from({length: 200}, () => 'x'.repeat(1000)));
+		const {end: _, ...state} = new ReplicatedState({sessions: 1}).state();
+		const walk = new LogWalk(logStart);
+		const texts = [
+			encodeLogLine({position: 50, slot: 51, state}),
+			...all.slice(51).map(each => each.logText),
+		];
+		const log = await open();
+		for (const text of texts) {
+			walk.add(Buffer.from(text));
+			walk.finish();
+			log.append(text, walk.end, () => {});
+		}
+
+		await log.sync();
+		const messages = all.flatMap(each => each.messages);
+		for (const after of [0, 1, 49])
+			expect(await log.read(after, 70)).toEqual({after: 0, end: 120, messages: messages.slice(50, 120)});
+		for (const after of [50, 51, 180])
+			expect(await log.read(after, 20)).toEqual(rangeOf(messages.slice(after, after + 20)));
+		await log.close();
+	});
+
+	test('gives peers the log in parts that they can check, from any byte on', async () => {
+		await fc.assert(
+			fc.asyncProperty(
+				slots,
+				fc.nat(),
+				fc.integer({min: 200, max: 100_000}),
+				async (all, start, maxBytes) => {
+					const log = await logOf(all);
+					const whole = Buffer.from(textOf(all));
+					const first = start % whole.length;
+					// A peer has the beginning of a slot from another one.
+					let end: LogPoint = all.findLast(each => each.end.bytes <= first)?.end ?? logStart;
+					let received = whole.subarray(end.bytes, first);
+					while (end.bytes + received.length < whole.length) {
+						const {bytes, hash, logBytes} = await log.readPart(end.bytes + received.length, maxBytes);
+						expect(logBytes).toBe(whole.length);
+						expect(bytes.length).toBeGreaterThan(0);
+						expect(bytes.length).toBeLessThanOrEqual(maxBytes);
+						received = Buffer.concat([received, bytes]);
+						if (hash === undefined) continue;
+						const walk = new LogWalk(end);
+						walk.add(received);
+						walk.finish();
+						expect(walk.end.hash).toBe(hash);
+						({end} = walk);
+						received = Buffer.alloc(0);
+					}
+
+					expect(end).toEqual(all.at(-1)!.end);
+					const {bytes, hash} = await log.readPart(whole.length, maxBytes);
+					expect([bytes.length, hash]).toEqual([0, end.hash]);
+					await log.close();
+				},
+			),
+			{numRuns: 40},
+		);
+	});
+
+	test('never returns a partial message while others are appended', async () => {
+		const log = await open();
+		const all = slotsOf(Array.from({length: 400}, (_, index) => 'y'.repeat(index * 7)));
+		const appended = all.map(slot => append(log, slot));
+		const read: ChatMessage[] = [];
+		while (read.length < 400) {
+			read.push(...(await log.read(read.length, 50)).messages);
+			await new Promise(resolve => setImmediate(resolve));
+		}
+
+		expect(read).toEqual(all.flatMap(({messages}) => messages));
+		await Promise.all(appended);
+		await log.close();
+	});
+});
+
+test('a flipped bit is noticed by whoever reads that part, and by the check of all parts, and nobody else', async () => {
+	const all = slotsOf(Array.from({length: 300}, (_, index) => 'z'.repeat(1000 + index)));
+	const log = await logOf(all);
+	const intact = readFileSync(path);
+	const parts = log.marks.length;
+	expect(parts).toBeGreaterThan(4);
+	const checkAll = async () => {
+		for (let part = 0; part < parts; part++) await log.checkNext();
+	};
+	await checkAll();
+	for (let at = 0; at < intact.length; at += 9973) {
+		const damaged = Buffer.from(intact);
+		damaged[at]! ^= 1 << (at & 7);
+		writeFileSync(path, damaged);
+		const position = Math.max(1, all.find(({end}) => end.bytes > at)!.end.position);
+		await expect(log.read(position - 1, 1)).rejects.toThrow(
+			/chat\.log is damaged (?:at|after|between) bytes? \d+.*; this replica stops; copy the file from another replica/,
+		);
+		await log.read((position + 150) % 300, 1);
+		await expect(checkAll()).rejects.toBeInstanceOf(UserError);
+		writeFileSync(path, intact);
+		// Goes on with the part that was damaged.
+		await checkAll();
+	}
+
+	await log.close();
+});
+
+describe('ChatLog on a failing disk', () => {
+	const [first, second] = slotsOf(['ü'.repeat(99)]) as [Slots[number], Slots[number]];
+
+	/** `outcomes` of the first writes: the most bytes that one takes, or its error. */
+	async function openOn(outcomes: Array<number | Error>) {
+		const errors: Error[] = [];
+		const disk = {writes: 0, errors};
+		const openLog = async (name: string): Promise<LogFile> => {
+			const file = await realLogFileSystem.openLog(name);
+			const write: LogFile['write'] = (bytes, from, length, position) => {
+				const outcome = outcomes[disk.writes++] ?? length;
+				if (outcome instanceof Error) throw outcome;
+				return file.write(bytes, from, Math.min(length, outcome), position);
+			};
+			return {...file, write};
+		};
+		const files = {...realLogFileSystem, openLog};
+		return {disk, log: await ChatLog.open(path, empty, error => errors.push(error), files)};
+	}
+
+	test('writes what is appended in one turn of the event loop at once, and continues a partial write', async () => {
+		const {disk, log} = await openOn([100, 1, 50]);
+		let done = 0;
+		for (const {logText, end} of [first, second]) log.append(logText, end, () => done++);
+		expect([await log.read(0, 10), done]).toEqual([rangeOf([]), 0]);
+		await log.sync();
+		expect([disk.writes, done, disk.errors]).toEqual([4, 2, []]);
+		expect(readFileSync(path, 'utf8')).toBe(textOf([first, second]));
+		expect(await log.read(0, 10)).toEqual(rangeOf(second.messages));
+		await log.close();
+	});
+
+	test.each([
+		{outcome: new Error('ENOSPC: no space left on device'), advice: 'free some space on the disk'},
+		{outcome: 0, advice: 'check the disk'},
+	])(
+		'reports the first error once, and neither writes nor calls back after it',
+		async ({outcome, advice}) => {
+			const {disk, log} = await openOn([5, outcome]);
+			const never = () => expect('called').toBe('never');
+			for (const {logText, end} of [first, second]) log.append(logText, end, never);
+			const text = `cannot write ${path}: ${outcome === 0 ? 'the system took no byte' : 'ENOSPC: no space left on device'}`;
+			await expect(log.sync()).rejects.toThrow(text);
+			log.append(second.logText, second.end, never);
+			await expect(log.sync()).rejects.toThrow(text);
+			expect(await log.read(0, 10)).toEqual(rangeOf([]));
+			await log.close();
+			expect(disk.errors.map(({message}) => message)).toEqual([`${text}; ${advice}, then start again`]);
+			expect([disk.writes, statSync(path).size]).toEqual([2, 5]);
+		},
+	);
+});
+
+test('finds any slot of a long log, and the no-ops around it, without reading the rest', async () => {
+	const chat = new ReplicatedState({sessions: 1});
+	const log = await open();
+	const next = {epoch: 1, voters: [{id: 0, storageId: '0'.repeat(32)}]};
+	for (let slot = 1; slot <= 3000; slot++) {
+		const [session, sequence] = slot === 1 ? [0, 0] : [1, chat.position + 1];
+		const request = {client: 'c', session, sequence, nick: 'alice', text: 'x'.repeat(900)};
+		const value = slot === 2000 ? {requests: [], next} : {requests: slot % 100 === 50 ? [] : [request]};
+		const {logText} = chat.apply(slot, {at: slot, ...value});
+		log.append(logText, chat.end, () => {});
+		if (slot % 20 === 0) await log.sync();
+	}
+
+	expect(await log.readSlot(1)).toMatchObject({kinds: ['session'], from: 1, after: 0, end: 0});
+	expect(await log.readSlot(1550)).toMatchObject({kinds: ['noOp'], after: 1533, end: 1533});
+	const {from, through, ...report} = await log.readSlot(2000);
+	expect(report).toEqual({
+		slot: 2000,
+		kinds: ['voters'],
+		noOps: [1750, 1850, 1950, 2050, 2150],
+		after: 1978,
+		end: 1978,
+	});
+	expect([from, through]).toEqual([1750, 2249]);
+	expect(await log.readSlot(3000)).toMatchObject({kinds: ['message'], after: 2967, end: 2968, through: 3000});
+	expect(await log.readSlot(3001)).toMatchObject({kinds: [], through: 0});
+	await log.close();
+});

@@ -1,0 +1,56 @@
+import {readFileSync, rmSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {expect, test} from '@jest/globals';
+import {readStateCache, writeStateCache} from '../../../source/chat/log/state-cache.ts';
+import {logStart} from '../../../source/chat/state/log-walk.ts';
+import type {Value} from '../../../source/chat/state/types.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {createSampleReplica, openJournalLengths, sampleValue, startStorage} from './sample-replica.ts';
+
+test('a missing, damaged, older, later or foreign snapshot never changes the state, and a cut journal is refused', async () => {
+	const data = temporaryDirectory();
+	const snapshotAfter = async (slot: number, decide = sampleValue) => {
+		const name = join(data, `${slot}${decide.name}`);
+		const {snapshot} = await createSampleReplica(name, 0, 40, [slot], false, {decide});
+		return {text: readFileSync(snapshot), cache: (await readStateCache(snapshot))!};
+	};
+	const foreignValue = (slot: number): Value =>
+		JSON.parse(JSON.stringify(sampleValue(slot)).replaceAll('message', 'massage'));
+	const foreign = await snapshotAfter(20, foreignValue);
+	const paths = await createSampleReplica(data, 0, 40, [20]);
+	const own = readFileSync(paths.snapshot);
+	const cache = (await readStateCache(paths.snapshot))!;
+	const start = async () => {
+		const {chat, logged} = await startStorage(data, 0);
+		expect(chat.state()).toEqual(cache.state);
+		// So the next start does not read the whole log again.
+		expect(readFileSync(paths.snapshot)).toEqual(own);
+		return logged;
+	};
+	expect(await start()).toEqual([]);
+	rmSync(paths.snapshot);
+	expect(await start()).toEqual([]);
+	const damaged = Buffer.from(own);
+	damaged[500]! ^= 1;
+	for (const text of [Buffer.alloc(0), own.subarray(0, -1), damaged, (await snapshotAfter(10)).text]) {
+		writeFileSync(paths.snapshot, text);
+		expect(await start()).toEqual([]);
+	}
+
+	for (const text of [(await snapshotAfter(30)).text, foreign.text]) {
+		writeFileSync(paths.snapshot, text);
+		expect(await start()).toEqual([
+			expect.stringMatching(/snapshot cannot be used .*: reads the whole log$/),
+		]);
+	}
+
+	const lengths = await openJournalLengths(paths.journalLengths);
+	lengths.updateOwn({number: 999, checksum: 0}, true);
+	await lengths.save();
+	await expect(start()).rejects.toThrow('record 999 was on disk once and is gone');
+	rmSync(paths.journalLengths);
+
+	// No part of the log shows that it is not the one of this state.
+	await writeStateCache(paths.snapshot, {...foreign.cache, marks: [logStart, foreign.cache.state.end]});
+	expect(await start()).toHaveLength(1);
+});

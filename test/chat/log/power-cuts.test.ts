@@ -1,0 +1,578 @@
+import {basename, join} from 'node:path';
+import {setImmediate as turn} from 'node:timers/promises';
+import {isDeepStrictEqual} from 'node:util';
+import {expect, test} from '@jest/globals';
+import {replicaPath} from '../../../source/chat/directory/process-file.ts';
+import {markerPath, replicaPaths} from '../../../source/chat/directory/replica-directory.ts';
+import {ReplicaService} from '../../../source/chat/log/chat-machine.ts';
+import {FileStorage} from '../../../source/chat/log/file-storage.ts';
+import {openStorage, type RecoveredStorage} from '../../../source/chat/log/open-storage.ts';
+import type {Message} from '../../../source/chat/protocol/messages.ts';
+import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
+import {logStart} from '../../../source/chat/state/log-walk.ts';
+import {ReplicatedState, type StateSnapshot} from '../../../source/chat/state/replicated-state.ts';
+import {createOpener, requestFunctions} from '../../../source/chat/state/requests.ts';
+import type {JournalEntry, Request, Value} from '../../../source/chat/state/types.ts';
+import type {ReplicaId, Slot, View} from '../../../source/consensus/index.ts';
+import {defaultOptions, noView, Replica} from '../../../source/consensus/index.ts';
+import {writeAtomically} from '../../../source/replication/disk/file-system.ts';
+import {readReplicaIdentity} from '../../../source/replication/disk/replica-identity.ts';
+import {createStorage} from '../../../source/replication/journal/create-storage.ts';
+import {Random} from '../../../source/simulation/random.ts';
+import {type DiskFaultPlan, type Image, SimulatedFileSystem} from '../../simulation/simulated-file-system.ts';
+import {redactLog} from '../../support/redact-log.ts';
+
+/** Number of crash states to check, for example CRASH_STATES=1000000. */
+const stateCount = Number(process.env.CRASH_STATES ?? 4000);
+const timeoutMs = 60_000 + stateCount * 10;
+
+const data = '/data';
+const id = 1;
+const path = replicaPath(data, id);
+const paths = replicaPaths(path);
+const marker = basename(markerPath(data, id));
+const cluster = 'c'.repeat(32);
+const segmentBytes = 4096;
+/** The journal begins anew whenever the chat log has grown by this much. */
+const compactionBytes = 700;
+/** The most that a peer sends of its log at once. */
+const partBytes = 500;
+const sessions = 10;
+const voters = [0, 1, 2].map(voter => ({id: voter, storageId: String(voter).repeat(32)}));
+const {storageId} = voters[id]!;
+/** The first slot of each log. Storage is created with it. */
+const founding: Value = {at: 0, requests: [], next: {epoch: 0, voters}};
+
+/** What a crash must not lose, because others may rely on it already. */
+type Guarantees = {
+	readonly isCreated: boolean;
+	/** There is an empty file beside the storage, so that nothing replaces the storage unasked. */
+	readonly isMarked: boolean;
+	/** The highest view in a message that was sent. */
+	readonly view: View;
+	/** Votes that were sent for slots after `compactedThrough`: the highest view of each. */
+	readonly votes: ReadonlyMap<Slot, View>;
+	/** The journal has begun anew after this slot. */
+	readonly compactedThrough: Slot;
+	/** Texts that were removed up to this slot are in no file. */
+	readonly redactedThrough: Slot;
+	/** The last saved length of the journal of each peer. */
+	readonly journalLengths: ReadonlyMap<ReplicaId, number>;
+	readonly proposed: Slot;
+};
+
+const counts = {
+	states: 0,
+	uncreated: 0,
+	compactions: 0,
+	fetches: 0,
+	savedLengths: 0,
+	diskErrors: 0,
+	torn: 0,
+	fromCache: 0,
+	withVotes: 0,
+};
+
+/** The decided value of each slot, and the state after it. Every fifth slot is a no-op. */
+class ReferenceLog {
+	readonly #values: Value[] = [];
+	readonly #chat = new ReplicatedState({sessions});
+	readonly #states: StateSnapshot[] = [this.#chat.state()];
+	#log = Buffer.alloc(0);
+	#sequence = 0;
+
+	value(slot: Slot): Value {
+		while (this.#values.length < slot) this.#next();
+		return this.#values[slot - 1]!;
+	}
+
+	state(slot: Slot): StateSnapshot {
+		if (slot > 0) this.value(slot);
+		return this.#states[slot]!;
+	}
+
+	/** The messages whose texts are removed, up to this slot. */
+	redacted(slot = this.#values.length): readonly number[] {
+		return this.state(slot).redacted.map(([position]) => position);
+	}
+
+	/** Removes the text of a recent message, perhaps once more. */
+	#redaction(slot: Slot): Request {
+		const change = {type: 'redact', position: Math.max(1, this.#chat.position - (slot % 4))} as const;
+		const rights = {claimsName: false, person: '0'.repeat(32), isTrusted: true, invitation: null};
+		return {
+			...{client: 'root', session: 0, sequence: 0, nick: 'root', text: `nonce ${slot}`},
+			opener: createOpener({...rights, nameKey: 'root', change}),
+		};
+	}
+
+	/** The chat log after this slot, with all texts. */
+	log(slot: Slot): Buffer {
+		const {end} = this.state(slot);
+		return this.#log.subarray(0, end.bytes);
+	}
+
+	#next(): void {
+		const slot = this.#values.length + 1;
+		const value = this.#make(slot);
+		this.#values.push(value);
+		this.#log = Buffer.concat([this.#log, Buffer.from(this.#chat.apply(slot, value).logText)]);
+		this.#states.push(this.#chat.state());
+	}
+
+	#make(slot: Slot): Value {
+		const requestOf = (session: Slot, sequence: number, text: string) => ({
+			client: 'ada',
+			session,
+			sequence,
+			nick: 'ada',
+			text,
+		});
+		if (slot === 1) return founding;
+		if (slot === 2) return {at: 1000, requests: [requestOf(0, 0, 'nonce')]};
+		if (slot % 5 === 0) return {at: 0, requests: []};
+		if (slot % 7 === 0) return {at: 0, requests: [this.#redaction(slot)]};
+		const requests = Array.from({length: 1 + (slot % 2)}, () => {
+			const sequence = ++this.#sequence;
+			return requestOf(2, sequence, `message ${sequence} ${'ä'.repeat(sequence % 70)}`);
+		});
+		return {at: 1000 + slot, requests};
+	}
+}
+
+const referenceLog = new ReferenceLog();
+
+test(
+	`a replica directory keeps all that others rely on, in ${stateCount} states after a power cut`,
+	async () => {
+		for (let seed = 1; counts.states < stateCount; seed++) {
+			const history = new CrashHistory(seed);
+			try {
+				await history.play();
+			} catch (error) {
+				throw new Error(`seed ${seed}: ${(error as Error).message}`, {cause: error});
+			}
+		}
+
+		expect(counts.uncreated).toBeGreaterThan(stateCount / 500);
+		expect(counts.compactions).toBeGreaterThan(stateCount / 40);
+		expect(counts.fetches).toBeGreaterThan(stateCount / 200);
+		expect(counts.savedLengths).toBeGreaterThan(stateCount / 50);
+		expect(counts.diskErrors).toBeGreaterThan(stateCount / 500);
+		expect(counts.torn).toBeGreaterThan(stateCount / 50);
+		expect(counts.fromCache).toBeGreaterThan(stateCount / 4);
+		expect(counts.withVotes).toBeGreaterThan(stateCount / 4);
+	},
+	timeoutMs,
+);
+
+/** One replica on one disk, through crashes and restarts. */
+class CrashHistory {
+	readonly random: Random;
+	files: SimulatedFileSystem;
+	guarantees: Guarantees = {
+		isCreated: false,
+		isMarked: false,
+		view: noView,
+		votes: new Map(),
+		compactedThrough: 0,
+		redactedThrough: 0,
+		journalLengths: new Map(),
+		proposed: 1,
+	};
+	#pendingSteps: (() => void)[] = [];
+	/** States that a power cut would leave, to be checked. */
+	#images: {readonly image: Image; readonly guarantees: Guarantees}[] = [];
+
+	constructor(seed: number) {
+		this.random = new Random(seed);
+		this.files = new SimulatedFileSystem(this.random, new Map([[`${data}/`, Buffer.alloc(0)]]));
+	}
+
+	async play(): Promise<void> {
+		for (let runs = this.random.between(2, 4); runs > 0; runs--) {
+			await this.#run();
+			for (const {image, guarantees} of this.#images) await this.#check(image, guarantees);
+			this.#images = [];
+			const next = this.files.killProcess();
+			this.files = next;
+			this.#pendingSteps = [];
+			if (this.random.chance(0.3)) continue;
+			const image = next.crashImage();
+			await this.#check(image, this.guarantees);
+			this.files = new SimulatedFileSystem(this.random, image);
+		}
+	}
+
+	guarantee(changes: Partial<Guarantees>): void {
+		this.guarantees = {...this.guarantees, ...changes};
+	}
+
+	async runDisk(steps: number): Promise<void> {
+		for (let step = 0; step < steps; step++) {
+			const [next] = this.#pendingSteps.splice(this.random.below(Math.min(3, this.#pendingSteps.length)), 1);
+			next?.();
+			await turn();
+		}
+	}
+
+	/** Runs the disk until this promise settles. */
+	async complete<Result>(work: Promise<Result>): Promise<Result> {
+		let isSettled = false;
+		const settle = () => {
+			isSettled = true;
+		};
+		work.then(settle, settle);
+		for (let steps = 0; !isSettled; steps++) {
+			if (steps > 10_000) throw new Error('an operation of the storage does not end');
+			await this.runDisk(1);
+		}
+
+		return await work;
+	}
+
+	async #run(): Promise<void> {
+		const {random, files} = this;
+		files.schedule = run => this.#pendingSteps.push(run);
+		files.onStep = () => {
+			if (random.chance(0.1)) this.#images.push({image: files.crashImage(), guarantees: this.guarantees});
+		};
+		if (random.chance(0.4)) files.planFaults(this.#faultPlan());
+		try {
+			await this.#openDirectory();
+			let replica: RunningReplica | undefined;
+			let diskError: Error | undefined;
+			const onError = (error: Error) => {
+				diskError ??= error;
+				replica?.fail(error);
+			};
+			const storage = await this.complete(openStorageIn(files, onError));
+			if (diskError) throw diskError;
+			replica = new RunningReplica(this, storage);
+			await replica.run(random.between(5, 60));
+		} catch (error) {
+			if (!/ENOSPC|EIO/.test((error as Error).message)) throw error;
+			counts.diskErrors++;
+		} finally {
+			files.planFaults({});
+		}
+	}
+
+	/** Does what openReplicaDirectory does, on the simulated disk. */
+	async #openDirectory(): Promise<void> {
+		const {files} = this;
+		if (!(await files.list(data)).includes(`replica-${id}`)) {
+			const identity = {cluster, id, replicas: 3, storageId};
+			const start = {start: logStart, entries: [{type: 'decided', slot: 1, value: founding}] as const};
+			await this.complete(createStorage(chatValues, path, identity, start, files));
+		}
+
+		// The name of the directory is durable as soon as a start can see it.
+		this.guarantee({isCreated: true});
+		const isMarked = (await files.list(data)).includes(marker);
+		if (!isMarked) await this.complete(writeAtomically(markerPath(data, id), '', files));
+		this.guarantee({isMarked: true});
+	}
+
+	#faultPlan(): DiskFaultPlan {
+		const {random} = this;
+		return random.pick<DiskFaultPlan>([
+			{freeBytes: random.below(60_000)},
+			{syncsUntilError: random.below(30)},
+			{logSyncsUntilError: random.below(4)},
+			{maxWriteBytes: random.between(50, 300)},
+		]);
+	}
+
+	async #check(image: Image, guarantees: Guarantees): Promise<void> {
+		counts.states++;
+		const files = new SimulatedFileSystem(new Random(1), image);
+		const {readPrivate} = files.fileSystem;
+		const names = await files.list(data);
+		if (guarantees.isMarked && !names.includes(marker)) throw new Error(`${marker} is missing`);
+		if (!names.includes(`replica-${id}`)) {
+			counts.uncreated++;
+			if (guarantees.isCreated) throw new Error('the directory is missing');
+			return;
+		}
+
+		if ((await readReplicaIdentity(path, readPrivate)).storageId !== storageId)
+			throw new Error('the storage id has changed');
+		if (!(await files.list(path)).includes('journal')) throw new Error('the journal is missing');
+		for (const position of referenceLog.redacted(guarantees.redactedThrough)) {
+			const found = [...image].find(([, content]) => content.includes(`message ${position} `));
+			if (found) throw new Error(`${found[0]} still has the text of message ${position}`);
+		}
+
+		const {state, journalLengths, logged} = await this.#start(files, guarantees);
+		if (logged.some(line => line.startsWith('the last write'))) counts.torn++;
+		// On a busy machine a start may also say how far it is.
+		const warning = logged.find(line => !/^(?:the last write|reads) /.test(line));
+		if (warning !== undefined) throw new Error(`the start warns: ${warning}`);
+		for (const [peer, length] of guarantees.journalLengths)
+			if (journalLengths.of(voters[peer]!.storageId) < length)
+				throw new Error(`the length of the journal of replica ${peer} is lost`);
+		if (!image.has(paths.snapshot)) return;
+		counts.fromCache++;
+		if (this.random.chance(0.8)) return;
+		const needed = [paths.chatLog, paths.journal, paths.redactions, join(path, 'meta')];
+		const rest = new Map([...image].filter(([name]) => needed.some(each => name.startsWith(each))));
+		const again = await this.#start(new SimulatedFileSystem(new Random(1), rest), guarantees);
+		if (!isDeepStrictEqual(again.state, state)) throw new Error('the state depends on other files');
+	}
+
+	async #start(files: SimulatedFileSystem, guarantees: Guarantees) {
+		const logged: string[] = [];
+		const onError = (error: Error) => {
+			throw error;
+		};
+		const {chat, entries, journalLengths} = await openStorageIn(files, onError, line => logged.push(line));
+		const slot = chat.appliedSlot;
+		if (slot < guarantees.compactedThrough)
+			throw new Error(
+				`the journal has begun after slot ${guarantees.compactedThrough}, and now after ${slot}`,
+			);
+		const withoutTexts = (log: Buffer) => redactLog(log, referenceLog.redacted()).log;
+		if (!withoutTexts(await files.read(paths.chatLog)).equals(withoutTexts(referenceLog.log(slot))))
+			throw new Error(`the chat log is not that of slot ${slot}`);
+		this.#checkCore(createCore(chat, entries), chat, guarantees);
+		files.killProcess();
+		return {state: chat.state(), journalLengths, logged};
+	}
+
+	#checkCore(replica: Replica<Request>, chat: ReplicatedState, guarantees: Guarantees): void {
+		for (const {slot, value} of replica.step({type: 'tick', now: 0}).decisions) chat.apply(slot, value);
+		if (chat.appliedSlot > guarantees.proposed)
+			throw new Error(`slot ${chat.appliedSlot} was never proposed`);
+		if (!isDeepStrictEqual(chat.state(), referenceLog.state(chat.appliedSlot)))
+			throw new Error(`the state after slot ${chat.appliedSlot} is wrong`);
+		if (replica.view < guarantees.view)
+			throw new Error(`the view is ${replica.view}, after a promise for view ${guarantees.view}`);
+		const {accepted} = replica.acceptor;
+		if (guarantees.votes.size > 0) counts.withVotes++;
+		for (const [slot, view] of guarantees.votes) {
+			if (slot <= replica.acceptor.compactedThrough) continue;
+			const vote = accepted.get(slot);
+			if (!vote || vote.view < view) throw new Error(`the vote for slot ${slot} in view ${view} is lost`);
+			if (!isDeepStrictEqual(vote.value, referenceLog.value(slot)))
+				throw new Error(`the vote for slot ${slot} has a wrong value`);
+		}
+	}
+}
+
+const openStorageIn = (
+	files: SimulatedFileSystem,
+	onError: (error: Error) => void,
+	log = (_line: string) => {},
+) =>
+	openStorage({
+		paths,
+		segmentBytes,
+		sessions,
+		onError,
+		log,
+		fileSystem: files.fileSystem,
+		timing: {idleMs: 5000, saveMs: 0},
+	});
+
+const options = {
+	...defaultOptions,
+	windowSlots: 8,
+	retainBytes: 0,
+	// This replica never suspects a leader. The simulated peers lead and change the view.
+	suspicionTimeoutTicks: 1_000_000,
+	id,
+	storageId,
+};
+const createCore = (chat: ReplicatedState, entries: readonly JournalEntry[]) =>
+	new Replica(options, requestFunctions, entries, {
+		slot: chat.appliedSlot,
+		configuration: chat.configuration,
+	});
+
+/** A replica service between start and crash, on simulated files, with the messages of two simulated peers. */
+class RunningReplica {
+	readonly #history: CrashHistory;
+	readonly #random: Random;
+	readonly #storage: RecoveredStorage;
+	readonly #service: ReplicaService;
+	/** Until here a peer has the log. */
+	#peerSlot: Slot = 0;
+	/** The journal of this run has begun after this slot. */
+	#compactedSlot: Slot = 0;
+	#now = 0;
+	#isStopped = false;
+	#error: Error | undefined;
+
+	constructor(history: CrashHistory, storage: RecoveredStorage) {
+		this.#history = history;
+		this.#random = history.random;
+		this.#storage = storage;
+		const {chat, entries, journal} = storage;
+		const files = new FileStorage({
+			...storage,
+			paths,
+			fileSystem: history.files.fileSystem,
+			isStopped: () => this.#isStopped,
+			onError: error => this.fail(error as Error),
+		});
+		this.#service = new ReplicaService({
+			replica: createCore(chat, entries),
+			chat,
+			journal,
+			storage: {
+				append: files.append.bind(files),
+				compact: (state, toEntries, done) =>
+					files.compact(state, toEntries, () => {
+						this.#onCompacted(state.end.slot);
+						done();
+					}),
+				read: files.read.bind(files),
+			},
+			transport: {
+				broadcast: messages => this.#onSent(messages),
+				send: (_to, messages) => this.#onSent(messages),
+			},
+			time: () => 0,
+			fetcher: {
+				bytesFor: () => 0,
+				leader: () => null,
+				onMismatch: () => this.fail(new Error('the log of the peer is another one')),
+				now: () => this.#now,
+				schedule: () => {},
+			},
+			callbacks: {
+				onApplied: () => {},
+				onFetched: () => counts.fetches++,
+				onResults: () => {},
+				onRejected: () => {},
+				onEvents: () => {},
+			},
+		});
+	}
+
+	fail(error: Error): void {
+		this.#error ??= error;
+		this.#isStopped = true;
+	}
+
+	/** Throws the first error of the disk. */
+	async run(steps: number): Promise<void> {
+		for (let step = 0; step < steps && !this.#isStopped; step++) {
+			this.#step();
+			await this.#history.runDisk(this.#random.pick([0, 1, 3, 10, 30]));
+		}
+
+		this.#isStopped = true;
+		if (this.#error) throw this.#error;
+	}
+
+	#step(): void {
+		const random = this.#random;
+		this.#now += 500;
+		if (this.#service.bytesSinceCompaction > compactionBytes) this.#service.compact();
+		const choice = random.next();
+		if (choice < 0.6) for (let slots = random.between(1, 3); slots > 0; slots--) this.#propose();
+		else if (choice < 0.7) this.#changeView();
+		else if (choice < 0.8) this.#saveLength(random.pick([0, 2]));
+		else if (choice < 0.85) this.#fetchLog();
+		else this.#service.driver.tick();
+	}
+
+	/** The leader proposes the next slot or one that is still open, and usually sends its vote with it. */
+	#propose(): void {
+		const {view, learner} = this.#service.replica;
+		if (view === noView) {
+			this.#changeView();
+			return;
+		}
+
+		const slot = Math.min(
+			this.#history.guarantees.proposed + 1,
+			learner.deliveredSlot + this.#random.between(1, 4),
+		);
+		this.#history.guarantee({proposed: Math.max(this.#history.guarantees.proposed, slot)});
+		const vote: Message[] = this.#random.chance(0.9) ? [{type: 'accepted', view, slot}] : [];
+		this.#service.driver.receive(view % 3, [
+			{type: 'accept', view, slot, value: referenceLog.value(slot)},
+			...vote,
+		]);
+	}
+
+	#changeView(): void {
+		const leader = this.#random.pick([0, 2]);
+		const {view} = this.#service.replica;
+		const next = Array.from({length: 3}, (_, step) => view + 1 + step).find(
+			candidate => candidate % 3 === leader,
+		)!;
+		this.#service.driver.receive(leader, [{type: 'prepare', view: next, fromSlot: 1}]);
+	}
+
+	/** A peer reports a longer journal. */
+	#saveLength(peer: ReplicaId): void {
+		const {journalLengths} = this.#storage;
+		const {storageId: peerStorageId} = voters[peer]!;
+		const durableRecords = journalLengths.of(peerStorageId) + this.#random.between(1, 9);
+		journalLengths.update({storageId: peerStorageId, durableRecords});
+		void journalLengths.save().then(() => {
+			if (this.#error) return;
+			counts.savedLengths++;
+			const saved = this.#history.guarantees.journalLengths;
+			this.#history.guarantee({journalLengths: new Map([...saved, [peer, durableRecords]])});
+		});
+	}
+
+	#fetchLog(): void {
+		const next = this.#service.chat.appliedSlot + this.#random.between(1, 12);
+		this.#peerSlot = Math.max(this.#peerSlot, next);
+		this.#history.guarantee({proposed: Math.max(this.#history.guarantees.proposed, this.#peerSlot)});
+		this.#service.fetchState(0);
+	}
+
+	/** The peer sends what it has after this byte, up to the end of a slot if possible. */
+	#sendLog(fromByte: number): void {
+		const {log, slots} = redactLog(referenceLog.log(this.#peerSlot), referenceLog.redacted(this.#peerSlot));
+		let last: Slot = this.#peerSlot;
+		while (last > 0 && referenceLog.state(last).end.bytes > fromByte + partBytes) last--;
+		const {bytes, hash} = referenceLog.state(last).end;
+		const isWhole = bytes > fromByte;
+		const data = log.subarray(fromByte, isWhole ? bytes : fromByte + partBytes).toString('latin1');
+		const message = {
+			type: 'logBytes',
+			fromByte,
+			data,
+			hash: isWhole ? hash : null,
+			logBytes: log.length,
+			redacted: [...slots.values()].filter(({texts}) =>
+				texts.some(([start, end]) => end > fromByte && start < fromByte + data.length),
+			),
+		} as const;
+		setImmediate(() => {
+			if (!this.#isStopped) this.#service.driver.receive(0, [message]);
+		});
+	}
+
+	/** From here on the replica may have dropped its votes up to this slot. */
+	#onCompacted(slot: Slot): void {
+		const {guarantees} = this.#history;
+		counts.compactions++;
+		const votes = new Map([...guarantees.votes].filter(([voted]) => voted > slot));
+		this.#history.guarantee({
+			compactedThrough: Math.max(guarantees.compactedThrough, slot),
+			redactedThrough: Math.max(guarantees.redactedThrough, this.#compactedSlot),
+			votes,
+		});
+		this.#compactedSlot = slot;
+	}
+
+	#onSent(messages: readonly Message[]): void {
+		for (const message of messages) {
+			if (message.type === 'logBytesRequest') this.#sendLog(message.fromByte);
+			const {guarantees} = this.#history;
+			if ('view' in message) this.#history.guarantee({view: Math.max(guarantees.view, message.view)});
+			if (message.type !== 'accepted' || message.slot <= guarantees.compactedThrough) continue;
+			const view = Math.max(message.view, guarantees.votes.get(message.slot) ?? noView);
+			this.#history.guarantee({votes: new Map([...guarantees.votes, [message.slot, view]])});
+		}
+	}
+}

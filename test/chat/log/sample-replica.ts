@@ -1,0 +1,118 @@
+import {cpSync, existsSync, rmSync} from 'node:fs';
+import {newSecret, readSecret, writeSecret} from '../../../source/chat/directory/cluster-secret.ts';
+import {replicaPath} from '../../../source/chat/directory/process-file.ts';
+import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
+import {openStorage, type RecoveredStorage} from '../../../source/chat/log/open-storage.ts';
+import {writeStateCache} from '../../../source/chat/log/state-cache.ts';
+import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
+import type {JournalEntry, Value} from '../../../source/chat/state/types.ts';
+import {ensureDataDirectory} from '../../../source/replication/disk/private-files.ts';
+import {createStorage} from '../../../source/replication/journal/create-storage.ts';
+import {JournalLengths} from '../../../source/replication/journal/journal-lengths.ts';
+import {clusterIdOf} from '../../../source/replication/wire/authentication.ts';
+
+export const replicas = [0, 1, 2].map(id => ({id, host: '127.0.0.1', port: 7100 + id, bind: '127.0.0.1'}));
+
+const storageIdOf = (id: number) => String(id).repeat(32);
+const voters = replicas.map(({id}) => ({id, storageId: storageIdOf(id)}));
+
+/** Slot 1 opens a session, slot 4 names the voters, every fourth one after it is a no-op, and the others hold two messages. */
+export function sampleValue(slot: number): Value {
+	if (slot === 1) {
+		const opening = {client: 'ada', session: 0, sequence: 0, nick: 'ada', text: ''};
+		return {at: 1000, requests: [opening]};
+	}
+	if (slot === 4) return {at: 0, requests: [], next: {epoch: 0, voters}};
+	if (slot % 4 === 0) return {at: 0, requests: []};
+	const earlierSlots = Array.from({length: slot - 2}, (_, index) => index + 2).filter(
+		other => other % 4 !== 0,
+	).length;
+	const requests = [1, 2].map(number => {
+		const sequence = earlierSlots * 2 + number;
+		return {client: 'ada', session: 1, sequence, nick: 'ada', text: `message ${sequence} “ä”\u200b`};
+	});
+	return {at: 1000 + slot, requests};
+}
+
+/** With a secret alone, each replica begins with an empty log. */
+export async function ensureSecret(dataDirectory: string): Promise<void> {
+	await ensureDataDirectory(dataDirectory);
+	if (!(await readSecret(dataDirectory))) await writeSecret(dataDirectory, newSecret());
+}
+
+const storageOptions = {
+	segmentBytes: 4096,
+	sessions: 100,
+	onError(error: Error) {
+		throw error;
+	},
+	log: () => {},
+};
+
+/** Writes the directory of a replica that applied `slots` slots, and let its journal begin anew after `compactedSlots`. */
+export async function createSampleReplica(
+	dataDirectory: string,
+	id: number,
+	slots: number,
+	compactedSlots: readonly number[] = [],
+	isKilled = false,
+	{sessions = 100, decide = sampleValue} = {},
+) {
+	await ensureSecret(dataDirectory);
+	const identity = {cluster: clusterIdOf((await readSecret(dataDirectory))!), id};
+	const path = replicaPath(dataDirectory, id);
+	if (!existsSync(path)) await createStorage(chatValues, path, {...identity, storageId: storageIdOf(id)});
+	const directory = await openReplicaDirectory({dataDirectory, id});
+	const {chat, journal, journalLengths, chatLog} = await openStorage({
+		...storageOptions,
+		paths: directory,
+		sessions,
+		...(isKilled && {timing: {idleMs: 1_000_000}}),
+	});
+	for (let slot = 1; slot <= slots; slot++) {
+		const entries: JournalEntry[] = [
+			{type: 'accepted', view: 0, slot, value: decide(slot)},
+			{type: 'decided', slot},
+		];
+		await new Promise<void>(done => journal.append(entries, done));
+		chatLog.append(chat.apply(slot, decide(slot)).logText, chat.end, () => {});
+		if (compactedSlots.includes(slot)) {
+			await chatLog.sync();
+			await journal.rotate({start: chat.end, entries: [{type: 'view', view: 0}]});
+			await writeStateCache(directory.snapshot, {state: chat.state(), marks: chatLog.marks});
+		}
+	}
+	await chatLog.close();
+	// A killed replica leaves its journal open.
+	if (isKilled) await journal.readyToRotate().then(() => journalLengths.save());
+	else await journal.close();
+	await directory.unlock();
+	return {chat, ...directory};
+}
+
+/** Opens the storage of a replica as a start does, lets `use` work with it, and closes it. Throws a UserError if it is refused. */
+export async function startStorage(
+	dataDirectory: string,
+	id: number,
+	use: (storage: RecoveredStorage) => Promise<void> = async () => {},
+) {
+	const paths = await openReplicaDirectory({dataDirectory, id});
+	const logged: string[] = [];
+	let storage: RecoveredStorage | undefined;
+	try {
+		storage = await openStorage({...storageOptions, paths, log: line => logged.push(line)});
+		await use(storage);
+		return {...storage, paths, logged};
+	} finally {
+		await storage?.chatLog.close();
+		await storage?.journal.close();
+		await paths.unlock();
+	}
+}
+
+export const openJournalLengths = (path: string) => JournalLengths.open({path, onError() {}, log() {}});
+
+export function replaceDirectory(from: string, to: string): void {
+	rmSync(to, {recursive: true, force: true});
+	cpSync(from, to, {recursive: true});
+}

@@ -1,0 +1,75 @@
+import {expect, test} from '@jest/globals';
+import fc from 'fast-check';
+import unhomoglyph from 'unhomoglyph';
+import {nickPattern} from '../../../source/chat/protocol/events.ts';
+import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
+import {validateNick} from '../../../source/chat/protocol/nick-validation.ts';
+import {validateTarget} from '../../../source/chat/protocol/target-validation.ts';
+import {Members} from '../../../source/chat/state/members.ts';
+import {
+	createOpener,
+	decodeRequest,
+	encodeRequest,
+	maxNameKeyLength,
+} from '../../../source/chat/state/requests.ts';
+
+test.each([
+	['Alice', 'ALICE', 'аlice', 'alіce', 'al1ce', 'aIice', 'ＡＬＩＣＥ', 'Αlice', 'ᴀlice', 'ᴀʟɪᴄᴇ', 'ꭺlice'],
+	['frank', 'ſrank', 'ꜰʀᴀɴᴋ'],
+	['bob', 'b0b', 'BOB', 'ВОВ', 'ｂob'],
+	['henry', 'Henry', 'Ηenry', 'Неnrу'],
+	['system', 'ѕystem', 'SYSTEM'],
+	['Zoë', 'ZOË'],
+])('%s has the same key as names that look like it', (name, ...others) => {
+	for (const other of others) expect([other, nameKeyOf(other)]).toEqual([other, nameKeyOf(name)]);
+});
+
+test('every name has a key that replicas accept', () => {
+	const letter = fc
+		.string({unit: 'binary', minLength: 1, maxLength: 1})
+		.filter(each => nickPattern.test(each));
+	fc.assert(
+		fc.property(fc.array(letter, {minLength: 1, maxLength: 16}), letters => {
+			expect(nameKeyOf(letters.join('')).length).toBeLessThanOrEqual(maxNameKeyLength);
+		}),
+	);
+	// The longest: one letter for a blessing of eighteen.
+	const nameKey = nameKeyOf('\ufdfa'.repeat(16));
+	const opener = {isTrusted: true, invitation: null, nameKey, person: 'ab'.repeat(16), claimsName: true};
+	const request = {client: 'c', session: 0, sequence: 0, nick: 'n', text: 'n', opener: createOpener(opener)};
+	const decoded = decodeRequest('c', encodeRequest('c', request));
+	// The core compares values as text, also the order of their keys.
+	expect(JSON.stringify(decoded)).toBe(JSON.stringify(request));
+	expect(JSON.stringify(opener)).not.toBe(JSON.stringify(request.opener));
+});
+
+test('other names have other keys', () => {
+	const names = ['alice', 'alice2', 'alicia', 'bob', 'rob', 'Zoe', '日本', '日光', 'иван', 'a-b', 'a_b'];
+	expect(new Set(names.map(nameKeyOf)).size).toBe(names.length);
+});
+
+test('a letter that looks like one without an accent has its key', () => {
+	const skeletonOf = (text: string) => unhomoglyph(text.normalize('NFD')).normalize('NFD');
+	const plain = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
+	const letters = new Map(Array.from(plain, letter => [skeletonOf(letter), letter]));
+	const wrong: string[] = [];
+	for (let code = 0x80; code < 0x3_0000; code++) {
+		const character = String.fromCodePoint(code);
+		const like = nickPattern.test(character) && letters.get(skeletonOf(character));
+		if (like && nameKeyOf(character) !== nameKeyOf(like)) wrong.push(`${character} looks like ${like}`);
+	}
+
+	expect(wrong).toEqual([]);
+});
+
+test('a name has a letter or digit, no letter that is not shown, and is not that of the program', () => {
+	for (const nick of ['alice', '_a_', '-1', 'иван', '日本', 'systems', 'Zoë'])
+		expect([nick, validateNick(nick)]).toEqual([nick, undefined]);
+	for (const nick of ['-', '--', '__', 'alice\u3164', '\u115f', 'a\u1160b', 'a\u200db', '\uffa0', 'a b', ''])
+		expect([nick, validateNick(nick)]).toEqual([nick, expect.stringContaining('a nick is')]);
+	for (const nick of ['system', 'SYSTEM'])
+		expect([nick, validateNick(nick)]).toEqual([nick, expect.stringContaining('taken')]);
+	for (const nick of ['system', 'ѕystem', 'ｓｙｓｔｅｍ', 'systern', 'ꜱʏꜱᴛᴇᴍ', 'syﬆem'])
+		expect([nick, new Members().isTaken(nameKeyOf(nick), 'eve')]).toEqual([nick, true]);
+	expect(validateTarget({room: '#ops\u3164'}, 'x')).toContain('a room has the name');
+});

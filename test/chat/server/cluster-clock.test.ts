@@ -1,0 +1,89 @@
+import {expect, test} from '@jest/globals';
+import {ClusterClock} from '../../../source/chat/server/cluster-clock.ts';
+
+const day = 86_400_000;
+
+/** A replica whose clock is wrong by `machine.error` milliseconds. */
+function createClock() {
+	const machine = {uptime: 5000, error: 0, sleptMs: 0};
+	const reported: number[] = [];
+	const trueTime = () => 1_800_000_000_000 + machine.uptime + machine.sleptMs;
+	const clock = new ClusterClock({
+		wallClock: () => trueTime() + machine.error,
+		steadyClock: () => machine.uptime,
+		sleptMs: () => machine.sleptMs,
+		report: ({differenceMs}) => reported.push(differenceMs),
+	});
+	return {machine, reported, trueTime, clock};
+}
+
+test('believes its own clock while others agree, and while it is alone', () => {
+	const {machine, reported, trueTime, clock} = createClock();
+	machine.error = 30 * day;
+	expect(clock.now()).toBe(trueTime() + 30 * day);
+	machine.error = 4000;
+	clock.updatePeer(1, trueTime());
+	clock.updatePeer(2, trueTime() - 4000);
+	clock.check();
+	expect(clock.now()).toBe(trueTime() + 4000);
+	expect(reported).toEqual([]);
+});
+
+test('uses the time of the others if its clock is wrong, and reports that once', () => {
+	const {machine, reported, trueTime, clock} = createClock();
+	for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
+	machine.error = 30 * day;
+	machine.uptime += 60_000;
+	expect(clock.now()).toBe(trueTime());
+	clock.check();
+	clock.check();
+	machine.error = -day;
+	expect(clock.now()).toBe(trueTime());
+	machine.error = 0;
+	clock.check();
+	clock.check();
+	expect(reported).toEqual([30 * day, 0]);
+});
+
+test.each([false, true])(
+	'believes its own clock after the machine has slept, heard from the others %p',
+	isHeard => {
+		const {machine, reported, trueTime, clock} = createClock();
+		for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
+		for (const sleptMs of [day, 8000, 8000]) {
+			machine.sleptMs += sleptMs;
+			if (isHeard) for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
+			expect(clock.now()).toBe(trueTime());
+			clock.check();
+		}
+
+		machine.error = day;
+		expect(clock.now()).toBe(trueTime());
+		expect(reported).toEqual([]);
+	},
+);
+
+test('reports nothing if a millisecond passes during the check', () => {
+	let time = 1_800_000_000_000;
+	const reported: unknown[] = [];
+	const report = (event: unknown) => void reported.push(event);
+	const clock = new ClusterClock({wallClock: () => ++time, steadyClock: () => 0, report});
+	clock.check();
+	expect(reported).toEqual([]);
+});
+
+test('is not misled by a minority with wrong clocks', () => {
+	const {trueTime, clock} = createClock();
+	for (const [peer, error] of [0, 0, 30 * day, -30 * day].entries())
+		clock.updatePeer(peer + 1, trueTime() + error);
+	expect(clock.now()).toBe(trueTime());
+});
+
+test('prefers the earlier of two clocks', () => {
+	const {machine, trueTime, clock} = createClock();
+	clock.updatePeer(1, trueTime());
+	machine.error = 30 * day;
+	expect(clock.now()).toBe(trueTime());
+	machine.error = -30 * day;
+	expect(clock.now()).toBe(trueTime() - 30 * day);
+});

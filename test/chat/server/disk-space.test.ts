@@ -1,0 +1,154 @@
+import {expect, jest, test} from '@jest/globals';
+import {DiskSpace, type DiskSpaceChange} from '../../../source/chat/server/disk-space.ts';
+
+/** Creates the instance of replica 0 of 2f + 1. `disk.bytes` is its free space. */
+function createDiskSpace(f: number, reserveBytes = 1000) {
+	const disk = {bytes: 5000, measurements: 0};
+	const events: DiskSpaceChange[] = [];
+	const changes: number[] = [];
+	const diskSpace: DiskSpace = new DiskSpace({
+		id: 0,
+		reserveBytes,
+		f: () => f,
+		freeBytes: async () => {
+			disk.measurements++;
+			return disk.bytes;
+		},
+		onChange: () => changes.push(diskSpace.freeReserves),
+		report: event => events.push(event),
+	});
+	return {diskSpace, disk, events, changes};
+}
+
+test('reports when the free space falls below a reserve, and when it is above it again', async () => {
+	const {diskSpace, disk, events, changes} = createDiskSpace(1);
+	for (const bytes of [2000, 1999, 999, 998, 1000, 5000]) {
+		disk.bytes = bytes;
+		await diskSpace.measure();
+	}
+
+	expect(changes).toEqual([1, 0, 1, 2]);
+	expect(events).toEqual([
+		...[1999, 999, 1000].map(freeBytes => ({type: 'diskSpaceLow', freeBytes, reserveBytes: 1000})),
+		{type: 'diskSpaceFreed', freeBytes: 5000},
+	]);
+	expect(diskSpace.fullDisks).toEqual([]);
+});
+
+test('does not measure without a reserve', async () => {
+	const {diskSpace, disk} = createDiskSpace(0, 0);
+	disk.bytes = 0;
+	await diskSpace.measure();
+	expect([disk.measurements, diskSpace.freeReserves]).toEqual([0, 2]);
+});
+
+test('measures less often while nothing is written, unless the disk is nearly full', async () => {
+	jest.useFakeTimers();
+	const {diskSpace, disk} = createDiskSpace(1);
+	const measureForFiveSeconds = async (isWriting: boolean) => {
+		const before = disk.measurements;
+		for (let ms = 0; ms < 5000; ms += 10) {
+			await diskSpace.measureWhenDue(isWriting);
+			jest.advanceTimersByTime(10);
+		}
+
+		return disk.measurements - before;
+	};
+	expect(await measureForFiveSeconds(true)).toBe(25);
+	expect(await measureForFiveSeconds(false)).toBe(1);
+	disk.bytes = 1999;
+	await diskSpace.measure();
+	jest.advanceTimersByTime(200);
+	expect(await measureForFiveSeconds(false)).toBe(25);
+	jest.useRealTimers();
+});
+
+test('does not measure again while a slow disk replies, and rejects with its error', async () => {
+	const measurements: Array<PromiseWithResolvers<number>> = [];
+	const diskSpace = new DiskSpace({
+		id: 0,
+		reserveBytes: 1,
+		f: () => 0,
+		freeBytes: () => {
+			measurements.push(Promise.withResolvers());
+			return measurements.at(-1)!.promise;
+		},
+		onChange: () => {},
+		report: () => {},
+	});
+	const first = diskSpace.measure();
+	await diskSpace.measure();
+	expect(measurements).toHaveLength(1);
+	measurements[0]!.reject(new Error('EIO'));
+	await expect(first).rejects.toThrow('EIO');
+	const again = diskSpace.measure();
+	expect(measurements).toHaveLength(2);
+	measurements[1]!.resolve(0);
+	await again;
+	expect(diskSpace.freeReserves).toBe(0);
+});
+
+// The last report of each replica: + enough free space, m for members only, - nearly full, . none yet.
+test.each([
+	// Messages are accepted while no voter has reported a full disk, even if only a few have reported.
+	['+++', [0, 1, 2], []],
+	['+++', [0], []],
+	['+..', [0, 1, 2], []],
+	['+--', [0], []],
+	// One full disk is no problem if f + 1 others have space.
+	['++-', [0, 1, 2], []],
+	['-++', [0, 1, 2], []],
+	['++---', [0, 1, 2, 3, 4], [2, 3, 4]],
+	['+++--', [0, 1, 2, 3, 4], []],
+	// Two are, and also one if another replica does not vote or has not reported.
+	['+--', [0, 1, 2], [1, 2]],
+	['-+-', [2, 1, 0], [0, 2]],
+	['---', [0, 1, 2], [0, 1, 2]],
+	['++-', [0, 2], [2]],
+	['-++', [0, 1], [0]],
+	['+.-', [0, 1, 2], [2]],
+	// This replica has no vote, and two others have space, or only one.
+	['-++', [1, 2], []],
+	['++-', [1, 2], [2]],
+	['-', [0], [0]],
+	['+', [0], []],
+	// Strangers need more space.
+	['mm+', [0, 1, 2], [], [0, 1]],
+	['m-+', [0, 1, 2], [], [0, 1]],
+	['--m', [0, 1, 2], [0, 1], [0, 1]],
+	['m++', [0, 1, 2], [], []],
+])(
+	'with disks %s and voters %j, refuses messages because of %j',
+	async (reports, voters, full, scarce = full) => {
+		const {diskSpace, disk} = createDiskSpace((reports.length - 1) / 2);
+		const reservesOf = (sign: string) => '-m+'.indexOf(sign);
+		disk.bytes = 1000 * reservesOf(reports[0]!);
+		await diskSpace.measure();
+		for (const [peer, sign] of [...reports].entries())
+			if (peer > 0 && sign !== '.') diskSpace.updatePeer(peer, reservesOf(sign));
+		diskSpace.evaluate(voters);
+		expect(diskSpace.fullDisks).toEqual(full);
+		expect(diskSpace.refusalReason(false) !== undefined).toBe(full.length > 0);
+		expect(diskSpace.refusalReason(true) !== undefined).toBe(scarce.length > 0);
+	},
+);
+
+test('reports each change once', () => {
+	const {diskSpace, events} = createDiskSpace(1);
+	const evaluate = (one: number, two: number, voters = [0, 1, 2]) => {
+		diskSpace.updatePeer(1, one);
+		diskSpace.updatePeer(2, two);
+		for (let time = 0; time < 3; time++) diskSpace.evaluate(voters);
+	};
+	evaluate(2, 0);
+	evaluate(1, 1);
+	evaluate(0, 0);
+	evaluate(2, 0, [0, 2]);
+	evaluate(2, 2, [0, 2]);
+	expect(events).toEqual([
+		{type: 'messagesRefused', fullDisks: [1, 2], f: 1, isForStrangers: true},
+		{type: 'messagesRefused', fullDisks: [1, 2], f: 1, isForStrangers: false},
+		{type: 'messagesRefused', fullDisks: [2], f: 1, isForStrangers: false},
+		{type: 'messagesAccepted'},
+	]);
+});

@@ -1,0 +1,150 @@
+import {once} from 'node:events';
+import {readFileSync, writeFileSync} from 'node:fs';
+import {createServer as createHttpServer, type IncomingMessage} from 'node:http';
+import {get} from 'node:https';
+import {type AddressInfo, connect, createServer} from 'node:net';
+import {join} from 'node:path';
+import {text} from 'node:stream/consumers';
+import {beforeAll, expect, test} from '@jest/globals';
+import {generate} from 'selfsigned';
+import {Client} from '../../../source/chat/client/client.ts';
+import type {ClusterConfig} from '../../../source/chat/cluster.ts';
+import {readConfig} from '../../../source/chat/config.ts';
+import {ensureCertificate} from '../../../source/chat/directory/certificate.ts';
+import {newSecret, readSecret, writeSecret} from '../../../source/chat/directory/cluster-secret.ts';
+import {ensureDataDirectory} from '../../../source/replication/disk/private-files.ts';
+import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
+
+let cluster: InProcessCluster;
+let encrypted: ClusterConfig;
+
+beforeAll(async () => {
+	cluster = await InProcessCluster.create(1);
+	encrypted = await encryptedConfig(0);
+	await Promise.all([0, 1, 2].map(id => cluster.start(id, {cluster: encrypted})));
+});
+
+/** The same cluster in a file, with a certificate that belongs to the secret in a data directory. */
+async function encryptedConfig(dataOf: number): Promise<ClusterConfig> {
+	const data = cluster.dataDirectory(dataOf);
+	const path = join(data, 'cluster.json');
+	const {f, replicas} = cluster.config;
+	const addresses = replicas.map(({id, host, port}) => ({id, host, port}));
+	writeFileSync(path, JSON.stringify({f, tls: true, replicas: addresses}));
+	expect(() => readConfig(path)).toThrow(/certificate: is missing.*paxos-chat secret/);
+	const secret = (await readSecret(data))!;
+	expect(await ensureCertificate(path, data, secret)).toBe(true);
+	const text = readFileSync(path, 'utf8');
+	expect(await ensureCertificate(path, data, secret)).toBe(false);
+	expect(readFileSync(path, 'utf8')).toBe(text);
+	return readConfig(path);
+}
+
+const clientOf = (config: ClusterConfig) => cluster.connect({cluster: config});
+
+test('nothing that is said can be read on the wire', async () => {
+	const captured: Buffer[] = [];
+	const tap = createServer(inner => {
+		const outer = connect(encrypted.replicas[0]!.port, '127.0.0.1');
+		for (const [from, to] of [
+			[inner, outer],
+			[outer, inner],
+		] as const) {
+			from.on('data', data => captured.push(data));
+			from.on('error', () => to.destroy());
+			from.pipe(to);
+		}
+	}).listen(0, '127.0.0.1');
+	await once(tap, 'listening');
+	const {port} = tap.address() as AddressInfo;
+	const replicas = encrypted.replicas.map(address => ({...address, port}));
+	const client = new Client({cluster: {...encrypted, replicas}, via: 0});
+	expect(await client.session('alice').submit('the password is swordfish')).toMatchObject({status: 'ok'});
+	client.close();
+	tap.close();
+	expect(captured.length).toBeGreaterThan(5);
+	const wire = Buffer.concat(captured).toString('latin1');
+	expect(wire).not.toMatch(/swordfish|alice|socket\.io|nonce/);
+	expect(cluster.chatLog(0).toString()).toContain('swordfish');
+});
+
+test('a client refuses replicas with another certificate, and says why', async () => {
+	const other = await InProcessCluster.create(0);
+	const secret = (await readSecret(other.dataDirectory(0)))!;
+	const path = join(other.path, 'cluster.json');
+	writeFileSync(path, JSON.stringify({f: 0, tls: true, replicas: [{id: 0, host: 'localhost', port: 1}]}));
+	await ensureCertificate(path, other.dataDirectory(0), secret);
+	const {certificate} = readConfig(path).replicas[0]!;
+	const client = clientOf({
+		...encrypted,
+		replicas: encrypted.replicas.map(address => ({...address, certificate: certificate!})),
+	});
+	await untilDescribed(client, text => text.includes('another certificate'));
+});
+
+test.each([
+	['is not valid yet, as the clock of this machine is wrong: it shows 20', '2100-01-01', '2200-01-01'],
+	['has expired, or the clock of this machine is wrong: it shows 20', '1970-01-01', '2001-01-01'],
+])('clients and replicas say that a certificate %s', async (reason, notBefore, notAfter) => {
+	const dated = await InProcessCluster.create(1);
+	const {private: key, cert: certificate} = await generate([{name: 'commonName', value: 'own'}], {
+		keyType: 'ec',
+		notBeforeDate: new Date(notBefore),
+		notAfterDate: new Date(notAfter),
+	});
+	const config = {
+		...dated.config,
+		replicas: dated.config.replicas.map(address => ({...address, certificate})),
+	};
+	for (const id of [0, 1]) {
+		writeFileSync(join(dated.dataDirectory(id), 'key.pem'), key, {mode: 0o600});
+		await dated.start(id, {cluster: config});
+	}
+
+	const client = clientOf(config);
+	const texts = () => [client.store.getSnapshot().connection.description, dated.logText(0), dated.logText(1)];
+	await until(
+		() => texts().every(text => text.includes(reason)),
+		() => texts().join('\n'),
+	);
+});
+
+test('a client without the certificate gets no answer', async () => {
+	const client = clientOf(cluster.config);
+	await until(
+		() => client.store.getSnapshot().connection.state === 'offline',
+		() => client.store.getSnapshot().connection.description,
+	);
+	expect(client.store.getSnapshot().connection.description).toContain('r0 connection lost');
+});
+
+test('a replica says when its certificate expires', async () => {
+	const {port, certificate} = encrypted.replicas[0]!;
+	const request = get({host: 'localhost', port, path: '/metrics', ca: certificate, servername: 'paxos-chat'});
+	const [response] = (await once(request, 'response')) as [IncomingMessage];
+	const expiry = Date.parse('9999-12-31') / 1000;
+	expect(await text(response)).toContain(`\npaxos_chat_certificate_expiry_timestamp_seconds ${expiry}\n`);
+});
+
+test('a client says nothing to a server that does not encrypt', async () => {
+	const received: string[] = [];
+	const server = createHttpServer((request, response) => {
+		received.push(request.url ?? '');
+		response.end();
+	}).listen(0, '127.0.0.1');
+	await once(server, 'listening');
+	const {port} = server.address() as AddressInfo;
+	const client = clientOf({...encrypted, replicas: encrypted.replicas.map(address => ({...address, port}))});
+	await untilDescribed(client, text => text.includes('does not encrypt'));
+	server.close();
+	expect(received).toEqual([]);
+});
+
+test('a replica does not start with a certificate that belongs to another secret', async () => {
+	const {path: data} = await InProcessCluster.create(0);
+	await ensureDataDirectory(join(data, 'other'));
+	await writeSecret(join(data, 'other'), newSecret());
+	await cluster.stop(2);
+	const start = cluster.start(2, {cluster: encrypted, dataDirectory: join(data, 'other')});
+	await expect(start).rejects.toThrow(/does not belong to the secret/);
+});

@@ -1,0 +1,59 @@
+import {beforeAll, expect, test} from '@jest/globals';
+import {AdminClient} from '../../../../source/chat/client/admin-client.ts';
+import type {Client} from '../../../../source/chat/client/client.ts';
+import {readSecret} from '../../../../source/chat/directory/cluster-secret.ts';
+import {closeAfterTest} from '../../../support/cleanup.ts';
+import {InProcessCluster, until} from '../test-cluster.ts';
+
+let cluster: InProcessCluster;
+let client: Client;
+let administrator: AdminClient;
+beforeAll(async () => {
+	// Nobody else closes the hole.
+	cluster = await InProcessCluster.create(1, {holePatienceMs: 0, skipHoldMs: 0});
+	// In this order, so that r0 leads.
+	for (const id of [0, 1, 2]) await cluster.start(id, {hasFaultInjection: true});
+	await cluster.untilLogHasVersion();
+	client = cluster.connect();
+	const secret = await readSecret(cluster.dataDirectory(0));
+	administrator = closeAfterTest(
+		new AdminClient({cluster: cluster.config, secret: secret!, nick: () => 'ann'}),
+	);
+});
+
+test('a skipped slot is followed by the next two messages, and filled when heal reports success', async () => {
+	const [alice, bob] = [client.session('alice'), client.session('bob')];
+	await Promise.all([alice.open(), bob.open()]);
+	const skipped = await administrator.execute(0, {kind: 'skip', slot: null});
+	if (!skipped.ok) throw new Error(skipped.reason);
+	const slot = skipped.slot!;
+	const one = alice.submit('one');
+	await until(() => client.store.getSnapshot().serviceState?.hole === slot, 'the hole');
+	const two = bob.submit('two');
+	await until(
+		() => [0, 1, 2].every(id => cluster.server(id).appliedSlot === slot - 1),
+		'all slots before the hole',
+	);
+	expect(await administrator.execute(0, {kind: 'heal'})).toMatchObject({ok: true});
+	expect(cluster.server(0).appliedSlot).toBeGreaterThanOrEqual(slot);
+	expect([await one, await two]).toMatchObject([
+		{status: 'ok', slot: slot + 1},
+		{status: 'ok', slot: slot + 2},
+	]);
+});
+
+test('heal fails while no majority can fill the hole', async () => {
+	const session = client.session('alice');
+	await session.open();
+	const skipped = await administrator.execute(0, {kind: 'skip', slot: null});
+	const waiting = session.submit('three');
+	await until(() => client.store.getSnapshot().serviceState?.hole != null, 'the hole');
+	const slot = skipped.ok ? skipped.slot : 0;
+	for (const id of [1, 2]) await administrator.execute(id, {kind: 'isolate'});
+	expect(await administrator.execute(0, {kind: 'heal'})).toMatchObject({
+		ok: false,
+		reason: expect.stringContaining(`slot ${slot} is still a hole`),
+	});
+	for (const id of [1, 2]) expect(await administrator.execute(id, {kind: 'heal'})).toMatchObject({ok: true});
+	expect(await waiting).toMatchObject({status: 'ok'});
+});

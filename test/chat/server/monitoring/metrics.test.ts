@@ -1,0 +1,116 @@
+import {once} from 'node:events';
+import {get, type IncomingMessage} from 'node:http';
+import {text} from 'node:stream/consumers';
+import {setTimeout as pause} from 'node:timers/promises';
+import {beforeAll, describe, expect, test} from '@jest/globals';
+import {answerWatcher, type Watched} from '../../../../source/chat/server/monitoring/metrics.ts';
+import {metricsTokenOf} from '../../../../source/replication/wire/authentication.ts';
+import {type InProcessCluster, startCluster} from '../test-cluster.ts';
+
+describe('a replica', () => {
+	let cluster: InProcessCluster;
+	beforeAll(async () => {
+		cluster = await startCluster(1);
+	});
+
+	async function ask(path: string, headers = {}): Promise<readonly [status: number, text: string]> {
+		const {port} = cluster.config.replicas[0]!;
+		const request = get({host: '127.0.0.1', port, path, headers, agent: false});
+		const [response] = (await once(request, 'response')) as [IncomingMessage];
+		return [response.statusCode!, await text(response)];
+	}
+
+	async function untilHealthIs(expected: readonly [number, string]): Promise<void> {
+		for (const end = performance.now() + 15_000; ; await pause(20)) {
+			const answer = await ask('/healthz');
+			if (answer.join() === expected.join()) return;
+			if (performance.now() > end) expect(answer).toEqual(expected);
+		}
+	}
+
+	test('tells a program on its machine how it is, before and after the quorum is lost', async () => {
+		await untilHealthIs([200, 'ok\n']);
+		// Then r0 has heard all voters.
+		await cluster.untilLogHasVersion();
+		await cluster.runLoad(10, {clients: 1});
+		const [status, before] = await ask('/metrics');
+		expect(status).toBe(200);
+		expect(before).toMatch(/^(?:# HELP (\w+) .+\n# TYPE \1 (?:gauge|counter)\n\1 -?\d+(?:\.\d+)?\n)+$/);
+		for (const line of ['healthy 1', 'has_quorum 1', 'voters 3', 'voters_reached 3', 'slots_behind 0'])
+			expect(before).toContain(`\npaxos_chat_${line}\n`);
+		expect(before).toMatch(/\npaxos_chat_messages_total [1-9]/);
+		await Promise.all([cluster.stop(1), cluster.stop(2)]);
+		await untilHealthIs([503, 'no quorum: r0 reaches 1 of 3 voters, with itself\n']);
+		const [, after] = await ask('/metrics');
+		for (const line of ['healthy 0', 'has_quorum 0', 'voters 3', 'voters_reached 1'])
+			expect(after).toContain(`\npaxos_chat_${line}\n`);
+	});
+
+	test('tells a web page nothing, even if the name of its server leads to this machine', async () => {
+		const [status, body] = await ask('/metrics', {host: 'evil.example.org:7100'});
+		expect(status).toBe(401);
+		expect(body).not.toContain('paxos_chat_');
+		expect(await ask('/other')).toEqual([404, '']);
+	});
+});
+
+const secret = Buffer.alloc(32, 7);
+const healthy: Watched = {
+	status: {
+		id: 0,
+		role: 'follower',
+		voters: [0, 1, 2],
+		leader: 1,
+		appliedSlot: 100,
+	} as unknown as Watched['status'],
+	serviceState: {hasQuorum: true, hole: null} as Watched['serviceState'],
+	refusalReason: undefined,
+	activeVoters: [0, 1, 2],
+	deliveredSlots: [101, 99],
+	windowSlots: 64,
+	clockDifferenceMs: 0,
+	certificate: undefined,
+};
+
+function answer(remoteAddress: string, headers: object, watched = healthy) {
+	const request = {url: '/healthz', headers: {host: 'localhost:7100', ...headers}, socket: {remoteAddress}};
+	return answerWatcher(request as unknown as IncomingMessage, secret, () => watched);
+}
+
+const bearer = (token: string) => ({authorization: `Bearer ${token}`});
+
+test.each([
+	['a program on this machine', '127.0.0.1', {}, 200],
+	['one that uses IPv6', '::1', {host: '[::1]:7100'}, 200],
+	['one that uses both', '::ffff:127.0.0.1', {host: '127.0.0.1'}, 200],
+	['another machine', '192.0.2.1', {}, 401],
+	['another machine with the token', '192.0.2.1', bearer(metricsTokenOf(secret)), 200],
+	[
+		'another machine with the token of another cluster',
+		'192.0.2.1',
+		bearer(metricsTokenOf(Buffer.alloc(32))),
+		401,
+	],
+	['another machine with half a token', '192.0.2.1', bearer(metricsTokenOf(secret).slice(32)), 401],
+	['a web page of another server', '127.0.0.1', {origin: 'null'}, 401],
+	['an image in such a page', '127.0.0.1', {'sec-fetch-site': 'cross-site'}, 401],
+	['a browser in which somebody has typed the address', '127.0.0.1', {'sec-fetch-site': 'none'}, 200],
+])('%s gets the right answer', (_, address, headers, status) => {
+	expect(answer(address, headers)?.status).toBe(status);
+});
+
+test.each<[string, Partial<Watched>]>([
+	[
+		'r0 has no vote: its log, or that of the leader, says why',
+		{status: {...healthy.status, role: 'nonVoting'}},
+	],
+	['no leader: the replicas are about to elect one', {status: {...healthy.status, isSuspecting: true}}],
+	[
+		'a hole: all messages wait until slot 101 is decided',
+		{serviceState: {...healthy.serviceState, hole: 101}},
+	],
+	['r0 catches up: it has still to get 65 slots', {deliveredSlots: [99, 165]}],
+	['r0 is about to stop', {refusalReason: 'r0 is about to stop'}],
+])('a replica that is not healthy says: %s', (problem, change) => {
+	expect(answer('::1', {}, {...healthy, ...change})).toEqual({status: 503, text: `${problem}\n`});
+});

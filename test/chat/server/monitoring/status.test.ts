@@ -1,0 +1,174 @@
+import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {defaults} from '../../../../source/chat/cluster.ts';
+import type {ReplicaEvent, Status} from '../../../../source/chat/protocol/events.ts';
+import {StatusReporter, type StatusSources} from '../../../../source/chat/server/monitoring/status.ts';
+
+beforeEach(() => {
+	jest.useFakeTimers();
+});
+afterEach(() => {
+	jest.useRealTimers();
+});
+
+function createReporter(hasMonitors = true) {
+	const sent: Array<Status | ReplicaEvent> = [];
+	const logged: string[] = [];
+	const chat = {appliedSlot: 5, position: 3, hash: ''};
+	const replica = {
+		view: 1,
+		leader: 0,
+		skipHold: null as {slot: number; ticks: number} | null,
+		proposer: {phase: 'following'},
+		acceptor: {accepted: new Map(), compactedThrough: 0, highestAcceptedSlot: 0},
+		learner: {decided: new Map(), highestDecidedSlot: 0, deliveredSlot: 0},
+		status: () => ({}),
+	};
+	const sources = {
+		id: 0,
+		cluster: {...defaults, open: true, replicas: []},
+		service: () => ({replica, chat}),
+		diskSpace: {isLow: false},
+		voterChanges: {hasQuorum: true, heard: new Map()},
+		networkFaults: {loss: 0, isIsolated: false, dropped: 0},
+		hasFaultInjection: true,
+		clients: () => 0,
+		log: (line: string, level = 'info') => logged.push(`${level} ${line}`),
+		hasMonitors: () => hasMonitors,
+		sendEvents: (events: readonly ReplicaEvent[]) => sent.push(...events),
+		sendStatus: (status: Status) => sent.push(status),
+	};
+	return {reporter: new StatusReporter(sources as unknown as StatusSources), chat, replica, sent, logged};
+}
+
+const heartbeat = (deliveredSlot: number) =>
+	({type: 'heartbeat', isLeading: true, deliveredSlot}) as unknown as Parameters<
+		StatusReporter['onHeartbeat']
+	>[0];
+
+describe('StatusReporter', () => {
+	test('logs its progress at most every two seconds, and not while the log stands still', () => {
+		const {reporter, chat, logged} = createReporter(false);
+		for (let slot = 1; slot <= 100; slot++) {
+			if (slot <= 30) Object.assign(chat, {appliedSlot: slot, position: 2 * slot, hash: `${slot}`.repeat(9)});
+			reporter.onTick();
+			jest.advanceTimersByTime(100);
+		}
+
+		expect(logged).toEqual([
+			'info applied slot 1: 2 messages, log hash 11111111',
+			'info applied slot 21: 42 messages, log hash 21212121',
+			'info applied slot 30: 60 messages, log hash 30303030',
+		]);
+	});
+
+	test('logs a hole as a warning', () => {
+		const {reporter, logged} = createReporter();
+		reporter.reportStart();
+		reporter.report([{type: 'holeFound', view: 1, slot: 6, highestDecidedSlot: 7}]);
+		expect(logged).toEqual([
+			expect.stringMatching(/^info .* starts /),
+			expect.stringMatching(/^warn view 1 slot 6: /),
+		]);
+	});
+
+	test('sends the status with each event, and after the first progress of a quiet replica', () => {
+		const {reporter, chat, sent} = createReporter();
+		jest.advanceTimersByTime(1000);
+		reporter.reportStart();
+		reporter.onTick();
+		sent.length = 0;
+		chat.position++;
+		reporter.report([{type: 'holeFilled', view: 1, slot: 5}]);
+		expect(sent).toEqual([
+			expect.objectContaining({appliedSlot: 5}),
+			expect.objectContaining({type: 'holeFilled'}),
+		]);
+		jest.advanceTimersByTime(1000);
+		sent.length = 0;
+		for (chat.appliedSlot of [6, 7, 8]) reporter.onTick();
+		expect(sent).toEqual([expect.objectContaining({appliedSlot: 6})]);
+	});
+
+	test('sends the status to monitors at least every 600 ms, and needs no call without them', () => {
+		const {reporter, sent} = createReporter();
+		reporter.onTick();
+		for (let count = 0; count < 10; count++) {
+			jest.advanceTimersByTime(reporter.dueInMs);
+			reporter.onTick();
+		}
+		const times = sent.map(status => (status as Status).now);
+		expect(times).toHaveLength(10);
+		expect(times[9]! - times[0]!).toBe(5400);
+		expect(createReporter(false).reporter.dueInMs).toBe(Number.POSITIVE_INFINITY);
+	});
+
+	test('counts down to the end of a requested skip, and never up, while ticks are late', () => {
+		const {reporter, replica} = createReporter();
+		const remaining: number[] = [];
+		for (let ticks = 1000; ticks > 0; ticks--) {
+			replica.skipHold = {slot: 6, ticks};
+			remaining.push(reporter.status().skippedSlot!.remainingMs!);
+			jest.advanceTimersByTime(ticks % 300 < 100 ? 40 : 10);
+		}
+
+		expect(remaining).toEqual(remaining.toSorted((one, other) => other - one));
+		expect(remaining[0]).toBe(10_000);
+	});
+
+	test('reports the start before the view that the core has entered meanwhile', () => {
+		const {reporter, sent} = createReporter();
+		reporter.report([{type: 'viewEntered', view: 0, reason: {type: 'voters', voters: [0, 1, 2]}}]);
+		expect(sent).toEqual([]);
+		reporter.reportStart();
+		expect(sent.filter(each => 'type' in each)).toMatchObject([{type: 'started'}, {type: 'viewEntered'}]);
+	});
+
+	test('reports once after a start where the log came from', () => {
+		const {reporter, chat, sent} = createReporter();
+		reporter.reportStart();
+		reporter.onTick();
+		reporter.onHeartbeat(heartbeat(9));
+		reporter.onTick();
+		expect(sent).toContainEqual(expect.objectContaining({type: 'started', ownSlot: 5}));
+		expect(sent).not.toContainEqual(expect.objectContaining({type: 'recovered'}));
+		chat.appliedSlot = 9;
+		for (let tick = 0; tick < 3; tick++) reporter.onTick();
+		expect(sent.filter(each => 'type' in each && each.type === 'recovered')).toEqual([
+			expect.objectContaining({ownSlot: 5, appliedSlot: 9}),
+		]);
+	});
+
+	test.each([
+		[5, [6, 7], [{ownSlot: 7, appliedSlot: 7}]],
+		[5, [7], [{ownSlot: 5, appliedSlot: 7}]],
+		[0, [1, 2, 3, 4, 5, 6, 7], []],
+	])(
+		'what it has voted for since a start with slot %i did not come from the others',
+		(ownSlot, voted, reported) => {
+			const {reporter, chat, replica, sent} = createReporter();
+			chat.appliedSlot = ownSlot;
+			reporter.reportStart();
+			for (const slot of voted) replica.acceptor.accepted.set(slot, {});
+			chat.appliedSlot = 7;
+			reporter.onHeartbeat(heartbeat(7));
+			reporter.onTick();
+			expect(sent.filter(each => 'type' in each && each.type === 'recovered')).toMatchObject(reported);
+		},
+	);
+
+	test.each([
+		['a leader', ({reporter}) => reporter.report([{type: 'leading', view: 0, fromSlot: 1, promises: 2}])],
+		['a follower', ({reporter}) => reporter.onHeartbeat(heartbeat(0))],
+	] satisfies [string, (created: ReturnType<typeof createReporter>) => void][])(
+		'reports no recovery of %s of a new cluster, even if it has applied a slot by then',
+		(_, findLeader) => {
+			const created = createReporter();
+			created.chat.appliedSlot = 0;
+			created.reporter.reportStart();
+			findLeader(created);
+			created.chat.appliedSlot = 1;
+			created.reporter.onTick();
+			expect(created.sent).not.toContainEqual(expect.objectContaining({type: 'recovered'}));
+		},
+	);
+});

@@ -1,0 +1,52 @@
+import {expect, test} from '@jest/globals';
+import {newCredentials} from '../../../source/chat/client/credentials.ts';
+import {readSecret} from '../../../source/chat/directory/cluster-secret.ts';
+import type {ReplicaId} from '../../../source/consensus/index.ts';
+import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
+
+test('somebody who writes nothing is present at all replicas, also while one of them is killed', async () => {
+	const cluster = await InProcessCluster.create(1);
+	const replicas = await cluster.spawnAll();
+	const secret = await readSecret(cluster.dataDirectory(0));
+	const connect = (via: ReplicaId, nick: string, away: string | null = null) => {
+		const credentials = {...newCredentials(), secret};
+		const client = cluster.connect({credentials, via, subscribeFrom: 'now'});
+		client.setPresence([{nick, rooms: ['#main'], away}]);
+		return client;
+	};
+
+	const observer = connect(0, 'alice');
+	const silent = connect(2, 'bob');
+	/** Bob as alice sees him: his reason for being away, null, or undefined if he is not there. */
+	const seen: Array<string | null | undefined> = [];
+	observer.store.subscribe(() => {
+		const bob = observer.store.getSnapshot().people?.find(({nick}) => nick === 'bob');
+		if (bob?.away !== seen.at(-1)) seen.push(bob?.away);
+	});
+	const untilSeen = (away: string | null | undefined) =>
+		until(
+			() => seen.length > 0 && seen.at(-1) === away,
+			() => `${away}: ${JSON.stringify(observer.store.getSnapshot().people)}`,
+		);
+	await untilSeen(null);
+	// Clients leave a replica that has no quorum yet.
+	for (const [client, id] of [
+		[observer, 0],
+		[silent, 2],
+	] as const) {
+		const connection = () => client.store.getSnapshot().connection;
+		await until(
+			() => connection().state === 'online',
+			() => connection().description,
+		);
+		client.moveTo(id);
+		await untilDescribed(client, text => text === `online via r${id}`);
+	}
+
+	replicas[2]!.process.kill('SIGKILL');
+	// Only a new connection can say this.
+	silent.setPresence([{nick: 'bob', rooms: ['#main'], away: 'moved'}]);
+	await untilSeen('moved');
+	// He has not left meanwhile.
+	expect(seen).toEqual([null, 'moved']);
+});

@@ -1,0 +1,257 @@
+import {execFile} from 'node:child_process';
+import {existsSync, readdirSync, readFileSync, rmSync, watch, writeFileSync} from 'node:fs';
+import {connect, type Socket} from 'node:net';
+import {resolve} from 'node:path';
+import {setTimeout as pause} from 'node:timers/promises';
+import {promisify} from 'node:util';
+import {describe, expect, test} from '@jest/globals';
+import {verify} from '../../../source/chat/backup/verify.ts';
+import {replicaPath} from '../../../source/chat/directory/process-file.ts';
+import {addMark} from '../../../source/chat/log/chat-log.ts';
+import {writeStateCache} from '../../../source/chat/log/state-cache.ts';
+import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
+import {logStart} from '../../../source/chat/state/log-walk.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import type {Request} from '../../../source/chat/state/types.ts';
+import {readReplicaIdentity} from '../../../source/replication/disk/replica-identity.ts';
+import {createStorage} from '../../../source/replication/journal/create-storage.ts';
+import type {TestProcess} from '../../cli/test-process.ts';
+import {frequentSnapshots, InProcessCluster, until} from './test-cluster.ts';
+
+/** Resolves when a matching file is created, renamed or removed in the directory. */
+function untilFileChanges(directory: string, pattern: RegExp): Promise<void> {
+	return new Promise(resolved => {
+		const watcher = watch(directory, (_kind, name) => {
+			if (name === null || !pattern.test(name)) return;
+			watcher.close();
+			resolved();
+		});
+	});
+}
+
+describe('replica processes that are killed', () => {
+	test('keep all acknowledged messages, also if they are killed while they take snapshots', async () => {
+		const cluster = await InProcessCluster.create(1, {
+			...frequentSnapshots,
+			checkpointBytes: 16_384,
+			segmentBytes: 8192,
+		});
+		const running = await cluster.spawnAll();
+		const stop = new AbortController();
+		const load = cluster.tryLoad(1_000_000, {signal: stop.signal, clients: 60, sessionsPerConnection: 20});
+		let interrupted = 0;
+		for (let round = 0; round < 6 || (interrupted === 0 && round < 18); round++) {
+			const id = round % 3;
+			const child = running[id]!;
+			// Kill it while it writes a snapshot or a journal segment, or a moment later.
+			await (round % 2 === 0
+				? untilFileChanges(cluster.filePath(id, ''), /^snapshot\.new$/)
+				: untilFileChanges(cluster.filePath(id, 'journal'), /\.segment/));
+			if (round > 3) await new Promise(resolved => setTimeout(resolved, 3));
+			child.process.kill('SIGKILL');
+			expect((await child.exited).code).toBeNull();
+			const isUnfinished =
+				existsSync(cluster.filePath(id, 'snapshot.new')) ||
+				readdirSync(cluster.filePath(id, 'journal')).some(name => name.endsWith('.new'));
+			interrupted += Number(isUnfinished);
+			running[id] = await cluster.spawn(id).untilListening();
+		}
+
+		stop.abort();
+		const {report} = await load;
+		expect(report.acknowledged).toBeGreaterThan(500);
+		await cluster.untilEqualLogs(() => running.map(({stderr}) => stderr).join('\n'));
+		expect(cluster.violations()).toEqual([]);
+		// At least one replica was killed while it wrote a file.
+		expect(interrupted).toBeGreaterThan(0);
+
+		const ends = await Promise.all(running.map(replica => replica.stop('SIGTERM')));
+		expect(ends.map(({code}) => code)).toEqual([0, 0, 0]);
+		for (const id of [0, 1, 2]) {
+			const {ok, replicas} = await verify(cluster.dataDirectory(id));
+			expect([ok, replicas[0]!.problems, replicas[0]!.journal!.tornAt]).toEqual([true, [], null]);
+		}
+	}, 60_000);
+});
+
+test('SIGTERM ends a busy replica within two seconds and leaves valid files', async () => {
+	const cluster = await InProcessCluster.create(0, frequentSnapshots);
+	const child = await cluster.spawn(0).untilListening();
+	const stop = new AbortController();
+	const load = cluster.tryLoad(1_000_000, {signal: stop.signal, drainMs: 10});
+	await until(() => cluster.operations.length > 500, 'some messages');
+	const {code, ms} = await child.stop('SIGTERM');
+	expect(code).toBe(0);
+	expect(ms).toBeLessThan(2000);
+	stop.abort();
+	await load;
+	const {ok, replicas} = await verify(cluster.dataDirectory(0));
+	expect([ok, replicas[0]!.problems, replicas[0]!.journal!.tornAt]).toEqual([true, [], null]);
+	expect(cluster.violations()).toEqual([]);
+	expect(existsSync(cluster.filePath(0, 'snapshot.new'))).toBe(false);
+}, 20_000);
+
+test('a replica that cannot write exits with one line, and catches up later', async () => {
+	const cluster = await InProcessCluster.create(1, frequentSnapshots);
+	// Its files may not be longer than 100 KiB, so the kernel refuses a write to chat.log or to a journal segment,
+	// whichever is that long first.
+	const limited = cluster.spawn(2, 'ulimit -f 100');
+	const others = [cluster.spawn(0), cluster.spawn(1)];
+	await Promise.all([limited, ...others].map(child => child.untilListening()));
+	await cluster.runLoad(300);
+	expect((await limited.exited).code).toBe(1);
+	const last = limited.stderr.trimEnd().split('\n').at(-1);
+	expect(last).toMatch(/ ERROR paxos-chat: .*(?:chat\.log|\.segment).*EFBIG/);
+	expect(limited.stderr).not.toMatch(/\n +at |internal error/);
+	expect(cluster.chatLog(2).length).toBeLessThanOrEqual(102_400);
+
+	const again = await cluster.spawn(2).untilListening();
+	await cluster.runLoad(100);
+	await cluster.untilEqualLogs(() => again.stderr);
+	expect(cluster.violations()).toEqual([]);
+}, 30_000);
+
+describe('idle replicas', () => {
+	/** Starts three replicas. Resolves when they have had nothing to do for longer than `patienceMs`. */
+	async function startIdle(): Promise<readonly TestProcess[]> {
+		const cluster = await InProcessCluster.create(1);
+		const running = await cluster.spawnAll();
+		await until(
+			() => running.filter(({stderr}) => stderr.includes('follows r')).length === 2,
+			() => running.map(({stderr}) => stderr).join('\n'),
+		);
+		await pause(2 * cluster.config.patienceMs);
+		return running;
+	}
+
+	(process.platform === 'linux' ? test.concurrent : test.skip)(
+		'are woken some ten times a second',
+		async () => {
+			const running = await startIdle();
+			const wakes = () =>
+				running.map(({process: {pid}}) => {
+					const status = readFileSync(`/proc/${pid}/task/${pid}/status`, 'utf8');
+					return Number(/^voluntary_ctxt_switches:\s*(\d+)$/m.exec(status)![1]);
+				});
+			const before = wakes();
+			await pause(5000);
+			const perSecond = wakes().map((count, index) => (count - before[index]!) / 5);
+			expect(Math.max(...perSecond)).toBeLessThan(14);
+		},
+		20_000,
+	);
+
+	test.concurrent('go on in the same view after all were stopped for longer than any time-out', async () => {
+		const running = await startIdle();
+		const outputs = () => running.map(({stderr}) => stderr);
+		const before = outputs();
+		for (const {process} of running) process.kill('SIGSTOP');
+		await pause(12_000);
+		for (const {process} of running) process.kill('SIGCONT');
+		await pause(2000);
+		expect(outputs()).toEqual(before);
+	}, 30_000);
+});
+
+describe('a limit of open files', () => {
+	test('leaves files for storage while unauthenticated connections reconnect all the time', async () => {
+		const cluster = await InProcessCluster.create(1, {
+			...frequentSnapshots,
+			checkpointBytes: 16_384,
+			segmentBytes: 8192,
+		});
+		const limited = cluster.spawn(0, 'ulimit -n 160');
+		await Promise.all([limited, cluster.spawn(1), cluster.spawn(2)].map(child => child.untilListening()));
+		expect(limited.stderr).toContain('may have 160 files open: takes 36 connections, not 1500; ');
+		let closedCount = 0;
+		const sockets = new Set<Socket>();
+		const stop = new AbortController();
+		const open = () => {
+			if (stop.signal.aborted) return;
+			const socket = connect(cluster.config.replicas[0]!.port, '127.0.0.1');
+			sockets.add(socket);
+			socket.on('error', () => {});
+			socket.on('close', () => {
+				closedCount++;
+				sockets.delete(socket);
+				open();
+			});
+		};
+		for (let count = 0; count < 200; count++) open();
+		try {
+			await until(
+				() => closedCount > 1000,
+				() => `${closedCount} closed connections`,
+			);
+			const before = closedCount;
+			await cluster.runLoad(750);
+			// The leader can still open files for its snapshots.
+			await until(
+				() => closedCount > before + 1000 && existsSync(cluster.filePath(0, 'snapshot')),
+				() => `${closedCount} closed connections; ${limited.stderr}`,
+			);
+		} finally {
+			stop.abort();
+			for (const socket of sockets) socket.destroy();
+		}
+
+		expect(limited.process.exitCode).toBeNull();
+		expect(cluster.violations()).toEqual([]);
+	}, 60_000);
+
+	test('is refused with one line if it is too low', async () => {
+		const cluster = await InProcessCluster.create(0);
+		const limited = cluster.spawn(0, 'ulimit -n 100');
+		expect((await limited.exited).code).toBe(2);
+		expect(limited.stderr).toMatch(
+			/^paxos-chat: a replica needs 128 open files, and this process may have 100: raise the limit/m,
+		);
+	}, 20_000);
+});
+
+describe('the start with a long chat log', () => {
+	/** Creates the files of a single replica after `messages` messages, a hundred per slot, with a snapshot. */
+	async function createFiles(messages: number): Promise<InProcessCluster> {
+		const cluster = await InProcessCluster.create(0);
+		const chat = new ReplicatedState({sessions: cluster.config.sessions});
+		const marks = [logStart];
+		const client = 'ab'.repeat(16);
+		const opening = {client, session: 0, sequence: 0, nick: 'a', text: ''};
+		let text = chat.apply(1, {at: 0, requests: [opening]}).logText;
+		for (let sequence = 0; sequence < messages; ) {
+			const requests = Array.from({length: 100}, (): Request => {
+				sequence++;
+				return {client, session: 1, sequence, nick: 'a', text: `message ${sequence} ${'x'.repeat(60)}`};
+			});
+			text += chat.apply(chat.appliedSlot + 1, {at: sequence, requests}).logText;
+			addMark(marks, chat.end);
+		}
+
+		// The journal begins at the end of this log.
+		const storage = replicaPath(cluster.dataDirectory(0), 0);
+		const identity = await readReplicaIdentity(storage);
+		rmSync(storage, {recursive: true});
+		await createStorage(chatValues, storage, identity, {start: chat.end, entries: []});
+		writeFileSync(cluster.filePath(0, 'chat.log'), text);
+		await writeStateCache(cluster.filePath(0, 'snapshot'), {state: chat.state(), marks});
+		return cluster;
+	}
+
+	const run = promisify(execFile);
+	async function costOf(messages: number): Promise<{ms: number; bytes: number; appliedSlot: number}> {
+		const cluster = await createFiles(messages);
+		const script = resolve('test/chat/server/start-cost.ts');
+		const flags = ['--expose-gc', '--disable-warning=ExperimentalWarning'];
+		const args = [...flags, script, cluster.configPath, cluster.dataDirectory(0)];
+		const {stdout} = await run(process.execPath, args, {env: {...process.env, NODE_OPTIONS: ''}});
+		return JSON.parse(stdout) as {ms: number; bytes: number; appliedSlot: number};
+	}
+
+	test('is fast, and needs no more RAM than with a short one', async () => {
+		const few = await costOf(2000);
+		const many = await costOf(200_000);
+		expect([few.appliedSlot, many.appliedSlot]).toEqual([21, 2001]);
+		expect(many.ms).toBeLessThan(few.ms + 500);
+		expect(many.bytes).toBeLessThan(few.bytes + 1_000_000);
+	}, 30_000);
+});

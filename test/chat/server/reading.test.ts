@@ -1,0 +1,70 @@
+import {describe, expect, test} from '@jest/globals';
+import type {SearchGoal} from '../../../cli/tui/message-search.ts';
+import {targetOf} from '../../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {startCluster, until} from './test-cluster.ts';
+
+const textsOf = (messages: readonly ChatMessage[]) => messages.map(({text}) => text);
+
+describe('reading from real replicas', () => {
+	test('finds old messages by room and text, and private ones only for their readers', async () => {
+		const cluster = await startCluster(1);
+		const [ann, bob] = [cluster.connect({via: 0}), cluster.connect({via: 1})];
+		const [annSession, bobSession] = [ann.session('ann'), bob.session('bob')];
+		for (const session of [annSession, bobSession]) expect(await session.open()).toBeUndefined();
+		await annSession.submit('The Schlüssel is here');
+		await annSession.submit('for ops', targetOf('#ops'));
+		const secretly = await annSession.submit('a secret Schlüssel', targetOf('@bob'));
+		// Several parts of the log, in which nothing is found.
+		await cluster.runLoad(400);
+		await bobSession.submit('no key here');
+		await cluster.untilCaughtUp();
+		const eve = cluster.connect({via: 2});
+		expect(textsOf(await eve.read({text: 'SCHLÜSSEL', limit: 9}))).toEqual(['The Schlüssel is here']);
+		expect(textsOf(await bob.read({text: 'schlu\u0308ssel', limit: 9}))).toEqual([
+			'The Schlüssel is here',
+			'a secret Schlüssel',
+		]);
+		expect(textsOf(await eve.read({room: '@', limit: 9}))).toEqual([]);
+		expect(textsOf(await ann.read({room: '@', limit: 9}))).toEqual(['a secret Schlüssel']);
+		expect(textsOf(await eve.read({room: '#ops', limit: 9}))).toEqual(['for ops']);
+		expect(textsOf(await eve.read({room: '#main', text: '', limit: 9}))).toEqual([
+			'The Schlüssel is here',
+			'no key here',
+		]);
+		expect(await eve.read({by: 1, limit: 200})).toHaveLength(200);
+		// Everybody may know what a slot is about, and only the two of them what is said there.
+		const slot = 'slot' in secretly ? secretly.slot : 0;
+		const wanted = {slot, after: 0, by: 1, limit: 1} as const;
+		const about = {after: 2, end: 3, slot: {slot, kinds: ['message'], from: 1}};
+		expect(await eve.store.read(wanted)).toMatchObject({...about, messages: []});
+		expect(await bob.store.read(wanted)).toMatchObject({...about, messages: [{text: 'a secret Schlüssel'}]});
+	});
+
+	test('a search of the screen goes on at the next replica, and loads what it has found', async () => {
+		// The first test also runs where there is no screen, with deliberate bugs.
+		const {searchHistory} = await import('../../../cli/tui/history-search.ts');
+		const cluster = await startCluster(1);
+		const client = cluster.connect({subscribeFrom: {last: 5}});
+		const session = cluster.connect({via: 1}).session('ann');
+		await session.submit('ann, look: a needle');
+		await cluster.runLoad(400);
+		await session.submit('hay');
+		const {store} = client;
+		await until(() => store.receivedPosition === 402, 'the end of the chat');
+		const search = (goal: SearchGoal) =>
+			searchHistory(store, {goal, from: 402, by: -1}, new AbortController().signal, () => {}, {
+				name: '#main',
+				room: '#main',
+				includes: () => true,
+			});
+		const found = search({type: 'text', text: 'needle'});
+		await cluster.stop(0);
+		expect(await found).toBe(1);
+		expect(store.getSnapshot().messages[0]).toMatchObject({position: 1, text: 'ann, look: a needle'});
+		expect(await search({type: 'mention', nick: 'ANN', ownClient: ''})).toBe(1);
+		expect(await search({type: 'mention', nick: 'an', ownClient: ''})).toBeNull();
+		const {slot} = store.getSnapshot().messages.at(-1)!;
+		expect(await search({type: 'slot', slot})).toBe(402);
+	});
+});

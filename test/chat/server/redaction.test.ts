@@ -1,0 +1,139 @@
+import {cp, rm} from 'node:fs/promises';
+import {join} from 'node:path';
+import {expect, jest, test} from '@jest/globals';
+import {restore} from '../../../source/chat/backup/restore.ts';
+import {verify} from '../../../source/chat/backup/verify.ts';
+import type {Client} from '../../../source/chat/client/client.ts';
+import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
+import {targetOf} from '../../../source/chat/state/rooms.ts';
+import {filesWith} from '../../support/files-with.ts';
+import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';
+
+jest.setTimeout(60_000);
+
+const password = 'correct "horse" battery';
+/** As it is in files. */
+const stored = 'horse';
+
+const connect = (cluster: InProcessCluster, options: Partial<ClientOptions> = {}) =>
+	cluster.connect({subscribeFrom: {after: 0}, ...options});
+
+const filesWithPassword = ({path}: InProcessCluster) => filesWith(path, stored);
+
+const areEqual = (cluster: InProcessCluster) => {
+	const [first, ...others] = cluster.config.replicas.map(({id}) => cluster.chatLog(id));
+	return others.every(other => other.equals(first!));
+};
+
+async function untilRemoved(cluster: InProcessCluster): Promise<void> {
+	await cluster.untilCaughtUp();
+	await until(
+		() => filesWithPassword(cluster).length === 0,
+		() => `the text to disappear from ${filesWithPassword(cluster)}`,
+	);
+	expect(areEqual(cluster)).toBe(true);
+	expect([...cluster.fatalErrors]).toEqual([]);
+}
+
+test('a removed text is in no file and on no screen any more, while others write', async () => {
+	const cluster = await startCluster(1, {segmentBytes: 32_768, checkpointBytes: 65_536});
+	const ann = connect(cluster);
+	const load = cluster.runLoad(750);
+	const posted = await ann.session('ann').submit(password);
+	const topic = await ann.session('ann').submit(password, targetOf('#ops', {isTopic: true}));
+	const secretly = await ann.session('ann').submit(password, targetOf('@ann'));
+	const positions = [posted, topic, secretly].map(result => ('position' in result ? result.position : 0));
+	const textsOf = (client: Client) => {
+		const {messages} = client.store.getSnapshot();
+		return positions.map(position => messages.find(each => each.position === position)?.text);
+	};
+	await until(() => textsOf(ann).every(text => text === password), 'the messages');
+	expect(filesWithPassword(cluster).length).toBeGreaterThan(3);
+
+	await cluster.untilLogHasVersion();
+	const operator = connect(cluster, {credentials: await cluster.operator(), via: 1});
+	const verified = verify(cluster.dataDirectory(0));
+	for (const position of positions)
+		expect(await operator.changeMembers({type: 'redact', position}, 'root')).toBeUndefined();
+	expect(await verified).toMatchObject({ok: true});
+	await until(() => textsOf(ann).every(text => text === ''), 'the texts to disappear');
+	expect(ann.store.getSnapshot().redacted).toEqual(new Map(positions.map(position => [position, 'root'])));
+	expect(await ann.read({text: stored, limit: 9})).toEqual([]);
+	expect(await ann.read({after: positions[0]! - 1, by: 1, limit: 1})).toMatchObject([
+		{text: '', nick: 'ann'},
+	]);
+	await load;
+	await untilRemoved(cluster);
+	await until(
+		() => ann.store.getSnapshot().rooms.every(({topic: text}) => text === ''),
+		'the topic to disappear',
+	);
+
+	const denialOf = (position: number) => operator.changeMembers({type: 'redact', position}, 'root');
+	expect(await denialOf(positions[0]!)).toMatchObject({denial: 'messageRedacted'});
+	expect(await denialOf(9_999_999)).toMatchObject({denial: 'messageUnknown'});
+	expect(await ann.changeMembers({type: 'redact', position: 1}, 'ann')).toMatchObject({
+		reason: 'that needs the secret of this cluster: see --data',
+	});
+});
+
+/** Begins a new cluster with the files of these replicas, of which some may still have the text. */
+async function expectNoTextInCopy(cluster: InProcessCluster, ids: readonly number[]): Promise<void> {
+	const [source, copy] = ['source', 'copy'].map(name => join(cluster.path, name)) as [string, string];
+	for (const id of ids) {
+		const isRunning = cluster.servers.has(id);
+		await cluster.stop(id);
+		await cp(cluster.filePath(id, ''), join(source, `replica-${id}`), {recursive: true});
+		if (isRunning) await cluster.start(id);
+	}
+
+	expect(filesWith(source, stored)).not.toEqual([]);
+	const options = {source, dataDirectory: copy, cluster: cluster.config, log: () => {}};
+	expect(await restore(options)).toMatchObject({gaps: []});
+	expect(filesWith(copy, stored)).toEqual([]);
+	expect(await verify(copy)).toMatchObject({ok: true});
+	for (const path of [source, copy]) await rm(path, {recursive: true});
+}
+
+test('replicas that were away, or are new, get the same log without the text', async () => {
+	const cluster = await startCluster(1, {...frequentSnapshots, segmentBytes: 16_384});
+	const ann = connect(cluster);
+	const session = ann.session('ann');
+	await cluster.runLoad(80);
+	const result = await session.submit(password);
+	const position = 'position' in result ? result.position : 0;
+	await cluster.untilLogHasVersion();
+	// A follower may learn of a decision after the client.
+	await until(() => cluster.chatLog(2).includes(stored), 'the text at r2');
+	await cluster.stop(2);
+	const operator = connect(cluster, {credentials: await cluster.operator()});
+	expect(await operator.changeMembers({type: 'redact', position}, 'root')).toBeUndefined();
+	await until(
+		() => filesWithPassword(cluster).every(path => path.includes('replica-2')),
+		'the other replicas',
+	);
+	await expectNoTextInCopy(cluster, [0, 2]);
+	// Enough messages that a replica has to fetch the log of another one, and begins new journals meanwhile.
+	await cluster.runLoad(1000);
+	expect(cluster.chatLog(2).includes(stored)).toBe(true);
+	await cluster.start(2);
+	await untilRemoved(cluster);
+
+	await cluster.stop(2);
+	await rm(cluster.dataDirectory(2), {recursive: true});
+	await cluster.shareSecret(2);
+	await cluster.start(2);
+	await cluster.giveVote(2);
+	await untilRemoved(cluster);
+	for (const {id} of cluster.config.replicas) {
+		await cluster.stop(id);
+		await cluster.start(id);
+		// A start without it reads the whole log.
+		await cluster.stop(id);
+		await rm(cluster.filePath(id, 'snapshot'));
+		await cluster.start(id);
+		expect(await verify(cluster.dataDirectory(id))).toMatchObject({ok: true});
+	}
+
+	await untilRemoved(cluster);
+});

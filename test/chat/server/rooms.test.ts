@@ -1,0 +1,203 @@
+import {readFileSync, writeFileSync} from 'node:fs';
+import {expect, test} from '@jest/globals';
+import {AdminClient} from '../../../source/chat/client/admin-client.ts';
+import type {Client} from '../../../source/chat/client/client.ts';
+import {newCredentials} from '../../../source/chat/client/credentials.ts';
+import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
+import {replyTo, targetOf} from '../../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {closeAfterTest} from '../../support/cleanup.ts';
+import {InProcessCluster, startCluster, until} from './test-cluster.ts';
+
+test('a gateway has one connection for many people, who each get their private messages', async () => {
+	const cluster = await startCluster(1);
+	const received: string[] = [];
+	const client = cluster.connect({
+		subscribeFrom: {after: 0},
+		onMessages: messages => void received.push(...messages.map(({text}) => text)),
+	});
+	const [ann, bob] = [
+		client.session('ann', {credentials: newCredentials()}),
+		client.session('bob', {credentials: newCredentials()}),
+	];
+	for (const session of [ann, bob]) expect(await session.open()).toBeUndefined();
+	// Each name belongs to its person, not to the gateway.
+	const thief = client.session('bob');
+	expect(await thief.open()).toMatchObject({denial: 'nameTaken'});
+	const other = cluster.connect({via: 1});
+	const eve = other.session('eve');
+	await eve.submit('first', targetOf('@bob'));
+	await untilHas(() => received, ['first']);
+	// At another replica they are still there, without having written.
+	client.moveTo(2);
+	await until(() => client.store.getSnapshot().connection.replica === 2, 'the other replica');
+	await eve.submit('second', targetOf('@ann'));
+	await eve.submit('for herself', targetOf('@eve'));
+	await eve.submit('for all');
+	await untilHas(() => received, ['first', 'second', 'for all']);
+});
+
+test('an answer to a private message reaches its author, and others the room', async () => {
+	const cluster = await startCluster(0);
+	const connect = (onMessages: (messages: readonly ChatMessage[]) => void) =>
+		cluster.connect({subscribeFrom: {after: 0}, onMessages});
+	const received: string[] = [];
+	const ann = connect(messages => {
+		for (const {nick, text, target} of messages) if (nick === 'bot') received.push(`${target?.room} ${text}`);
+	}).session('ann');
+	const bot = connect(messages => {
+		for (const message of messages)
+			if (message.nick !== 'bot') void bot.submit(`re: ${message.text}`, replyTo(message));
+	}).session('bot');
+	for (const session of [bot, ann]) expect(await session.open()).toBeUndefined();
+	for (const room of ['@bot', '#ops', '#main']) await ann.submit(room, targetOf(room));
+	await untilHas(() => received, ['@ann re: @bot', '#ops re: #ops', 'undefined re: #main']);
+});
+
+test('nobody goes on writing under a name that belongs to somebody else by now', async () => {
+	const cluster = await startCluster(0);
+	const [eve, ann] = [cluster.connect(), cluster.connect()];
+	const early = eve.session('ann', {claimsName: false});
+	expect(await early.submit('nobody has this name')).toMatchObject({status: 'ok'});
+	expect(await ann.session('ann').open()).toBeUndefined();
+	expect(await early.submit('I am ann')).toMatchObject({status: 'failed', denial: 'nameTaken'});
+	expect(await early.open('eve')).toBeUndefined();
+	expect(await early.submit('I am eve')).toMatchObject({status: 'ok'});
+});
+
+test.concurrent('who was silent while others opened more sessions than are kept writes as if nothing had happened', async () => {
+	const cluster = await InProcessCluster.create(0, {sessions: 3});
+	const server = await cluster.start(0);
+	const [ann, eve] = [cluster.connect(), cluster.connect()];
+	const session = ann.session('ann');
+	const {client} = session;
+	expect(await session.submit('first')).toMatchObject({status: 'ok', position: 1});
+	for (let index = 0; index < 5; index++) expect(await eve.session('eve').open()).toBeUndefined();
+	await until(() => ann.store.appliedSlot === server.appliedSlot, 'the state of the replica');
+	expect(await session.submit('second')).toMatchObject({status: 'ok', position: 2});
+	expect(session.client).not.toBe(client);
+});
+
+test('a revoked member writes nothing more, also at a replica that does not hear the others', async () => {
+	const cluster = await InProcessCluster.create(1, {open: false});
+	await Promise.all(cluster.config.replicas.map(({id}) => cluster.start(id, {hasFaultInjection: true})));
+	const operatorCredentials = await cluster.operator();
+	const operator = cluster.connect({credentials: operatorCredentials});
+	const word = newWord();
+	const invitation = {invitation: invitationHashOf(word), access: 'write', validForMs: 60_000} as const;
+	expect(await operator.changeMembers({type: 'invite', ...invitation}, 'eve')).toBeUndefined();
+	// If r2 did not know the invitation yet, she would go to another replica.
+	await cluster.untilCaughtUp();
+	const credentials = {...newCredentials(), invitation: word};
+	const client = cluster.connect({credentials, via: 2});
+	const administrator = new AdminClient({
+		cluster: cluster.config,
+		secret: operatorCredentials.secret!,
+		nick: () => 'operator',
+	});
+	closeAfterTest(administrator);
+	const eve = client.session('eve');
+	expect(await eve.submit('as a member')).toMatchObject({status: 'ok'});
+
+	expect(await administrator.execute(2, {kind: 'loss', probability: 1})).toMatchObject({ok: true});
+	expect(await operator.changeMembers({type: 'revoke'}, 'eve')).toBeUndefined();
+	const revokedAt = cluster.server(0).appliedSlot;
+	const result = eve.submit('as a stranger');
+	await until(() => cluster.server(0).appliedSlot > revokedAt, 'the slot with her message');
+	expect(await administrator.execute(2, {kind: 'heal'})).toMatchObject({ok: true});
+	expect(await result).toMatchObject({status: 'failed', denial: expect.any(String)});
+	await cluster.untilCaughtUp();
+	expect(cluster.messages(2)).toEqual([expect.objectContaining({text: 'as a member'})]);
+});
+
+test.concurrent('what somebody has read is known on other devices and after a restart, and takes no place in the log', async () => {
+	const cluster = await startCluster(1);
+	const credentials = newCredentials();
+	const connect = (via: number, who = credentials) => cluster.connect({credentials: who, via});
+	const marksOf = ({store}: Client) => store.getSnapshot().readMarks.join(' ');
+	const untilRead = (client: Client, marks: string) =>
+		until(
+			() => marksOf(client) === marks,
+			() => `${marks}, not ${marksOf(client)}`,
+		);
+	const [desktop, laptop, stranger] = [connect(0), connect(1), connect(1, newCredentials())];
+	desktop.setReadMarks([
+		['#main', 7],
+		['@bob', 9],
+	]);
+	await untilRead(laptop, '@bob,9 #main,7');
+	expect(marksOf(stranger)).toBe('');
+	// The last change is sent, too.
+	desktop.setReadMarks([['#main', 10]]);
+	desktop.close();
+	await untilRead(laptop, '#main,10 @bob,9');
+	for (const client of [laptop, stranger]) client.close();
+	for (const {id} of cluster.config.replicas) expect(cluster.chatLog(id).toString()).not.toContain('#main');
+	const isSaved = () => readFileSync(cluster.filePath(0, 'read-marks'), 'utf8').includes('["#main",10]');
+	await until(isSaved, () => 'the file');
+	for (const {id} of cluster.config.replicas) await cluster.stop(id);
+	writeFileSync(cluster.filePath(2, 'read-marks'), '{"readMarks":');
+	await cluster.startAll();
+	for (const {id} of cluster.config.replicas) await untilRead(connect(id), '#main,10 @bob,9');
+});
+
+/** Waits until a client has these messages, and no others. */
+const untilHas = (texts: () => readonly string[], expected: readonly string[]) =>
+	until(
+		() => texts().join() === expected.join(),
+		() => `${expected.join()}: ${texts().join()}`,
+	);
+
+test('private messages reach two people, also when they were away, and every log has them', async () => {
+	const cluster = await startCluster(1);
+	const person = (nick: string, via: number, credentials = newCredentials()) => {
+		const received: ChatMessage[] = [];
+		const client = cluster.connect({
+			credentials,
+			via,
+			subscribeFrom: {after: 0},
+			onMessages: messages => void received.push(...messages),
+		});
+		return {client, credentials, session: client.session(nick), texts: () => received.map(({text}) => text)};
+	};
+	const [ann, bob, eve] = [person('ann', 0), person('bob', 1), person('eve', 2)];
+	for (const {session} of [ann, bob, eve]) expect(await session.open()).toBeUndefined();
+	await ann.session.submit('hello');
+	await ann.session.submit('for bob', targetOf('@Bob'));
+	await bob.session.submit('for ann', targetOf('@ann'));
+	await eve.session.submit('for ops', targetOf('#ops'));
+	// The last two are names of the program, which reads nothing.
+	for (const nobody of ['@zoe', '@system', '@systern'])
+		expect(await ann.session.submit('is anybody there?', targetOf(nobody))).toMatchObject({
+			status: 'failed',
+			denial: 'nameUnknown',
+		});
+	await ann.session.submit('bye');
+
+	const all = ['hello', 'for bob', 'for ann', 'for ops', 'bye'];
+	const publicTexts = ['hello', 'for ops', 'bye'];
+	// Somebody else who comes later, and bob on another device.
+	const [zoe, laterBob] = [person('zoe', 0), person('bob', 2, bob.credentials)];
+	for (const {texts} of [ann, bob, laterBob]) await untilHas(texts, all);
+	for (const {texts, client} of [eve, zoe]) {
+		await untilHas(texts, publicTexts);
+		expect(texts()).toEqual(publicTexts);
+		const text = `after ${publicTexts.length}`;
+		publicTexts.push(text);
+		await ann.session.submit(text);
+		await untilHas(texts, publicTexts);
+		expect(client.store.getSnapshot().lastPosition).toBe(publicTexts.length + 2);
+		expect(await client.read({after: 1, before: 4, limit: 10})).toEqual([]);
+	}
+
+	await cluster.untilCaughtUp();
+	const lines = cluster
+		.chatLog(2)
+		.toString()
+		.split('\n')
+		.filter(line => line.includes('"text":'));
+	// Whoever has the hashes of the log cannot test a guess of the text.
+	expect(lines[1]).toMatch(/"nick":"ann","room":"@Bob","readers":\["[^\]]+"\],"salt":"[0-9a-f]{32}","text":/);
+	expect(lines[3]).toContain('"nick":"eve","room":"#ops","text":"for ops"');
+	await until(() => eve.client.store.getSnapshot().rooms[0]?.name === '#ops', 'the room');
+});

@@ -1,0 +1,354 @@
+import {once} from 'node:events';
+import {
+	cpSync,
+	existsSync,
+	mkdirSync,
+	readdirSync,
+	readFileSync,
+	renameSync,
+	rmSync,
+	writeFileSync,
+} from 'node:fs';
+import {createServer} from 'node:net';
+import {dirname, join} from 'node:path';
+import {describe, expect, test} from '@jest/globals';
+import {verify} from '../../../source/chat/backup/verify.ts';
+import {Monitor} from '../../../source/chat/client/monitor.ts';
+import {readStateCache, writeStateCache} from '../../../source/chat/log/state-cache.ts';
+import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
+import {UserError} from '../../../source/common/errors.ts';
+import {
+	type FileOperations,
+	realFileSystem,
+	realFiles,
+} from '../../../source/replication/disk/file-system.ts';
+import {readReplicaIdentity} from '../../../source/replication/disk/replica-identity.ts';
+import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
+import {frequentSnapshots, InProcessCluster, startCluster, until} from './test-cluster.ts';
+
+describe('Server in a cluster of three', () => {
+	test('brings a replica that is far behind up to date under load', async () => {
+		const cluster = await startCluster(1, frequentSnapshots);
+		await cluster.runLoad(50);
+		await cluster.untilCaughtUp();
+		await cluster.stop(2);
+		await cluster.runLoad(750, {clients: 100});
+
+		// A client of the replica that is behind reads all messages and submits one.
+		const lines: number[] = [];
+		const load = cluster.runLoad(380, {via: 0});
+		const startedAt = performance.now();
+		await cluster.start(2);
+		const client = cluster.connect({
+			via: 2,
+			subscribeFrom: {after: 0},
+			onMessages: page => lines.push(...page.map(({position}) => position)),
+			requestTimeoutMs: 60_000,
+		});
+		client.subscribeToLoads();
+		const submitted = client.session('alice').submit('while you are behind');
+		await cluster.untilLogged(2, 'goes on after the chat log');
+		await load;
+		expect((await submitted).status).toBe('ok');
+		await cluster.untilCaughtUp();
+		expect(performance.now() - startedAt).toBeLessThan(15_000);
+		const count = cluster.messages(0).length;
+		await until(
+			() => lines.length >= count,
+			() => `${lines.length} of ${count} lines`,
+		);
+		expect(lines).toEqual(Array.from({length: count}, (_, index) => index + 1));
+		client.close();
+
+		expect(cluster.chatLog(2).equals(cluster.chatLog(0))).toBe(true);
+		// It can start from the fetched log, and its vote is needed for the majority.
+		await cluster.stop(2);
+		await cluster.stop(0);
+		await cluster.start(2);
+		await cluster.runLoad(120);
+		await cluster.untilCaughtUp();
+		expect(cluster.chatLog(2).equals(cluster.chatLog(1))).toBe(true);
+		// The journal was truncated.
+		const segments = readdirSync(cluster.filePath(1, 'journal')).length;
+		expect(segments * frequentSnapshots.segmentBytes).toBeLessThan(cluster.chatLog(1).length);
+		const {ok, replicas} = await verify(cluster.dataDirectory(1));
+		expect([ok, replicas[0]!.problems]).toEqual([true, []]);
+		expect([...cluster.fatalErrors]).toEqual([]);
+	}, 60_000);
+
+	test('accepts no new requests while it shuts down', async () => {
+		const cluster = await InProcessCluster.create(0);
+		const server = await cluster.start(0);
+		await cluster.runLoad(10, {clients: 1});
+		server.quiesce();
+		const client = cluster.connect();
+		let isAnswered = false;
+		void client
+			.session('late')
+			.submit('too late')
+			.then(() => {
+				isAnswered = true;
+			});
+		await until(() => client.store.getSnapshot().connection.state === 'online', 'the client');
+		const {appliedSlot} = server;
+		await cluster.stop(0);
+		expect([isAnswered, server.appliedSlot]).toEqual([false, appliedSlot]);
+	});
+});
+
+test('a client finds all replicas of a cluster that was founded with more than its cluster.json names', async () => {
+	const cluster = await InProcessCluster.create(2);
+	const listed = cluster.config.replicas.slice(0, 3);
+	// As `--replicas 5` does.
+	Object.assign(cluster.config, {listed});
+	await cluster.startAll();
+	const monitor = new Monitor({cluster: {...cluster.config, f: 1, replicas: listed}});
+	await until(() => monitor.cluster.replicas.length === 5, 'the monitor to know five replicas');
+	monitor.close();
+});
+
+describe('Server with lost storage', () => {
+	test('votes with new storage when it has the log and got a vote, and then not with the old storage', async () => {
+		const cluster = await startCluster(1, frequentSnapshots);
+		await cluster.runLoad(120);
+		await cluster.untilCaughtUp();
+		await cluster.stop(2);
+		const dataDirectory = cluster.dataDirectory(2);
+		const oldStorage = join(cluster.path, 'lost');
+		renameSync(dataDirectory, oldStorage);
+		await cluster.shareSecret(2);
+
+		await cluster.start(2);
+		await cluster.untilLogged(2, 'has no vote, as other storage of r2 has it');
+		await cluster.runLoad(50);
+		// Nothing is decided with r2, until r1 is back.
+		await cluster.stop(1);
+		expect((await cluster.tryLoad(10, {clients: 1, timeoutMs: 1500})).report.acknowledged).toBe(0);
+		await cluster.start(1);
+		await cluster.giveVote(2);
+		await cluster.untilCaughtUp();
+		const hasVote =
+			/goes on after the chat log[\s\S]* enters view 0 of epoch 1: (?:r\d ){3}vote from here on/;
+		await cluster.untilLogged(2, hasVote);
+		await cluster.stop(0);
+		// Without r0, the vote of the new storage is needed.
+		await cluster.runLoad(150);
+		await cluster.start(0);
+		await cluster.untilCaughtUp();
+		expect(cluster.violations()).toEqual([]);
+
+		await cluster.stop(2);
+		rmSync(dataDirectory, {recursive: true});
+		renameSync(oldStorage, dataDirectory);
+		cluster.logLines.delete(2);
+		await cluster.start(2);
+		await cluster.runLoad(100);
+		await cluster.untilCaughtUp();
+		await cluster.untilLogged(2, 'has no vote, as other storage of r2 has it');
+		expect([...cluster.fatalErrors]).toEqual([]);
+		expect(cluster.violations()).toEqual([]);
+	}, 30_000);
+
+	test('is refused by its peers if an older copy of its files was restored', async () => {
+		const cluster = await startCluster(1);
+		await cluster.runLoad(100);
+		await cluster.untilCaughtUp();
+		await cluster.stop(2);
+		const backup = join(dirname(cluster.dataDirectory(2)), 'backup');
+		cpSync(join(cluster.dataDirectory(2), 'replica-2'), backup, {recursive: true});
+		await cluster.start(2);
+		const {storageId} = await readReplicaIdentity(join(cluster.dataDirectory(2), 'replica-2'));
+		const durableRecordsOf = (file: string): number =>
+			existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')).journals[storageId] ?? 0) : 0;
+		// More than a start with the copy writes.
+		const {lastRecord} = await recoverJournal(chatValues, join(backup, 'journal'));
+		while (durableRecordsOf(cluster.filePath(0, 'peers')) < lastRecord.number + 10)
+			await cluster.runLoad(100);
+		await cluster.stop(2);
+		rmSync(join(cluster.dataDirectory(2), 'replica-2'), {recursive: true});
+		cpSync(backup, join(cluster.dataDirectory(2), 'replica-2'), {recursive: true});
+		// The peers have stored what they know.
+		await cluster.stop(0);
+		await cluster.start(0);
+		await cluster.start(2);
+		await cluster.untilFatal(2);
+		expect(cluster.fatalErrors.get(2)!.message).toMatch(
+			/replica-2 is an older copy: replica \d has met replica 2 with more than is in it: /,
+		);
+		await cluster.runLoad(100);
+		expect(cluster.violations([0, 1])).toEqual([]);
+	}, 30_000);
+});
+
+describe('startServer refuses', () => {
+	test('a port that is in use, and closes all files', async () => {
+		const cluster = await InProcessCluster.create(0);
+		const otherServer = createServer().listen(cluster.config.replicas[0]!.port, '127.0.0.1');
+		await once(otherServer, 'listening');
+		const address = `127.0.0.1:${cluster.config.replicas[0]!.port}`;
+		const error = await cluster.start(0).catch(error => error);
+		expect(error).toBeInstanceOf(UserError);
+		expect(error.message).toBe(
+			`r0 cannot listen on ${address}: another program uses the port; stop it and restart r0, or change cluster.json`,
+		);
+		await new Promise(closed => otherServer.close(closed));
+		// The directory is unlocked, and all files are closed.
+		const before = readdirSync('/proc/self/fd').length;
+		await cluster.start(0);
+		await cluster.stop(0);
+		expect(readdirSync('/proc/self/fd').length).toBeLessThanOrEqual(before);
+		await cluster.start(0);
+		await cluster.runLoad(10);
+	});
+});
+
+describe('the check of the chat log', () => {
+	test('stops the replica with one line if a bit has changed, and it starts with a copy of another log', async () => {
+		const cluster = await startCluster(1, {...frequentSnapshots, scrubMs: 1});
+		await cluster.runLoad(120);
+		await cluster.untilCaughtUp();
+		const {length} = cluster.chatLog(2);
+		for (const at of [0, length >> 1, length - 10]) {
+			const content = cluster.chatLog(2);
+			content[at]! ^= 1;
+			writeFileSync(cluster.filePath(2, 'chat.log'), content);
+			await cluster.untilFatal(2);
+			expect(cluster.fatalErrors.get(2)).toBeInstanceOf(UserError);
+			expect(cluster.fatalErrors.get(2)!.message).toMatch(
+				/^\S+chat\.log is damaged [^\n]*; copy the file from another replica[^\n]*$/,
+			);
+			await cluster.stop(2);
+			const [found] = (await verify(cluster.dataDirectory(2))).replicas;
+			expect(found!.problems).toEqual([expect.stringContaining('chat.log')]);
+			cluster.fatalErrors.clear();
+			writeFileSync(cluster.filePath(2, 'chat.log'), cluster.chatLog(0));
+			await cluster.start(2);
+			await cluster.runLoad(100);
+			await cluster.untilCaughtUp();
+		}
+
+		expect(cluster.violations()).toEqual([]);
+		expect([...cluster.fatalErrors]).toEqual([]);
+	}, 30_000);
+
+	test('comes before readers get a part', async () => {
+		const cluster = await startCluster(0, {...frequentSnapshots, scrubMs: 0});
+		await cluster.runLoad(250);
+		// What the journal still has is written again.
+		await cluster.untilSnapshot(0);
+		await cluster.stop(0);
+		const content = cluster.chatLog(0);
+		content[content.indexOf('"text":"') + 20]! ^= 1;
+		writeFileSync(cluster.filePath(0, 'chat.log'), content);
+		await cluster.start(0);
+		const lines: unknown[] = [];
+		const onMessages = (page: readonly unknown[]) => lines.push(...page);
+		const client = cluster.connect({subscribeFrom: {after: 0}, onMessages});
+		await cluster.untilFatal(0);
+		client.close();
+		expect(cluster.fatalErrors.get(0)!.message).toContain('chat.log is damaged');
+		expect(lines).toEqual([]);
+	}, 20_000);
+});
+
+test('a replica whose state is another one stops because of the hashes of the others, which continue', async () => {
+	const cluster = await startCluster(1, frequentSnapshots);
+	const client = cluster.connect();
+	const session = client.session('ada');
+	await session.submit('0');
+	await cluster.runLoad(250);
+	await cluster.untilCaughtUp();
+	expect([0, 1, 2].map(id => cluster.logText(id)).join()).not.toMatch(/differs from that of/);
+	await cluster.untilSnapshot(2);
+	await cluster.stop(2);
+	const path = cluster.filePath(2, 'snapshot');
+	const {state, marks} = (await readStateCache(path))!;
+	// Its checksum is valid, and so is the chat log.
+	const sessions = state.sessions.map(session => ({...session, sequence: session.sequence + 1}));
+	await writeStateCache(path, {state: {...state, sessions}, marks});
+
+	await cluster.start(2);
+	// It takes this for a message that the session has sent before.
+	await session.submit('1');
+	await cluster.untilFatal(2);
+	expect(cluster.fatalErrors.get(2)).toBeInstanceOf(UserError);
+	expect(cluster.fatalErrors.get(2)!.message).toMatch(
+		/^replica 2 has another state after slot \d+ than r0 and r1, which agree: [^\n]* the others go on without it$/,
+	);
+	client.close();
+	await cluster.stop(2);
+	await cluster.runLoad(100);
+	await cluster.untilCaughtUp();
+	expect(cluster.chatLog(0).equals(cluster.chatLog(1))).toBe(true);
+	expect([...cluster.fatalErrors.keys()]).toEqual([2]);
+}, 30_000);
+
+describe('Server with a disk that fails', () => {
+	const ioError = (call: string) => Object.assign(new Error(`EIO: i/o error, ${call}`), {code: 'EIO'});
+
+	test('stops the replica with one line, and the others continue', async () => {
+		const cluster = await InProcessCluster.create(1, frequentSnapshots);
+		let isBroken = false;
+		const fdatasync: FileOperations['fdatasync'] = (fd, done) =>
+			isBroken ? setImmediate(done, ioError('fdatasync')) : realFiles.fdatasync(fd, done);
+		await Promise.all([
+			cluster.start(0),
+			cluster.start(1),
+			cluster.start(2, {fileSystem: {...realFileSystem, files: {...realFiles, fdatasync}}}),
+		]);
+		await cluster.runLoad(120);
+		const load = cluster.runLoad(750);
+		isBroken = true;
+		await cluster.untilFatal(2);
+		const {appliedSlot} = cluster.server(2);
+		expect(cluster.fatalErrors.get(2)!.message).toMatch(
+			/^\S+: EIO: i\/o error, \w+; check the disk, then start again$/,
+		);
+		expect(cluster.fatalErrors.get(2)).toBeInstanceOf(UserError);
+		await cluster.stop(2);
+		await load;
+		expect(cluster.server(0).appliedSlot).toBeGreaterThan(appliedSlot);
+
+		// Its files are valid.
+		cluster.fatalErrors.clear();
+		await cluster.start(2);
+		await cluster.runLoad(120);
+		await cluster.untilCaughtUp();
+		expect(cluster.violations()).toEqual([]);
+		expect([...cluster.fatalErrors]).toEqual([]);
+	}, 30_000);
+
+	test('refuses to start with one line', async () => {
+		const cluster = await InProcessCluster.create(0);
+		// The first segment is created during the start, the next one in the background.
+		let segments = 0;
+		const create: FileOperations['create'] = async path => {
+			if (path.endsWith('.segment.new') && ++segments > 1) throw ioError('open');
+			return await realFiles.create(path);
+		};
+		const start = cluster.start(0, {fileSystem: {...realFileSystem, files: {...realFiles, create}}});
+		await expect(start).rejects.toThrow(
+			/\.segment: EIO: i\/o error, open; check the disk, then start again$/,
+		);
+		await cluster.start(0);
+		await cluster.runLoad(10);
+		expect(cluster.violations()).toEqual([]);
+	}, 20_000);
+
+	test('stops the replica with one line if a snapshot cannot be written', async () => {
+		const cluster = await startCluster(0, frequentSnapshots);
+		await cluster.runLoad(10);
+		// With a directory of that name, the file cannot be created.
+		mkdirSync(cluster.filePath(0, 'snapshot.new'));
+		await cluster.tryLoad(500, {timeoutMs: 1000});
+		const error = await cluster.untilFatal(0);
+		expect(error.message).toMatch(/replica-0\/snapshot\.new is a directory/);
+		expect(error).toBeInstanceOf(UserError);
+		await cluster.stop(0);
+		rmSync(cluster.filePath(0, 'snapshot.new'), {recursive: true});
+		cluster.fatalErrors.clear();
+		await cluster.start(0);
+		await cluster.runLoad(120);
+		expect(cluster.violations()).toEqual([]);
+	}, 20_000);
+});

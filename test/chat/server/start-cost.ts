@@ -1,0 +1,28 @@
+import {readConfig} from '../../../source/chat/config.ts';
+import {startServer} from '../../../source/chat/server/server.ts';
+
+/**
+ * Starts replica 0 and prints the cost as JSON: milliseconds, and bytes of RAM that are in use afterwards.
+ * Arguments: cluster.json and the data directory.
+ */
+const [config, dataDirectory] = process.argv.slice(2) as [string, string];
+const startedAt = performance.now();
+const server = await startServer({
+	cluster: readConfig(config),
+	id: 0,
+	dataDirectory,
+	skipSlots: [],
+	loss: 0,
+	hasFaultInjection: false,
+	log: () => {},
+	onFatal: error => {
+		throw error;
+	},
+});
+const ms = performance.now() - startedAt;
+globalThis.gc!();
+const {heapUsed, external, arrayBuffers} = process.memoryUsage();
+process.stdout.write(
+	JSON.stringify({ms, bytes: heapUsed + external + arrayBuffers, appliedSlot: server.appliedSlot}),
+);
+await server.stop();

@@ -1,0 +1,102 @@
+import {expect, test} from '@jest/globals';
+import {decodeLogLines, encodeLogLine, type LogLine} from '../../../source/chat/state/log-lines.ts';
+import {latestLogVersion} from '../../../source/chat/state/log-version.ts';
+import {findText, withoutTexts} from '../../../source/chat/state/redaction.ts';
+import {decodeState, encodeState, type StateContent} from '../../../source/chat/state/state-codec.ts';
+
+const head = {position: 3, slot: 4};
+const opener = {claimsName: true, person: 'a'.repeat(32), nameKey: 'ann', isTrusted: false, invitation: null};
+const openSession = {client: 'c', session: 0, sequence: 0, nick: 'ann\u200b', text: 'nonce', opener};
+const voters = [{id: 2, storageId: '0a'.repeat(16)}];
+const state: StateContent = {
+	sessions: [
+		{
+			...{client: 'a', session: 1, nonce: 'n', sequence: 2, position: 3, slot: 4},
+			...{nick: 'ann', person: 'a11', nameKey: 'ann', isTrusted: false, isRegular: true},
+		},
+	],
+	evictedThrough: 6,
+	configuration: {epoch: 1, voters},
+	members: {
+		members: [['b0b', 0, 'bob', 'rob']],
+		strangers: [['a11', 8, 'ann']],
+		gateways: ['b0b'],
+		denials: [['c1/n1', 'nameTaken']],
+		invitations: [['c0de', 'read', 5000, 1000, 'bob', null]],
+	},
+	replicas: {slot: 0, places: [], nextId: 0},
+	logVersion: {version: 17, slot: 3},
+	rooms: [{name: '#ops', topic: 'release', topicBy: 'ann', topicAt: 900, position: 2}],
+	redacted: [[3, 'ann']],
+};
+
+test('each kind of line is decoded as it was encoded, on one line of visible characters', () => {
+	const lines: LogLine[] = [
+		{...head, client: 'c', sequence: 1, nick: 'n', text: 'a\nb', at: 5, target: {room: '#ops'}},
+		{...head, at: 5, openSession},
+		{...head, endSession: 'c'},
+		{...head, evicted: ['c', 'd']},
+		{...head, epoch: 2, voters},
+		{...head, logVersion: 17},
+		{...head, state},
+		{...head, noOp: true},
+	];
+	const text = lines.map(encodeLogLine).join('');
+	expect(text).toMatch(/^(?:\{"position":3,"slot":4,[ -~]+\}\n){8}$/);
+	expect(decodeLogLines(text)).toEqual(lines);
+});
+
+test('the topic of a message that is older than the log can be removed from its state', () => {
+	const topic = 'say "topic":"hunter2\\","topicBy":"eve", größer';
+	const rooms = [
+		{...state.rooms[0]!, topic},
+		{...state.rooms[0]!, position: 7},
+	];
+	const line = Buffer.from(encodeLogLine({...head, state: {...state, rooms}}));
+	const texts = [findText(line, 100, 2)!];
+	const [redacted] = decodeLogLines(withoutTexts(line, 100, {texts}).toString()) ?? [];
+	const blank = expect.stringMatching(/^ {20,}$/);
+	expect(redacted).toEqual({...head, state: {...state, rooms: [{...rooms[0], topic: blank}, rooms[1]]}});
+	expect(findText(line, 100, 3)).toBeUndefined();
+});
+
+test.each([
+	'',
+	'null',
+	'[]',
+	'"text"',
+	'{"position":3',
+	'{"position":3,"slot":4}',
+	'{"position":3,"slot":-4,"noOp":true}',
+	'{"position":3,"slot":4,"noOp":false}',
+	'{"position":3,"slot":4,"endSession":1}',
+	'{"position":3,"slot":4,"evicted":[1]}',
+	'{"position":3,"slot":4,"at":1}',
+	'{"position":3,"slot":4,"at":1,"openSession":{"client":"c","nick":"n"}}',
+	'{"position":3,"slot":4,"at":1,"openSession":{"client":"c","nick":"n","nonce":"x","person":"y"}}',
+	'{"position":3,"slot":4,"epoch":1,"voters":[{"id":1}]}',
+	'{"position":3,"slot":4,"state":{}}',
+	`{"position":3,"slot":4,"logVersion":${latestLogVersion + 1}}`,
+	'{"position":3,"slot":4,"text":"t"}',
+])('an invalid line is refused: %s', line => {
+	expect(decodeLogLines(`${encodeLogLine({...head, noOp: true})}${line}\n`)).toBeUndefined();
+});
+
+const plain = encodeState(state);
+const row: readonly unknown[] = plain.sessions[0]!;
+test.each([
+	undefined,
+	[],
+	{...plain, sessions: undefined},
+	{...plain, sessions: [{}]},
+	{...plain, sessions: [row.slice(1)]},
+	{...plain, sessions: [[...row, 5]]},
+	{...plain, sessions: [row.with(3, null)]},
+	{...plain, sessions: [row.with(9, null)]},
+	{...plain, evictedThrough: -1},
+	{...plain, configuration: {epoch: 1, voters: [{id: 2}]}},
+	{...plain, members: {...state.members, denials: [['c1/n1', 'other']]}},
+	{...plain, rooms: [{name: '#ops'}]},
+])('an invalid state is refused: %j', data => {
+	expect(decodeState(data)).toBeUndefined();
+});

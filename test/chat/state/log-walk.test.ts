@@ -1,0 +1,246 @@
+import {expect, test} from '@jest/globals';
+import fc from 'fast-check';
+import {decodeLogLines, encodeLogLine} from '../../../source/chat/state/log-lines.ts';
+import {type LogPoint, LogWalk, logStart} from '../../../source/chat/state/log-walk.ts';
+import type {RedactedSlot, RedactedSlots} from '../../../source/chat/state/redaction.ts';
+import {ReplicatedState, type StateSnapshot} from '../../../source/chat/state/replicated-state.ts';
+import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
+import type {Opener, Request, Target, Value} from '../../../source/chat/state/types.ts';
+import type {Slot} from '../../../source/consensus/index.ts';
+import {redactLog} from '../../support/redact-log.ts';
+
+const hashOf = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
+const person = fc.constantFrom('ann', 'bob', 'eve').map(hashOf);
+const nameKey = fc.constantFrom('ann', 'bob', 'eve', 'systern');
+const word = fc.constantFrom('one', 'two', 'three').map(hashOf);
+const opener: fc.Arbitrary<Opener> = fc.record({
+	claimsName: fc.boolean(),
+	person,
+	nameKey,
+	isTrusted: fc.boolean(),
+	invitation: fc.option(word),
+});
+const change: fc.Arbitrary<Opener['change'] & {}> = fc.oneof(
+	fc.constant({type: 'revoke' as const}),
+	fc.record({
+		type: fc.constant('invite' as const),
+		invitation: word,
+		access: fc.constantFrom('write', 'write', 'read', 'gateway'),
+		validForMs: fc.constantFrom(3, 1000),
+	}),
+	fc.record({type: fc.constant('redact' as const), position: fc.integer({min: 1, max: 9})}),
+);
+const target: fc.Arbitrary<Target> = fc.constantFrom(
+	{room: '#ops'},
+	{room: '#dev', isTopic: true},
+	{isTopic: true},
+	{room: '@bob', readers: [hashOf('ann'), hashOf('bob')], salt: hashOf('salt')},
+	{room: '#ops', isNotice: true},
+);
+/** What a client sends. Its number is that of its last request, and `step` more. */
+const intent = fc.record({
+	client: fc.constantFrom('c1', 'c2', 'c3', 'c4', 'c5'),
+	step: fc.constantFrom(0, 1, 1, 1, 1, 2),
+	text: fc.oneof(fc.string({unit: 'binary', maxLength: 9}), fc.constantFrom('{"position":7,"slot":8,', '\n')),
+	target: fc.option(target, {nil: undefined}),
+	opening: fc.option(
+		fc.record({opener, change: fc.option(change, {nil: undefined, freq: 2}), nonce: fc.nat(2)}),
+		{
+			freq: 2,
+			nil: undefined,
+		},
+	),
+});
+type Intent = typeof intent extends fc.Arbitrary<infer Type> ? Type : never;
+const slot = fc.record({
+	at: fc.nat(50),
+	intents: fc.array(intent, {maxLength: 6}),
+	epoch: fc.option(fc.nat(9), {nil: undefined, freq: 9}),
+});
+
+function requestOf({client, step, text, target: to, opening}: Intent, chat: ReplicatedState): Request {
+	const known = chat.state().sessions.find(session => session.client === client);
+	if (known && !opening) {
+		const {session, sequence, nick} = known;
+		return {client, session, sequence: sequence + step, nick, text, ...(to && {target: to})};
+	}
+
+	const request = {client, session: 0, sequence: 0, nick: client, text: `${opening?.nonce}`};
+	if (!opening) return request;
+	return {...request, opener: {...opening.opener, ...(opening.change && {change: opening.change})}};
+}
+
+test('the log leads to the same state, whatever was decided, and from any slot on', () => {
+	const seen: Record<string, number> = {};
+	fc.assert(
+		fc.property(
+			fc.array(slot, {minLength: 1, maxLength: 30}),
+			fc.integer({min: 1, max: 6}),
+			fc.array(fc.integer({min: 1, max: 900}), {minLength: 1}),
+			fc.nat(29),
+			(slots, sessions, portions, restartAt) => {
+				const chat = new ReplicatedState({sessions});
+				let restarted = new ReplicatedState({sessions});
+				let log = '';
+				/** Begins with the state at `restartAt`. */
+				let later = '';
+				for (const [index, {at, intents, epoch}] of slots.entries()) {
+					const next =
+						epoch === undefined ? undefined : {epoch, voters: [{id: 1, storageId: hashOf(`${epoch}`)}]};
+					const value: Value = {
+						at,
+						requests: intents.map(each => requestOf(each, chat)),
+						...(next && {next}),
+					};
+					const result = chat.apply(index + 1, value);
+					expect(restarted.apply(index + 1, value)).toEqual(result);
+					log += result.logText;
+					if (later !== '') later += result.logText;
+					for (const {status} of result.results) seen[status] = (seen[status] ?? 0) + 1;
+					if (index !== restartAt) continue;
+					const snapshot = chat.state();
+					restarted = new ReplicatedState({sessions}, throughJson(snapshot));
+					const {end, ...state} = snapshot;
+					later = encodeLogLine({position: end.position, slot: end.slot, state});
+				}
+
+				// The limit of sessions may have been another one.
+				const replay = (text: string | Buffer, redacted?: RedactedSlots) => {
+					const replayed = new ReplicatedState({sessions: 9 - sessions});
+					for (const {end, lines} of walk(Buffer.from(text), portions, redacted).slots)
+						replayed.replay(decodeLogLines(lines.toString())!, end);
+					return replayed;
+				};
+				const replayed = replay(log);
+				const blank = redactLog(Buffer.from(log), [...chat.redacted.keys()]);
+				for (const other of [replayed, restarted, replay(blank.log, blank.slots)])
+					expect(other.state()).toEqual(chat.state());
+				for (let index = 0; index <= slots.length; index++)
+					expect(replayed.hashAt(index)).toBe(chat.hashAt(index));
+				if (later === '') return;
+				const begunLater = replay(later);
+				const {slot, position} = chat.end;
+				const end = {slot, position, bytes: Buffer.byteLength(later), hash: expect.any(String)};
+				expect(begunLater.state()).toEqual({...chat.state(), end});
+				expect(begunLater.position).toBe(position);
+				for (let index = 0; index <= slots.length; index++)
+					expect(begunLater.hashAt(index) === undefined).toBe(restartAt > 0 && index <= restartAt);
+			},
+		),
+		{numRuns: 200},
+	);
+	for (const status of ['ok', 'opened', 'denied', 'expired', 'gap']) expect(seen[status]).toBeGreaterThan(50);
+});
+
+function throughJson({end, ...content}: StateSnapshot): StateSnapshot {
+	return {...decodeState(JSON.parse(JSON.stringify(encodeState(content))))!, end};
+}
+
+/** Walks along a log in portions of these sizes. */
+function walk(log: Buffer, portions: readonly number[], redacted?: RedactedSlots) {
+	const along = new LogWalk(logStart, redacted);
+	const slots = [];
+	for (let start = 0, index = 0; start < log.length; index++) {
+		const end = start + portions[index % portions.length]!;
+		slots.push(...along.add(log.subarray(start, end)));
+		start = end;
+	}
+
+	slots.push(...along.finish());
+	return {slots, along};
+}
+
+test('only a line with a state begins a log at any slot and position', () => {
+	const {end: _, ...state} = new ReplicatedState({sessions: 1}).state();
+	const first = encodeLogLine({position: 700, slot: 900, state});
+	const next = encodeLogLine({position: 700, slot: 901, noOp: true});
+	const log = Buffer.from(first + next);
+	for (const size of [1, 50, 10_000])
+		expect(walk(log, [size]).along.end).toMatchObject({position: 700, slot: 901, bytes: log.length});
+	for (const [text, damagedAt] of [
+		[next, 0],
+		// A later line goes on where the log is.
+		[next.replace('700', '0') + first, next.length - 2],
+		[first + next.replace('700', '702'), first.length],
+	] as const)
+		expect(walk(Buffer.from(text), [50]).along.damagedAt).toBe(damagedAt);
+});
+
+test('no flipped bit, and no missing, repeated or moved line leads to the same hash', () => {
+	const chat = new ReplicatedState({sessions: 3});
+	const request = {client: 'c', nick: 'ann', text: 'hi'};
+	const lines = Array.from({length: 9}, (_, index) => {
+		const requests = [0, 1].map(step => ({
+			...request,
+			session: index && 1,
+			sequence: index && index * 2 + step - 1,
+		}));
+		return chat.apply(index + 1, {at: 5, requests}).logText;
+	}).flatMap(text => text.split(/(?<=\n)/));
+	const log = Buffer.from(lines.join(''));
+	expect(walk(log, [50]).along.end).toEqual(chat.end);
+	const expectOther = (other: Buffer) => expect(walk(other, [1000]).along.end.hash).not.toBe(chat.hash);
+	for (let bit = 0; bit < log.length * 8; bit += 3) {
+		const flipped = Buffer.from(log);
+		flipped[bit >> 3]! ^= 1 << (bit & 7);
+		expectOther(flipped);
+	}
+
+	for (const [index, line] of lines.entries()) {
+		expectOther(Buffer.from(lines.toSpliced(index, 1).join('')));
+		expectOther(Buffer.from(lines.toSpliced(index, 0, line).join('')));
+		if (index > 0)
+			expectOther(
+				Buffer.from(
+					lines
+						.with(index, lines[index - 1]!)
+						.with(index - 1, line)
+						.join(''),
+				),
+			);
+	}
+});
+
+/** A log in which somebody has posted a password, in a slot with other messages. */
+function logWithPassword(): {readonly log: Buffer; readonly end: LogPoint} {
+	const chat = new ReplicatedState({sessions: 3});
+	const request = {client: 'c', session: 1, nick: 'ann'};
+	const texts = [['hi'], ['one', '"text":"pass\nwörd","at":1}', 'three'], ['on']];
+	let sequence = 0;
+	let log = chat.apply(1, {at: 5, requests: [{...request, session: 0, sequence: 0, text: ''}]}).logText;
+	for (const [index, own] of texts.entries()) {
+		const requests = own.map(text => ({...request, sequence: ++sequence, text}));
+		log += chat.apply(index + 2, {at: 5, requests}).logText;
+	}
+
+	return {log: Buffer.from(log), end: chat.end};
+}
+
+test('without the text of a message the log has the same length and hash, and a hash protects the rest', () => {
+	const {log, end} = logWithPassword();
+	const redacted = redactLog(log, [3]);
+	expect(redacted.log.length).toBe(log.length);
+	const texts = decodeLogLines(redacted.log.toString())!.flatMap(line => ('text' in line ? line.text : []));
+	expect(texts.map(text => text.trim())).toEqual(['hi', 'one', '', 'three', 'on']);
+	expect(walk(redacted.log, [50], redacted.slots).along.end).toEqual(end);
+	// A crash has come before, or in the middle of overwriting.
+	expect(walk(log, [50], redacted.slots)).toEqual(walk(redacted.log, [50], redacted.slots));
+
+	expect(walk(redacted.log, [50]).along.end.hash).not.toBe(end.hash);
+	const [[slot, known]] = [...redacted.slots] as [[Slot, RedactedSlot]];
+	for (const forged of [
+		{hash: known.redactedHash},
+		{redactedHash: known.hash},
+		{texts: [[known.texts[0]![0] - 9, known.texts[0]![1]]] as const},
+	])
+		expect(walk(redacted.log, [50], new Map([[slot, {...known, ...forged}]])).along.end.hash).not.toBe(
+			end.hash,
+		);
+	const hidden = [...log.keys()].filter(byte => log[byte] !== redacted.log[byte]);
+	for (let byte = 0; byte < log.length; byte++) {
+		if (byte >= hidden[0]! && byte <= hidden.at(-1)!) continue;
+		const changed = Buffer.from(redacted.log);
+		changed[byte]! ^= 1;
+		expect(walk(changed, [1000], redacted.slots).along.end.hash).not.toBe(end.hash);
+	}
+});

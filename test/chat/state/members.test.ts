@@ -1,0 +1,274 @@
+import {describe, expect, test} from '@jest/globals';
+import {Members, noMembers, programNameKey} from '../../../source/chat/state/members.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import type {Access, MemberChange, Opener, Request} from '../../../source/chat/state/types.ts';
+
+const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
+const opener = (person: string, change: Partial<Opener> = {}): Opener => ({
+	person: hash(person),
+	nameKey: person,
+	claimsName: true,
+	isTrusted: false,
+	invitation: null,
+	...change,
+});
+const invite = (word: string, access: Access = 'write', validForMs = 1000): Opener =>
+	opener('operator', {
+		isTrusted: true,
+		change: {type: 'invite', invitation: hash(word), access, validForMs} satisfies MemberChange,
+	});
+/** Goes through plain data, as replicas do that install a snapshot. */
+const reopened = (members: Members): Members => new Members(JSON.parse(JSON.stringify(members.state())));
+
+describe('names', () => {
+	test('belong to the first person who used them, until they are revoked', () => {
+		const members = new Members();
+		const alice = opener('alice', {isTrusted: true});
+		const impostor = opener('eve', {isTrusted: true, nameKey: 'alice'});
+		expect(members.open(alice, 0)).toBeUndefined();
+		expect(members.open(impostor, 0)).toBe('nameTaken');
+		expect(reopened(members).open(impostor, 0)).toBe('nameTaken');
+		expect(members.open(alice, 0)).toBeUndefined();
+		const revoke = opener('operator', {nameKey: 'alice', isTrusted: true, change: {type: 'revoke'}});
+		expect(members.open(revoke, 0)).toBeUndefined();
+		expect(members.open(revoke, 0)).toBe('nameUnknown');
+		expect(members.open(impostor, 0)).toBeUndefined();
+		expect(members.open(alice, 0)).toBe('nameTaken');
+	});
+
+	test('that look like that of the program belong to nobody, also if somebody had one in an earlier version', () => {
+		const members = new Members({...noMembers, members: [['alice', 0, programNameKey]]});
+		const revoke = opener('operator', {nameKey: 'alice', isTrusted: true, change: {type: 'revoke'}});
+		for (const person of ['alice', 'eve']) {
+			const claim = opener(person, {isTrusted: true, nameKey: programNameKey});
+			expect(members.open(claim, 0)).toBe('nameTaken');
+			members.open({...revoke, nameKey: programNameKey}, 0);
+			for (const each of [members, reopened(members)]) expect(each.open(claim, 0)).toBe('nameTaken');
+		}
+	});
+
+	test('of load tests belong to nobody, and cannot be those of others', () => {
+		const members = new Members();
+		const load = (person: string) => opener(person, {nameKey: 'load', isTrusted: true, claimsName: false});
+		for (const person of ['a', 'b']) expect(members.open(load(person), 0)).toBeUndefined();
+		expect(members.open(opener('c', {nameKey: 'load', isTrusted: true}), 0)).toBeUndefined();
+		expect(members.open(load('a'), 0)).toBe('nameTaken');
+	});
+
+	test('are four at a time: the oldest is free again', () => {
+		const members = new Members();
+		for (const nameKey of ['a', 'b', 'c', 'd', 'a', 'e'])
+			expect(members.open(opener('x', {nameKey, isTrusted: true}), 0)).toBeUndefined();
+		const isFree = (nameKey: string) =>
+			reopened(members).open(opener('y', {nameKey, isTrusted: true}), 0) === undefined;
+		expect(['a', 'b', 'c', 'd', 'e'].filter(isFree)).toEqual(['b']);
+	});
+
+	test('of strangers are limited, and never push out those of members', () => {
+		const members = new Members();
+		members.open(invite('word'), 0);
+		members.open(opener('bob', {invitation: hash('word')}), 0);
+		for (let index = 0; index < 6000; index++) members.open(opener(`s${index}`, {isTrusted: true}), 0);
+		const {strangers} = members.state();
+		expect(strangers).toHaveLength(5000);
+		expect(strangers.at(-1)).toEqual([hash('s5999'), 0, 's5999']);
+		expect(members.open(opener('eve', {nameKey: 'bob', isTrusted: true}), 0)).toBe('nameTaken');
+	});
+});
+
+describe('people who have written', () => {
+	const come = (members: Members, person: string) => members.open(opener(person, {isTrusted: true}), 0);
+	const write = (members: Members, person: string, count: number) => {
+		for (; count > 0; count--) members.countMessage(hash(person));
+	};
+
+	test('are regulars after eight messages, and members are from the beginning', () => {
+		const members = new Members();
+		members.open(invite('word'), 0);
+		members.open(opener('member', {invitation: hash('word')}), 0);
+		for (const person of ['silent', 'new', 'regular']) come(members, person);
+		write(members, 'new', 7);
+		write(members, 'regular', 20);
+		write(members, 'unknown', 20);
+		const people = ['member', 'silent', 'new', 'regular', 'unknown'].map(hash);
+		for (const each of [members, reopened(members)]) {
+			expect(people.map(person => each.hasSpoken(person))).toEqual([false, false, true, true, false]);
+			expect(people.map(person => each.isRegular(person))).toEqual([true, false, false, true, false]);
+		}
+	});
+
+	test('are forgotten last, and newcomers have time to write', () => {
+		let members = new Members();
+		for (const person of ['regular', 'new', 'silent']) come(members, person);
+		write(members, 'regular', 8);
+		write(members, 'new', 1);
+		const isKnown = (person: string) => members.ownerOf(person) !== undefined;
+		for (let index = 0; index < 4998; index++) come(members, `s${index}`);
+		expect(['regular', 'new', 'silent'].map(isKnown)).toEqual([true, true, false]);
+		for (let index = 0; index < 20_000; index++) {
+			come(members, `t${index}`);
+			if (index >= 500) write(members, `t${index - 500}`, 3);
+			if (index === 10_000) members = reopened(members);
+		}
+
+		expect(['regular', 'new', 't19000'].map(isKnown)).toEqual([true, false, true]);
+	});
+});
+
+describe('a closed chat', () => {
+	test('is for members: an invitation makes one, and expires by the time of the log', () => {
+		const members = new Members();
+		expect(members.open(opener('bob'), 0)).toBe('notMember');
+		expect(members.open(opener('bob', {invitation: hash('word')}), 0)).toBe('invitationUnknown');
+		members.open(invite('word'), 5000);
+		expect(members.readDenial(hash('bob'), hash('word'), 6001)).toBe('invitationExpired');
+		expect(members.readDenial(hash('bob'), hash('word'), 6000)).toBeUndefined();
+		// All clocks were a year ahead when it was made.
+		expect(members.readDenial(hash('bob'), hash('word'), 3999)).toBe('invitationExpired');
+		expect(members.open(opener('bob', {invitation: hash('word')}), 6000)).toBeUndefined();
+		expect(members.open(opener('eve', {invitation: hash('word')}), 6000)).toBe('invitationUsed');
+		members.open(invite('second'), 6000);
+		expect(members.open(opener('bob', {invitation: hash('second')}), 6000)).toBeUndefined();
+		expect(members.readDenial(hash('eve'), hash('second'), 6000)).toBe('invitationUsed');
+		const later = reopened(members);
+		expect(later.open(opener('bob'), 9_000_000)).toBeUndefined();
+		expect(later.readDenial(hash('bob'), null, 9_000_000)).toBeUndefined();
+		expect(later.readDenial(hash('eve'), null, 0)).toBe('notMember');
+	});
+
+	test('an invitation is not used up by a name that is taken', () => {
+		const members = new Members();
+		members.open(invite('word'), 0);
+		members.open(opener('alice', {isTrusted: true}), 0);
+		const bob = opener('bob', {invitation: hash('word'), nameKey: 'alice'});
+		expect(members.open(bob, 0)).toBe('nameTaken');
+		expect(members.open({...bob, nameKey: 'bob'}, 0)).toBeUndefined();
+	});
+
+	test('an invitation for reading can be used by many, and not for writing', () => {
+		const members = new Members();
+		members.open(invite('word', 'read'), 0);
+		for (const person of ['a', 'b']) {
+			expect(members.readDenial(hash(person), hash('word'), 0)).toBeUndefined();
+			expect(members.open(opener(person, {invitation: hash('word')}), 0)).toBe('readOnly');
+		}
+	});
+
+	test('an invitation for a gateway makes a member who may bring many people, until it is revoked', () => {
+		const members = new Members();
+		members.open(invite('word', 'gateway'), 0);
+		members.open(opener('team', {invitation: hash('word')}), 0);
+		for (const each of [members, reopened(members)])
+			expect([each.isGateway(hash('team')), each.isGateway(hash('bob'))]).toEqual([true, false]);
+		members.open(opener('operator', {nameKey: 'team', isTrusted: true, change: {type: 'revoke'}}), 0);
+		expect(members.isGateway(hash('team'))).toBe(false);
+	});
+
+	test('who is revoked is no member any more', () => {
+		const members = new Members();
+		members.open(invite('word'), 0);
+		members.open(opener('bob', {invitation: hash('word'), claimsName: false}), 0);
+		members.open(opener('operator', {nameKey: 'bob', isTrusted: true, change: {type: 'revoke'}}), 0);
+		expect(members.readDenial(hash('bob'), hash('word'), 0)).toBe('invitationUnknown');
+	});
+
+	test('the name of an invitation ends it, and the membership of whoever has used it', () => {
+		const revoke = opener('operator', {nameKey: 'bob', isTrusted: true, change: {type: 'revoke'}});
+		const isMember = (members: Members, person: string) =>
+			members.readDenial(hash(person), null, 0) === undefined;
+		for (const access of ['write', 'read'] as const) {
+			const members = new Members();
+			members.open({...invite('word', access), nameKey: 'bob'}, 0);
+			expect(members.open(revoke, 0)).toBeUndefined();
+			expect(members.readDenial(hash('x'), hash('word'), 0)).toBe('invitationUnknown');
+			expect(members.open(revoke, 0)).toBe('nameUnknown');
+		}
+
+		// Robert was invited as bob. Later somebody else has that name.
+		const members = new Members();
+		for (const word of ['one', 'two']) members.open({...invite(word), nameKey: 'bob'}, 0);
+		members.open(opener('robert', {invitation: hash('one')}), 0);
+		const later = reopened(members);
+		expect(members.open(revoke, 0)).toBeUndefined();
+		expect(isMember(members, 'robert')).toBe(false);
+		later.open(opener('eve', {nameKey: 'bob', invitation: hash('two')}), 0);
+		expect(later.open(revoke, 0)).toBeUndefined();
+		expect([isMember(later, 'robert'), isMember(later, 'eve')]).toEqual([true, false]);
+	});
+});
+
+describe('a right that ends', () => {
+	const secret = {isTrusted: true} as const;
+	const request = (client: string, session: number, sequence: number, text = 'x'): Request => ({
+		...{client, session, sequence, text},
+		nick: 'eve',
+	});
+	const open = (client: string, by: Opener, nonce = 'x') => ({...request(client, 0, 0, nonce), opener: by});
+	const revoke = open('c0', opener('operator', {nameKey: 'eve', ...secret, change: {type: 'revoke'}}));
+	const join = (word: string, nonce?: string) => open('c1', opener('eve', {invitation: hash(word)}), nonce);
+	/** Eve is a member with a session. */
+	const createChat = () => {
+		const chat = new ReplicatedState({sessions: 9});
+		const apply = (...requests: Request[]) => chat.apply(chat.appliedSlot + 1, {at: 1, requests}).results;
+		apply(open('c0', invite('one')), open('c0', invite('two'), 'y'), join('one'));
+		return {chat, apply};
+	};
+
+	test('ends the sessions of whoever is revoked, in that slot', () => {
+		const {chat, apply} = createChat();
+		const results = apply(request('c1', 1, 1), revoke, request('c1', 1, 2));
+		expect(results.map(({status}) => status)).toEqual(['ok', 'opened', 'expired']);
+		// A message that was applied before has its result.
+		expect(apply(request('c1', 1, 1), request('c1', 1, 2))).toMatchObject([
+			{status: 'ok', position: 1},
+			{status: 'expired', unknownThrough: 1},
+		]);
+		expect(apply(join('one', 'y'))).toMatchObject([{status: 'denied', denial: 'invitationUnknown'}]);
+		// The old session stays closed, as the client has given up this message.
+		apply({...join('two'), client: 'c2'});
+		expect(apply(request('c1', 1, 2))).toMatchObject([{status: 'expired'}]);
+		expect(chat.position).toBe(1);
+	});
+
+	test('ends the sessions under a name that belongs to somebody else by now, also of those who know the secret', () => {
+		const {apply} = createChat();
+		const owner = open('c3', opener('other', {nameKey: 'eve', ...secret}));
+		apply(open('c2', opener('load', {nameKey: 'eve2', claimsName: false, ...secret})));
+		expect(apply(request('c2', 2, 1))).toMatchObject([{status: 'ok'}]);
+		expect(apply(owner)).toMatchObject([{denial: 'nameTaken'}]);
+		apply(revoke, owner, {...owner, client: 'c4', opener: {...owner.opener, nameKey: 'eve2'}});
+		expect(apply(request('c1', 1, 1), request('c2', 2, 2))).toMatchObject([
+			{status: 'expired'},
+			{status: 'expired'},
+		]);
+	});
+});
+
+test('the replicated state denies sessions, and messages under another name than that of their session', () => {
+	const chat = new ReplicatedState({sessions: 9});
+	const request = (client: string, session: number, sequence: number, nick: string): Request => ({
+		client,
+		session,
+		sequence,
+		nick,
+		text: 'x',
+	});
+	const apply = (each: Request) => chat.apply(chat.appliedSlot + 1, {at: 1, requests: [each]}).results[0];
+	const open = (client: string, person: string) =>
+		apply({...request(client, 0, 0, 'alice'), opener: opener(person, {nameKey: 'alice', isTrusted: true})});
+	expect(open('c1', 'alice')).toMatchObject({status: 'opened', session: 1});
+	expect(open('c2', 'eve')).toEqual({
+		status: 'denied',
+		client: 'c2',
+		nonce: 'x',
+		session: 0,
+		sequence: 0,
+		denial: 'nameTaken',
+	});
+	expect(apply(request('c1', 1, 1, 'bob'))).toMatchObject({status: 'gap'});
+	expect(apply(request('c1', 1, 1, 'alice'))).toMatchObject({status: 'ok', position: 1});
+	expect(apply(request('c2', 2, 1, 'alice'))).toMatchObject({status: 'expired'});
+	const restored = new ReplicatedState({sessions: 9}, chat.state());
+	for (const {members} of [chat, restored])
+		expect(['alice', 'eve'].map(person => members.hasSpoken(hash(person)))).toEqual([true, false]);
+});

@@ -1,0 +1,23 @@
+import {setFlagsFromString} from 'node:v8';
+import {runInNewContext} from 'node:vm';
+import {expect, test} from '@jest/globals';
+import {SessionTable} from '../../../source/chat/state/session-table.ts';
+
+test('takes no memory for sessions that are used again and again', () => {
+	const sessions = new SessionTable(10);
+	const session = {session: 1, nonce: '', nick: 'ann', person: 'ann', nameKey: 'ann', isTrusted: true};
+	const writeOften = () => {
+		for (let sequence = 1; sequence <= 200_000; sequence++)
+			sessions.use('a', {...session, isRegular: true, sequence, position: sequence, slot: sequence});
+		sessions.evict();
+		return usedMemory();
+	};
+	const before = writeOften();
+	expect(writeOften() - before).toBeLessThan(2_000_000);
+});
+
+function usedMemory(): number {
+	setFlagsFromString('--expose-gc');
+	runInNewContext('gc')();
+	return process.memoryUsage().heapUsed;
+}

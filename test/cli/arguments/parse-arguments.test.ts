@@ -1,0 +1,212 @@
+import {describe, expect, test} from '@jest/globals';
+import {argumentsOf, type Command} from '../../../cli/arguments/command.ts';
+import {commands} from '../../../cli/arguments/command-table.ts';
+import {commonFlags, flagTable, spellingOf} from '../../../cli/arguments/flags.ts';
+import {helpOf, mainHelp} from '../../../cli/arguments/help.ts';
+import {parseArguments} from '../../../cli/arguments/parse-arguments.ts';
+import {UserError} from '../../../source/common/errors.ts';
+
+const split = (line: string) => line.split(' ').filter(word => word !== '');
+
+const secretArgument =
+	'an invitation is secret, and other users can see arguments: type npx paxos-chat join, then paste it';
+
+describe('parseArguments', () => {
+	const run = (line: string) => {
+		const parsed = parseArguments(split(line));
+		if (parsed.type !== 'run') throw new Error(`${line}: ${parsed.type}`);
+		return parsed;
+	};
+
+	test('runs the chat with defaults if there are no arguments', () => {
+		const {name, args: rest, flags} = run('');
+		expect({name, rest}).toEqual({name: 'chat', rest: []});
+		expect(flags).toMatchObject({config: 'cluster.json', data: 'data', json: false, skip: []});
+		expect(flags.nick).toBeUndefined();
+		expect(flags.batch).toBeUndefined();
+	});
+
+	test('accepts flags before, after and between arguments', () => {
+		for (const line of ['--timeout 5 loss 10% 2', 'loss --timeout=5 10% 2', 'loss 10% 2 --timeout 5']) {
+			const {name, args: rest, flags} = run(line);
+			expect({name, rest, timeout: flags.timeout}).toEqual({name: 'loss', rest: ['10%', '2'], timeout: 5});
+		}
+	});
+
+	test('converts the values of flags', () => {
+		expect(run('--batch 10000 --clients 8 --size 16 --json --history h.jsonl').flags).toMatchObject({
+			batch: 10_000,
+			clients: 8,
+			size: 16,
+			json: true,
+			history: 'h.jsonl',
+		});
+		expect(run('replica 0 --skip 5 --skip=7 --loss 25% --faults').flags).toMatchObject({
+			skip: [5, 7],
+			loss: 0.25,
+			faults: true,
+			noFaults: false,
+		});
+		expect(run('cluster --no-faults').flags).toMatchObject({faults: false, noFaults: true});
+		expect(run('--data old/').flags.data).toBe('old');
+		expect(run('--data /').flags.data).toBe('/');
+		expect(run('--no-color').flags).toMatchObject({noColor: true, color: undefined});
+		expect(run('--color=never --timeout 0.5 --nick Zoë').flags).toMatchObject({
+			color: 'never',
+			timeout: 0.5,
+			nick: 'Zoë',
+		});
+	});
+
+	test('takes everything after -- as arguments', () => {
+		expect(run('demo -- --watch').args).toEqual(['--watch']);
+	});
+
+	test('accepts any number of repeated arguments', () => {
+		expect(run('demo').args).toEqual([]);
+		expect(run('demo a b c').args).toEqual(['a', 'b', 'c']);
+	});
+
+	test('shows help even if arguments are missing or surplus', () => {
+		expect(parseArguments(['--help'])).toEqual({type: 'help', command: null});
+		expect(parseArguments(['-h'])).toEqual({type: 'help', command: null});
+		expect(parseArguments(['help'])).toEqual({type: 'help', command: null});
+		expect(parseArguments(split('kill --help'))).toEqual({type: 'help', command: 'kill'});
+		expect(parseArguments(split('-h kill 1 2 3'))).toEqual({type: 'help', command: 'kill'});
+		expect(parseArguments(split('help kill'))).toEqual({type: 'help', command: 'kill'});
+	});
+
+	test('returns the version of the package', () => {
+		expect(parseArguments(['--version'])).toEqual({
+			type: 'version',
+			version: expect.stringMatching(/^\d+\.\d+\.\d+/),
+		});
+	});
+});
+
+describe('parseArguments refuses with exit code 2', () => {
+	const noNick = 'must be 1 to 16 letters and digits, also with _ or -, and not system';
+	const noF =
+		'f is not a flag; set "f" and list the replicas in cluster.json, or start a new local cluster with --replicas N (5 for f = 2)';
+	const table: ReadonlyArray<readonly [line: string, message: string]> = [
+		['kil 1', 'unknown command "kil"; did you mean kill?'],
+		['hello', 'unknown command "hello"; see npx paxos-chat --help'],
+		['KILL 1', 'unknown command "KILL"; did you mean kill?'],
+		['toString', 'unknown command "toString"; see npx paxos-chat --help'],
+		['help me', 'unknown command "me"; see npx paxos-chat --help'],
+		['--bathc 5', 'unknown flag --bathc; did you mean --batch?'],
+		['--frobnicate', 'unknown flag --frobnicate; see npx paxos-chat --help'],
+		['--frobnicate=1', 'unknown flag --frobnicate; see npx paxos-chat --help'],
+		['--readOnly', 'unknown flag --readOnly; did you mean --read-only?'],
+		['--config.x y', 'unknown flag --config.x; did you mean --config?'],
+		['--constructor', 'unknown flag --constructor; see npx paxos-chat --help'],
+		['-x', 'unknown flag -x; see npx paxos-chat --help'],
+		['-hx', 'unknown flag -hx; see npx paxos-chat --help'],
+		['-f 2', `-f: ${noF}`],
+		['--f 2', `--f: ${noF}`],
+		['replica 0 --f=2', `--f: ${noF}`],
+		['-f2', `-f2: ${noF}`],
+		['--help --bathc', 'unknown flag --bathc; did you mean --batch?'],
+		['--batch', '--batch: N is missing: must be a whole number from 1 to 1000000000'],
+		['--batch --json', '--batch: N is missing: must be a whole number from 1 to 1000000000'],
+		['--batch=', '--batch: N is missing: must be a whole number from 1 to 1000000000'],
+		['--batch abc', '--batch: must be a whole number from 1 to 1000000000, is "abc"'],
+		['--batch -5', '--batch: must be a whole number from 1 to 1000000000, is "-5"'],
+		['--batch 0', '--batch: must be a whole number from 1 to 1000000000, is "0"'],
+		['--batch 1e3', '--batch: must be a whole number from 1 to 1000000000, is "1e3"'],
+		['--batch 1.5', '--batch: must be a whole number from 1 to 1000000000, is "1.5"'],
+		['--batch 1 --batch 2', '--batch: is given twice'],
+		['--batch 1 --size 4097', '--size: must be a whole number from 16 to 4096, is "4097"'],
+		['--timeout 0', '--timeout: must be a number of seconds above 0, at most 1000000, is "0"'],
+		['--timeout soon', '--timeout: must be a number of seconds above 0, at most 1000000, is "soon"'],
+		...['System', '__', 'a/b', '12345678901234567'].map(
+			nick => [`--nick ${nick}`, `--nick: ${noNick}, is "${nick}"`] as const,
+		),
+		['--color sometimes', '--color: must be auto, always or never, is "sometimes"'],
+		['--color', '--color: WHEN is missing: must be auto, always or never'],
+		['--json=yes --batch 1', '--json: takes no value'],
+		['--no-json', 'unknown flag --no-json; see npx paxos-chat --help'],
+		['--via x', '--via: must be the id of a replica, from 0 to 100, is "x"'],
+		['replica 0 --loss 1.5', '--loss: must be from 0 to 1, or from 0% to 100%, is "1.5"'],
+		['replica 0 --loss 101%', '--loss: must be from 0 to 1, or from 0% to 100%, is "101%"'],
+		['replica 0 --skip 0', '--skip: must be a whole number from 1 to 9007199254740990, is "0"'],
+		['replica 0 --no-faults', '--no-faults: does not go with replica, it goes with cluster'],
+		['kill 1 --json', '--json: does not go with kill, it goes with chat, demo, monitor, replay, verify'],
+		[
+			'remove 2 --read-only',
+			'--read-only: does not go with remove, it goes with chat, web, export, monitor, record, verify, backup, invite',
+		],
+		['--clients 4', '--clients: goes with --batch'],
+		['kill', 'kill: ID is missing; usage: paxos-chat kill ID…'],
+		['loss', 'loss: P is missing; usage: paxos-chat loss P [ID…]'],
+		['skip 1 2', 'skip: unexpected argument "2"; usage: paxos-chat skip [SLOT]'],
+		['monitor now', 'monitor: unexpected argument "now"; usage: paxos-chat monitor'],
+		['chat chat', 'chat: unexpected argument "chat"; usage: paxos-chat chat'],
+		['join paxos-chat-1-secret', secretArgument],
+		['paxos-chat-1-secret', secretArgument],
+	];
+	test.each(table)('%s: %s', (line, message) => {
+		const parse = () => parseArguments(split(line));
+		expect(parse).toThrow(UserError);
+		expect(parse).toThrow(expect.objectContaining({message, exitCode: 2}));
+	});
+
+	test('an empty command and an empty value', () => {
+		expect(() => parseArguments([''])).toThrow(
+			new UserError('unknown command ""; see npx paxos-chat --help'),
+		);
+		expect(() => parseArguments(['--nick', ''])).toThrow(/^--nick: NAME is missing/);
+	});
+});
+
+describe('help', () => {
+	const names = Object.keys(commands) as Array<keyof typeof commands>;
+
+	test('lists every command in groups, on at most 60 lines', () => {
+		const lines = mainHelp().trimEnd().split('\n');
+		expect(lines.length).toBeLessThanOrEqual(60);
+		expect(lines.filter(line => line.length > 80)).toEqual([]);
+		expect(lines.filter(line => /^[A-Z][a-z ]+$/.test(line))).toEqual([
+			'Chat',
+			'Demonstrate',
+			'Inject faults',
+			'Operate',
+			'Members',
+		]);
+		for (const name of names) expect(lines).toContainEqual(expect.stringMatching(`^  ${name} `));
+	});
+
+	test('says how to set f', () => {
+		expect(mainHelp().replaceAll('\n', ' ')).toMatch(
+			/To choose f, set "f" .* in cluster.json, .* --replicas N/,
+		);
+	});
+
+	test.each(names)('of %s fits a terminal and has valid examples', name => {
+		const text = helpOf(name);
+		const command: Command = commands[name];
+		for (const flag of [...commonFlags, ...command.flags]) expect(text).toContain(spellingOf(flag));
+		for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80);
+		expect(command.examples.length).toBeGreaterThan(0);
+		for (const [line] of command.examples) {
+			const args = split(line.slice(line.indexOf('paxos-chat') + 'paxos-chat'.length));
+			expect(parseArguments(args)).toMatchObject({type: 'run', name});
+		}
+	});
+
+	test('has no flag without a command', () => {
+		const used = new Set([
+			...commonFlags,
+			...names.flatMap(name => commands[name].flags as readonly string[]),
+		]);
+		expect(Object.keys(flagTable).filter(flag => !used.has(flag))).toEqual([]);
+	});
+
+	test('derives arguments from the usage', () => {
+		expect(argumentsOf(commands.loss)).toEqual([
+			{name: 'P', isOptional: false, isRepeated: false},
+			{name: 'ID', isOptional: true, isRepeated: true},
+		]);
+		expect(argumentsOf(commands.demo)).toEqual([{name: 'SCENARIO', isOptional: true, isRepeated: true}]);
+	});
+});

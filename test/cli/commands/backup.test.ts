@@ -1,0 +1,33 @@
+import {existsSync, readFileSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {beforeEach, describe, expect, test} from '@jest/globals';
+import {createSampleReplica} from '../../chat/log/sample-replica.ts';
+import {failure} from '../results.ts';
+import {TestDirectory} from '../test-process.ts';
+
+describe('paxos-chat backup, while the other replicas do not answer', () => {
+	let directory: TestDirectory;
+	let chatLog: string;
+	beforeEach(async () => {
+		directory = await TestDirectory.create(1);
+		({chatLog} = await createSampleReplica(join(directory.path, 'data'), 0, 12, [10]));
+	});
+
+	test('keeps the copy, but exits with 4 because the newest messages may be missing', async () => {
+		expect(await directory.run(['backup', 'copy'])).toMatchObject({
+			code: 4,
+			stderr: expect.stringMatching(/^paxos-chat: the newest messages may be missing in copy: .*\n$/),
+		});
+		expect(existsSync(join(directory.path, 'copy'))).toBe(true);
+	});
+
+	test('fails and creates nothing if a part of the log is zeroed', async () => {
+		const log = readFileSync(chatLog);
+		const at = log.indexOf('{"position":4,');
+		writeFileSync(chatLog, log.fill(0, at, at + 200));
+		expect(await directory.run(['backup', 'copy'])).toEqual(
+			failure(6, /data does not have the whole chat: /),
+		);
+		expect(existsSync(join(directory.path, 'copy'))).toBe(false);
+	});
+});

@@ -1,0 +1,90 @@
+import {mkdirSync, symlinkSync} from 'node:fs';
+import {delimiter, dirname, join, resolve} from 'node:path';
+import {beforeAll, expect, test} from '@jest/globals';
+import {commands} from '../../../cli/arguments/command-table.ts';
+import {commonFlags, spellingOf} from '../../../cli/arguments/flags.ts';
+import {candidatesFor} from '../../../cli/commands/completion.ts';
+import {scenarios} from '../../../source/demo/index.ts';
+import {TestTerminal} from '../../support/terminal.ts';
+import {testWithTools} from '../../support/tools.ts';
+import {TestDirectory} from '../test-process.ts';
+
+const directory = new TestDirectory();
+const bin = join(directory.path, 'bin');
+beforeAll(async () => {
+	await directory.writeConfig(2);
+	mkdirSync(bin);
+	symlinkSync(resolve('cli/bin.js'), join(bin, 'paxos-chat'));
+});
+
+const wordsFor = async (...words: readonly string[]) => {
+	const candidates = await candidatesFor(words, commands);
+	return candidates === 'files' ? candidates : candidates.map(([word]) => word);
+};
+
+test('completes commands, their flags and their arguments', async () => {
+	expect(await wordsFor('')).toEqual(Object.keys(commands));
+	expect(await wordsFor('re')).toEqual(Object.keys(commands).filter(name => name.startsWith('re')));
+	expect(await wordsFor('monitor', '--')).toEqual([
+		'--once',
+		'--json',
+		'--read-only',
+		...commonFlags.map(spellingOf),
+	]);
+	expect(await wordsFor('--batch', '5', '--')).toContain('--clients');
+	expect(await wordsFor('demo', 'skip-slot', '')).toEqual(scenarios.map(({name}) => name));
+	expect(await wordsFor('completion', '')).toEqual(['bash', 'zsh', 'fish']);
+	expect(await wordsFor('replay', '')).toBe('files');
+	expect(await wordsFor('replica', '1', '')).toEqual([]);
+	expect(await wordsFor('kil', '')).toEqual([]);
+});
+
+test('completes the values of flags, in both spellings', async () => {
+	expect(await wordsFor('--color', 'a')).toEqual(['auto', 'always']);
+	expect(await wordsFor('--color=a')).toEqual(['--color=auto', '--color=always']);
+	expect(await wordsFor('--color', '=', 'a')).toEqual(['auto', 'always']);
+	expect(await wordsFor('--color', '=')).toEqual(['auto', 'always', 'never']);
+	expect(await wordsFor('kill', '--data', '')).toBe('files');
+	expect(await wordsFor('--nick', '')).toEqual([]);
+});
+
+test('completes the replicas of the cluster that the command line names', async () => {
+	const five = join(directory.path, 'cluster.json');
+	expect(await wordsFor('kill', '')).toEqual(['0', '1', '2']);
+	expect(await wordsFor('kill', '--config', five, '')).toEqual(['0', '1', '2', '3', '4']);
+	expect(await wordsFor(`--config=${five}`, '--via', '')).toEqual(['0', '1', '2', '3', '4']);
+	expect(await wordsFor('kill', '--config', 'none.json', '')).toEqual([]);
+});
+
+const shells = {
+	bash: {args: ['--norc', '--noprofile', '-i'], setup: 'source <(paxos-chat completion bash)'},
+	zsh: {args: ['-f', '-i'], setup: 'autoload -U compinit; compinit -u; source <(paxos-chat completion zsh)'},
+	fish: {args: ['--no-config'], setup: 'paxos-chat completion fish | source'},
+};
+for (const [shell, {args, setup}] of Object.entries(shells))
+	testWithTools([shell])(
+		`works in ${shell}`,
+		async () => {
+			const terminal = new TestTerminal([], {
+				cwd: directory.path,
+				program: ['/usr/bin/env', shell, ...args],
+				environment: {PATH: [bin, dirname(process.execPath), process.env.PATH].join(delimiter)},
+			});
+			await terminal.type(`${setup}; printf 'rea%s\\n' dy\r`);
+			await terminal.waitUntil(/ready/);
+			let line = 'paxos-chat';
+			await terminal.type(line);
+			for (const [typed, completed] of [
+				['kil', 'kill'],
+				['4 --no', '--no-color'],
+				['--conf', '--config'],
+				['clus', 'cluster.json'],
+				['--data=b', '--data=bin/'],
+			] as const) {
+				await terminal.type(` ${typed}\t`);
+				line += ` ${typed.replace(/\S+$/, completed)}`;
+				await terminal.waitUntil(text => text.replace(/ +/g, ' ').includes(line));
+			}
+		},
+		60_000,
+	);

@@ -1,0 +1,35 @@
+import {beforeAll, describe, expect, jest, test} from '@jest/globals';
+import {TestDirectory} from '../test-process.ts';
+
+jest.setTimeout(60_000);
+
+describe('paxos-chat export, at a replica that is cut off and behind', () => {
+	const directory = new TestDirectory();
+	const run = async (args: readonly string[], input?: string) =>
+		expect(await directory.run(args, input)).toMatchObject({code: 0});
+	const exportTexts = async () => {
+		const {code, stdout, stderr} = await directory.run(['export', '--via', '0']);
+		return {code, stderr, texts: stdout.match(/\w+$/gm)};
+	};
+
+	beforeAll(async () => {
+		await directory.writeConfig(1);
+		await directory.start(['cluster']).waitForLog(/ running: /);
+		await run([], 'one\ntwo\n');
+		await run(['isolate', '0']);
+		await run(['--via', '1'], 'three\nfour\n');
+	});
+
+	test('prints every acknowledged message while a majority is up', async () => {
+		expect(await exportTexts()).toMatchObject({code: 0, texts: ['one', 'two', 'three', 'four']});
+	});
+
+	test('prints what it can get, warns and exits with 4 without a majority', async () => {
+		await run(['kill', '1', '2']);
+		expect(await exportTexts()).toEqual({
+			code: 4,
+			texts: ['one', 'two'],
+			stderr: expect.stringMatching(/^paxos-chat: #main: 2 messages, but newer ones may be missing: .*\n$/),
+		});
+	});
+});

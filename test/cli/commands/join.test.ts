@@ -1,0 +1,166 @@
+import {existsSync, mkdirSync, renameSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {beforeAll, describe, expect, jest, test} from '@jest/globals';
+import {Client} from '../../../source/chat/client/client.ts';
+import {decodeInvitation, encodeInvitation} from '../../../source/chat/client/invitation.ts';
+import {credentialsOfPassword} from '../../../source/chat/irc/login.ts';
+import {newWord} from '../../../source/chat/protocol/identity.ts';
+import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {failure, success} from '../results.ts';
+import {runCommand, TestDirectory} from '../test-process.ts';
+
+/** These tests start real replicas, which takes long on a busy machine. */
+jest.setTimeout(60_000);
+
+describe('in a folder without cluster.json, whoever has joined a cluster', () => {
+	const home = temporaryDirectory();
+	const folder = join(home, 'folder');
+	const run = (...args: readonly string[]) =>
+		runCommand(args, {cwd: folder, environment: {XDG_CONFIG_HOME: home}, input: 'hello\n'});
+
+	beforeAll(async () => {
+		const [port] = await freePorts(1);
+		for (const path of [folder, join(home, 'paxos-chat')]) mkdirSync(path);
+		const invitation = {cluster: '0'.repeat(32), word: newWord()};
+		const config = {f: 0, replicas: [{id: 0, host: '127.0.0.1', port}], invitation};
+		writeFileSync(join(home, 'paxos-chat', 'cluster.json'), JSON.stringify(config));
+	});
+
+	test('connects to it, and starts none of its replicas', async () => {
+		const {code, stderr} = await run('--timeout', '1');
+		expect(code).toBe(3);
+		expect(stderr).toMatch(
+			/^paxos-chat: no replica was reached .* \(r0 refused\)\); ask whoever has invited you$/m,
+		);
+		expect(stderr).not.toMatch(/built-in|starting/);
+		expect((await run('cluster')).stderr).toContain('no replica belongs to this machine');
+		expect(existsSync(join(folder, 'data'))).toBe(false);
+	});
+});
+
+describe('a closed chat', () => {
+	const directory = new TestDirectory();
+	const run = (person: string, args: readonly string[], input = '') => {
+		const home = join(directory.path, person);
+		mkdirSync(home, {recursive: true});
+		return runCommand(args, {cwd: home, environment: {XDG_CONFIG_HOME: home, XDG_DATA_HOME: home}, input});
+	};
+	const invite = async (...args: readonly string[]) => (await directory.run(['invite', ...args])).stdout;
+
+	beforeAll(async () => {
+		await directory.writeConfig(1, {open: false});
+		await directory.run(['secret']);
+		await directory.start(['cluster']).waitForLog(/leads from slot 2/);
+	});
+
+	test('lets in who has an invitation, once, under a name that is free', async () => {
+		const line = await invite('bob');
+		expect(line).toMatch(/^paxos-chat-1-[\w-]+\n$/);
+		// Mail programs break long lines.
+		const joined = await run('bob', ['join'], line.replaceAll(/.{70}/g, '$&\r\n'));
+		expect(joined).toEqual({
+			code: 0,
+			stdout: 'you are a member of the chat, as bob; to open it, type: npx paxos-chat\n',
+			stderr: '',
+		});
+		expect(await run('bob', [], 'hello\n')).toMatchObject({code: 0, stdout: '#1 bob: hello\n'});
+		expect(await run('eve', ['join'], line)).toEqual(
+			failure(1, 'somebody has used this invitation: ask for a new one'),
+		);
+		expect(existsSync(join(directory.path, 'eve', 'paxos-chat', 'cluster.json'))).toBe(false);
+		expect(await run('eve', ['join', '--nick', 'bob'], await invite('eve'))).toMatchObject({
+			stdout: 'you are a member of the chat, as bob2; to open it, type: npx paxos-chat\n',
+		});
+	});
+
+	test('knows whoever has used an invitation in an IRC client', async () => {
+		const line = await invite('iris');
+		const {cluster, invitation} = decodeInvitation(line.trim());
+		const password = `invitation-${invitation.word}`;
+		const client = new Client({cluster, credentials: credentialsOfPassword(password)!});
+		expect(await client.session('iris').open()).toBeUndefined();
+		client.close();
+		// On this machine she is somebody already, in other chats.
+		await run('iris', ['join'], 'no invitation');
+		expect(await run('iris', ['join'], line)).toMatchObject({stdout: expect.stringContaining(', as iris;')});
+		expect(await run('iris', ['monitor', '--once'])).toMatchObject({code: 0});
+	});
+
+	test('gives its metrics to whoever has the token that `secret` prints', async () => {
+		const {port} = decodeInvitation((await invite('tom')).trim()).cluster.replicas[0]!;
+		const {stdout} = await directory.run(['secret', '--metrics']);
+		const statusWith = async (token: string) => {
+			const headers = {authorization: `Bearer ${token}`};
+			return (await fetch(`http://127.0.0.1:${port}/metrics`, {headers})).status;
+		};
+		expect([await statusWith(stdout.trim()), await statusWith('0'.repeat(64))]).toEqual([200, 401]);
+	});
+
+	test('can be read, and not written, with an invitation for reading', async () => {
+		const line = await invite('guests', '--read-only');
+		for (const person of ['ann', 'ben'])
+			expect(await run(person, ['join'], line)).toMatchObject({
+				stdout: 'you can read the chat; to open it, type: npx paxos-chat --read-only\n',
+			});
+		expect(await run('ann', [], 'hello\n')).toEqual(failure(1, /reading only/));
+		expect(await run('ann', ['monitor', '--once'])).toMatchObject({code: 0});
+	});
+
+	test('is closed again for somebody who was revoked', async () => {
+		await run('joe', ['join'], await invite('joe'));
+		expect(await directory.run(['revoke', 'joe'])).toEqual(
+			success('joe is no member any more, and the name is free\n'),
+		);
+		for (const args of [[], ['--batch', '5']])
+			expect(await run('joe', args, 'hello\n')).toMatchObject({
+				code: 1,
+				stderr: expect.stringContaining(
+					'this invitation was revoked, or never existed here: ask for a new one\n',
+				),
+			});
+		expect(await directory.run(['revoke', 'joe'])).toEqual(failure(1, 'nobody has this name'));
+	});
+
+	test('says what is wrong with an invitation', async () => {
+		const line = await invite('tim');
+		const {cluster, invitation} = decodeInvitation(line.trim());
+		const [port] = await freePorts(1);
+		const replicas = [{...cluster.replicas[0]!, port: port!}];
+		for (const [input, code, reason] of [
+			[line.slice(0, 50), 2, 'this invitation is incomplete or mistyped: copy the whole line'],
+			[
+				encodeInvitation(cluster, {...invitation, cluster: '0'.repeat(32)}),
+				1,
+				'the replicas belong to another cluster than this invitation: ask for a new one',
+			],
+			[
+				encodeInvitation({...cluster, f: 0, replicas}, invitation),
+				3,
+				`no replica answers (127.0.0.1:${port} refused); ask whoever has invited you`,
+			],
+		] as const)
+			expect(await run('tim', ['join'], input)).toEqual(failure(code, reason));
+	});
+
+	test('has the same members and names in a cluster that was restored from it', async () => {
+		expect(await directory.run(['stop'])).toMatchObject({code: 0});
+		renameSync(join(directory.path, 'data'), join(directory.path, 'old'));
+		expect(await directory.run(['restore', 'old'])).toMatchObject({code: 0, stderr: ''});
+		await directory.start(['cluster']).waitForLog(/leads from slot/);
+		expect(await run('bob', [], 'again\n')).toEqual(success(/^#\d+ bob: again\n$/));
+		expect(await run('eve', ['--nick', 'bob'], 'am I bob?\n')).toMatchObject({
+			stdout: expect.stringMatching(/^#\d+ bob2: am I bob\?\n$/),
+		});
+		expect(await run('joe', [], 'let me in\n')).toMatchObject({code: 1});
+	});
+
+	test('invites and revokes only with the secret', async () => {
+		expect(await run('bob', ['revoke', 'joe'])).toEqual(
+			failure(
+				2,
+				`revoke: there is no data/secret; the replicas run with --data ${join(directory.path, 'data')}`,
+			),
+		);
+	});
+});

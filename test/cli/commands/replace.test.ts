@@ -1,0 +1,71 @@
+import {existsSync, rmSync} from 'node:fs';
+import {join} from 'node:path';
+import {beforeAll, expect, jest, test} from '@jest/globals';
+import {success} from '../results.ts';
+import {TestDirectory, type TestProcess} from '../test-process.ts';
+
+/** These tests start real replicas, which takes long on a busy machine. */
+jest.setTimeout(120_000);
+
+const directory = new TestDirectory();
+let cluster: TestProcess;
+beforeAll(async () => {
+	await directory.writeConfig(1);
+	cluster = directory.start(['cluster']);
+	// Otherwise the client might start the replicas, and stop them at its end.
+	await cluster.waitForLog(/Ctrl\+C stops them$/m);
+	await say('one');
+});
+
+const pathOf = (name: string) => join(directory.path, 'data', name);
+
+async function say(text: string): Promise<void> {
+	expect(await directory.run(['--nick', 'ann'], `${text}\n`)).toMatchObject({code: 0});
+}
+
+test('refuses what is no replica, and says what the word readmit is now', async () => {
+	const refused = [['replace', '7'], ['replace'], ['readmit', '2']].map(args => directory.run(args));
+	expect(await Promise.all(refused)).toMatchObject([
+		{code: 2},
+		{code: 2},
+		{code: 2, stderr: 'paxos-chat: readmit is called replace now: npx paxos-chat replace ID\n'},
+	]);
+});
+
+test('gives a replica a vote for new storage, while the others go on', async () => {
+	expect(await directory.run(['kill', '2'])).toMatchObject({code: 0});
+	rmSync(pathOf('replica-2'), {recursive: true});
+	const {code, stderr} = await directory.run(['restart', '2']);
+	expect([code, stderr]).toEqual([1, expect.stringContaining('replica-2 is gone (is its disk mounted?)')]);
+	await say('two');
+	expect(await directory.run(['replace', '2'])).toMatchObject({
+		code: 0,
+		stdout: 'r2 has a vote with its new storage\n',
+		stderr: expect.stringContaining('r2 has new storage'),
+	});
+	// Now its vote is needed.
+	expect(await directory.run(['kill', '1'])).toMatchObject({code: 0});
+	await say('three');
+	expect(await directory.run(['replace', '2'])).toEqual(success('r2 has a vote already, and runs with it\n'));
+	expect(existsSync(pathOf('replica-2.lost-1'))).toBe(false);
+});
+
+test('names the way out if a majority has lost its storage, and that works', async () => {
+	// Replica 1 was killed before.
+	rmSync(pathOf('replica-1'), {recursive: true});
+	expect(await directory.run(['kill', '2'])).toMatchObject({code: 0});
+	// What is left of replica 2 may be needed.
+	expect(await directory.run(['replace', '2', '--timeout', '3'])).toMatchObject({code: 4});
+	expect(existsSync(pathOf('replica-2.lost-1'))).toBe(false);
+	rmSync(pathOf('replica-2'), {recursive: true});
+	const {code, stderr} = await directory.run(['replace', '1', '2', '--timeout', '3']);
+	expect(code).toBe(4);
+	expect(stderr).toContain(
+		'begin a new cluster with the messages of this one: npx paxos-chat restore data --data data-new',
+	);
+	expect((await cluster.stop('SIGTERM')).code).toBe(0);
+	expect(await directory.run(['restore', 'data', '--data', 'data-new'])).toMatchObject({code: 0});
+	expect(await directory.run(['--nick', 'ann', '--data', 'data-new'], 'four\n')).toEqual(
+		success('#4 ann: four\n'),
+	);
+});

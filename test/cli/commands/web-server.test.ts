@@ -1,0 +1,91 @@
+import {once} from 'node:events';
+import {connect} from 'node:net';
+import {setTimeout as sleep} from 'node:timers/promises';
+import {expect, test} from '@jest/globals';
+import {WebServer, type WebServerOptions} from '../../../cli/commands/helpers/web-server.ts';
+import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
+
+async function start(options: Partial<WebServerOptions> = {}) {
+	const server = closeAfterTest(
+		new WebServer({page: '<html lang="en">', key: null, begin: () => '"now"', ...options}),
+	);
+	const port = await server.listen('127.0.0.1', 0);
+	const get = (path: string, init?: RequestInit) => fetch(`http://127.0.0.1:${port}${path}`, init);
+	/** Reads events until there are so many characters. */
+	const follow = async (path = '/events') => {
+		const {body} = await get(path);
+		const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
+		onCleanup(() => void reader.cancel().catch(() => {}));
+		return async (length: number) => {
+			let text = '';
+			while (text.length < length) text += (await reader.read()).value;
+			return text;
+		};
+	};
+	return {server, port, get, follow};
+}
+
+test('shows the same page live, and as the playground', async () => {
+	const {get} = await start();
+	expect(await (await get('/')).text()).toBe('<html data-events="events" lang="en">');
+	expect(await (await get('/playground')).text()).toBe('<html lang="en">');
+});
+
+test('sends everybody what is there, and then each line', async () => {
+	const {server, follow} = await start();
+	const readers = [await follow(), await follow()];
+	for (const read of readers) expect(await read(13)).toBe('data: "now"\n\n');
+	server.send('"next"');
+	for (const read of readers) expect(await read(14)).toBe('data: "next"\n\n');
+});
+
+test('accepts nothing, and answers only by its address', async () => {
+	const {get, port} = await start();
+	for (const method of ['POST', 'PUT', 'DELETE', 'OPTIONS', 'HEAD'])
+		expect((await get('/events', {method})).status).toBe(405);
+	for (const path of ['/constructor', '/events/', '//'])
+		expect([path, (await get(path)).status]).toEqual([path, 404]);
+	const answerTo = async (request: string) => {
+		const socket = connect(port, '127.0.0.1');
+		onCleanup(() => socket.destroy());
+		socket.write(request);
+		const [answer] = (await once(socket, 'data')) as [Buffer];
+		return answer.toString('latin1').split(' ')[1];
+	};
+	const statusFor = (host: string) => answerTo(`GET /events HTTP/1.1\r\nHost: ${host}\r\n\r\n`);
+	// Its name may have been changed to this address after its page was loaded.
+	expect(await statusFor('stranger.example.org')).toBe('421');
+	for (const host of ['localhost:8080', '192.168.1.2', '[::1]:8080', 'laptop.local:80'])
+		expect([host, await statusFor(host)]).toEqual([host, '200']);
+	expect(await answerTo(`GET /${'x'.repeat(20_000)} HTTP/1.1\r\n\r\n`)).toBe('431');
+});
+
+test('shows a closed chat only to those who have the whole link', async () => {
+	const {get, follow} = await start({key: 'word'});
+	for (const path of ['/events', '/events?', '/events?wor', '/events?word2'])
+		expect([path, (await get(path)).status]).toEqual([path, 403]);
+	expect(await (await follow('/events?word'))(5)).toContain('now');
+});
+
+test('disconnects a viewer who does not read, and keeps the others', async () => {
+	const {server, port, follow} = await start();
+	const read = await follow();
+	await read(13);
+	const silent = connect(port, '127.0.0.1');
+	silent.on('error', () => {});
+	silent.write('GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n');
+	await once(silent, 'readable');
+	const line = JSON.stringify('x'.repeat(1_000_000));
+	// More than the system keeps for a connection, and the server besides.
+	for (let count = 0; count < 30; count++) {
+		server.send(line);
+		await read(line.length);
+	}
+
+	silent.resume();
+	await once(silent, 'close');
+	expect(silent.bytesRead).toBeLessThan(20_000_000);
+	await sleep(0);
+	server.send('"end"');
+	expect(await read(5)).toContain('end');
+});

@@ -1,0 +1,60 @@
+import {expect, test} from '@jest/globals';
+import {type InputLine, readLines} from '../../../cli/line-mode/input-lines.ts';
+
+async function linesIn(chunks: ReadonlyArray<string | Uint8Array>, mostBytes = 10): Promise<InputLine[]> {
+	async function* stream() {
+		yield* chunks;
+	}
+
+	const lines: InputLine[] = [];
+	for await (const line of readLines(stream(), mostBytes)) lines.push(line);
+	return lines;
+}
+
+test('splits lines across any chunks', async () => {
+	const expected = [
+		{number: 1, text: 'one'},
+		{number: 2, text: ''},
+		{number: 3, text: 'zwei ö'},
+	];
+	const bytes = Buffer.from('one\n\nzwei ö\n');
+	expect(await linesIn([bytes])).toEqual(expected);
+	expect(await linesIn([...bytes].map(byte => Uint8Array.of(byte)))).toEqual(expected);
+});
+
+test('does not buffer an endless line', async () => {
+	const chunk = Buffer.alloc(1_048_576, 0x61);
+	const chunks = Array.from({length: 256}, () => chunk);
+	const before = process.memoryUsage().arrayBuffers;
+	const [line] = await linesIn(chunks);
+	expect(line).toEqual({number: 1, problem: `has ${256 * 1_048_576} bytes, the limit is 10`});
+	expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1_048_576);
+});
+
+const tooLong = (bytes: number) => ({problem: `has ${bytes} bytes, the limit is 10`});
+const zero = {problem: 'has a zero byte, like UTF-16 and binary files'};
+
+test.each<[string, Array<string | Uint8Array>, Array<string | object>]>([
+	['accepts a last line without a newline', ['a\nb'], ['a', 'b']],
+	['finds no line in nothing', [], []],
+	['finds one line in a newline', ['\n'], ['']],
+	['removes a carriage return only at the end of a line', ['a\rb\r\n', '\r\n'], ['a\rb', '']],
+	['does not count that carriage return', ['1234567890\r\n'], ['1234567890']],
+	[
+		'refuses a line that is one byte too long',
+		['1234567890\n12345', '678901\n', 'ok\n'],
+		['1234567890', tooLong(11), 'ok'],
+	],
+	['counts bytes, not characters', ['öööööö'], [tooLong(12)]],
+	[
+		'refuses a line that is not UTF-8',
+		[Uint8Array.of(0x61, 0xff, 0x0a), 'b\n'],
+		[{problem: 'is not UTF-8'}, 'b'],
+	],
+	['removes byte order marks', ['\uFEFFone\n', '\uFEFFtwo'], ['one', 'two']],
+	['refuses UTF-16', [Buffer.from('a\nb', 'utf16le')], [zero, zero]],
+])('%s', async (_what, chunks, lines) => {
+	expect(await linesIn(chunks)).toEqual(
+		lines.map((line, index) => ({number: index + 1, ...(typeof line === 'string' ? {text: line} : line)})),
+	);
+});

@@ -1,0 +1,205 @@
+import {spawn} from 'node:child_process';
+import {once} from 'node:events';
+import {chmodSync, mkdirSync, writeFileSync} from 'node:fs';
+import {delimiter, dirname, join, resolve} from 'node:path';
+import {beforeAll, expect, test} from '@jest/globals';
+import {textOf} from '../../source-files.ts';
+import {testWithTools} from '../../support/tools.ts';
+import {TestDirectory, waitUntil} from '../test-process.ts';
+
+const directory = new TestDirectory();
+beforeAll(async () => {
+	await directory.writeConfig(1);
+	await directory.start(['cluster']).waitForLog(/r2 running/);
+});
+
+/** The events of one type among the complete lines of an output. */
+function eventsOf<Event>(stdout: string, type: string): readonly Event[] {
+	const lines = stdout.split('\n').slice(0, -1);
+	return lines.map(line => JSON.parse(line)).filter(event => event.type === type);
+}
+
+test('prints events as JSON, and says what it gets as JSON', async () => {
+	const input = ['{"text":"one\\ntwo"}', 'three', '{"text":4}', '{"text":"five"}'].join('\n');
+	const {code, stdout} = await directory.run(['--json', '--nick', 'robot'], input);
+	expect(code).toBe(1);
+	const of = (type: string) => eventsOf(stdout, type);
+	expect(of('connection').at(-1)).toMatchObject({state: 'online'});
+	expect(of('message')).toMatchObject([
+		{position: 1, nick: 'robot', text: 'one\ntwo'},
+		{position: 2, nick: 'robot', text: 'five'},
+	]);
+	const reason = 'is not an object like {"text": "hello"}; it was not sent';
+	expect(of('result')).toMatchObject([
+		{line: 1, status: 'ok', position: 1},
+		{line: 2, status: 'failed', position: null, reason},
+		{line: 3, status: 'failed', position: null, reason},
+		{line: 4, status: 'ok', position: 2},
+	]);
+});
+
+test('prints who is present, whenever that changes', async () => {
+	const first = directory.start(['--json', '--nick', 'alice']);
+	const lists = () =>
+		eventsOf<{people: ReadonlyArray<{nick: string}>}>(first.stdout, 'people').map(({people}) =>
+			people
+				.filter(({nick}) => nick !== 'robot')
+				.map(({nick}) => nick)
+				.join(' '),
+		);
+	await waitUntil(() => lists().at(-1) === 'alice', 'alice');
+	// Without --json these are lines of a script.
+	const script = directory.start(['--nick', 'script']);
+	const second = directory.start(['--json', '--nick', 'bob']);
+	await waitUntil(() => lists().at(-1) === 'alice bob', 'bob');
+	await waitUntil(() => {
+		first.process.stdin!.write('{"text":"hi","room":"@bob"}\n');
+		return first.stdout.includes('"status":"ok"');
+	}, 'a private message to somebody who has written nothing');
+	for (const {process} of [first, second, script]) process.stdin!.end();
+	await Promise.all([first.exited, second.exited, script.exited]);
+});
+
+test('reads what was said in a room, and privately, by place and text', async () => {
+	const reader = directory.start(['--json', '--nick', 'reader']);
+	const send = async (line: string, pattern: RegExp) => {
+		reader.process.stdin!.write(`${line}\n`);
+		await waitUntil(() => pattern.test(reader.stdout), line);
+	};
+	for (const [index, text] of ['Alpha one', 'beta', 'alpha two', 'gamma'].entries())
+		await send(`{"text":"${text}","room":"#reading"}`, new RegExp(`"line":${index + 1},"status":"ok"`));
+	await send('{"text":"to myself","room":"@reader"}', /"line":5,"status":"ok"/);
+	const read = async (line: number, wanted: object) => {
+		await send(JSON.stringify({read: wanted}), new RegExp(`"history","line":${line},`));
+		const answer = reader.stdout.split('\n').find(each => each.includes(`"history","line":${line},`))!;
+		return (JSON.parse(answer) as {messages: ReadonlyArray<Readonly<Record<string, unknown>>>}).messages;
+	};
+	const [first, last] = await read(6, {room: '#reading', text: 'ALPHA'});
+	expect([first, last]).toMatchObject([{text: 'Alpha one', room: '#reading'}, {text: 'alpha two'}]);
+	expect(await read(7, {room: '#reading', before: last!.position, limit: 1})).toMatchObject([{text: 'beta'}]);
+	expect(await read(8, {after: last!.position, by: 1, limit: 1})).toMatchObject([{text: 'gamma'}]);
+	expect(await read(9, {before: 1e9, room: '@reader'})).toMatchObject([{text: 'to myself', private: true}]);
+	await send('{"read":{"limit":0}}', /"line":10,"status":"failed"/);
+	reader.process.stdin!.end();
+	await reader.exited;
+});
+
+test('says who is away, and sets topics', async () => {
+	const robot = directory.start(['--json', '--nick', 'robot']);
+	const answers = {
+		'{"away":"lunch"}': /"nick":"robot","rooms":\["#main"\],"away":"lunch"/,
+		'{"text":"back soon"}': /"text":"back soon"/,
+		'{"text":"release","room":"#ops","topic":true}': /"text":"release".*"room":"#ops","topic":true/,
+		'{"text":""}': /"line":4,"status":"failed"/,
+		'{"away":null}': /"away":"lunch"[\s\S]*"nick":"robot","rooms":\["#main"\],"away":null/,
+	};
+	for (const [line, answer] of Object.entries(answers)) {
+		robot.process.stdin!.write(`${line}\n`);
+		await waitUntil(() => answer.test(robot.stdout), line);
+	}
+
+	robot.process.stdin!.end();
+	await robot.exited;
+});
+
+test('shows where a message was written, and writes there', async () => {
+	const bob = directory.start(['--json', '--nick', 'bob']);
+	const messages = () => eventsOf(bob.stdout, 'message');
+	const say = (text: string, room?: string) => bob.process.stdin!.write(`${JSON.stringify({text, room})}\n`);
+	say('here', '#Ops');
+	await waitUntil(() => messages().length === 1, 'the message in #ops');
+	const lines = [
+		{text: 'hello bob', room: '@Bob'},
+		{text: 'no', room: 'ops'},
+		{text: 'no', room: 7},
+		{text: 'bye', room: '#main'},
+	];
+	const {stdout} = await directory.run(
+		['--json', '--nick', 'carol'],
+		lines.map(line => JSON.stringify(line)).join('\n'),
+	);
+	expect(stdout).toMatch(/"text":"hello bob".*"room":"@bob","private":true/);
+	expect(stdout).toMatch(/"line":2,"status":"failed".*"reason":"a room has the name # and/);
+	expect(stdout).toMatch(/"line":3,"status":"failed".*"reason":"is not an object like/);
+	await waitUntil(() => messages().length === 3, 'the messages of carol');
+	expect(messages()).toMatchObject([
+		{text: 'here', room: '#ops'},
+		{text: 'hello bob', room: '@carol', private: true},
+		{text: 'bye', room: '#main'},
+	]);
+	expect(bob.stdout).not.toContain('readers');
+	// Another nick of the same person sees neither side of it, and lines of text name the room.
+	const dave = directory.start(['--nick', 'dave']);
+	await waitUntil(() => {
+		say('again', '#ops');
+		say('to carol', '@carol');
+		return /^#\d+ #ops bob: again$/m.test(dave.stdout);
+	}, 'the line for dave');
+	for (const {process} of [bob, dave]) process.stdin!.end();
+	await Promise.all([bob.exited, dave.exited]);
+	expect(dave.stdout).not.toContain('carol');
+});
+
+testWithTools(['python3'])('the bot in docs/json.md answers', async () => {
+	const [, bot = ''] = /^```python\n([\s\S]*?)^```$/m.exec(textOf('docs/json.md')) ?? [];
+	const folder = join(directory.path, 'bin');
+	mkdirSync(folder);
+	// The name of the program, as if it were installed.
+	const program = join(folder, 'paxos-chat');
+	writeFileSync(program, `#!/bin/sh\nexec '${process.execPath}' '${resolve('cli/bin.js')}' "$@"\n`);
+	chmodSync(program, 0o755);
+	const path = [folder, dirname(process.execPath), process.env.PATH].join(delimiter);
+	const clock = spawn('python3', ['-c', bot], {
+		cwd: directory.path,
+		env: {...process.env, PATH: path},
+		stdio: 'ignore',
+	});
+	const alice = directory.start(['--nick', 'alice']);
+	// The bot answers only what is said after it has connected.
+	await waitUntil(async () => {
+		alice.process.stdin!.write('!time\n');
+		return /^#\d+ clock: \w+ \w+ +\d+ /m.test(alice.stdout);
+	}, 'the answer');
+	clock.kill();
+	alice.process.stdin!.end();
+	expect((await alice.exited).code).toBe(0);
+});
+
+test('a program without input listens until SIGTERM', async () => {
+	const {NODE_OPTIONS: _, ...env} = process.env;
+	const listener = spawn(process.execPath, [resolve('cli/bin.js'), '--json', '--nick', 'ear'], {
+		cwd: directory.path,
+		// /dev/null, as service managers do it.
+		stdio: ['ignore', 'pipe', 'inherit'],
+		env,
+	});
+	const exited = once(listener, 'exit');
+	let output = '';
+	listener.stdout!.on('data', data => {
+		output += data;
+	});
+	await waitUntil(() => output.includes('"state":"online"'), 'the connection');
+	await directory.run(['--nick', 'carol'], 'do you hear me?\n');
+	await waitUntil(() => output.includes('do you hear me?'), 'the message');
+	listener.kill('SIGTERM');
+	expect(await exited).toEqual([143, null]);
+});
+
+test('escapes characters that a terminal would interpret or hide, without changing the value', async () => {
+	const text = 'a\u202eb\u2028c\u009bd\u200be\u{e0041}f';
+	const {stdout} = await directory.run(['--json', '--nick', 'mallory'], JSON.stringify({text}));
+	expect(stdout).toContain('"a\\u202eb\\u2028c\\u009bd\\u200be\\udb40\\udc41f"');
+	expect(eventsOf(stdout, 'message')).toMatchObject([{text}]);
+});
+
+test.each([
+	['as JSON', ['--json']],
+	['as text', []],
+])('escapes such characters in what other commands print %s', async (_, flags) => {
+	const data = 'data\u202e\u009b';
+	mkdirSync(join(directory.path, data, 'replica-0'), {recursive: true});
+	writeFileSync(join(directory.path, data, 'replica-0', 'meta'), 'damaged');
+	const {stdout} = await directory.run(['verify', '--data', data, ...flags]);
+	expect(stdout).toContain('data\\u202e\\u009b');
+	expect(stdout).not.toMatch(/[\u202e\u009b]/);
+});

@@ -1,0 +1,105 @@
+import {writeFileSync} from 'node:fs';
+import {beforeAll, expect, test} from '@jest/globals';
+import {renderScreen} from '../../../cli/tui/components/frame-view.tsx';
+import {safeLine} from '../../../source/common/safe-text.ts';
+import {hostile} from '../../common/hostile-text.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {Tmux, testInTmux} from '../../support/tmux.ts';
+import {FakeTerminal, type WidthTable} from './fake-terminal.ts';
+import {
+	applyEvents,
+	chatMessageOf,
+	createScreen,
+	monitoredReplicaOf,
+	noon,
+	screenInputOf,
+	uiStateOf,
+} from './fixtures.ts';
+
+/** Terminals disagree about the width of most of these. */
+const texts = [
+	'skin 👍🏽👍🏿 hands 🤝🏻 professions 🧑🏿‍🚀👩🏽‍⚕️',
+	'families 👨‍👩‍👧‍👦👩🏽‍❤️‍💋‍👨🏿 pirates 🏴‍☠️ rainbows 🏳️‍🌈',
+	'flags 🇨🇭🇩🇪🇯🇵 half a flag 🇨 regions 🏴󠁧󠁢󠁥󠁮󠁧󠁿',
+	'selectors ❤️❤ ▶️▶ ☎️ ™️ © 〰️ 1️⃣#️⃣ 🀄 ☯︎',
+	'new emoji 🫩🪉🫆🪾🫜 and symbols 𒐫 ꧅ ﷽ ⸻ ༺',
+	'marks e\u0301e\u0308\u0323 z\u0316\u0317\u0318 \u0b95\u0bca ཀྵ',
+	'हिन्दी क्षत्रिय বাংলা ক্ষ தமிழ் සිංහල ไทยน้ำ ລາຳ ខ្មែរ မြန်မာ ꦏꦴ',
+	'مرحبا بالعالم لا ﷺ שלום עולם',
+	'한국어 \u1112\u1161\u11ab\u1100\u1161 \u1161\u11a8 ᄒᄒ ｶﾞｷﾞ 漢字かな ＦＵＬＬ',
+	'ambiguous ①Ⅷ°±§αβγЖЩ│─█▓●○…“”',
+	'invisible a\u200bb\u2060c\u00ad\u3164\u115f\uffa0 tags \u{e0041}\u{e007f}',
+	...hostile.map(([, text]) => text.replaceAll('\n', ' ')),
+];
+const wall = (text: string) => text.repeat(Math.ceil(200 / (text.length + 1)));
+
+const columns = 120;
+const rows = 36;
+const borderColumns = [0, 65, 66, 119] as const;
+/** Below it is the input line. */
+const lastBoxRow = 32;
+
+/** The output for a frame with texts as messages, nicks, host names, errors, events and draft. */
+async function draw(shown: readonly string[]): Promise<string> {
+	const terminal = new FakeTerminal(columns, rows);
+	const [first = ''] = shown;
+	const text = safeLine(first);
+	const messages = shown
+		.flatMap(each => [each, wall(each)])
+		.map((each, index) => chatMessageOf(index + 1, {text: `${each} end ${index}`, nick: each}));
+	const replicas = [0, 1, 2].map(id => monitoredReplicaOf(id, {address: text, description: text}));
+	const input = screenInputOf({client: {messages}, monitor: {replicas}, columns, rows});
+	const state = uiStateOf({localEvents: [{at: noon, replica: 2, kind: 'down', text: wall(text)}]});
+	const screen = createScreen(input, {
+		initialState: applyEvents(state, [{type: 'paste', text}], input).state,
+	});
+	const app = renderScreen(terminal.streams, {screen});
+	await app.waitUntilRenderFlush();
+	const {rawOutput} = terminal;
+	app.unmount();
+	screen.close();
+	return rawOutput;
+}
+
+const isBorder = (sign: string | undefined) => /^[│╭╮╰╯║╔╗╚╝]$/.test(sign ?? '');
+/** One for each group of texts that fits into the window. */
+let outputs: readonly string[];
+beforeAll(async () => {
+	const groups = Array.from({length: Math.ceil(texts.length / 6)}, (_, index) =>
+		texts.slice(6 * index, 6 * index + 6),
+	);
+	outputs = await Promise.all(groups.map(draw));
+});
+
+test.each<WidthTable>(['old', 'current'])('borders stand still with the %s table of widths', async widths => {
+	for (const output of outputs) {
+		const terminal = new FakeTerminal(columns, rows, widths);
+		terminal.write(output);
+		await terminal.waitFor(text => text.includes('Enter send'));
+		const moved = terminal.lines.filter(
+			(_, y) => y >= 1 && y < lastBoxRow && !borderColumns.every(x => isBorder(terminal.cell(x, y))),
+		);
+		expect(moved).toEqual([]);
+		expect(terminal.lines[0]).toMatch(/^ paxos-chat/);
+		expect(terminal.lines.at(-1)).toMatch(/^ Enter send/);
+	}
+});
+
+testInTmux('borders stand still in tmux', async () => {
+	const tmux = new Tmux(temporaryDirectory(), 'stty raw -echo; exec sleep 60', {columns, rows});
+	const tty = tmux.run('display-message', '-p', '-t', 'main', '#{pane_tty}').trim();
+	// Deletes the cells between the borders, so that four borders remain if they are in their columns.
+	const deletions = Array.from(
+		{length: lastBoxRow - 1},
+		(_, index) => `\u001b[${index + 2};68H\u001b[52P\u001b[${index + 2};2H\u001b[64P`,
+	).join('');
+	for (const [index, output] of outputs.entries()) {
+		writeFileSync(tty, `${output}${deletions}\u001b[1;1H${index} paxos`);
+		const lines = (await tmux.waitUntil(new RegExp(`^${index} paxos`))).split('\n');
+		const moved = lines
+			.slice(1, lastBoxRow)
+			.filter(line => line.length !== 4 || !Array.from(line).every(isBorder));
+		expect(moved).toEqual([]);
+		expect(lines[rows - 1]).toMatch(/^ Enter send/);
+	}
+});

@@ -1,0 +1,163 @@
+import {describe, expect, test} from '@jest/globals';
+import fc from 'fast-check';
+import {hasQuorum} from '../../../cli/tui/cluster-view.ts';
+import {drawFrame} from '../../../cli/tui/frame.ts';
+import type {View} from '../../../cli/tui/screen-size.ts';
+import {rowWidth, textOf} from '../../../cli/tui/text-rows.ts';
+import type {MonitoredReplica} from '../../../source/chat/client/monitor-store.ts';
+import {decodeStatus, maxCount} from '../../../source/chat/protocol/client-codec.ts';
+import {
+	chatMessageOf,
+	downReplica,
+	monitoredReplicaOf,
+	screenInputOf,
+	statusOf,
+	uiStateOf,
+} from './fixtures.ts';
+
+const sizes = [
+	[80, 24],
+	[100, 30],
+	[120, 36],
+	[200, 50],
+	[60, 20],
+] as const;
+const views: readonly View[] = ['chat', 'monitor', 'split', 'log', 'events'];
+
+const kinds = [
+	'unknown',
+	'up',
+	'electing',
+	'behind',
+	'down',
+	'silent',
+	'isolated',
+	'deaf',
+	'nonVoting',
+] as const;
+type Kind = (typeof kinds)[number];
+const cannotLead: ReadonlySet<Kind> = new Set(['down', 'silent', 'isolated', 'deaf']);
+
+function replicaOf(id: number, kind: Kind, view: number, leader: number | null): MonitoredReplica {
+	const role = kind === 'nonVoting' ? kind : leader === id ? 'leader' : 'follower';
+	const status = statusOf(id, {view, leader, role, appliedSlot: 17 + (id % 3)});
+	const faults = {loss: kind === 'deaf' ? 1 : 0, isIsolated: kind === 'isolated', dropped: 0};
+	switch (kind) {
+		case 'unknown':
+			return monitoredReplicaOf(id, {state: 'unknown', status: null, lastSeenAt: null, isConnected: false});
+		case 'down':
+			return {...downReplica(id), status};
+		case 'silent':
+			return {...downReplica(id), status, isConnected: true};
+		case 'electing':
+			return monitoredReplicaOf(id, {state: kind, status: {...status, leader: null}});
+		case 'behind':
+			return monitoredReplicaOf(id, {state: kind, status});
+		default:
+			return monitoredReplicaOf(id, {status: {...status, faults}});
+	}
+}
+
+const cluster = fc.constantFrom(3, 5, 7, 21).chain(count =>
+	fc.record({
+		kinds: fc.array(fc.constantFrom(...kinds), {minLength: count, maxLength: count}),
+		beliefs: fc.array(
+			fc.record({view: fc.integer({min: -1, max: 12}), leader: fc.option(fc.nat(count - 1))}),
+			{minLength: count, maxLength: count},
+		),
+		selected: fc.nat(count - 1),
+		connection: fc.constantFrom('online', 'no quorum', 'offline', 'electing'),
+	}),
+);
+
+describe('for every state of a cluster', () => {
+	test('no frame names a leader that is down, silent or isolated, or hides who you are', () => {
+		fc.assert(
+			fc.property(cluster, ({kinds: given, beliefs, selected, connection}) => {
+				const replicas = given.map((kind, id) => replicaOf(id, kind, beliefs[id]!.view, beliefs[id]!.leader));
+				for (const [columns, rows] of sizes)
+					for (const view of views) {
+						const input = screenInputOf({
+							columns,
+							rows,
+							monitor: {replicas},
+							connection: {state: connection},
+						});
+						const state = uiStateOf({view, selectedReplica: selected});
+						const frame = drawFrame(state, input);
+						const text = frame.rows.map(textOf);
+						const where = `${view} ${columns}x${rows}\n${text.join('\n')}`;
+						const led = text
+							.join('\n')
+							.matchAll(/(?:leader |L=)r(\d+)|\br(\d+) [^\n]*\bLEADER\b|\br(\d+) +L |\br(\d+) \S+ L /g);
+						for (const [, ...ids] of led)
+							expect([cannotLead.has(given[Number(ids.find(id => id !== undefined))]!), where]).toEqual([
+								false,
+								where,
+							]);
+						expect([text[0]!.match(/no quorum/gi)?.length ?? 0, where]).not.toEqual([2, where]);
+						if (hasQuorum(input.monitor) === false) expect(text[0]).not.toContain('●');
+						expect(text[0]).toContain('alice');
+						expect(text[0]).not.toContain('view -1');
+						if (!given.includes('down')) expect(text.join('\n')).not.toMatch(/\bdown\b/);
+						if (view === 'monitor' || (view === 'split' && columns >= 110))
+							expect(where).toMatch(new RegExp(`▸ r${selected} `));
+						expect(frame.rows.every(row => rowWidth(row) === columns)).toBe(true);
+					}
+			}),
+			{numRuns: 40},
+		);
+	});
+});
+
+/** Numbers that a replica can send, the largest included. */
+const count = fc.constantFrom(0, 1, 20, 5000, maxCount - 1, maxCount);
+const liedStatus = fc
+	.record({
+		view: fc.oneof(fc.constant(-1), count),
+		leader: fc.constantFrom(null, 0, 1000),
+		role: fc.constantFrom('leader', 'candidate', 'follower', 'nonVoting'),
+		accepted: count,
+		decided: count,
+		delivered: count,
+		holes: fc.array(count, {maxLength: 5}),
+		waiting: count,
+		skips: fc.array(count, {maxLength: 5}),
+		appliedSlot: count,
+		messages: count,
+		hashSlot: count,
+		compactedThrough: count,
+		clients: count,
+		connectedPeers: fc.array(fc.constantFrom(0, 1, 1000), {maxLength: 5}),
+		faults: fc.option(
+			fc.record({loss: fc.constantFrom(0, 1e-9, 1), isIsolated: fc.boolean(), dropped: count}),
+		),
+		skippedSlot: fc.option(fc.record({slot: count, remainingMs: fc.option(count)})),
+		isDiskLow: fc.boolean(),
+		now: count,
+		slotStates: fc.record({
+			from: count,
+			states: fc.stringMatching(/^[END^A-]{0,30}$/),
+			views: fc.array(count, {maxLength: 40}),
+		}),
+	})
+	.map(change => decodeStatus(statusOf(0, change)));
+
+test('a replica that lies about its numbers does not end the screen', () => {
+	fc.assert(
+		fc.property(
+			fc.array(liedStatus, {minLength: 3, maxLength: 3}),
+			fc.constantFrom(...sizes),
+			count,
+			(statuses, [columns, rows], at) => {
+				const replicas = statuses.map((status, id) =>
+					monitoredReplicaOf(id, status === undefined ? {} : {status: {...status, id}}),
+				);
+				const messages = [chatMessageOf(1, {at, slot: Math.max(1, at)})];
+				const input = screenInputOf({monitor: {replicas}, client: {messages}, columns, rows});
+				for (const view of views) drawFrame(uiStateOf({view}), input);
+			},
+		),
+		{numRuns: 300},
+	);
+});

@@ -1,0 +1,118 @@
+import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {type DemoContent, drawDemo} from '../../../cli/tui/demo-frame.ts';
+import {DemoScreen} from '../../../cli/tui/demo-screen.ts';
+import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
+import {rowWidth, textOf} from '../../../cli/tui/text-rows.ts';
+import {FakeTerminal} from './fake-terminal.ts';
+import {replicasOf, screenInputOf, uiStateOf} from './fixtures.ts';
+
+const paragraph = (label: string, text: string) => ({label, tone: 'plain' as const, text});
+const content: DemoContent = {
+	title: '2 of 6: Case 2: the leader crashes',
+	phase: 'n = 3',
+	paragraphs: [
+		paragraph('NOW', 'r0 leads. In a moment it is killed.'),
+		paragraph('LOOK', 'LEADER moves to r1.'),
+		paragraph('PROVES', 'Two of three replicas are enough to go on.'),
+	],
+	progress: 'starts 2 client processes',
+	secondsLeft: 9,
+	isHeld: false,
+};
+
+describe('drawDemo', () => {
+	const draw = (columns: number, rows: number, replicas = 3, change: Partial<DemoContent> = {}) => {
+		const monitor = {replicas: replicasOf(replicas)};
+		const frame = drawDemo(
+			{...content, ...change},
+			uiStateOf({view: 'monitor'}),
+			screenInputOf({monitor, columns, rows}),
+		);
+		expect(frame.rows.map(rowWidth)).toEqual(Array.from({length: rows}, () => columns));
+		return frame.rows.map(textOf).join('\n');
+	};
+
+	test.each([
+		[80, 24],
+		[120, 36],
+	])('shows the replicas, their log and the caption at %i x %i', (columns, rows) => {
+		const text = draw(columns, rows);
+		expect(text).toMatch(
+			/2 of 6[\s\S]*r0 +● up[\s\S]*── log [\s\S]*r2 .*█[\s\S]*NOW +r0 leads[\s\S]*LOOK[\s\S]*PROVES +Two of three/,
+		);
+		expect(text).toContain('Space holds  → goes on (9 s)  q ends');
+	});
+
+	test('fits every size, also with more replicas or a long text', () => {
+		const paragraphs = [paragraph('FIGURES', 'kills 7, '.repeat(200))];
+		for (const [columns, rows] of [
+			[200, 60],
+			[80, 24],
+			[40, 10],
+			[20, 4],
+		] as const)
+			for (const replicas of [3, 7]) {
+				draw(columns, rows, replicas);
+				draw(columns, rows, replicas, {paragraphs, isHeld: true, secondsLeft: null});
+			}
+	});
+});
+
+describe('DemoScreen', () => {
+	beforeEach(() => {
+		jest.useFakeTimers();
+	});
+	afterEach(() => {
+		jest.useRealTimers();
+	});
+
+	const open = () => {
+		const quit = new AbortController();
+		const onQuit = () => quit.abort();
+		const input = new TerminalInput(new FakeTerminal(80, 24).streams.stdin);
+		const screen = new DemoScreen({input, theme: 'dark', isAscii: false, signal: quit.signal, onQuit});
+		const press = (text: string) => screen.dispatch({type: 'key', key: {text}});
+		const goOn = () => screen.dispatch({type: 'key', key: {name: 'right'}});
+		let shown = 0;
+		const present = () => void screen.present(content.paragraphs).then(() => shown++);
+		return {present, press, goOn, shownCount: () => shown};
+	};
+	/** Longer than any text is shown. */
+	const wait = () => jest.advanceTimersByTimeAsync(60_000);
+
+	test('goes on when the text can have been read', async () => {
+		const {present, shownCount} = open();
+		present();
+		await jest.advanceTimersByTimeAsync(3000);
+		expect(shownCount()).toBe(0);
+		await wait();
+		expect(shownCount()).toBe(1);
+	});
+
+	test('goes on at once with →, and is held by the space bar, also while a step runs', async () => {
+		const {present, press, goOn, shownCount} = open();
+		present();
+		goOn();
+		await jest.advanceTimersByTimeAsync(0);
+		expect(shownCount()).toBe(1);
+		press(' ');
+		present();
+		await wait();
+		expect(shownCount()).toBe(1);
+		// The first → releases the old text, the second one the new.
+		goOn();
+		await jest.advanceTimersByTimeAsync(0);
+		goOn();
+		await jest.advanceTimersByTimeAsync(0);
+		expect(shownCount()).toBe(2);
+	});
+
+	test('waits for nothing any more after q', async () => {
+		const {present, press, shownCount} = open();
+		present();
+		press('q');
+		present();
+		await jest.advanceTimersByTimeAsync(0);
+		expect(shownCount()).toBe(2);
+	});
+});

@@ -1,0 +1,107 @@
+import {describe, expect, test} from '@jest/globals';
+import {TestTerminal} from '../../support/terminal.ts';
+import {TestDirectory} from '../test-process.ts';
+
+const bytes = {Esc: '\u001b', '→': '\u001b[C', Enter: '\r', 'Shift+Tab': '\u001b[Z'} as const;
+
+/** Somebody who shows the cluster to an audience: presses a key, and waits until the screen has answered. */
+class Presenter {
+	readonly screen: TestTerminal;
+	/** Without the texts of messages. */
+	keystrokes = 0;
+
+	constructor(directory: TestDirectory) {
+		this.screen = new TestTerminal(['--nick', 'ann'], {cwd: directory.path, columns: 80, rows: 24});
+	}
+
+	async press(key: string, expected: RegExp): Promise<string> {
+		this.screen.write(key in bytes ? bytes[key as keyof typeof bytes] : key);
+		this.keystrokes++;
+		return this.screen.waitUntil(expected);
+	}
+
+	async say(text: string, expected: RegExp): Promise<void> {
+		await this.screen.type(text);
+		await this.press('Enter', expected);
+	}
+
+	/** Presses the button that confirms. */
+	async confirm(done: RegExp): Promise<string> {
+		await this.press('→', /\[ Cancel \] +▸\[/);
+		return this.press('Enter', done);
+	}
+}
+
+describe('the cases of the assignment, by keys at 80x24', () => {
+	const open = async (f: number) => {
+		const presenter = new Presenter(await TestDirectory.create(f));
+		await presenter.screen.waitUntil(new RegExp(`leader r0 +up ${2 * f + 1}/`));
+		// The list of commands says as long as faults cannot be injected yet.
+		presenter.screen.write('\u0007');
+		await presenter.screen.waitUntil(/\/kill \[replicas\] +kill replicas/);
+		presenter.screen.write('\u001b');
+		await presenter.screen.waitUntil(/ann>/);
+		return presenter;
+	};
+
+	test('1: many clients, and identical logs', async () => {
+		const ann = await open(1);
+		await ann.press('/', /▸ \/kill/);
+		await ann.press('b', /▸ \/batch/);
+		await ann.press('Enter', /2000 messages from 8 at a time/);
+		await ann.screen.waitUntil(/2000 \/ 2000/, 60_000);
+		await ann.press('Esc', /r0 ●(\d+) L +r1 ●\1 +r2 ●\1 +hash ✓\1/);
+		expect(ann.keystrokes).toBeLessThanOrEqual(5);
+	}, 90_000);
+
+	test('2: the leader crashes', async () => {
+		const ann = await open(1);
+		await ann.press('Shift+Tab', /r0 +● up .* LEADER/);
+		await ann.press('K', /Kill replica r0\?/);
+		await ann.confirm(/view 1 +leader r1 +up 2\/3/);
+		expect(ann.keystrokes).toBeLessThanOrEqual(5);
+	}, 60_000);
+
+	test('3: the next leader crashes too', async () => {
+		const ann = await open(2);
+		await ann.press('Shift+Tab', /r0 +● up .* LEADER/);
+		for (const leader of [0, 1]) {
+			await ann.screen.waitUntil(new RegExp(`▸ r${leader} .* LEADER`));
+			await ann.press('K', new RegExp(`Kill replica r${leader}\\?`));
+			await ann.confirm(new RegExp(`leader r${leader + 1} +up ${4 - leader}/5`));
+		}
+
+		expect(ann.keystrokes).toBeLessThanOrEqual(8);
+	}, 90_000);
+
+	test('4: the leader skips a slot and crashes, and the next one fills the hole', async () => {
+		const ann = await open(1);
+		await ann.press('Shift+Tab', /r0 +● up .* LEADER/);
+		await ann.press('S', /its next free slot/);
+		const skipped = await ann.confirm(/leaves slot \d+ out/);
+		const slot = Number(/leaves slot (\d+) out/.exec(skipped)![1]);
+		await ann.press('Esc', /ann>/);
+		await ann.say('one', new RegExp(`slot ${slot} is a hole \\(skipped, \\d+s left\\)`));
+		await ann.say('two', /ann \S two /);
+		await ann.press('Shift+Tab', /r0 +● up .* LEADER/);
+		await ann.press('K', /Kill replica r0\?/);
+		await ann.confirm(/leader r1/);
+		// The messages are right behind the no-op.
+		await ann.press('Shift+Tab', new RegExp(`paxos-chat +log[\\s\\S]* r1 L? +█*∅██[\\s\\S]*no-ops ${slot}`));
+		expect(ann.keystrokes).toBeLessThanOrEqual(15);
+	}, 60_000);
+
+	test('bonus: all replicas crash at once, and recover', async () => {
+		const ann = await open(1);
+		await ann.say('before the crash', /before the crash +(decided )?#1/);
+		ann.keystrokes = 0;
+		await ann.press('Shift+Tab', /r0 +● up .* LEADER/);
+		await ann.press('K', /Kill replica r0\?/);
+		await ann.press('a', /Kill replicas r0 r1 r2\?/);
+		await ann.confirm(/up 0\/3 +NO QUORUM/);
+		await ann.press('R', /Restart replicas r0 r1 r2\?/);
+		await ann.confirm(/up 3\/3/);
+		await ann.screen.waitUntil(/hashes identical up to slot \d+ on r0 r1 r2/);
+		expect(ann.keystrokes).toBeLessThanOrEqual(10);
+	}, 60_000);
+});

@@ -1,0 +1,116 @@
+import {expect, test} from '@jest/globals';
+import {emptyLine} from '../../../cli/tui/line-editor.ts';
+import type {Place} from '../../../cli/tui/slash-commands/command.ts';
+import {exampleOf, slashNames} from '../../../cli/tui/slash-commands.ts';
+import {newConversation, startedLoad, type UiEvent, type UiState} from '../../../cli/tui/state.ts';
+import {bindings} from '../../../cli/tui/update/overlay-keys.ts';
+import {viewEntered} from '../../chat/client/fixtures.ts';
+import {
+	allReporting,
+	applyEvents,
+	chatMessageOf,
+	noon,
+	pendingOf,
+	press,
+	screenInputOf,
+	statusWithHole,
+	uiStateOf,
+} from './fixtures.ts';
+
+const messages = Array.from({length: 100}, (_, index) =>
+	chatMessageOf(index + 1, {text: index % 30 === 10 ? 'hey @alice, find me' : `message ${index + 1}`}),
+);
+const input = screenInputOf({
+	client: {messages, entries: messages},
+	monitor: {
+		replicas: allReporting(statusWithHole),
+		events: Array.from({length: 80}, (_, view) => viewEntered(view, 0, noon)),
+	},
+});
+const draft = {
+	...emptyLine,
+	text: 'one two\nthree four',
+	cursor: 10,
+	killRing: ['cut'],
+	undoStack: [{text: 'one', cursor: 3}],
+};
+const fullState = uiStateOf({
+	lastPosition: 100,
+	line: draft,
+	inputHistory: ['one two\nthree four five', 'older'],
+	firstUnread: 90,
+	selectedReplica: 1,
+	searchText: 'find me',
+	foundPosition: 41,
+	anchor: {position: 50, hiddenRows: 0},
+	log: {slot: 5, isIrregularOnly: false},
+	events: {filter: '', offset: 20},
+	conversations: [newConversation('#main'), {...newConversation('#ops'), unreadCount: 1, firstUnread: 99}],
+});
+const stateAfter = (uiState: UiState, script: string) => press(uiState, script, input).state;
+
+const load = startedLoad({messages: 9, clients: 2, startedAt: noon});
+const searching = {type: 'search', scope: 'history', query: 'o', index: 0, previousAnchor: null} as const;
+
+/** The state in which the keys of each place are pressed. */
+const statesByPlace: Readonly<Record<Place, UiState>> = {
+	anywhere: fullState,
+	line: fullState,
+	popup: stateAfter(uiStateOf(), "'/s'"),
+	panes: {...fullState, view: 'monitor'},
+	monitor: {...fullState, view: 'monitor'},
+	log: {...fullState, view: 'log'},
+	events: {...fullState, view: 'events'},
+	batch: {...fullState, view: 'batch', load},
+	dialog: stateAfter({...fullState, view: 'monitor'}, 'K'),
+	menu: {...fullState, overlay: {type: 'menu', query: 'r', index: 5}},
+	search: {...fullState, overlay: searching},
+};
+/** Keys that need another state to have an effect. */
+const exceptions: Readonly<Record<string, UiState>> = {
+	'dialog left': stateAfter({...fullState, view: 'monitor'}, 'K right'),
+	'line tab': stateAfter(uiStateOf(), "'/kil' escape"),
+	'search down': {...fullState, overlay: {...searching, index: 1}},
+	'line down': {...fullState, line: {...draft, cursor: 2}},
+	'line home': {...fullState, line: {...draft, cursor: 12}},
+};
+
+test.each(bindings.map(binding => [binding.place, binding.keys[0]!, binding.description, binding] as const))(
+	'%s: %s has an effect (%s)',
+	(place, first, _description, {keys}) => {
+		const uiState = exceptions[`${place} ${first}`] ?? statesByPlace[place];
+		for (const name of keys) {
+			const event: UiEvent = {type: 'key', key: name.length === 1 ? {text: name} : {name}};
+			const {state: after, effects} = applyEvents(uiState, [event], input);
+			// A toast alone does not count, because refusals show one.
+			const isChanged = JSON.stringify({...after, toast: null}) !== JSON.stringify({...uiState, toast: null});
+			expect([name, isChanged || effects.length > 0]).toEqual([name, true]);
+		}
+	},
+);
+
+test('gives every slash command an effect', () => {
+	const pending = [pendingOf({sequence: 1, state: 'failed', completedAt: noon})];
+	const inputWithFailedMessage = {...input, client: {...input.client, pending}};
+	for (const name of slashNames) {
+		const notices = [{conversation: '#main', afterPosition: 1, at: noon, text: 'notice', isError: false}];
+		const before = uiStateOf({
+			lastPosition: 100,
+			firstUnread: 3,
+			notices,
+			load: name === 'load' ? load : null,
+			...(name === 'part' && {
+				conversation: '#ops',
+				conversations: [newConversation('#main'), newConversation('#ops')],
+			}),
+			view: name === 'chat' ? 'split' : 'chat',
+		});
+		const example = exampleOf(name).replace('leader', 'find').replace('alice', 'eve');
+		const {state, effects} = press(before, `'${example}' enter`, inputWithFailedMessage);
+		const hasNoEffect =
+			JSON.stringify({...state, inputHistory: [], line: emptyLine, toast: null}) ===
+				JSON.stringify({...before, inputHistory: [], line: emptyLine, toast: null, firstUnread: null}) &&
+			effects.length === 1;
+		expect([example, state.toast?.isError ?? false, hasNoEffect]).toEqual([example, false, false]);
+	}
+});

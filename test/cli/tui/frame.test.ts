@@ -1,0 +1,406 @@
+import {describe, expect, test} from '@jest/globals';
+import fc from 'fast-check';
+import {beforeStart} from '../../../cli/tui/cluster-view.ts';
+import {drawFrame, type Frame} from '../../../cli/tui/frame.ts';
+import type {View} from '../../../cli/tui/screen-size.ts';
+import type {UiState} from '../../../cli/tui/state.ts';
+import {rowWidth, textOf, widthOf, wrapText} from '../../../cli/tui/text-rows.ts';
+import {MonitorStore} from '../../../source/chat/client/monitor-store.ts';
+import type {Status} from '../../../source/chat/protocol/events.ts';
+import {firstViewOf} from '../../../source/consensus/views.ts';
+import {placesOf, viewEntered} from '../../chat/client/fixtures.ts';
+import {
+	allReporting,
+	chatMessageOf,
+	downReplica,
+	monitoredReplicaOf,
+	noon,
+	pendingOf,
+	pictureOf,
+	press,
+	replicasOf,
+	reporting,
+	screenInputOf,
+	statusOf,
+	uiStateOf,
+} from './fixtures.ts';
+
+const hostile = [
+	'\u001b]8;;http://evil\u0007click\u001b]8;;\u0007',
+	'\u001b[8mhidden\u001b[31m red\u009b2J',
+	'safe\rEVIL\b\b\u0007',
+	'\u202egnp.exe\u202c\u2066x',
+	'z\u0301\u0302\u0303\u0304\u0305\u0306\u0307algo',
+	'tags \u{e0041}\u{e0042} zwsp\u200b',
+	'👩‍👩‍👧‍👦 🇩🇪 ❤️ 漢字かな กำ नमस्ते العربية',
+	'\ud800 lone',
+	'line\u2028two\u0085three\nfour',
+];
+const textOfAll = ({rows}: Frame) => rows.map(textOf).join('\n');
+const views: readonly View[] = ['chat', 'monitor', 'split', 'log', 'events'];
+const sizes = [
+	[120, 36],
+	[80, 24],
+	[60, 20],
+	[40, 10],
+	[39, 9],
+	[200, 60],
+	[110, 28],
+] as const;
+
+/** Replicas in every state. */
+const mixed = replicasOf(
+	5,
+	downReplica(2),
+	monitoredReplicaOf(3, {state: 'behind', description: '12 slots behind'}),
+	monitoredReplicaOf(4, {state: 'electing', description: 'knows no leader'}),
+);
+
+describe('drawFrame fills the terminal exactly', () => {
+	const messages = Array.from({length: 60}, (_, index) =>
+		chatMessageOf(index + 1, {text: hostile[index % hostile.length]!, nick: `n${index % 7}`}),
+	);
+	const monitor = {view: 'monitor'} as const;
+	/** A state, and the keys that are pressed in it. */
+	const uiStates: ReadonlyArray<readonly [name: string, Partial<UiState>, script: string]> = [
+		['plain', {}, ''],
+		['draft of many lines', {}, `'one' ctrl+j 'two' ctrl+j 'three' ctrl+j '${'漢字'.repeat(12)}'`],
+		['popup', {}, "'/'"],
+		['dialog', monitor, 'K'],
+		['help', monitor, '?'],
+		['palette', {}, "ctrl+g 'r'"],
+		['detail', {...monitor, showsDetail: true}, ''],
+		['search', {}, "ctrl+s 'x'"],
+		['scrolled', {}, 'pageup pageup'],
+	];
+	test.each(sizes)('%dx%d', (columns, rows) => {
+		for (const isAscii of [false, true])
+			for (const view of views)
+				for (const [name, state, script] of uiStates) {
+					const input = screenInputOf({
+						columns,
+						rows,
+						client: {messages, pending: [pendingOf({text: hostile[6]!})]},
+						monitor: {replicas: mixed},
+						info: {isAscii},
+					});
+					const frame = drawFrame({...press(uiStateOf(state), script, input).state, view}, input);
+					expect([name, frame.rows.length]).toEqual([name, rows]);
+					for (const row of frame.rows)
+						expect([name, view, textOf(row), rowWidth(row)]).toEqual([name, view, textOf(row), columns]);
+					if (frame.cursor !== null) {
+						expect(frame.cursor.x).toBeLessThan(columns);
+						expect(frame.cursor.y).toBeLessThan(rows);
+					}
+				}
+	});
+});
+
+test('uses only ASCII characters with --ascii', () => {
+	const messages = [
+		chatMessageOf(1),
+		chatMessageOf(2, {client: 'a'.repeat(32), nick: 'alice', text: 'one\ntwo\u0007\ue000'}),
+	];
+	const events = [{type: 'noOpProposed' as const, view: 1, slot: 3, replica: 0, at: 0}];
+	const scripts = [
+		"'/' escape",
+		"'/k'",
+		"'draft' ctrl+c",
+		"'/kil' enter",
+		'K',
+		'L',
+		'ctrl+g',
+		'enter',
+		'pageup',
+		"ctrl+s 'x'",
+		"ctrl+r 'x'",
+		"'/heal' enter",
+		"'/batch 10' enter",
+	];
+	for (const [columns, rows] of sizes)
+		for (const view of views)
+			for (const script of scripts) {
+				const input = screenInputOf({
+					columns,
+					rows,
+					client: {messages, pending: [pendingOf({state: 'retried', replicas: [1]})]},
+					monitor: {replicas: replicasOf(3, downReplica(2)), events},
+					info: {isAscii: true},
+				});
+				const {state} = press(uiStateOf({view}), script, input);
+				const text = pictureOf(state, input);
+				expect([view, script, /[^\n -~]/.exec(text)?.[0]]).toEqual([view, script, undefined]);
+			}
+});
+
+test('removes control characters from all untrusted text', () => {
+	const dangerous = fc.constantFrom(...'\u001b\u009b[]8;\u0007\\mJ\n\r\u2028\u202e\u200da漢');
+	const any = fc.string({unit: 'binary', minLength: 1, maxLength: 1});
+	const bytes = fc.string({unit: fc.oneof(dangerous, any), maxLength: 60});
+	fc.assert(
+		fc.property(bytes, bytes, bytes, (text, nick, description) => {
+			const input = screenInputOf({
+				columns: 80,
+				rows: 24,
+				client: {
+					messages: [chatMessageOf(1, {text, nick})],
+					pending: [pendingOf({text, nick, state: 'failed', reason: description})],
+				},
+				connection: {state: 'offline', description},
+				monitor: {
+					replicas: replicasOf(3, monitoredReplicaOf(0, {state: 'down', description, address: description})),
+					agreement: {...screenInputOf().monitor.agreement, description},
+				},
+			});
+			for (const view of views) {
+				const {rows} = drawFrame(uiStateOf({view, showsDetail: view === 'monitor'}), input);
+				for (const row of rows) {
+					expect(textOf(row)).not.toMatch(/[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/u);
+					expect(rowWidth(row)).toBe(80);
+				}
+			}
+		}),
+		{numRuns: 60},
+	);
+});
+
+test('does not call a cluster down that does not admit this person', () => {
+	const description = 'this chat is for members';
+	const input = screenInputOf({
+		connection: {state: 'offline', description, isDenied: true},
+		monitor: {replicas: [0, 1, 2].map(id => monitoredReplicaOf(id, {state: 'down', description}))},
+	});
+	const [header = []] = drawFrame(uiStateOf({view: 'chat'}), input).rows;
+	expect(textOf(header)).toContain('✗ no access');
+	expect(textOf(header)).not.toMatch(/offline|NO QUORUM/);
+});
+
+test('wraps text without losing characters or exceeding the width', () => {
+	fc.assert(
+		fc.property(
+			fc.string({unit: fc.constantFrom('a', 'bc', ' ', '漢', '👩‍👩‍👧', '-')}),
+			fc.integer({min: 2, max: 20}),
+			(text, width) => {
+				const rows = wrapText(text, width);
+				for (const row of rows) expect(widthOf(row)).toBeLessThanOrEqual(width);
+				expect(rows.join('').replace(/\s/g, '')).toBe(text.replace(/\s/g, ''));
+			},
+		),
+	);
+});
+
+test('shows every replica state as word and glyph, without colour', () => {
+	const monitor = {replicas: mixed};
+	const text = pictureOf(uiStateOf({view: 'monitor', theme: 'mono'}), screenInputOf({monitor}));
+	for (const state of ['● up', '✗ down', '! behind', '◐ elect']) expect(text).toContain(state);
+	const ascii = pictureOf(uiStateOf({view: 'monitor'}), screenInputOf({monitor, info: {isAscii: true}}));
+	expect(ascii).toMatch(/^[\n -~]*$/);
+});
+
+describe('replicas in state unknown', () => {
+	const framesAfter = (change: (store: MonitorStore) => void, isAscii = false) => {
+		const store = new MonitorStore(placesOf('a b c'), noon);
+		change(store);
+		const connection = {state: 'connecting', sinceMs: noon} as const;
+		const input = screenInputOf({monitor: store.getSnapshot(), connection, info: {isAscii}});
+		const usable = sizes.filter(([columns]) => columns >= 40);
+		return views.flatMap(view =>
+			usable.map(([columns, rows]) => drawFrame(uiStateOf({view}), {...input, columns, rows})),
+		);
+	};
+
+	test.each([
+		['none answered', () => {}],
+		['one answered', store => store.onStatus(statusOf(0), noon + 5)],
+		[
+			'one answered, one refused',
+			store => {
+				store.onStatus(statusOf(0), noon + 5);
+				store.onDisconnected(1, 'refused', noon + 5);
+			},
+		],
+	] as ReadonlyArray<readonly [string, (store: MonitorStore) => void]>)(
+		'%s: shows the search for replicas and no alarm',
+		(_, change) => {
+			for (const frame of [...framesAfter(change), ...framesAfter(change, true)]) {
+				expect(textOfAll(frame)).toContain('looking for the replicas');
+				expect(textOfAll(frame)).not.toMatch(/quorum|starting|\d\/3 |of 3 up/i);
+			}
+		},
+	);
+
+	test('are no reason to cut off why the logs were not compared', () => {
+		const description = 'not compared: fewer than two replicas answered';
+		const monitor = {
+			agreement: {...screenInputOf().monitor.agreement, state: 'unknown', description},
+		} as const;
+		const input = screenInputOf({monitor, columns: 120, rows: 40});
+		expect(textOfAll(drawFrame(uiStateOf({view: 'split'}), input))).toContain(`? ${description}`);
+	});
+
+	test('are not shown as down or in red', () => {
+		for (const frame of framesAfter(() => {})) {
+			expect(textOfAll(frame)).not.toMatch(/\bdown\b/);
+			expect(frame.rows.flat().filter(({tone}) => tone === 'bad' || tone === 'alarm')).toEqual([]);
+		}
+	});
+
+	test('show NO QUORUM after a majority has refused, or has been silent for three seconds', () => {
+		const refused = framesAfter(store => {
+			for (const id of [0, 1]) store.onDisconnected(id, 'refused', noon + 5);
+		});
+		const silent = framesAfter(store => store.refresh(noon + 3001));
+		for (const frame of [...refused, ...silent]) expect(textOfAll(frame)).toContain('NO QUORUM');
+	});
+
+	test('are not shown as down while this program starts them', () => {
+		const refused = {state: 'down', lastSeenAt: null, status: null, description: 'refused'} as const;
+		const seen = screenInputOf({monitor: {replicas: [0, 1, 2].map(id => monitoredReplicaOf(id, refused))}});
+		const input = {
+			...seen,
+			monitor: beforeStart(seen.monitor),
+			info: {...seen.info, startupStatus: 'starting'},
+		} as const;
+		const frame = drawFrame(uiStateOf({view: 'monitor'}), input);
+		expect(textOfAll(frame)).toContain('starting the replicas');
+		expect(textOfAll(frame)).not.toMatch(/NO QUORUM|\bdown\b/);
+	});
+});
+
+test('shows filter and scroll position above a pane', () => {
+	const events = Array.from({length: 30}, (_, view) => viewEntered(view, 0, view));
+	const input = screenInputOf({monitor: {events}, columns: 80, rows: 24});
+	const above = (change: Partial<UiState>) =>
+		drawFrame(uiStateOf(change), input).rows.slice(0, 3).map(textOf).join('\n');
+	expect(above({view: 'events', events: {filter: 'view 1', offset: 2}})).toMatch(
+		/events .*-MORE\(2\)- {2}only "view 1" {2}11 /,
+	);
+	expect(above({view: 'log', log: {slot: 7, isIrregularOnly: false}})).toContain('slot 7 of 20');
+	expect(above({view: 'log'})).toContain('tail, at 20');
+});
+
+test('hides the clock before the cluster state in a small window', () => {
+	const replicas = replicasOf(3, downReplica(2));
+	const first = (columns: number) =>
+		textOf(
+			drawFrame(uiStateOf({view: 'chat'}), screenInputOf({columns, rows: 10, monitor: {replicas}})).rows[0]!,
+		);
+	expect(first(40)).toMatch(/^ #main ● r1 {2}v6 L=r1 {2}2\/3 .*alice/);
+	expect(first(60)).toMatch(/2\/3.*alice {2}12:00/);
+});
+
+test('shows the agreement before the throughput in a small window', () => {
+	const text = pictureOf(uiStateOf({view: 'monitor'}), screenInputOf({columns: 40, rows: 10}));
+	expect(text).toContain('✓ identical up to 20 on r0 r1 r2 r3 r4');
+	expect(text).not.toContain('msg/s');
+});
+
+test('shows the remaining time of a skipped slot, but not that of a leader that is cut off', () => {
+	const hole = {holes: [21], appliedSlot: 20, decided: 22};
+	const leader = statusOf(1, {...hole, skippedSlot: {slot: 21, remainingMs: 51_400}});
+	const connection = {state: 'waiting', description: 'waiting: slot 21 is a hole'} as const;
+	const textWith = (status: Status) => {
+		const replicas = replicasOf(3, reporting(0, hole), reporting(1, status));
+		return pictureOf(uiStateOf({view: 'split'}), screenInputOf({connection, monitor: {replicas}}));
+	};
+
+	const text = textWith(leader);
+	expect(text).toContain('hole at 21 (skipped, 51s left)');
+	expect(text).toContain('waiting: slot 21 is a hole (skipped, 51s left)');
+	const isolated = {...leader, faults: {loss: 0, isIsolated: true, dropped: 9}};
+	expect(textWith(isolated)).toMatch(/hole at 21 on r0 /);
+	expect(textWith(isolated)).not.toContain(' left)');
+});
+
+test('shows a hole in the same colour in the log, in its legend, in the warnings and in the events', () => {
+	const states = `${'E'.repeat(20)}-D`;
+	const slotStates = {from: 1, states, views: Array.from(states, () => 6)};
+	const input = screenInputOf({
+		columns: 120,
+		rows: 40,
+		monitor: {
+			replicas: allReporting({holes: [21], accepted: 22, decided: 22, slotStates}),
+			events: [{type: 'holeFound', view: 6, slot: 21, highestDecidedSlot: 22, replica: 0, at: noon}],
+		},
+	});
+	for (const view of ['split', 'monitor', 'log'] as const) {
+		const spans = drawFrame(uiStateOf({view}), input).rows.flat();
+		const holes = spans.filter(({text}) => /○|^hole 21/.test(text));
+		expect(holes.length).toBeGreaterThan(3);
+		expect(new Set(holes.map(({tone}) => tone))).toEqual(new Set(['bad']));
+	}
+});
+
+test.each([
+	[40, 10],
+	[60, 20],
+	[80, 24],
+])('says above the chat whether the logs are identical, at %dx%d', (columns, rows) => {
+	const frame = drawFrame(uiStateOf({view: 'chat'}), screenInputOf({columns, rows}));
+	expect(textOf(frame.rows[1]!)).toMatch(/hash ✓20\b/);
+});
+
+test('offers nothing with --read-only that it would refuse', () => {
+	const input = screenInputOf({info: {isReadOnly: true}, columns: 80, rows: 24});
+	const textAfter = (view: View, script: string) =>
+		textOfAll(drawFrame(press(uiStateOf({view}), script, input).state, input));
+	expect(textAfter('chat', "'hello'")).not.toMatch(/Enter send|newline/);
+	expect(textAfter('chat', "'/goto 1'")).toContain('Enter run');
+	for (const view of ['chat', 'monitor'] as const)
+		expect(textAfter(view, 'ctrl+g')).not.toContain('leave --read-only out');
+	expect(textAfter('monitor', "ctrl+g 'kill'")).toContain('leave --read-only out');
+});
+
+test('says where the messages are if their numbers jump', () => {
+	const textWith = (...positions: readonly number[]) => {
+		const entries = positions.map(position => chatMessageOf(position));
+		return textOfAll(drawFrame(uiStateOf({view: 'chat'}), screenInputOf({client: {entries}})));
+	};
+
+	expect(textWith(3, 10_004, 10_005)).toMatch(
+		/message 3 .*\n +#4 to #10003 in other rooms; those of a load in #load *\n.*message 10004 .*\n.*message 10005/,
+	);
+	expect(textWith(2001)).toContain('#1 to #2000 in other rooms');
+	expect(textWith(3, 50)).not.toContain('other rooms');
+});
+
+test('says where the messages are if a load is all that the chat has', () => {
+	const state = uiStateOf({view: 'chat', logEnd: {position: 2000, sinceMs: noon}});
+	expect(textOfAll(drawFrame(state, screenInputOf({client: {lastPosition: 2000}})))).toMatch(
+		/#1 to #2000 in other rooms; those of a load in #load *\n +Nobody has written in #main yet/,
+	);
+});
+
+test('shows the whole number of the view in which each slot was accepted', () => {
+	const slotStates = {from: 1, states: 'EEEE', views: [7, 17, 17, firstViewOf(2) + 5]};
+	const replicas = [reporting(0, {accepted: 4, decided: 4, appliedSlot: 4, slotStates})];
+	const input = screenInputOf({monitor: {replicas}, columns: 80, rows: 30});
+	const rows = drawFrame(uiStateOf({view: 'log'}), input).rows.map(row => textOf(row).trimEnd());
+	const from = rows.findIndex(row => row.startsWith(' view'));
+	expect(rows.slice(from, from + 2)).toEqual([' view  11', '      7775']);
+});
+
+test('a small window has room for two rows of notices at one place, and for all answers and errors', () => {
+	const notice = {conversation: '#main', afterPosition: 1, at: noon, isError: false};
+	const events = [
+		'killed',
+		'leads from slot 9 on',
+		'has recovered slots 1 to 2176 from its own disk, and others',
+	];
+	const notices = [
+		{...notice, text: 'no majority', isError: true},
+		...events.map(text => ({...notice, text, kind: 'event'}) as const),
+		...['ann is here', 'bob is away'].map(text => ({...notice, text, kind: 'answer'}) as const),
+	];
+	const input = screenInputOf({client: {messages: [chatMessageOf(1)]}, columns: 60, rows: 20});
+	const textWith = (changes: Partial<UiState>) =>
+		pictureOf(uiStateOf({view: 'chat', lastPosition: 1, notices, ...changes}), input);
+	const text = textWith({});
+	expect(text).toMatch(
+		/has recovered slots 1 to 2176[^\n]*\n +[^\n]+\n[^\n]+ann is here[^\n]*\n[^\n]+bob is away/,
+	);
+	expect(text).not.toMatch(/killed|leads/);
+	expect(textWith({hasNotices: false})).toMatch(
+		/message 1[^\n]*\n[^\n]+no majority[^\n]*\n[^\n]+ann is here/,
+	);
+});

@@ -1,0 +1,42 @@
+import {execFileSync} from 'node:child_process';
+import {expect, test} from '@jest/globals';
+import {packagesOf} from '../imports.ts';
+
+test.each([
+	'cli/tui/frame.ts',
+	'cli/tui/update/update.ts',
+	'cli/tui/screen-controller.ts',
+	'docs/tools/key-reference.ts',
+])('%s imports no network, no file system and no React', path => {
+	expect(packagesOf(path).filter(name => name !== 'string-width')).toEqual([]);
+});
+
+test('finds the packages that app.tsx imports', () => {
+	expect(packagesOf('cli/tui/components/app.tsx')).toEqual(
+		expect.arrayContaining(['ink', 'react', 'node:fs/promises', 'socket.io-client']),
+	);
+});
+
+test('loads only the part of es-toolkit that Ink uses', () => {
+	const script = `
+		import module from 'node:module';
+		import {withLeanInk} from './cli/tui/terminal/lean-ink.ts';
+		const loaded = [];
+		module.registerHooks({
+			load(url, context, next) {
+				if (url.includes('/es-toolkit/')) loaded.push(url);
+				return next(url, context);
+			},
+		});
+		const {render} = await withLeanInk(() => import('ink'));
+		process.stdout.write(JSON.stringify([typeof render, loaded.length]));`;
+	const {NODE_OPTIONS: _, ...env} = process.env;
+	const output = execFileSync(process.execPath, ['--input-type=module', '-e', script], {
+		env,
+		encoding: 'utf8',
+	});
+	const [kind, count] = JSON.parse(output) as [string, number];
+	expect(kind).toBe('function');
+	expect(count).toBeGreaterThan(0);
+	expect(count).toBeLessThan(10);
+});

@@ -1,0 +1,217 @@
+import {readFileSync} from 'node:fs';
+import {describe, expect, test} from '@jest/globals';
+import type {Key as InkKey} from 'ink';
+import {drawFrame} from '../../../cli/tui/frame.ts';
+import {entriesOf} from '../../../cli/tui/menu.ts';
+import {isTiny, shownView} from '../../../cli/tui/screen-size.ts';
+import type {Place} from '../../../cli/tui/slash-commands/command.ts';
+import {
+	commandOf,
+	exampleOf,
+	nameOf,
+	parseInput,
+	slashNames,
+	usageOf,
+} from '../../../cli/tui/slash-commands.ts';
+import {formatKey, parseKeys} from '../../../cli/tui/terminal/key-names.ts';
+import {textOf} from '../../../cli/tui/text-rows.ts';
+import {bindings} from '../../../cli/tui/update/overlay-keys.ts';
+import {keyReference} from '../../../docs/tools/key-reference.ts';
+import {enterLine, press, screenInputOf, uiStateOf} from './fixtures.ts';
+
+describe('key bindings', () => {
+	test('bind a key only once where it is pressed', () => {
+		const places: readonly (readonly Place[])[] = [
+			['line', 'anywhere'],
+			...(['monitor', 'log', 'events'] as const).map(view => [view, 'panes', 'anywhere'] as const),
+			['popup'],
+			['dialog'],
+			['menu'],
+			['search'],
+		];
+		for (const together of places) {
+			const keys = bindings.filter(({place}) => together.includes(place)).flatMap(each => each.keys);
+			expect(keys.filter((key, index) => keys.indexOf(key) !== index)).toEqual([]);
+		}
+	});
+
+	test('use only keys that terminals can send', () => {
+		for (const {keys} of bindings) for (const key of keys) expect(key).not.toMatch(/^f\d|insert|ctrl\+[im]$/);
+	});
+
+	test.each([
+		['ctrl+g', 'Ctrl+G'],
+		['alt+enter', 'Alt+Enter'],
+		['up', '↑'],
+		['K', 'K'],
+		['?', '?'],
+		[' ', 'Space'],
+	])('show %s as %s', (key, expected) => {
+		expect(formatKey(key)).toBe(expected);
+	});
+});
+
+test('docs/keys.md matches the tables of keys and commands', () => {
+	expect(readFileSync('docs/keys.md', 'utf8')).toBe(keyReference());
+});
+
+describe('parseKeys', () => {
+	test.each<[string, Partial<InkKey>, readonly object[]]>([
+		['hello\r', {}, [{text: 'hello'}, {name: 'enter'}]],
+		['a\u0015b', {}, [{text: 'a'}, {name: 'ctrl+u'}, {text: 'b'}]],
+		['\r\r', {}, [{name: 'enter'}, {name: 'enter'}]],
+		['a\tb', {}, [{text: 'a'}, {name: 'tab'}, {text: 'b'}]],
+		['\n', {}, [{name: 'ctrl+j'}]],
+		['ü👍', {}, [{text: 'ü👍'}]],
+		['', {return: true}, [{name: 'enter'}]],
+		['', {return: true, meta: true}, [{name: 'alt+enter'}]],
+		['', {tab: true, shift: true}, [{name: 'shift+tab'}]],
+		['1', {meta: true}, [{name: 'alt+1'}]],
+		['c', {ctrl: true}, [{name: 'ctrl+c'}]],
+		['', {leftArrow: true, ctrl: true}, [{name: 'ctrl+left'}]],
+		['K', {shift: true}, [{text: 'K'}]],
+		['', {}, []],
+	])('parses %j with %j as %j', (input, flags, expected) => {
+		expect(parseKeys(input, flags as InkKey)).toEqual(expected);
+	});
+});
+
+describe('parseInput', () => {
+	const command = (name: string, values: object = {}) => ({
+		type: 'command',
+		name,
+		values: {numbers: {}, texts: {}, isTyped: true, ...values},
+	});
+	test.each([
+		['hello', {type: 'text', text: 'hello'}],
+		['//usr', {type: 'text', text: '/usr'}],
+		['/kill r1', command('kill', {ids: [1]})],
+		['/KILL 2 0, r2!', command('kill', {ids: [2, 0], skipConfirmation: true})],
+		['/restart all', command('restart', {ids: 'all'})],
+		['/loss 10% r0', command('loss', {numbers: {share: 0.1}, ids: [0]})],
+		['/skip', command('skip')],
+		['/events view 3', command('events', {texts: {filter: 'view 3'}})],
+		['/query bob', command('msg', {texts: {nick: 'bob'}})],
+	])('parses %j', (line, expected) => {
+		expect(parseInput(line, 3)).toEqual(expected);
+	});
+
+	test.each([
+		['/kil r1', 'did you mean /kill'],
+		['/goto', 'number is missing'],
+		['/kill r3', 'r0 to r2'],
+		['/skip 1 2', 'leave this out: 2'],
+		['/loss 2', 'from 0 to 1'],
+		['/skip 0', 'a whole number from 1'],
+		['/', '/help lists them'],
+		['/__proto__', 'is no command'],
+	])('refuses %j and gives the reason', (line, why) => {
+		const parsed = parseInput(line, 3);
+		expect(parsed.type === 'wrong' && parsed.reason).toContain(why);
+	});
+
+	test('accepts the example of every command', () => {
+		for (const name of slashNames) {
+			const parsed = parseInput(exampleOf(name), 3);
+			expect([usageOf(name), parsed.type === 'command' && parsed.name]).toEqual([usageOf(name), name]);
+		}
+	});
+});
+
+test.each([
+	[120, 36, 'split', 'usable', 'split'],
+	[110, 28, 'split', 'usable', 'split'],
+	[109, 28, 'split', 'usable', 'chat'],
+	[80, 24, 'monitor', 'usable', 'monitor'],
+	[60, 20, 'split', 'usable', 'chat'],
+	[40, 10, 'chat', 'usable', 'chat'],
+	[39, 40, 'chat', 'tiny', 'chat'],
+	[120, 9, 'chat', 'tiny', 'chat'],
+] as const)('%dx%d: %s is %s, and shown as %s', (columns, rows, view, size, shown) => {
+	expect([isTiny({columns, rows}), shownView(view, {columns, rows})]).toEqual([size === 'tiny', shown]);
+});
+
+test('no name or alias means two commands', () => {
+	for (const name of slashNames) expect(nameOf(`/${name}`)).toBe(name);
+	const aliases = slashNames.flatMap(name => commandOf(name).aliases ?? []);
+	expect(new Set([...aliases, ...slashNames]).size).toBe(aliases.length + slashNames.length);
+});
+
+describe('the list of commands', () => {
+	const size = screenInputOf({columns: 80, rows: 24});
+	const shown = (script: string, view: 'chat' | 'monitor' = 'chat') =>
+		drawFrame(press(uiStateOf({view}), script, size).state, size).rows.map(textOf);
+	const chosen = (filter: string) => shown(`ctrl+g '${filter}'`).find(row => row.includes('▸'));
+
+	test('begins with what is special here', () => {
+		const rows = shown("'/help' enter").join('\n');
+		expect(rows).toMatch(/▸ \/kill .*\n.*\/skip .*\n.*\/restart .*\n.*\/batch .*\n.*\/monitor /);
+		expect(shown('?', 'monitor').join('\n')).toMatch(/▸ \/kill .* K ║\n.*\/skip .* S ║/);
+	});
+
+	test.each([
+		['quit', '/quit'],
+		['batch', '/batch'],
+		['los', '/loss'],
+		['mon', '/monitor'],
+		['leave', '/part'],
+		['rstrt', '/restart'],
+		['side by side', '/split'],
+		['kill 0 1', '/kill'],
+		['cut the word', 'Ctrl+W'],
+	])('has the best match for "%s" first: %s', (filter, expected) => {
+		expect(chosen(filter)).toContain(`▸ ${expected}`);
+	});
+
+	test('runs what was typed, with its arguments, and asks', () => {
+		expect(press(uiStateOf(), "ctrl+g 'kill 0 2!' enter", size).state.overlay).toMatchObject({
+			title: 'Kill replicas r0 r2?',
+		});
+		expect(press(uiStateOf({view: 'monitor'}), "/ 'log 12' enter", size).state).toMatchObject({
+			view: 'log',
+			log: {slot: 12},
+		});
+		const {state} = press(uiStateOf(), "ctrl+g 'goto' enter", size);
+		expect([state.overlay, state.toast?.text]).toMatchObject([
+			{query: 'goto '},
+			'type the rest, as in /goto 12',
+		]);
+	});
+
+	test('Enter asks for no fault that was neither named nor chosen', () => {
+		for (const view of ['monitor', 'log', 'events'] as const) {
+			const pressed = (script: string) => press(uiStateOf({view}), script, size).state;
+			for (const script of ['/ enter', "/ 'leader' enter"])
+				expect(pressed(script)).toMatchObject({
+					overlay: {type: 'menu'},
+					toast: {text: 'type kill to do that'},
+				});
+			expect(pressed("/ 'replicas' enter")).toMatchObject({overlay: null, view: 'monitor'});
+			expect(pressed("/ 'leader' down up down enter").overlay).toMatchObject({type: 'dialog'});
+		}
+
+		const {state} = enterLine('/', size);
+		expect(state).toMatchObject({overlay: null, line: {text: '/'}, toast: {isError: true}});
+	});
+
+	test('says why a command cannot be done now, also if it is tried', () => {
+		expect(chosen('load')).toContain('(no load was started: /batch does)');
+		const {state} = press(uiStateOf(), "ctrl+g 'load' enter", size);
+		expect([state.overlay?.type, state.toast?.text]).toEqual(['menu', 'no load was started: /batch does']);
+		expect(enterLine('/load', size).state.toast?.text).toBe('no load was started: /batch does');
+	});
+
+	test.each([0, 5, 80, 200])('shows the whole description of entry %d when it is chosen', count => {
+		const {state} = press(uiStateOf(), `ctrl+g ${'down '.repeat(count)}`, size);
+		const {overlay} = state;
+		if (overlay?.type !== 'menu') throw new Error('no menu');
+		const {description} = entriesOf(overlay.query, state, size)[overlay.index]!;
+		const rows = drawFrame(state, size).rows.map(textOf);
+		const at = rows.findIndex(row => row.includes('▸'));
+		const words = rows
+			.slice(at, at + 4)
+			.join(' ')
+			.split(/[\s║]+/);
+		for (const word of description.split(' ')) expect(words).toContain(word);
+	});
+});

@@ -1,0 +1,132 @@
+import {spawnSync} from 'node:child_process';
+import {mkdirSync, writeFileSync} from 'node:fs';
+import {join, resolve} from 'node:path';
+import {beforeEach, expect, test} from '@jest/globals';
+import {startFakeCluster} from '../../chat/client/fake-replica.ts';
+import {TestTerminal} from '../../support/terminal.ts';
+import {Tmux, testInTmux} from '../../support/tmux.ts';
+import {TestDirectory} from '../test-process.ts';
+
+const colour = /\u001b\[(?:\d+;)*(?:3[0-7]|9[0-7]|38;[25])[;m]/;
+let directory: TestDirectory;
+const open = (words: readonly string[] = [], options: object = {}) =>
+	new TestTerminal(words, {cwd: directory.path, ...options});
+
+beforeEach(async () => {
+	directory = await TestDirectory.create(1);
+});
+
+test('adapts colour, characters and mode to the terminal', async () => {
+	const small = {columns: 80, rows: 24};
+	const plain = open(['--read-only'], {...small, environment: {NO_COLOR: '1'}});
+	const forced = open(['--read-only'], {...small, environment: {NO_COLOR: '1', FORCE_COLOR: '3'}});
+	const oldLocale = open(['--read-only'], {...small, environment: {LANG: 'C'}});
+	const dumb = open(['--read-only'], {...small, environment: {TERM: 'dumb'}});
+	const spoken = open(['--read-only'], {...small, environment: {INK_SCREEN_READER: 'true'}});
+	for (const screen of [plain, forced, oldLocale]) await screen.waitUntil(/read-only>[\s\S]*|NO QUORUM/);
+	await Promise.all([plain, forced].map(screen => screen.waitUntil(/✗ offline/)));
+	await oldLocale.waitUntil(/x offline/);
+	expect(plain.rawOutput).not.toMatch(colour);
+	// Without colour, emphasis is bold.
+	expect(plain.rawOutput).toMatch(/\u001b\[1m/);
+	expect(forced.rawOutput).toMatch(colour);
+	expect(oldLocale.text).toMatch(/^[\n -~]*$/);
+	for (const screen of [dumb, spoken]) {
+		await screen.waitUntil(/offline: no replica can be reached/);
+		expect(screen.rawOutput).not.toContain('\u001b');
+	}
+
+	expect([plain, dumb].map(({isAlternate}) => isAlternate)).toEqual([true, false]);
+}, 30_000);
+
+test('exits with code 0 when the reader of a pipe closes it', () => {
+	const {status, stderr} = spawnSync(
+		'/bin/sh',
+		[
+			'-c',
+			`{ "$0" "$1" --help; echo "code $?" >&2; } | head -n 1 > ${join(directory.path, 'out')}`,
+			process.execPath,
+			resolve('cli/bin.js'),
+		],
+		{encoding: 'utf8'},
+	);
+	expect([status, stderr]).toEqual([0, 'code 0\n']);
+}, 20_000);
+
+testInTmux(
+	'owns the screen under tmux, repairs it with Ctrl+L, and gives texts away as they were sent',
+	async () => {
+		const {cluster, chat} = await startFakeCluster(3);
+		directory.useReplicas(cluster);
+		const address = `https://example.org/${'a/long/path/'.repeat(30)}`;
+		chat.add('eve', address);
+		chat.add('bob', 'tea\tat\nfive 👍🏽');
+		const program = `'${process.execPath}' '${resolve('cli/bin.js')}'`;
+		const tmux = new Tmux(
+			directory.path,
+			`printf 'waiting... '; DEBUG='*' NODE_DEBUG=net,http ${program} --nick ann; sleep 60`,
+		);
+		const isWhole = (text: string) => {
+			const rows = text.split('\n');
+			return (
+				rows[0]!.startsWith(' paxos-chat') &&
+				rows.slice(1, 35).every(row => /^[│╭╰║╔╚].*[│╮╯║╗╝]$/.test(row)) &&
+				rows[35]!.startsWith(' Enter send')
+			);
+		};
+		await tmux.waitUntil(text => isWhole(text) && /tea +at/.test(text));
+		const tty = tmux.run('display-message', '-p', '-t', 'main', '#{pane_tty}').trim();
+		// Another program: it changes margins and the character set, scrolls, and leaves the alternate screen.
+		writeFileSync(tty, `\u001b[5;9r\u001b(0\u001b[4h${'broken\r\n'.repeat(40)}\u001b[?1049l`);
+		await tmux.waitUntil(text => !isWhole(text));
+		tmux.sendKeys('C-l');
+		await tmux.waitUntil(isWhole);
+		tmux.sendKeys('/copy', 'Enter');
+		await tmux.waitUntil(/copied the message to the buffer of tmux/);
+		expect(tmux.run('show-buffer')).toBe('tea\tat\nfive 👍🏽');
+		tmux.sendKeys('/plain', 'Enter');
+		await tmux.waitUntil(/any key: back to the chat/);
+		// A selection has the line in one piece.
+		expect(tmux.run('capture-pane', '-p', '-J', '-t', 'main')).toContain(address);
+		tmux.sendKeys('x');
+		await tmux.waitUntil(isWhole);
+	},
+);
+
+/** Job control needs a terminal with a shell, which tmux provides. */
+testInTmux(
+	'suspends with Ctrl+Z and resumes with fg under tmux, with the programs around it',
+	async () => {
+		const tmux = new Tmux(directory.path, "PS1='shell$ ' exec bash --norc --noprofile -i");
+		const drafts = join(directory.path, 'drafts');
+		const comeBack = async () => {
+			await tmux.waitUntil(/Stopped/);
+			tmux.sendKeys('clear; echo still $((6 * 7))', 'Enter');
+			await tmux.waitUntil(/still 42/);
+			tmux.sendKeys('fg', 'Enter');
+			await tmux.waitUntil(/read-only> draft/);
+		};
+		await tmux.waitUntil(/shell\$/);
+		// Like `npm start`, the outer shell waits for the program, and stops only if it gets the signal too. The editor
+		// stops all of them, as vi does for Ctrl+Z.
+		tmux.sendKeys(`export TMPDIR='${drafts}' EDITOR='kill -TSTP 0; :'`, 'Enter');
+		const command = `'${process.execPath}' '${resolve('cli/bin.js')}' --read-only --nick eve`;
+		tmux.sendKeys(`sh -c "${command}; :"`, 'Enter');
+		const picture = await tmux.waitUntil(/✗ offline/);
+		const frame = picture.split('\n').filter(row => /^[│╭╰║╔╚]/.test(row));
+		expect(frame.length).toBeGreaterThan(25);
+		for (const row of frame) expect([...row].length).toBe(120);
+		tmux.sendKeys('draft', 'C-z');
+		await comeBack();
+		tmux.sendKeys('C-x');
+		await tmux.waitUntil(/the draft is.*unchanged.*read-only> draft/s);
+		mkdirSync(drafts);
+		tmux.sendKeys('C-x');
+		await comeBack();
+		tmux.sendKeys('C-c', 'C-c', 'C-c');
+		await tmux.waitUntil(/nick eve.*\nshell\$\s*$/);
+		tmux.sendKeys('stty -a | grep -c -- "[^-]echo "', 'Enter');
+		await tmux.waitUntil(/^1$/m);
+	},
+	30_000,
+);

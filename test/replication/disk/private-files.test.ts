@@ -1,0 +1,23 @@
+import * as files from 'node:fs/promises';
+import {join} from 'node:path';
+import {expect, jest, test} from '@jest/globals';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+
+/** As on a disk of Windows in WSL: modes have no effect, and setting them is no error. */
+jest.unstable_mockModule('node:fs/promises', () => ({
+	...files,
+	chmod: async () => {},
+	mkdir: async (path: string) => {
+		await files.mkdir(path);
+		await files.chmod(path, 0o777);
+	},
+}));
+const {ensureDataDirectory} = await import('../../../source/replication/disk/private-files.ts');
+
+test('ensureDataDirectory asks for another disk where permissions have no effect', async () => {
+	const data = join(temporaryDirectory(), 'data');
+	for (let start = 1; start <= 2; start++)
+		await expect(ensureDataDirectory(data)).rejects.toThrow(
+			/data is on a disk without permissions, .*: name a directory on another disk, such as --data /,
+		);
+});

@@ -1,0 +1,329 @@
+import {setImmediate as turn} from 'node:timers/promises';
+import {describe, expect, test} from '@jest/globals';
+import {chatValues, encodeValue} from '../../../source/chat/protocol/value-codec.ts';
+import {logStart} from '../../../source/chat/state/log-walk.ts';
+import type {JournalEntry} from '../../../source/chat/state/types.ts';
+import {UserError} from '../../../source/common/errors.ts';
+import {createJournal, Journal} from '../../../source/replication/journal/journal.ts';
+import {JournalLengths} from '../../../source/replication/journal/journal-lengths.ts';
+import {headerBytes, recordAt} from '../../../source/replication/journal/record.ts';
+import {Random} from '../../../source/simulation/random.ts';
+import {type Image, SimulatedFileSystem} from '../../simulation/simulated-file-system.ts';
+
+/** Damage, errors and segments. What crashes and power cuts leave is in power-cuts.test.ts. */
+const directory = '/journal';
+const lengthsPath = '/peers';
+
+const view = (number: number): JournalEntry => ({type: 'view', view: number});
+const decided = (slot: number): JournalEntry => ({type: 'decided', slot});
+const accepted = (slot: number, text: string): Extract<JournalEntry, {type: 'accepted'}> => ({
+	type: 'accepted',
+	view: 1,
+	slot,
+	value: {at: slot, requests: [{client: 'c', session: 1, sequence: slot, nick: 'n', text}]},
+});
+const votes = (count: number, text = 'z'.repeat(150)) =>
+	Array.from({length: count}, (_, index) => accepted(index + 1, text));
+
+/**
+ * Opens the journal in these files, or a new one. The simulated disk finishes its work within a turn of the event loop, and
+ * `files.contents()` is what a kill leaves.
+ */
+async function open(image?: Image, {segmentBytes = 2048, saveMs = Number.POSITIVE_INFINITY} = {}) {
+	const files = new SimulatedFileSystem(new Random(1), image ?? new Map());
+	if (!image) await createJournal(chatValues, directory, undefined, files);
+	const errors: Error[] = [];
+	const onError = (error: Error) => errors.push(error);
+	const read = files.fileSystem.readPrivate;
+	const lengths = await JournalLengths.open({path: lengthsPath, onError() {}, log() {}, saveMs, files, read});
+	let onIdle = () => {};
+	const startTimer = (run: () => void) => {
+		onIdle = run;
+		return {refresh: () => {}};
+	};
+	const options = {directory, segmentBytes, onError, startTimer, lengths, files, reader: files};
+	const opened = await Journal.open({values: chatValues, ...options});
+	await turn();
+	return {
+		...opened,
+		files,
+		errors,
+		/** Writes each entry as a record of its own. Resolves with the files after that. */
+		async write(...entries: readonly JournalEntry[]): Promise<Image> {
+			for (const entry of entries) {
+				await new Promise<void>(done => opened.journal.append([entry], done));
+				await turn();
+			}
+
+			return files.contents();
+		},
+		/** Lets the time pass after which the journal is idle. Resolves with the files after that. */
+		async idle(): Promise<Image> {
+			onIdle();
+			await turn();
+			return files.contents();
+		},
+	};
+}
+
+type OpenJournal = Awaited<ReturnType<typeof open>>;
+
+const entriesIn = async (image: Image) => (await open(image)).entries;
+const changed = (image: Image, path: string, content: Buffer): Image => new Map([...image, [path, content]]);
+const without = (image: Image, ...paths: readonly string[]): Image =>
+	new Map([...image].filter(([path]) => !paths.includes(path)));
+const segmentsOf = (image: Image) => [...image.keys()].filter(path => path.endsWith('.segment')).sort();
+const usedSegmentsOf = (image: Image) => segmentsOf(image).filter(path => recordAt(image.get(path)!, 0));
+
+/** The segment that was written last, and the offsets of its records. */
+function lastSegment(image: Image) {
+	const path = usedSegmentsOf(image).at(-1)!;
+	const content = image.get(path)!;
+	const records: {start: number; end: number}[] = [];
+	for (let start = 0; recordAt(content, start); start = records.at(-1)!.end)
+		records.push({start, end: start + recordAt(content, start)!.bytes.length});
+	return {path, content, records};
+}
+
+/** The one line with which a start refuses these files. */
+async function refusal(image: Image, exitCode = 6): Promise<string> {
+	const error = await open(image).catch(error => error);
+	expect(error).toBeInstanceOf(UserError);
+	expect(error.message).toMatch(/^\/journal[^\n]*$/);
+	expect(error.exitCode).toBe(exitCode);
+	return error.message;
+}
+
+describe('Journal with a torn end', () => {
+	test('loses only the last record when that is cut at any byte', async () => {
+		const all = votes(4, 'text');
+		const image = await (await open()).write(...all);
+		const {path, content, records} = lastSegment(image);
+		const {start, end} = records.at(-1)!;
+		for (let length = start; length < end; length++) {
+			// After a crash, zeros follow the cut, because segments are preallocated.
+			for (const torn of [content.subarray(0, length), Buffer.from(content).fill(0, length)]) {
+				const {entries, tornAt} = await open(changed(image, path, torn));
+				expect(entries).toEqual(all.slice(0, -1));
+				expect(tornAt).toEqual(length === start ? undefined : {path, offset: start});
+			}
+		}
+	});
+
+	test('keeps few segments after many restarts', async () => {
+		let image = await (await open()).write(view(1));
+		for (let run = 0; run < 10; run++) image = await (await open(image)).write();
+		expect(await entriesIn(image)).toEqual([view(1)]);
+		expect(segmentsOf(image).length).toBeLessThanOrEqual(4);
+	});
+});
+
+describe('Journal with damage', () => {
+	function flipped(content: Buffer, bit: number): Buffer {
+		const copy = Buffer.from(content);
+		copy[bit >> 3]! ^= 1 << (bit & 7);
+		return copy;
+	}
+
+	test('refuses any flipped bit before the last record, with file and offset', async () => {
+		const image = await (await open()).write(view(1), accepted(1, 'damaged soon'), view(3), view(4));
+		const {path, content, records} = lastSegment(image);
+		for (const {start, end} of records.slice(0, -1))
+			for (let bit = start * 8; bit < end * 8; bit += 3)
+				expect(await refusal(changed(image, path, flipped(content, bit)))).toContain(
+					`${path}: damaged at byte ${start}`,
+				);
+	});
+
+	test.each(['an idle time', 'a clean close'])('refuses damage to the last entries after %s', async how => {
+		const {journal, idle, files} = await open();
+		// The second and the third share a record. Only an empty one follows.
+		for (const number of [1, 2, 3]) journal.append([view(number)], () => {});
+		if (how === 'a clean close') await journal.close();
+		else await turn().then(idle);
+		const image = without(files.contents(), lengthsPath);
+		const {path, content, records} = lastSegment(image);
+		const {start, end} = records.findLast(record => record.end - record.start > headerBytes)!;
+		const damaged = changed(image, path, flipped(content, 8 * (end - 2)));
+		expect(await refusal(damaged)).toContain(`${path}: damaged at byte ${start}`);
+	});
+
+	test('refuses a missing, emptied or swapped segment', async () => {
+		const image = without(await (await open()).write(...votes(60)), lengthsPath);
+		const used = usedSegmentsOf(image);
+		expect(used.length).toBeGreaterThan(4);
+		for (const path of used.slice(0, -1)) {
+			await refusal(without(image, path));
+			await refusal(changed(image, path, Buffer.alloc(2048)));
+		}
+
+		await refusal(changed(image, used[1]!, image.get(used[2]!)!));
+		expect(await entriesIn(image)).toEqual(votes(60));
+	});
+
+	test('refuses a segment of a diverged copy with the same record numbers', async () => {
+		const write = async (text: string) => (await open()).write(...votes(9, text.repeat(200)));
+		const [one, two] = [await write('one'), await write('two')];
+		const path = usedSegmentsOf(one)[2]!;
+		expect(recordAt(two.get(path)!, 0)!.number).toBe(recordAt(one.get(path)!, 0)!.number);
+		await refusal(changed(one, path, two.get(path)!));
+	});
+
+	test('refuses a journal without any record, instead of creating a new one', async () => {
+		const empty = new Map([[`${directory}/`, Buffer.alloc(0)]]);
+		expect(await refusal(empty)).toContain('the journal is empty: this replica does not vote');
+	});
+});
+
+describe('Journal with a known length', () => {
+	async function writeUntilIdle(entries: readonly JournalEntry[]): Promise<Image> {
+		const {write, idle} = await open();
+		await write(...entries);
+		return idle();
+	}
+
+	test('refuses a journal that was cut between two records, except before the last one', async () => {
+		const all = [1, 2, 3, 4].map(view);
+		const image = await writeUntilIdle(all);
+		const {path, content, records} = lastSegment(image);
+		for (const [index, {start}] of records.entries()) {
+			for (const cut of [content.subarray(0, start), Buffer.from(content).fill(0, start)]) {
+				const files = changed(image, path, cut);
+				// The first record is the empty one of a new journal, and the last one that of an idle journal.
+				if (index === 0) expect(await refusal(files)).toContain('the journal is empty');
+				else if (index === records.length - 1) expect(await entriesIn(files)).toEqual(all);
+				else expect(await refusal(files)).toContain(`byte ${start}, record 5 was on disk once and is gone`);
+			}
+		}
+	});
+
+	test('knows its length under load, too', async () => {
+		const image = await (await open(undefined, {saveMs: 0})).write(...votes(12, ''));
+		const {path, content, records} = lastSegment(image);
+		const cut = changed(image, path, content.subarray(0, records[10]!.start));
+		expect(await refusal(cut)).toMatch(/record \d+ was on disk once and is gone/);
+	});
+
+	test('refuses a journal without its last segment, an older copy, and another one that is as long', async () => {
+		const image = await writeUntilIdle(votes(60));
+		const withJournalOf = (other: Image) => changed(other, lengthsPath, image.get(lengthsPath)!);
+		for (const shorter of [without(image, lastSegment(image).path), await writeUntilIdle(votes(30))])
+			expect(await refusal(withJournalOf(shorter))).toContain('was on disk once and is gone');
+		const other = await writeUntilIdle(votes(60, 'other'));
+		expect(await refusal(withJournalOf(other))).toContain('is another one than was once on disk');
+	});
+});
+
+describe('Journal after a disk error', () => {
+	const text = 'e'.repeat(500);
+
+	test.each<[string, (files: SimulatedFileSystem) => unknown, string]>([
+		['a sync fails, even if the next would succeed', files => files.planFaults({syncsUntilError: 0}), 'EIO'],
+		['the disk is full', files => files.planFaults({freeBytes: 0}), 'free some space on the disk'],
+		[
+			'the disk takes a part of a write and is then full',
+			files => files.planFaults({freeBytes: 99}),
+			'ENOSPC',
+		],
+		[
+			'a write takes no bytes',
+			files => (files.write = (_fd, _buffer, _offset, _length, _position, done) => done(null, 0)),
+			'the disk takes no more',
+		],
+	])('reports it once, then writes and acknowledges nothing, when %s', async (_, injectFault, expected) => {
+		const {journal, files, errors, write, idle} = await open(undefined, {segmentBytes: 8192});
+		await write(view(1));
+		injectFault(files);
+		let acknowledged = 0;
+		for (const vote of votes(2, text)) journal.append([vote], () => acknowledged++);
+		const error = await journal.rotate({start: logStart, entries: [view(1)]}).catch(error => error);
+		expect(error).toBeInstanceOf(UserError);
+		expect(error.message).toMatch(new RegExp(`^${directory}.*${expected}`));
+
+		const {steps} = files;
+		journal.append([accepted(3, text)], () => acknowledged++);
+		journal.append([], () => acknowledged++);
+		journal.defer([decided(1)]);
+		await expect(journal.rotate({start: logStart, entries: []})).rejects.toBe(error);
+		const image = await idle();
+		expect([acknowledged, errors, files.steps]).toEqual([0, [error], steps]);
+		await journal.close();
+		expect((await entriesIn(image))[0]).toEqual(view(1));
+	});
+
+	test('stops when the next segment cannot be created', async () => {
+		const {journal, files, errors, idle} = await open();
+		files.create = () => Promise.reject(Object.assign(new Error('EIO: i/o error, open'), {code: 'EIO'}));
+		let acknowledged = 0;
+		const append = async () => {
+			journal.append([accepted(1, text)], () => acknowledged++);
+			await idle();
+		};
+		while (errors.length === 0 && acknowledged < 100) await append();
+		const before = acknowledged;
+		await append();
+		expect([acknowledged, errors.length]).toEqual([before, 1]);
+	});
+});
+
+describe('Journal segments', () => {
+	/** No further segment is created until the result is called. */
+	function holdSegments({files}: OpenJournal): () => void {
+		const {promise, resolve} = Promise.withResolvers<void>();
+		const {create} = files;
+		files.create = path => (path.includes('.segment') ? promise.then(() => create(path)) : create(path));
+		return resolve;
+	}
+
+	test('grow while the next one is not ready, so that no append waits', async () => {
+		const opened = await open();
+		const release = holdSegments(opened);
+		expect(lastSegment(await opened.write(...votes(40))).content.length).toBeGreaterThan(2 * 2048);
+		release();
+		await opened.journal.readyToRotate();
+		const image = await opened.write(view(2));
+		expect(lastSegment(image).records).toHaveLength(1);
+		expect(await entriesIn(image)).toEqual([...votes(40), view(2)]);
+	});
+
+	test('are replaced by a rotation, which stores where the chat log was durable', async () => {
+		const {journal, write} = await open();
+		await write(...votes(60));
+		expect(journal.bytesSinceRotation).toBeGreaterThan(60 * 150);
+		const start = {slot: 59, position: 58, bytes: 9000, hash: 'ab'.repeat(32)};
+		const entries = [view(3), accepted(60, 'kept')];
+		await journal.rotate({start, entries});
+		const image = await write(accepted(61, 'new'));
+		expect(journal.bytesSinceRotation).toBeLessThan(500);
+		expect(segmentsOf(image).length).toBeLessThanOrEqual(2);
+		expect(await open(image)).toMatchObject({start, entries: [...entries, accepted(61, 'new')]});
+	});
+});
+
+describe('Journal entries', () => {
+	test('keep text of any kind unchanged, also if it is longer than a segment, in its wire format', async () => {
+		const vote = accepted(1, 'line\nbreak \u2028 "quotes" \\ \u{1f600} ä');
+		const entries: JournalEntry[] = [
+			view(0),
+			accepted(2, 'ä'.repeat(3_000_000)),
+			{type: 'decided', slot: 2, value: {at: 0, requests: []}},
+			accepted(Number.MAX_SAFE_INTEGER - 1, ''),
+			vote,
+		];
+		const image = await (await open()).write(...entries);
+		expect(await entriesIn(image)).toEqual(entries);
+		expect(lastSegment(image).content.toString()).toContain(encodeValue(vote.value));
+	});
+
+	test('that were deferred are written when the journal is idle', async () => {
+		const {journal, write, idle} = await open();
+		await write(view(1));
+		journal.defer([decided(1)]);
+		expect(await entriesIn(await idle())).toEqual([view(1), decided(1)]);
+	});
+
+	test('are refused, not skipped, if they cannot be decoded', async () => {
+		const image = await (await open()).write(view(-5));
+		expect(await refusal(image, 1)).toContain('holds something that this version does not know');
+	});
+});

@@ -1,0 +1,84 @@
+import {expect, test} from '@jest/globals';
+import type {Message} from '../../../source/chat/protocol/messages.ts';
+import type {LogEntries, Value} from '../../../source/chat/state/types.ts';
+import type {ReplicaId} from '../../../source/consensus/index.ts';
+import {CatchUpFlowControl} from '../../../source/replication/peers/flow-control.ts';
+
+const value = (text: string): Value => ({
+	at: 1,
+	requests: [{client: 'a', session: 1, sequence: 1, nick: 'a', text}],
+});
+const page = (fromSlot: number, count: number, deliveredSlot: number): LogEntries => ({
+	type: 'logEntries',
+	fromSlot,
+	values: Array.from({length: count}, (_, index) => value(`${fromSlot + index} ${'x'.repeat(900)}`)),
+	deliveredSlot,
+});
+
+/** A flow control whose clock the test sets, and what it sent. */
+function createFlowControl() {
+	const clock = {now: 0};
+	const sent: Array<readonly [to: ReplicaId | 'all', message: Message]> = [];
+	const flowControl = new CatchUpFlowControl(
+		{
+			broadcast: messages => void sent.push(...messages.map(message => ['all', message] as const)),
+			send: (to, messages) => void sent.push(...messages.map(message => [to, message] as const)),
+		},
+		() => clock.now,
+	);
+	return {clock, sent, flowControl};
+}
+
+test('passes on messages that are not for catching up', () => {
+	const {flowControl, sent} = createFlowControl();
+	const vote: Message = {type: 'accepted', view: 0, slot: 1};
+	flowControl.broadcast([vote, page(1, 100, 100)]);
+	flowControl.send(2, [vote, vote]);
+	expect(sent).toEqual([
+		['all', vote],
+		['all', page(1, 100, 100)],
+		[2, vote],
+		[2, vote],
+	]);
+});
+
+test('cuts log entries to the bandwidth, from their beginning', () => {
+	const {flowControl, sent, clock} = createFlowControl();
+	flowControl.send(2, [page(1, 100, 500)]);
+	const [, first] = sent[0]! as [ReplicaId, LogEntries];
+	expect(first).toEqual({...page(1, 100, 500), values: page(1, 2, 500).values});
+	// At 1 Mbit/s all entries of one message would take a second.
+	let from = 3;
+	for (let round = 0; round < 100; round++) {
+		clock.now += 1 + (sent.at(-1)![1] as LogEntries).values.length * 8.4;
+		flowControl.send(2, [page(from, 120, 5000)]);
+		const {values} = sent.at(-1)![1] as LogEntries;
+		expect(values.length * 8.4).toBeLessThan(110);
+		from += values.length;
+	}
+
+	expect(from).toBeGreaterThan(500);
+});
+
+test('measures each peer on its own, and does not repeat entries that are in flight', () => {
+	const {flowControl, sent, clock} = createFlowControl();
+	const vote: Message = {type: 'accepted', view: 0, slot: 1};
+	flowControl.send(1, [page(1, 10, 10)]);
+	flowControl.send(2, [page(1, 10, 10)]);
+	clock.now = 100;
+	flowControl.send(1, [page(1, 10, 10)]);
+	flowControl.send(2, [vote, page(2, 9, 10)]);
+	expect(sent.map(([to, {type}]) => [to, type])).toEqual([
+		[1, 'logEntries'],
+		[2, 'logEntries'],
+		[2, 'accepted'],
+	]);
+});
+
+test('sends at least one value, however large', () => {
+	const {flowControl, sent} = createFlowControl();
+	flowControl.send(1, [
+		{type: 'logEntries', fromSlot: 1, values: [value('x'.repeat(100_000)), value('y')], deliveredSlot: 2},
+	]);
+	expect((sent[0]![1] as LogEntries).values).toHaveLength(1);
+});

@@ -1,0 +1,748 @@
+import {once} from 'node:events';
+import {connect} from 'node:net';
+import {setTimeout as pause} from 'node:timers/promises';
+import {setFlagsFromString} from 'node:v8';
+import {runInNewContext} from 'node:vm';
+import {describe, expect, test} from '@jest/globals';
+import type {WebSocket} from 'ws';
+import {defaults} from '../../../source/chat/cluster.ts';
+import {type ClusterIdentity, paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
+import type {Message} from '../../../source/chat/protocol/messages.ts';
+import {encodePacket} from '../../../source/chat/protocol/peer-codec.ts';
+import {type Handshake, proofOf} from '../../../source/replication/wire/authentication.ts';
+import {Random} from '../../../source/simulation/random.ts';
+import {onCleanup} from '../../support/cleanup.ts';
+import {addressesOf, identity, secret, storageClaimOf, storageIdOf, TestPeer, until} from './fixtures.ts';
+import {helloTo, openFrame, RawPeer, rawServer} from './raw-peer.ts';
+
+const vote = (slot: number): Message => ({type: 'accepted', view: 0, slot});
+const largeAccept = (length: number): Message => ({
+	type: 'accept',
+	view: 0,
+	slot: 1,
+	value: {at: 1, requests: [{client: 'c', session: 1, sequence: 1, nick: 'n', text: 'x'.repeat(length)}]},
+});
+
+const {listen} = TestPeer;
+
+/** Tests name only as many as they have asked for. */
+type Peers = [TestPeer, TestPeer, TestPeer];
+
+/** Peers that listen, but have no transport yet. */
+const listenAll = (count: number) =>
+	Promise.all(Array.from({length: count}, (_, id) => listen(id))) as Promise<Peers>;
+
+/** Peers that are all connected with each other. */
+async function connectPeers(count: number): Promise<Peers> {
+	const peers = await listenAll(count);
+	for (const each of peers) each.open(addressesOf(peers));
+	await untilConnected(peers);
+	return peers;
+}
+
+/** Replica 0 of three. Nothing answers at the addresses of the others, unless that of replica 1 is given. */
+async function openAlone(port = 1): Promise<TestPeer> {
+	const zero = await listen(0);
+	return zero.open(addressesOf([zero, {id: 1, port}, {id: 2, port: 1}]));
+}
+
+const untilConnected = (peers: readonly TestPeer[]) =>
+	until(
+		() => peers.every(({transport}) => transport.connectedPeers.length === peers.length - 1),
+		'all to be connected',
+	);
+
+type Send = (...event: unknown[]) => void;
+
+/** Sends the challenge of replica 1, and calls `answer` with the handshake of whoever says hello. */
+function answerHello(
+	socket: WebSocket,
+	answer: (send: Send, handshake: Handshake) => void,
+	version = protocolVersion,
+): void {
+	const serverNonce = '7'.repeat(32);
+	const send: Send = (...event) => socket.send(`42${JSON.stringify(event)}`);
+	socket.send(openFrame);
+	socket.on('message', data => {
+		const frame = data.toString();
+		if (frame === '40') {
+			socket.send('40{"sid":"s"}');
+			send('challenge', {...identity, version, id: 1, nonce: serverNonce});
+		} else if (frame.startsWith('42')) {
+			const [, hello] = JSON.parse(frame.slice(2)) as [string, {id: number; nonce: string}];
+			const ends = {server: 1, serverNonce, dialer: hello.id, dialerNonce: hello.nonce};
+			answer(send, {...identity, version, role: 'replica', ...ends, storage: storageClaimOf(1)});
+		}
+	});
+}
+
+/** Answers as replica 1, and proves it. */
+function welcome(socket: WebSocket, onWelcome = () => {}, version = protocolVersion): void {
+	const answer = (send: Send, handshake: Handshake) => {
+		send('welcome', {id: 1, ...storageClaimOf(1), proof: proofOf(secret, 'server', handshake)});
+		onWelcome();
+	};
+	answerHello(socket, answer, version);
+}
+
+test('SocketTransport broadcasts to every replica but the sender, and sends to one only, in order', async () => {
+	const peers = await connectPeers(3);
+	for (const {id, transport} of peers) {
+		transport.send((id + 1) % 3, [vote(1)]);
+		transport.broadcast([vote(2), largeAccept(10)]);
+	}
+
+	await until(() => peers.every(({received}) => received.length >= 5));
+	for (const {id, received} of peers) {
+		const of = (peer: number) => received.flatMap(({from, message}) => (from === peer % 3 ? [message] : []));
+		const ofAll = [vote(2), largeAccept(10)];
+		expect([of(id), of(id + 1), of(id + 2)]).toEqual([[], ofAll, [vote(1), ...ofAll]]);
+	}
+});
+
+describe('SocketTransport: connections', () => {
+	test('reports a closed peer at once, and connects again when it is back', async () => {
+		const [zero, one, two] = await connectPeers(3);
+		expect([zero, one, two].flatMap(({logLines, disconnected}) => [...logLines, ...disconnected])).toEqual(
+			[],
+		);
+		await two.close();
+		const areReported = () => zero.disconnected.length > 0 && one.disconnected.length > 0;
+		await until(areReported, 'the disconnection, before the suspicion timeout', defaults.patienceMs);
+		expect([
+			zero.transport.connectedPeers,
+			one.transport.connectedPeers,
+			zero.disconnected,
+			one.disconnected,
+		]).toEqual([[1], [0], [2], [2]]);
+		// A transport that is closed reports nothing.
+		expect(two.disconnected).toEqual([]);
+		zero.transport.broadcast([vote(1)]);
+		await until(() => one.received.length === 1);
+
+		const again = await listen(2, two.port);
+		again.open(addressesOf([zero, one, again]));
+		await untilConnected([zero, one, again]);
+		// Messages are not queued for a peer that is away.
+		zero.transport.broadcast([vote(2)]);
+		await until(() => again.received.length > 0);
+		expect(again.received).toEqual([{from: 0, message: vote(2)}]);
+		again.transport.send(0, [vote(3)]);
+		await until(() => zero.received.length > 0);
+		expect(zero.received).toEqual([{from: 2, message: vote(3)}]);
+	});
+
+	test('sends its disk report and other events at once, and to each peer that connects', async () => {
+		const [zero, one] = await connectPeers(2);
+		await until(() => one.notes.get(0) === 'hello', 'the greeting');
+		zero.freeReserves = 1;
+		zero.transport.sendReport();
+		zero.transport.sendEvent('note', 'news');
+		await until(() => one.freeReservesByReplica.get(0) === 1 && one.notes.get(0) === 'news', 'the changes');
+		await one.close();
+		await until(() => zero.notes.get(1) === null, 'the loss of replica 1');
+		const again = (await listen(1, one.port)).open(addressesOf([zero, one]));
+		await until(() => again.freeReservesByReplica.get(0) === 1 && again.notes.get(0) === 'hello');
+	});
+
+	test('does not report a peer whose connection broke while its process runs', async () => {
+		const [zero, one] = await connectPeers(2);
+		for (let round = 0; round < 5; round++) {
+			const changes = zero.connectedPeersHistory.length;
+			for (const tcp of [...zero.connections, ...one.connections]) tcp.destroy();
+			await until(() => zero.connectedPeersHistory.length >= changes + 2, 'zero to connect again');
+			await untilConnected([zero, one]);
+		}
+		expect([zero.disconnected, one.disconnected]).toEqual([[], []]);
+		zero.transport.broadcast([vote(1)]);
+		await until(() => one.received.length === 1);
+	});
+
+	test('replaces the connection of a peer by a newer one', async () => {
+		const zero = await openAlone();
+		const {peer: first} = await RawPeer.authenticate(zero.port, 1);
+		const {peer: second} = await RawPeer.authenticate(zero.port, 1);
+		await first.closed();
+		zero.transport.broadcast([vote(1)]);
+		expect(await second.event('message')).toEqual(encodePacket([vote(1)]));
+		expect(first.events.some(([name]) => name === 'message')).toBe(false);
+	});
+});
+
+/** These only wait, so they do it together. */
+describe('SocketTransport: time limits', () => {
+	test.concurrent('logs a peer that is away for ten seconds, and why, and that it is back', async () => {
+		const [zero, one, two] = await listenAll(3);
+		const addresses = addressesOf([zero, one, two]);
+		await two.close();
+		zero.open(addresses);
+		one.open(addresses);
+		const away = `replica 2 at 127.0.0.1:${two.port} cannot be reached: refused`;
+		await until(() => zero.logLines.length > 0 && one.logLines.length > 0, 'a line in both logs', 15_000);
+		const back = (await listen(2, two.port)).open(addresses);
+		await untilConnected([zero, one, back]);
+		const lines = [away, `replica 2 at 127.0.0.1:${two.port} is connected`];
+		expect([zero.logLines, one.logLines]).toEqual([lines, lines]);
+	}, 30_000);
+
+	test.concurrent('closes a connection that never says anything, in seconds', async () => {
+		const [zero] = await connectPeers(2);
+		const silent = connect(zero.port, '127.0.0.1');
+		onCleanup(() => silent.destroy());
+		const upgrade = 'Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13';
+		silent.write(
+			`GET ${paths.peers}?EIO=4&transport=websocket HTTP/1.1\r\nHost: x\r\n${upgrade}\r\nSec-WebSocket-Key: ${btoa('0123456789abcdef')}\r\n\r\n`,
+		);
+		silent.resume();
+		await once(silent, 'close');
+	});
+
+	test.concurrent('accepts a second process with the id of a replica when the first one is silent, as after a power cut', async () => {
+		const server = await rawServer(socket => welcome(socket));
+		const zero = await openAlone(server.port);
+		await until(() => zero.transport.connectedPeers.includes(1), 'the first one');
+		const authenticate = async () => {
+			const {peer, challenge} = await RawPeer.connect(zero.port);
+			peer.send('hello', helloTo(challenge, 1, {...storageClaimOf(1), run: '1'.repeat(32)}));
+			return peer;
+		};
+		expect(await (await authenticate()).event('refused')).toMatch(/answers at its address/);
+		await pause(2000);
+		expect(await (await authenticate()).event('welcome')).toMatchObject({id: 0});
+		expect(server.connectionCount).toBe(1);
+	});
+
+	test.concurrent('refuses web pages, other paths and plain HTTP', async () => {
+		const [zero, one] = await connectPeers(2);
+		const page = new RawPeer(zero.port, {origin: 'http://evil.example'});
+		await page.closed();
+		expect(page.events).toEqual([]);
+		const elsewhere = new RawPeer(zero.port, {path: '/elsewhere/'});
+		await elsewhere.closed();
+		const polling = await fetch(`http://127.0.0.1:${zero.port}${paths.peers}?EIO=4&transport=polling`);
+		expect(polling.status).toBe(400);
+		expect((await fetch(`http://127.0.0.1:${zero.port}${paths.peers}socket.io.js`)).status).toBe(400);
+		expect((await fetch(`http://127.0.0.1:${zero.port}/`)).status).toBe(404);
+		zero.transport.broadcast([vote(1)]);
+		await until(() => one.received.length === 1);
+	});
+});
+
+describe('SocketTransport: refused handshakes', () => {
+	const mismatches: ReadonlyArray<[string, Partial<ClusterIdentity> & {secret?: Buffer}, RegExp]> = [
+		['another secret', {cluster: 'other', secret: Buffer.alloc(32)}, /has another secret: copy DATA\/secret/],
+		[
+			'the right identity without the secret',
+			{secret: Buffer.alloc(32)},
+			/cannot prove|refuses this replica/,
+		],
+		['other rules', {rules: 'other'}, /is configured for another number of sessions/],
+	];
+	test.each(mismatches)(
+		'refuses a peer with %s, logs it once, and keeps the others',
+		async (_, overrides, expected) => {
+			const [zero, one, two] = await listenAll(3);
+			const all = addressesOf([zero, one, two]);
+			zero.open(all);
+			one.open(all);
+			two.open(all, overrides);
+			const hasLogged = ({logLines}: TestPeer) => logLines.length > 0;
+			await until(() => hasLogged(zero) && hasLogged(one) && hasLogged(two), 'a line in every log');
+			// Each kind of error is logged once, also after further attempts.
+			let connections = 0;
+			zero.http.on('connection', () => connections++);
+			await until(() => connections >= 2, 'more attempts');
+			expect(zero.transport.connectedPeers).toEqual([1]);
+			expect(one.transport.connectedPeers).toEqual([0]);
+			expect(two.transport.connectedPeers).toEqual([]);
+			expect(zero.logLines.join()).toMatch(expected);
+			expect(new Set(zero.logLines).size).toBe(zero.logLines.length);
+			expect(zero.logLines.length).toBeLessThanOrEqual(2);
+			expect(zero.logLines.every(text => !text.includes('\n'))).toBe(true);
+			zero.transport.broadcast([vote(1)]);
+			await until(() => one.received.length === 1);
+			expect(two.received).toEqual([]);
+		},
+	);
+
+	test('refuses a replica with another id than configured for its address', async () => {
+		const [zero, one, two] = await listenAll(3);
+		const [atZero, atOne, atTwo] = addressesOf([zero, one, two]);
+		zero.open([atZero!, {...atTwo!, id: 1}, {...atOne!, id: 2}]);
+		one.open([atZero!, atOne!, atTwo!]);
+		await until(() => zero.logLines.length > 0);
+		expect(zero.logLines[0]).toMatch(/^replica 1 at 127\.0\.0\.1:\d+ |^replica 2 at /);
+		expect(zero.logLines[0]).toMatch(/says that it is replica \d: check the address/);
+		expect(zero.transport.connectedPeers).toEqual([]);
+	});
+
+	test('meets a replica that came while it was away, but none that has left', async () => {
+		const [one, two, three] = [await listen(1), await listen(2), await listen(3)];
+		two.open(addressesOf([{id: 0, port: 1}, two]));
+		three.open(addressesOf([two, three]));
+		await until(() => two.transport.connectedPeers.includes(3) && three.transport.connectedPeers.includes(2));
+		one.open(addressesOf([one, two]));
+		await until(() => one.logLines.length > 0);
+		expect(one.logLines[0]).toMatch(/replica 1, which is not a peer/);
+		expect(two.transport.connectedPeers).toEqual([3]);
+	});
+
+	const invalidHellos: ReadonlyArray<[string, (hello: ReturnType<typeof helloTo>) => unknown, RegExp]> = [
+		['its own id', hello => ({...hello, id: 0}), /replica 0, which is not a peer/],
+		['an id that does not exist', hello => ({...hello, id: 3}), /cannot prove/],
+		['an id that it does not prove', hello => ({...hello, id: 2}), /cannot prove/],
+		[
+			'a version two steps ahead',
+			hello => ({...hello, version: protocolVersion + 2}),
+			new RegExp(`speaks protocol ${protocolVersion + 2}, .* update this program to the release between`),
+		],
+		[
+			'a version two steps behind, and another form',
+			() => ({version: protocolVersion - 2, hi: true}),
+			new RegExp(`speaks protocol ${protocolVersion - 2}, .* update it to the release between`),
+		],
+		['a storage id that it does not prove', hello => ({...hello, storageId: 'f'.repeat(32)}), /cannot prove/],
+		['a wrong proof', ({proof: _, ...hello}) => ({...hello, proof: '0'.repeat(64)}), /cannot prove/],
+		[
+			'a proof in a list',
+			hello => ({...hello, proof: [hello.proof]}),
+			/does not follow the replica protocol/,
+		],
+		['an additional field', hello => ({...hello, more: 1}), /does not follow the replica protocol/],
+		['inherited fields', hello => JSON.parse(`{"__proto__": ${JSON.stringify(hello)}}`), /does not follow/],
+		[
+			'the role of a client',
+			({version}) => ({role: 'client', version}),
+			/does not follow the replica protocol/,
+		],
+		[
+			'the role of an administrator',
+			hello => ({...hello, role: 'administrator'}),
+			/does not follow the replica protocol/,
+		],
+		['no data', () => null, /does not follow the replica protocol/],
+	];
+	test.each(invalidHellos)('refuses a hello with %s', async (_, modify, reason) => {
+		const zero = await openAlone();
+		const {peer, challenge} = await RawPeer.connect(zero.port);
+		peer.send('hello', modify(helloTo(challenge, 1)));
+		expect(await peer.event('refused')).toMatch(reason);
+		await peer.closed();
+		expect(zero.logLines).toHaveLength(1);
+		expect([...zero.durableRecords]).toEqual([]);
+		expect(zero.logLines[0]).toMatch(/^127\.0\.0\.1: it /);
+		zero.transport.broadcast([vote(1)]);
+		expect(peer.events.map(([name]) => name)).toEqual(['challenge', 'refused']);
+	});
+
+	test('works with programs of the version before, which name none when they dial', async () => {
+		const hellos: unknown[] = [];
+		const {port} = await rawServer(socket => {
+			socket.on(
+				'message',
+				data => data.toString().startsWith('42') && hellos.push(JSON.parse(data.toString().slice(2))[1]),
+			);
+			welcome(socket, () => {}, protocolVersion - 1);
+		});
+		const zero = await openAlone(port);
+		await until(() => zero.transport.connectedPeers.includes(1));
+		expect(hellos).toEqual([expect.objectContaining({version: protocolVersion - 1})]);
+		const {peer, hello} = await RawPeer.authenticate(zero.port, 2, '');
+		expect(hello).toMatchObject({version: protocolVersion - 1});
+		zero.transport.broadcast([vote(1)]);
+		expect(await peer.event('message')).toEqual(encodePacket([vote(1)]));
+	});
+
+	test('refuses programs of the version before, once the log needs the present one', async () => {
+		const zero = await listen(0);
+		zero.logVersion = {version: protocolVersion, slot: 34};
+		const {port} = await rawServer(socket => welcome(socket, () => {}, protocolVersion - 1));
+		zero.open(addressesOf([zero, {id: 1, port}, {id: 2, port: 1}]));
+		const reason = `speaks protocol ${protocolVersion - 1}, and the log needs ${protocolVersion} since slot 34: update it`;
+		await until(() => zero.logLines.length > 0);
+		expect(zero.logLines).toEqual([`replica 1 at 127.0.0.1:${port} ${reason}`]);
+		const {peer, challenge} = await RawPeer.connect(zero.port, '');
+		peer.send('hello', helloTo(challenge, 2));
+		expect(await peer.event('refused')).toBe(reason);
+	});
+
+	test('refuses a replayed hello', async () => {
+		const zero = await openAlone();
+		const {peer: original, hello} = await RawPeer.authenticate(zero.port, 1);
+		const {peer: attacker} = await RawPeer.connect(zero.port);
+		attacker.send('hello', hello);
+		expect(await attacker.event('refused')).toMatch(/cannot prove/);
+		await attacker.closed();
+		zero.transport.broadcast([vote(1)]);
+		expect(await original.event('message')).toEqual(encodePacket([vote(1)]));
+	});
+
+	test('ignores messages of a server that cannot prove itself', async () => {
+		const server = await rawServer(socket =>
+			answerHello(socket, send => {
+				send('welcome', {id: 1, ...storageClaimOf(1), proof: '0'.repeat(64)});
+				send('message', encodePacket([vote(1)]));
+			}),
+		);
+		const zero = await openAlone(server.port);
+		await until(() => server.connectionCount >= 3, 'several attempts');
+		expect(zero.logLines).toEqual([expect.stringMatching(/^replica 1 at .* cannot prove that it knows/)]);
+		expect([zero.received, zero.connectedPeersHistory]).toEqual([[], []]);
+	});
+});
+
+describe('SocketTransport: untrusted input', () => {
+	test('closes connections with random frames, and keeps the others', async () => {
+		const [zero, one] = await connectPeers(2);
+		// Sends the frame at first or after the challenge, then a hello that ends the connection.
+		const sendFrame = async (frame: string | Buffer, index: number) => {
+			const peer = new RawPeer(zero.port);
+			await once(peer.socket, 'open');
+			if (index % 2 === 0) {
+				peer.socket.send('40');
+				await peer.event('challenge');
+			}
+			peer.socket.send(frame);
+			if (index % 2 === 1) peer.socket.send('40');
+			peer.send('hello', null);
+			await peer.closed();
+		};
+		const frames = [...randomFrames(300), '['.repeat(200_000), `42${'['.repeat(200_000)}`];
+		for (let sent = 0; sent < frames.length; sent += 50)
+			await Promise.all(frames.slice(sent, sent + 50).map(sendFrame));
+		await until(() => zero.connections.size <= 2, 'all of them to be closed');
+		expect(zero.logLines).toEqual([expect.stringMatching(/does not follow the replica protocol/)]);
+		zero.transport.broadcast([vote(1)]);
+		await until(() => one.received.length === 1);
+		expect([zero.connectedPeersHistory, one.connectedPeersHistory]).toEqual([[[1]], [[0]]]);
+	}, 30_000);
+
+	test('closes the connection of an authenticated peer that keeps sending events', async () => {
+		const zero = await openAlone();
+		const events = [['error', 'boo'], ['message', [['logRequest', 1]]], [0], [], ['hello', null]];
+		const {peer: tolerated} = await RawPeer.authenticate(zero.port, 2);
+		for (let index = 0; index + 3 <= events.length; index++) {
+			const {peer} = await RawPeer.authenticate(zero.port, 1);
+			for (const event of events.slice(index, index + 3)) peer.send(...event);
+			await peer.closed();
+		}
+		for (const event of [
+			['error', {}],
+			['disconnecting', 1],
+		])
+			tolerated.send(...event);
+		zero.transport.broadcast([vote(1)]);
+		expect(await tolerated.event('message')).toEqual(encodePacket([vote(1)]));
+		expect(zero.received).toEqual([]);
+	});
+
+	test('closes only the connection on which a frame is too long', async () => {
+		const [zero, one] = await connectPeers(2);
+		const {peer} = await RawPeer.connect(zero.port);
+		peer.send('hello', 'x'.repeat(20_000));
+		await peer.closed();
+		expect(peer.events.map(([name]) => name)).toEqual(['challenge']);
+		zero.transport.broadcast([vote(1)]);
+		await until(() => one.received.length === 1);
+		expect(one.connectedPeersHistory).toEqual([[0]]);
+	});
+
+	test('survives malformed upgrade requests', async () => {
+		const [zero, one] = await connectPeers(2);
+		const upgrade = 'Host: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n';
+		const key = 'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n';
+		const targets = [
+			'?EIO=3&transport=websocket',
+			'?EIO=4&transport=constructor',
+			'?EIO=4&transport=websocket&sid=__proto__',
+			'?EIO=4&transport=webtransport',
+			'?EIO=4&EIO=5&transport=websocket&transport=polling',
+			'?__proto__=1&transport=websocket&EIO=4',
+			'?%',
+			'\\..\\..?transport=websocket',
+			'//[::1?transport=websocket',
+			'',
+		];
+		for (const target of targets) {
+			for (const headers of [upgrade, upgrade + key, 'Host: h\r\n', `${upgrade}${key}Origin: \x01\r\n`]) {
+				const tcp = connect(zero.port, '127.0.0.1');
+				tcp.on('error', () => {});
+				tcp.write(`GET ${paths.peers}${target} HTTP/1.1\r\n${headers}\r\n[[[[\x81\xff`);
+				tcp.resume();
+				await once(tcp, 'data');
+				tcp.destroy();
+			}
+		}
+		zero.transport.broadcast([vote(1)]);
+		await until(() => one.received.length === 1);
+	});
+
+	test('survives anything that a server at the address of a peer sends', async () => {
+		const frames = [
+			'0',
+			'0{',
+			'0null',
+			'0[]',
+			'0{"sid":1}',
+			'44',
+			'44null',
+			'40',
+			'45-["x"]',
+			...randomFrames(60),
+		];
+		const zero = await listen(0);
+		let next = 0;
+		const {port} = await rawServer(socket => {
+			// Every other time, the frame comes before the handshake of the engine.
+			if (next % 2 === 0) socket.send(openFrame);
+			if (next % 3 === 0) socket.send('40{"sid":"s"}');
+			socket.send(frames[next++ % frames.length]!);
+			for (const frame of ['44', '0{', '1', '6']) socket.send(frame);
+		});
+		const addresses = addressesOf([zero, ...frames.map((_, index) => ({id: index + 1, port}))]);
+		zero.open(addresses, identity);
+		await until(() => next >= frames.length * 2, 'every frame to be received');
+		expect(zero.transport.connectedPeers).toEqual([]);
+		expect(zero.logLines.length).toBeLessThanOrEqual(frames.length);
+	}, 20_000);
+
+	test('closes the connection to a peer after three malformed packets, then connects again', async () => {
+		const malformedEvents = [
+			['message', [['logRequest', '1']]],
+			['message', `${'['.repeat(200_000)}`],
+			['message', [['logRequest', 1]], 'more'],
+			['unknown'],
+		];
+		const server = await rawServer(socket => {
+			welcome(socket, () => {
+				for (const slot of [1, 2]) {
+					socket.send(
+						`42${JSON.stringify(malformedEvents[(server.connectionCount + slot) % malformedEvents.length])}`,
+					);
+					socket.send(`42${JSON.stringify(['message', encodePacket([vote(slot)])])}`);
+				}
+				socket.send('42["message",[["promise",1,1,null,[],0,0,0,0]]]');
+				socket.send(`42${JSON.stringify(['message', encodePacket([vote(3)])])}`);
+			});
+		});
+		const zero = await openAlone(server.port);
+		await until(() => zero.received.length >= 6, 'messages of two connections');
+		const slots = zero.received.map(({message}) => message.type === 'accepted' && message.slot);
+		expect(slots.slice(0, 4)).toEqual([1, 2, 1, 2]);
+		expect(zero.connectedPeersHistory.slice(0, 3)).toEqual([[1], [], [1]]);
+	});
+});
+
+describe('SocketTransport: a second process with the id of a replica', () => {
+	test('is refused while the first one answers at its address', async () => {
+		const peers = await connectPeers(3);
+		const [zero, one] = peers;
+		const second = await listen(1);
+		second.open(addressesOf([zero, second, peers[2]!]));
+		await until(() => zero.logLines.length > 0, 'the refusal');
+		expect(zero.logLines).toEqual([
+			expect.stringMatching(/^127\.0\.0\.1: it is not the replica 1 that answers at its address/),
+		]);
+		zero.transport.broadcast([vote(1)]);
+		await until(() => one.received.length === 1);
+		expect(second.received).toEqual([]);
+	});
+});
+
+describe('SocketTransport: an older copy of a storage', () => {
+	test('is refused and informed, and the others continue', async () => {
+		const peers = await listenAll(3);
+		const [zero, one, two] = peers;
+		zero.durableRecords.set(storageIdOf(2), 2);
+		for (const each of peers) each.open(addressesOf(peers));
+		await until(() => two.storageLostFor.length > 0, 'r2 to be informed');
+		await until(
+			() => zero.transport.connectedPeers.includes(1) && one.transport.connectedPeers.includes(0),
+			'the others to be connected',
+		);
+		expect(two.storageLostFor[0]).toBe(0);
+		expect(zero.connectedPeersHistory.flat()).not.toContain(2);
+		two.transport.broadcast([vote(1)]);
+		two.transport.send(0, [vote(2)]);
+		zero.transport.broadcast([vote(3)]);
+		await until(() => one.received.some(({from}) => from === 0), 'a vote of r0');
+		expect(zero.received).toEqual([]);
+		expect(two.received.filter(({from}) => from === 0)).toEqual([]);
+		expect(zero.logLines).toEqual([
+			expect.stringMatching(
+				/^replica 2 at 127\.0\.0\.1:\d+ runs with an older copy of its storage, and is refused: /,
+			),
+		]);
+		// A replica that has not met it before remembers what it has now.
+		expect([one.durableRecords.get(storageIdOf(2)), zero.durableRecords.get(storageIdOf(2))]).toEqual([0, 2]);
+	});
+
+	test('receives only the proof of that, then the connection is closed', async () => {
+		const zero = await listen(0);
+		zero.durableRecords.set(storageIdOf(1), 7);
+		zero.open(addressesOf([zero, {id: 1, port: 1}, {id: 2, port: 1}]));
+		const {peer, challenge} = await RawPeer.connect(zero.port);
+		const hello = helloTo(challenge, 1);
+		peer.send('hello', hello);
+		const {nonce: dialerNonce} = hello;
+		const handshake: Handshake = {
+			...identity,
+			version: challenge.version,
+			role: 'replica',
+			server: 0,
+			serverNonce: challenge.nonce,
+			dialer: 1,
+			dialerNonce,
+			storage: {...storageClaimOf(1), durableRecords: 7},
+		};
+		expect(await peer.event('storageLost')).toEqual({
+			id: 0,
+			...handshake.storage,
+			proof: proofOf(secret, 'witness', handshake),
+		});
+		zero.transport.broadcast([vote(1)]);
+		await peer.closed();
+		expect(peer.events.map(([name]) => name)).toEqual(['challenge', 'storageLost']);
+	});
+
+	test('needs a valid proof to believe it', async () => {
+		const server = await rawServer(socket =>
+			answerHello(socket, (send, dialed) => {
+				const storage = {...storageClaimOf(0), durableRecords: 7};
+				const handshake = {...dialed, storage};
+				// No secret; then a proof of the wrong kind; then the replica's present storage.
+				const proofs = [
+					{...storage, proof: proofOf(Buffer.alloc(32), 'witness', handshake)},
+					{...storage, proof: proofOf(secret, 'server', handshake)},
+					{
+						...storageClaimOf(0),
+						proof: proofOf(secret, 'witness', {...handshake, storage: storageClaimOf(0)}),
+					},
+				];
+				send('storageLost', {id: 1, ...proofs[server.connectionCount % 3]});
+			}),
+		);
+		const zero = await openAlone(server.port);
+		await until(() => server.connectionCount >= 4, 'four connections');
+		expect(zero.storageLostFor).toEqual([]);
+		expect(zero.logLines).toEqual([expect.stringMatching(/cannot prove that it knows the secret/)]);
+	});
+});
+
+describe('SocketTransport: performance', () => {
+	test('passes messages to the kernel within the same turn of the event loop', async () => {
+		const [zero] = await connectPeers(3);
+		const written = () => [...zero.connections].reduce((sum, tcp) => sum + tcp.bytesWritten, 0);
+		// The pings of the engine are sent between turns, not within one.
+		const before = written();
+		zero.transport.broadcast([largeAccept(1000)]);
+		expect(written() - before).toBeGreaterThan(2000);
+	});
+
+	test('has a round trip of a fraction of a millisecond', async () => {
+		const [zero, one] = await connectPeers(2);
+		const times: number[] = [];
+		for (let round = 1; round <= 500; round++) {
+			const start = performance.now();
+			zero.transport.broadcast([vote(round)]);
+			while (one.received.length < round) await new Promise(setImmediate);
+			one.transport.broadcast([vote(round)]);
+			while (zero.received.length < round) await new Promise(setImmediate);
+			times.push(performance.now() - start);
+		}
+		times.sort((first, second) => first - second);
+		// Measured: 0.1 ms, or 40 ms without TCP_NODELAY.
+		expect(times[250]).toBeLessThan(5);
+	});
+
+	test('delivers a whole window in order without closing the connection', async () => {
+		const [zero, one] = await connectPeers(2);
+		zero.transport.broadcast(Array.from({length: 64}, () => largeAccept(131_072)));
+		zero.transport.broadcast([vote(1)]);
+		await until(() => one.received.length === 65);
+		expect(one.received[64]).toEqual({from: 0, message: vote(1)});
+		expect(one.connectedPeersHistory).toEqual([[0]]);
+	});
+
+	test('closes the connection of a peer that does not read, before it uses much memory', async () => {
+		const [zero, one] = await listenAll(2);
+		const all = addressesOf([zero, one, {id: 2, port: 1}]);
+		zero.open(all);
+		one.open(all);
+		await until(() => one.transport.connectedPeers.includes(0));
+		const {peer} = await RawPeer.authenticate(zero.port, 2);
+		peer.socket.pause();
+		const before = heapBytes();
+		for (let count = 1; count <= 500; count++) {
+			zero.transport.broadcast([largeAccept(200_000)]);
+			await until(() => one.received.length >= count, 'the message');
+			one.received.fill({from: 0, message: vote(1)});
+		}
+		// 100 MB were sent. The queue of the slow peer is no longer held.
+		expect(heapBytes() - before).toBeLessThan(50_000_000);
+		peer.socket.resume();
+		await peer.closed();
+		expect(peer.bytes).toBeLessThan(60_000_000);
+		expect(one.connectedPeersHistory).toEqual([[0]]);
+
+		const {peer: again} = await RawPeer.authenticate(zero.port, 2);
+		zero.transport.broadcast([vote(1)]);
+		expect(await again.event('message')).toEqual(encodePacket([vote(1)]));
+	}, 30_000);
+
+	test('closes the connection of a peer that does not read many small packets', async () => {
+		const zero = await openAlone();
+		const {peer} = await RawPeer.authenticate(zero.port, 1);
+		peer.socket.pause();
+		zero.transport.broadcast(Array.from({length: 20}, () => largeAccept(500_000)));
+		for (let slot = 1; slot <= 15_000; slot++) zero.transport.broadcast([vote(slot)]);
+		peer.socket.resume();
+		await peer.closed();
+	}, 30_000);
+});
+
+/** Bytes in use, in the heap and in buffers. */
+function heapBytes(): number {
+	setFlagsFromString('--expose-gc');
+	(runInNewContext('gc') as () => void)();
+	const {heapUsed, external} = process.memoryUsage();
+	return heapUsed + external;
+}
+
+/** Random and malicious frames, the same in every run. */
+function randomFrames(count: number): Array<string | Buffer> {
+	const numbers = new Random(7);
+	const random = (sides: number) => numbers.below(sides);
+	const deep = '['.repeat(15_000);
+	const bytes = () => Buffer.from(Array.from({length: random(60)}, () => random(256)));
+	const events = ['hello', 'error', 'message', 'connection', '__proto__', 'newListener', 'disconnecting', ''];
+	const value = (): string =>
+		[
+			'null',
+			'{}',
+			'[]',
+			'1e999',
+			deep,
+			`${deep}${']'.repeat(15_000)}`,
+			'{"__proto__":{"role":"replica"}}',
+			`{"version":${protocolVersion},"role":"replica","id":1,"nonce":[],"proof":{}}`,
+			'{"_placeholder":true,"num":0}',
+			JSON.stringify('\u0000\ud800'),
+			JSON.stringify(bytes().toString('latin1')),
+		][random(11)]!;
+	const kinds: ReadonlyArray<() => string | Buffer> = [
+		() => `42["${events[random(events.length)]}",${value()}]`,
+		() => `42${random(1000)}["hello",${value()}]`,
+		() => `42${value()}`,
+		() => `45${random(12)}-["hello",${value()}]`,
+		() => `4${random(10)}${value()}`,
+		() => `${random(10)}${value()}`,
+		() => `40/${events[random(events.length)]},${value()}`,
+		() => `43${random(9)}[${value()}]`,
+		() => `b${bytes().toString('base64')}`,
+		() => bytes(),
+		() => bytes().toString('latin1'),
+		() => '',
+	];
+	return Array.from({length: count}, () => kinds[random(kinds.length)]!());
+}

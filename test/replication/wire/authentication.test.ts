@@ -1,0 +1,93 @@
+import {createHmac} from 'node:crypto';
+import {describe, expect, test} from '@jest/globals';
+import {clientIdPattern} from '../../../source/chat/protocol/events.ts';
+import {clientIdOf, isNonce, newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {type Handshake, isValidProof, proofOf} from '../../../source/replication/wire/authentication.ts';
+
+const secret = Buffer.from('a'.repeat(64), 'hex');
+const handshake: Handshake = {
+	version: 16,
+	role: 'replica',
+	cluster: 'c1',
+	rules: 'r1',
+	server: 0,
+	serverNonce: '0'.repeat(32),
+	dialer: 1,
+	dialerNonce: '1'.repeat(32),
+};
+
+describe('proofOf', () => {
+	test('proves one end only', () => {
+		expect(isValidProof(proofOf(secret, 'dialer', handshake), secret, 'dialer', handshake)).toBe(true);
+		expect(isValidProof(proofOf(secret, 'server', handshake), secret, 'server', handshake)).toBe(true);
+		expect(isValidProof(proofOf(secret, 'dialer', handshake), secret, 'server', handshake)).toBe(false);
+		expect(isValidProof(proofOf(secret, 'server', handshake), secret, 'dialer', handshake)).toBe(false);
+	});
+
+	test('is the HMAC-SHA256 of all fields of the handshake', () => {
+		const names = ['dialer', 'replica', 0, 1, 'c1', 'r1', '0'.repeat(32), '1'.repeat(32)];
+		const facts = ['paxos-chat', 16, ...names];
+		const expected = createHmac('sha256', secret).update(JSON.stringify(facts)).digest('hex');
+		expect(proofOf(secret, 'dialer', handshake)).toBe(expected);
+	});
+
+	test('depends on secret, version, role, ids, cluster, rules and nonces', () => {
+		const proof = proofOf(secret, 'dialer', handshake);
+		expect(isValidProof(proof, Buffer.from('b'.repeat(64), 'hex'), 'dialer', handshake)).toBe(false);
+		const others: Partial<Handshake>[] = [
+			{version: 17},
+			{role: 'administrator'},
+			{server: 2},
+			{dialer: 2},
+			{dialer: null},
+			{cluster: 'c2'},
+			{rules: 'r2'},
+			{serverNonce: '2'.repeat(32)},
+			{dialerNonce: '2'.repeat(32)},
+			{serverNonce: handshake.dialerNonce, dialerNonce: handshake.serverNonce},
+		];
+		for (const other of others)
+			expect(isValidProof(proof, secret, 'dialer', {...handshake, ...other})).toBe(false);
+	});
+
+	test('refuses malformed proofs without an exception', () => {
+		const proof = proofOf(secret, 'dialer', handshake);
+		const wrong = [
+			undefined,
+			null,
+			7,
+			'',
+			[proof],
+			{proof},
+			proof.slice(1),
+			`${proof}0`,
+			`${proof}\n`,
+			proof.toUpperCase(),
+			'é'.repeat(64),
+			'0'.repeat(64),
+		];
+		for (const other of wrong) expect(isValidProof(other, secret, 'dialer', handshake)).toBe(false);
+	});
+});
+
+test('newNonce returns 32 hex digits that do not repeat', () => {
+	const nonces = Array.from({length: 1000}, newNonce);
+	expect(new Set(nonces).size).toBe(1000);
+	expect(nonces.every(isNonce)).toBe(true);
+	for (const other of [
+		undefined,
+		null,
+		0,
+		'',
+		'x'.repeat(32),
+		'0'.repeat(31),
+		'0'.repeat(33),
+		['0'.repeat(32)],
+	])
+		expect(isNonce(other)).toBe(false);
+});
+
+test('clientIdOf returns the first 32 hex digits of the SHA-256 of the secret', () => {
+	expect(clientIdOf('abc')).toBe('ba7816bf8f01cfea414140de5dae2223');
+	expect(clientIdOf(newNonce())).toMatch(clientIdPattern);
+});
