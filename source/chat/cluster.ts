@@ -30,7 +30,7 @@ export type ClusterConfig = {
 	readonly ignoredKeys?: readonly string[];
 
 	/** Suspicion timeout: how long a leader may send nothing, or deliver nothing while work is pending. */
-	readonly patienceMs: number;
+	readonly electionTimeoutMs: number;
 	/** How long a hole that the command `skip` has made may stay before the leader is suspected for it; 0: for ever. */
 	readonly skipHoldMs: number;
 	/** A disk with less free space is nearly full; 0: never. New messages need f + 1 disks that are not. */
@@ -43,7 +43,7 @@ export type ClusterConfig = {
 
 /** The settings: default, smallest and largest value of each key. */
 export const tunables = {
-	patienceMs: [1000, 300, 600_000],
+	electionTimeoutMs: [1000, 300, 600_000],
 	skipHoldMs: [60_000, 0, 86_400_000],
 	reserveBytes: [67_108_864, 0, 1_099_511_627_776],
 	writeBytesPerSecond: [4096, 0, 1_073_741_824],
@@ -59,7 +59,7 @@ export const constants = {
 	/** Additional delay for each next candidate, so that one campaigns at a time. */
 	staggerMs: 250,
 	/** How long a slot may stay undecided below decided ones before the leader is suspected. */
-	holePatienceMs: 3000,
+	holeTimeoutMs: 3000,
 	/** Number of slots that may be proposed after the last delivered one. */
 	windowSlots: 64,
 	batchRequests: 1000,

@@ -42,9 +42,9 @@ const tickMs = 10;
 /** Between repetitions of questions that may have been lost. */
 const repeatMs = 100;
 /** For how long a heartbeat counts. */
-const patienceMs = 1000;
+const electionTimeoutMs = 1000;
 /** A read that the voters have not answered by then also goes through the log. */
-const readPatienceMs = 500;
+const readFallbackMs = 500;
 /** A read fails after this time. An election takes much less. */
 const readLimitMs = 5000;
 const segmentBytes = 8_388_608;
@@ -140,7 +140,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		this.#state = state;
 		this.#replica = replica;
 		this.#run = run;
-		this.#heartbeats = new Heartbeats({patienceMs, senderOf: peer => run.peers.senderOf(peer), now});
+		this.#heartbeats = new Heartbeats({electionTimeoutMs, senderOf: peer => run.peers.senderOf(peer), now});
 		this.#freshReads = new FreshReads({
 			replica,
 			appliedSlot: () => state.appliedSlot,
@@ -176,7 +176,7 @@ export class RunningNode implements Node<unknown, unknown> {
 				closeFiles: () => this.#compaction,
 			},
 			parts: [membership, reads],
-			timing: {tickMs, patienceMs},
+			timing: {tickMs, electionTimeoutMs},
 			transport: {
 				httpServer,
 				packets: nodePackets,
@@ -235,11 +235,11 @@ export class RunningNode implements Node<unknown, unknown> {
 				this.#pending.add(null).then(() => resolve(), reject);
 			}
 
-			waitedMs += readPatienceMs;
+			waitedMs += readFallbackMs;
 			if (waitedMs < readLimitMs) return;
 			this.#freshReads.cancel(resolve);
 			reject(new Error(`cannot read: ${this.#obstacle}`));
-		}, readPatienceMs);
+		}, readFallbackMs);
 		this.#newReads.push(resolve);
 		this.#flushSoon();
 		await promise.finally(() => clearInterval(timer));

@@ -45,7 +45,7 @@ describe('parseConfig with a valid file', () => {
 	test('keeps the values of the file, sorts replicas by id, and uses bind', () => {
 		const text = JSON.stringify({
 			...validFile,
-			patienceMs: 700,
+			electionTimeoutMs: 700,
 			skipHoldMs: 0,
 			replicas: [
 				{id: 2, host: '127.0.0.3', port: 7100, bind: '0.0.0.0'},
@@ -54,7 +54,7 @@ describe('parseConfig with a valid file', () => {
 			],
 		});
 		const cluster = parseConfig(`\uFEFF${text}`, 'cluster.json');
-		expect(cluster.patienceMs).toBe(700);
+		expect(cluster.electionTimeoutMs).toBe(700);
 		expect(cluster.skipHoldMs).toBe(0);
 		expect(cluster.replicas).toEqual([
 			{id: 0, host: 'localhost', port: 7100, bind: 'localhost'},
@@ -64,14 +64,14 @@ describe('parseConfig with a valid file', () => {
 	});
 
 	test('names what was a setting once, and ignores it', () => {
-		const text = JSON.stringify({...validFile, tickMs: 5, windowSlots: 'many', patienceMs: 700});
+		const text = JSON.stringify({...validFile, tickMs: 5, windowSlots: 'many', electionTimeoutMs: 700});
 		const isTest = process.env[testSettings];
 		delete process.env[testSettings];
-		const {ignoredKeys, tickMs, windowSlots, patienceMs} = parseConfig(text, 'cluster.json');
+		const {ignoredKeys, tickMs, windowSlots, electionTimeoutMs} = parseConfig(text, 'cluster.json');
 		process.env[testSettings] = isTest;
 		expect(ignoredKeys).toEqual(['tickMs', 'windowSlots']);
-		expect({tickMs, windowSlots, patienceMs}).toEqual({
-			...{tickMs: defaults.tickMs, windowSlots: defaults.windowSlots, patienceMs: 700},
+		expect({tickMs, windowSlots, electionTimeoutMs}).toEqual({
+			...{tickMs: defaults.tickMs, windowSlots: defaults.windowSlots, electionTimeoutMs: 700},
 		});
 	});
 
@@ -130,9 +130,12 @@ describe('parseConfig refuses an invalid file in one line with the path of the v
 		[withReplica(2, {id: -1}), 'replicas[2].id: must be a whole number from 0 to 100, is -1'],
 		[withReplica(2, {port: 7100}), 'replicas[2]: 127.0.0.1:7100 is the address of replicas[0] too'],
 		[{...validFile, colour: 'red'}, 'colour: unknown key'],
-		[{...validFile, patience: 5}, 'patience: unknown key; did you mean patienceMs?'],
+		[{...validFile, patience: 5}, 'patience: unknown key; did you mean electionTimeoutMs?'],
 		[{...validFile, 'a b': 5}, '"a b": unknown key'],
-		[{...validFile, patienceMs: 0}, 'patienceMs: must be a whole number from 300 to 600000, is 0'],
+		[
+			{...validFile, electionTimeoutMs: 0},
+			'electionTimeoutMs: must be a whole number from 300 to 600000, is 0',
+		],
 		[
 			{...validFile, connections: 'a'.repeat(100)},
 			`connections: must be a whole number from 1 to 100000, is "${'a'.repeat(59)}…`,
@@ -171,7 +174,7 @@ test('readConfig reads a file, and names one that is missing, a directory or too
 
 test('rulesHash changes only with settings that change the replicated state', () => {
 	const rules = (change: object) => rulesHash(parseConfig(JSON.stringify({...validFile, ...change}), 'x'));
-	expect(rules({patienceMs: 900})).toBe(rules({}));
+	expect(rules({electionTimeoutMs: 900})).toBe(rules({}));
 	expect(rules({sessions: 9})).not.toBe(rules({}));
 	expect(rules({})).toMatch(/^[0-9a-f]{32}$/);
 });

@@ -119,7 +119,7 @@ describe('scenarios fail', () => {
 	});
 
 	test('if another replica leads too late', async () => {
-		const tunables = {patienceMs: 3000};
+		const tunables = {electionTimeoutMs: 3000};
 		const scenario = change(
 			failover,
 			runPhase => (phase, run) =>
@@ -127,7 +127,7 @@ describe('scenarios fail', () => {
 					const kill = cluster.kill.bind(cluster);
 					// Connections stay open, so that the others have to wait for heartbeats.
 					cluster.kill = async id => {
-						const stoppedAt = await cluster.pause(id, 2 * tunables.patienceMs);
+						const stoppedAt = await cluster.pause(id, 2 * tunables.electionTimeoutMs);
 						await kill(id);
 						return stoppedAt;
 					};

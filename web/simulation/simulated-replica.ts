@@ -77,7 +77,7 @@ export class SimulatedReplica {
 			disconnected: peer => this.service.driver.onDisconnected(peer),
 		});
 		this.#voterChanges = new VoterChanges({
-			patienceMs: config.patienceMs,
+			electionTimeoutMs: config.electionTimeoutMs,
 			cluster: () => config,
 			hasChanged: () => false,
 			driver: () => this.service.driver,

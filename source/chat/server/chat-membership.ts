@@ -21,7 +21,7 @@ export class ChatMembership implements ReplicaPart {
 		this.#machine = machine;
 		this.cluster = cluster;
 		this.voterChanges = new VoterChanges({
-			patienceMs: cluster.patienceMs,
+			electionTimeoutMs: cluster.electionTimeoutMs,
 			cluster: () => this.cluster,
 			hasChanged: () => this.#known.slot > 0,
 			driver: () => machine.service.driver,

@@ -52,8 +52,8 @@ export function nextVoters<Command>(
 
 const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');
 
-/** A heartbeat counts for `patienceMs`. */
-type VoterChangesOptions = Pick<ClusterConfig, 'patienceMs'> & {
+/** A heartbeat counts for `electionTimeoutMs`. */
+type VoterChangesOptions = Pick<ClusterConfig, 'electionTimeoutMs'> & {
 	/** The replicas that are to vote, and how many of them may fail. */
 	readonly cluster: () => Pick<ClusterConfig, 'f' | 'replicas'>;
 	/** Machines have come or gone since the cluster was founded. */

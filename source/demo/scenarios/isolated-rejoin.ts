@@ -23,7 +23,7 @@ export const isolatedRejoin = singleClusterScenario({
 			const heal = await cluster.isolate(follower);
 			await Promise.all([
 				cluster.waitForMessages(200),
-				cluster.runFor(isolationTimeouts * cluster.cluster.patienceMs),
+				cluster.runFor(isolationTimeouts * cluster.cluster.electionTimeoutMs),
 			]);
 			missed.push(cluster.messages - (cluster.status(follower)?.messages ?? 0));
 			assume(`replica ${follower} misses messages`, missed.at(-1)! > 0, 'none');

@@ -19,7 +19,7 @@ export const pausedLeader = singleClusterScenario({
 				await cluster.waitForMessages(100);
 				const leader = await cluster.waitForLeader();
 				const {view} = cluster;
-				const pausedAt = await cluster.pause(leader, timeouts * cluster.cluster.patienceMs);
+				const pausedAt = await cluster.pause(leader, timeouts * cluster.cluster.electionTimeoutMs);
 				await cluster.outageAfter(pausedAt);
 				await cluster.waitForLeader();
 				await cluster.waitForMessages(200);

@@ -55,7 +55,7 @@ async function wipeMachine(cluster: TestCluster): Promise<string> {
 	const kills = await Promise.all([cluster.kill(0), cluster.kill(1)]);
 	await cluster.wipeStorage(1);
 	await Promise.all([cluster.restart(2), cluster.restart(1)]);
-	await cluster.runFor(silenceTimeouts * cluster.cluster.patienceMs);
+	await cluster.runFor(silenceTimeouts * cluster.cluster.electionTimeoutMs);
 	const role = cluster.status(1)?.role ?? 'none';
 	expect('replica 1 has no vote without its storage', role === 'nonVoting', role);
 	const unsafe = cluster.answersSince(Math.max(...kills) + inFlightAnswerMs).length;

@@ -8,7 +8,7 @@ export type HeardReplicas = ReadonlyMap<
 
 type HeartbeatsOptions = {
 	/** For how long a heartbeat counts. */
-	readonly patienceMs: number;
+	readonly electionTimeoutMs: number;
 	/** Undefined while nothing is received from a peer. */
 	readonly senderOf: (peer: ReplicaId) => {readonly storageId: string} | undefined;
 	/** Milliseconds of a monotonic clock. */
@@ -44,8 +44,8 @@ export class Heartbeats {
 
 	/** Peers from which heartbeats arrive. One that has just ended may come back with other storage. */
 	get heard(): HeardReplicas {
-		const {now, patienceMs, senderOf} = this.#options;
-		const since = now() - patienceMs;
+		const {now, electionTimeoutMs, senderOf} = this.#options;
+		const since = now() - electionTimeoutMs;
 		const heard = [...this.#latest].filter(
 			([id, {storageId, atMs}]) => atMs > since && senderOf(id)?.storageId === storageId,
 		);

@@ -5,7 +5,7 @@ const intervalMs = 1000;
 /** The same while there is nothing new to say. */
 const quietIntervalMs = 5000;
 
-export type ReportTimingOptions = Pick<ClusterConfig, 'patienceMs'> & {
+export type ReportTimingOptions = Pick<ClusterConfig, 'electionTimeoutMs'> & {
 	readonly hasNews: () => boolean;
 	readonly send: () => void;
 };
@@ -21,9 +21,9 @@ export class ReportTiming {
 
 	/** When `sendWhenDue` must be called. */
 	get dueInMs(): number {
-		const {hasNews, patienceMs} = this.#options;
+		const {hasNews, electionTimeoutMs} = this.#options;
 		// Otherwise only the reports show often enough that this replica runs: see `PeerConnection.isWithOther`.
-		const hasFrequentHeartbeats = patienceMs <= 3 * intervalMs;
+		const hasFrequentHeartbeats = electionTimeoutMs <= 3 * intervalMs;
 		const isQuiet = hasFrequentHeartbeats && !hasNews();
 		return this.#sentAtMs + (isQuiet ? quietIntervalMs : intervalMs) - performance.now();
 	}

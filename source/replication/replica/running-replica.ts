@@ -66,7 +66,7 @@ type Recovered<Command> = {
 export type Assembly<Command, Other extends {readonly type: string}> = {
 	readonly machine: ReplicaMachine<Command, Other>;
 	readonly parts: readonly ReplicaPart[];
-	readonly timing: {readonly tickMs: number; readonly patienceMs: number};
+	readonly timing: {readonly tickMs: number; readonly electionTimeoutMs: number};
 	/** Its HTTP server listens when all parts have started, and is closed with the replica. */
 	readonly transport: Omit<SocketTransportOptions<Sent<Command, Other>>, OwnTransportOptions>;
 	/** How many there are. */
@@ -181,7 +181,7 @@ export class ReplicaRun<Command, Other extends {readonly type: string}> {
 			log: (line, level) => transport.log?.(line, level),
 		});
 		this.#reports = new ReportTiming({
-			patienceMs: timing.patienceMs,
+			electionTimeoutMs: timing.electionTimeoutMs,
 			hasNews: () => replica.nextDueTick === 1 || !this.divergenceDetector.hasReportedAll,
 			send: () => {
 				this.transport.broadcast(this.divergenceDetector.report());

@@ -112,7 +112,7 @@ test('a replica that cannot write exits with one line, and catches up later', as
 }, 30_000);
 
 describe('idle replicas', () => {
-	/** Starts three replicas. Resolves when they have had nothing to do for longer than `patienceMs`. */
+	/** Starts three replicas. Resolves when they have had nothing to do for longer than `electionTimeoutMs`. */
 	async function startIdle(): Promise<readonly TestProcess[]> {
 		const cluster = await InProcessCluster.create(1);
 		const running = await cluster.spawnAll();
@@ -120,7 +120,7 @@ describe('idle replicas', () => {
 			() => running.filter(({stderr}) => stderr.includes('follows r')).length === 2,
 			() => running.map(({stderr}) => stderr).join('\n'),
 		);
-		await pause(2 * cluster.config.patienceMs);
+		await pause(2 * cluster.config.electionTimeoutMs);
 		return running;
 	}
 

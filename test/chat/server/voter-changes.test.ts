@@ -140,7 +140,7 @@ describe('VoterChanges', () => {
 					replicas: Array.from({length: 2 * f + 1}, (_, id) => ({id, host: 'h', port: 1, bind: 'h'})),
 				}),
 				hasChanged: () => false,
-				patienceMs: 1000,
+				electionTimeoutMs: 1000,
 				driver: () => driver as unknown as ChatDriver,
 				senderOf: peer =>
 					storages[peer] === undefined ? undefined : {storageId: storages[peer], version: versions[peer]!},

@@ -108,7 +108,7 @@ describe('SocketTransport: connections', () => {
 		);
 		await two.close();
 		const areReported = () => zero.disconnected.length > 0 && one.disconnected.length > 0;
-		await until(areReported, 'the disconnection, before the suspicion timeout', defaults.patienceMs);
+		await until(areReported, 'the disconnection, before the suspicion timeout', defaults.electionTimeoutMs);
 		expect([
 			zero.transport.connectedPeers,
 			one.transport.connectedPeers,

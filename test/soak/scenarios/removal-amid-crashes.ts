@@ -27,7 +27,7 @@ export const removalAmidCrashes: Scenario = {
 				await cluster.runFor(delayStepMs * round);
 				await Promise.all([0, 1, 2].map(id => cluster.kill(id)));
 				// It is refused without a quorum, or waits for those that were killed.
-				await Promise.race([removal, cluster.runFor(2 * cluster.cluster.patienceMs)]);
+				await Promise.race([removal, cluster.runFor(2 * cluster.cluster.electionTimeoutMs)]);
 				await Promise.all([0, 1, 2].map(id => cluster.restart(id)));
 				await cluster.waitForLeader();
 				await cluster.waitForMessages(100);

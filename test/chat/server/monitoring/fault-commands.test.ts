@@ -10,7 +10,7 @@ let client: Client;
 let administrator: AdminClient;
 beforeAll(async () => {
 	// Nobody else closes the hole.
-	cluster = await InProcessCluster.create(1, {holePatienceMs: 0, skipHoldMs: 0});
+	cluster = await InProcessCluster.create(1, {holeTimeoutMs: 0, skipHoldMs: 0});
 	// In this order, so that r0 leads.
 	for (const id of [0, 1, 2]) await cluster.start(id, {hasFaultInjection: true});
 	await cluster.untilLogHasVersion();
