@@ -41,20 +41,15 @@ const loads = new Map([
 	['1024/4', {messages: 400_000, clients: 1024, sessionsPerConnection: 256}],
 ]);
 
-/** Where a checkout has its clients; in early versions, at the second path. */
-const scripts = {
-	load: ['bench/load-process.ts', 'dist/bench/load.js'],
-	subscriber: ['bench/subscriber-process.ts', 'dist/bench/watcher.js'],
-};
-const findScript = (checkout: string, name: keyof typeof scripts) =>
-	scripts[name].map(path => resolve(checkout, path)).find(existsSync);
+/** The client scripts, relative to a checkout. */
+const scripts = {load: 'bench/load-process.ts', subscriber: 'bench/subscriber-process.ts'};
 
 /** Starts the cluster and the subscriber of a checkout. */
 async function launch(checkout: string) {
 	const cluster = await BenchCluster.launch({}, {checkout});
 	const {configPath} = cluster;
 	const start = (name: keyof typeof scripts, argument: string) =>
-		spawn(process.execPath, [findScript(checkout, name)!, argument], {
+		spawn(process.execPath, [resolve(checkout, scripts[name]), argument], {
 			stdio: ['ignore', 'pipe', 'inherit'],
 			env: {...process.env, NODE_ENV: 'production'},
 		});

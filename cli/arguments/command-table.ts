@@ -342,7 +342,7 @@ export const commands = {
 		arguments: 'SOURCE',
 		flags: ['last'],
 		examples: [
-			['paxos-chat restore monday', 'from a backup, or from the DATA of an earlier version'],
+			['paxos-chat restore monday', 'from a backup, or from the DATA of another cluster'],
 			['paxos-chat restore data.old --last 1000', 'keep only the latest 1000 messages'],
 			['paxos-chat restore chat.log --data new', 'from a single file: messages, rooms and topics only'],
 		],

@@ -53,7 +53,6 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 			`an invitation is secret, and other users can see arguments: type ${programName} join, then paste it`,
 			2,
 		);
-	if (word === 'readmit') throw new UserError(`readmit is called replace now: ${programName} replace ID`, 2);
 	if (word !== undefined && !isCommand(word)) throw unknown('command', word, Object.keys(commands));
 	if (isHelp) return {type: 'help', command: word ?? null};
 	if (given.version !== undefined) return {type: 'version', version: String(pkg.version)};

@@ -28,9 +28,6 @@ import {statePathOf} from './state-file.ts';
 export function loadCluster(flags: Flags, isScreen = false): ClusterConfig {
 	const cluster = withKnownReplicas(sized(readConfig(flags.config), flags), flags);
 	if (flags.isBuiltIn && !isScreen) log(builtInNotice);
-	// The command that starts a replica has logged this already.
-	if (cluster.ignoredKeys && !process.send)
-		log(`${flags.config}: ${cluster.ignoredKeys.join(', ')}: no settings any more, and ignored`);
 	if (flags.via !== undefined) parseReplicaId(cluster, '--via', String(flags.via));
 	return cluster;
 }

@@ -11,7 +11,7 @@ import {clusterFlags, loadCluster} from '../cluster/cluster-flags.ts';
 import {localReplicaIds} from '../cluster/local-cluster.ts';
 import {log, print} from '../output.ts';
 
-/** `paxos-chat restore SOURCE`: begins a new cluster in DATA with the chat of a backup, or of another version. */
+/** `paxos-chat restore SOURCE`: begins a new cluster in DATA with the chat of a backup. */
 export async function restore([source = '']: readonly string[], flags: Flags): Promise<number> {
 	const cluster = loadCluster(flags);
 	const localReplicas = await localReplicaIds(cluster);

@@ -141,7 +141,7 @@ class LineMode {
 			},
 		});
 		this.#tellPresence();
-		// A replica of the release before does not answer.
+		// A slow read must not delay the prompt.
 		if (this.#isInteractive) await Promise.race([this.#printLatest(), sleep(startupGraceMs)]);
 		if (this.#isInteractive) log(`you are ${session.nick}, in ${mainRoom}; /help lists the commands`);
 		// Nobody can write privately to a name that belongs to nobody.

@@ -26,9 +26,6 @@ export type ClusterConfig = {
 	/** Everybody may read and write, not only members. So it is if nobody can connect from other machines. */
 	readonly open: boolean;
 
-	/** Keys of the file that are no settings any more. */
-	readonly ignoredKeys?: readonly string[];
-
 	/** Suspicion timeout: how long a leader may send nothing, or deliver nothing while work is pending. */
 	readonly electionTimeoutMs: number;
 	/** How long a hole that the command `skip` has made may stay before the leader is suspected for it; 0: for ever. */
@@ -50,7 +47,7 @@ export const tunables = {
 	connections: [1500, 1, 100_000],
 } as const satisfies Readonly<Record<string, readonly [value: number, min: number, max: number]>>;
 
-/** What suits everybody. Until release 0.1 these were settings, too. */
+/** Fixed parameters, which only tests may override in cluster.json. */
 export const constants = {
 	/** Length of a tick of the consensus core. */
 	tickMs: 10,

@@ -52,22 +52,25 @@ export function readConfig(path = usualConfig()): ClusterConfig {
 	}
 }
 
-/** Validates the text of a file. Error messages begin with `name`. */
-export function parseConfig(text: string, name: string): ClusterConfig {
+/** Validates the text of a cluster.json. Error messages begin with `name`. */
+export function parseConfig(
+	text: string,
+	name: string,
+	allowsConstants = process.env[testSettings] !== undefined,
+): ClusterConfig {
 	const refuse = (key: string, reason: string): never => {
 		throw new UserError(`${name}: ${key === '' ? '' : `${key}: `}${reason}`, 2);
 	};
 
-	const result = v.safeParse(configSchema, parseJson(text.replace(/^\uFEFF/, ''), name), {abortEarly: true});
+	const schema = configSchema(allowsConstants);
+	const result = v.safeParse(schema, parseJson(text.replace(/^\uFEFF/, ''), name), {abortEarly: true});
 	if (!result.success) {
 		const [issue] = result.issues;
 		return refuse(issuePath(issue), issue.message);
 	}
 
 	const {replicas, tls, open, certificate, ...given} = result.output;
-	const isTest = process.env[testSettings] !== undefined;
-	const ignoredKeys = isTest ? [] : Object.keys(constants).filter(name => name in given);
-	const rest = {...constants, ...given, ...(!isTest && constants)} as typeof given & Constants;
+	const rest = {...constants, ...given} as typeof given & Constants;
 	const problem = findContradiction(rest, replicas);
 	if (problem !== undefined) return refuse(...problem);
 	const isLocal = replicas.every(({host, bind}) => isLoopback(host) && isLoopback(bind ?? host));
@@ -79,8 +82,7 @@ export function parseConfig(text: string, name: string): ClusterConfig {
 		}))
 		.sort((one, other) => one.id - other.id);
 	if (isEncrypted && certificate === undefined) throw new MissingCertificate(name, addresses);
-	const ignored = ignoredKeys.length > 0 && {ignoredKeys};
-	return {...rest, ...ignored, open: open ?? isLocal, replicas: addresses};
+	return {...rest, open: open ?? isLocal, replicas: addresses};
 }
 
 const describeInput = (value: unknown): string => {
@@ -159,19 +161,20 @@ const invitationSchema = strictObjectSchema({
 	isUsedInIrc: v.exactOptional(v.literal(true, ({input}) => `must be true, ${describeInput(input)}`)),
 });
 
-const configSchema = strictObjectSchema({
-	f: integerSchema(0, maxFailures),
-	replicas: v.array(addressSchema, ({input}) => `must be a list of replicas, ${describeInput(input)}`),
-	tls: v.optional(v.literal(true, ({input}) => `must be true, or left out, ${describeInput(input)}`)),
-	open: v.optional(v.boolean(({input}) => `must be true or false, ${describeInput(input)}`)),
-	certificate: v.optional(certificateSchema),
-	invitation: v.exactOptional(invitationSchema),
-	...mapKeys<Tunable, v.OptionalSchema<ReturnType<typeof integerSchema>, number>>(tunables, name => {
-		const [value, min, max] = tunables[name];
-		return v.optional(integerSchema(min, max), value);
-	}),
-	...mapKeys(constants, () => v.exactOptional(v.unknown())),
-});
+const configSchema = (allowsConstants: boolean) =>
+	strictObjectSchema({
+		f: integerSchema(0, maxFailures),
+		replicas: v.array(addressSchema, ({input}) => `must be a list of replicas, ${describeInput(input)}`),
+		tls: v.optional(v.literal(true, ({input}) => `must be true, or left out, ${describeInput(input)}`)),
+		open: v.optional(v.boolean(({input}) => `must be true or false, ${describeInput(input)}`)),
+		certificate: v.optional(certificateSchema),
+		invitation: v.exactOptional(invitationSchema),
+		...mapKeys<Tunable, v.OptionalSchema<ReturnType<typeof integerSchema>, number>>(tunables, name => {
+			const [value, min, max] = tunables[name];
+			return v.optional(integerSchema(min, max), value);
+		}),
+		...(allowsConstants ? mapKeys(constants, () => v.exactOptional(v.unknown())) : {}),
+	});
 
 /** Checks rules that concern several values. Returns the first violation. */
 function findContradiction(

@@ -1,7 +1,6 @@
 import {readProcessFile, removeOwner, replicaPath, runningReplicas} from '../chat/directory/process-file.ts';
 import {UserError} from '../common/errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
-import {restartByEarlierSupervisor} from './earlier-supervisor.ts';
 import {type ReplicaOutput, ReplicaProcess} from './replica-process.ts';
 import {killReplica, stopReplicas} from './stop-replicas.ts';
 
@@ -100,8 +99,6 @@ export class Supervisor {
 
 	async #restart(id: ReplicaId): Promise<number> {
 		const {dataDirectory} = this.#options;
-		const pid = await restartByEarlierSupervisor(dataDirectory, id);
-		if (pid !== undefined) return pid;
 		const running = (await runningReplicas(dataDirectory)).find(each => each.id === id);
 		if (running?.isOurs === false)
 			throw new UserError(`r${id} was started by something else, such as systemd: restart it there`);

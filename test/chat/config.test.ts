@@ -2,7 +2,7 @@ import {writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {defaults, rulesHash, tunables} from '../../source/chat/cluster.ts';
-import {parseConfig, readConfig, testSettings} from '../../source/chat/config.ts';
+import {parseConfig, readConfig} from '../../source/chat/config.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
@@ -63,16 +63,10 @@ describe('parseConfig with a valid file', () => {
 		]);
 	});
 
-	test('names what was a setting once, and ignores it', () => {
-		const text = JSON.stringify({...validFile, tickMs: 5, windowSlots: 'many', electionTimeoutMs: 700});
-		const isTest = process.env[testSettings];
-		delete process.env[testSettings];
-		const {ignoredKeys, tickMs, windowSlots, electionTimeoutMs} = parseConfig(text, 'cluster.json');
-		process.env[testSettings] = isTest;
-		expect(ignoredKeys).toEqual(['tickMs', 'windowSlots']);
-		expect({tickMs, windowSlots, electionTimeoutMs}).toEqual({
-			...{tickMs: defaults.tickMs, windowSlots: defaults.windowSlots, electionTimeoutMs: 700},
-		});
+	test('accepts constants only in tests', () => {
+		const text = JSON.stringify({...validFile, tickMs: 5});
+		expect(parseConfig(text, 'cluster.json').tickMs).toBe(5);
+		expect(() => parseConfig(text, 'cluster.json', false)).toThrow('cluster.json: tickMs: unknown key');
 	});
 
 	test('accepts one replica, and many', () => {

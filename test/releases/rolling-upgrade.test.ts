@@ -1,10 +1,8 @@
-import {execFileSync} from 'node:child_process';
-import {copyFileSync, cpSync, globSync, mkdirSync, readFileSync, rmSync, symlinkSync} from 'node:fs';
+import {copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {beforeEach, expect, jest, test} from '@jest/globals';
 import {Monitor} from '../../source/chat/client/monitor.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {protocolVersion} from '../../source/chat/protocol/events.ts';
 import {latestLogVersion} from '../../source/chat/state/log-version.ts';
 import {checkHistories} from '../../source/load/history-checker.ts';
 import {type Operation, readOperations} from '../../source/load/operation-log.ts';
@@ -12,14 +10,14 @@ import {TestDirectory, type TestProcess, waitUntil} from '../cli/test-process.ts
 import {closeAfterTest} from '../support/cleanup.ts';
 
 jest.setTimeout(300_000);
-/** Nothing of the last release is compiled yet, and the load takes the time of the processor. */
+/** Generous, because the copied program starts without a compile cache and the load keeps the CPU busy. */
 const patienceMs = 60_000;
 
 let directory: TestDirectory;
 let monitor: Monitor;
 beforeEach(async () => {
 	directory = new TestDirectory();
-	// Both releases begin new journals, and read the caches of each other.
+	// Frequent checkpoints make each release read the journals and snapshots of the other.
 	await directory.writeConfig(1, {checkpointBytes: 65_536, segmentBytes: 16_384});
 	monitor = closeAfterTest(new Monitor({cluster: readConfig(join(directory.path, 'cluster.json'))}));
 });
@@ -27,14 +25,20 @@ beforeEach(async () => {
 const ids = [0, 1, 2];
 const chatLog = (id: number) => readFileSync(join(directory.path, `data/replica-${id}/chat.log`));
 const thisRelease = resolve('cli/bin.js');
+const nextVersion = latestLogVersion + 1;
 
-/** Installs the last release, with the dependencies of this one. */
-function installLastRelease(): string {
-	const program = join(directory.path, 'last-release');
-	mkdirSync(program);
-	const [file = ''] = globSync('test/releases/*.tgz');
-	execFileSync('tar', ['-xzf', file, '-C', program, '--strip-components=1']);
-	symlinkSync(resolve('node_modules'), join(program, 'node_modules'));
+/** Installs a copy of the built program that speaks this log version, and returns its executable. */
+function install(version: number): string {
+	const program = join(directory.path, 'program');
+	for (const path of ['cli/bin.js', 'dist', 'package.json'])
+		cpSync(path, join(program, path), {recursive: true});
+	const modules = join(program, 'node_modules');
+	if (!existsSync(modules)) symlinkSync(resolve('node_modules'), modules);
+	const file = join(program, 'dist/source/chat/state/log-version.js');
+	const code = readFileSync(file, 'utf8');
+	const declaration = `latestLogVersion = ${latestLogVersion};`;
+	expect(code).toContain(declaration);
+	writeFileSync(file, code.replace(declaration, `latestLogVersion = ${version};`));
 	return join(program, 'cli/bin.js');
 }
 
@@ -50,20 +54,18 @@ const untilAllVote = () =>
 		patienceMs,
 	);
 
-test('a chat under load moves to this release, back to the last one, and here for good', async () => {
-	const lastRelease = installLastRelease();
-	const versionOf = async (release: string) => (await directory.start(['--version'], release).exited).stdout;
-	expect(await versionOf(thisRelease)).not.toBe(await versionOf(lastRelease));
+test('a chat under load can be upgraded and downgraded until all voters run the next release', async () => {
+	const nextRelease = install(nextVersion);
 	const replicas = new Map<number, TestProcess>();
 	const start = async (id: number, release: string) => {
 		const replica = directory.start(['replica', `${id}`], release);
 		replicas.set(id, replica);
 		await replica.waitForLog(/\blistens on /, patienceMs);
 	};
-	await Promise.all(ids.map(id => start(id, lastRelease)));
+	await Promise.all(ids.map(id => start(id, thisRelease)));
 	await untilAllVote();
 
-	const loads = [lastRelease, thisRelease].map((release, index) => {
+	const loads = [thisRelease, nextRelease].map((release, index) => {
 		const history = `history-${index}.jsonl`;
 		const args = ['--batch', '1000000', '--nick', `load${index}`, '--history', history];
 		return {history: join(directory.path, history), process: directory.start(args, release)};
@@ -85,31 +87,39 @@ test('a chat under load moves to this release, back to the last one, and here fo
 		await untilAnswered();
 	};
 
-	for (const release of [thisRelease, lastRelease, thisRelease])
+	for (const release of [nextRelease, thisRelease, nextRelease])
 		for (const id of [0, 1]) await move(id, release);
-	const isRaised = (id: number) => chatLog(id).includes(`"logVersion":${latestLogVersion}`);
+	const isRaised = (id: number) => chatLog(id).includes(`"logVersion":${nextVersion}`);
 	expect(ids.filter(isRaised)).toEqual([]);
-	await move(2, thisRelease);
+	await move(2, nextRelease);
 	await waitUntil(() => isRaised(2), 'the new version of the log', patienceMs);
+	// After a checkpoint only chat.log and the snapshot, not the journal, tell the old release to stop.
+	const snapshot = join(directory.path, 'data/replica-2/snapshot');
+	const isInSnapshot = () => readFileSync(snapshot, 'utf8').includes(`"version":${nextVersion}`);
+	await waitUntil(() => existsSync(snapshot) && isInSnapshot(), 'a checkpoint', patienceMs);
 	await untilAnswered();
 	for (const {process} of loads) expect(await process.stop('SIGINT')).toMatchObject({code: 130});
 
 	await replicas.get(2)!.stop('SIGTERM');
-	const earlier = directory.start(['replica', '2'], lastRelease);
-	await earlier.waitForLog(/^[^\n]* was it written by another release of paxos-chat\?\n$/, patienceMs);
-	expect(await earlier.exited).toMatchObject({code: 1});
+	const downgraded = directory.start(['replica', '2'], thisRelease);
+	expect(await downgraded.exited).toMatchObject({
+		code: 1,
+		stderr: expect.stringMatching(
+			new RegExp(`^.*chat.log needs protocol ${nextVersion}, .* update paxos-chat.*\n$`),
+		),
+	});
 	const newStorage = join(directory.path, 'new-storage');
 	mkdirSync(newStorage, {mode: 0o700});
 	copyFileSync(join(directory.path, 'data/secret'), join(newStorage, 'secret'));
-	const refused = directory.start(['replica', '2', '--data', newStorage], lastRelease);
+	const refused = directory.start(['replica', '2', '--data', newStorage], thisRelease);
 	await refused.waitForLog(
 		new RegExp(
-			`refuses this replica: it speaks protocol ${protocolVersion - 1}, and the log needs ${latestLogVersion} since slot \\d+: update it\n`,
+			`refuses this replica: it speaks protocol ${latestLogVersion}, and the log needs ${nextVersion} since slot \\d+: update it\n`,
 		),
 		patienceMs,
 	);
 	await refused.stop('SIGTERM');
-	await start(2, thisRelease);
+	await start(2, nextRelease);
 	await untilAllVote();
 	await waitUntil(() => ids.every(id => chatLog(id).equals(chatLog(0))), 'equal logs', patienceMs);
 	await Promise.all(ids.map(id => replicas.get(id)!.stop('SIGTERM')));
@@ -122,27 +132,26 @@ test('a chat under load moves to this release, back to the last one, and here fo
 		histories.push(operations);
 	}
 
-	const logs = ids.map(replica => ({replica, bytes: chatLog(replica)}));
+	// The checker belongs to this release, so it would stop at the line that raises the version.
+	const readable = (id: number) =>
+		Buffer.from(`${chatLog(id)}`.replace(`"logVersion":${nextVersion}`, `"logVersion":${latestLogVersion}`));
+	const logs = ids.map(replica => ({replica, bytes: readable(replica)}));
 	expect(checkHistories(histories, logs).violations).toEqual([]);
 });
 
-test('`roll` moves the replicas of a machine to a release that was installed over the last one', async () => {
-	const program = installLastRelease();
+test('`roll` upgrades the replicas of a machine to a release that was installed over the running one', async () => {
+	const program = install(latestLogVersion);
 	directory.start(['cluster'], program);
 	await untilAllVote();
-	const dist = join(program, '../../dist');
-	rmSync(dist, {recursive: true});
-	cpSync('dist', dist, {recursive: true});
+	install(nextVersion);
 	expect(await directory.start(['roll'], program).exited).toMatchObject({
 		code: 0,
 		stdout: expect.stringMatching(
-			new RegExp(
-				`^all replicas .* vote\nthe log needs protocol ${latestLogVersion} from slot \\d+ on: .*\n$`,
-			),
+			new RegExp(`^all replicas .* vote\nthe log needs protocol ${nextVersion} from slot \\d+ on: .*\n$`),
 		),
 	});
 	await untilAllVote();
-	// It has nothing new to say.
+	// The version is reported only by the roll that raised it.
 	const {stdout} = await directory.start(['roll'], program).exited;
 	expect(stdout).toMatch(/^all replicas .* vote\n$/);
 });

@@ -119,7 +119,6 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 				cluster: config,
 				connectedTo: run ? this.replica : null,
 				isSilent: false,
-				canRead: true,
 				roundTripMs: 20,
 				serviceState,
 				isHolePersistent: slot !== null && Date.now() - this.#hole.sinceMs >= minHoleMs,

@@ -9,7 +9,7 @@ import {type Row, span} from '../text-rows.ts';
 /** The last row while something is searched: the query and its matches, or how far the search has looked. */
 export function searchRow(state: UiState, input: ScreenInput): Row {
 	const {overlay, searchText} = state;
-	const progress = searchProgress(state, input);
+	const progress = searchProgress(state);
 	if (overlay?.type !== 'search') return [span(` ${progress}`, 'accent')];
 	const queryRow: Row = [span(overlay.query, 'bold'), span(' ', 'inverse')];
 	if (overlay.scope === 'history') {
@@ -38,9 +38,8 @@ export function searchRow(state: UiState, input: ScreenInput): Row {
 }
 
 /** How far the present search has looked. */
-function searchProgress({search}: UiState, {client: {connection}}: ScreenInput): string {
+function searchProgress({search}: UiState): string {
 	if (search === null) return '';
-	if (connection.isOutdated) return `r${connection.replica} cannot search until it is updated; Esc stops`;
 	const {goal, by, reached} = search;
 	if (goal.type === 'position') return `loading #${goal.position}; Esc stops`;
 	if (goal.type === 'slot') return `looking for slot ${goal.slot}; Esc stops`;

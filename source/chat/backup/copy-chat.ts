@@ -1,5 +1,5 @@
 import {existsSync} from 'node:fs';
-import {type FileHandle, realpath, rm, stat} from 'node:fs/promises';
+import {type FileHandle, realpath, stat} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {countOf} from '../../common/count-of.ts';
 import {storageLostCode, UserError} from '../../common/errors.ts';
@@ -24,7 +24,6 @@ import {type LogPoint, type LogSlot, LogWalk, logStart} from '../state/log-walk.
 import {findText, withoutTexts} from '../state/redaction.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
 import type {Value} from '../state/types.ts';
-import {readEarlierChat} from './earlier-chats.ts';
 import {JournalValues} from './journal-values.ts';
 
 export type CopyOptions = {
@@ -47,7 +46,7 @@ export type CopiedChat = StateCache & {
 };
 
 /** The files of a replica, which may be running. */
-export type StoredReplica = {
+type StoredReplica = {
 	readonly chatLog: string;
 	readonly identity?: ReplicaIdentity;
 	/** Where the journal begins. Undefined if it cannot be read. */
@@ -63,10 +62,8 @@ type Copy = CopyEnd & {readonly damage: string | undefined};
 export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 	const {source, to, log} = options;
 	const chatLogs = await findChatLogs(source);
-	const earlierLog = `${to}.earlier`;
 	const values = new JournalValues();
-	const earlier = await readEarlierChat(chatLogs, earlierLog, values, log);
-	const replicas: readonly StoredReplica[] = earlier?.replicas ?? (await readReplicas(chatLogs, values, log));
+	const replicas = await readReplicas(chatLogs, values, log);
 	const identities = replicas.flatMap(({identity}) => identity ?? []);
 	if (new Set(identities.map(({cluster}) => cluster)).size > 1)
 		throw new UserError(`${source} has replicas of several clusters: name the directory of one`, 2);
@@ -75,8 +72,8 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 		const known = Math.max(0, ...replicas.map(({start}) => start?.position ?? 0));
 		const {chat, marks, damage} = await copyBest(replicas, values, known, new Output(file), options);
 		const {position, configuration} = chat;
-		const voters = configuration.voters.length > 0 ? configuration.voters : (earlier?.voters ?? []);
-		const gaps = [damage, earlier?.damage].filter(each => each !== undefined);
+		const {voters} = configuration;
+		const gaps = damage === undefined ? [] : [damage];
 		if (known > position)
 			gaps.push(`at least ${countOf(known - position, 'message')} after message ${position} are lost`);
 		const {absent, unreadable} = findVoters(replicas, voters);
@@ -84,11 +81,6 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 		if (!hasMajority && unreadable.length > 0)
 			gaps.push('journals are damaged, so the last messages may be missing');
 		const isDamaged = gaps.length > 0;
-		const {members, strangers} = chat.members.state();
-		if (position > 0 && voters.length + members.length + strangers.length === 0)
-			gaps.push(
-				`${source} does not say who is a member, who has which name, and whom an invitation is for: invite everybody again`,
-			);
 		const log = chat.redacted.size > 0 ? await redactCopy(to, chat) : {end: chat.end, marks};
 		return {
 			state: {...chat.state(), end: log.end},
@@ -100,7 +92,6 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 	} finally {
 		await realFiles.fsync(file.fd);
 		await file.close();
-		await rm(earlierLog, {force: true});
 	}
 }
 

@@ -42,10 +42,10 @@ export type RestoreOptions = {
 export type RestoredChat = Omit<CopiedChat, keyof StateCache> & {readonly messages: number};
 
 /**
- * Begins a new cluster with the chat of another one, of this or an earlier version: everything but sessions and read
- * marks. All its replicas have the same chat.log, which ends with the state, and no votes. It has a secret of its own, so
- * that its replicas and those of the other cluster refuse each other. The directory gets its name when everything in it
- * is durable: after a crash there is the whole cluster or none.
+ * Creates a new cluster from the chat of another one, keeping everything but sessions and read marks. All its
+ * replicas have the same chat.log, which ends with the state, and no votes. It gets a new secret, so that
+ * replicas of the two clusters refuse each other. The directory is renamed into place once everything is durable,
+ * so a crash leaves either the whole cluster or nothing.
  */
 export async function restore(options: RestoreOptions): Promise<RestoredChat> {
 	const {dataDirectory, source, last = Number.POSITIVE_INFINITY, log, check} = options;

@@ -41,8 +41,6 @@ export type ConnectionStatus = {
 	readonly description: string;
 	/** Offline because this person may not read the chat. */
 	readonly isDenied?: boolean;
-	/** The replica is of the release before: older messages cannot be read there. */
-	readonly isOutdated?: boolean;
 };
 
 /** A message of this user, from its submission on. */

@@ -202,7 +202,7 @@ export class Client implements SessionClient {
 		this.#queueRequest(session);
 	}
 
-	#onConnected(connection: ReplicaConnection, {canRead, hasFaultInjection, serviceState}: Welcome): void {
+	#onConnected(connection: ReplicaConnection, {hasFaultInjection, serviceState}: Welcome): void {
 		this.#wasReached = true;
 		this.#seenEventCount = 0;
 		this.#isSilent = false;
@@ -216,7 +216,7 @@ export class Client implements SessionClient {
 		const others = [...this.#sessions.values()].filter(({credentials}) => credentials);
 		this.#attachedSessions.update(connection, others);
 		this.#subscription?.onConnected(serviceState.position);
-		this.#reads.onConnected(canRead ? connection : null);
+		this.#reads.onConnected(connection);
 		this.#resubmitAll();
 		for (const each of [this.#presence, this.#readMarks]) each.onConnected(connection, this.#clockMs);
 		this.#sendProbe(connection);
@@ -476,7 +476,6 @@ export class Client implements SessionClient {
 				cluster: this.#cluster,
 				connectedTo: selector.connection?.id ?? null,
 				isSilent: this.#isSilent,
-				canRead: this.#reads.canRead,
 				roundTripMs: this.#roundTrip.ms,
 				serviceState: this.#serviceState,
 				isHolePersistent: this.#hole.slot !== null && isPersistent(this.#hole.sinceMs),

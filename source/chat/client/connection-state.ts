@@ -11,8 +11,6 @@ export type ConnectionFacts = {
 	readonly connectedTo: ReplicaId | null;
 	/** `connectedTo` has sent nothing for longer than the request timeout. */
 	readonly isSilent: boolean;
-	/** Older messages can be read there. */
-	readonly canRead: boolean;
 	readonly roundTripMs: number | null;
 	readonly serviceState: ServiceState | null;
 	/** The hole has been open for a while: in a busy cluster short ones are normal. */
@@ -37,8 +35,7 @@ export function describeConnection(facts: ConnectionFacts, now: number): Connect
 	const retryAt = connectedTo === null ? facts.retryAt : null;
 	const [state, description] = stateOf(facts);
 	const isDenied = state === 'offline' && facts.denial !== null;
-	const isOutdated = connectedTo !== null && !facts.canRead;
-	return {state, sinceMs: now, replica, address, roundTripMs, retryAt, description, isDenied, isOutdated};
+	return {state, sinceMs: now, replica, address, roundTripMs, retryAt, description, isDenied};
 }
 
 function stateOf(facts: ConnectionFacts): readonly [ConnectionStatus['state'], description: string] {
@@ -60,8 +57,7 @@ function stateOf(facts: ConnectionFacts): readonly [ConnectionStatus['state'], d
 		return ['waiting', `no space: ${describeFullDisks(fullDisks, cluster.f)}; messages wait`];
 	if (facts.isHolePersistent) return ['waiting', `waiting: slot ${hole} is a hole`];
 	if (facts.isLeaderless) return ['electing', `electing: view ${viewName(view)} has no leader yet`];
-	const advice = facts.canRead ? '' : '; no history and no search until this replica is updated';
-	return ['online', `online via r${connectedTo}${advice}`];
+	return ['online', `online via r${connectedTo}`];
 }
 
 function describeSearch({cluster, dialing, attempts, denial, hasTriedAll}: ConnectionFacts): string {

@@ -22,20 +22,13 @@ import {
 	decodeWelcome,
 } from '../protocol/client-codec.ts';
 import {describeDenial, isDenial} from '../protocol/event-text.ts';
-import {
-	type Challenge,
-	type ClientToServer,
-	type Hello,
-	paths,
-	protocolVersion,
-	type Welcome,
-} from '../protocol/events.ts';
+import {type Challenge, type ClientToServer, type Hello, paths, type Welcome} from '../protocol/events.ts';
 import {newNonce} from '../protocol/nonce.ts';
 import {decodePeople} from '../protocol/presence-codec.ts';
 import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadAnswer} from '../protocol/reading-codec.ts';
 import type {RequestRow} from '../state/requests.ts';
-import {administratorHandshake, type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
+import {type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
 
 /** The events that a replica sends after its welcome. */
 const decoders = {
@@ -105,8 +98,6 @@ export class ReplicaConnection {
 	/** The secret that the replica has to prove. With TLS, its certificate authenticates it instead. */
 	readonly #secret: Buffer | undefined;
 	readonly #nonce = newNonce();
-	/** See `#authenticatePreviousRelease`. */
-	#probe: ReplicaConnection | undefined;
 	/** Runs until the welcome. */
 	#timer: NodeJS.Timeout | undefined;
 	/** A welcome is ignored before this, while the replica may still be unauthenticated. */
@@ -174,7 +165,6 @@ export class ReplicaConnection {
 	close(): void {
 		this.#state = 'closed';
 		clearTimeout(this.#timer);
-		this.#probe?.close();
 		this.#socket.disconnect();
 	}
 
@@ -198,31 +188,11 @@ export class ReplicaConnection {
 	}
 
 	#authenticate(challenge: Challenge, secret: Buffer): void {
-		const {cluster, proof, version} = challenge;
+		const {cluster, proof} = challenge;
 		if (cluster !== clusterIdOf(secret)) this.fail('it belongs to another cluster than the secret in --data');
-		else if (version < protocolVersion) this.#authenticatePreviousRelease(challenge, secret);
 		else if (isValidProof(proof, secret, 'server', challengeHandshake(challenge, this.#nonce)))
 			this.#sendHello(challenge);
 		else this.fail(unprovenSecret);
-	}
-
-	/**
-	 * The previous release proves the secret only to administrators, so a second connection asks for that proof.
-	 * Skipping the check would let any impostor through that claims the older version.
-	 */
-	#authenticatePreviousRelease(challenge: Challenge, secret: Buffer): void {
-		const {address, connectTimeoutMs} = this.#options;
-		this.#probe = new ReplicaConnection({
-			address,
-			connectTimeoutMs,
-			...administratorHandshake(secret),
-			onWelcome: () => {
-				this.#probe?.close();
-				this.#sendHello(challenge);
-			},
-			onServerEvent: () => {},
-			onClosed: reason => this.fail(reason),
-		});
 	}
 
 	#sendHello(challenge: Challenge): void {

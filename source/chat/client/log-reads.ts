@@ -37,7 +37,6 @@ type PendingRead = {
 export class LogReads {
 	readonly #timeoutMs: number;
 	readonly #onFailed: LogReadsOptions['onReadFailed'];
-	/** Null: the replica is of the release before, and does not know such requests. */
 	#connection: ReplicaConnection | null = null;
 	/** The first one was sent. */
 	readonly #waiting: PendingRead[] = [];
@@ -49,10 +48,6 @@ export class LogReads {
 	constructor({readTimeoutMs = 10_000, onReadFailed}: LogReadsOptions) {
 		this.#timeoutMs = readTimeoutMs;
 		this.#onFailed = onReadFailed;
-	}
-
-	get canRead(): boolean {
-		return this.#connection !== null;
 	}
 
 	readonly read: ReadPart = request => {
@@ -75,7 +70,7 @@ export class LogReads {
 	}: Partial<ReadRequest> & Pick<ReadRequest, 'limit'>): Promise<readonly ChatMessage[]> =>
 		readMatching(this.read, {after, by, ...wanted});
 
-	onConnected(connection: ReplicaConnection | null): void {
+	onConnected(connection: ReplicaConnection): void {
 		this.#connection = connection;
 		if (this.#waiting[0]?.attempts === maxAttempts) {
 			const error = new UserError(

@@ -102,7 +102,6 @@ const connection = v.object({
 	retryAt: v.nullable(time),
 	description: text,
 	isDenied: v.exactOptional(v.boolean()),
-	isOutdated: v.exactOptional(v.boolean()),
 });
 const replica = v.object({
 	id,

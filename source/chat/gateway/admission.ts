@@ -3,7 +3,6 @@ import {type Handshake, isValidProof, proofOf} from '../../replication/wire/auth
 import type {GatewayHello, OtherHello} from '../protocol/client-codec.ts';
 import {type ClusterIdentity, paths, type SignedPerson} from '../protocol/events.ts';
 import {invitationHashOf, isValidSignature, personIdOf} from '../protocol/identity.ts';
-import type {LogVersion} from '../state/log-version.ts';
 import type {Members} from '../state/members.ts';
 import type {ClientRequest, Denial, Request} from '../state/types.ts';
 import {completeRequest} from './request-completion.ts';
@@ -58,7 +57,7 @@ export type AdmissionOptions = {
 	readonly certificate?: string | undefined;
 	/** Why somebody may not read a chat that is not open. */
 	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
-	readonly chat: () => {readonly members: Members; readonly logVersion: LogVersion};
+	readonly chat: () => {readonly members: Members};
 };
 
 /** Decides who may connect, and says in requests whose session they open and who may read a private message. */

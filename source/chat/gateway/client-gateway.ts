@@ -66,7 +66,7 @@ export type GatewayHandlers = LogHandlers & {
 	/** See AdmissionOptions. */
 	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
 	/** Part of the replicated state. */
-	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'redacted' | 'rooms'>;
+	readonly chat: () => Pick<ReplicatedState, 'members' | 'redacted' | 'rooms'>;
 	readonly serviceState: () => ServiceState;
 	/** The first status for a new monitor. Later ones are sent with `Publisher.sendStatus`. */
 	readonly status: () => Status;
@@ -342,7 +342,7 @@ export class ClientGateway {
 		this.#sharePlace(connection);
 		if (role === 'client') this.#clients++;
 		const serviceState = this.#handlers.serviceState();
-		socket.emit('welcome', {id, proof, serviceState, hasFaultInjection, canRead: true});
+		socket.emit('welcome', {id, proof, serviceState, hasFaultInjection});
 		this.publisher.greet(connection);
 		if (role === 'client') this.readMarks.send(connection);
 	}

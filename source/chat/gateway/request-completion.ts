@@ -1,6 +1,5 @@
 import {nameKeyOf} from '../protocol/names.ts';
 import {newNonce} from '../protocol/nonce.ts';
-import {type LogVersion, redactionLogVersion} from '../state/log-version.ts';
 import type {Members} from '../state/members.ts';
 import {createOpener, createTarget} from '../state/requests.ts';
 import type {ClientRequest, Denial, Opener, Request} from '../state/types.ts';
@@ -9,7 +8,7 @@ import type {ClientRequest, Denial, Opener, Request} from '../state/types.ts';
 export function completeRequest(
 	request: ClientRequest,
 	{invitation, isTrusted, person}: Pick<Opener, 'invitation' | 'isTrusted' | 'person'>,
-	{members, logVersion}: {readonly members: Pick<Members, 'ownerOf'>; readonly logVersion: LogVersion},
+	{members}: {readonly members: Pick<Members, 'ownerOf'>},
 	isOpen: boolean,
 ): Request | Denial {
 	if (request.session !== 0) {
@@ -23,7 +22,6 @@ export function completeRequest(
 	}
 
 	const {opening, target: _, ...rest} = request;
-	if (opening?.change?.type === 'redact' && logVersion.version < redactionLogVersion) return 'releaseTooOld';
 	const opener = createOpener({
 		...(opening ?? {claimsName: true}),
 		person,

@@ -2,7 +2,8 @@ import {storageLostCode, UserError} from '../../common/errors.ts';
 import {openRegular} from '../../common/regular-file.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
 import type {LogFile, ReadableFile} from '../../replication/disk/file-system.ts';
-import {decodeLogLines} from '../state/log-lines.ts';
+import {decodeLogLines, findLogVersion} from '../state/log-lines.ts';
+import {latestLogVersion} from '../state/log-version.ts';
 import {type LogPoint, type LogSlot, LogWalk} from '../state/log-walk.ts';
 import type {RedactedSlots} from '../state/redaction.ts';
 
@@ -99,10 +100,16 @@ export async function* readSlots(
 		throw chatLogDamaged(path, `between bytes ${from.bytes} and ${to.bytes}: their hash is another one`);
 }
 
-/** The lines of a slot that was read from a chat.log. Throws a UserError if they are of another version. */
+/** Decodes a slot read from a chat.log. Throws a UserError if it is damaged or needs a newer release. */
 export function linesOf(path: string, {lines, end}: LogSlot) {
-	const decoded = decodeLogLines(lines.toString());
+	const text = lines.toString();
+	const decoded = decodeLogLines(text);
 	if (decoded) return decoded;
+	const version = findLogVersion(text);
+	if (version > latestLogVersion)
+		throw new UserError(
+			`${path} needs protocol ${version}, but this release speaks only ${latestLogVersion}; nothing is damaged: update paxos-chat and start it again`,
+		);
 	throw chatLogDamaged(path, `before byte ${end.bytes}: there is a line that this version does not know`);
 }
 

@@ -30,10 +30,7 @@ export async function readStateCache(path: string, read = readPrivate): Promise<
 	// Its checksum is right, so a replica has written it.
 	const {end, marks, state: encoded} = data as {end: LogPoint; marks: readonly Row[]; state: unknown};
 	const state = decodeState(encoded);
-	// The release before did not write which message has set a topic.
-	if (!state || state.rooms.some(({topic, position}) => topic !== '' && position === undefined))
-		return undefined;
-	return {state: {...state, end}, marks: marks.map(fromRow)};
+	return state && {state: {...state, end}, marks: marks.map(fromRow)};
 }
 
 type Row = readonly [slot: number, position: number, bytes: number, hash: string];

@@ -243,7 +243,7 @@ const serviceState = v.object({
 	position: count,
 	appliedSlot: count,
 	hasQuorum: v.boolean(),
-	replicasToStart: v.optional(count, 0),
+	replicasToStart: count,
 	hole: v.nullable(positiveInteger),
 	fullDisks: replicaIds,
 });
@@ -286,7 +286,7 @@ const status = v.object({
 	),
 	skippedSlot: v.nullable(v.object({slot: positiveInteger, remainingMs: v.nullable(count)})),
 	isDiskLow: v.boolean(),
-	logVersion: v.exactOptional(v.object({version: count, slot: count, latest: count})),
+	logVersion: v.object({version: count, slot: count, latest: count}),
 });
 
 const viewChangeReason = v.variant('type', [
@@ -442,7 +442,6 @@ export const decodeWelcome: (value: unknown) => Welcome | undefined = createDeco
 		proof: v.nullable(digest),
 		serviceState,
 		hasFaultInjection: v.boolean(),
-		canRead: v.exactOptional(v.literal(true)),
 	}),
 );
 
@@ -481,10 +480,8 @@ export const decodePeopleDenied: (value: unknown) => readonly string[] | undefin
 	v.pipe(v.array(nonce), v.maxLength(maxListLength)),
 );
 
-/** The release before does not send it. */
-const newer = v.exactOptional(count);
 export const decodeHashResponse: (value: unknown) => HashResponse | undefined = createDecoder(
-	v.object({slot: count, hash: v.nullable(digest), appliedSlot: count, position: newer, accepted: newer}),
+	v.object({slot: count, hash: v.nullable(digest), appliedSlot: count, position: count, accepted: count}),
 );
 
 export const decodeCommandResult: (value: unknown) => CommandResult | undefined = createDecoder(

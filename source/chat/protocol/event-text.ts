@@ -232,8 +232,6 @@ const denialTexts: Readonly<Record<Denial, string>> = {
 		'the number of replicas would be even, and no more of them could fail than with one less: add or remove two',
 	messageUnknown: 'there is no message with this number',
 	messageRedacted: 'this message was removed already',
-	releaseTooOld:
-		'not all replicas have been seen with this release yet: update the others, start those that are down, then try again',
 	tooManyPeople: 'this program may not bring so many people: join with an invitation made with --gateway',
 };
 

@@ -87,8 +87,6 @@ export type Welcome = {
 	readonly serviceState: ServiceState;
 	/** Started with --faults: accepts fault commands. */
 	readonly hasFaultInjection: boolean;
-	/** Answers `read`. The release before does not. */
-	readonly canRead?: true;
 };
 
 /**
@@ -195,7 +193,7 @@ export type Status = ReplicaStatus & {
 	/** The disk has less free space than twice the reserve. */
 	readonly isDiskLow: boolean;
 	/** `latest`: the one that this replica knows. Protocol 16 has none of this. */
-	readonly logVersion?: LogVersion & {readonly latest: number};
+	readonly logVersion: LogVersion & {readonly latest: number};
 };
 /** Whether injected faults drop everything that a replica receives, so that it can neither lead nor vote. */
 export const isCutOff = (faults: Status['faults']): boolean =>
@@ -275,10 +273,10 @@ export type HashResponse = {
 	readonly slot: Slot;
 	readonly hash: string | null;
 	readonly appliedSlot: Slot;
-	/** Position of the last message in the log. The release before does not send it. */
-	readonly position?: number;
-	/** The highest slot for which it has accepted a value. The release before does not send it. */
-	readonly accepted?: Slot;
+	/** Position of the last message in the log. */
+	readonly position: number;
+	/** The highest slot for which it has accepted a value. */
+	readonly accepted: Slot;
 };
 
 /** Fault commands from administrators, for replicas that run with --faults. */

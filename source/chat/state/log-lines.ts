@@ -67,6 +67,13 @@ export function decodeLogLines(text: string): readonly LogLine[] | undefined {
 	return lines;
 }
 
+/**
+ * Returns the log version that these lines raise the log to or name in a state, or 0 if there is none. It does
+ * not decode them, so it also works on the lines of a newer release.
+ */
+export const findLogVersion = (text: string): number =>
+	Number(/"logVersion":(?:\{"version":)?(\d+)/.exec(text)?.[1] ?? 0);
+
 function decodeLogLine(json: string): LogLine | undefined {
 	let line: Record<string, unknown>;
 	try {

@@ -2,24 +2,21 @@ import type {Slot} from '../../consensus/index.ts';
 import type {Request} from './types.ts';
 
 /**
- * Part of the replicated state: who reads the log after this slot must speak this version of the protocol, or a later one.
+ * Part of the replicated state: reading the log after `slot` requires protocol `version` or later.
  *
- * The leader raises it when all voters speak a later one, and never before. So until then any replica can go back to the
- * release before, and afterwards the log may contain what that release does not know.
+ * The leader raises the version only when all voters speak a later one. Until then any replica can be
+ * downgraded; afterwards the log may contain entries that the older release cannot read.
  */
 export type LogVersion = {readonly version: number; readonly slot: Slot};
 
-/** Logs did not name their version before it was raised for the first time. */
+/** The version of an empty log. Its first slot raises it to the version of the founding replica. */
 export const firstLogVersion: LogVersion = {version: 16, slot: 0};
 
 /**
- * That of this release, for its protocol, too. Whatever is new in values and lines, or is applied in another way, has to wait
- * until `ReplicatedState.logVersion` has this version.
- *
- * 17: requests that raise the version, and those that remove texts.
+ * The log and protocol version of this release. A release that adds to values or log lines, or applies them
+ * differently, increments it and uses the new behavior only once `ReplicatedState.logVersion` has reached it.
  */
 export const latestLogVersion = 17;
-export const redactionLogVersion = 17;
 
 /** The request by which a leader raises the version. */
 export const createVersionRequest = (logVersion = latestLogVersion): Request => ({

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import type {Configuration, Slot} from '../../consensus/index.ts';
 import {decodeConfiguration} from '../../replication/wire/configuration-codec.ts';
-import {firstLogVersion, type LogVersion} from './log-version.ts';
+import type {LogVersion} from './log-version.ts';
 import type {MembersState} from './members.ts';
 import type {ReplicaListState} from './replica-list.ts';
 import {isLogVersion, placesSchema} from './requests.ts';
@@ -87,6 +87,6 @@ const stateSchema = v.object({
 	}),
 	rooms: roomsSchema,
 	replicas: replicasSchema,
-	logVersion: v.optional(v.object({version: v.custom<number>(isLogVersion), slot: count}), firstLogVersion),
-	redacted: v.optional(v.array(v.tuple([count, text])), []),
+	logVersion: v.object({version: v.custom<number>(isLogVersion), slot: count}),
+	redacted: v.array(v.tuple([count, text])),
 });

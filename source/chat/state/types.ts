@@ -126,8 +126,6 @@ export const denials = [
 	/** There is no message with this position. */
 	'messageUnknown',
 	'messageRedacted',
-	/** A replica may be of the release before, and could not read what would be in the log. */
-	'releaseTooOld',
 ] as const;
 export type Denial = (typeof denials)[number];
 

@@ -40,7 +40,7 @@ export class ClusterFiles {
 			`${JSON.stringify({f: options.f, ...options.tunables, replicas: addresses}, null, '\t')}\n`;
 		const path = join(directory, 'cluster.json');
 		await writeFile(path, configText(replicas));
-		const cluster = parseConfig(configText(replicas), path);
+		const cluster = parseConfig(configText(replicas), path, true);
 		const data = join(directory, 'data');
 		await ensureDataDirectory(data);
 		const secret = await ensureFounded(data, cluster);

@@ -1,6 +1,7 @@
 import {type ChildProcess, spawn} from 'node:child_process';
 import {once} from 'node:events';
 import {createInterface} from 'node:readline';
+import {testSettings} from '../../chat/config.ts';
 import {cliScript} from '../../supervisor/replica-process.ts';
 import type {ClusterFiles} from './cluster-files.ts';
 
@@ -39,7 +40,7 @@ export class Programs {
 	): Program {
 		const child = spawn(file!, args, {
 			stdio: ['ignore', 'ignore', 'pipe'],
-			env: {...process.env, ...environment},
+			env: {...process.env, ...environment, [testSettings]: '1'},
 		});
 		this.#processes.push(child);
 		const closed = once(child, 'close');

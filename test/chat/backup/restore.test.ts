@@ -154,43 +154,6 @@ test('keeps the last messages only, and everything else that was known', async (
 	}
 });
 
-/** Closed chats of one replica of three, which was killed. Their last messages and changes are behind the snapshot. */
-test.each([
-	[3, 41, ['write allce', 'write bob', 'gateway tearn'], ['on call: alice']],
-	[4, 26, ['write allce', 'write carol', 'read dave'], ['on call: alice', 'the end']],
-])('reads what earlier versions have written, format %i', async (format, messages, invitations, topics) => {
-	cpSync(`test/chat/backup/earlier-chats/format-${format}`, source, {recursive: true});
-	const [name] = readdirSync(source);
-	const [old, data] = [join(source, name!), join(parent, 'again')];
-	const found = {...whole, messages, absentReplicas: [0, 1, 2].filter(id => name !== `replica-${id}`)};
-	const textsOf = (log: string) => Array.from(log.matchAll(/"text":"(.*?)"/g), ([, text]) => text);
-	const texts = textsOf(readFileSync(join(old, 'chat.log'), 'utf8'));
-	expect(await restoreFrom(source)).toEqual(found);
-	expect(textsOf(logOf(target, 0))).toEqual(texts);
-	expect((await verify(target)).ok).toBe(true);
-	const {members, rooms} = (await start(1)).state();
-	expect(members.members.map(([, , ...names]) => names)).toEqual([['allce']]);
-	expect(members.invitations.map(([, access, , , nameKey]) => `${access} ${nameKey}`)).toEqual(invitations);
-	expect(rooms.map(({topic}) => topic)).toEqual(topics);
-
-	// The journal is complete.
-	const snapshot = readFileSync(join(old, 'checkpoint'));
-	rmSync(join(old, 'checkpoint'));
-	expect(await restoreFrom(source, data)).toEqual(found);
-	expect((await start(1, data)).rooms.state()).toEqual(rooms);
-	expect(logged).toEqual([]);
-
-	writeFileSync(join(old, 'checkpoint'), snapshot);
-	const segment = join(old, 'journal/00000003.segment');
-	writeFileSync(segment, readFileSync(segment).fill(0, 1000, 1001));
-	const gaps = [expect.stringContaining('the last messages may be missing')];
-	expect(await restoreFrom(source, `${data}-2`)).toEqual({...found, isDamaged: true, gaps});
-	expect(textsOf(logOf(`${data}-2`, 0))).toEqual(texts);
-	expect(logged).toEqual([expect.stringContaining('its journal is damaged')]);
-	// The snapshot says who they are.
-	expect((await start(1, `${data}-2`)).state().members.members).not.toEqual([]);
-});
-
 const messages = (first: number, ...texts: readonly string[]): Value => ({
 	at: 5000,
 	requests: texts.map((text, index) => ({
@@ -360,14 +323,11 @@ test('a chat.log alone is enough, up to its unfinished end', async () => {
 	const gaps = ['slot 4 has a line that this version does not know'];
 	expect(await restoreFrom(path, join(parent, 'later'))).toMatchObject({messages: 2, isDamaged: true, gaps});
 
-	// Of a version whose journal is not known any more, and whose log had only messages.
-	writeFileSync(join(source, 'replica-0/meta'), '{"format":1}');
-	writeFileSync(join(source, 'replica-0/chat.log'), text.replaceAll(/.*"(?:openSession|noOp)".*\n/g, ''));
-	expect(await restoreFrom(source, join(parent, 'earlier'))).toMatchObject({
-		...{messages: 3, isDamaged: false},
-		gaps: [expect.stringContaining('does not say who is a member')],
-	});
-	expect((await start(0, join(parent, 'earlier'))).rooms.state()).toEqual(rooms);
+	// The log alone is enough if the journal has an unknown format.
+	writeFileSync(join(source, 'replica-0/meta'), '{"format":99}');
+	writeFileSync(join(source, 'replica-0/chat.log'), text);
+	expect(await restoreFrom(source, join(parent, 'other'))).toMatchObject({messages: 3, gaps: []});
+	expect((await start(0, join(parent, 'other'))).rooms.state()).toEqual(rooms);
 	expect(logged).toEqual([
 		`${join(source, 'replica-0')} was written by another version: its journal cannot be read`,
 	]);

@@ -12,7 +12,6 @@ const describeAfter = (answers: Record<number, string | null>, change: Partial<F
 			cluster: clusterAt(1, 2, 3),
 			connectedTo: null,
 			isSilent: false,
-			canRead: true,
 			roundTripMs: null,
 			serviceState: null,
 			isHolePersistent: false,

@@ -98,8 +98,6 @@ export type FakeBehavior = {
 	read?: (request: ReadRequest, socket: FakeSocket) => void;
 	/** It has an address, and refuses connections until it is started. */
 	isDown?: true;
-	/** False: like a replica of the release before. */
-	canRead?: false;
 	/** False: it accepts connections and sends nothing, like a stopped process. */
 	sendsChallenge?: boolean;
 	/** The version of the protocol that it claims to use. */
@@ -238,7 +236,6 @@ export class FakeReplica {
 				proof: null,
 				serviceState: this.serviceState,
 				hasFaultInjection: true,
-				...(this.behavior.canRead !== false && {canRead: true}),
 			});
 			if (hello.role === 'monitor') this.#startStatusReports(socket);
 		});
@@ -344,6 +341,7 @@ export function statusOf(id: ReplicaId, change: Partial<Status> = {}): Status {
 		skips: [],
 		skippedSlot: null,
 		isDiskLow: false,
+		logVersion: {version: protocolVersion, slot: 1, latest: protocolVersion},
 		id,
 		now: 1_790_000_000_000,
 		appliedSlot: 0,

@@ -38,7 +38,7 @@ const forgeries: Readonly<Record<string, Forgery>> = {
 		...recorded,
 		cluster: clusterIdOf(Buffer.alloc(32)),
 	}),
-	'claims the previous release': (_, recorded) => async () => ({
+	'claims the previous protocol version': (_, recorded) => async () => ({
 		...withoutProof(recorded),
 		version: protocolVersion - 1,
 	}),

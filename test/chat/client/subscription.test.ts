@@ -114,17 +114,6 @@ describe('Client with a subscription', () => {
 		expect(pages.map(positions)).toEqual([upTo(35), [11]]);
 	});
 
-	test('waits with reading while its replica is of the release before, and says so', async () => {
-		const {cluster, replicas} = await startWithHistory(3, 40, [{canRead: false}]);
-		const client = await followEnd(cluster);
-		const found = client.read({text: 'm7', limit: 1});
-		expect(client.store.getSnapshot().connection.description).toBe(
-			'online via r0; no history and no search until this replica is updated',
-		);
-		await replicas[0]!.stop();
-		expect(positions(await found)).toEqual([8]);
-	});
-
 	test('asks again for messages that its replica does not have yet', async () => {
 		let lastPosition = 4;
 		const {cluster, r0} = await startWithHistory(1, 8, [{lastPosition: () => lastPosition}]);

@@ -63,7 +63,6 @@ describe('ClientGateway: handshake', () => {
 		expect(await client.next('welcome')).toEqual({
 			id: 1,
 			proof: null,
-			canRead: true,
 			serviceState: healthyState,
 			hasFaultInjection: true,
 		});
@@ -686,12 +685,18 @@ describe('ClientGateway: broadcasts', () => {
 
 	test('answers requests for a hash', async () => {
 		const {port} = await startGateway({
-			handlers: {hash: slot => ({slot, hash: 'f'.repeat(64), appliedSlot: 9})},
+			handlers: {hash: slot => ({slot, hash: 'f'.repeat(64), appliedSlot: 9, position: 0, accepted: 0})},
 		});
 		for (const connect of [connectClient, connectMonitor, connectAdministrator]) {
 			const client = await connect(port);
 			client.socket.emit('hash', {slot: 5});
-			expect(await client.next('hash')).toEqual({slot: 5, hash: 'f'.repeat(64), appliedSlot: 9});
+			expect(await client.next('hash')).toEqual({
+				slot: 5,
+				hash: 'f'.repeat(64),
+				appliedSlot: 9,
+				position: 0,
+				accepted: 0,
+			});
 		}
 	});
 });
@@ -712,7 +717,7 @@ describe('ClientGateway: connections that do not read', () => {
 
 	test('closes them when too much is queued', async () => {
 		const {gateway, port} = await startGateway({
-			handlers: {hash: slot => ({slot, hash: 'f'.repeat(50_000), appliedSlot: 1})},
+			handlers: {hash: slot => ({slot, hash: 'f'.repeat(50_000), appliedSlot: 1, position: 0, accepted: 0})},
 		});
 		const silentSocket = await openRawClient(port);
 		tcpOf(silentSocket).pause();

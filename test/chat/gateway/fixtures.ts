@@ -106,7 +106,7 @@ export async function startGateway({connections = 1000, handlers, ...options}: G
 			readSection: log.readSection,
 			readSlot: readNoSlot,
 			lastPosition: () => log.messages.length,
-			hash: slot => ({slot, hash: null, appliedSlot: log.messages.length}),
+			hash: slot => ({slot, hash: null, appliedSlot: log.messages.length, position: 0, accepted: 0}),
 			readDenial: () => undefined,
 			sendToPeers: () => {},
 			saveReadMarks: async () => {},

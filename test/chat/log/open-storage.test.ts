@@ -2,6 +2,7 @@ import {readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {readStateCache, writeStateCache} from '../../../source/chat/log/state-cache.ts';
+import {createVersionRequest, latestLogVersion} from '../../../source/chat/state/log-version.ts';
 import {logStart} from '../../../source/chat/state/log-walk.ts';
 import type {Value} from '../../../source/chat/state/types.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
@@ -53,4 +54,18 @@ test('a missing, damaged, older, later or foreign snapshot never changes the sta
 	// No part of the log shows that it is not the one of this state.
 	await writeStateCache(paths.snapshot, {...foreign.cache, marks: [logStart, foreign.cache.state.end]});
 	expect(await start()).toHaveLength(1);
+});
+
+test('refuses a log of a newer version in one line, and leaves it unchanged', async () => {
+	const data = temporaryDirectory();
+	const newer = latestLogVersion + 1;
+	const decide = (slot: number): Value =>
+		slot === 5 ? {at: 1, requests: [createVersionRequest(newer)]} : sampleValue(slot);
+	const {chatLog} = await createSampleReplica(data, 0, 5, [5], false, {decide});
+	const before = readFileSync(chatLog);
+	await expect(startStorage(data, 0)).rejects.toMatchObject({
+		exitCode: 1,
+		message: `${chatLog} needs protocol ${newer}, but this release speaks only ${latestLogVersion}; nothing is damaged: update paxos-chat and start it again`,
+	});
+	expect(readFileSync(chatLog)).toEqual(before);
 });

@@ -349,7 +349,7 @@ describe.each(Object.entries(events))('%s', (_name, [decode, valid, encode = ide
 	});
 
 	test('refuses payloads without a required key', () => {
-		const optional = new Set(['slot', 'peer', 'replicasToStart']);
+		const optional = new Set(['slot', 'peer']);
 		fc.assert(
 			fc.property(valid, value => {
 				const received = viaJson(value);

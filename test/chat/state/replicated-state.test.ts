@@ -567,11 +567,11 @@ describe('the version of the log', () => {
 		expect(new ReplicatedState({sessions: 3}, chat.state()).logVersion).toEqual({version: 17, slot: 2});
 	});
 
-	test('of a state that a release before the first version wrote is the first', () => {
+	test('makes a state unreadable if it is newer than this release', () => {
 		const {end: _, ...content} = new ReplicatedState({sessions: 3}).state();
-		const {logVersion, ...earlier} = encodeState(content);
-		expect(decodeState(earlier)).toMatchObject({logVersion});
-		expect(decodeState({...earlier, logVersion: {version: latestLogVersion + 1, slot: 3}})).toBeUndefined();
+		const withVersion = (version: number) => encodeState({...content, logVersion: {version, slot: 3}});
+		expect(decodeState(withVersion(latestLogVersion))).toBeDefined();
+		expect(decodeState(withVersion(latestLogVersion + 1))).toBeUndefined();
 	});
 });
 

@@ -23,13 +23,9 @@ async function say(text: string): Promise<void> {
 	expect(await directory.run(['--nick', 'ann'], `${text}\n`)).toMatchObject({code: 0});
 }
 
-test('refuses what is no replica, and says what the word readmit is now', async () => {
-	const refused = [['replace', '7'], ['replace'], ['readmit', '2']].map(args => directory.run(args));
-	expect(await Promise.all(refused)).toMatchObject([
-		{code: 2},
-		{code: 2},
-		{code: 2, stderr: 'paxos-chat: readmit is called replace now: npx paxos-chat replace ID\n'},
-	]);
+test('refuses what is no replica', async () => {
+	const refused = [['replace', '7'], ['replace']].map(args => directory.run(args));
+	expect(await Promise.all(refused)).toMatchObject([{code: 2}, {code: 2}]);
 });
 
 test('gives a replica a vote for new storage, while the others go on', async () => {

@@ -158,15 +158,6 @@ describe('searching', () => {
 		expect(await searchHistory(screen.store, search, signal, () => {}, partOf(screen.state))).toBe(6101);
 	});
 
-	test('says that a replica of the release before cannot search', () => {
-		const screen = new Screen(messages, 500);
-		const {input} = screen;
-		const {state} = press(screen.state, "'/search nowhere' enter", input);
-		const connection = {...input.client.connection, replica: 1, isOutdated: true};
-		const text = frameText(drawFrame(state, {...input, client: {...input.client, connection}}));
-		expect(text).toContain('r1 cannot search until it is updated; Esc stops');
-	});
-
 	test('begins when the chat is here, if it was asked for before', async () => {
 		for (const [script, position] of [
 			["'/search café' enter", 6],
