@@ -29,8 +29,13 @@ function writeLog(path: string): void {
 		const text = Array.from({length: 20}, (_, at) => words[(slot * (at + 3)) % words.length]).join(' ');
 		const request =
 			round === 0
-				? {session: 0, sequence: 0, text: `nonce${slot}`}
-				: {session: index + 1, sequence: round, text: slot === people + 1 ? firstText : text};
+				? {type: 'openSession' as const, nonce: `nonce${slot}`}
+				: {
+						type: 'message' as const,
+						session: index + 1,
+						sequence: round,
+						text: slot === people + 1 ? firstText : text,
+					};
 		lines += chat.apply(slot, {at: slot, requests: [{...sessions[index]!, ...request}]}).logText;
 		if (lines.length < 1_000_000 && slot < people + messages) continue;
 		appendFileSync(path, lines);

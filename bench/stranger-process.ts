@@ -26,7 +26,9 @@ const random = () => Math.random().toString(36).slice(2, 10);
 async function openSession(socket: WebSocket, index: number) {
 	emit(socket, 'attachSessions', {secrets: [newNonce()]});
 	const request = {client: '', nick: random()};
-	emit(socket, 'submit', [encodeRequest(index, {...request, session: 0, sequence: 0, text: newNonce()})]);
+	emit(socket, 'submit', [
+		encodeRequest(index, {...request, type: 'openSession', nonce: newNonce(), claimsName: true}),
+	]);
 	const [[, session, , status] = []] = await next<ReadonlyArray<readonly [0, number, 0, string]>>(
 		socket,
 		'results',
@@ -35,7 +37,7 @@ async function openSession(socket: WebSocket, index: number) {
 	return (text: string, count: number) => {
 		if (status !== 'opened') return;
 		const requests = Array.from({length: count}, () =>
-			encodeRequest(index, {...request, session: session!, sequence: ++sequence, text}),
+			encodeRequest(index, {...request, type: 'message', session: session!, sequence: ++sequence, text}),
 		);
 		emit(socket, 'submit', requests);
 	};

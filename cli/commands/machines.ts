@@ -68,7 +68,7 @@ export async function changeMachines(
 			...added,
 		];
 		await refuseUsedAddresses(withReplicas(cluster, {places}), added);
-		const change = {type: 'replicas', places, after: known.slot} as const;
+		const change = {type: 'changeReplicas', places, after: known.slot} as const;
 		await changeMembers(cluster, flags, nickOf(flags, cluster), change);
 		for (const place of added) await startNew(cluster, place, flags, report);
 		await untilVoting(monitor, flags, added, leaving, report);

@@ -2,7 +2,7 @@ import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import type {MonitorSnapshot} from '../../source/chat/client/monitor-store.ts';
 import type {MessageRange, Presence, ReplicaEvent} from '../../source/chat/protocol/events.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
-import type {ChatMessage, ClientRequest} from '../../source/chat/state/types.ts';
+import type {ChatMessage, Destination} from '../../source/chat/state/types.ts';
 import {type SafeText, safeLine} from '../../source/common/safe-text.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
 import {emptyMetrics, type LoadMetrics} from '../../source/load/load-metrics.ts';
@@ -258,7 +258,7 @@ export type ConfirmedAction =
 	| {readonly type: 'quit'; readonly leavesReplicas?: true};
 
 export type Effect =
-	| {readonly type: 'say'; readonly text: string; readonly target: ClientRequest['target']}
+	| {readonly type: 'say'; readonly text: string; readonly target: Destination | undefined}
 	/** Tell the others the nick, the rooms, and whether the user is away. */
 	| {readonly type: 'presence'}
 	/** Results in a `renamed` or an `outcome` event. */

@@ -1,5 +1,5 @@
 import {requestFunctions} from '../../source/chat/state/requests.ts';
-import type {Request} from '../../source/chat/state/types.ts';
+import type {MessageRequest, Request} from '../../source/chat/state/types.ts';
 import type {ProtocolEvent} from '../../source/consensus/events.ts';
 import type * as core from '../../source/consensus/index.ts';
 import {Replica} from '../../source/consensus/replica.ts';
@@ -33,7 +33,8 @@ export const options: core.ReplicaOptions = {
 	skipSlots: [],
 };
 
-export const request = (sequence: number, client = 'ada'): Request => ({
+export const request = (sequence: number, client = 'ada'): MessageRequest => ({
+	type: 'message',
 	client,
 	session: 1,
 	sequence,

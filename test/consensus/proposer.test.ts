@@ -161,7 +161,7 @@ test('does not propose a queued request again that an older view has proposed', 
 	core.lead(0, [{view: 0, slot: 1, value: one}]);
 	const {messages} = core.takeOutput();
 	const proposed = messages.flatMap(({message}) => (message.type === 'accept' ? message.value.requests : []));
-	expect(proposed.map(({sequence}) => sequence)).toEqual([1, 2]);
+	expect(proposed).toMatchObject([{sequence: 1}, {sequence: 2}]);
 });
 
 test('repeats prepare and accept at heartbeats until they are answered', () => {

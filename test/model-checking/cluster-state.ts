@@ -1,4 +1,4 @@
-import type {JournalEntry, Request} from '../../source/chat/state/types.ts';
+import type {JournalEntry, SubmittedRequest} from '../../source/chat/state/types.ts';
 import type {Configuration, ReplicaOptions, Slot} from '../../source/consensus/index.ts';
 import {epochOf, firstViewOf} from '../../source/consensus/index.ts';
 import {findViolation} from './invariants.ts';
@@ -106,10 +106,17 @@ export class Transitions {
 	}
 
 	/** A message of the client, or the opening of its session if it has none. */
-	requestOf(client: string): Request {
+	requestOf(client: string): SubmittedRequest {
 		const session = this.sessionSlots.get(client);
 		if (session === undefined) return openingOf(client);
-		return {client: clientIdOf(client), session, sequence: 1, nick: client, text: `${client} speaks`};
+		return {
+			type: 'message',
+			client: clientIdOf(client),
+			session,
+			sequence: 1,
+			nick: client,
+			text: `${client} speaks`,
+		};
 	}
 
 	/** All transitions of a state, with their results. */
@@ -262,10 +269,9 @@ const indexOf = (kind: BoundedEvent): number =>
 	typeof kind === 'number' ? boundedEvents.length + kind : boundedEvents.indexOf(kind);
 
 const clientIdOf = (client: string) => Buffer.from(client).toString('hex').padEnd(32, '0');
-export const openingOf = (client: string): Request => ({
+export const openingOf = (client: string): SubmittedRequest => ({
+	type: 'openSession',
 	client: clientIdOf(client),
-	session: 0,
-	sequence: 0,
+	nonce: `${client} is here`,
 	nick: client,
-	text: `${client} is here`,
 });

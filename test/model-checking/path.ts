@@ -155,8 +155,8 @@ export class Path {
 function describeStep(owner: string, step: Exclude<Step, {type: 'receive'}>): string {
 	switch (step.type) {
 		case 'submit': {
-			const {nick, session} = step.request;
-			return session === 0 ? `open ${nick} at ${owner} # its session` : `say ${nick} at ${owner}`;
+			const {nick, type} = step.request;
+			return type === 'openSession' ? `open ${nick} at ${owner} # its session` : `say ${nick} at ${owner}`;
 		}
 		case 'crash':
 			return step.isKept

@@ -6,7 +6,7 @@ import {decodeLogLines, type LogLine} from '../../source/chat/state/log-lines.ts
 import {type LogPoint, LogWalk, logStart} from '../../source/chat/state/log-walk.ts';
 import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
 import {requestFunctions} from '../../source/chat/state/requests.ts';
-import type {JournalEntry, Request, Value} from '../../source/chat/state/types.ts';
+import type {JournalEntry, Request, SubmittedRequest, Value} from '../../source/chat/state/types.ts';
 import type {Configuration, ReplicaId, ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf, leaderOf, noView, Replica} from '../../source/consensus/index.ts';
 import type {StepObserver} from '../../source/replication/replica/driver.ts';
@@ -15,7 +15,7 @@ import {InvariantViolation} from '../simulation/invariant-checker.ts';
 /** One event of one replica. */
 export type Step =
 	| {readonly type: 'receive'; readonly from: ReplicaId; readonly messages: readonly Message[]}
-	| {readonly type: 'submit'; readonly request: Request}
+	| {readonly type: 'submit'; readonly request: SubmittedRequest}
 	/** Time passes until the next heartbeat. */
 	| {readonly type: 'heartbeat'}
 	/** The connection to the leader is reported closed, rightly or not, so that the replica suspects it. */

@@ -532,14 +532,16 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 	[
 		'a repeated request for a session opens another one',
 		'script quorum-loss',
-		"return known?.nonce === text ? 'sessionOpened' : 'openSession';",
-		"return 'openSession';",
+		'if (!this.#sessionlessResult(request)) add(',
+		'add(',
+		'return this.#sessionlessResult(request) !== undefined;',
+		'return false;',
 	],
 	[
 		'a client cannot open a second session',
 		'test chat/state/replicated-state',
-		"return known?.nonce === text ? 'sessionOpened' : 'openSession';",
-		"return known ? 'sessionOpened' : 'openSession';",
+		'if (known?.nonce === nonce) return',
+		'if (known) return',
 	],
 	[
 		'a revoked person goes on writing',
@@ -956,7 +958,7 @@ const networkMutants: readonly Mutant[] = [
 	...mutantsOf('source/chat/gateway/session-routing.ts', [
 		'a repeated request counts twice',
 		'test chat/gateway/client-gateway limits the pending requests',
-		'if (pendingRequests.some(each => isSameRequest(each, request))) return true;',
+		'if (pendingRequests.some(each => isSameRequest(each, id))) return true;',
 	]),
 	...mutantsOf('source/chat/gateway/client-gateway.ts', [
 		'clients may send fault commands',

@@ -5,6 +5,7 @@ import {encodeState} from '../../source/chat/state/state-codec.ts';
 import type {
 	ChatMessage,
 	JournalEntry,
+	MessageRequest,
 	Proposal,
 	Request,
 	RequestResult,
@@ -38,7 +39,7 @@ type SlotResult = {readonly text: string; readonly hash: string; readonly positi
 
 /** A message of a client, recorded when it is submitted. */
 type Submission = {
-	readonly request: Request;
+	readonly request: MessageRequest;
 	/** The highest position that any client knew at that time, and the highest slot that was applied. */
 	readonly acknowledgedBefore: number;
 	readonly appliedBefore: Slot;
@@ -119,7 +120,8 @@ export class InvariantChecker {
 
 	/** A client submits a request for the first time. */
 	onSubmitted(request: Request) {
-		if (request.session === 0) this.#openings.add(request.client);
+		if (request.type === 'raiseLogVersion') return;
+		if (request.type !== 'message') this.#openings.add(request.client);
 		else
 			this.#submissions.set(request.text, {
 				request,
@@ -129,7 +131,7 @@ export class InvariantChecker {
 	}
 
 	/** A client gets a result. */
-	onAnswered(request: Request, answer: RequestResult) {
+	onAnswered(request: MessageRequest, answer: RequestResult) {
 		if (answer.status === 'gap') {
 			throw new InvariantViolation(
 				'per-session order',
@@ -371,9 +373,11 @@ export class InvariantChecker {
 
 	validity(slot: Slot, value: Value) {
 		for (const request of value.requests) {
-			const submitted = this.#submissions.get(request.text)?.request;
-			const isOpening = request.session === 0 && request.sequence === 0 && this.#openings.has(request.client);
+			const isMessage = request.type === 'message';
+			const submitted = isMessage && this.#submissions.get(request.text)?.request;
+			const isOpening = !isMessage && 'client' in request && this.#openings.has(request.client);
 			const isSaid =
+				isMessage &&
 				submitted &&
 				submitted.client === request.client &&
 				submitted.session === request.session &&
@@ -412,7 +416,7 @@ export class InvariantChecker {
 	}
 
 	/** A later session continues the numbers of the one before, or starts again if that one had expired. */
-	sessionOrder(slot: Slot, {client, session, sequence}: Request) {
+	sessionOrder(slot: Slot, {client, session, sequence}: MessageRequest) {
 		const last = this.#sequences.get(client) ?? {session: 0, sequence: 0};
 		const isNext = sequence === last.sequence + 1 || (session !== last.session && sequence === 1);
 		if (!isNext) {
@@ -434,7 +438,7 @@ export class InvariantChecker {
 		);
 	}
 
-	acknowledgedIsInLog({text}: Request, position: number, slot: Slot) {
+	acknowledgedIsInLog({text}: MessageRequest, position: number, slot: Slot) {
 		if (this.messageTexts[position] !== text) {
 			throw new InvariantViolation(
 				'acknowledged messages are in the log',

@@ -288,7 +288,7 @@ export class ReplicaRun {
 	}
 
 	submit(request: Request): void {
-		this.#clients.add(request.client);
+		if ('client' in request) this.#clients.add(request.client);
 		const {results} = this.#service!.submit([request]);
 		for (const result of results) {
 			this.#simulation.cover('a retry was answered from the session table');

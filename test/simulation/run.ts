@@ -416,7 +416,10 @@ class SimulationRun {
 			if (!driver.replica.voters.isVoting) throw new InvariantViolation('liveness', `r${id} has no vote`);
 			const held = driver.replica.requests.commands.find(request => chat.isObsolete(request));
 			if (held)
-				throw new InvariantViolation('liveness', `r${id} still holds "${held.text}", which is applied`);
+				throw new InvariantViolation(
+					'liveness',
+					`r${id} still holds ${JSON.stringify(held)}, which is applied`,
+				);
 		}
 
 		const answered = this.#clients.reduce((sum, client) => sum + client.answeredCount, 0);

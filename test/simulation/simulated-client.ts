@@ -1,5 +1,11 @@
-import {createOpener, createTarget} from '../../source/chat/state/requests.ts';
-import type {Opener, Request, RequestResult, Target} from '../../source/chat/state/types.ts';
+import {createTarget, normalizeRequest} from '../../source/chat/state/requests.ts';
+import type {
+	MessageRequest,
+	RequestResult,
+	SessionlessRequest,
+	SubmittedRequest,
+	Target,
+} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Simulation} from './simulation.ts';
 
@@ -24,7 +30,7 @@ export class SimulatedClient {
 	#sequence = 0;
 	/** The current message, until its result is known. */
 	#text: string | undefined;
-	#request: Request | undefined;
+	#request: SubmittedRequest | undefined;
 	#submittedAt = 0;
 	#chatUntilCount = 0;
 	#isChatting = false;
@@ -106,7 +112,12 @@ export class SimulatedClient {
 		if (!request || result.client !== this.id) return;
 		if (result.status === 'opened') {
 			// The result of an earlier opening names a session that is over.
-			if (request.session !== 0 || result.nonce !== request.text) return;
+			if (request.type === 'message' || result.nonce !== request.nonce) return;
+			if (request.type !== 'openSession') {
+				this.#nextRequest();
+				return;
+			}
+
 			this.#session = result.session;
 			this.#sequence = result.sequence;
 			this.#request = undefined;
@@ -115,12 +126,13 @@ export class SimulatedClient {
 		}
 
 		if (result.status === 'denied') {
-			if (request.session !== 0 || result.nonce !== request.text) return;
+			if (request.type === 'message' || result.nonce !== request.nonce) return;
 			this.#simulation.cover('a client was told denied');
 			this.#nextRequest();
 			return;
 		}
 
+		if (request.type !== 'message') return;
 		if (result.session !== request.session || result.sequence !== request.sequence) return;
 		this.#simulation.checker.onAnswered(request, result);
 		this.#simulation.trace.add('client', () => `${this.name} gets result: ${describeResult(result)}`);
@@ -140,21 +152,13 @@ export class SimulatedClient {
 
 	/** Sends the next request: the current message, or the opening of a session if there is none. */
 	#nextRequest(): void {
-		const isOpen = this.#session !== 0;
-		this.#request = {
-			client: this.id,
-			session: this.#session,
-			sequence: isOpen ? this.#sequence + 1 : 0,
-			nick: this.name,
-			text: isOpen ? this.#text! : `opening ${++this.#openings}`,
-			...(isOpen ? this.#target() : {opener: this.#opener()}),
-		};
+		this.#request = this.#session === 0 ? this.#sessionlessRequest() : this.#messageRequest();
 		this.#simulation.checker.onSubmitted(this.#request);
 		this.#sendWithRetry(++this.#requestNumber);
 	}
 
 	/** Some messages are not lines in #main. */
-	#target(): Pick<Request, 'target'> {
+	#target(): Pick<MessageRequest, 'target'> {
 		const targets: readonly Target[] = [
 			{room: `#room${this.submittedCount}`},
 			{room: '#ops', isTopic: true},
@@ -165,12 +169,26 @@ export class SimulatedClient {
 		return target ? {target: createTarget(target)} : {};
 	}
 
-	#opener(): Opener {
+	#messageRequest(): MessageRequest {
+		return {
+			type: 'message',
+			client: this.id,
+			session: this.#session,
+			sequence: this.#sequence + 1,
+			nick: this.name,
+			text: this.#text!,
+			...this.#target(),
+		};
+	}
+
+	/** Usually opens a session. Sometimes it revokes a name first, so that others lose their sessions. */
+	#sessionlessRequest(): SessionlessRequest {
+		const head = {client: this.id, nonce: `opening ${++this.#openings}`, nick: this.name};
 		const nameKey = this.#openings % 2 === 1 ? this.#wantedName : this.name;
-		const person = {person: this.id, nameKey, claimsName: true, isTrusted: true, invitation: null};
-		// Others lose the name, and with it their sessions once somebody has taken it.
-		const opener: Opener = this.#openings % 5 === 3 ? {...person, change: {type: 'revoke'}} : person;
-		return createOpener(opener);
+		if (this.#openings % 5 === 3)
+			return normalizeRequest({...head, type: 'revoke', person: this.id, nameKey});
+		const opener = {person: this.id, nameKey, claimsName: true, isTrusted: true, invitation: null};
+		return normalizeRequest({...head, type: 'openSession', opener});
 	}
 
 	#sendWithRetry(requestNumber: number): void {

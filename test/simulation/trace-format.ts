@@ -56,9 +56,10 @@ export function describeValue({requests, next}: Value): string {
 		return `${voters.join(' ')} decide epoch ${next.epoch}`;
 	}
 
-	const words = requests.map(({nick, session, text}) =>
-		session === 0 ? `${nick} opens a session` : `${nick}: ${text}`,
-	);
+	const words = requests.map(request => {
+		if (request.type === 'message') return `${request.nick}: ${request.text}`;
+		return request.type === 'openSession' ? `${request.nick} opens a session` : request.type;
+	});
 	return words.join(', ') || 'no-op';
 }
 

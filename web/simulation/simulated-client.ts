@@ -72,7 +72,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 		const {request} = session;
 		if (request === null || to === null || this.#isPaused) return;
 		const {network} = this.#cluster;
-		network.send('clients', to, [request.session === 0 ? 'open' : 'request'], () =>
+		network.send('clients', to, [request.type === 'message' ? 'request' : 'open'], () =>
 			this.#answer(to, this.#cluster.replica(to)?.submit(request, this.#person) ?? []),
 		);
 		session.onSent(to);

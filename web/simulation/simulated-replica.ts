@@ -157,7 +157,8 @@ export class SimulatedReplica {
 	submit(request: ClientRequest, person: string): readonly RequestResult[] {
 		const visitor = {person, isTrusted: true, invitation: null};
 		const completed = completeRequest(request, visitor, this.service.chat, true);
-		const {client, text: nonce} = request;
+		const {client} = request;
+		const nonce = request.type === 'message' ? '' : request.nonce;
 		if (typeof completed === 'string')
 			return [{status: 'denied', denial: completed, client, nonce, session: 0, sequence: 0}];
 		const {results} = this.service.submit([completed]);

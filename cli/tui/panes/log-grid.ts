@@ -297,7 +297,7 @@ function slotDetailRows(state: UiState, input: ScreenInput, slot: Slot, width: n
 
 const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
 	message: '',
-	session: 'somebody opened a session',
+	openSession: 'somebody opened a session',
 	endSession: 'a session lost its rights',
 	evicted: 'old sessions were forgotten',
 	voters: 'a change of the voters',
@@ -307,7 +307,7 @@ const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
 	invite: 'an invitation',
 	revoke: 'somebody was removed from the members',
 	redact: 'the text of a message was removed',
-	replicas: 'a change of the machines',
+	changeReplicas: 'a change of the machines',
 };
 
 /** What was decided in a slot, or why nothing is known about it. */

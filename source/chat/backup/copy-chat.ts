@@ -18,13 +18,12 @@ import {addMark} from '../log/chat-log.ts';
 import {logProgress, walkFile, walkPath} from '../log/log-file.ts';
 import {readRedactions} from '../log/redactions.ts';
 import {readStateCache, type StateCache} from '../log/state-cache.ts';
-import {chatValues} from '../protocol/value-codec.ts';
 import {decodeLogLines} from '../state/log-lines.ts';
 import {type LogPoint, type LogSlot, LogWalk, logStart} from '../state/log-walk.ts';
 import {findText, withoutTexts} from '../state/redaction.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
 import type {Value} from '../state/types.ts';
-import {JournalValues} from './journal-values.ts';
+import {backupValues, JournalValues} from './journal-values.ts';
 
 export type CopyOptions = {
 	/** A chat.log, the directory of a replica, or DATA with several. Their replicas may be running. */
@@ -161,7 +160,7 @@ async function readReplicas(
 			else {
 				identity = await readReplicaIdentity(directory);
 				const known = lengths[index]!.own;
-				const {start, lastRecord} = await readRunningJournal(chatValues, path, values.add, known, reader);
+				const {start, lastRecord} = await readRunningJournal(backupValues, path, values.add, known, reader);
 				const claim = {...identity, durableRecords: lastRecord.number};
 				const isOlderCopy = !lengths.every(each => each.isCurrent(claim));
 				replicas.push({chatLog, identity, start, isOlderCopy});

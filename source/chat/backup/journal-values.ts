@@ -1,7 +1,20 @@
 import {noView, type Slot} from '../../consensus/index.ts';
 import {decodeEntry} from '../../replication/journal/entry-codec.ts';
-import {chatValues} from '../protocol/value-codec.ts';
+import {createValueCodec} from '../../replication/wire/value-codec.ts';
+import {requestCodec} from '../protocol/value-codec.ts';
+import {createVersionRequest} from '../state/log-version.ts';
 import type {JournalEntry, Value} from '../state/types.ts';
+
+/** The only request in the journal of a backup written by version 0.2.0. */
+const oldVersionRequest = '["",0,0,"","",{"logVersion":17}]';
+
+/** The codec for journals that are restored: like `chatValues`, but it also reads backups of version 0.2.0. */
+export const backupValues = createValueCodec({
+	...requestCodec,
+	decode: data =>
+		requestCodec.decode(data) ??
+		(JSON.stringify(data) === oldVersionRequest ? createVersionRequest(17) : undefined),
+});
 
 /**
  * What journals say of each slot. Keeps lines instead of values until somebody needs them: as objects, those of a full journal
@@ -58,7 +71,7 @@ export class JournalValues {
 	#entry(latest: number | undefined): JournalEntry | undefined {
 		return latest === undefined
 			? undefined
-			: decodeEntry(chatValues, this.#lines.get(Math.floor(latest / 2)));
+			: decodeEntry(backupValues, this.#lines.get(Math.floor(latest / 2)));
 	}
 }
 

@@ -9,7 +9,7 @@ import type {
 } from '../protocol/events.ts';
 import {byNick} from '../protocol/presence-codec.ts';
 import {type Room, Rooms} from '../state/rooms.ts';
-import type {ChatMessage, ClientRequest} from '../state/types.ts';
+import type {ChatMessage, Destination} from '../state/types.ts';
 import type {ServerEvent} from './connection.ts';
 import {emptyRange, type ReadPart, readAll} from './log-reads.ts';
 import {
@@ -51,7 +51,7 @@ export type PendingMessage = {
 	readonly sequence: number | null;
 	readonly nick: string;
 	readonly text: string;
-	readonly target?: ClientRequest['target'];
+	readonly target?: Destination | undefined;
 	readonly state:
 		| 'queued' // not sent: no connection, or an earlier message of the session is not acknowledged
 		| 'sent'
@@ -310,7 +310,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.#entries = null;
 	}
 
-	addPending(client: string, nick: string, text: string, target?: ClientRequest['target']): number {
+	addPending(client: string, nick: string, text: string, target?: Destination): number {
 		const key = ++this.#lastKey;
 		const sinceMs = Date.now();
 		this.#pending.set(key, {

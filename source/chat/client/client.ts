@@ -8,7 +8,7 @@ import type {
 	ServiceState,
 	Welcome,
 } from '../protocol/events.ts';
-import {encodeRequest, type RequestRow} from '../state/requests.ts';
+import {type EncodedRequest, encodeRequest} from '../state/requests.ts';
 import type {MemberChange} from '../state/types.ts';
 import {announcePresence, announceReadMarks} from './announcement.ts';
 import {AttachedSessions} from './attached-sessions.ts';
@@ -136,8 +136,8 @@ export class Client implements SessionClient {
 	 * with the reason why it is not possible.
 	 */
 	changeMembers(change: MemberChange, nick: string): Promise<OpenFailure | undefined> {
-		const session = this.session(nick, {claimsName: false, change});
-		return session.open().finally(() => this.remove(session));
+		const session = this.session(nick);
+		return session.change(change).finally(() => this.remove(session));
 	}
 
 	/** Says who is here, writing or not, until the next call or the end of this client. The store has everybody. */
@@ -280,7 +280,8 @@ export class Client implements SessionClient {
 			session.onResult(result);
 			if (result.status === 'busy' && request !== null) this.#onBusy(session);
 			if (session.request === request) continue;
-			if (result.status === 'ok') this.#ownMessages?.onAcknowledged(request!, result.position);
+			if (result.status === 'ok' && request?.type === 'message')
+				this.#ownMessages?.onAcknowledged(request, result.position);
 			// Any final result shows that the cluster works.
 			this.#acknowledgedAt = this.#clockMs;
 			this.#timeoutFactor = 1;
@@ -343,7 +344,7 @@ export class Client implements SessionClient {
 		// The next connection sends all pending requests.
 		if (connection === null) return;
 		this.#attachedSessions.update(connection, sessions);
-		const rows: Array<RequestRow<number>> = [];
+		const rows: Array<EncodedRequest<number>> = [];
 		// Its result may have arrived in the meantime.
 		for (const {clientIndex, request} of sessions)
 			if (request !== null && clientIndex !== null) rows.push(encodeRequest(clientIndex, request));

@@ -27,7 +27,7 @@ import {newNonce} from '../protocol/nonce.ts';
 import {decodePeople} from '../protocol/presence-codec.ts';
 import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadAnswer} from '../protocol/reading-codec.ts';
-import type {RequestRow} from '../state/requests.ts';
+import type {EncodedRequest} from '../state/requests.ts';
 import {type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
 
 /** The events that a replica sends after its welcome. */
@@ -135,11 +135,11 @@ export class ReplicaConnection {
 	}
 
 	/** Sends requests in events of limited size. */
-	submit(rows: ReadonlyArray<RequestRow<number>>): void {
+	submit(rows: ReadonlyArray<EncodedRequest<number>>): void {
 		let start = 0;
 		let bytes = 0;
-		for (const [index, [, , , , text]] of rows.entries()) {
-			const size = requestOverheadBytes + 3 * text.length;
+		for (const [index, row] of rows.entries()) {
+			const size = requestOverheadBytes + (Array.isArray(row) ? 3 * row[4].length : 0);
 			if (bytes + size > maxSubmitBytes && index > start) {
 				this.emit('submit', rows.slice(start, index));
 				start = index;

@@ -30,7 +30,6 @@ export type {
 	Denial,
 	Destination,
 	MemberChange,
-	Opening,
 	ReplicaPlace,
 	Target,
 } from '../state/types.ts';

@@ -1,7 +1,7 @@
 import {programName} from '../../common/program-name.ts';
 import type {MessageRange} from '../protocol/events.ts';
 import {isLoad} from '../state/rooms.ts';
-import type {ChatMessage, ClientRequest} from '../state/types.ts';
+import type {ChatMessage, ClientMessage} from '../state/types.ts';
 
 /** Number of received messages that are kept, because results arrive a little later. */
 const keptMessages = 1000;
@@ -12,7 +12,7 @@ const keptMessages = 1000;
  */
 export class OwnMessages {
 	/** Requests whose messages have not been received yet, and messages whose results may follow, by position. */
-	readonly #requests = new Map<number, ClientRequest>();
+	readonly #requests = new Map<number, ClientMessage>();
 	readonly #messages = new Map<number, ChatMessage>();
 	#lastPosition = 0;
 	/** Messages up to here are not kept; null before the first range. */
@@ -24,7 +24,7 @@ export class OwnMessages {
 	}
 
 	/** A replica says that this request has led to the message at `position`. */
-	onAcknowledged(request: ClientRequest, position: number): void {
+	onAcknowledged(request: ClientMessage, position: number): void {
 		// Only those who ask for them get the messages of that room.
 		if (isLoad(request)) return;
 		if (position > this.#lastPosition) this.#requests.set(position, request);
@@ -49,7 +49,7 @@ export class OwnMessages {
 		}
 	}
 
-	#compare({client, sequence, text, target}: ClientRequest, position: number): void {
+	#compare({client, sequence, text, target}: ClientMessage, position: number): void {
 		const message = this.#messages.get(position);
 		const isSame =
 			client === message?.client &&

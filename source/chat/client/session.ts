@@ -3,7 +3,8 @@ import {validateRequest} from '../protocol/client-codec.ts';
 import {describeDenial, isDenial} from '../protocol/event-text.ts';
 import type {IndexedResult} from '../protocol/events.ts';
 import {clientIdOf, newNonce} from '../protocol/nonce.ts';
-import type {ClientRequest, Denial, Destination, Opening} from '../state/types.ts';
+import {resultIdOf} from '../state/requests.ts';
+import type {ClientRequest, Denial, Destination, MemberChange} from '../state/types.ts';
 import type {ClientStore} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
 
@@ -24,7 +25,9 @@ export type SubmitResult = {
 /** Why a session could not be opened. */
 export type OpenFailure = {readonly reason: string; readonly denial?: Denial};
 
-export type SessionOptions = Partial<Opening> & {
+export type SessionOptions = {
+	/** If false, the session uses its name without taking ownership of it. For load tests. Default: true. */
+	readonly claimsName?: boolean;
 	/** That of an earlier session, to continue it; 16 to 128 characters. Without it a random one is created. */
 	readonly secret?: string;
 	/** To whom it belongs. Default: the user of the client. A gateway has a client for many people. */
@@ -44,10 +47,11 @@ export type SessionClient = {
 };
 
 type QueuedMessage = {
-	/** Null: only the session is to be opened, as `nick`. */
+	/** Null if this entry only opens the session as `nick`, or makes a `change`. */
 	readonly text: string | null;
+	readonly change?: MemberChange;
 	readonly nick?: string;
-	readonly target?: ClientRequest['target'];
+	readonly target?: Destination | undefined;
 	readonly onResult: (result: SubmitResult) => void;
 	/** In the store; 0 for an untracked message. */
 	readonly key: number;
@@ -78,7 +82,7 @@ export class Session {
 	#takenNick: string | null = null;
 	#secret: string;
 	#client: string;
-	readonly #opening: Opening;
+	readonly #claimsName: boolean;
 	readonly #onRenamed: SessionOptions['onRenamed'];
 	readonly #sessionClient: SessionClient;
 	/** Waiting messages, from `#nextIndex` on. */
@@ -102,13 +106,13 @@ export class Session {
 	constructor(
 		sessionClient: SessionClient,
 		nick: string,
-		{secret = newNonce(), claimsName = true, credentials, onRenamed, ...rest}: SessionOptions = {},
+		{secret = newNonce(), claimsName = true, credentials, onRenamed}: SessionOptions = {},
 	) {
 		this.credentials = credentials;
 		this.#onRenamed = onRenamed;
 		this.#sessionClient = sessionClient;
 		this.#nick = nick;
-		this.#opening = {claimsName, ...rest};
+		this.#claimsName = claimsName;
 		this.#secret = secret;
 		this.#client = clientIdOf(secret);
 	}
@@ -133,9 +137,18 @@ export class Session {
 	 * a limited number of sessions.
 	 */
 	open(nick?: string): Promise<OpenFailure | undefined> {
+		return this.#enqueueSessionless(nick === undefined ? {} : {nick});
+	}
+
+	/** Makes an administrative change; see `Client.changeMembers`. */
+	change(change: MemberChange): Promise<OpenFailure | undefined> {
+		return this.#enqueueSessionless({change});
+	}
+
+	#enqueueSessionless(entry: Pick<QueuedMessage, 'nick' | 'change'>): Promise<OpenFailure | undefined> {
 		return new Promise(resolve => {
 			const onResult = (result: SubmitResult) => resolve(result.status === 'ok' ? undefined : result);
-			this.#enqueue({text: null, onResult, key: 0, ...(nick !== undefined && {nick})});
+			this.#enqueue({...entry, text: null, onResult, key: 0});
 		});
 	}
 
@@ -180,7 +193,7 @@ export class Session {
 	get hasPendingMessage(): boolean {
 		if (this.#current === null) return false;
 		const isWaiting = this.#nextIndex < this.#queue.length;
-		return this.#current.text !== null || isWaiting || this.#opening.change !== undefined;
+		return this.#current.text !== null || isWaiting || this.#current.change !== undefined;
 	}
 
 	get busyCount(): number {
@@ -191,7 +204,7 @@ export class Session {
 	onSent(replica: ReplicaId): boolean {
 		if (this.#requestAttempts++ === 0)
 			this.#requestedAfter = Math.max(this.#lastSlot, this.#sessionClient.store.appliedSlot);
-		if (this.#current !== null && this.#request !== null && this.#request.sequence > 0) {
+		if (this.#current !== null && this.#request?.type === 'message') {
 			this.#messageAttempts++;
 			if (this.#current.key > 0)
 				this.#sessionClient.store.markSent(this.#current.key, this.#request, replica);
@@ -206,14 +219,15 @@ export class Session {
 		if (request === null) return;
 		if (result.status === 'opened') {
 			// The result of an earlier opening may name a session that has expired.
-			if (request.session === 0 && result.nonce === request.text)
-				this.#onOpened(request.nick, result.session, result.sequence);
+			if (request.type === 'message' || result.nonce !== request.nonce) return;
+			if (request.type === 'openSession') this.#onOpened(request.nick, result.session, result.sequence);
+			else this.#complete(openedResult);
 			return;
 		}
 
 		if (result.status === 'denied') {
 			const {denial, nonce} = result;
-			if (request.session !== 0 || nonce !== request.text) return;
+			if (request.type === 'message' || nonce !== request.nonce) return;
 			if (denial === 'nameTaken' && this.#onRenamed && request.nick === this.#nick) {
 				this.#takenNick ??= this.#nick;
 				this.#nick = similarNick(this.#nick);
@@ -225,8 +239,8 @@ export class Session {
 			return;
 		}
 
-		if (result.session !== request.session || result.sequence !== request.sequence) return;
-		const {sequence} = request;
+		const {session, sequence} = resultIdOf(request);
+		if (result.session !== session || result.sequence !== sequence) return;
 		switch (result.status) {
 			case 'ok': {
 				if (sequence === 0) return;
@@ -296,7 +310,15 @@ export class Session {
 		// Session and sequence will be valid, so nick and text can be checked now.
 		const error =
 			this.#endReason ??
-			validateRequest({client: this.client, session: 1, sequence: 1, nick, text: text ?? '-', target});
+			validateRequest({
+				type: 'message',
+				client: this.client,
+				session: 1,
+				sequence: 1,
+				nick,
+				text: text ?? '-',
+				target,
+			});
 		if (error !== undefined) {
 			if (key > 0) this.#sessionClient.store.complete(key, {state: 'failed', reason: error});
 			const result: SubmitResult = {sequence: null, retries: 0, status: 'failed', reason: error};
@@ -316,19 +338,23 @@ export class Session {
 
 	/** Sends the current message, or first the opening of the session. */
 	#startRequest(): void {
-		const {nick = this.nick, text, target} = this.#current!;
+		const {nick = this.nick, text, target, change} = this.#current!;
+		const {client} = this;
 		this.#requestAttempts = 0;
 		this.#messageAttempts = 0;
 		this.#busyCount = 0;
-		if (this.#session === 0 || this.#sessionNick !== nick) {
-			const opening = this.#opening;
-			this.#request = {client: this.client, session: 0, sequence: 0, nick, text: newNonce(), opening};
+		if (change) {
+			// A change ends the client's session in the log.
+			this.#session = 0;
+			this.#request = {...change, client, nonce: newNonce(), nick};
+		} else if (this.#session === 0 || this.#sessionNick !== nick) {
+			this.#request = {type: 'openSession', client, nonce: newNonce(), nick, claimsName: this.#claimsName};
 		} else if (text === null) {
 			this.#complete(openedResult);
 			return;
 		} else {
 			const sequence = this.#sequence + 1;
-			this.#request = {client: this.client, session: this.#session, sequence, nick, text, target};
+			this.#request = {type: 'message', client, session: this.#session, sequence, nick, text, target};
 		}
 
 		this.#sessionClient.sendRequest(this);
@@ -411,7 +437,8 @@ export class Session {
 	}
 
 	#attemptInfo(): {sequence: number | null; retries: number} {
-		const sequence = this.#messageAttempts > 0 ? (this.#request?.sequence ?? null) : null;
+		const sequence =
+			this.#messageAttempts > 0 && this.#request?.type === 'message' ? this.#request.sequence : null;
 		return {sequence, retries: Math.max(0, this.#messageAttempts - 1)};
 	}
 }

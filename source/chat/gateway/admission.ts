@@ -4,7 +4,7 @@ import type {GatewayHello, OtherHello} from '../protocol/client-codec.ts';
 import {type ClusterIdentity, paths, type SignedPerson} from '../protocol/events.ts';
 import {invitationHashOf, isValidSignature, personIdOf} from '../protocol/identity.ts';
 import type {Members} from '../state/members.ts';
-import type {ClientRequest, Denial, Request} from '../state/types.ts';
+import type {ClientRequest, Denial, SubmittedRequest} from '../state/types.ts';
 import {completeRequest} from './request-completion.ts';
 
 /** The user or program at the other end of a connection. */
@@ -135,7 +135,7 @@ export class Admission {
 	}
 
 	/** The request as it is replicated, or a `Denial`. */
-	complete(request: ClientRequest, visitor: Visitor): Request | Denial {
+	complete(request: ClientRequest, visitor: Visitor): SubmittedRequest | Denial {
 		const {chat, isOpen} = this.#options;
 		return this.refusalOf(visitor) ?? completeRequest(request, visitor, chat(), isOpen);
 	}

@@ -36,7 +36,7 @@ import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
 import {decodePeopleReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadRequest} from '../protocol/reading-codec.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
-import type {ChatMessage, ClientRequest, Denial, Request, RequestResult} from '../state/types.ts';
+import type {ChatMessage, ClientRequest, Denial, RequestResult, SubmittedRequest} from '../state/types.ts';
 import {Admission, mayBringMany} from './admission.ts';
 import {
 	ClientConnection,
@@ -60,7 +60,7 @@ import {SubscriberGroups} from './subscriber-groups.ts';
 /** The replica behind the gateway. A handler that throws because of what a client sent has a bug. */
 export type GatewayHandlers = LogHandlers & {
 	/** Valid requests of authenticated clients. */
-	readonly submit: (requests: readonly Request[], connection: ClientConnection) => void;
+	readonly submit: (requests: readonly SubmittedRequest[], connection: ClientConnection) => void;
 	readonly hash: (slot: Slot) => HashResponse;
 	readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
 	/** See AdmissionOptions. */
@@ -368,7 +368,7 @@ export class ClientGateway {
 	}
 
 	#onSubmit(connection: ClientConnection, requests: readonly ClientRequest[]): void {
-		const accepted: Request[] = [];
+		const accepted: SubmittedRequest[] = [];
 		const rejected: Rejection[] = [];
 		for (const request of requests) {
 			const visitor = connection.visitorOf(request.client);

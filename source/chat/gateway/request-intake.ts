@@ -3,7 +3,7 @@ import type {ReplicaService} from '../log/chat-machine.ts';
 import {createRejection} from '../protocol/client-codec.ts';
 import type {ClientLimitedEvent, Rejection} from '../protocol/events.ts';
 import {requestFunctions} from '../state/requests.ts';
-import type {Request, RequestResult} from '../state/types.ts';
+import type {Request, RequestResult, SubmittedRequest} from '../state/types.ts';
 import type {Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {isNetwork, isOfNewcomers, type Standings, shareOf} from './fair-share.ts';
@@ -64,8 +64,8 @@ const sessionBytes = 8192;
 const trustedShare = 'trusted';
 
 /** What a request takes in the log, with its other fields. */
-const loggedBytes = ({session, text}: Request): number =>
-	(session === 0 ? sessionBytes : 200) + Buffer.byteLength(text);
+const loggedBytes = (request: SubmittedRequest): number =>
+	request.type === 'message' ? 200 + Buffer.byteLength(request.text) : sessionBytes;
 
 /** Whether a connection carries only newcomers, so that pausing it delays nobody else. */
 const hasOnlyNewcomers = (connection: ClientConnection, members: Standings): boolean =>
@@ -73,9 +73,9 @@ const hasOnlyNewcomers = (connection: ClientConnection, members: Standings): boo
 		isOfNewcomers(shareOf(visitor, connection, members)[0]!),
 	);
 
-type Submission = {readonly requests: readonly Request[]; readonly connection: ClientConnection};
+type Submission = {readonly requests: readonly SubmittedRequest[]; readonly connection: ClientConnection};
 type WaitingRequest = {
-	readonly request: Request;
+	readonly request: SubmittedRequest;
 	readonly connection: ClientConnection;
 	/** The share whose write budget pays for the request. */
 	readonly payer: string;
@@ -108,7 +108,7 @@ export class RequestIntake {
 		return this.#waiting.size > 0;
 	}
 
-	add(requests: readonly Request[], connection: ClientConnection): void {
+	add(requests: readonly SubmittedRequest[], connection: ClientConnection): void {
 		const isTrusted = requests.every(({client}) => connection.visitorOf(client).isTrusted);
 		if (isTrusted) this.#received.push({requests, connection});
 		// At once, as it belongs to the time that others get; see SharedTime.
@@ -133,12 +133,13 @@ export class RequestIntake {
 	}
 
 	reject(requests: readonly Request[], reason: string): void {
-		if (requests.length === 0) return;
-		this.#options.onRejected(requests.map(request => createRejection(request, 'busy', reason)));
+		const submitted = requests.filter(request => request.type !== 'raiseLogVersion');
+		if (submitted.length === 0) return;
+		this.#options.onRejected(submitted.map(request => createRejection(request, 'busy', reason)));
 	}
 
 	/** What the core has room for: usually all that was received. */
-	#nextRequests(): readonly Request[] {
+	#nextRequests(): readonly SubmittedRequest[] {
 		const {cluster, service} = this.#options;
 		const room = maxHeldBatches * cluster.batchBytes - service().replica.requests.clientBytes;
 		const received = this.#received;
@@ -146,7 +147,7 @@ export class RequestIntake {
 		this.#wereAllTrusted = this.#waiting.size === 0;
 		if (this.#wereAllTrusted) {
 			// Not with `flatMap`, which is slow.
-			const requests: Request[] = [];
+			const requests: SubmittedRequest[] = [];
 			for (const submission of received) for (const request of submission.requests) requests.push(request);
 			if (requests.reduce((bytes, request) => bytes + requestFunctions.sizeOf(request), 0) <= room)
 				return requests;
@@ -161,7 +162,7 @@ export class RequestIntake {
 			this.#enqueueOf(visitor, own, connection);
 	}
 
-	#enqueueOf(visitor: Visitor, requests: readonly Request[], connection: ClientConnection): void {
+	#enqueueOf(visitor: Visitor, requests: readonly SubmittedRequest[], connection: ClientConnection): void {
 		const {cluster, members, onLimited, service} = this.#options;
 		const {isTrusted, person} = visitor;
 		const held = service().replica.requests.size;
@@ -169,7 +170,7 @@ export class RequestIntake {
 		const share = isTrusted ? [trustedShare, person] : shareOf(visitor, connection, members());
 		const path = [...share, connection.nonce];
 		const payer = path[0]!;
-		const tooMany: Request[] = [];
+		const tooMany: SubmittedRequest[] = [];
 		for (const request of requests) {
 			if (held + this.#waiting.size >= limit && !this.#waiting.hasRoom(limit, path)) tooMany.push(request);
 			else this.#waiting.add(path, requestFunctions.keyOf(request), {request, connection, payer});
@@ -193,9 +194,9 @@ export class RequestIntake {
 		return payer === trustedShare || this.#writeRate.mayWrite(payer);
 	}
 
-	#takeTurns(room: number): Request[] {
-		const requests: Request[] = [];
-		const ofStrangers: Request[] = [];
+	#takeTurns(room: number): SubmittedRequest[] {
+		const requests: SubmittedRequest[] = [];
+		const ofStrangers: SubmittedRequest[] = [];
 		const refusalOfStrangers = this.#options.refusalReason(true);
 		const {batchBytes} = this.#options.cluster;
 		const roomOfOthers = room - (maxHeldBatches - maxHeldBatchesOfOthers) * batchBytes;
@@ -237,7 +238,7 @@ export class RequestIntake {
 		return requests;
 	}
 
-	#submit(requests: readonly Request[], refusal: string | undefined): void {
+	#submit(requests: readonly SubmittedRequest[], refusal: string | undefined): void {
 		const {onAnswered, service} = this.#options;
 		const {results, refused} = service().submit(requests, refusal);
 		if (results.length > 0) onAnswered(results);

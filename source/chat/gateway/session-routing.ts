@@ -1,13 +1,14 @@
 import {encodeResult} from '../protocol/client-codec.ts';
 import type {AttachSessions, Rejection} from '../protocol/events.ts';
 import {clientIdOf} from '../protocol/nonce.ts';
+import {resultIdOf} from '../state/requests.ts';
 import type {ClientRequest, RequestResult} from '../state/types.ts';
 import type {Admission} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {GatewayLimits} from './limits.ts';
 
 /** Without the text, as those that were superseded may stay for as long as the connection. */
-type PendingRequest = Pick<ClientRequest, 'session' | 'sequence'>;
+type PendingRequest = ReturnType<typeof resultIdOf>;
 
 /** The latest connection of a client, and its requests without a result, oldest first. */
 type SessionRoute = {
@@ -64,14 +65,15 @@ export class SessionRouter {
 
 	/** Waits for the result of a request of an attached client. False if too many requests are pending. */
 	trackRequest(connection: ClientConnection, request: ClientRequest): boolean {
-		const {client, session, sequence} = request;
+		const {client} = request;
+		const id = resultIdOf(request);
 		const current = this.#routes.get(client);
 		const {pendingRequests} =
 			current?.connection === connection ? current : this.#setRoute(connection, client);
-		if (pendingRequests.some(each => isSameRequest(each, request))) return true;
+		if (pendingRequests.some(each => isSameRequest(each, id))) return true;
 		const limit = this.#limits.requestsPerConnection;
 		if (connection.pendingRequestCount >= limit || pendingRequests.length >= maxPendingRequests) return false;
-		pendingRequests.push({session, sequence});
+		pendingRequests.push({session: id.session, sequence: id.sequence});
 		connection.pendingRequestCount++;
 		return true;
 	}
@@ -131,7 +133,7 @@ function resolveRequests(route: SessionRoute, result: RequestResult | Rejection)
 }
 
 function isResolvedBy(result: RequestResult | Rejection, {session, sequence}: PendingRequest): boolean {
-	// A request that opens a session does not contain the session of its result.
+	// This result names the new session, not the request; see `resultIdOf`.
 	if (result.status === 'opened') return session === 0 && sequence === 0;
 	if (session !== result.session) return false;
 	// Earlier requests of the session get no result any more, even if they were repeated.

@@ -2,7 +2,7 @@ import {safeLine} from '../../common/safe-text.ts';
 import type {SubmitResult} from '../client/session.ts';
 import {maxAwayLength, type Presence, roomPattern} from '../protocol/events.ts';
 import {mainRoom, type Room, targetOf, toRoomName} from '../state/rooms.ts';
-import type {ClientRequest, Denial} from '../state/types.ts';
+import type {Denial, Destination} from '../state/types.ts';
 import {maxHistory} from './chat-history.ts';
 import type {IrcConnection} from './irc-connection.ts';
 import {invitationTo, maskOf, maxLineBytes, serverName, toText} from './messages.ts';
@@ -19,7 +19,7 @@ export type CommandHost = {
 	submit(
 		connection: IrcConnection,
 		text: string,
-		target: ClientRequest['target'],
+		target: Destination | undefined,
 		onResult: (result: SubmitResult) => void,
 	): void;
 	/** To all who are in one of these rooms, each once. */
@@ -338,7 +338,7 @@ function submit(
 	host: CommandHost,
 	connection: IrcConnection,
 	text: string,
-	target: ClientRequest['target'],
+	target: Destination | undefined,
 	onDenied: (denial: Denial | undefined) => boolean = () => false,
 ): void {
 	connection.beginMessage();

@@ -12,7 +12,7 @@ import type {OpenFailure, Session, SubmitResult} from '../client/session.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {personIdOf} from '../protocol/identity.ts';
 import {isPrivate, type Room, roomOf, toRoomName} from '../state/rooms.ts';
-import type {ChatMessage, ClientRequest} from '../state/types.ts';
+import type {ChatMessage, Destination} from '../state/types.ts';
 import {answerChatHistory} from './chat-history.ts';
 import {type CommandHost, commands, sendWelcome} from './commands.ts';
 import {Delivery, type DeliveryHost, lateMs, type Speaker} from './delivery.ts';
@@ -382,7 +382,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	submit(
 		connection: IrcConnection,
 		text: string,
-		target: ClientRequest['target'],
+		target: Destination | undefined,
 		onResult: (result: SubmitResult) => void,
 	): void {
 		this.#deliveries.get(connection)!.speaker.session.submitUntracked(text, onResult, target);

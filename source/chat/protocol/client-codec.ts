@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {decodeMessageRow, encodeMessageRow} from '../state/message-codec.ts';
-import {decodeClientRequest} from '../state/requests.ts';
+import {decodeClientRequest, resultIdOf} from '../state/requests.ts';
 import type {Room} from '../state/rooms.ts';
 import {replicasSchema} from '../state/state-codec.ts';
 import {
@@ -11,6 +11,7 @@ import {
 	type Denial,
 	denials,
 	type RequestResult,
+	type SubmittedRequest,
 } from '../state/types.ts';
 import {
 	type AdminRequest,
@@ -55,10 +56,15 @@ export function decodeRequests(
 	value: unknown,
 	clients: ReadonlyMap<number, string>,
 ): readonly ClientRequest[] | undefined {
-	return decodeRows(value, row => {
-		const [clientIndex] = row;
-		return decodeClientRequest(isCount(clientIndex) ? clients.get(clientIndex) : undefined, row);
-	});
+	if (!Array.isArray(value)) return undefined;
+	const requests: ClientRequest[] = [];
+	for (const data of value) {
+		const request = decodeClientRequest(data, clients);
+		if (request === undefined) return undefined;
+		requests.push(request);
+	}
+
+	return requests;
 }
 
 /** `clientIndex`: the index of the receiving client on its connection. */
@@ -81,11 +87,14 @@ export function encodeResult(clientIndex: number, result: RequestResult | Reject
 	}
 }
 
-export const createRejection = (
-	{client, session, sequence}: ClientRequest,
+export function createRejection(
+	request: ClientRequest | SubmittedRequest,
 	status: Rejection['status'],
 	reason: string,
-): Rejection => ({status, client, session, sequence, reason});
+): Rejection {
+	const {session, sequence} = resultIdOf(request);
+	return {status, client: request.client, session, sequence, reason};
+}
 
 export function decodeResults(value: unknown): IndexedResults | undefined {
 	return decodeRows(value, decodeResult);
@@ -113,19 +122,16 @@ export function decodeMessagePage(value: unknown): MessagePage | undefined {
 }
 
 /** Why this request cannot be proposed, as text for people. Clients check it, too, before they send. */
-export function validateRequest(
-	{session, sequence, nick, text, opening, target}: ClientRequest,
-	isTrusted = false,
-): string | undefined {
-	const nickProblem = validateNick(nick);
+export function validateRequest(request: ClientRequest, isTrusted = false): string | undefined {
+	const nickProblem = validateNick(request.nick);
 	if (nickProblem !== undefined) return nickProblem;
-	if (session === 0 && sequence === 0) {
-		if (opening?.change && !isTrusted) return 'that needs the secret of this cluster: see --data';
-		return isNonce(text)
-			? undefined
-			: 'a request that opens a session has a nonce of 32 hex digits for a text';
+	if (request.type !== 'message') {
+		if (request.type !== 'openSession' && !isTrusted)
+			return 'that needs the secret of this cluster: see --data';
+		return isNonce(request.nonce) ? undefined : 'a request outside a session has a nonce of 32 hex digits';
 	}
 
+	const {session, sequence, text, target} = request;
 	if (session === 0 || sequence === 0) return 'a request names its session and a sequence number from 1';
 	if (text === '') return 'the text is empty';
 	if (!text.isWellFormed()) return 'the text is not well-formed Unicode';

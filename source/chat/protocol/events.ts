@@ -4,7 +4,7 @@ import {type LogVersion, latestLogVersion} from '../state/log-version.ts';
 import type {MessageRow} from '../state/message-codec.ts';
 import type {MessageFilter} from '../state/message-filter.ts';
 import type {ReplicaListState} from '../state/replica-list.ts';
-import type {RequestRow} from '../state/requests.ts';
+import type {EncodedRequest} from '../state/requests.ts';
 import type {Room} from '../state/rooms.ts';
 import type {ChatMessage, Denial, RequestResult} from '../state/types.ts';
 import type {StorageClaim} from './messages.ts';
@@ -90,7 +90,7 @@ export type Welcome = {
 };
 
 /**
- * Proves by their secrets that the client owns these sessions. There is no answer. `RequestRow`, `ResultRow` and
+ * Proves by their secrets that the client owns these sessions. There is no answer. `EncodedRequest`, `ResultRow` and
  * `detachSessions` name a client by the index of its secret among all that were sent on this connection, counted
  * from 0.
  */
@@ -337,7 +337,7 @@ export type ClientToServer = {
 	/** These are not used any more, and take no places. */
 	detachSessions: (clientIndexes: readonly number[]) => void;
 	/** All requests of one turn of the event loop. */
-	submit: (requests: ReadonlyArray<RequestRow<number>>) => void;
+	submit: (requests: ReadonlyArray<EncodedRequest<number>>) => void;
 	subscribe: (subscription: Subscribe) => void;
 	read: (request: ReadRequest) => void;
 	/** The people behind this connection, instead of those that it named before. Several for a gateway. */

@@ -1,17 +1,15 @@
-import {createValueCodec} from '../../replication/wire/value-codec.ts';
+import {type CommandCodec, createValueCodec} from '../../replication/wire/value-codec.ts';
 import {decodeRequest, encodeRequest} from '../state/requests.ts';
 import type {Request} from '../state/types.ts';
 
-/** Values of the chat. A request is a row: `["client",session,sequence,"nick","text"]`, perhaps with details. */
-export const chatValues = createValueCodec<Request>({
-	encode: request => encodeRequest(request.client, request),
-	decode(row) {
-		if (!Array.isArray(row)) return undefined;
-		const [client] = row as unknown[];
-		return decodeRequest(typeof client === 'string' ? client : undefined, row);
-	},
+/** The codec for requests in values; see `EncodedRequest`. */
+export const requestCodec: CommandCodec<Request> = {
+	encode: request => (request.type === 'message' ? encodeRequest(request.client, request) : request),
+	decode: decodeRequest,
 	// A new log begins with its version.
-	mayStandWithVoters: requests => requests.every(({logVersion}) => logVersion !== undefined),
-});
+	mayStandWithVoters: requests => requests.every(({type}) => type === 'raiseLogVersion'),
+};
+
+export const chatValues = createValueCodec(requestCodec);
 
 export const {encode: encodeValue, decode: decodeValue} = chatValues;

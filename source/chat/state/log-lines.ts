@@ -2,9 +2,9 @@ import {isCount} from '../../common/checks.ts';
 import type {Configuration, Slot} from '../../consensus/index.ts';
 import {decodeConfiguration} from '../../replication/wire/configuration-codec.ts';
 import {decodeChatMessage, encodeChatMessage, encodeVisibly} from './message-codec.ts';
-import {decodeRequest, isLogVersion} from './requests.ts';
+import {decodeSessionless, isLogVersion} from './requests.ts';
 import {decodeState, encodeState, type StateContent} from './state-codec.ts';
-import type {ChatMessage, Request} from './types.ts';
+import type {ChatMessage, SessionlessRequest} from './types.ts';
 
 type LineHead = {
 	/** How many messages there are up to this line. */
@@ -18,8 +18,8 @@ type LineHead = {
  */
 export type LogLine =
 	| ChatMessage
-	/** Somebody opened a session at this time, or was denied it: the state before says which. */
-	| (LineHead & {readonly at: number; readonly openSession: Request})
+	/** A request to open a session or make a change. Whether it was denied follows from the preceding state. */
+	| (LineHead & {readonly at: number; readonly request: SessionlessRequest})
 	/** The session of this client has lost its rights, as its person may not write any more. */
 	| (LineHead & {readonly endSession: string})
 	/** There were too many sessions, so those of these clients are forgotten. The limit is a setting, and may change. */
@@ -33,16 +33,16 @@ export type LogLine =
 	/** The slot changed nothing: it was filled with a no-op, or has only requests that were applied before. */
 	| (LineHead & {readonly noOp: true});
 
-/** What a line is about; for the opening of a session that changes something, the type of the change. */
+/** The subjects of lines. A line with a request has the type of that request. */
 export const lineKinds = [
-	...['message', 'session', 'endSession', 'evicted', 'voters', 'logVersion', 'state', 'noOp'],
-	...['invite', 'revoke', 'redact', 'replicas'],
+	...['message', 'openSession', 'endSession', 'evicted', 'voters', 'logVersion', 'state', 'noOp'],
+	...['invite', 'revoke', 'redact', 'changeReplicas'],
 ] as const;
 export type LineKind = (typeof lineKinds)[number];
 
 export function kindOf(line: LogLine): LineKind {
 	if ('text' in line) return 'message';
-	if ('openSession' in line) return line.openSession.opener?.change?.type ?? 'session';
+	if ('request' in line) return line.request.type;
 	return lineKinds.find(kind => kind in line)!;
 }
 
@@ -50,9 +50,9 @@ export function kindOf(line: LogLine): LineKind {
 export function encodeLogLine(line: LogLine): string {
 	if ('text' in line) return encodeChatMessage(line);
 	if ('state' in line) return `${encodeVisibly({...line, state: encodeState(line.state)})}\n`;
-	if (!('openSession' in line)) return `${encodeVisibly(line)}\n`;
-	const {client, nick, text: nonce, opener} = line.openSession;
-	return `${encodeVisibly({...line, openSession: {client, nick, nonce, ...opener}})}\n`;
+	if (!('request' in line)) return `${encodeVisibly(line)}\n`;
+	const {request, ...head} = line;
+	return `${encodeVisibly({...head, openSession: encodeRequestField(request)})}\n`;
 }
 
 /** Decodes whole lines. Returns undefined if one of them is invalid. */
@@ -88,8 +88,8 @@ function decodeLogLine(json: string): LogLine | undefined {
 	if (!isCount(position) || !isCount(slot)) return undefined;
 	const head = {position, slot};
 	if (isCount(at)) {
-		const request = decodeOpening(openSession);
-		return request && {...head, at, openSession: request};
+		const request = decodeRequestField(openSession);
+		return request && {...head, at, request};
 	}
 
 	if (typeof endSession === 'string') return {...head, endSession};
@@ -108,8 +108,30 @@ function decodeLogLine(json: string): LogLine | undefined {
 const merge = (head: LineHead, configuration: Configuration | undefined) =>
 	configuration && {...head, ...configuration};
 
-function decodeOpening(data: unknown): Request | undefined {
-	const {client, nick, nonce, ...opener} = (data ?? {}) as Record<string, unknown>;
-	const row = [client, 0, 0, nick, nonce, ...(Object.keys(opener).length > 0 ? [opener] : [])];
-	return decodeRequest(typeof client === 'string' ? client : undefined, row);
+/**
+ * In the file, every request stands under the key `openSession`, and a change is nested in it under `change`.
+ * Existing backups have this format, and `restore` copies their lines unchanged.
+ */
+function encodeRequestField(request: SessionlessRequest): object {
+	if (request.type === 'openSession') {
+		const {client, nick, nonce, opener} = request;
+		return {client, nick, nonce, ...opener};
+	}
+
+	const {client, nick, nonce, person, nameKey, ...change} = {nameKey: undefined, ...request};
+	const type = change.type === 'changeReplicas' ? 'replicas' : change.type;
+	return {client, nick, nonce, change: {...change, type}, person, nameKey};
+}
+
+function decodeRequestField(data: unknown): SessionlessRequest | undefined {
+	const {client, nick, nonce, change, ...opener} = (data ?? {}) as Record<string, unknown>;
+	const {type = 'openSession', ...details} = (change ?? {}) as Record<string, unknown>;
+	const fields = change ? {...opener, ...details} : Object.keys(opener).length > 0 && {opener};
+	return decodeSessionless({
+		...fields,
+		type: type === 'replicas' ? 'changeReplicas' : type,
+		client,
+		nick,
+		nonce,
+	});
 }

@@ -19,11 +19,7 @@ export const firstLogVersion: LogVersion = {version: 16, slot: 0};
 export const latestLogVersion = 17;
 
 /** The request by which a leader raises the version. */
-export const createVersionRequest = (logVersion = latestLogVersion): Request => ({
-	client: '',
-	session: 0,
-	sequence: 0,
-	nick: '',
-	text: '',
-	logVersion,
+export const createVersionRequest = (version = latestLogVersion): Request => ({
+	type: 'raiseLogVersion',
+	version,
 });

@@ -1,4 +1,4 @@
-import type {Access, Denial, MemberChange, Opener} from './types.ts';
+import type {Access, Denial, Invite, Opener} from './types.ts';
 
 /** Names that one person may have at a time. With one more, the oldest is free again. */
 const maxNamesPerPerson = 4;
@@ -166,9 +166,7 @@ export class Members {
 
 	/** Decides about a session that is opened at `time`. Returns why it is not; otherwise the name is taken. */
 	open(opener: Opener, time: number): Denial | undefined {
-		const {change, claimsName, invitation, isTrusted, nameKey, person} = opener;
-		if (change?.type === 'revoke') return this.#revoke(nameKey);
-		if (change?.type === 'invite') return this.#invite(change, nameKey, time);
+		const {claimsName, invitation, isTrusted, nameKey, person} = opener;
 		const isInvited = !isTrusted && !this.#members.has(person);
 		if (isInvited) {
 			const denial = this.readDenial(person, invitation, time);
@@ -193,11 +191,8 @@ export class Members {
 		return isValid ? undefined : 'invitationExpired';
 	}
 
-	#invite(
-		{access, invitation, validForMs}: Extract<MemberChange, {type: 'invite'}>,
-		nameKey: string,
-		time: number,
-	): undefined {
+	/** Records an invitation that was made for this name at `time`. */
+	invite({access, invitation, validForMs}: Invite, nameKey: string, time: number): undefined {
 		this.#invitations.set(invitation, {access, madeAt: time, validForMs, nameKey, usedBy: null});
 		if (this.#invitations.size > maxInvitations) this.#invitations.delete(firstKey(this.#invitations));
 	}
@@ -217,7 +212,7 @@ export class Members {
 	}
 
 	/** Forgets whoever has this name; if nobody has it, whoever was invited under it. Unused invitations end, too. */
-	#revoke(nameKey: string): Denial | undefined {
+	revoke(nameKey: string): Denial | undefined {
 		const owner = this.#owners.get(nameKey);
 		const invitations = Array.from(this.#invitations).filter(([, {nameKey: invited, usedBy}]) =>
 			owner === undefined || usedBy === null ? invited === nameKey : usedBy === owner,

@@ -1,5 +1,5 @@
 import type {Configuration, ReplicaId, Slot} from '../../consensus/index.ts';
-import type {Denial, MemberChange, ReplicaPlace} from './types.ts';
+import type {ChangeReplicas, Denial, ReplicaPlace} from './types.ts';
 
 /** The replicas of a cluster as plain data. */
 export type ReplicaListState = {
@@ -25,7 +25,7 @@ export class ReplicaList {
 
 	/** Returns why it cannot be done. */
 	change(
-		{places: given, after}: Extract<MemberChange, {type: 'replicas'}>,
+		{places: given, after}: ChangeReplicas,
 		slot: Slot,
 		voters: Configuration['voters'],
 	): Denial | undefined {

@@ -11,7 +11,15 @@ import {requestFunctions} from './requests.ts';
 import {Rooms} from './rooms.ts';
 import {type Session, SessionTable} from './session-table.ts';
 import type {StateContent} from './state-codec.ts';
-import type {ChatMessage, Denial, Opener, Request, RequestResult, Value} from './types.ts';
+import type {
+	ChatMessage,
+	Denial,
+	MessageRequest,
+	Request,
+	RequestResult,
+	SessionlessRequest,
+	Value,
+} from './types.ts';
 
 /** The whole replicated state, and the end of the log that leads to it. */
 export type StateSnapshot = StateContent & {readonly end: LogPoint};
@@ -111,27 +119,25 @@ export class ReplicatedState {
 		let retries = 0;
 		const add = (line: LogLine) => {
 			logText += encodeLogLine(line);
-			return this.#change(line);
+			this.#change(line);
 		};
 
 		for (const request of requests) {
-			const {client, logVersion} = request;
-			if (logVersion !== undefined) {
-				if (!this.isObsolete(request)) add({position: this.#position, slot, logVersion});
+			if (request.type === 'raiseLogVersion') {
+				if (!this.isObsolete(request)) add({position: this.#position, slot, logVersion: request.version});
 				continue;
 			}
 
+			if (request.type !== 'message') {
+				if (!this.#sessionlessResult(request)) add({position: this.#position, slot, at, request});
+				results.push(this.#sessionlessResult(request)!);
+				continue;
+			}
+
+			const {client} = request;
 			const known = this.#sessions.get(client);
 			const kind = classify(request, known);
 			switch (kind) {
-				case 'openSession': {
-					const denial =
-						this.#denialOf(request) ?? add({position: this.#position, slot, at, openSession: request});
-					results.push(
-						denial ? deniedResult(request, denial) : openedResult(client, this.#sessions.get(client)!),
-					);
-					break;
-				}
 				case 'next': {
 					if (this.members.mayWrite(known!)) {
 						const message = messageOf(request, this.#position + 1, slot, at);
@@ -146,9 +152,6 @@ export class ReplicatedState {
 					results.push(this.#expiredResult(request));
 					break;
 				}
-				case 'sessionOpened':
-					results.push(openedResult(client, known!));
-					break;
 				case 'retry':
 					retries++;
 					results.push(okResult(client, known!));
@@ -195,26 +198,19 @@ export class ReplicatedState {
 	 * later slot is unknown to a replica that is behind.
 	 */
 	isObsolete(request: Request): boolean {
-		if (request.logVersion !== undefined) return request.logVersion <= this.logVersion.version;
-		const kind = this.#classify(request);
-		if (kind === 'openSession') return this.#denialOf(request) !== undefined;
-		return (
-			kind === 'retry' || kind === 'superseded' || kind === 'sessionOpened' || this.#isExpired(request, kind)
-		);
+		if (request.type === 'raiseLogVersion') return request.version <= this.logVersion.version;
+		if (request.type !== 'message') return this.#sessionlessResult(request) !== undefined;
+		const kind = classify(request, this.#sessions.get(request.client));
+		return kind === 'retry' || kind === 'superseded' || this.#isExpired(request, kind);
 	}
 
 	/** The result of an obsolete request, if its client may still wait for it. */
 	resultOf(request: Request): RequestResult | undefined {
-		const {client} = request;
-		const known = this.#sessions.get(client);
-		const kind = this.#classify(request);
-		if (kind === 'retry') return okResult(client, known!);
-		if (kind === 'sessionOpened') return openedResult(client, known!);
-		if (kind === 'openSession') {
-			const denial = this.#denialOf(request);
-			return denial && deniedResult(request, denial);
-		}
-
+		if (request.type === 'raiseLogVersion') return undefined;
+		if (request.type !== 'message') return this.#sessionlessResult(request);
+		const known = this.#sessions.get(request.client);
+		const kind = classify(request, known);
+		if (kind === 'retry') return okResult(request.client, known!);
 		return this.#isExpired(request, kind) ? this.#expiredResult(request) : undefined;
 	}
 
@@ -234,9 +230,9 @@ export class ReplicatedState {
 	}
 
 	/** The only place where the state changes, except that `apply` decides which sessions are evicted. */
-	#change(line: LogLine): Denial | undefined {
+	#change(line: LogLine): void {
 		if ('text' in line) this.#addMessage(line);
-		else if ('openSession' in line) return this.#openSession(line.openSession, line.slot, line.at);
+		else if ('request' in line) this.#applySessionless(line.request, line.slot, line.at);
 		else if ('voters' in line) {
 			const {epoch, voters, slot} = line;
 			this.configuration = {epoch, voters};
@@ -250,8 +246,6 @@ export class ReplicatedState {
 			const session = this.#sessions.get(line.endSession);
 			if (session) this.#sessions.use(line.endSession, {...session, ...noRights});
 		} else if ('evicted' in line) for (const client of line.evicted) this.#sessions.forget(client);
-
-		return undefined;
 	}
 
 	#addMessage(message: ChatMessage): void {
@@ -269,22 +263,29 @@ export class ReplicatedState {
 		if (target) this.rooms.apply(message);
 	}
 
-	#openSession(request: Request, slot: Slot, at: number): Denial | undefined {
-		const {client, opener} = request;
-		const denial = opener && this.#execute(opener, request, slot, at);
+	/** Executes the request and stores its outcome, from which retries are answered. */
+	#applySessionless(request: SessionlessRequest, slot: Slot, at: number): void {
+		const denial = this.#execute(request, slot, at);
 		if (denial) this.members.rememberDenial(requestFunctions.keyOf(request), denial);
 		else {
-			const session = newSession(slot, request, this.#sessions.get(client));
-			this.#sessions.use(client, session, this.members.isRegular(session.person));
+			const session = newSession(slot, request, this.#sessions.get(request.client));
+			this.#sessions.use(request.client, session, this.members.isRegular(session.person));
 		}
-
-		return denial;
 	}
 
-	#execute(opener: Opener, {nick}: Request, slot: Slot, at: number): Denial | undefined {
-		const {change} = opener;
-		if (change?.type === 'replicas') return this.replicas.change(change, slot, this.configuration.voters);
-		return change?.type === 'redact' ? this.#redact(change.position, nick) : this.members.open(opener, at);
+	#execute(request: SessionlessRequest, slot: Slot, at: number): Denial | undefined {
+		switch (request.type) {
+			case 'openSession':
+				return request.opener && this.members.open(request.opener, at);
+			case 'invite':
+				return this.members.invite(request, request.nameKey, at);
+			case 'revoke':
+				return this.members.revoke(request.nameKey);
+			case 'redact':
+				return this.#redact(request.position, request.nick);
+			case 'changeReplicas':
+				return this.replicas.change(request, slot, this.configuration.voters);
+		}
 	}
 
 	#redact(position: number, by: string): Denial | undefined {
@@ -313,33 +314,33 @@ export class ReplicatedState {
 		this.#hashes.add(end.slot, end.hash);
 	}
 
-	#denialOf(request: Request): Denial | undefined {
-		return this.members.denialOf(requestFunctions.keyOf(request));
+	/** The stored outcome of a request that was applied before; undefined for a new one. */
+	#sessionlessResult(request: SessionlessRequest): RequestResult | undefined {
+		const {client, nonce} = request;
+		const known = this.#sessions.get(client);
+		if (known?.nonce === nonce) return openedResult(client, known);
+		const denial = this.members.denialOf(requestFunctions.keyOf(request));
+		return denial && {status: 'denied', client, nonce, session: 0, sequence: 0, denial};
 	}
 
-	#expiredResult({client, session, sequence}: Request): RequestResult {
+	#expiredResult({client, session, sequence}: MessageRequest): RequestResult {
 		// Until the client opened the session that it has now, or the one that it had was evicted.
 		const unknownThrough = Math.max(this.#sessions.get(client)?.session ?? 0, this.#sessions.evictedThrough);
 		return {status: 'expired', client, session, sequence, unknownThrough};
 	}
 
-	#classify(request: Request): RequestKind {
-		return classify(request, this.#sessions.get(request.client));
-	}
-
-	#isExpired({session}: Request, kind: RequestKind): boolean {
+	#isExpired({session}: MessageRequest, kind: RequestKind): boolean {
 		return kind === 'expired' && session <= this.appliedSlot;
 	}
 }
 
-type RequestKind = 'openSession' | 'sessionOpened' | 'next' | 'retry' | 'superseded' | 'gap' | 'expired';
+type RequestKind = 'next' | 'retry' | 'superseded' | 'gap' | 'expired';
 
 /**
  * Rule R11: a session applies number k + 1 only after k, and each number once. A message under another name than that of
  * the session is not applied. Honest clients open the session again to change it.
  */
-function classify({session, sequence, nick, text}: Request, known: Session | undefined): RequestKind {
-	if (session === 0 && sequence === 0) return known?.nonce === text ? 'sessionOpened' : 'openSession';
+function classify({session, sequence, nick}: MessageRequest, known: Session | undefined): RequestKind {
 	if (known?.session !== session) return 'expired';
 	if (sequence > known.sequence + 1) return 'gap';
 	if (sequence > known.sequence) return nick === known.nick ? 'next' : 'gap';
@@ -352,14 +353,19 @@ function classify({session, sequence, nick, text}: Request, known: Session | und
 /**
  * Opening a session ends the one before, so that its late requests cannot use numbers of the new one. The
  * numbers continue, so that a client and a number identify one message for ever.
+ *
+ * A change takes a session entry too, but only to deduplicate its retries: the entry has no right to write.
  */
-function newSession(slot: Slot, {nick, opener, text}: Request, previous: Session | undefined): Session {
-	const {isTrusted, nameKey, person} = opener ?? {isTrusted: true, nameKey: '', person: ''};
-	const sequence = previous?.sequence ?? 0;
-	return {
-		...{session: slot, nonce: text, nick, person, nameKey, isTrusted, isRegular: false},
-		...{sequence, position: 0, slot: 0},
+function newSession(slot: Slot, request: SessionlessRequest, previous: Session | undefined): Session {
+	const session = {
+		...endedSession(previous?.sequence),
+		session: slot,
+		nonce: request.nonce,
+		nick: request.nick,
 	};
+	if (request.type !== 'openSession') return session;
+	const {isTrusted, nameKey, person} = request.opener ?? {isTrusted: true, nameKey: '', person: ''};
+	return {...session, person, nameKey, isTrusted};
 }
 
 /** The rights of a session that its person may not use any more. */
@@ -372,22 +378,13 @@ export const endedSession = (sequence = 0): Session => ({
 	...{sequence, position: 0, slot: 0},
 });
 
-function messageOf(request: Request, position: number, slot: Slot, at: number): ChatMessage {
+function messageOf(request: MessageRequest, position: number, slot: Slot, at: number): ChatMessage {
 	const {client, sequence, nick, text, target} = request;
 	// Not with a spread, which takes longer.
 	return target
 		? {position, slot, client, sequence, nick, text, at, target}
 		: {position, slot, client, sequence, nick, text, at};
 }
-
-const deniedResult = ({client, text: nonce}: Request, denial: Denial): RequestResult => ({
-	status: 'denied',
-	client,
-	nonce,
-	session: 0,
-	sequence: 0,
-	denial,
-});
 
 const openedResult = (client: string, {session, nonce, sequence}: Session): RequestResult => ({
 	status: 'opened',

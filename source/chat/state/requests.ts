@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import {type CommandFunctions, type Slot, sizeOfValue} from '../../consensus/index.ts';
 import {latestLogVersion} from './log-version.ts';
-import type {ClientRequest, Opener, Opening, Request, Target, Value} from './types.ts';
+import type {ClientRequest, MessageRequest, Request, SessionlessRequest, Target, Value} from './types.ts';
 
 /** The key of the latest message of each client. A leader needs it three times, and each new string would have to be hashed. */
 const latestKeys = new Map<
@@ -11,9 +11,11 @@ const latestKeys = new Map<
 >();
 const maxLatestKeys = 4096;
 
-function keyOf({client, session, sequence, text}: Request): string {
-	// An opening has the nonce in its text: a replica that repeats an earlier one must not keep the next one away.
-	if (session === 0) return `${client}/${text}`;
+function keyOf(request: Request): string {
+	if (request.type === 'raiseLogVersion') return `version ${request.version}`;
+	// By nonce, so that a retry of an earlier request cannot suppress the client's next one.
+	if (request.type !== 'message') return `${request.client}/${request.nonce}`;
+	const {client, session, sequence} = request;
 	const latest = latestKeys.get(client);
 	if (latest?.session === session && latest.sequence === sequence) return latest.key;
 	if (latestKeys.size >= maxLatestKeys) latestKeys.clear();
@@ -25,41 +27,42 @@ function keyOf({client, session, sequence, text}: Request): string {
 /** How the consensus core identifies and measures requests. */
 export const requestFunctions: CommandFunctions<Request> = {
 	keyOf,
-	// The constant stands for the other fields.
-	sizeOf: ({text}) => text.length + 100,
+	// The constants stand for the fields of bounded size.
+	sizeOf: request => (request.type === 'message' ? request.text.length + 100 : 132),
 };
 
 /** Approximate size of a value in a message, in bytes. */
 export const sizeOf = (value: Value): number => sizeOfValue(value, requestFunctions);
 
-/**
- * A request in JSON. In values it begins with the id of its client; from a client with the index of its secret
- * among all that were sent on the connection, counted from 0. The last field belongs to requests that open sessions or
- * raise the version of the log, and to messages that are not lines in #main.
- */
-export type RequestRow<Client> = readonly [
-	client: Client,
-	session: Slot,
-	sequence: number,
-	nick: string,
-	text: string,
-	details?: Opener | Opening | Target | Pick<Request, 'logVersion'>,
-];
+/** The session and sequence number by which results refer to a request: both 0 unless it is a message. */
+export const resultIdOf = (request: ClientRequest | Request): Pick<MessageRequest, 'session' | 'sequence'> =>
+	request.type === 'message' ? request : {session: 0, sequence: 0};
 
-export function encodeRequest<Client>(client: Client, request: Request | ClientRequest): RequestRow<Client> {
+/**
+ * A request in JSON: a compact row for a message, and the request object for all other types. In values, `client`
+ * is the client id; from a client, it is the index of its secret among those sent on the connection.
+ */
+export type EncodedRequest<Client> =
+	| readonly [client: Client, session: Slot, sequence: number, nick: string, text: string, target?: Target]
+	| {readonly type: string; readonly client: Client};
+
+export function encodeRequest<Client>(
+	client: Client,
+	request: Request | ClientRequest,
+): EncodedRequest<Client> {
+	if (request.type !== 'message') return {...request, client};
 	const {session, sequence, nick, text, target} = request;
-	const {opener, opening, logVersion} = request as Partial<Request & ClientRequest>;
-	const details = target ?? opener ?? opening ?? (logVersion && {logVersion});
-	return details ? [client, session, sequence, nick, text, details] : [client, session, sequence, nick, text];
+	return target ? [client, session, sequence, nick, text, target] : [client, session, sequence, nick, text];
 }
 
 /**
- * Returns the opener as `decodeRequest` does. The core compares values as text, so their keys must have one order, that
- * of the schema. Throws if other replicas could not read it.
+ * Returns the request as `decodeRequest` would. The core compares values as text, so their keys must be in the
+ * order of the schema. Throws if other replicas could not decode it.
  */
-export const createOpener = (opener: Opener): Opener => v.parse(openerSchema, opener);
+export const normalizeRequest = (request: SessionlessRequest): SessionlessRequest =>
+	v.parse(sessionlessSchema, request);
 
-/** The same for a target. */
+/** Normalizes a target like `normalizeRequest`. */
 export const createTarget = (target: Target): Target => v.parse(targetSchema, target);
 
 /** Thousands of messages in a row are in the same room. They share this object, which takes less memory and time. */
@@ -88,41 +91,43 @@ const isRoomOnly = (target: unknown): target is {readonly room: string} =>
 	target.room.length <= maxRoomLength &&
 	Object.keys(target).length === 1;
 
-/** `client`: the id that the first field stands for; undefined if it is invalid. Checks the form only. */
-export function decodeRequest(client: string | undefined, row: readonly unknown[]): Request | undefined {
-	const request = decodeFields(client, row);
-	if (row.length < 6 || request === undefined) return request;
-	if (request.session !== 0) return withTarget(request, decodeTarget(row[5]));
-	const opener = v.safeParse(openerSchema, row[5]);
-	if (opener.success) return {...request, opener: opener.output};
-	const raise = v.safeParse(raiseSchema, row[5]);
-	return raise.success ? {...request, ...raise.output} : undefined;
+/** Decodes a request of a value. Checks only its form, and returns undefined if that is invalid. */
+export function decodeRequest(data: unknown): Request | undefined {
+	if (Array.isArray(data)) return decodeMessageRequest(data[0], data, targetSchema);
+	return decodeWith(requestSchema, data);
 }
 
-/** The same for a request of a client. */
+/** Decodes a request that opens a session or makes a change, likewise. */
+export const decodeSessionless = (data: unknown): SessionlessRequest | undefined =>
+	decodeWith(sessionlessSchema, data);
+
+function decodeWith<T>(schema: v.GenericSchema<unknown, T>, data: unknown): T | undefined {
+	const result = v.safeParse(schema, data, {abortEarly: true});
+	return result.success ? result.output : undefined;
+}
+
+/** Decodes a request from a client, likewise. `clients`: the ids attached to its connection, by index. */
 export function decodeClientRequest(
-	client: string | undefined,
-	row: readonly unknown[],
+	data: unknown,
+	clients: ReadonlyMap<unknown, string>,
 ): ClientRequest | undefined {
-	const request = decodeFields(client, row);
-	if (row.length < 6 || request === undefined) return request;
-	if (request.session !== 0) return withTarget(request, decodeTarget(row[5], clientTargetSchema));
-	const opening = v.safeParse(openingSchema, row[5]);
-	return opening.success ? {...request, opening: opening.output} : undefined;
+	if (Array.isArray(data)) return decodeMessageRequest(clients.get(data[0]), data, clientTargetSchema);
+	if (typeof data !== 'object' || data === null || !('client' in data)) return undefined;
+	return decodeWith(clientRequestSchema, {...data, client: clients.get(data.client)});
 }
 
-/** Not with a spread, which takes longer: each message comes by here. */
-const withTarget = (
-	{client, session, sequence, nick, text}: NonNullable<ReturnType<typeof decodeFields>>,
-	target: Target | undefined,
-) => (target ? {client, session, sequence, nick, text, target} : undefined);
-
-function decodeFields(client: string | undefined, row: readonly unknown[]) {
+/** The hot path, hence without a schema or a spread. */
+function decodeMessageRequest(
+	client: unknown,
+	row: readonly unknown[],
+	schema: v.GenericSchema<unknown, Target>,
+): MessageRequest | undefined {
 	const [, session, sequence, nick, text] = row;
-	if (row.length !== 5 && row.length !== 6) return undefined;
-	if (client === undefined || !isCount(session) || !isCount(sequence)) return undefined;
+	if (typeof client !== 'string' || !isCount(session) || !isCount(sequence)) return undefined;
 	if (typeof nick !== 'string' || typeof text !== 'string') return undefined;
-	return {client, session, sequence, nick, text};
+	if (row.length === 5) return {type: 'message', client, session, sequence, nick, text};
+	const target = row.length === 6 ? decodeTarget(row[5], schema) : undefined;
+	return target && {type: 'message', client, session, sequence, nick, text, target};
 }
 
 /** In UTF-16 units. */
@@ -141,37 +146,58 @@ export const placesSchema = v.pipe(
 	),
 	v.maxLength(maxReplicas),
 );
-const openingEntries = {
-	claimsName: v.boolean(),
-	change: v.exactOptional(
-		v.variant('type', [
-			v.object({
-				type: v.literal('invite'),
-				invitation: hash,
-				access: v.picklist(['write', 'read', 'gateway']),
-				validForMs: v.custom<number>(isCount),
-			}),
-			v.object({type: v.literal('revoke')}),
-			v.object({type: v.literal('redact'), position: v.custom<number>(isCount)}),
-			v.object({
-				type: v.literal('replicas'),
-				places: v.pipe(placesSchema, v.minLength(1)),
-				after: v.custom<number>(isCount),
-			}),
-		]),
-	),
+/** False for the versions of later releases, whose logs this program cannot read. */
+export const isLogVersion = (value: unknown): value is number => isCount(value) && value <= latestLogVersion;
+
+const count = v.custom<number>(isCount);
+const nameKey = v.pipe(v.string(), v.maxLength(maxNameKeyLength));
+const sessionless = <const Type extends string>(type: Type) => ({
+	type: v.literal(type),
+	client: v.string(),
+	nonce: v.string(),
+	nick: v.string(),
+});
+const openSession = sessionless('openSession');
+const invite = {
+	...sessionless('invite'),
+	invitation: hash,
+	access: v.picklist(['write', 'read', 'gateway']),
+	validForMs: count,
 };
-const openingSchema = v.object(openingEntries);
+const revoke = sessionless('revoke');
+const redact = {...sessionless('redact'), position: count};
+const changeReplicas = {
+	...sessionless('changeReplicas'),
+	places: v.pipe(placesSchema, v.minLength(1)),
+	after: count,
+};
 const openerSchema = v.object({
-	...openingEntries,
+	claimsName: v.boolean(),
 	person: hash,
-	nameKey: v.pipe(v.string(), v.maxLength(maxNameKeyLength)),
+	nameKey,
 	isTrusted: v.boolean(),
 	invitation: v.nullable(hash),
 });
-/** False for those of later releases: this program cannot read such a log. */
-export const isLogVersion = (value: unknown): value is number => isCount(value) && value <= latestLogVersion;
-const raiseSchema = v.object({logVersion: v.custom<number>(isLogVersion)});
+
+const clientRequestSchema = v.variant('type', [
+	v.object({...openSession, claimsName: v.boolean()}),
+	v.object(invite),
+	v.object(revoke),
+	v.object(redact),
+	v.object(changeReplicas),
+]);
+const sessionlessSchema = v.variant('type', [
+	v.object({...openSession, opener: v.exactOptional(openerSchema)}),
+	v.object({...invite, person: hash, nameKey}),
+	v.object({...revoke, person: hash, nameKey}),
+	v.object({...redact, person: hash}),
+	v.object({...changeReplicas, person: hash}),
+]);
+const requestSchema = v.variant('type', [
+	sessionlessSchema,
+	v.object({type: v.literal('raiseLogVersion'), version: v.custom<number>(isLogVersion)}),
+]);
+
 const targetSchema = v.object({
 	room: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRoomLength))),
 	readers: v.exactOptional(v.pipe(v.array(hash), v.maxLength(2))),

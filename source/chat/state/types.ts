@@ -10,24 +10,47 @@ export type ReplicaPlace = {
 	readonly isLeaving?: true;
 };
 
-/** What a client submits. (client, session, sequence) identifies it, however often it is sent. */
-export type Request = {
+/** A command in the replicated log. */
+export type Request = SubmittedRequest | RaiseLogVersionRequest;
+
+/** A request that came from a client, completed by the replica that received it. */
+export type SubmittedRequest = MessageRequest | SessionlessRequest;
+export type SessionlessRequest = OpenSessionRequest | ChangeRequest;
+
+/** Posts a message. (client, session, sequence) identifies it across retries. */
+export type MessageRequest = {
+	readonly type: 'message';
 	/** The hash of a secret that the client keeps. */
 	readonly client: string;
-	/** The slot that opened the session; 0 in the request that opens one. */
+	/** The slot that opened the session. */
 	readonly session: Slot;
-	/** 1, 2, 3… within the session; 0 in the request that opens one. */
+	/** 1, 2, 3… within the session. */
 	readonly sequence: number;
 	readonly nick: string;
-	/** In the request that opens a session: a nonce that identifies it. */
 	readonly text: string;
-	/** Only in the request that opens a session. Without it nobody is denied anything, and no name is taken. */
-	readonly opener?: Opener;
-	/** Without it, the message is a line in #main. */
+	/** Absent for an ordinary message in #main. */
 	readonly target?: Target;
-	/** Only in the request of a leader that raises the version of the log: see LogVersion. */
-	readonly logVersion?: number;
 };
+
+/** Common fields of the requests that are made outside a session. (client, nonce) identifies them across retries. */
+type Sessionless = {readonly client: string; readonly nonce: string; readonly nick: string};
+
+/** Opens a session under the name `nick`, and ends the client's previous one. */
+type OpenSessionRequest = Sessionless & {
+	readonly type: 'openSession';
+	/** If absent, the session opens without any check and claims no name. */
+	readonly opener?: Opener;
+};
+
+/** An administrative change. `person` is the administrator; `nameKey` is `nameKeyOf(nick)`. */
+type ChangeRequest = Sessionless & {readonly person: string} & (
+		| ((Invite | Revoke) & {readonly nameKey: string})
+		| Redact
+		| ChangeReplicas
+	);
+
+/** Proposed by the leader when all voters speak a newer protocol; see `LogVersion`. */
+type RaiseLogVersionRequest = {readonly type: 'raiseLogVersion'; readonly version: number};
 
 /** Where a message belongs. */
 export type Target = {
@@ -55,44 +78,46 @@ export type Destination = Omit<Target, 'readers' | 'salt'> & {readonly readers?:
  */
 export type Access = 'write' | 'read' | 'gateway';
 
-/** What only those who know the cluster secret may do, in a request that opens a session. */
-export type MemberChange =
-	/**
-	 * `invitation`: the hash of its word. One with access `read` lets everybody read who has it, until it expires. The
-	 * others make one person a member.
-	 */
-	| {
-			readonly type: 'invite';
-			readonly invitation: string;
-			readonly access: Access;
-			readonly validForMs: number;
-	  }
-	/**
-	 * Forgets the person to whom the name of the session belongs, with all names and the membership, and ends the
-	 * invitations that were made under this name.
-	 */
-	| {readonly type: 'revoke'}
-	/** Removes the text of the message with this position from all logs. */
-	| {readonly type: 'redact'; readonly position: number}
-	/** Machines come and go: these are the replicas from now on. `after`: the slot of the change before; 0 for the first. */
-	| {readonly type: 'replicas'; readonly places: readonly ReplicaPlace[]; readonly after: Slot};
+/** An administrative change, which requires the cluster secret. */
+export type MemberChange = Invite | Revoke | Redact | ChangeReplicas;
 
-/** What a client says when it opens a session. */
-export type Opening = {
-	/** False: the name may be used now, and belongs to nobody afterwards. For load tests. */
-	readonly claimsName: boolean;
-	readonly change?: MemberChange;
+/**
+ * Creates an invitation for the request's `nick`; `invitation` is the hash of its word. A read-only invitation
+ * admits any number of readers until it expires, while the others make one person a member.
+ */
+export type Invite = {
+	readonly type: 'invite';
+	readonly invitation: string;
+	readonly access: Access;
+	readonly validForMs: number;
 };
 
-/** A request as clients send it. */
-export type ClientRequest = Omit<Request, 'opener' | 'target' | 'logVersion'> & {
-	/** Only in the request that opens a session. Without it the name is claimed. */
-	readonly opening?: Opening;
+/** Forgets the owner of the request's `nick`, with all their names, and cancels the invitations for that name. */
+type Revoke = {readonly type: 'revoke'};
+
+/** Removes the text of a message from all logs. The request's `nick` is shown as having removed it. */
+type Redact = {readonly type: 'redact'; readonly position: number};
+
+/** Replaces the list of replicas. `after` is the slot of the previous change, or 0 for the first. */
+export type ChangeReplicas = {
+	readonly type: 'changeReplicas';
+	readonly places: readonly ReplicaPlace[];
+	readonly after: Slot;
+};
+
+/** A request as a client sends it, without the fields that only the receiving replica may fill in. */
+export type ClientRequest =
+	| ClientMessage
+	| (Sessionless & {readonly type: 'openSession'} & Pick<Opener, 'claimsName'>)
+	| (Sessionless & MemberChange);
+export type ClientMessage = Omit<MessageRequest, 'target'> & {
 	readonly target?: Omit<Target, 'readers' | 'salt'> | undefined;
 };
 
-/** The opener of a session, as known to the replica that received the request. */
-export type Opener = Opening & {
+/** The person who opens a session, as authenticated by the replica that received the request. */
+export type Opener = {
+	/** If false, the session uses the name without taking ownership of it. For load tests. */
+	readonly claimsName: boolean;
 	/** See `personIdOf`. */
 	readonly person: string;
 	/** See `nameKeyOf`. */
@@ -103,7 +128,7 @@ export type Opener = Opening & {
 	readonly invitation: string | null;
 };
 
-/** Why a session was not opened, or somebody may not read. */
+/** The reasons for denying a session, an administrative change or read access. */
 export const denials = [
 	/** The name, or one that looks like it, belongs to somebody else. */
 	'nameTaken',
@@ -166,7 +191,10 @@ export type RequestResult =
 			readonly position: number;
 			readonly slot: Slot;
 	  }
-	/** The request with this nonce opened a session. `sequence` is the last number that the client has used. */
+	/**
+	 * The request with this nonce opened a session or made its change, in slot `session`. `sequence` is the last
+	 * number that the client has used.
+	 */
 	| {
 			readonly status: 'opened';
 			readonly client: string;
@@ -174,7 +202,7 @@ export type RequestResult =
 			readonly session: Slot;
 			readonly sequence: number;
 	  }
-	/** The request with this nonce did not open a session. */
+	/** The request with this nonce had no effect. */
 	| {
 			readonly status: 'denied';
 			readonly client: string;

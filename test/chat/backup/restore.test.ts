@@ -21,7 +21,7 @@ import {ensureCertificate, serverCertificate} from '../../../source/chat/directo
 import {readSecret} from '../../../source/chat/directory/cluster-secret.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
-import {createOpener} from '../../../source/chat/state/requests.ts';
+import {normalizeRequest} from '../../../source/chat/state/requests.ts';
 import type {JournalEntry, MemberChange, Request, Target, Value} from '../../../source/chat/state/types.ts';
 import {Journal} from '../../../source/replication/journal/journal.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
@@ -83,9 +83,16 @@ test('sessions of the old cluster have ended, and their clients continue their n
 	await restoreFrom(source);
 	const chat = await start(0);
 	const {position, appliedSlot: slot} = chat;
-	const request = {client: 'ada', session: 1, sequence: position + 1, nick: 'ada', text: 'again'};
+	const request: Request = {
+		type: 'message',
+		client: 'ada',
+		session: 1,
+		sequence: position + 1,
+		nick: 'ada',
+		text: 'again',
+	};
 	expect(chat.resultOf(request)).toMatchObject({status: 'expired'});
-	const opening = {...request, session: 0, sequence: 0, text: 'a nonce'};
+	const opening: Request = {type: 'openSession', client: 'ada', nonce: 'a nonce', nick: 'ada'};
 	expect(chat.apply(slot + 1, {at: 1, requests: [request, opening]}).results).toMatchObject([
 		{status: 'expired'},
 		{status: 'opened', session: slot + 1, sequence: position},
@@ -95,18 +102,28 @@ test('sessions of the old cluster have ended, and their clients continue their n
 const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
 /** The request of somebody who has an invitation, or of an operator. */
 function opening(nameKey: string, change?: MemberChange): Request {
-	const isTrusted = change !== undefined;
-	const client = isTrusted ? 'operator' : nameKey;
-	const opener = {person: hash(client), nameKey, claimsName: true, isTrusted, invitation: hash(nameKey)};
-	return {
-		...{client, session: 0, sequence: 0, nick: nameKey, text: `nonce for ${nameKey}`},
-		opener: createOpener(change ? {...opener, change} : opener),
+	const head = {nonce: `nonce for ${nameKey}`, nick: nameKey};
+	const operator = {client: 'operator', person: hash('operator'), nameKey};
+	if (change) return normalizeRequest({...head, ...operator, ...change});
+	const opener = {
+		person: hash(nameKey),
+		nameKey,
+		claimsName: true,
+		isTrusted: false,
+		invitation: hash(nameKey),
 	};
+	return normalizeRequest({...head, type: 'openSession', client: nameKey, opener});
 }
 const invite = (name: string) =>
 	opening(name, {type: 'invite', invitation: hash(name), access: 'write', validForMs: 1_000_000});
 const write = (sequence: number, text: string, target: Target): Request => ({
-	...{client: 'alice', session: 2, sequence, nick: 'alice', text, target},
+	type: 'message',
+	client: 'alice',
+	session: 2,
+	sequence,
+	nick: 'alice',
+	text,
+	target,
 });
 
 /** A closed chat: what each slot holds. */
@@ -157,8 +174,12 @@ test('keeps the last messages only, and everything else that was known', async (
 const messages = (first: number, ...texts: readonly string[]): Value => ({
 	at: 5000,
 	requests: texts.map((text, index) => ({
-		...{client: 'ada', session: 1, sequence: first + index},
-		...{nick: 'ada', text},
+		type: 'message',
+		client: 'ada',
+		session: 1,
+		sequence: first + index,
+		nick: 'ada',
+		text,
 	})),
 });
 const accepted = (view: number, slot: number, value: Value): JournalEntry => ({

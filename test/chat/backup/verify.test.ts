@@ -266,9 +266,11 @@ describe('verify with damaged files', () => {
 	});
 
 	test('applies decisions with the number of sessions in the configuration', async () => {
-		const opening = (client: string): Request => ({client, session: 0, sequence: 0, nick: 'nick', text: ''});
+		const opening = (client: string): Request => ({type: 'openSession', client, nonce: '', nick: 'nick'});
 		const message = (client: string, session: number): Request => ({
-			...opening(client),
+			type: 'message',
+			client,
+			nick: 'nick',
 			session,
 			sequence: 1,
 			text: `message of ${client}`,

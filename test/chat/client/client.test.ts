@@ -3,7 +3,7 @@ import type {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import type {SubmitResult} from '../../../source/chat/client/session.ts';
 import {protocolVersion} from '../../../source/chat/protocol/events.ts';
-import type {ClientRequest} from '../../../source/chat/state/types.ts';
+import type {ClientMessage} from '../../../source/chat/state/types.ts';
 import {
 	type FakeBehavior,
 	type FakeResult,
@@ -49,11 +49,10 @@ describe('Session', () => {
 		expect(r0.submissions[0]).toEqual([
 			{
 				client: session.client,
-				session: 0,
-				sequence: 0,
+				type: 'openSession',
 				nick: 'alice',
-				text: expect.stringMatching(/^[0-9a-f]{32}$/),
-				opening: {claimsName: true},
+				nonce: expect.stringMatching(/^[0-9a-f]{32}$/),
+				claimsName: true,
 			},
 		]);
 		// One request at a time, each by itself: two openings, because the name changes, and three messages.
@@ -67,14 +66,19 @@ describe('Session', () => {
 	test('is opened in advance, so that the first message is the next request', async () => {
 		const {r0, client, session, timeouts} = await startClient(1, {timeoutMs: 500});
 		await Promise.all([session.open(), session.open()]);
-		expect(r0.submissions.flat().map(({sequence}) => sequence)).toEqual([0]);
+		expect(r0.submissions.flat().map(({type}) => type)).toEqual(['openSession']);
 		expect(await session.submit('one')).toMatchObject({status: 'ok', sequence: 1});
 		await session.open();
 		// A message does not wait for another opening.
 		const eager = client.session('bob');
 		void eager.open();
 		expect(await eager.submit('two')).toMatchObject({status: 'ok', sequence: 1});
-		expect(r0.submissions.flat().map(({sequence}) => sequence)).toEqual([0, 1, 0, 1]);
+		expect(r0.submissions.flat().map(({type}) => type)).toEqual([
+			'openSession',
+			'message',
+			'openSession',
+			'message',
+		]);
 		expect(timeouts).toEqual([]);
 	});
 
@@ -118,12 +122,12 @@ describe('Session', () => {
 		const [replica] = replicas;
 		replica!.behavior.submit = (requests, socket) => {
 			const [request] = requests;
-			const {client, nick, text: nonce} = request!;
-			const isTaken = request!.session === 0 && ['alice', 'alice2', 'bob'].includes(nick);
+			const {client, nick} = request!;
+			const isTaken = request?.type === 'openSession' && ['alice', 'alice2', 'bob'].includes(nick);
 			if (!isTaken) replica!.applyRequests(requests, socket);
 			else
 				replica!.sendResults(socket, [
-					{status: 'denied', client, nonce, session: 0, sequence: 0, denial: 'nameTaken'},
+					{status: 'denied', client, nonce: request.nonce, session: 0, sequence: 0, denial: 'nameTaken'},
 				]);
 		};
 		const renamed: unknown[] = [];
@@ -374,7 +378,7 @@ describe('Session, results', () => {
 		chat.expire(session.client);
 		const {client} = session;
 		r0.behavior.submit = (requests, socket) => {
-			if (requests[0]!.sequence === 0)
+			if (requests[0]!.type === 'openSession')
 				r0.sendResults(socket, [
 					{status: 'opened', client, nonce: '0'.repeat(32), session: old, sequence: 0},
 				]);
@@ -632,7 +636,7 @@ describe('Client', () => {
 		await session.submit('one');
 		publishLast();
 		r0.behavior.submit = (requests, socket) => {
-			const [{client: id, session: slot, sequence}] = requests as [ClientRequest];
+			const [{client: id, session: slot, sequence}] = requests as [ClientMessage];
 			const position = chat.add('alice', 'forged', id, sequence);
 			// First the message, then the result, and the other way round.
 			if (sequence === 2) publishLast();

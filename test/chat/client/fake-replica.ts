@@ -16,7 +16,12 @@ import {
 	type Subscribe,
 } from '../../../source/chat/protocol/events.ts';
 import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
-import type {ChatMessage, Request, RequestResult} from '../../../source/chat/state/types.ts';
+import type {
+	ChatMessage,
+	ClientMessage,
+	ClientRequest,
+	RequestResult,
+} from '../../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {rangeOf} from '../../support/message-range.ts';
@@ -38,10 +43,10 @@ export const healthyState: ServiceState = {
 	fullDisks: [],
 };
 
-export const okOf = ({client, session, sequence}: Request, position = 1) =>
+export const okOf = ({client, session, sequence}: ClientMessage, position = 1) =>
 	({status: 'ok', client, session, sequence, position, slot: position}) as const;
 
-export const refusedOf = ({client, session, sequence}: Request, reason: string) =>
+export const refusedOf = ({client, session, sequence}: ClientMessage, reason: string) =>
 	({status: 'refused', client, session, sequence, reason}) as const;
 
 /** The chat that all fake replicas of a test share, in place of consensus. */
@@ -52,15 +57,17 @@ export class FakeChat {
 	unknownThrough = 0;
 	readonly #sessions = new Map<string, {session: number; sequence: number; ok: FakeResult | null}>();
 
-	apply({client, session, sequence, nick, text}: Request): FakeResult | undefined {
+	apply(request: ClientRequest): FakeResult | undefined {
+		const {client, nick} = request;
 		const stored = this.#sessions.get(client);
 		this.slot++;
-		if (session === 0) {
+		if (request.type !== 'message') {
 			const open = stored ?? {session: this.slot, sequence: 0, ok: null};
 			this.#sessions.set(client, open);
-			return {status: 'opened', client, nonce: text, session: open.session, sequence: open.sequence};
+			return {status: 'opened', client, nonce: request.nonce, session: open.session, sequence: open.sequence};
 		}
 
+		const {session, sequence, text} = request;
 		const {unknownThrough} = this;
 		if (stored?.session !== session) return {status: 'expired', client, session, sequence, unknownThrough};
 		if (sequence > stored.sequence + 1) return {status: 'gap', client, session, sequence};
@@ -93,7 +100,7 @@ export class FakeChat {
 /** Replaces parts of the behavior of a fake replica. */
 export type FakeBehavior = {
 	/** Default: the shared chat applies the requests. */
-	submit?: (requests: readonly Request[], socket: FakeSocket) => void;
+	submit?: (requests: readonly ClientRequest[], socket: FakeSocket) => void;
 	subscribe?: (request: Subscribe, socket: FakeSocket) => void;
 	read?: (request: ReadRequest, socket: FakeSocket) => void;
 	/** It has an address, and refuses connections until it is started. */
@@ -120,7 +127,7 @@ export class FakeReplica {
 	serviceState = healthyState;
 	status: Status;
 	readonly hellos: Hello[] = [];
-	readonly submissions: Array<readonly Request[]> = [];
+	readonly submissions: Array<readonly ClientRequest[]> = [];
 	readonly subscriptions: number[] = [];
 	readonly sockets = new Set<FakeSocket>();
 	/** Client ids of each connection, by client index. */
@@ -194,15 +201,15 @@ export class FakeReplica {
 	}
 
 	/** All requests received, without session openings. */
-	get messageRequests(): readonly Request[] {
-		return this.submissions.flat().filter(({sequence}) => sequence > 0);
+	get messageRequests(): readonly ClientMessage[] {
+		return this.submissions.flat().filter(request => request.type === 'message');
 	}
 
 	/** Opens sessions as usual, and calls `handle` for each message. */
-	onMessage(handle: (request: Request, socket: FakeSocket) => void): void {
+	onMessage(handle: (request: ClientMessage, socket: FakeSocket) => void): void {
 		this.behavior.submit = (requests, socket) => {
 			for (const request of requests) {
-				if (request.sequence === 0) this.applyRequests([request], socket);
+				if (request.type !== 'message') this.applyRequests([request], socket);
 				else handle(request, socket);
 			}
 		};
@@ -243,7 +250,7 @@ export class FakeReplica {
 		this.#clients.set(socket, clients);
 		socket.on('attachSessions', ({secrets}) => void clients.push(...secrets.map(clientIdOf)));
 		socket.on('submit', rows => {
-			const requests = decodeRequests(rows, new Map(clients.entries())) as readonly Request[];
+			const requests = decodeRequests(rows, new Map(clients.entries())) as readonly ClientRequest[];
 			this.submissions.push(requests);
 			if (this.behavior.submit) this.behavior.submit(requests, socket);
 			else this.applyRequests(requests, socket);
@@ -275,7 +282,7 @@ export class FakeReplica {
 	}
 
 	/** Applies requests to the shared chat, and sends all results in one event. */
-	applyRequests(requests: readonly Request[], socket: FakeSocket): void {
+	applyRequests(requests: readonly ClientRequest[], socket: FakeSocket): void {
 		const results = requests.flatMap(request => this.chat.apply(request) ?? []);
 		this.sendResults(socket, results);
 	}

@@ -12,9 +12,9 @@ import {
 	newWord,
 	personIdOf,
 } from '../../../source/chat/protocol/identity.ts';
-import {newNonce} from '../../../source/chat/protocol/nonce.ts';
 import {
 	connectClient,
+	createOpenRequest,
 	createRequest,
 	refusalOf,
 	secret,
@@ -59,13 +59,13 @@ describe('the hello of a client', () => {
 		for (const credentials of [{...member, invitation: word}, operator]) {
 			const client = await connectClient(port, credentials);
 			client.attachSessions('a');
-			client.submit({...createRequest('a', 0, 'ab'.repeat(16)), session: 0, nick: 'Alice'});
+			client.submit(createOpenRequest('a', 'Alice'));
 			client.submit(createRequest('a', 1));
 			await client.waitForServer();
 		}
 
 		const opener = {nameKey: 'allce', claimsName: true};
-		expect(requests.map(({opener}) => opener)).toEqual([
+		expect(requests.map(request => (request.type === 'openSession' ? request.opener : undefined))).toEqual([
 			{
 				...opener,
 				person: personIdOf(member.identity.publicKey),
@@ -99,12 +99,10 @@ test('a closed chat is closed to strangers, also those who were members', async 
 
 test('only those who know the secret may change members', async () => {
 	const {port, requests} = await startGateway();
-	const opening = {...createRequest('a', 0, 'ab'.repeat(16)), session: 0};
-	const change = {type: 'revoke'} as const;
 	for (const credentials of [newCredentials(), {...newCredentials(), secret}]) {
 		const client = await connectClient(port, credentials);
 		client.attachSessions('a');
-		client.submit({...opening, opening: {claimsName: false, change}});
+		client.submit({...createOpenRequest('a'), type: 'revoke'});
 		await client.waitForServer();
 		if (!('secret' in credentials))
 			expect(await client.next('results')).toMatchObject([
@@ -130,7 +128,7 @@ test('people whose sessions are detached make room for others', async () => {
 	}
 
 	await client.waitForServer();
-	const opening = [10, 0, 0, 'late', newNonce()] as const;
+	const opening = {...createOpenRequest('p10', 'late'), client: 10};
 	client.socket.emit('attachSessions', {
 		secrets: [secretOf('p10')],
 		person: signedPersonOf(people[9]!, challenge),
@@ -154,4 +152,26 @@ test('a connection that is no gateway brings few people, as each signature takes
 	await client.waitForServer();
 	for (let count = 0; count < 16; count++) bring(newCredentials());
 	expect(await client.next('refused')).toBe('too many people came with this program');
+});
+
+test('a client can neither raise the log version nor state its own rights', async () => {
+	const {port, requests} = await startGateway();
+	const credentials = newCredentials();
+	const client = await connectClient(port, credentials);
+	client.attachSessions('a');
+	const opener = {
+		claimsName: true,
+		person: 'f'.repeat(32),
+		nameKey: 'root',
+		isTrusted: true,
+		invitation: null,
+	};
+	const forged = {...createOpenRequest('a'), client: 0, opener};
+	client.socket.emit('submit', [forged]);
+	const raise = {type: 'raiseLogVersion', client: 0, version: 17};
+	client.socket.emit('submit', [raise]);
+	await client.waitForServer();
+	expect(requests).toMatchObject([
+		{opener: {person: personIdOf(credentials.identity.publicKey), nameKey: 'allce'}},
+	]);
 });

@@ -91,9 +91,10 @@ const row = fc.oneof(
 	fc.constantFrom<unknown>(
 		[0, 1, 1, 'alice', 'hi'],
 		[0, 0, 0, 'alice', '0f'.repeat(16)],
-		[0, 0, 0, 'alice', '0f'.repeat(16), {claimsName: true}],
-		[0, 0, 0, 'bob', '0f'.repeat(16), {claimsName: false, change: {type: 'revoke'}}],
-		[0, 0, 0, 'bob', '0f'.repeat(16), {claimsName: 1, person: 'ab'.repeat(16), isTrusted: true}],
+		{type: 'openSession', client: 0, nick: 'alice', nonce: '0f'.repeat(16), claimsName: true},
+		{type: 'revoke', client: 0, nick: 'bob', nonce: '0f'.repeat(16)},
+		{type: 'raiseLogVersion', client: 0, version: 17},
+		{type: 'openSession', client: 0, nick: 'bob', nonce: '0f'.repeat(16), claimsName: 1, isTrusted: true},
 		[0, 1, 1, 'bob', 'hi', {claimsName: true}],
 		createRequest('x', 1),
 	),

@@ -11,7 +11,7 @@ import {
 	type Status,
 } from '../../../source/chat/protocol/events.ts';
 import {personIdOf} from '../../../source/chat/protocol/identity.ts';
-import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {clientIdOf} from '../../../source/chat/protocol/nonce.ts';
 import {Members, noMembers} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {AccessLog} from '../../../source/common/access-log.ts';
@@ -24,6 +24,7 @@ import {
 	connectAdministrator,
 	connectClient,
 	connectMonitor,
+	createOpenRequest,
 	createRequest,
 	enginePath,
 	identity,
@@ -318,7 +319,7 @@ describe('ClientGateway: requests', () => {
 	test('passes on valid requests of attached clients, and refuses others with a reason', async () => {
 		const {client, requests} = await startWithClient();
 		client.attachSessions('a', 'b');
-		const opening = {...createRequest('b', 0, newNonce()), session: 0};
+		const opening = createOpenRequest('b');
 		const long = createRequest('a', 2, 'x'.repeat(4097));
 		const alias = {...createRequest('b', 3), nick: 'system'};
 		client.submit(createRequest('a', 1), long, opening, alias, createRequest('b', 4));
@@ -326,28 +327,35 @@ describe('ClientGateway: requests', () => {
 			refusedOf(long, 'the text is longer than 4096 bytes'),
 			refusedOf(alias, 'the nick system is taken'),
 		]);
-		expect(requests).toMatchObject([createRequest('a', 1), opening, createRequest('b', 4)]);
+		expect(requests).toMatchObject([
+			createRequest('a', 1),
+			{type: 'openSession', nonce: opening.nonce},
+			createRequest('b', 4),
+		]);
 	});
 
 	test('limits the pending requests of a connection, and counts repeated ones once', async () => {
 		const {client, gateway, requests} = await startWithClient({limits: {requestsPerConnection: 3}});
 		client.attachSessions('a', 'b', 'c', 'd');
-		const opening = {...createRequest('c', 0, newNonce()), session: 0};
+		const opening = createOpenRequest('c');
 		const first = [createRequest('a', 1), createRequest('b', 1), opening];
 		client.submit(...first, createRequest('d', 1));
 		client.submit(...first);
 		expect(await client.next('results')).toEqual([
 			expect.objectContaining({status: 'busy', client: clientIdOf(secretOf('d')), sequence: 1}),
 		]);
-		expect(requests).toMatchObject([...first, ...first]);
+		expect(requests).toMatchObject([...first, ...first].map(({type, client}) => ({type, client})));
 		// Each result frees a place, also that of a request that opens a session.
 		const {client: c} = opening;
-		gateway.sendResults([{status: 'opened', client: c, nonce: opening.text, session: 77, sequence: 0}]);
+		gateway.sendResults([{status: 'opened', client: c, nonce: opening.nonce, session: 77, sequence: 0}]);
 		client.submit(createRequest('d', 1), createRequest('d', 2));
 		expect((await client.next('results'))[0]).toMatchObject({status: 'opened', session: 77});
 		expect(await client.next('results')).toMatchObject([{status: 'busy', sequence: 2}]);
 		expect(requests.at(-1)).toEqual(createRequest('d', 1));
-		gateway.sendResults([{...refusedOf(first[0]!, 'full'), status: 'busy'}, okOf(first[1]!)]);
+		gateway.sendResults([
+			{...refusedOf(createRequest('a', 1), 'full'), status: 'busy'},
+			okOf(createRequest('b', 1)),
+		]);
 		expect(await client.next('results')).toHaveLength(2);
 		client.submit(createRequest('a', 1), createRequest('b', 2), createRequest('b', 3));
 		expect(await client.next('results')).toMatchObject([{status: 'busy', sequence: 3}]);
@@ -375,7 +383,7 @@ describe('ClientGateway: requests', () => {
 		for (let count = 0; count < 3000; count++) flood.submit(createRequest('flood', 1 + (count % 10)));
 		other.submit(createRequest('other', 1, 'hello'));
 		await until(() => requests.length === 3001);
-		expect(requests.findIndex(({text}) => text === 'hello')).toBeLessThan(500);
+		expect(requests.findIndex(request => 'text' in request && request.text === 'hello')).toBeLessThan(500);
 	});
 
 	test('sends all results for a connection in one event', async () => {
@@ -462,7 +470,7 @@ describe('ClientGateway: requests', () => {
 		expect(requests.map(each => each.client)).toEqual(
 			['a', 'b', 'c'].map(name => clientIdOf(secretOf(name))),
 		);
-		const results = requests.map(request => okOf(request));
+		const results = requests.filter(request => request.type === 'message').map(request => okOf(request));
 		gateway.sendResults(results);
 		expect(await client.next('results')).toEqual(results.slice(1));
 		// Its index never stands for another client.

@@ -2,7 +2,7 @@ import {expect, test} from '@jest/globals';
 import type {ReplicaEvent} from '../../../source/chat/protocol/events.ts';
 import {waitUntil} from '../../cli/test-process.ts';
 import {type InProcessCluster, startCluster} from '../server/test-cluster.ts';
-import {connectClient, connectMonitor, createRequest} from './fixtures.ts';
+import {connectClient, connectMonitor, createOpenRequest, createRequest} from './fixtures.ts';
 
 /** Strangers against a replica on real files and sockets: they must not be in the way of others. */
 let cluster: InProcessCluster;
@@ -12,7 +12,7 @@ async function connectStranger(...names: readonly string[]) {
 	const client = await connectClient(cluster.config.replicas[0]!.port);
 	client.attachSessions(...names);
 	const nick = names[0]!;
-	client.submit(...names.map(name => ({...createRequest(name, 0, '0'.repeat(32)), session: 0, nick})));
+	client.submit(...names.map(name => createOpenRequest(name, nick)));
 	const sessions: number[] = [];
 	while (sessions.length < names.length)
 		for (const result of await client.next('results'))

@@ -23,7 +23,13 @@ import {
 import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {encodeRequest} from '../../../source/chat/state/requests.ts';
-import type {ChatMessage, ClientRequest, Request, RequestResult} from '../../../source/chat/state/types.ts';
+import type {
+	ChatMessage,
+	ClientRequest,
+	MessageRequest,
+	RequestResult,
+	SubmittedRequest,
+} from '../../../source/chat/state/types.ts';
 import {clusterIdOf, proofOf} from '../../../source/replication/wire/authentication.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {rangeOf} from '../../support/message-range.ts';
@@ -87,7 +93,7 @@ type GatewayFixtureOptions = Partial<Omit<GatewayOptions, 'handlers'>> & {
 export async function startGateway({connections = 1000, handlers, ...options}: GatewayFixtureOptions = {}) {
 	const {httpServer, places} = createReplicaHttpServer({places: connections, total: 2000});
 	const log = new SlowLog();
-	const received: Request[] = [];
+	const received: SubmittedRequest[] = [];
 	/** Fail the test, unless it takes them out. */
 	const errors: unknown[] = [];
 	const gateway = new ClientGateway({
@@ -315,10 +321,19 @@ export const waitForClose = (socket: WebSocket): Promise<void> =>
 export const tcpOf = (socket: WebSocket): Socket => (socket as unknown as {_socket: Socket})._socket;
 
 export const secretOf = (name: string): string => name.padEnd(32, '.');
-export const createRequest = (name: string, sequence: number, text = 'hi'): Request => ({
+export const createRequest = (name: string, sequence: number, text = 'hi'): MessageRequest => ({
+	type: 'message',
 	client: clientIdOf(secretOf(name)),
 	session: 1,
 	sequence,
 	nick: 'alice',
 	text,
 });
+export const createOpenRequest = (name: string, nick = 'alice') =>
+	({
+		type: 'openSession',
+		client: clientIdOf(secretOf(name)),
+		nonce: 'ab'.repeat(16),
+		nick,
+		claimsName: true,
+	}) as const;

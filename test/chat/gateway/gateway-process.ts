@@ -24,7 +24,7 @@ const {gateway, httpServer, log, port} = await startGateway({
 	limits: {helloTimeoutMs: 1000, stallMs: 1500, sweepIntervalMs: 100},
 	handlers: {
 		submit(requests) {
-			const results = requests.map(request => okOf(request));
+			const results = requests.filter(request => request.type === 'message').map(request => okOf(request));
 			setImmediate(() => gateway.sendResults(results));
 		},
 		onError: error => uncaught.push(`failed: ${String(error)}`),

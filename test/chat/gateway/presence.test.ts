@@ -174,8 +174,7 @@ describe('PresenceTable', () => {
 
 	test('whoever was invited for reading has the name of the invitation, and shows no text', () => {
 		const change = {type: 'invite', invitation: 'word', access: 'read', validForMs: 1000} as const;
-		const opener = {person: 'ann', nameKey: nameKeyOf('press'), claimsName: false, isTrusted: true};
-		members.open({...opener, invitation: null, change}, 0);
+		members.invite(change, nameKeyOf('press'), 0);
 		const press = {...here('Press', ['#main'], 'see example.com'), realName: 'example.com', userName: 'ads'};
 		table.setClient(connectionOf('guest', 'net', 'word'), [here('ann'), press], false);
 		expect(table.lists(0).all.people).toEqual([here('Press', ['#main'], '')]);

@@ -3,10 +3,10 @@ import {defaults} from '../../../source/chat/cluster.ts';
 import type {ClientConnection} from '../../../source/chat/gateway/client-connection.ts';
 import {RequestIntake, type RequestIntakeOptions} from '../../../source/chat/gateway/request-intake.ts';
 import type {Rejection} from '../../../source/chat/protocol/events.ts';
-import type {Request} from '../../../source/chat/state/types.ts';
+import type {SubmittedRequest} from '../../../source/chat/state/types.ts';
 
 /** A core that holds what it gets until a test says that it was decided. Each request has 100 bytes. */
-let held: Request[];
+let held: SubmittedRequest[];
 let rejected: Rejection[];
 let refusal: string | undefined;
 let refusalOfStrangers: string | undefined;
@@ -37,7 +37,7 @@ beforeEach(() => {
 			return held.length * 100;
 		},
 	};
-	const submit = (given: readonly Request[], reason?: string) => {
+	const submit = (given: readonly SubmittedRequest[], reason?: string) => {
 		if (reason === undefined) held.push(...given);
 		return {results: [], refused: reason === undefined ? [] : given};
 	};
@@ -72,7 +72,9 @@ const endTurn = () => {
 	while (scheduled.length > 0) scheduled.shift()!();
 };
 const decide = (count: number): string[] => {
-	const decided = held.splice(0, count).map(({client, sequence}) => `${client}${sequence}`);
+	const decided = held
+		.splice(0, count)
+		.map(request => `${request.client}${'sequence' in request ? request.sequence : ''}`);
 	intake.submitSoon();
 	endTurn();
 	return decided;
@@ -92,8 +94,13 @@ const connect = (nonce: string, isTrusted = false, network = '127.0.0.1') => {
 };
 const submit = (connection: ClientConnection, count: number, text = '') => {
 	const client = connection.nonce;
-	const requestOf = (_: unknown, index: number): Request => ({
-		...{client, session: 1, sequence: index + 1, nick: client, text},
+	const requestOf = (_: unknown, index: number): SubmittedRequest => ({
+		type: 'message',
+		client,
+		session: 1,
+		sequence: index + 1,
+		nick: client,
+		text,
 	});
 	intake.add(Array.from({length: count}, requestOf), connection);
 	endTurn();
@@ -145,7 +152,9 @@ describe('RequestIntake', () => {
 		expect(rejected[0]).toMatchObject({status: 'busy', client: 'a', sequence: 21});
 		expect(limited).toEqual(['127.0.0.1 a openRequests']);
 		submit(connect('b'), 12);
-		expect(rejected.slice(5).map(({client, sequence}) => `${client}${sequence}`)).toEqual(['b11', 'b12']);
+		expect(
+			rejected.slice(5).map(request => `${request.client}${'sequence' in request ? request.sequence : ''}`),
+		).toEqual(['b11', 'b12']);
 	});
 
 	test('fills only a small part of a batch with requests of people, so that little is ahead of others', () => {
@@ -270,7 +279,7 @@ describe('RequestIntake', () => {
 
 	test('lets no network open thousands of sessions at once, which would end those of others', () => {
 		const mayOpen = (person: string, isTrusted = false) => {
-			const opening = {client: person, session: 0, sequence: 0, nick: 'a', text: ''};
+			const opening = {type: 'openSession', client: person, nonce: '', nick: 'a'} as const;
 			intake.add([opening], connect(person, isTrusted));
 			endTurn();
 			return decide(1).length === 1;

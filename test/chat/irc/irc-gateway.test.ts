@@ -379,14 +379,16 @@ describe('an IRC client', () => {
 		const {replica, connect: open} = await startIrc();
 		const {submit} = replica.behavior;
 		replica.behavior.submit = (requests, socket) => {
-			const taken = requests.filter(({session, nick}) => session === 0 && nick === 'eve');
+			const taken = requests
+				.filter(request => request.type === 'openSession')
+				.filter(({nick}) => nick === 'eve');
 			submit!(
-				requests.filter(request => !taken.includes(request)),
+				requests.filter(request => !taken.some(each => each === request)),
 				socket,
 			);
 			replica.sendResults(
 				socket,
-				taken.map(({client, text: nonce}) => ({
+				taken.map(({client, nonce}) => ({
 					status: 'denied',
 					client,
 					nonce,

@@ -6,7 +6,7 @@ import {ChatLog} from '../../../source/chat/log/chat-log.ts';
 import {encodeLogLine} from '../../../source/chat/state/log-lines.ts';
 import {type LogPoint, LogWalk, logStart} from '../../../source/chat/state/log-walk.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {ChatMessage, Request} from '../../../source/chat/state/types.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {type LogFile, realLogFileSystem} from '../../../source/replication/disk/file-system.ts';
 import {rangeOf} from '../../support/message-range.ts';
@@ -32,10 +32,16 @@ const open = (to: Parameters<typeof ChatLog.open>[1] = empty) => ChatLog.open(pa
 function slotsOf(texts: readonly string[]) {
 	const chat = new ReplicatedState({sessions: 1});
 	return ['', ...texts].map((text, sequence) => {
-		const request = {client: 'c', session: sequence && 1, sequence, nick: 'alice', text};
+		const request = requestOf(sequence, text);
 		const {logText, messages} = chat.apply(sequence + 1, {at: 1000 + sequence, requests: [request]});
 		return {logText, messages, end: chat.end};
 	});
+}
+
+/** Number 0 opens the session of the others. */
+function requestOf(sequence: number, text: string): Request {
+	if (sequence === 0) return {type: 'openSession', client: 'c', nonce: '', nick: 'alice'};
+	return {type: 'message', client: 'c', session: 1, sequence, nick: 'alice', text};
 }
 
 type Slots = ReturnType<typeof slotsOf>;
@@ -300,15 +306,14 @@ test('finds any slot of a long log, and the no-ops around it, without reading th
 	const log = await open();
 	const next = {epoch: 1, voters: [{id: 0, storageId: '0'.repeat(32)}]};
 	for (let slot = 1; slot <= 3000; slot++) {
-		const [session, sequence] = slot === 1 ? [0, 0] : [1, chat.position + 1];
-		const request = {client: 'c', session, sequence, nick: 'alice', text: 'x'.repeat(900)};
+		const request = requestOf(slot === 1 ? 0 : chat.position + 1, 'x'.repeat(900));
 		const value = slot === 2000 ? {requests: [], next} : {requests: slot % 100 === 50 ? [] : [request]};
 		const {logText} = chat.apply(slot, {at: slot, ...value});
 		log.append(logText, chat.end, () => {});
 		if (slot % 20 === 0) await log.sync();
 	}
 
-	expect(await log.readSlot(1)).toMatchObject({kinds: ['session'], from: 1, after: 0, end: 0});
+	expect(await log.readSlot(1)).toMatchObject({kinds: ['openSession'], from: 1, after: 0, end: 0});
 	expect(await log.readSlot(1550)).toMatchObject({kinds: ['noOp'], after: 1533, end: 1533});
 	const {from, through, ...report} = await log.readSlot(2000);
 	expect(report).toEqual({

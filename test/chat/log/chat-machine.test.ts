@@ -7,7 +7,7 @@ import {noOp, Replica, type Slot} from '../../../source/consensus/index.ts';
 import {firstVoters, options} from '../../consensus/core-harness.ts';
 
 /** Opens the only session of this log. */
-const opening: Request = {client: 'a'.repeat(32), session: 0, sequence: 0, nick: 'ada', text: 'a'};
+const opening: Request = {type: 'openSession', client: 'a'.repeat(32), nonce: 'a', nick: 'ada'};
 /** A log without messages. Its first slot names the voters. */
 const log: readonly Value[] = [
 	{...noOp, next: firstVoters(3)},

@@ -28,8 +28,9 @@ class TestReplica {
 	applySlots(slots: number, {textBytes = 10} = {}): void {
 		for (let count = 0; count < slots; count++) {
 			const {appliedSlot, position} = this.chat;
-			const opening = {client: 'a', session: 0, sequence: 0, nick: 'a', text: ''};
+			const opening = {type: 'openSession', client: 'a', nonce: '', nick: 'a'} as const;
 			const message = {
+				type: 'message' as const,
 				client: 'a',
 				session: 1,
 				sequence: position + 1,

@@ -16,7 +16,7 @@ test('a missing, damaged, older, later or foreign snapshot never changes the sta
 		return {text: readFileSync(snapshot), cache: (await readStateCache(snapshot))!};
 	};
 	const foreignValue = (slot: number): Value =>
-		JSON.parse(JSON.stringify(sampleValue(slot)).replaceAll('message', 'massage'));
+		JSON.parse(JSON.stringify(sampleValue(slot)).replaceAll('message ', 'massage '));
 	const foreign = await snapshotAfter(20, foreignValue);
 	const paths = await createSampleReplica(data, 0, 40, [20]);
 	const own = readFileSync(paths.snapshot);

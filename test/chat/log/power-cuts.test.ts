@@ -11,7 +11,7 @@ import type {Message} from '../../../source/chat/protocol/messages.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
 import {logStart} from '../../../source/chat/state/log-walk.ts';
 import {ReplicatedState, type StateSnapshot} from '../../../source/chat/state/replicated-state.ts';
-import {createOpener, requestFunctions} from '../../../source/chat/state/requests.ts';
+import {requestFunctions} from '../../../source/chat/state/requests.ts';
 import type {JournalEntry, Request, Value} from '../../../source/chat/state/types.ts';
 import type {ReplicaId, Slot, View} from '../../../source/consensus/index.ts';
 import {defaultOptions, noView, Replica} from '../../../source/consensus/index.ts';
@@ -98,11 +98,14 @@ class ReferenceLog {
 
 	/** Removes the text of a recent message, perhaps once more. */
 	#redaction(slot: Slot): Request {
-		const change = {type: 'redact', position: Math.max(1, this.#chat.position - (slot % 4))} as const;
-		const rights = {claimsName: false, person: '0'.repeat(32), isTrusted: true, invitation: null};
+		const position = Math.max(1, this.#chat.position - (slot % 4));
 		return {
-			...{client: 'root', session: 0, sequence: 0, nick: 'root', text: `nonce ${slot}`},
-			opener: createOpener({...rights, nameKey: 'root', change}),
+			type: 'redact',
+			client: 'root',
+			nonce: `nonce ${slot}`,
+			nick: 'root',
+			position,
+			person: '0'.repeat(32),
 		};
 	}
 
@@ -121,7 +124,8 @@ class ReferenceLog {
 	}
 
 	#make(slot: Slot): Value {
-		const requestOf = (session: Slot, sequence: number, text: string) => ({
+		const requestOf = (session: Slot, sequence: number, text: string): Request => ({
+			type: 'message',
 			client: 'ada',
 			session,
 			sequence,
@@ -129,7 +133,8 @@ class ReferenceLog {
 			text,
 		});
 		if (slot === 1) return founding;
-		if (slot === 2) return {at: 1000, requests: [requestOf(0, 0, 'nonce')]};
+		if (slot === 2)
+			return {at: 1000, requests: [{type: 'openSession', client: 'ada', nonce: 'nonce', nick: 'ada'}]};
 		if (slot % 5 === 0) return {at: 0, requests: []};
 		if (slot % 7 === 0) return {at: 0, requests: [this.#redaction(slot)]};
 		const requests = Array.from({length: 1 + (slot % 2)}, () => {

@@ -19,7 +19,7 @@ const voters = replicas.map(({id}) => ({id, storageId: storageIdOf(id)}));
 /** Slot 1 opens a session, slot 4 names the voters, every fourth one after it is a no-op, and the others hold two messages. */
 export function sampleValue(slot: number): Value {
 	if (slot === 1) {
-		const opening = {client: 'ada', session: 0, sequence: 0, nick: 'ada', text: ''};
+		const opening = {type: 'openSession', client: 'ada', nonce: '', nick: 'ada'} as const;
 		return {at: 1000, requests: [opening]};
 	}
 	if (slot === 4) return {at: 0, requests: [], next: {epoch: 0, voters}};
@@ -29,7 +29,14 @@ export function sampleValue(slot: number): Value {
 	).length;
 	const requests = [1, 2].map(number => {
 		const sequence = earlierSlots * 2 + number;
-		return {client: 'ada', session: 1, sequence, nick: 'ada', text: `message ${sequence} “ä”\u200b`};
+		return {
+			type: 'message' as const,
+			client: 'ada',
+			session: 1,
+			sequence,
+			nick: 'ada',
+			text: `message ${sequence} “ä”\u200b`,
+		};
 	});
 	return {at: 1000 + slot, requests};
 }

@@ -9,7 +9,7 @@ import {
 } from '../../../source/chat/protocol/presence-codec.ts';
 import {decodePeopleReadMarks, decodeReadMarks} from '../../../source/chat/protocol/read-marks-codec.ts';
 import {encodeRequest} from '../../../source/chat/state/requests.ts';
-import type {Request} from '../../../source/chat/state/types.ts';
+import type {SubmittedRequest} from '../../../source/chat/state/types.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
 import {hostile} from '../../common/hostile-text.ts';
 
@@ -105,7 +105,7 @@ const target = fc.constantFrom(
 	{isNotice: true},
 );
 const encodeRequests = (requests: unknown) =>
-	(requests as Request[]).map(request => encodeRequest(clients.indexOf(request.client), request));
+	(requests as SubmittedRequest[]).map(request => encodeRequest(clients.indexOf(request.client), request));
 const encodeResults = (results: unknown) =>
 	(results as IndexedResult[]).map(({clientIndex, ...result}) =>
 		wire.encodeResult(clientIndex, {client: '', ...result}),
@@ -138,7 +138,20 @@ const events: Record<
 	],
 	submit: [
 		value => wire.decodeRequests(value, attached),
-		fc.array(fc.tuple(clientIndex, count, count, text, text), {maxLength: 5}),
+		fc.array(
+			fc.oneof(
+				fc.tuple(clientIndex, count, count, text, text),
+				fc.record({
+					type: fc.constant('openSession'),
+					client: clientIndex,
+					nonce,
+					nick,
+					claimsName: fc.boolean(),
+				}),
+				fc.record({type: fc.constant('redact'), client: clientIndex, nonce, nick, position: count}),
+			),
+			{maxLength: 5},
+		),
 		encodeRequests,
 	],
 	subscribe: [wire.decodeSubscribe, fc.record({after: count})],
@@ -261,7 +274,7 @@ const events: Record<
 	events: [wire.decodeEvents, fc.array(replicaEvent, {maxLength: 5})],
 	hashResponse: [
 		wire.decodeHashResponse,
-		fc.record({slot: count, hash: fc.option(digest), appliedSlot: count}),
+		fc.record({slot: count, hash: fc.option(digest), appliedSlot: count, position: count, accepted: count}),
 	],
 	commandResult: [
 		wire.decodeCommandResult,
@@ -374,7 +387,7 @@ test('ignores inherited keys', () => {
 test('refuses rows of another length, and rows of clients that are not attached', () => {
 	const row = [2, 7, 1, 'alice', 'hi'];
 	expect(wire.decodeRequests([row], attached)).toEqual([
-		{client: clients[2], session: 7, sequence: 1, nick: 'alice', text: 'hi'},
+		{type: 'message', client: clients[2], session: 7, sequence: 1, nick: 'alice', text: 'hi'},
 	]);
 	for (const other of [[], row.slice(0, 4), [...row, 0], {...row, length: 5}, new Array(5)])
 		expect(wire.decodeRequests([row, other], attached)).toBeUndefined();
@@ -461,8 +474,21 @@ test('names with letters of a later version of Unicode hide nobody', () => {
 });
 
 describe('validateRequest', () => {
-	const request = {client: '0'.repeat(32), session: 7, sequence: 1, nick: 'alice', text: 'hi'};
-	const opening = {...request, session: 0, sequence: 0, text: 'a5'.repeat(16)};
+	const request = {
+		type: 'message',
+		client: '0'.repeat(32),
+		session: 7,
+		sequence: 1,
+		nick: 'alice',
+		text: 'hi',
+	} as const;
+	const opening = {
+		type: 'openSession',
+		client: request.client,
+		nonce: 'a5'.repeat(16),
+		nick: 'alice',
+		claimsName: true,
+	} as const;
 
 	test.each([
 		['a message', request],
@@ -481,8 +507,9 @@ describe('validateRequest', () => {
 		['a text too long', {...request, text: 'x'.repeat(maxTextBytes + 1)}, 'longer than 4096 bytes'],
 		['a text too long in bytes', {...request, text: '王'.repeat(1366)}, 'longer than 4096 bytes'],
 		['half a surrogate pair', {...request, text: 'a\uD83E'}, 'not well-formed'],
-		['an opening without a nonce', {...opening, text: ''}, 'has a nonce'],
-		['an opening with a text', {...opening, text: 'hi'}, 'has a nonce'],
+		['an opening without a nonce', {...opening, nonce: ''}, 'has a nonce'],
+		['an opening with a malformed nonce', {...opening, nonce: 'hi'}, 'has a nonce'],
+		['a change without the secret', {...opening, type: 'revoke' as const}, 'needs the secret'],
 		['a sequence without a session', {...request, session: 0}, 'names its session'],
 		['a session without a sequence', {...request, sequence: 0}, 'names its session'],
 		['no nick', {...request, nick: ''}, 'a nick is'],

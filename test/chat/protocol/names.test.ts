@@ -6,12 +6,7 @@ import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
 import {validateNick} from '../../../source/chat/protocol/nick-validation.ts';
 import {validateTarget} from '../../../source/chat/protocol/target-validation.ts';
 import {Members} from '../../../source/chat/state/members.ts';
-import {
-	createOpener,
-	decodeRequest,
-	encodeRequest,
-	maxNameKeyLength,
-} from '../../../source/chat/state/requests.ts';
+import {decodeRequest, maxNameKeyLength, normalizeRequest} from '../../../source/chat/state/requests.ts';
 
 test.each([
 	['Alice', 'ALICE', 'аlice', 'alіce', 'al1ce', 'aIice', 'ＡＬＩＣＥ', 'Αlice', 'ᴀlice', 'ᴀʟɪᴄᴇ', 'ꭺlice'],
@@ -36,11 +31,12 @@ test('every name has a key that replicas accept', () => {
 	// The longest: one letter for a blessing of eighteen.
 	const nameKey = nameKeyOf('\ufdfa'.repeat(16));
 	const opener = {isTrusted: true, invitation: null, nameKey, person: 'ab'.repeat(16), claimsName: true};
-	const request = {client: 'c', session: 0, sequence: 0, nick: 'n', text: 'n', opener: createOpener(opener)};
-	const decoded = decodeRequest('c', encodeRequest('c', request));
+	const given = {type: 'openSession', client: 'c', nick: 'n', nonce: 'n', opener} as const;
+	const request = normalizeRequest(given);
+	const decoded = decodeRequest(JSON.parse(JSON.stringify(request)));
 	// The core compares values as text, also the order of their keys.
 	expect(JSON.stringify(decoded)).toBe(JSON.stringify(request));
-	expect(JSON.stringify(opener)).not.toBe(JSON.stringify(request.opener));
+	expect(JSON.stringify(given)).not.toBe(JSON.stringify(request));
 });
 
 test('other names have other keys', () => {

@@ -5,11 +5,12 @@ import {decodePacket, encodePacket, splitIntoPackets} from '../../../source/chat
 import {encodeValue} from '../../../source/chat/protocol/value-codec.ts';
 import {createVersionRequest} from '../../../source/chat/state/log-version.ts';
 import {sizeOf} from '../../../source/chat/state/requests.ts';
-import type {Request, Value} from '../../../source/chat/state/types.ts';
+import type {MessageRequest, Request, Value} from '../../../source/chat/state/types.ts';
 import {noOp} from '../../../source/consensus/index.ts';
 import {createValueCodec} from '../../../source/replication/wire/value-codec.ts';
 
-const request: Request = {
+const request: MessageRequest = {
+	type: 'message',
 	client: 'ab'.repeat(16),
 	session: 7,
 	sequence: 3,
@@ -32,7 +33,7 @@ test('a value is not much larger than its size says, whatever is in it', () => {
 	};
 	for (const each of [
 		{...request, text: '\u0001'.repeat(4096)},
-		{...request, session: 0, sequence: 0, opener},
+		{type: 'openSession' as const, client: request.client, nonce: '0'.repeat(32), nick: 'zoë', opener},
 	]) {
 		const large: Value = {at: 1, requests: Array<Request>(100).fill(each)};
 		expect(encodeValue(large).length).toBeLessThan(7 * sizeOf(large));

@@ -3,7 +3,7 @@ import {Monitor} from '../../../source/chat/client/monitor.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {realFileSystem} from '../../../source/replication/disk/file-system.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
-import {connectClient, createRequest, type TestClient} from '../gateway/fixtures.ts';
+import {connectClient, createOpenRequest, createRequest, type TestClient} from '../gateway/fixtures.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 
 /** Starts three replicas. `freeBytes` is the free space on their disks. */
@@ -34,7 +34,7 @@ async function openSession(
 ): Promise<{connection: TestClient; session: number}> {
 	const connection = await connectClient(cluster.config.replicas[via]!.port);
 	connection.attachSessions('dave');
-	connection.submit({...createRequest('dave', 0, '5'.repeat(32)), session: 0});
+	connection.submit(createOpenRequest('dave'));
 	const [opened] = await connection.next('results');
 	return {connection, session: opened!.session};
 }

@@ -216,12 +216,19 @@ describe('the start with a long chat log', () => {
 		const chat = new ReplicatedState({sessions: cluster.config.sessions});
 		const marks = [logStart];
 		const client = 'ab'.repeat(16);
-		const opening = {client, session: 0, sequence: 0, nick: 'a', text: ''};
+		const opening = {type: 'openSession', client, nonce: '', nick: 'a'} as const;
 		let text = chat.apply(1, {at: 0, requests: [opening]}).logText;
 		for (let sequence = 0; sequence < messages; ) {
 			const requests = Array.from({length: 100}, (): Request => {
 				sequence++;
-				return {client, session: 1, sequence, nick: 'a', text: `message ${sequence} ${'x'.repeat(60)}`};
+				return {
+					type: 'message',
+					client,
+					session: 1,
+					sequence,
+					nick: 'a',
+					text: `message ${sequence} ${'x'.repeat(60)}`,
+				};
 			});
 			text += chat.apply(chat.appliedSlot + 1, {at: sequence, requests}).logText;
 			addMark(marks, chat.end);

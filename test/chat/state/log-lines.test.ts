@@ -6,7 +6,8 @@ import {decodeState, encodeState, type StateContent} from '../../../source/chat/
 
 const head = {position: 3, slot: 4};
 const opener = {claimsName: true, person: 'a'.repeat(32), nameKey: 'ann', isTrusted: false, invitation: null};
-const openSession = {client: 'c', session: 0, sequence: 0, nick: 'ann\u200b', text: 'nonce', opener};
+const sender = {client: 'c', nonce: 'nonce', nick: 'ann\u200b'};
+const {person, nameKey} = opener;
 const voters = [{id: 2, storageId: '0a'.repeat(16)}];
 const state: StateContent = {
 	sessions: [
@@ -33,7 +34,27 @@ const state: StateContent = {
 test('each kind of line is decoded as it was encoded, on one line of visible characters', () => {
 	const lines: LogLine[] = [
 		{...head, client: 'c', sequence: 1, nick: 'n', text: 'a\nb', at: 5, target: {room: '#ops'}},
-		{...head, at: 5, openSession},
+		{...head, at: 5, request: {...sender, type: 'openSession', opener}},
+		{
+			...head,
+			at: 5,
+			request: {
+				...sender,
+				type: 'invite',
+				person,
+				nameKey,
+				invitation: person,
+				access: 'read',
+				validForMs: 9,
+			},
+		},
+		{...head, at: 5, request: {...sender, type: 'revoke', person, nameKey}},
+		{...head, at: 5, request: {...sender, type: 'redact', person, position: 2}},
+		{
+			...head,
+			at: 5,
+			request: {...sender, type: 'changeReplicas', person, places: [{id: 0, host: 'a', port: 1}], after: 0},
+		},
 		{...head, endSession: 'c'},
 		{...head, evicted: ['c', 'd']},
 		{...head, epoch: 2, voters},
@@ -42,7 +63,7 @@ test('each kind of line is decoded as it was encoded, on one line of visible cha
 		{...head, noOp: true},
 	];
 	const text = lines.map(encodeLogLine).join('');
-	expect(text).toMatch(/^(?:\{"position":3,"slot":4,[ -~]+\}\n){8}$/);
+	expect(text).toMatch(/^(?:\{"position":3,"slot":4,[ -~]+\}\n){12}$/);
 	expect(decodeLogLines(text)).toEqual(lines);
 });
 

@@ -4,8 +4,9 @@ import {decodeLogLines, encodeLogLine} from '../../../source/chat/state/log-line
 import {type LogPoint, LogWalk, logStart} from '../../../source/chat/state/log-walk.ts';
 import type {RedactedSlot, RedactedSlots} from '../../../source/chat/state/redaction.ts';
 import {ReplicatedState, type StateSnapshot} from '../../../source/chat/state/replicated-state.ts';
+import {normalizeRequest} from '../../../source/chat/state/requests.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
-import type {Opener, Request, Target, Value} from '../../../source/chat/state/types.ts';
+import type {MemberChange, Opener, Request, Target, Value} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 import {redactLog} from '../../support/redact-log.ts';
 
@@ -20,7 +21,7 @@ const opener: fc.Arbitrary<Opener> = fc.record({
 	isTrusted: fc.boolean(),
 	invitation: fc.option(word),
 });
-const change: fc.Arbitrary<Opener['change'] & {}> = fc.oneof(
+const change: fc.Arbitrary<MemberChange> = fc.oneof(
 	fc.constant({type: 'revoke' as const}),
 	fc.record({
 		type: fc.constant('invite' as const),
@@ -62,12 +63,14 @@ function requestOf({client, step, text, target: to, opening}: Intent, chat: Repl
 	const known = chat.state().sessions.find(session => session.client === client);
 	if (known && !opening) {
 		const {session, sequence, nick} = known;
-		return {client, session, sequence: sequence + step, nick, text, ...(to && {target: to})};
+		return {type: 'message', client, session, sequence: sequence + step, nick, text, ...(to && {target: to})};
 	}
 
-	const request = {client, session: 0, sequence: 0, nick: client, text: `${opening?.nonce}`};
-	if (!opening) return request;
-	return {...request, opener: {...opening.opener, ...(opening.change && {change: opening.change})}};
+	const head = {client, nonce: `${opening?.nonce}`, nick: client};
+	if (!opening) return {...head, type: 'openSession'};
+	const {opener, change} = opening;
+	const admin = {person: opener.person, nameKey: opener.nameKey};
+	return normalizeRequest(change ? {...head, ...change, ...admin} : {...head, type: 'openSession', opener});
 }
 
 test('the log leads to the same state, whatever was decided, and from any slot on', () => {
@@ -170,11 +173,12 @@ test('no flipped bit, and no missing, repeated or moved line leads to the same h
 	const chat = new ReplicatedState({sessions: 3});
 	const request = {client: 'c', nick: 'ann', text: 'hi'};
 	const lines = Array.from({length: 9}, (_, index) => {
-		const requests = [0, 1].map(step => ({
-			...request,
-			session: index && 1,
-			sequence: index && index * 2 + step - 1,
-		}));
+		const requests = [0, 1].map(
+			(step): Request =>
+				index === 0
+					? {type: 'openSession', client: request.client, nonce: '', nick: request.nick}
+					: {...request, type: 'message', session: 1, sequence: index * 2 + step - 1},
+		);
 		return chat.apply(index + 1, {at: 5, requests}).logText;
 	}).flatMap(text => text.split(/(?<=\n)/));
 	const log = Buffer.from(lines.join(''));
@@ -204,10 +208,13 @@ test('no flipped bit, and no missing, repeated or moved line leads to the same h
 /** A log in which somebody has posted a password, in a slot with other messages. */
 function logWithPassword(): {readonly log: Buffer; readonly end: LogPoint} {
 	const chat = new ReplicatedState({sessions: 3});
-	const request = {client: 'c', session: 1, nick: 'ann'};
+	const request = {type: 'message', client: 'c', session: 1, nick: 'ann'} as const;
 	const texts = [['hi'], ['one', '"text":"pass\nwörd","at":1}', 'three'], ['on']];
 	let sequence = 0;
-	let log = chat.apply(1, {at: 5, requests: [{...request, session: 0, sequence: 0, text: ''}]}).logText;
+	let log = chat.apply(1, {
+		at: 5,
+		requests: [{type: 'openSession', client: 'c', nonce: '', nick: 'ann'}],
+	}).logText;
 	for (const [index, own] of texts.entries()) {
 		const requests = own.map(text => ({...request, sequence: ++sequence, text}));
 		log += chat.apply(index + 2, {at: 5, requests}).logText;

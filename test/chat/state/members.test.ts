@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {Members, noMembers, programNameKey} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import type {Access, MemberChange, Opener, Request} from '../../../source/chat/state/types.ts';
+import type {Access, Invite, Opener, Request} from '../../../source/chat/state/types.ts';
 
 const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
 const opener = (person: string, change: Partial<Opener> = {}): Opener => ({
@@ -12,11 +12,12 @@ const opener = (person: string, change: Partial<Opener> = {}): Opener => ({
 	invitation: null,
 	...change,
 });
-const invite = (word: string, access: Access = 'write', validForMs = 1000): Opener =>
-	opener('operator', {
-		isTrusted: true,
-		change: {type: 'invite', invitation: hash(word), access, validForMs} satisfies MemberChange,
-	});
+const invite = (word: string, access: Access = 'write', validForMs = 1000): Invite => ({
+	type: 'invite',
+	invitation: hash(word),
+	access,
+	validForMs,
+});
 /** Goes through plain data, as replicas do that install a snapshot. */
 const reopened = (members: Members): Members => new Members(JSON.parse(JSON.stringify(members.state())));
 
@@ -29,20 +30,18 @@ describe('names', () => {
 		expect(members.open(impostor, 0)).toBe('nameTaken');
 		expect(reopened(members).open(impostor, 0)).toBe('nameTaken');
 		expect(members.open(alice, 0)).toBeUndefined();
-		const revoke = opener('operator', {nameKey: 'alice', isTrusted: true, change: {type: 'revoke'}});
-		expect(members.open(revoke, 0)).toBeUndefined();
-		expect(members.open(revoke, 0)).toBe('nameUnknown');
+		expect(members.revoke('alice')).toBeUndefined();
+		expect(members.revoke('alice')).toBe('nameUnknown');
 		expect(members.open(impostor, 0)).toBeUndefined();
 		expect(members.open(alice, 0)).toBe('nameTaken');
 	});
 
-	test('that look like that of the program belong to nobody, also if somebody had one in an earlier version', () => {
+	test('that look like that of the program belong to nobody, even if a state says otherwise', () => {
 		const members = new Members({...noMembers, members: [['alice', 0, programNameKey]]});
-		const revoke = opener('operator', {nameKey: 'alice', isTrusted: true, change: {type: 'revoke'}});
 		for (const person of ['alice', 'eve']) {
 			const claim = opener(person, {isTrusted: true, nameKey: programNameKey});
 			expect(members.open(claim, 0)).toBe('nameTaken');
-			members.open({...revoke, nameKey: programNameKey}, 0);
+			members.revoke(programNameKey);
 			for (const each of [members, reopened(members)]) expect(each.open(claim, 0)).toBe('nameTaken');
 		}
 	});
@@ -66,7 +65,7 @@ describe('names', () => {
 
 	test('of strangers are limited, and never push out those of members', () => {
 		const members = new Members();
-		members.open(invite('word'), 0);
+		members.invite(invite('word'), 'operator', 0);
 		members.open(opener('bob', {invitation: hash('word')}), 0);
 		for (let index = 0; index < 6000; index++) members.open(opener(`s${index}`, {isTrusted: true}), 0);
 		const {strangers} = members.state();
@@ -84,7 +83,7 @@ describe('people who have written', () => {
 
 	test('are regulars after eight messages, and members are from the beginning', () => {
 		const members = new Members();
-		members.open(invite('word'), 0);
+		members.invite(invite('word'), 'operator', 0);
 		members.open(opener('member', {invitation: hash('word')}), 0);
 		for (const person of ['silent', 'new', 'regular']) come(members, person);
 		write(members, 'new', 7);
@@ -120,14 +119,14 @@ describe('a closed chat', () => {
 		const members = new Members();
 		expect(members.open(opener('bob'), 0)).toBe('notMember');
 		expect(members.open(opener('bob', {invitation: hash('word')}), 0)).toBe('invitationUnknown');
-		members.open(invite('word'), 5000);
+		members.invite(invite('word'), 'operator', 5000);
 		expect(members.readDenial(hash('bob'), hash('word'), 6001)).toBe('invitationExpired');
 		expect(members.readDenial(hash('bob'), hash('word'), 6000)).toBeUndefined();
 		// All clocks were a year ahead when it was made.
 		expect(members.readDenial(hash('bob'), hash('word'), 3999)).toBe('invitationExpired');
 		expect(members.open(opener('bob', {invitation: hash('word')}), 6000)).toBeUndefined();
 		expect(members.open(opener('eve', {invitation: hash('word')}), 6000)).toBe('invitationUsed');
-		members.open(invite('second'), 6000);
+		members.invite(invite('second'), 'operator', 6000);
 		expect(members.open(opener('bob', {invitation: hash('second')}), 6000)).toBeUndefined();
 		expect(members.readDenial(hash('eve'), hash('second'), 6000)).toBe('invitationUsed');
 		const later = reopened(members);
@@ -138,7 +137,7 @@ describe('a closed chat', () => {
 
 	test('an invitation is not used up by a name that is taken', () => {
 		const members = new Members();
-		members.open(invite('word'), 0);
+		members.invite(invite('word'), 'operator', 0);
 		members.open(opener('alice', {isTrusted: true}), 0);
 		const bob = opener('bob', {invitation: hash('word'), nameKey: 'alice'});
 		expect(members.open(bob, 0)).toBe('nameTaken');
@@ -147,7 +146,7 @@ describe('a closed chat', () => {
 
 	test('an invitation for reading can be used by many, and not for writing', () => {
 		const members = new Members();
-		members.open(invite('word', 'read'), 0);
+		members.invite(invite('word', 'read'), 'operator', 0);
 		for (const person of ['a', 'b']) {
 			expect(members.readDenial(hash(person), hash('word'), 0)).toBeUndefined();
 			expect(members.open(opener(person, {invitation: hash('word')}), 0)).toBe('readOnly');
@@ -156,43 +155,42 @@ describe('a closed chat', () => {
 
 	test('an invitation for a gateway makes a member who may bring many people, until it is revoked', () => {
 		const members = new Members();
-		members.open(invite('word', 'gateway'), 0);
+		members.invite(invite('word', 'gateway'), 'operator', 0);
 		members.open(opener('team', {invitation: hash('word')}), 0);
 		for (const each of [members, reopened(members)])
 			expect([each.isGateway(hash('team')), each.isGateway(hash('bob'))]).toEqual([true, false]);
-		members.open(opener('operator', {nameKey: 'team', isTrusted: true, change: {type: 'revoke'}}), 0);
+		members.revoke('team');
 		expect(members.isGateway(hash('team'))).toBe(false);
 	});
 
 	test('who is revoked is no member any more', () => {
 		const members = new Members();
-		members.open(invite('word'), 0);
+		members.invite(invite('word'), 'operator', 0);
 		members.open(opener('bob', {invitation: hash('word'), claimsName: false}), 0);
-		members.open(opener('operator', {nameKey: 'bob', isTrusted: true, change: {type: 'revoke'}}), 0);
+		members.revoke('bob');
 		expect(members.readDenial(hash('bob'), hash('word'), 0)).toBe('invitationUnknown');
 	});
 
 	test('the name of an invitation ends it, and the membership of whoever has used it', () => {
-		const revoke = opener('operator', {nameKey: 'bob', isTrusted: true, change: {type: 'revoke'}});
 		const isMember = (members: Members, person: string) =>
 			members.readDenial(hash(person), null, 0) === undefined;
 		for (const access of ['write', 'read'] as const) {
 			const members = new Members();
-			members.open({...invite('word', access), nameKey: 'bob'}, 0);
-			expect(members.open(revoke, 0)).toBeUndefined();
+			members.invite(invite('word', access), 'bob', 0);
+			expect(members.revoke('bob')).toBeUndefined();
 			expect(members.readDenial(hash('x'), hash('word'), 0)).toBe('invitationUnknown');
-			expect(members.open(revoke, 0)).toBe('nameUnknown');
+			expect(members.revoke('bob')).toBe('nameUnknown');
 		}
 
 		// Robert was invited as bob. Later somebody else has that name.
 		const members = new Members();
-		for (const word of ['one', 'two']) members.open({...invite(word), nameKey: 'bob'}, 0);
+		for (const word of ['one', 'two']) members.invite(invite(word), 'bob', 0);
 		members.open(opener('robert', {invitation: hash('one')}), 0);
 		const later = reopened(members);
-		expect(members.open(revoke, 0)).toBeUndefined();
+		expect(members.revoke('bob')).toBeUndefined();
 		expect(isMember(members, 'robert')).toBe(false);
 		later.open(opener('eve', {nameKey: 'bob', invitation: hash('two')}), 0);
-		expect(later.open(revoke, 0)).toBeUndefined();
+		expect(later.revoke('bob')).toBeUndefined();
 		expect([isMember(later, 'robert'), isMember(later, 'eve')]).toEqual([true, false]);
 	});
 });
@@ -200,17 +198,23 @@ describe('a closed chat', () => {
 describe('a right that ends', () => {
 	const secret = {isTrusted: true} as const;
 	const request = (client: string, session: number, sequence: number, text = 'x'): Request => ({
-		...{client, session, sequence, text},
+		type: 'message',
+		client,
+		session,
+		sequence,
+		text,
 		nick: 'eve',
 	});
-	const open = (client: string, by: Opener, nonce = 'x') => ({...request(client, 0, 0, nonce), opener: by});
-	const revoke = open('c0', opener('operator', {nameKey: 'eve', ...secret, change: {type: 'revoke'}}));
+	const open = (client: string, by: Opener, nonce = 'x') =>
+		({type: 'openSession', client, nonce, nick: 'eve', opener: by}) as const;
+	const operator = {client: 'c0', nonce: 'x', nick: 'eve', person: hash('operator'), nameKey: 'operator'};
+	const revoke: Request = {...operator, type: 'revoke', nameKey: 'eve'};
 	const join = (word: string, nonce?: string) => open('c1', opener('eve', {invitation: hash(word)}), nonce);
 	/** Eve is a member with a session. */
 	const createChat = () => {
 		const chat = new ReplicatedState({sessions: 9});
 		const apply = (...requests: Request[]) => chat.apply(chat.appliedSlot + 1, {at: 1, requests}).results;
-		apply(open('c0', invite('one')), open('c0', invite('two'), 'y'), join('one'));
+		apply({...operator, ...invite('one')}, {...operator, ...invite('two'), nonce: 'y'}, join('one'));
 		return {chat, apply};
 	};
 
@@ -230,6 +234,14 @@ describe('a right that ends', () => {
 		expect(chat.position).toBe(1);
 	});
 
+	test('is revoked once, however often the request is decided', () => {
+		const {chat, apply} = createChat();
+		const [first] = apply(revoke);
+		apply(join('two', 'y'));
+		expect(apply(revoke)).toEqual([first]);
+		expect(chat.members.isMember(hash('eve'))).toBe(true);
+	});
+
 	test('ends the sessions under a name that belongs to somebody else by now, also of those who know the secret', () => {
 		const {apply} = createChat();
 		const owner = open('c3', opener('other', {nameKey: 'eve', ...secret}));
@@ -247,6 +259,7 @@ describe('a right that ends', () => {
 test('the replicated state denies sessions, and messages under another name than that of their session', () => {
 	const chat = new ReplicatedState({sessions: 9});
 	const request = (client: string, session: number, sequence: number, nick: string): Request => ({
+		type: 'message',
 		client,
 		session,
 		sequence,
@@ -255,7 +268,13 @@ test('the replicated state denies sessions, and messages under another name than
 	});
 	const apply = (each: Request) => chat.apply(chat.appliedSlot + 1, {at: 1, requests: [each]}).results[0];
 	const open = (client: string, person: string) =>
-		apply({...request(client, 0, 0, 'alice'), opener: opener(person, {nameKey: 'alice', isTrusted: true})});
+		apply({
+			type: 'openSession',
+			client,
+			nonce: 'x',
+			nick: 'alice',
+			opener: opener(person, {nameKey: 'alice', isTrusted: true}),
+		});
 	expect(open('c1', 'alice')).toMatchObject({status: 'opened', session: 1});
 	expect(open('c2', 'eve')).toEqual({
 		status: 'denied',

@@ -1,5 +1,5 @@
 import {createHash} from 'node:crypto';
-import type {ChatMessage, Request, RequestResult} from '../../../source/chat/state/types.ts';
+import type {ChatMessage, RequestResult, SubmittedRequest} from '../../../source/chat/state/types.ts';
 
 type Row = {
 	client: string;
@@ -47,24 +47,27 @@ export class ReferenceModel {
 		this.#text = '';
 	}
 
-	request(request: Request, at: number): RequestResult | undefined {
-		const {client, session, sequence, nick, text, opener} = request;
+	request(request: SubmittedRequest, at: number): RequestResult | undefined {
+		const {client, nick} = request;
 		let row = this.find(client);
-		if (session === 0 && sequence === 0) {
-			if (row?.nonce !== text) {
+		if (request.type !== 'message') {
+			const {nonce} = request;
+			const opener = request.type === 'openSession' ? request.opener : undefined;
+			if (row?.nonce !== nonce) {
 				const last = row?.last ?? 0;
 				this.rows = this.rows.filter(other => other !== row);
 				const person = opener?.person ?? '';
 				const {group, lastUsed} = row ?? {group: '', lastUsed: 0};
-				row = {client, person, group, session: this.slot, nonce: text, last, result: undefined, lastUsed};
+				row = {client, person, group, session: this.slot, nonce, last, result: undefined, lastUsed};
 				this.rows.push(row);
 				this.#use(row);
-				this.#add({at, openSession: {client, nick, nonce: text, ...opener}});
+				this.#add({at, openSession: {client, nick, nonce, ...opener}});
 			}
 
-			return {status: 'opened', client, nonce: text, session: row.session, sequence: row.last};
+			return {status: 'opened', client, nonce, session: row.session, sequence: row.last};
 		}
 
+		const {session, sequence, text} = request;
 		const unknownThrough = Math.max(row?.session ?? 0, this.evictedThrough);
 		if (!row || row.session !== session)
 			return {status: 'expired', client, session, sequence, unknownThrough};

@@ -4,16 +4,22 @@ import fc from 'fast-check';
 import {createVersionRequest, latestLogVersion} from '../../../source/chat/state/log-version.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
-import type {Request, RequestResult, Target, Value} from '../../../source/chat/state/types.ts';
+import type {
+	MessageRequest,
+	Request,
+	RequestResult,
+	SubmittedRequest,
+	Target,
+	Value,
+} from '../../../source/chat/state/types.ts';
 import {noOp} from '../../../source/consensus/index.ts';
 import {ReferenceModel} from './reference-model.ts';
 
-const openRequest = (client: string, nonce = 'first', person?: string): Request => ({
+const openRequest = (client: string, nonce = 'first', person?: string) => ({
+	type: 'openSession' as const,
 	client,
-	session: 0,
-	sequence: 0,
+	nonce,
 	nick: client,
-	text: nonce,
 	...(person && {opener: {person, nameKey: person, claimsName: true, isTrusted: true, invitation: null}}),
 });
 const messageRequest = (
@@ -21,7 +27,8 @@ const messageRequest = (
 	session: number,
 	sequence: number,
 	text = `${client}${sequence}`,
-): Request => ({
+): MessageRequest => ({
+	type: 'message',
 	client,
 	session,
 	sequence,
@@ -91,7 +98,7 @@ const scenario = fc.record({
 	}),
 });
 
-function requestOf({client: index, kind, back}: Intent, model: ReferenceModel): Request {
+function requestOf({client: index, kind, back}: Intent, model: ReferenceModel): SubmittedRequest {
 	const client = `c${index}`;
 	const {session, last} = model.find(client) ?? {session: Math.max(1, model.slot - back), last: 0};
 	const sequences = {
@@ -119,7 +126,7 @@ function runModel(model: ReferenceModel, steps: readonly Step[]) {
 	return steps.map(({at, intents}) => {
 		model.begin(model.slot + 1);
 		const from = model.messages.length;
-		const requests: Request[] = [];
+		const requests: SubmittedRequest[] = [];
 		const results: RequestResult[] = [];
 		for (const intent of intents) {
 			const request = requestOf(intent, model);
@@ -439,7 +446,7 @@ describe('results from the session table', () => {
 		const [result] = applyNext(chat, denied);
 		expect(result).toMatchObject({status: 'denied', nonce: 'a', denial: 'nameTaken'});
 		expect([chat.isObsolete(denied), chat.resultOf(denied)]).toEqual([true, result]);
-		expect(chat.isObsolete({...denied, text: 'b'})).toBe(false);
+		expect(chat.isObsolete({...denied, nonce: 'b'})).toBe(false);
 	});
 
 	test('does not change the state when results are read', () => {

@@ -20,7 +20,7 @@ const accepted = (slot: number, text: string): Extract<JournalEntry, {type: 'acc
 	type: 'accepted',
 	view: 1,
 	slot,
-	value: {at: slot, requests: [{client: 'c', session: 1, sequence: slot, nick: 'n', text}]},
+	value: {at: slot, requests: [{type: 'message', client: 'c', session: 1, sequence: slot, nick: 'n', text}]},
 });
 const votes = (count: number, text = 'z'.repeat(150)) =>
 	Array.from({length: count}, (_, index) => accepted(index + 1, text));

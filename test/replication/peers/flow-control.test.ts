@@ -6,7 +6,7 @@ import {CatchUpFlowControl} from '../../../source/replication/peers/flow-control
 
 const value = (text: string): Value => ({
 	at: 1,
-	requests: [{client: 'a', session: 1, sequence: 1, nick: 'a', text}],
+	requests: [{type: 'message', client: 'a', session: 1, sequence: 1, nick: 'a', text}],
 });
 const page = (fromSlot: number, count: number, deliveredSlot: number): LogEntries => ({
 	type: 'logEntries',

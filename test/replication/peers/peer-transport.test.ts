@@ -20,7 +20,10 @@ const largeAccept = (length: number): Message => ({
 	type: 'accept',
 	view: 0,
 	slot: 1,
-	value: {at: 1, requests: [{client: 'c', session: 1, sequence: 1, nick: 'n', text: 'x'.repeat(length)}]},
+	value: {
+		at: 1,
+		requests: [{type: 'message', client: 'c', session: 1, sequence: 1, nick: 'n', text: 'x'.repeat(length)}],
+	},
 });
 
 const {listen} = TestPeer;
