@@ -72,8 +72,13 @@ const gateway = spawn(
 	process.execPath,
 	[
 		fileURLToPath(new URL('../cli/bin.js', import.meta.url)),
-		...['irc', '--listen', '127.0.0.1:0', '--config', bench.configPath],
-		...['--data', join(dirname(bench.configPath), 'data')],
+		'irc',
+		'--listen',
+		'127.0.0.1:0',
+		'--config',
+		bench.configPath,
+		'--data',
+		join(dirname(bench.configPath), 'data'),
 	],
 	{stdio: ['ignore', 'ignore', 'pipe']},
 );

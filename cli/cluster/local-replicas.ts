@@ -212,7 +212,9 @@ export class LocalReplicas {
 	#newSupervisor(): Supervisor {
 		const {config: configPath, data: dataDirectory, noFaults} = this.#flags;
 		return new Supervisor({
-			...{configPath, dataDirectory, output: {path: this.#logPath}},
+			configPath,
+			dataDirectory,
+			output: {path: this.#logPath},
 			extraArguments: noFaults ? [] : ['--faults'],
 			onExit: () => this.#onChange(),
 		});

@@ -62,7 +62,9 @@ export async function changeMachines(
 		refuseLossOfMajority(monitor, kept.length, added.length, leaving);
 		const places = [
 			...cluster.replicas.map(({id, host, port, isLeaving}) => ({
-				...{id, host, port},
+				id,
+				host,
+				port,
 				...((isLeaving || leaving.includes(id)) && ({isLeaving: true} as const)),
 			})),
 			...added,

@@ -77,7 +77,10 @@ export function parseConfig(
 	const isEncrypted = tls === true || !replicas.every(({host}) => isLoopback(host));
 	const addresses = replicas
 		.map(({id, host, port, bind}) => ({
-			...{id, host, port, bind: bind ?? host},
+			id,
+			host,
+			port,
+			bind: bind ?? host,
 			...(isEncrypted && certificate !== undefined && {certificate}),
 		}))
 		.sort((one, other) => one.id - other.id);

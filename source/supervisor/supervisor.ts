@@ -65,7 +65,10 @@ export class Supervisor {
 		const {output, onExit, ...options} = this.#options;
 		const owner = this.otherOwner;
 		const replica = new ReplicaProcess({
-			...{...options, id, extraArguments, owner},
+			...options,
+			id,
+			extraArguments,
+			owner,
 			output: typeof output === 'function' ? line => output(id, line) : output,
 		});
 		this.#replicas.set(id, replica);

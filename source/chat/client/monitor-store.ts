@@ -122,14 +122,18 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 			const known = this.#find(id);
 			if (known?.address === address) return known;
 			return {
-				...{id, address, status: null, lastSeenAt: null, state: 'unknown', sinceMs: now},
-				...{
-					roundTrip: new RoundTrip(),
-					reachedBy: [],
-					description: 'no status received yet',
-					disconnectReason: '',
-				},
-				...{killedBy: null, isStarting: false},
+				id,
+				address,
+				status: null,
+				lastSeenAt: null,
+				state: 'unknown',
+				sinceMs: now,
+				roundTrip: new RoundTrip(),
+				reachedBy: [],
+				description: 'no status received yet',
+				disconnectReason: '',
+				killedBy: null,
+				isStarting: false,
 			};
 		});
 		this.notifySoon();

@@ -42,7 +42,12 @@ export class RecordingEncoder {
 		const {connection, hasAllPeople: isComplete, people, redacted, rooms, serviceState} = client;
 		const {agreement, events, replicas, throughput} = monitor;
 		const parts = {
-			...{recording: format, connection, rooms, agreement, replicas, throughput},
+			recording: format,
+			connection,
+			rooms,
+			agreement,
+			replicas,
+			throughput,
 			...(demo && {demo}),
 			...(serviceState && {serviceState}),
 			...(people && {people: {people, isComplete}}),

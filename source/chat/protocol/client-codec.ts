@@ -436,7 +436,10 @@ export const decodeFaultCommand: (value: unknown) => AdminRequest | undefined = 
 
 export const decodeChallenge: (value: unknown) => Challenge | undefined = createDecoder(
 	v.object({
-		...{...identity, version, id, nonce},
+		...identity,
+		version,
+		id,
+		nonce,
 		directory: v.exactOptional(v.pipe(v.string(), v.maxLength(4096))),
 		proof: v.exactOptional(digest),
 	}),

@@ -17,8 +17,22 @@ const replaceForeign = (text: string): string => text.replace(/\P{ASCII}+/gu, un
 
 /** The table takes these for letters of their own. They look like capitals, and so do some Cyrillic letters. */
 const smallCapitals: Readonly<Record<string, string>> = {
-	...{ᴀ: 'a', ʙ: 'b', ᴅ: 'd', ᴇ: 'e', ꜰ: 'f', ɢ: 'g', ʜ: 'h', ᴊ: 'j', ĸ: 'k', ʟ: 'l', ʍ: 'rn'},
-	...{ɴ: 'n', ᴘ: 'p', ꞯ: 'q', ʀ: 'r', ᴛ: 't'},
+	ᴀ: 'a',
+	ʙ: 'b',
+	ᴅ: 'd',
+	ᴇ: 'e',
+	ꜰ: 'f',
+	ɢ: 'g',
+	ʜ: 'h',
+	ᴊ: 'j',
+	ĸ: 'k',
+	ʟ: 'l',
+	ʍ: 'rn',
+	ɴ: 'n',
+	ᴘ: 'p',
+	ꞯ: 'q',
+	ʀ: 'r',
+	ᴛ: 't',
 };
 
 /** A single letter may stand for eighteen. */

@@ -35,8 +35,18 @@ export type LogLine =
 
 /** The subjects of lines. A line with a request has the type of that request. */
 export const lineKinds = [
-	...['message', 'openSession', 'endSession', 'evicted', 'voters', 'logVersion', 'state', 'noOp'],
-	...['invite', 'revoke', 'redact', 'changeReplicas'],
+	'message',
+	'openSession',
+	'endSession',
+	'evicted',
+	'voters',
+	'logVersion',
+	'state',
+	'noOp',
+	'invite',
+	'revoke',
+	'redact',
+	'changeReplicas',
 ] as const;
 export type LineKind = (typeof lineKinds)[number];
 

@@ -374,8 +374,14 @@ const hasRights = ({person, isTrusted}: Session): boolean => isTrusted || person
 
 /** No request can name a session of slot 0. Its client opens another one, and continues its numbers. */
 export const endedSession = (sequence = 0): Session => ({
-	...{session: 0, nonce: '', nick: '', nameKey: '', ...noRights},
-	...{sequence, position: 0, slot: 0},
+	session: 0,
+	nonce: '',
+	nick: '',
+	nameKey: '',
+	...noRights,
+	sequence,
+	position: 0,
+	slot: 0,
 });
 
 function messageOf(request: MessageRequest, position: number, slot: Slot, at: number): ChatMessage {

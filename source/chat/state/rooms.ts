@@ -74,8 +74,11 @@ export class Rooms {
 			name,
 			isTopic
 				? {
-						...{name, topic: message.text.trim(), topicBy: message.nick},
-						...{topicAt: message.at, position: message.position},
+						name,
+						topic: message.text.trim(),
+						topicBy: message.nick,
+						topicAt: message.at,
+						position: message.position,
 					}
 				: (known ?? {name, topic: '', topicBy: '', topicAt: 0}),
 		);
