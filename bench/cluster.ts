@@ -6,18 +6,19 @@ import {runningReplicas} from '../source/chat/directory/process-file.ts';
 import type {ReplicaId} from '../source/consensus/index.ts';
 import {TestDirectory} from '../test/cli/test-process.ts';
 
-/** Three replica processes on this machine and its real disk, of the built program, as users run it. */
+/** Replica processes on this machine and its real disk, of the built program, as users run it. */
 export class BenchCluster extends TestDirectory {
 	/**
-	 * `settings` are keys of cluster.json. `writeLog` writes the chat.log with which the cluster begins. `checkout`: the folder of
-	 * the version that runs.
+	 * `settings` are keys of cluster.json; `f` is 1 by default. `writeLog` writes the chat.log with which the cluster begins.
+	 * `checkout`: the folder of the version that runs.
 	 */
 	static async launch(
-		settings: object = {},
+		{f = 1, ...settings}: {readonly f?: number; readonly [key: string]: unknown} = {},
 		{writeLog, checkout = '.'}: {writeLog?: (path: string) => void; checkout?: string} = {},
 	): Promise<BenchCluster> {
 		const bench = new BenchCluster();
-		await bench.writeConfig(1, settings);
+		await bench.writeConfig(f, settings);
+		const program = resolve(checkout, 'cli/bin.js');
 		if (writeLog) {
 			const path = join(bench.path, 'chat.log');
 			writeLog(path);
@@ -26,8 +27,8 @@ export class BenchCluster extends TestDirectory {
 		}
 
 		// Makes the certificate, if one is needed.
-		if ('tls' in settings) await bench.run(['secret']);
-		await bench.start(['cluster'], resolve(checkout, 'cli/bin.js')).waitForLog(/Ctrl\+C stops them$/m);
+		if ('tls' in settings) await bench.start(['secret'], program).exited;
+		await bench.start(['cluster'], program).waitForLog(/Ctrl\+C stops them$/m);
 		return bench;
 	}
 

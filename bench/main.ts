@@ -14,8 +14,9 @@ import {TestTerminal} from '../test/support/terminal.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**
- * Measures three replicas on this machine: durable, 100-byte messages, one subscriber. Each row is the run with the median
- * throughput. Machines are noisy: compare only ratios within one run of this program.
+ * Measures a cluster on this machine: durable, 100-byte messages, one subscriber, and three replicas without TLS unless the row
+ * says otherwise. Each row is the run with the median throughput. `peak MB` is the most resident memory that any replica has used
+ * since its cluster started. Machines are noisy: compare only ratios within one run of this program.
  *
  * `--against FOLDER`: another checkout, after `npm ci`, is measured in turn with this one. Each uses its own clients.
  * `--load NAME`: only this row. Both may be repeated. `--rounds N`: how often each is measured.
@@ -30,8 +31,20 @@ const {values: flags} = parseArgs({
 const rounds = Number(flags.rounds ?? (flags.against.length > 0 ? 7 : 3));
 const idleMinutes = 6;
 
-/** By the number of clients, and of their sockets if they share them. */
-const loads = new Map([
+/** The settings in cluster.json of each cluster that is measured. */
+const clusters = {plain: {}, five: {f: 2}, tls: {tls: true}};
+type ClusterName = keyof typeof clusters;
+
+type Load = {
+	readonly messages: number;
+	readonly clients: number;
+	readonly sessionsPerConnection: number;
+	/** Default: `plain`. */
+	readonly cluster?: ClusterName;
+};
+
+/** The rows, named by the number of clients, the number of sockets if they share them, and the cluster. */
+const loads = new Map<string, Load>([
 	['1', {messages: 2000, clients: 1, sessionsPerConnection: 1}],
 	['16', {messages: 20_000, clients: 16, sessionsPerConnection: 1}],
 	['64', {messages: 40_000, clients: 64, sessionsPerConnection: 1}],
@@ -39,14 +52,18 @@ const loads = new Map([
 	['1024', {messages: 60_000, clients: 1024, sessionsPerConnection: 1}],
 	['256/4', {messages: 200_000, clients: 256, sessionsPerConnection: 64}],
 	['1024/4', {messages: 400_000, clients: 1024, sessionsPerConnection: 256}],
+	['1-five', {messages: 2000, clients: 1, sessionsPerConnection: 1, cluster: 'five'}],
+	['64-five', {messages: 40_000, clients: 64, sessionsPerConnection: 1, cluster: 'five'}],
+	['1-tls', {messages: 2000, clients: 1, sessionsPerConnection: 1, cluster: 'tls'}],
+	['64-tls', {messages: 40_000, clients: 64, sessionsPerConnection: 1, cluster: 'tls'}],
 ]);
 
 /** The client scripts, relative to a checkout. */
 const scripts = {load: 'bench/load-process.ts', subscriber: 'bench/subscriber-process.ts'};
 
 /** Starts the cluster and the subscriber of a checkout. */
-async function launch(checkout: string) {
-	const cluster = await BenchCluster.launch({}, {checkout});
+async function launch(checkout: string, clusterName: ClusterName) {
+	const cluster = await BenchCluster.launch(clusters[clusterName], {checkout});
 	const {configPath} = cluster;
 	const start = (name: keyof typeof scripts, argument: string) =>
 		spawn(process.execPath, [resolve(checkout, scripts[name]), argument], {
@@ -56,8 +73,9 @@ async function launch(checkout: string) {
 	const subscriber = start('subscriber', configPath);
 	return {
 		checkout,
-		measure: async (load: object): Promise<LoadReport> =>
+		measure: async ({cluster: _, ...load}: Load): Promise<LoadReport> =>
 			JSON.parse(await text(start('load', JSON.stringify({configPath, ...load})).stdout)),
+		peakMemory: async () => Math.max(...(await cluster.peakMemory())),
 		async stop() {
 			subscriber.kill();
 			await cluster.cleanUp();
@@ -72,10 +90,16 @@ async function measureLoad(name: string, versions: readonly Version[]): Promise<
 		for (const {measure, reports} of round % 2 === 0 ? series : series.toReversed())
 			reports.push(await measure(loads.get(name)!));
 	const own = series[0]!.reports;
-	for (const {checkout, reports} of series) {
+	for (const {checkout, peakMemory, reports} of series) {
 		const {throughput, latencyMs} = reports.toSorted((a, b) => a.throughput - b.throughput)[rounds >> 1]!;
 		const changes = reports.reduce((sum, {viewChanges}) => sum + viewChanges, 0);
-		const cells = [Math.round(throughput), format(latencyMs.p50), format(latencyMs.p99), changes];
+		const cells = [
+			Math.round(throughput),
+			format(latencyMs.p50),
+			format(latencyMs.p99),
+			changes,
+			await peakMemory(),
+		];
 		const ratios = reports.map((other, at) => own[at]!.throughput / other.throughput).sort((a, b) => a - b);
 		const ratio = `${format(ratios[rounds >> 1])} (${format(ratios[0])} to ${format(ratios.at(-1))})`;
 		if (reports === own) printRow(name, ...cells);
@@ -83,16 +107,22 @@ async function measureLoad(name: string, versions: readonly Version[]): Promise<
 	}
 }
 
-async function measureThroughput(): Promise<void> {
+/** Measures these rows on one cluster for each checkout. */
+async function measureCluster(clusterName: ClusterName, rows: readonly string[]): Promise<void> {
 	const versions: Version[] = [];
 	try {
-		for (const checkout of ['.', ...flags.against]) versions.push(await launch(checkout));
-		for (const {measure} of versions) await measure({...loads.get('64'), messages: 10_000});
-		printRow('clients/sockets', 'messages/s', 'p50 ms', 'p99 ms', 'view changes');
-		for (const name of flags.load ?? loads.keys()) await measureLoad(name, versions);
+		for (const checkout of ['.', ...flags.against]) versions.push(await launch(checkout, clusterName));
+		for (const {measure} of versions) await measure({...loads.get('64')!, messages: 10_000});
+		for (const name of rows) await measureLoad(name, versions);
 	} finally {
 		for (const {stop} of versions) await stop();
 	}
+}
+
+async function measureThroughput(): Promise<void> {
+	printRow('clients/sockets', 'messages/s', 'p50 ms', 'p99 ms', 'view changes', 'peak MB');
+	const rowsByCluster = Map.groupBy(flags.load ?? loads.keys(), name => loads.get(name)!.cluster ?? 'plain');
+	for (const [clusterName, rows] of rowsByCluster) await measureCluster(clusterName, rows);
 }
 
 /** Three replicas and a screen at which nobody types, minute by minute: in the first ones, Node still compiles their code. */

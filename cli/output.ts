@@ -1,4 +1,5 @@
-import {messageOf, UserError} from '../source/common/errors.ts';
+import {explainError} from '../source/chat/advice.ts';
+import {UserError} from '../source/common/errors.ts';
 import type {Logger} from '../source/common/logger.ts';
 import {escapeUnprintable} from '../source/common/safe-text.ts';
 import {adviceFor, isSystemError} from '../source/common/system-errors.ts';
@@ -23,7 +24,7 @@ export const serviceLog: Logger = (line, level = 'info') => {
 
 /** Logs an error in one line and returns its exit code. PAXOS_CHAT_DEBUG=1 adds the stack. */
 export function logError(error: unknown): number {
-	const message = messageOf(error);
+	const message = explainError(error);
 	const isUserError = error instanceof UserError;
 	// The error that ends a service is the last line of its log.
 	const write: Logger = hasTimestamps ? serviceLog : log;

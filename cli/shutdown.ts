@@ -20,7 +20,7 @@ export function runAsService(): void {
  * All signals that end a process and can be handled. Ink restores the terminal by itself only if nothing else
  * listens to the signal, and only the state that Ink has changed.
  */
-export const terminationSignals = [
+const terminationSignals = [
 	'SIGINT',
 	'SIGTERM',
 	'SIGHUP',

@@ -1,28 +1,28 @@
 import {describe, expect, test} from '@jest/globals';
 import {codeOf, filesIn, importsOf, textOf} from './source-files.ts';
 
-const sources = filesIn('source', 'cli', 'bench', 'test').filter(path => /\.tsx?$/.test(path));
+const sources = filesIn('source', 'cli', 'web', 'bench', 'test').filter(path => /\.tsx?$/.test(path));
 const within = (...folders: readonly string[]) =>
 	sources.filter(path => folders.some(folder => path === folder || path.startsWith(`${folder}/`)));
 const program = within('source', 'cli');
 
 /** The layers of `source`, from the bottom up, each with the layers that it may import. */
 const allowedImports: Readonly<Record<string, readonly string[]>> = {
-	'source/common': ['chat/protocol/events.ts'],
+	'source/common': [],
 	'source/consensus': [],
-	'source/replication': ['common', 'consensus', 'chat'],
-	'source/node': ['common', 'consensus', 'replication', 'chat'],
-	'source/chat': ['common', 'consensus', 'replication'],
+	'source/replication': ['common', 'consensus'],
+	'source/node': ['common', 'consensus', 'replication/index.ts'],
+	'source/chat': ['common', 'consensus', 'replication/index.ts'],
 	'source/load': ['common', 'consensus', 'chat/state', 'chat/client', 'chat/cluster.ts'],
 	// It starts replicas as processes, and never loads their code.
-	'source/supervisor': ['common', 'consensus', 'chat/directory/process-file.ts'],
-	// Simulated time and randomness, for the tests and the playground.
-	'source/simulation': [],
+	'source/supervisor': ['common', 'consensus', 'chat/directory/paths.ts', 'chat/directory/process-file.ts'],
+	// The simulated environment, for the tests and the playground.
+	'source/simulation': ['replication/index.ts'],
 	// Scenarios see only what clients, monitors and administrators see.
 	'source/demo': [
 		'common',
 		'consensus',
-		'replication/disk/private-files.ts',
+		'replication/index.ts',
 		'chat/state/rooms.ts',
 		'chat/protocol',
 		'chat/cluster.ts',
@@ -57,11 +57,11 @@ describe('imports', () => {
 		expect([...parts].sort()).toEqual(Object.keys(allowedImports).sort());
 	});
 
-	test('of the consensus core go through its index', () => {
-		const inner = program
-			.filter(path => !path.startsWith('source/consensus/'))
+	test.each(['source/consensus/', 'source/replication/'])('of %s go through its index', library => {
+		const inner = [...program, ...within('web')]
+			.filter(path => !path.startsWith(library))
 			.flatMap(path => importsOf(path).map(name => `${path} -> ${name}`))
-			.filter(arrow => /-> source\/consensus\/(?!index\.ts)/.test(arrow));
+			.filter(arrow => arrow.includes(`-> ${library}`) && !arrow.endsWith(`${library}index.ts`));
 		expect(inner).toEqual([]);
 	});
 
@@ -103,15 +103,57 @@ describe('imports', () => {
 	});
 });
 
+test('the replication library and the node know nothing of the chat or its command line', () => {
+	const words = /[cC]hat|\bnick|cluster\.json|programName|\bDATA\b|\s--[a-z]+/g;
+	const found = within('source/replication', 'source/node').flatMap(path => {
+		// Keys are derived from this label, so it cannot change.
+		const text = textOf(path).replace('paxos-chat node', '');
+		return (text.match(words) ?? []).map(word => `${path}: ${word}`);
+	});
+	expect(found).toEqual([]);
+});
+
+test('no name is exported twice', () => {
+	const declaration = /^export (?:abstract |async )?(?:class|const|function\*?|let|type) (\w+)/gm;
+	const exported = program.flatMap(path => {
+		const names = new Set(Array.from(textOf(path).matchAll(declaration), ([, name]) => name));
+		return [...names].map(name => ({name, path}));
+	});
+	const twice = [...Map.groupBy(exported, ({name}) => name).values()].filter(({length}) => length > 1);
+	expect(twice).toEqual([]);
+});
+
+test('replicas take time, randomness and files from their environment, so that the simulator can run them', () => {
+	const system = /\b(?:Date|Math\.random|performance|setTimeout|setInterval|setImmediate)\b/;
+	const chat = ['log', 'state', 'server/chat-replica.ts', 'server/chat-voters.ts'].map(
+		name => `source/chat/${name}`,
+	);
+	const users = within('source/replication', 'source/node', ...chat).filter(
+		path =>
+			system.test(codeOf(path)) || importsOf(path).some(name => /^node:(?:fs|net|http|timers)/.test(name)),
+	);
+	expect(users).toEqual([
+		// It reads the clock only to report the progress of a long read.
+		'source/chat/log/log-file.ts',
+		// These implement the real environment.
+		'source/node/http-join-channel.ts',
+		'source/replication/disk/directory-lock.ts',
+		'source/replication/disk/lease.ts',
+		'source/replication/disk/private-files.ts',
+		'source/replication/disk/system-disk.ts',
+		'source/replication/system-environment.ts',
+		'source/replication/wire/socket-network.ts',
+	]);
+});
+
 /** What would make the same inputs give other outputs, or suspend a step. */
 const nondeterministic =
 	/\b(?:Date|Math\.random|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|console|globalThis|Intl|localeCompare|async|await|Promise)\b/g;
 
-test('the code that the simulator runs is deterministic and synchronous', () => {
+test('the code that the model checker runs is deterministic and synchronous', () => {
 	const files = [
 		...within('source/consensus', 'source/chat/state'),
 		'source/replication/replica/driver.ts',
-		'source/chat/log/chat-machine.ts',
 		'source/chat/log/log-fetcher.ts',
 		'source/replication/peers/rate-estimator.ts',
 		'source/replication/peers/flow-control.ts',

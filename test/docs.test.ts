@@ -16,6 +16,7 @@ import {filesIn, root, textOf} from './source-files.ts';
 const documents = [
 	'README.md',
 	'source/consensus/README.md',
+	'source/replication/README.md',
 	...filesIn('docs', 'examples', 'test/results'),
 ].filter(path => path.endsWith('.md'));
 const files = filesIn('source', 'cli', 'test', 'docs', 'bench');
@@ -171,8 +172,11 @@ describe('messages', () => {
 	});
 
 	test('docs/protocol.md names every event of the wire protocol', () => {
-		const events = matchesOf(/^\t(\w+): \(\w+: .*\) => void;$/gm, textOf('source/chat/protocol/events.ts'));
-		expect(events).toContain('storageLost');
+		const events = [
+			...matchesOf(/^\t(\w+): \(\w+: .*\) => void;$/gm, textOf('source/chat/protocol/events.ts')),
+		];
+		events.push(...matchesOf(/^ \* {3}(\w+) +\w+ -> /gm, textOf('source/replication/wire/peer-events.ts')));
+		expect(events).toEqual(expect.arrayContaining(['submit', 'storageLost']));
 		const protocol = textOf('docs/protocol.md');
 		expect([...new Set(events)].filter(name => !protocol.includes(`\`${name}\``))).toEqual([]);
 	});

@@ -8,7 +8,7 @@ import {temporaryDirectory} from './support/temporary-directory.ts';
 
 const {exports: entries} = JSON.parse(textOf('package.json')) as {exports: Record<string, string>};
 
-/** What is loaded with an entry of the package: its own files, and other packages. */
+/** The files and other packages that an entry of the package loads, at once or on demand. */
 function loadedWith(entry: string) {
 	const files = new Set<string>();
 	const packages = new Set<string>();
@@ -16,7 +16,7 @@ function loadedWith(entry: string) {
 		if (files.has(path)) return;
 		files.add(path);
 		const text = readFileSync(path, 'utf8');
-		for (const [, name] of text.matchAll(/^(?:import|export)\b[^;'"]*?from\s*'([^']+)'/gm)) {
+		for (const [, name] of text.matchAll(/(?:^(?:import|export)\b[^;'"]*?from\s*|\bimport\()'([^']+)'/gm)) {
 			if (name!.startsWith('.')) add(join(dirname(path), name!));
 			else if (!name!.startsWith('node:')) packages.add(name!);
 		}
@@ -55,15 +55,23 @@ test('the core loads no other package, and the node only what carries its messag
 	expect(node.kilobytes).toBeLessThan(1024);
 });
 
+/** Runs Node in a directory, and returns its output. */
+const runIn = (cwd: string, ...args: readonly string[]) =>
+	execFileSync(process.execPath, args, {cwd, encoding: 'utf8', env: {...process.env, NODE_OPTIONS: ''}});
+
+/** Runs `npm run pack:node`, and returns the path of the archive. */
+const packNode = (directory: string) =>
+	runIn(directory, join(root, 'test/tools/pack-node.ts'), directory).trim();
+
+test('the packed node has the files that it loads on demand, and no file of the chat', () => {
+	const paths = execFileSync('tar', ['tzf', packNode(temporaryDirectory())], {encoding: 'utf8'}).split('\n');
+	expect(paths).toContain('package/dist/source/replication/wire/socket-network.js');
+	expect(paths.filter(path => path.includes('source/chat/'))).toEqual([]);
+}, 60_000);
+
 test('the node runs without the chat, from the file that `npm run pack:node` makes', async () => {
 	const directory = temporaryDirectory();
-	const run = (...args: readonly string[]) =>
-		execFileSync(process.execPath, args, {
-			cwd: directory,
-			encoding: 'utf8',
-			env: {...process.env, NODE_OPTIONS: ''},
-		});
-	const path = run(join(root, 'test/tools/pack-node.ts'), directory).trim();
+	const path = packNode(directory);
 	expect(statSync(path).size).toBeLessThan(200_000);
 	const installed = join(directory, 'node_modules/paxos-chat');
 	mkdirSync(installed, {recursive: true});
@@ -77,5 +85,5 @@ test('the node runs without the chat, from the file that `npm run pack:node` mak
 	const once = example!.replace(/setInterval\(async \(\) => (.*), 1000\);/, '$1;\nawait node.stop();');
 	writeFileSync(join(directory, 'counter.mjs'), once);
 	const [port] = await freePorts(1);
-	expect(run('counter.mjs', `${port}`, 'found')).toBe(`1 leader: 127.0.0.1:${port}\n`);
+	expect(runIn(directory, 'counter.mjs', `${port}`, 'found')).toBe(`1 leader: 127.0.0.1:${port}\n`);
 }, 60_000);

@@ -1,15 +1,31 @@
 import {hash} from 'node:crypto';
 import {mkdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {resolve} from 'node:path';
 import {fileURLToPath} from 'node:url';
-import {build} from 'esbuild';
+import {build, type Plugin} from 'esbuild';
 
-/**
- * Writes the playground: one HTML file that loads nothing. All other modules of Node than those in `alias` are errors, so what
- * the page shares with the program stays free of Node.
- */
+/** Writes the playground: one HTML file that loads nothing. */
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const node = pathOf('node.ts');
-const {outputFiles} = await build({
+const alias = {'node:crypto': node, 'node:path': 'pathe', 'node:perf_hooks': node, 'node:zlib': node};
+
+/** Leaves out the real disk and sockets, which the replication library exports beside the code that the page runs. */
+const withoutSystem: Plugin = {
+	name: 'without-system',
+	setup({onResolve}) {
+		onResolve({filter: /\/system-(?:disk|environment)\.ts$/}, () => ({path: pathOf('no-system.ts')}));
+		onResolve({filter: /^node:/}, ({path}) =>
+			path in alias ? undefined : {path, external: true, sideEffects: false},
+		);
+		// No module in source/ has side effects, so those whose exports are unused can be dropped.
+		onResolve({filter: /^\./}, ({path, resolveDir}) => {
+			const file = resolve(resolveDir, path);
+			return file.startsWith(pathOf('../source/')) ? {path: file, sideEffects: false} : undefined;
+		});
+	},
+};
+
+const {metafile, outputFiles} = await build({
 	entryPoints: [pathOf('main.ts')],
 	bundle: true,
 	minify: true,
@@ -17,10 +33,19 @@ const {outputFiles} = await build({
 	format: 'esm',
 	platform: 'browser',
 	target: ['chrome123', 'firefox128', 'safari18'],
-	alias: {'node:crypto': node, 'node:perf_hooks': node},
+	metafile: true,
+	alias,
+	plugins: [withoutSystem],
 	// What these files export takes the place of the globals with the same names, in all other files.
 	inject: [node, pathOf('simulation/virtual-time.ts')],
 });
+const missing = new Set(
+	Object.values(metafile.outputs).flatMap(({imports}) => imports.map(({path}) => path)),
+);
+if (missing.size > 0)
+	throw new Error(
+		`the playground uses ${[...missing].join(', ')}, which browsers lack: avoid that code, or add a replacement to web/node.ts`,
+	);
 const script = outputFiles[0]!.text.replaceAll('</script', '<\\/script');
 const style = readFileSync(pathOf('style.css'), 'utf8');
 const sourceOf = (text: string) => `'sha256-${hash('sha256', text, 'base64')}'`;

@@ -1,12 +1,40 @@
+/** The parts of `node:crypto`, `node:zlib` and `node:perf_hooks` that shared code uses. They replace these modules in the bundle. */
+
+import {hmac} from '@noble/hashes/hmac.js';
 import {sha256} from '@noble/hashes/sha2.js';
 import {Buffer} from 'buffer';
+import {buf as signedCrc32} from 'crc-32';
 import {randomNumber} from './simulation/virtual-time.ts';
 
 export {Buffer};
 
-/** What the shared code needs of `node:crypto` and `node:perf_hooks`. The bundle has this file in their place. */
-export const hash = (_algorithm: 'sha256', data: string | Uint8Array): string =>
-	Buffer.from(sha256(typeof data === 'string' ? Buffer.from(data) : data)).toString('hex');
+type Data = string | Uint8Array;
+type Hasher = {update(data: Uint8Array): unknown; digest(): Uint8Array};
+type HexHasher = {update(data: Data): HexHasher; digest(encoding: 'hex'): string};
+
+function withHexDigest(hasher: Hasher): HexHasher {
+	const wrapper: HexHasher = {
+		update(data) {
+			hasher.update(typeof data === 'string' ? Buffer.from(data) : data);
+			return wrapper;
+		},
+		digest: encoding => Buffer.from(hasher.digest()).toString(encoding),
+	};
+	return wrapper;
+}
+
+export const createHash = (_algorithm: 'sha256'): HexHasher => withHexDigest(sha256.create());
+
+export const createHmac = (_algorithm: 'sha256', key: Uint8Array): HexHasher =>
+	withHexDigest(hmac.create(sha256, key));
+
+export const hash = (algorithm: 'sha256', data: Data): string =>
+	createHash(algorithm).update(data).digest('hex');
+
+/** Does not take constant time, because a simulated cluster has no secrets. */
+export const timingSafeEqual = (one: Buffer, other: Buffer): boolean => one.equals(other);
+
+export const crc32 = (data: Uint8Array): number => signedCrc32(data) >>> 0;
 
 /** From the seed of the simulation: nothing here is a secret. */
 export const randomBytes = (length: number): Buffer =>

@@ -1,6 +1,6 @@
 import type {SessionInfo} from '../cli/tui/cluster-view.ts';
 import {ScreenController, type ScreenControllerOptions} from '../cli/tui/screen-controller.ts';
-import type {View} from '../cli/tui/screen-size.ts';
+import type {ScreenView} from '../cli/tui/screen-size.ts';
 import {type Effect, initialUiState, type UiEvent} from '../cli/tui/state.ts';
 import type {ClientSnapshot} from '../source/chat/client/client-store.ts';
 import type {MonitorSnapshot} from '../source/chat/client/monitor-store.ts';
@@ -33,7 +33,7 @@ type ScreenOptions = Pick<ScreenControllerOptions, 'draw' | 'now' | 'onError' | 
 	readonly monitor: () => MonitorSnapshot;
 	readonly info: Pick<SessionInfo, 'client' | 'isReadOnly' | 'faultsDisabledReason' | 'startAdvice'>;
 	readonly nick: string;
-	readonly view: View;
+	readonly view: ScreenView;
 };
 
 /** What the playground and the viewer of real clusters share: the terminal with its screen, and the controls of time. */

@@ -78,7 +78,7 @@ async function replay({script, atMs, log}: Link): Promise<void> {
 
 const logHash = (): string =>
 	playground.cluster.ids
-		.map(id => playground.cluster.replica(id)?.service.chat.end)
+		.map(id => playground.cluster.replica(id)?.chat.state.end)
 		.map(end => (end ? `${end.slot} ${end.hash.slice(0, 8)}` : 'down'))
 		.join();
 

@@ -47,9 +47,8 @@ export class Playground {
 		const {seed, replicas, scenario, actions} = options.script;
 		this.#future = actions;
 		resetTime(seed);
-		if (scenario === null) this.#open((replicas - 1) / 2);
-		else void this.#runScenario(scenario);
-		void this.#observe();
+		// Either opens a cluster by promises alone, so it is there before the next frame or input.
+		void (scenario === null ? this.#open((replicas - 1) / 2) : this.#runScenario(scenario));
 	}
 
 	get now(): number {
@@ -68,6 +67,8 @@ export class Playground {
 	/** Runs up to a time, past all captions, unless `isOver` ends it earlier. Then draws the state. */
 	async advance(until: number, isOver = () => false): Promise<void> {
 		this.isBusy = true;
+		// A replay begins before the cluster has started. A frame must not wait here, or it may use up its budget.
+		if (!this.cluster) await settle();
 		while (!this.#isClosed) {
 			const [next] = this.#future;
 			if (next && next[0] <= this.now) {
@@ -111,8 +112,8 @@ export class Playground {
 
 	readonly #dispatch = (event: UiEvent): void => this.#options.page.screen!.dispatch(event);
 
-	#open(f: number, settings?: SimulatedSettings): void {
-		const cluster = new SimulatedCluster(f, settings);
+	async #open(f: number, settings?: SimulatedSettings): Promise<void> {
+		const cluster = await SimulatedCluster.start(f, settings);
 		const client = new SimulatedClient(cluster, 0, 'you');
 		this.cluster = cluster;
 		this.client = client;
@@ -125,7 +126,7 @@ export class Playground {
 		const faults: FaultAccess = {
 			monitor: cluster.monitor,
 			restartAll: async ids => {
-				for (const id of ids) cluster.restart(id);
+				await Promise.all(ids.map(id => cluster.restart(id)));
 			},
 			send: (id, command) => cluster.execute(id, {...command, by: session.nick}),
 		};
@@ -148,6 +149,7 @@ export class Playground {
 			runEffect: effect => this.#runEffect(effect),
 		});
 		this.#runEffect({type: 'presence'});
+		await this.#observe();
 	}
 
 	async #runScenario(index: number): Promise<void> {
@@ -159,9 +161,8 @@ export class Playground {
 		let acknowledged = 0;
 		explain(title, [['NOW ', 'The replicas start.']]);
 		try {
-			// A cluster is there before the first promise is settled.
 			const seen = await scenario.run(async ({f, tunables}, runPhase) => {
-				this.#open(f, tunables);
+				await this.#open(f, tunables);
 				const cluster = new SimulatedScenarioCluster(
 					this.cluster,
 					caption => this.#present(title, caption),

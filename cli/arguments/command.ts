@@ -1,7 +1,7 @@
 import type {FlagName, Flags} from './flags.ts';
 
 /** The headings under which `--help` lists the commands. */
-export type CommandGroup = 'Chat' | 'Demonstrate' | 'Inject faults' | 'Operate' | 'Members';
+type CommandGroup = 'Chat' | 'Demonstrate' | 'Inject faults' | 'Operate' | 'Members';
 
 export type Command = {
 	readonly group: CommandGroup;

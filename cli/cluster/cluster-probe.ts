@@ -2,9 +2,9 @@ import {ReplicaConnection} from '../../source/chat/client/connection.ts';
 import {helloOf, newCredentials} from '../../source/chat/client/credentials.ts';
 import type {ClusterConfig, ReplicaAddress} from '../../source/chat/cluster.ts';
 import type {ClusterSecret} from '../../source/chat/directory/cluster-secret.ts';
+import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import type {Challenge} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {clusterIdOf} from '../../source/replication/wire/authentication.ts';
 import {shellQuote} from './cluster-flags.ts';
 
 /** For each step. On a busy machine, replicas take seconds to answer. A closed port is known at once. */

@@ -3,8 +3,8 @@ import type {Credentials} from '../../source/chat/client/credentials.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
 import {type ClusterSecret, readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {clusterIdOf} from '../../source/replication/wire/authentication.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {dataAdvice} from './cluster-probe.ts';
 

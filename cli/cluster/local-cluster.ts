@@ -4,7 +4,7 @@ import {messageOf, UserError} from '../../source/common/errors.ts';
 import {isLocal} from '../../source/common/local-address.ts';
 import type {Logger} from '../../source/common/logger.ts';
 import {majorityOf, type ReplicaId} from '../../source/consensus/index.ts';
-import {waitForLock} from '../../source/replication/disk/directory-lock.ts';
+import {waitForLock} from '../../source/replication/index.ts';
 import type {Supervisor} from '../../source/supervisor/supervisor.ts';
 
 /** The replicas that run on this machine. Those of a cluster that was joined belong to others, wherever they run. */

@@ -1,11 +1,11 @@
-import {type RestoredChat, restore} from '../../source/chat/backup/restore.ts';
+import {type RestoredChat, restoreBackup} from '../../source/chat/backup/restore.ts';
 import {confirmedLength, type MonitorReport} from '../../source/chat/client/monitor-report.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {readSecret} from '../../source/chat/directory/cluster-secret.ts';
+import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {storageLostCode, UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {clusterIdOf} from '../../source/replication/wire/authentication.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, restoreCommand} from '../cluster/cluster-flags.ts';
@@ -23,7 +23,7 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 	const report = await askReplicas(cluster, flags);
 	const lengths = new Map(report?.replicas.map(({id, messages}) => [id, messages ?? 0]));
 	const [id = cluster.replicas[0]!.id] = await localReplicaIds(cluster);
-	const {messages, absentReplicas} = await restore({
+	const {messages, absentReplicas} = await restoreBackup({
 		source: flags.data,
 		dataDirectory: directory,
 		cluster: {...cluster, replicas: cluster.replicas.filter(replica => replica.id === id)},

@@ -5,7 +5,7 @@ import {tryToListen} from '../../source/chat/server/listen.ts';
 import {storageLostCode, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {ensureDataDirectory} from '../../source/replication/disk/private-files.ts';
+import {ensureDataDirectory} from '../../source/replication/index.ts';
 import {stoppedSignal} from '../../source/supervisor/stop-replicas.ts';
 import {Supervisor} from '../../source/supervisor/supervisor.ts';
 import type {Flags} from '../arguments/flags.ts';

@@ -1,12 +1,12 @@
 import {encodeInvitation} from '../../source/chat/client/invitation.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {shortPasswordOf} from '../../source/chat/irc/login.ts';
+import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import type {Access} from '../../source/chat/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
-import {clusterIdOf} from '../../source/replication/wire/authentication.ts';
 import {nick as nickType, parseValue} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {changeMembers} from '../cluster/cluster-access.ts';

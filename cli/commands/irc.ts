@@ -6,7 +6,7 @@ import {ownCertificate} from '../../source/chat/directory/certificate.ts';
 import type {DevicesFile} from '../../source/chat/irc/devices.ts';
 import {IrcGateway} from '../../source/chat/irc/irc-gateway.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
-import {createPrivateDirectory} from '../../source/replication/disk/private-files.ts';
+import {createPrivateDirectory} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadCluster, nickOf, rememberReplicas, startAdvice} from '../cluster/cluster-flags.ts';
 import {findRunningClusters} from '../cluster/cluster-probe.ts';

@@ -8,10 +8,8 @@ import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
 import {joinedConfig} from '../../source/common/config-path.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
-import {formatAddress} from '../../source/common/sockets/address.ts';
-import {otherCertificate} from '../../source/common/sockets/dial.ts';
-import {writeAtomically} from '../../source/replication/disk/file-system.ts';
-import {createPrivateDirectory} from '../../source/replication/disk/private-files.ts';
+import {formatAddress, otherCertificate} from '../../source/common/sockets/address.ts';
+import {createPrivateDirectory, systemDisk, writeAtomically} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient} from '../cluster/cluster-access.ts';
 import {clusterFlags, nickOf, startAdvice} from '../cluster/cluster-flags.ts';
@@ -46,7 +44,7 @@ export async function join(_: readonly string[], flags: Flags): Promise<number> 
 		...JSON.parse(text),
 		invitation: {cluster: id, word, nick, ...(earlier && {isUsedInIrc: true})},
 	};
-	await writeAtomically(path, `${JSON.stringify(config, null, '\t')}\n`);
+	await writeAtomically(path, `${JSON.stringify(config, null, '\t')}\n`, systemDisk);
 	const command = `${programName}${clusterFlags({...flags, config: path, data: 'data'})}`;
 	print(
 		isReader
@@ -135,7 +133,7 @@ function connectOnce(
 			},
 			onServerEvent: () => {},
 			onClosed(reason) {
-				if (reason === otherCertificate) reject(new UserError(otherCluster));
+				if (reason.startsWith(otherCertificate)) reject(new UserError(otherCluster));
 				else if (connection.challenge !== null) reject(new UserError(reason));
 				else reject(new UserError(`${formatAddress(address)} ${reason}`, unreachableCode));
 			},

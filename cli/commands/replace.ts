@@ -11,7 +11,7 @@ import {localReplicaIds} from '../cluster/local-cluster.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, print} from '../output.ts';
 import {openAdminClient} from './faults.ts';
-import {findLeader} from './skip.ts';
+import {requireLeader} from './skip.ts';
 
 const pollMs = 500;
 
@@ -29,7 +29,7 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 	const obstacle = await withMonitor(cluster, flags, monitor => {
 		const ask = async () => {
 			// Each change ends the view of the leader.
-			const outcome = await client.execute(await findLeader(monitor, flags), {kind: 'replace', ids});
+			const outcome = await client.execute(await requireLeader(monitor, flags), {kind: 'replace', ids});
 			if (outcome.ok) return undefined;
 			hadVote = false;
 			const {absent} = outcome;

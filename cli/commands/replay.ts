@@ -1,4 +1,7 @@
-import {type Replay, replay as replayFile} from '../../source/chat/server/monitoring/input-recording.ts';
+import {
+	type Replay,
+	replayInputs as replayFile,
+} from '../../source/chat/server/monitoring/input-recording.ts';
 import {fullViewName} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {print} from '../output.ts';

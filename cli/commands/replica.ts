@@ -1,9 +1,9 @@
 import {setTimeout as sleep} from 'node:timers/promises';
+import {explainError} from '../../source/chat/advice.ts';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {findUnreachable} from '../../source/chat/server/listen.ts';
-import {Recorder} from '../../source/chat/server/monitoring/input-recording.ts';
+import {InputRecorder} from '../../source/chat/server/monitoring/input-recording.ts';
 import {startServer} from '../../source/chat/server/server.ts';
-import {messageOf} from '../../source/common/errors.ts';
 import type {Logger} from '../../source/common/logger.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {untilOwnerEnds} from '../../source/supervisor/owner.ts';
@@ -20,11 +20,11 @@ export async function replica([idText = '']: readonly string[], flags: Flags): P
 	const id: ReplicaId = parseReplicaId(cluster, 'ID', idText);
 	// The replicas of a machine may share a terminal or a file.
 	const log: Logger = (line, level) => serviceLog(`r${id} ${line}`, level);
-	const recorder = flags.trace === undefined ? undefined : new Recorder(flags.trace, log);
+	const recorder = flags.trace === undefined ? undefined : new InputRecorder(flags.trace, log);
 	try {
 		return await runReplica(cluster, id, flags, recorder, log);
 	} catch (error) {
-		await tellStarter({type: 'failed', reason: messageOf(error)});
+		await tellStarter({type: 'failed', reason: explainError(error)});
 		throw error;
 	} finally {
 		recorder?.close();
@@ -35,7 +35,7 @@ async function runReplica(
 	cluster: ClusterConfig,
 	id: ReplicaId,
 	flags: Flags,
-	recorder: Recorder | undefined,
+	recorder: InputRecorder | undefined,
 	log: Logger,
 ): Promise<number> {
 	const fatalError = Promise.withResolvers<never>();

@@ -16,7 +16,7 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 	const cluster = loadCluster(flags);
 	const localReplicas = await localReplicaIds(cluster);
 	const {data, last} = flags;
-	const restored = await storage.restore({source, dataDirectory: data, cluster, last, log});
+	const restored = await storage.restoreBackup({source, dataDirectory: data, cluster, last, log});
 	const {messages, gaps, isDamaged, absentReplicas} = restored;
 	const what = last === undefined ? 'chat' : `last ${countOf(Math.min(last, messages), 'message')}`;
 	print(`${data} is a new cluster with the ${what} of ${source}, up to message ${messages}\n`);

@@ -1,6 +1,6 @@
 import type {Monitor} from '../../source/chat/client/monitor.ts';
-import type {LogVersion} from '../../source/chat/state/log-version.ts';
 import {UserError} from '../../source/common/errors.ts';
+import type {LogVersion} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {waitOut, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, monitorAdvice} from '../cluster/cluster-flags.ts';

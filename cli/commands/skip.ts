@@ -14,7 +14,7 @@ export async function skip([slotText]: readonly string[], flags: Flags): Promise
 	const slot =
 		slotText === undefined ? null : parseValue('SLOT', integer(1, Number.MAX_SAFE_INTEGER - 1), slotText);
 	const client = await openAdminClient(cluster, flags, 'skip');
-	const leader = await withMonitor(cluster, flags, monitor => findLeader(monitor, flags));
+	const leader = await withMonitor(cluster, flags, monitor => requireLeader(monitor, flags));
 	const outcome = await client.execute(leader, {kind: 'skip', slot});
 	if (outcome.ok) {
 		print(`${outcome.slot}\n`);
@@ -27,7 +27,7 @@ export async function skip([slotText]: readonly string[], flags: Flags): Promise
 }
 
 /** Finds the leader of the newest view, and waits for an election if there is none. */
-export async function findLeader(monitor: Monitor, flags: Flags): Promise<ReplicaId> {
+export async function requireLeader(monitor: Monitor, flags: Flags): Promise<ReplicaId> {
 	let leader: ReplicaId | undefined;
 	const obstacle = await waitOut(flags, () => {
 		requireAnswer(monitor, flags);

@@ -1,7 +1,7 @@
 import {
 	type ReplicaVerification,
 	type Verification,
-	verify as verifyData,
+	verifyStorage as verifyData,
 } from '../../source/chat/backup/verify.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';

@@ -2,7 +2,7 @@ import {searchable} from '../../source/common/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {type Line, withText} from './line-editor.ts';
 import {choice, nickChoices} from './slash-commands/arguments.ts';
-import {argumentsOf, commandOf, distanceToName, nameOf, slashNames, usageOf} from './slash-commands.ts';
+import {commandOf, distanceToName, nameOf, slashArgumentsOf, slashNames, usageOf} from './slash-commands.ts';
 import type {Completion, Completions, UiState} from './state.ts';
 
 /** Completions of the word at the cursor: a command, an argument or a mention. Null if there are none. */
@@ -19,7 +19,7 @@ export function completionsFor(state: UiState, input: ScreenInput): Completions 
 		const name = nameOf(head);
 		if (name === undefined) return null;
 		const values = before.slice(head.length + 2).split(/\s+/);
-		const expected = argumentsOf(name);
+		const expected = slashArgumentsOf(name);
 		const last = expected.at(-1);
 		const argument = expected[values.length - 1] ?? (last?.rest === 'replicas' ? last : undefined);
 		const choices = argument?.choices?.(state, input, values) ?? [];
@@ -44,7 +44,7 @@ const commandsFor = (word: string, {info}: ScreenInput): readonly Completion[] =
 		.filter(name => distanceToName(word, name) < 3 && !(info.isReadOnly && commandOf(name).isWrite))
 		.toSorted((one, other) => distanceToName(word, one) - distanceToName(word, other))
 		.map(name => ({
-			text: `/${name}${argumentsOf(name).length > 0 ? ' ' : ''}`,
+			text: `/${name}${slashArgumentsOf(name).length > 0 ? ' ' : ''}`,
 			label: usageOf(name),
 			description: commandOf(name).description,
 		}));

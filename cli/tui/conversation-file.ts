@@ -4,7 +4,7 @@ import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {roomPattern} from '../../source/chat/protocol/events.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount} from '../../source/common/checks.ts';
-import {createPrivateDirectory} from '../../source/replication/disk/private-files.ts';
+import {createPrivateDirectory} from '../../source/replication/index.ts';
 import {statePathOf} from '../cluster/state-file.ts';
 import {emptyLine, type Line, sanitizeInput} from './line-editor.ts';
 import {type Conversation, newConversation, type UiState} from './state.ts';

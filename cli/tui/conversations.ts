@@ -3,7 +3,7 @@ import {
 	type ChatPart,
 	type HistoryEntry,
 	isMessage,
-	isMissing,
+	isOmittedFrom,
 	isUnloaded,
 } from '../../source/chat/client/message-history.ts';
 import {mainRoom, privately, toRoomName} from '../../source/chat/state/rooms.ts';
@@ -65,7 +65,7 @@ export function entriesIn(
 		const last = entries.at(-1);
 		if (isMessage(entry)) {
 			if (includes(entry)) entries.push(entry);
-		} else if (!isMissing(entry, part)) continue;
+		} else if (!isOmittedFrom(entry, part)) continue;
 		else if (isUnloaded(last)) entries[entries.length - 1] = {...last, position: entry.position};
 		else entries.push({...entry, omitted: 'unloaded'});
 	}

@@ -1,7 +1,7 @@
 import {appendFile, readFile, writeFile} from 'node:fs/promises';
 import {dirname, join} from 'node:path';
 import {userDirectory} from '../../source/common/user-directory.ts';
-import {createPrivateDirectory} from '../../source/replication/disk/private-files.ts';
+import {createPrivateDirectory} from '../../source/replication/index.ts';
 
 const maxHistory = 1000;
 

@@ -1,6 +1,6 @@
 import type {ScreenInput} from './cluster-view.ts';
 import {type InputBox, inputBox, popupRows} from './panes/input.ts';
-import {shownView, showsChat, type View} from './screen-size.ts';
+import {type ScreenView, shownView, showsChat} from './screen-size.ts';
 import type {Place} from './slash-commands/command.ts';
 import type {UiState} from './state.ts';
 import type {Row} from './text-rows.ts';
@@ -9,7 +9,7 @@ type Size = {readonly width: number; readonly height: number};
 
 /** Sizes of the parts of the screen. The reducer uses them to scroll by pages. */
 export type Geometry = {
-	readonly view: View;
+	readonly view: ScreenView;
 	readonly input: InputBox | null;
 	/** Size of the chat without its border, and without the list beside it; null if it is not visible. */
 	readonly chat: Size | null;

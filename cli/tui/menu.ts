@@ -3,12 +3,12 @@ import {placesOf} from './layout.ts';
 import {showsChat} from './screen-size.ts';
 import type {Place} from './slash-commands/command.ts';
 import {
-	argumentsOf,
 	commandOf,
 	distanceToName,
 	nameOf,
 	refusalOfCommand,
 	type SlashName,
+	slashArgumentsOf,
 	slashNames,
 	usageOf,
 } from './slash-commands.ts';
@@ -58,7 +58,7 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 		);
 	const [, head, given] = /^\s*(\S+)\s+(\S.*)$/.exec(filter) ?? [];
 	const named = nameOf(head);
-	if (given !== undefined && named !== undefined && argumentsOf(named).length > 0)
+	if (given !== undefined && named !== undefined && slashArgumentsOf(named).length > 0)
 		return commands.flatMap(entry =>
 			'name' in entry.run && entry.run.name === named
 				? [{...entry, refusal: null, run: {...entry.run, given}}]

@@ -10,7 +10,7 @@ import {update} from './update/update.ts';
 const quietAfterSeconds = 15;
 const quietDrawSeconds = 5;
 
-export type SnapshotSource<Snapshot> = {
+type SnapshotSource<Snapshot> = {
 	readonly getSnapshot: () => Snapshot;
 	readonly subscribe: (listener: () => void) => () => void;
 };

@@ -1,13 +1,13 @@
-export type View = 'chat' | 'monitor' | 'split' | 'log' | 'events' | 'batch';
+export type ScreenView = 'chat' | 'monitor' | 'split' | 'log' | 'events' | 'batch';
 type Size = {readonly columns: number; readonly rows: number};
 
-export const showsChat = (view: View): view is 'chat' | 'split' => view === 'chat' || view === 'split';
+export const showsChat = (view: ScreenView): view is 'chat' | 'split' => view === 'chat' || view === 'split';
 
 /** The least columns and rows of the split view. */
 export const splitSize = [110, 28] as const;
 
 /** The view that is shown: instead of a split view that does not fit, the chat. */
-export const shownView = (view: View, {columns, rows}: Size): View =>
+export const shownView = (view: ScreenView, {columns, rows}: Size): ScreenView =>
 	view === 'split' && (columns < splitSize[0] || rows < splitSize[1]) ? 'chat' : view;
 
 /** Only an explanation fits. */

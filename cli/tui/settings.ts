@@ -14,7 +14,7 @@ const onOff = ['on', 'off'] as const;
 const switchText = (isOn: boolean) => (isOn ? 'on' : 'off');
 
 /** All settings: `/set`, its completion and docs/keys.md are derived from this table. */
-export const settings = {
+const settings = {
 	theme: {
 		description: 'colours',
 		values: themeNames,

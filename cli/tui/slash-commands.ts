@@ -2,12 +2,12 @@ import {suggestion} from '../../source/common/suggestion.ts';
 import {choice, replicaNumber} from './slash-commands/arguments.ts';
 import {chatCommands} from './slash-commands/chat.ts';
 import type {
-	Argument,
-	Command,
 	CommandContext,
 	LineContext,
 	LineResult,
 	ParsedValues,
+	SlashArgument,
+	SlashCommand,
 } from './slash-commands/command.ts';
 import {displayCommands} from './slash-commands/display.ts';
 import {faultCommands, networkCommands} from './slash-commands/faults.ts';
@@ -42,7 +42,7 @@ const helpCommands = {
 			return {lines: [...lines, '// begins a message that starts with a slash']};
 		},
 	},
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;
 
 /**
  * All commands, in the order of the help. Of those that begin with the same letters, the first is offered first. To add one,
@@ -61,12 +61,13 @@ const slashCommands = {
 	...requestCommands,
 	...machineCommands,
 	...displayCommands,
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;
 
 export type SlashName = keyof typeof slashCommands;
 export const slashNames = Object.keys(slashCommands) as readonly SlashName[];
-export const commandOf = (name: SlashName): Command => slashCommands[name];
-export const argumentsOf = (name: SlashName): readonly Argument[] => commandOf(name).arguments ?? [];
+export const commandOf = (name: SlashName): SlashCommand => slashCommands[name];
+export const slashArgumentsOf = (name: SlashName): readonly SlashArgument[] =>
+	commandOf(name).arguments ?? [];
 export const exampleOf = (name: SlashName): string => commandOf(name).example ?? `/${name}`;
 
 function commandChoices(): readonly Completion[] {
@@ -95,7 +96,7 @@ export function distanceToName(word: string, name: SlashName): number {
 export const usageOf = (name: SlashName): string =>
 	[
 		`/${name}`,
-		...argumentsOf(name).map(each => (each.isOptional ? `[${each.name}]` : `<${each.name}>`)),
+		...slashArgumentsOf(name).map(each => (each.isOptional ? `[${each.name}]` : `<${each.name}>`)),
 	].join(' ');
 
 /** `/goto <number>: the message with this number; for example /goto 12` */
@@ -149,7 +150,7 @@ function parseArguments(
 	const wrong = (reason: string): ParsedInput => ({type: 'wrong', reason: `${usageOf(name)}: ${reason}`});
 	let ids: ParsedValues['ids'];
 	let rest = text;
-	for (const argument of argumentsOf(name)) {
+	for (const argument of slashArgumentsOf(name)) {
 		const value = argument.rest ? rest : (/^\S+/.exec(rest)?.[0] ?? '');
 		rest = rest.slice(value.length).trim();
 		if (value === '') {

@@ -11,7 +11,7 @@ import type {ReplicaState} from './cluster-view.ts';
 import type {Confirmation, Fault} from './fault-dialogs.ts';
 import {emptyLine, type Line} from './line-editor.ts';
 import type {HistorySearch} from './message-search.ts';
-import type {View} from './screen-size.ts';
+import type {ScreenView} from './screen-size.ts';
 import type {Key} from './terminal/key-names.ts';
 import type {Mention} from './terminal/notification.ts';
 import type {ThemeName} from './theme.ts';
@@ -150,7 +150,7 @@ export type UiState = {
 	readonly lastUse: {readonly at: number; readonly position: number} | null;
 	/** What other devices of this user have reported as read, as far as it is applied. */
 	readonly readMarks: ClientSnapshot['readMarks'] | null;
-	readonly view: View;
+	readonly view: ScreenView;
 	/** The last view with an input line. */
 	readonly chatView: 'chat' | 'split';
 	readonly line: Line;

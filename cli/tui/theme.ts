@@ -14,7 +14,7 @@ export type Tone =
 	| 'inverse'
 	| `nick${0 | 1 | 2 | 3 | 4 | 5}`;
 
-export type TextStyle = {
+type TextStyle = {
 	readonly color?: string;
 	readonly bold?: boolean;
 	readonly dimColor?: boolean;

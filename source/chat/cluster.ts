@@ -1,5 +1,6 @@
 import {hash} from 'node:crypto';
 import type {ReplicaId} from '../consensus/index.ts';
+import {defaultSettings} from '../replication/index.ts';
 import {clientIdPattern, type KnownReplicas, maxTextBytes, nickPattern} from './protocol/events.ts';
 
 /** Clients and other replicas connect to `host`; the replica listens on `bind`. */
@@ -38,10 +39,12 @@ export type ClusterConfig = {
 	readonly connections: number;
 } & Constants;
 
+const {electionTimeoutMs, skipHoldMs, ...libraryConstants} = defaultSettings;
+
 /** The settings: default, smallest and largest value of each key. */
 export const tunables = {
-	electionTimeoutMs: [1000, 300, 600_000],
-	skipHoldMs: [60_000, 0, 86_400_000],
+	electionTimeoutMs: [electionTimeoutMs, 300, 600_000],
+	skipHoldMs: [skipHoldMs, 0, 86_400_000],
 	reserveBytes: [67_108_864, 0, 1_099_511_627_776],
 	writeBytesPerSecond: [4096, 0, 1_073_741_824],
 	connections: [1500, 1, 100_000],
@@ -49,24 +52,11 @@ export const tunables = {
 
 /** Fixed parameters, which only tests may override in cluster.json. */
 export const constants = {
-	/** Length of a tick of the consensus core. */
-	tickMs: 10,
-	/** Interval of the heartbeats that every replica sends. */
-	heartbeatMs: 100,
-	/** Additional delay for each next candidate, so that one campaigns at a time. */
-	staggerMs: 250,
-	/** How long a slot may stay undecided below decided ones before the leader is suspected. */
-	holeTimeoutMs: 3000,
-	/** Number of slots that may be proposed after the last delivered one. */
-	windowSlots: 64,
-	batchRequests: 1000,
-	/** A slot that has reached this size takes no more requests. */
-	batchBytes: 131_072,
-	/** Size of the log that is kept in RAM for replicas that are behind. */
+	...libraryConstants,
 	retainBytes: 4_194_304,
-	/** Number of queued requests at which a replica replies `busy`. */
-	queueRequests: 20_000,
-	/** Enough until the next new journal begins, as each segment is filled with zeros before it is used. */
+	/** Twice `checkpointBytes`. */
+	backlogBytes: 16_777_216,
+	/** Enough until the next checkpoint starts a new journal. */
 	segmentBytes: 10_485_760,
 	/** A new journal begins when `chat.log`, or the journal, has grown by this much. */
 	checkpointBytes: 8_388_608,

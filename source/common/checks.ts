@@ -9,6 +9,6 @@ export const isCount = (value: unknown): value is number =>
 	value < Number.MAX_SAFE_INTEGER &&
 	!Object.is(value, -0);
 
-/** A storage id: 128 random bits in hex, drawn when the storage was created. */
-export const isStorageId = (value: unknown): value is string =>
+/** Whether a value is 128 bits in hex, like a nonce or the id of a storage directory. */
+export const isRandomId = (value: unknown): value is string =>
 	typeof value === 'string' && /^[0-9a-f]{32}$/.test(value);

@@ -1,11 +1,7 @@
-import {programName} from './program-name.ts';
 /** 1: failure. 2: wrong use, or a problem that the user must solve first. docs/operating.md lists the others. */
 export type ExitCode = 1 | 2 | 3 | 4 | 5 | typeof storageLostCode;
-/** A replica refuses to run, because its storage is lost, damaged or an older copy; or a copy of the chat is not whole. */
+/** A replica refuses to run because its storage is lost, damaged or an older copy, or a backup is incomplete. */
 export const storageLostCode = 6;
-
-/** The storage of a replica is lost or damaged, so it must not vote. `problem` names the file. */
-export const stateLost = (problem: string): UserError => new StorageLostError(problem);
 
 /**
  * A problem outside this program, which the user can solve. The message is one line: what happened, why, what
@@ -21,17 +17,41 @@ export class UserError extends Error {
 	}
 }
 
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-/** See `stateLost`. */
-export class StorageLostError extends UserError {
-	/** What is wrong, without what to do about it. */
-	readonly problem: string;
+export type StorageErrorKind =
+	/** The storage is missing, damaged or an older copy, so the replica must not vote. */
+	| 'lost'
+	/** The directory cannot be created. */
+	| 'notWritable'
+	/** Other users can access the directory, and it holds files of another program. */
+	| 'notPrivate'
+	/** The file system ignores permissions. */
+	| 'noPermissions'
+	/** The file system does not support locks. */
+	| 'noLocks'
+	| 'otherVersion'
+	| 'otherCluster'
+	| 'otherReplica';
 
-	constructor(problem: string) {
-		super(
-			`${problem}: this replica does not vote, and the others go on without it; restore its files, or replace its storage with ${programName} replace ID`,
-			storageLostCode,
-		);
-		this.problem = problem;
+/**
+ * A replica cannot use its storage. The message names the path and the problem, but gives no advice: the remedy
+ * depends on the application, which chooses it by `kind`.
+ */
+export class StorageError extends UserError {
+	readonly kind: StorageErrorKind;
+
+	constructor(kind: StorageErrorKind, problem: string, options?: ErrorOptions) {
+		super(problem, kind === 'lost' ? storageLostCode : 2, options);
+		this.kind = kind;
 	}
 }
+
+/** Creates the error for storage that is missing, damaged or an older copy. `problem` names the file. */
+export const storageLostError = (problem: string): StorageError => new StorageError('lost', problem);
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** Converts any thrown value to an error. Accepts errors from another realm. */
+export const toError = (error: unknown): Error =>
+	typeof error === 'object' && error !== null && 'message' in error
+		? (error as Error)
+		: new Error(String(error));

@@ -2,7 +2,7 @@
  * Returns the candidate that begins with the word, or that is closest to it. At most a third of its letters
  * may be wrong, missing, extra or swapped.
  */
-export function closestMatch(word: string, candidates: Iterable<string>): string | undefined {
+function closestMatch(word: string, candidates: Iterable<string>): string | undefined {
 	const given = word.toLowerCase();
 	let best: {readonly candidate: string; readonly distance: number} | undefined;
 	for (const candidate of candidates) {

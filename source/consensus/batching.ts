@@ -26,6 +26,11 @@ export function takeBatch<Command>(
 	return queue.splice(0, count);
 }
 
-/** Compares content. Called rarely, so it may be slow. */
+/** Compares content as JSON, whatever the order of the keys. Called rarely, so it may be slow. */
 export const isSameValue = <Command>(one: Value<Command>, other: Value<Command>): boolean =>
-	one === other || JSON.stringify(one) === JSON.stringify(other);
+	one === other || JSON.stringify(one, sortKeys) === JSON.stringify(other, sortKeys);
+
+function sortKeys(_key: string, data: unknown): unknown {
+	if (typeof data !== 'object' || data === null || Array.isArray(data)) return data;
+	return Object.fromEntries(Object.entries(data).sort(([one], [other]) => (one < other ? -1 : 1)));
+}

@@ -25,7 +25,7 @@ export type Read = {
 };
 
 export type Rule = (typeof rules)[number]['name'];
-export type Violation = {readonly rule: Rule; readonly text: string};
+type Violation = {readonly rule: Rule; readonly text: string};
 export type HistoryReport = {
 	readonly ok: boolean;
 	readonly operations: number;
@@ -39,7 +39,7 @@ export type HistoryReport = {
 };
 
 /** A damaged log can violate a rule a million times. */
-export const maxViolationsPerRule = 5;
+const maxViolationsPerRule = 5;
 
 type CheckInput = {
 	readonly operations: readonly Operation[];

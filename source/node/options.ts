@@ -2,74 +2,89 @@ import {isAsyncFunction} from 'node:util/types';
 import {isLoopback} from '../common/local-address.ts';
 import {toJson} from './to-json.ts';
 
-/** What `startNode` needs. Commands, results and the state are data that JSON can carry. */
+/** The options of `startNode`. Commands, results and the state must be JSON-serializable. */
 export type NodeOptions<Command, Result, State> = {
-	/** The journal and the snapshots are here. It belongs to this node alone. */
+	/** The directory for the journal and snapshots. No other node or program may use it. */
 	readonly directory: string;
-	/** `host:port`, by which the other nodes reach this one. It stays the same for as long as the directory is used. */
+	/**
+	 * The `host:port` at which other nodes reach this one. It must not change for the lifetime of the
+	 * directory.
+	 */
 	readonly address: string;
 	/**
-	 * Where to listen, if that is not the host of `address`, such as `0.0.0.0`.
+	 * The host to listen on, such as `0.0.0.0`.
 	 * @default the host of `address`
 	 */
 	readonly bind?: string;
 	/**
-	 * True for the first start of the first node: an empty directory becomes a cluster of one. Leave it out later: if the directory was
-	 * lost, the node would begin another cluster.
+	 * Founds a cluster of one if the directory is empty. Set it only for the first start of the first node: if
+	 * it stays set and the directory is lost, the node founds a second cluster.
 	 */
 	readonly found?: boolean;
-	/** For all others: the addresses of some members. Needed until the node has caught up for the first time. */
+	/**
+	 * The addresses of existing members, for every node but the founder. Needed until the node has first caught
+	 * up.
+	 */
 	readonly join?: readonly string[];
 	/**
-	 * The same on all nodes: who knows it can take part. Only nodes that listen on `localhost` can do without.
+	 * The shared secret of the cluster; anyone who knows it can join. Required unless the node listens only on
+	 * loopback.
 	 */
 	readonly secret?: string;
 	/**
-	 * In PEM, the same authority on all nodes: encrypts the connections. `ca`: what has signed the certificates.
-	 * @default no encryption; `ca`: `cert`, if all nodes use the same certificate
+	 * Encrypts connections with TLS. All values are in PEM. `ca` is the authority that signed the certificates
+	 * of all nodes, and defaults to `cert`, for nodes that share one certificate.
+	 * @default no encryption
 	 */
 	readonly tls?: {readonly key: string; readonly cert: string; readonly ca?: string};
 	/**
-	 * Changes the state, and returns the result for `submit`. Every node calls it for the same commands in the same order, and must
-	 * come to the same state and the same result. So it must not read a clock, a file or a random number. `context.time` is a clock
-	 * that all nodes agree on, in Unix milliseconds.
+	 * Applies a command to the state, and returns the result for `submit`. Every node calls it with the same
+	 * commands in the same order, so it must be synchronous and deterministic: no clock, file or random number.
+	 * Use `context.time` for a timestamp that all nodes agree on, in Unix milliseconds.
 	 *
-	 * If it throws, the command has failed, on all nodes alike. What it had changed before stays, so check first, then change.
+	 * If it throws, the command fails on all nodes alike. Changes made before the throw are not rolled back, so
+	 * validate first.
 	 */
 	apply(command: Command, context: {readonly slot: number; readonly time: number}): Result;
-	/** The whole state, without Maps and Sets. The log is shortened up to here. */
+	/**
+	 * Returns the whole state as plain JSON data, without Maps or Sets. The log is then truncated up to this
+	 * point.
+	 */
 	snapshot(): State;
-	/** Replaces the whole state by what `snapshot` has returned, perhaps on another node. */
+	/** Replaces the whole state with a result of `snapshot`, which may come from another node. */
 	restore(state: State): void;
 	/**
-	 * How many bytes of log lead to a new snapshot.
+	 * The number of journal bytes after which a snapshot is taken. A large state raises it, up to 32 MiB.
 	 * @default 16 MiB
 	 */
 	readonly snapshotBytes?: number;
 	/**
-	 * Takes a line for the operator.
-	 * @default a warning of the process, on stderr
+	 * Receives log lines for the operator.
+	 * @default `process.emitWarning`, which prints to stderr
 	 */
 	readonly log?: (line: string) => void;
 	/**
-	 * The node has stopped for good, because its disk has failed, or because it was removed.
+	 * Called when the node has stopped permanently, for example because its disk failed or it was removed.
 	 * @default throws the error, which ends the process
 	 */
 	readonly onStop?: (error: Error) => void;
 };
 
-/** Throws a TypeError for options with which a node would lose data, be open to strangers, or wait for ever. */
+/**
+ * Throws a TypeError for options with which a node would lose data, be open to strangers, or wait forever.
+ */
 export function checkOptions(options: NodeOptions<never, unknown, unknown>): void {
 	const {address, bind, found, join, secret} = options;
-	if (found && join) throw new TypeError('a node either founds a cluster or joins one');
+	if (found && join)
+		throw new TypeError('`found` and `join` cannot be combined: a node either founds a cluster or joins one');
 	for (const name of ['apply', 'snapshot', 'restore'] as const) {
 		if (typeof options[name] !== 'function') throw new TypeError(`a node needs the function \`${name}\``);
 		if (isAsyncFunction(options[name])) throw asyncError(name);
 	}
 
-	// Check the snapshot at the start: the first real one comes only after megabytes of commands.
+	// Check `snapshot` now, because the first real call comes only after megabytes of commands.
 	toJson([options.snapshot()], 'the result of `snapshot`');
-	if (join && !Array.isArray(join)) throw new TypeError("`join` is a list, such as ['HOST:PORT']");
+	if (join && !Array.isArray(join)) throw new TypeError("`join` must be an array, such as ['HOST:PORT']");
 	for (const other of join ?? []) parseAddress(other);
 	const {host} = parseAddress(address);
 	const reachable = [host, bind ?? host].find(each => !isLoopback(each));
@@ -79,8 +94,11 @@ export function checkOptions(options: NodeOptions<never, unknown, unknown>): voi
 		);
 }
 
-/** Returns what a function of the state machine has returned, and throws a TypeError for a promise. Only a call shows that. */
-export function refusePromise<Result>(name: 'apply' | 'restore', result: Result): Result {
+/**
+ * Returns `result`, or throws a TypeError if it is a promise. Catches functions that are not declared
+ * `async`.
+ */
+export function assertSynchronous<Result>(name: 'apply' | 'restore', result: Result): Result {
 	if (typeof (result as Partial<PromiseLike<unknown>> | null)?.then === 'function') throw asyncError(name);
 	return result;
 }
@@ -88,11 +106,11 @@ export function refusePromise<Result>(name: 'apply' | 'restore', result: Result)
 const asyncError = (name: string): TypeError =>
 	new TypeError(`\`${name}\` cannot be async: the next command follows as soon as it returns`);
 
-/** Throws an error that says what is wrong. */
+/** Parses `host:port` or `[IPv6]:port`. Throws a TypeError for anything else. */
 export function parseAddress(address: string): {readonly host: string; readonly port: number} {
 	const [, host, port] =
 		/^(?:\[([^\]]+)\]|[^:]+):(\d{1,5})$/.exec(typeof address === 'string' ? address : '') ?? [];
 	if (port === undefined || Number(port) < 1 || Number(port) > 65_535)
-		throw new TypeError(`an address is HOST:PORT, not ${JSON.stringify(address)}`);
+		throw new TypeError(`an address must be HOST:PORT, not ${JSON.stringify(address)}`);
 	return {host: host ?? address.slice(0, address.lastIndexOf(':')), port: Number(port)};
 }

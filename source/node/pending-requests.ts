@@ -1,29 +1,29 @@
-import type {Outcome} from './replicated-state.ts';
-import type {Change, Request} from './requests.ts';
+import type {Outcome} from './node-state.ts';
+import type {Change, NodeRequest} from './requests.ts';
 import {CommandError} from './types.ts';
 
-type Waiting = {readonly resolve: (outcome: Outcome) => void; readonly reject: (error: Error) => void};
-type Unsent = Pick<Request, 'sequence' | 'change'>;
+type Waiter = {readonly resolve: (outcome: Outcome) => void; readonly reject: (error: Error) => void};
+type UnsentRequest = Pick<NodeRequest, 'sequence' | 'change'>;
 
-/** The requests of this node, until their outcomes are known. */
+/** Tracks this node's requests until their outcomes are known. */
 export class PendingRequests {
 	readonly #onAdded: () => void;
-	/** Callers that wait for the outcome of a request, by its sequence number. */
-	readonly #waiting = new Map<number, Waiting>();
+	/** The callers waiting for an outcome, by sequence number. */
+	readonly #waiting = new Map<number, Waiter>();
 	#lastSequence = 0;
-	/** Requests that the core has not taken yet. */
-	#unsent: Unsent[] = [];
-	/** Why nothing is taken any more. */
-	#end: Error | undefined;
+	/** Requests that have not been proposed yet. */
+	#unsent: UnsentRequest[] = [];
+	/** The error with which all requests are rejected; undefined until `end` is called. */
+	#endError: Error | undefined;
 
-	/** `onAdded`: there is something to take. */
+	/** `onAdded` is called whenever `take` has a new request to return. */
 	constructor(onAdded: () => void) {
 		this.#onAdded = onAdded;
 	}
 
-	/** Resolves with the result. Rejects with a CommandError if the command has failed on all nodes. */
+	/** Queues a request, and resolves with its result. Rejects with a CommandError if the command fails. */
 	add(change: Change): Promise<unknown> {
-		if (this.#end) return Promise.reject(this.#end);
+		if (this.#endError) return Promise.reject(this.#endError);
 		const sequence = ++this.#lastSequence;
 		return new Promise((resolve, reject) => {
 			this.#waiting.set(sequence, {
@@ -42,16 +42,16 @@ export class PendingRequests {
 		return this.#unsent.length > 0;
 	}
 
-	/** What the core has to get, with the number up to which all outcomes are known. */
-	take(): ReadonlyArray<Unsent & Pick<Request, 'answered'>> {
+	/** Dequeues the unsent requests, each with the sequence number up to which all outcomes are known. */
+	take(): ReadonlyArray<UnsentRequest & Pick<NodeRequest, 'answered'>> {
 		const unsent = this.#unsent;
 		this.#unsent = [];
 		const [oldest = 1] = this.#waiting.keys();
 		return unsent.map(({sequence, change}) => ({sequence, change, answered: oldest - 1}));
 	}
 
-	/** The queue of the core was full. */
-	putBack(requests: readonly Unsent[]): void {
+	/** Requeues requests that the core has rejected because its queue was full. */
+	requeue(requests: readonly UnsentRequest[]): void {
 		this.#unsent.unshift(...requests);
 	}
 
@@ -60,10 +60,10 @@ export class PendingRequests {
 		this.#waiting.delete(sequence);
 	}
 
-	/** Rejects everything that has no outcome yet, and whatever comes later. */
+	/** Rejects all pending and future requests. */
 	end(error: Error): void {
-		this.#end ??= error;
-		for (const {reject} of this.#waiting.values()) reject(this.#end);
+		this.#endError ??= error;
+		for (const {reject} of this.#waiting.values()) reject(this.#endError);
 		this.#waiting.clear();
 	}
 }

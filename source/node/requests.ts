@@ -1,60 +1,55 @@
-import {isCount, isStorageId} from '../common/checks.ts';
+import {isCount, isRandomId} from '../common/checks.ts';
 import type {CommandFunctions, ReplicaId} from '../consensus/index.ts';
-import type {FreshnessMessage} from '../replication/replica/linearizable-reads.ts';
-import {createPacketCodec, isHash, isSlot} from '../replication/wire/packet-codec.ts';
-import {createValueCodec} from '../replication/wire/value-codec.ts';
-import type {SnapshotMessage} from './snapshot-fetcher.ts';
+import type {TransferCodec} from '../replication/index.ts';
+import {createValueCodec, isHash} from '../replication/index.ts';
+import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 
-/** A node of the cluster. New storage is a new member, with an id that nobody has had. */
+/** A member of the cluster. A node with new storage is a new member, with an id that has never been used. */
 export type Member = {
 	readonly id: ReplicaId;
 	/** `host:port` */
 	readonly address: string;
 	readonly storageId: string;
-	/** It was removed, or has lost its storage, and goes as soon as the others can do without its vote. */
+	/** Set if the member was removed or has lost its storage. It leaves once its vote is no longer needed. */
 	readonly isLeaving?: true;
 };
 
-/** What a request changes: a command of the application, as JSON; or the members; or, with null, nothing. */
+/** The payload of a request: an application command as JSON, a membership change, or null for a no-op. */
 export type Change =
 	| string
 	| null
 	| {readonly join: Pick<Member, 'address' | 'storageId'>}
 	| {readonly remove: string};
 
-/** What a node submits. (node, run, sequence) identifies it, however often it is sent. */
-export type Request = {
+/** A request in the log. The triple (node, run, sequence) identifies it across retransmissions. */
+export type NodeRequest = {
 	readonly node: ReplicaId;
-	/** Grows with each start of the node. */
+	/** Increases with every start of the node. */
 	readonly run: number;
-	/** From 1, within the run. */
+	/** Counts from 1 within each run. */
 	readonly sequence: number;
-	/** The node has the outcomes of its requests up to this one. */
+	/** The node has received the outcomes of its requests up to this sequence number. */
 	readonly answered: number;
 	readonly change: Change;
 };
 
-export type NodeMessage = SnapshotMessage | FreshnessMessage | LogHash;
-/** For comparison: the hash chain over the outcomes up to this slot. */
-export type LogHash = {readonly type: 'logHash'; readonly slot: number; readonly hash: string};
-
-export const requestFunctions: CommandFunctions<Request> = {
+const commands: CommandFunctions<NodeRequest> = {
 	keyOf: ({node, run, sequence}) => `${node}/${run}/${sequence}`,
-	// The constant stands for the other fields.
+	// The constant approximates the size of the other fields.
 	sizeOf: ({change}) => (typeof change === 'string' ? change.length : 0) + 50,
 };
 
-export const nodeValues = createValueCodec<Request>({
+const values = createValueCodec<NodeRequest>({
 	encode: ({node, run, sequence, answered, change}) => [node, run, sequence, answered, change],
 	decode(row) {
 		if (!Array.isArray(row) || row.length !== 5) return undefined;
 		const [node, run, sequence, answered, data] = row as unknown[];
 		if (![node, run, sequence, answered].every(isCount)) return undefined;
 		const change = decodeChange(data);
-		return change === undefined ? undefined : ({node, run, sequence, answered, change} as Request);
+		return change === undefined ? undefined : ({node, run, sequence, answered, change} as NodeRequest);
 	},
-	// The first member founds the cluster.
-	mayStandWithVoters: () => true,
+	// The first slot holds both the founder's join request and the first voters.
+	mayAccompanyVoterChange: () => true,
 });
 
 function decodeChange(data: unknown): Change | undefined {
@@ -62,26 +57,20 @@ function decodeChange(data: unknown): Change | undefined {
 	const {join, remove} = (data ?? {}) as {join?: unknown; remove?: unknown};
 	if (typeof remove === 'string') return {remove};
 	const {address, storageId} = (join ?? {}) as {address?: unknown; storageId?: unknown};
-	return typeof address === 'string' && isStorageId(storageId) ? {join: {address, storageId}} : undefined;
+	return typeof address === 'string' && isRandomId(storageId) ? {join: {address, storageId}} : undefined;
 }
 
-export const nodePackets = createPacketCodec(nodeValues, requestFunctions, {
-	encode(message: NodeMessage) {
+const transfers: TransferCodec<SnapshotTransfer> = {
+	encode(message) {
 		const {type} = message;
 		switch (type) {
 			case 'snapshotRequest':
 				return [type, message.slot, message.fromByte];
 			case 'snapshotPart':
 				return [type, message.slot, message.fromByte, message.bytes, message.hash, message.data];
-			case 'acceptedRequest':
-				return [type, message.round];
-			case 'acceptedSlot':
-				return [type, message.round, message.epoch, message.slot];
-			case 'logHash':
-				return [type, message.slot, message.hash];
 		}
 	},
-	decode(row): NodeMessage | undefined {
+	decode(row) {
 		const [type, one, two, three, four, five] = row;
 		if (!isCount(one)) return undefined;
 		switch (type) {
@@ -91,17 +80,12 @@ export const nodePackets = createPacketCodec(nodeValues, requestFunctions, {
 				if (row.length !== 6 || !isCount(two) || !isCount(three) || !isHash(four) || typeof five !== 'string')
 					return undefined;
 				return {type, slot: one, fromByte: two, bytes: three, hash: four, data: five};
-			case 'acceptedRequest':
-				return row.length === 2 ? {type, round: one} : undefined;
-			case 'acceptedSlot':
-				return row.length === 4 && isCount(two) && isCount(three)
-					? {type, round: one, epoch: two, slot: three}
-					: undefined;
-			case 'logHash':
-				return row.length === 3 && isSlot(one) && isHash(two) ? {type, slot: one, hash: two} : undefined;
 			default:
 				return undefined;
 		}
 	},
 	lengthOf: message => (message.type === 'snapshotPart' ? message.data.length : 0),
-});
+};
+
+/** The encoding of everything that nodes send each other and write to their journals. */
+export const nodeCodecs = {commands, values, transfers};

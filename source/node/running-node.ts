@@ -1,262 +1,184 @@
 import {createHmac} from 'node:crypto';
-import type {Server} from 'node:http';
-import {join} from 'node:path';
-import {firstLogVersion} from '../chat/state/log-version.ts';
-import {
-	type Decision,
-	defaultOptions,
-	majorityOf,
-	Replica,
-	type ReplicaId,
-	type Slot,
-} from '../consensus/index.ts';
-import type {ReplicaIdentity} from '../replication/disk/replica-identity.ts';
-import {Journal} from '../replication/journal/journal.ts';
-import {JournalLengths} from '../replication/journal/journal-lengths.ts';
-import {type DriverCallbacks, ReplicaDriver} from '../replication/replica/driver.ts';
-import {activeVoters, Heartbeats} from '../replication/replica/heartbeats.ts';
-import {FreshReads} from '../replication/replica/linearizable-reads.ts';
-import {type Assembly, type ReplicaPart, ReplicaRun} from '../replication/replica/running-replica.ts';
-import {clusterAt, type NewMember, type Welcome} from './join.ts';
-import {nextVotersOf} from './membership.ts';
-import type {NodeDirectory} from './node-directory.ts';
-import {describeHandshakeError, diverged, toNodeError} from './node-errors.ts';
-import {type NodeOptions, parseAddress} from './options.ts';
+import type {Logger} from '../common/logger.ts';
+import type {ReplicaId} from '../consensus/index.ts';
+import type {
+	LockedDirectory,
+	Protocol,
+	ReplicaIdentity,
+	ReplicaSetup,
+	RunningReplica,
+} from '../replication/index.ts';
+import {startReplica} from '../replication/index.ts';
+import type {JoinWelcome, NewMember} from './join.ts';
+import type {NodeEnvironment} from './node-environment.ts';
+import {describePeerProblem, diverged, toNodeError} from './node-errors.ts';
+import {NodeMachine, nodeLogVersion, peerAddressOf} from './node-machine.ts';
+import type {NodeState} from './node-state.ts';
+import type {NodeOptions} from './options.ts';
+import {parseAddress} from './options.ts';
 import {PendingRequests} from './pending-requests.ts';
-import {ReplicatedState, type StateMachine} from './replicated-state.ts';
-import {
-	type Member,
-	type NodeMessage,
-	nodePackets,
-	nodeValues,
-	type Request,
-	requestFunctions,
-} from './requests.ts';
-import {SnapshotFetcher, type SnapshotRequest} from './snapshot-fetcher.ts';
-import {SnapshotFiles} from './snapshot-files.ts';
+import type {Member, NodeRequest} from './requests.ts';
+import {nodeCodecs} from './requests.ts';
+import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 import {toJson} from './to-json.ts';
 import type {Node, NodeStatus} from './types.ts';
 
-/** Length of a tick of the core. */
-const tickMs = 10;
-/** Between repetitions of questions that may have been lost. */
-const repeatMs = 100;
-/** For how long a heartbeat counts. */
-const electionTimeoutMs = 1000;
 /** A read that the voters have not answered by then also goes through the log. */
 const readFallbackMs = 500;
 /** A read fails after this time. An election takes much less. */
-const readLimitMs = 5000;
-const segmentBytes = 8_388_608;
-const defaultSnapshotBytes = 16_777_216;
+const readTimeoutMs = 5000;
 const maxCommandLength = 1_048_576;
 
-/** What is open before a node runs. */
-export type NodeParts = {
-	readonly identity: ReplicaIdentity;
-	/** Whom to ask for the log, if this node has just joined. */
-	readonly members: readonly Member[];
-	readonly askForMembers: () => Promise<readonly Member[]>;
-	readonly log: (line: string) => void;
-	readonly key: Buffer;
-	readonly directory: NodeDirectory;
-	readonly httpServer: Server;
+const protocol: Protocol<NodeRequest, SnapshotTransfer> = {
+	...nodeCodecs,
+	version: nodeLogVersion.version,
+	rules: 'node',
 };
 
-/** Recovers the journal, the core and the state of the application. */
-async function recoverNode(machine: StateMachine, parts: NodeParts, onError: (error: Error) => void) {
-	const {directory, identity, log} = parts;
-	const journalLengths = await JournalLengths.open({path: join(directory.path, 'peers'), onError, log});
-	const {journal, start, entries, tornAt} = await Journal.open({
-		values: nodeValues,
-		directory: join(directory.path, 'journal'),
-		segmentBytes,
-		onError,
-		lengths: journalLengths,
-	});
-	try {
-		if (tornAt) log(`the last write before this start was unfinished: it is discarded, ${tornAt.path}`);
-		const state = new ReplicatedState(machine);
-		const {files: snapshots, content} = await SnapshotFiles.open(directory.path, start);
-		if (content !== undefined) state.restore(content);
-		const {id, storageId} = identity;
-		const replica = new Replica({...defaultOptions, id, storageId}, requestFunctions, entries, {
-			slot: state.appliedSlot,
-			configuration: state.configuration,
-		});
-		return {journalLengths, journal, snapshots, state, replica};
-	} catch (error) {
-		await journal.close();
-		throw error;
-	}
-}
-type Storage = Awaited<ReturnType<typeof recoverNode>>;
+/** What `openNode` has prepared before the replica starts. */
+type NodeParts = {
+	readonly environment: NodeEnvironment;
+	readonly directory: LockedDirectory;
+	readonly identity: ReplicaIdentity;
+	/** The members to ask for the log, if this node has just joined. */
+	readonly seeds: readonly Member[];
+	/** The key with which nodes authenticate each other. */
+	readonly key: Buffer;
+	readonly log: Logger;
+};
 
-/** The core on a journal, snapshots and sockets, with the state machine of the application. */
+type Application = NodeOptions<unknown, unknown, unknown>;
+type NodeReplica = RunningReplica<NodeRequest, SnapshotTransfer, NodeMachine>;
+
+/** The `Node` that applications get: turns their calls into requests and reads of a running replica. */
 export class RunningNode implements Node<unknown, unknown> {
-	readonly #options: NodeOptions<unknown, unknown, unknown>;
+	readonly #application: Application;
 	readonly #parts: NodeParts;
-	readonly #storage: Storage;
-	readonly #state: ReplicatedState;
-	readonly #run: ReplicaRun<Request, NodeMessage>;
-	readonly #replica: Replica<Request>;
-	#driver!: ReplicaDriver<Request, NodeMessage>;
-	readonly #heartbeats: Heartbeats;
-	readonly #freshReads: FreshReads<Request>;
-	readonly #fetcher: SnapshotFetcher;
-	readonly #pending = new PendingRequests(() => this.#flushSoon());
-	/** Reads that begin with the next question to the voters. */
-	#newReads: Array<() => void> = [];
+	readonly #replica: NodeReplica;
+	readonly #state: NodeState;
+	readonly #pending: PendingRequests;
+	/** Rejects the reads in progress. Unlike commands, reads continue while the node is leaving. */
+	readonly #pendingReads = new Set<(error: Error) => void>();
+	readonly #stopped = new AbortController();
 	#isFlushScheduled = false;
-	#knownMembers: readonly Member[] = [];
-	#isCompacting = false;
-	#compaction: Promise<void> = Promise.resolve();
 
-	/** Unlocks the directory if it rejects. */
-	static async open(options: NodeOptions<unknown, unknown, unknown>, parts: NodeParts): Promise<RunningNode> {
-		const {node} = await ReplicaRun.start({
-			directory: parts.directory,
-			recover: onError => recoverNode(options, parts, onError),
-			assemble(run: ReplicaRun<Request, NodeMessage>, storage) {
-				const node = new RunningNode(options, parts, storage, run);
-				return {...node.#assemble(), node};
-			},
-		});
+	/** Starts the replica. Takes over the directory, and unlocks it if the start fails. */
+	static async start(application: Application, parts: NodeParts): Promise<RunningNode> {
+		const {directory, environment, identity, key, log, seeds} = parts;
+		const own = {id: identity.id, address: application.address};
+		const setup: ReplicaSetup<NodeRequest, SnapshotTransfer> = {
+			environment,
+			settings: environment.settings,
+			directory,
+			identity,
+			peers: [own, ...seeds.filter(({id}) => id !== own.id)].map(member =>
+				peerAddressOf(member, application),
+			),
+			secret: createHmac('sha256', key).update(identity.cluster).digest(),
+			protocol,
+			log,
+			onPeerProblem: (peer, problem) => log(`${peer} ${describePeerProblem(problem)}`),
+			diverged: (slot, against) => diverged(slot, against.length),
+		};
+		// Undefined while the journal is applied, when no caller is waiting for an outcome yet.
+		let node: RunningNode | undefined;
+		const replica = await startReplica(setup, context =>
+			NodeMachine.open(
+				{
+					application,
+					identity,
+					path: directory.path,
+					host: environment,
+					seeds,
+					onOutcome: (sequence, outcome) => {
+						if (node) node.#pending.answer(sequence, outcome);
+					},
+					onChange: () => {
+						if (node) node.#onStateChange();
+					},
+				},
+				context,
+			),
+		);
+		node = new RunningNode(application, parts, replica);
 		return node;
 	}
 
-	private constructor(
-		options: NodeOptions<unknown, unknown, unknown>,
-		parts: NodeParts,
-		storage: Storage,
-		run: ReplicaRun<Request, NodeMessage>,
-	) {
-		const {replica, state} = storage;
-		const now = () => performance.now();
-		const send = (to: ReplicaId, message: NodeMessage) => run.transport.send(to, [message]);
-		this.#options = options;
+	private constructor(application: Application, parts: NodeParts, replica: NodeReplica) {
+		this.#application = application;
 		this.#parts = parts;
-		this.#storage = storage;
-		this.#state = state;
 		this.#replica = replica;
-		this.#run = run;
-		this.#heartbeats = new Heartbeats({electionTimeoutMs, senderOf: peer => run.peers.senderOf(peer), now});
-		this.#freshReads = new FreshReads({
-			replica,
-			appliedSlot: () => state.appliedSlot,
-			storageIdOf: peer => run.peers.senderOf(peer)?.storageId,
-			broadcast: message => run.transport.broadcast([message]),
-			send,
-		});
-		this.#fetcher = new SnapshotFetcher({
-			send,
-			onProgress: () => this.#driver.onFetchProgress(),
-			onSnapshot: (slot, content) => this.#install(slot, content),
-			now,
-		});
+		this.#state = replica.machine.state;
+		this.#pending = new PendingRequests(() => this.#flushSoon());
+		replica.observe({onRejected: requests => this.#pending.requeue(requests)});
+		void replica.failure.then(error => this.#abort(toNodeError(error)));
+		this.#checkMembership();
 	}
 
-	#assemble(): Assembly<Request, NodeMessage> {
-		const {identity, log, key, httpServer, members} = this.#parts;
-		const {id, storageId, cluster} = identity;
-		const own = {id, address: this.#options.address, storageId};
-		const membership: ReplicaPart = {
-			start: () => this.#findPeers(),
-			onHeartbeat: (from, {deliveredSlot}) => this.#onHeartbeat(from, deliveredSlot),
-		};
-		const reads: ReplicaPart = {
-			dueInMs: () => (this.#freshReads.isWaiting ? repeatMs : Number.POSITIVE_INFINITY),
-			onDue: () => this.#freshReads.repeat(),
-		};
-		return {
-			machine: {
-				connect: () => this.#connect(),
-				isCompactionDue: journalBytes => journalBytes > this.#snapshotBytes,
-				compact: () => this.#isCompacting || this.#compact(this.#state.encode()),
-				closeFiles: () => this.#compaction,
-			},
-			parts: [membership, reads],
-			timing: {tickMs, electionTimeoutMs},
-			transport: {
-				httpServer,
-				packets: nodePackets,
-				cluster: {
-					...defaultOptions,
-					replicas: [own, ...members.filter(each => each.id !== id)].map(this.#placeOf),
-				},
-				identity: {cluster, rules: 'node'},
-				logVersion: () => firstLogVersion,
-				freeReserves: () => 0,
-				secret: createHmac('sha256', key).update(cluster).digest(),
-				onReport: () => {},
-				log: (text, _level, error) => log(error ? describeHandshakeError(error) : text),
-			},
-			replicas: () => this.#state.members.length,
-			diverged: (slot, against) => diverged(slot, against.length),
-			onFatal: error => this.#onFatal(error),
-		};
+	/** Aborted, with the reason, once the node has been stopped or has failed. */
+	get stopped(): AbortSignal {
+		return this.#stopped.signal;
 	}
 
-	#connect(): ReplicaDriver<Request, NodeMessage> {
-		const {replica, log, transport} = this.#run;
-		const callbacks: DriverCallbacks<Request, NodeMessage> = {
-			apply: decisions => this.#apply(decisions),
-			isObsolete: request => this.#state.isObsolete(request),
-			reject: requests => this.#pending.putBack(requests),
-			fetchState: peer => {
-				// Otherwise it was fetched, and is being written.
-				if (this.#state.appliedSlot === replica.learner.deliveredSlot) this.#fetcher.requestFrom(peer);
-			},
-			onPeerMessage: (from, message) => this.#onNodeMessage(from, message),
-			onEvents: () => {},
-		};
-		this.#driver = new ReplicaDriver(replica, log, transport, callbacks, Date.now);
-		return this.#driver;
+	get cluster(): string {
+		return this.#parts.identity.cluster;
+	}
+
+	/** The members that the log names; empty until a joining node has caught up with the first slot. */
+	get members(): readonly Member[] {
+		return this.#state.members;
+	}
+
+	/** Sets the members from which a node without any log fetches it. */
+	setSeeds(seeds: readonly Member[]): void {
+		this.#replica.machine.seeds = seeds;
+	}
+
+	/**
+	 * Completes start-up: later failures are reported to `onStop`. Rejects if the replica has already failed.
+	 */
+	async activate(): Promise<void> {
+		if (this.#replica.isStopped) throw await this.#replica.failure;
+		void this.#replica.failure.then(error => this.#onFailure(error));
 	}
 
 	async submit(command: unknown): Promise<unknown> {
 		const change = toJson(command, 'a command');
 		if (change.length > maxCommandLength)
 			throw new RangeError(
-				`the command has ${change.length} characters as JSON: at most ${maxCommandLength} are possible`,
+				`the command has ${change.length} characters as JSON: the limit is ${maxCommandLength}`,
 			);
 		return this.#pending.add(change);
 	}
 
 	async read<Value>(query: () => Value): Promise<Value> {
+		const {clock} = this.#parts.environment;
+		const replica = this.#replica;
+		this.stopped.throwIfAborted();
 		const {promise, resolve, reject} = Promise.withResolvers<void>();
-		// Count intervals instead of reading the clock, so that a suspended process does not time out when it resumes.
+		const cancelRead = replica.read(resolve);
+		this.#pendingReads.add(reject);
+		// Intervals are counted instead of time, so that a suspended process does not time out when it resumes.
 		let waitedMs = 0;
 		let isInLog = false;
-		const timer = setInterval(() => {
-			// A vote for something that is never decided would let it wait for ever.
-			if (!isInLog && (this.#hasQuorum || this.#run.isStopped)) {
+		const check = () => {
+			// A vote for a value that is never decided would make the read wait forever.
+			if (!isInLog && replica.voters.hasQuorum) {
 				isInLog = true;
 				this.#pending.add(null).then(() => resolve(), reject);
 			}
 
 			waitedMs += readFallbackMs;
-			if (waitedMs < readLimitMs) return;
-			this.#freshReads.cancel(resolve);
-			reject(new Error(`cannot read: ${this.#obstacle}`));
-		}, readFallbackMs);
-		this.#newReads.push(resolve);
-		this.#flushSoon();
-		await promise.finally(() => clearInterval(timer));
+			if (waitedMs >= readTimeoutMs) reject(new Error(`cannot read: ${this.#readFailureReason}`));
+			else cancelTimer = clock.schedule(check, readFallbackMs);
+		};
+		let cancelTimer = clock.schedule(check, readFallbackMs);
+		await promise.finally(() => {
+			cancelTimer();
+			cancelRead();
+			this.#pendingReads.delete(reject);
+		});
 		return query();
-	}
-
-	get #hasQuorum(): boolean {
-		return activeVoters(this.#replica, this.#heartbeats.heard).length >= this.#replica.voters.majority;
-	}
-
-	/** Why the state is not fresh. */
-	get #obstacle(): string {
-		const {hole} = this.#replica;
-		if (!this.#hasQuorum) return 'no quorum';
-		return hole === null
-			? `this node has applied only ${this.#state.appliedSlot} slots`
-			: `slot ${hole} is a hole`;
 	}
 
 	async remove(address: string): Promise<void> {
@@ -265,11 +187,8 @@ export class RunningNode implements Node<unknown, unknown> {
 		await this.#pending.add({remove: address});
 	}
 
-	get cluster(): string {
-		return this.#parts.identity.cluster;
-	}
-
-	async addMember(member: NewMember): Promise<Welcome> {
+	/** Adds a member on behalf of a node that is joining. Resolves once the cluster has decided that. */
+	async addMember(member: NewMember): Promise<JoinWelcome> {
 		const id = (await this.#pending.add({join: member})) as ReplicaId;
 		return {cluster: this.cluster, id, members: this.#state.members};
 	}
@@ -277,9 +196,9 @@ export class RunningNode implements Node<unknown, unknown> {
 	status(): NodeStatus {
 		const {members, configuration, appliedSlot} = this.#state;
 		return {
-			address: this.#options.address,
-			leader: members.find(({id}) => id === this.#replica.leader)?.address,
-			hasQuorum: this.#hasQuorum,
+			address: this.#application.address,
+			leader: members.find(({id}) => id === this.#replica.core.leader)?.address,
+			hasQuorum: this.#replica.voters.hasQuorum,
 			members: members.map(({id, address, isLeaving = false}) => ({
 				address,
 				isLeaving,
@@ -290,189 +209,64 @@ export class RunningNode implements Node<unknown, unknown> {
 	}
 
 	stop(): Promise<void> {
-		this.#pending.end(
-			new Error('the node was stopped: what it had not answered is applied once or not at all'),
-		);
-		return this.#run.stop();
+		this.#abort(new Error('the node was stopped: pending commands are applied once or not at all'));
+		return this.#replica.stop();
 	}
 
-	async #findPeers(): Promise<void> {
-		this.#updateMembers();
-		const {members, askForMembers} = this.#parts;
-		const own = this.#state.members.find(({id}) => id === this.#parts.identity.id);
-		if (own && own.address !== this.#options.address)
-			throw new Error(
-				`the cluster knows this node as ${own.address}: start it with that address, or with an empty directory and \`join\``,
-			);
-		if (members.length === 0) await this.#refuseOtherCluster();
-		// It has joined, and stopped before it got the log.
-		if (this.#state.members.length + members.length === 0) this.#setPeers(await askForMembers());
+	/** Why a read cannot complete. */
+	get #readFailureReason(): string {
+		const {core, voters} = this.#replica;
+		if (!voters.hasQuorum) return 'no quorum';
+		return core.hole === null
+			? `this node has applied only ${this.#state.appliedSlot} slots`
+			: `slot ${core.hole} is a hole`;
 	}
 
-	/**
-	 * Rejects if nobody of the cluster of this directory answers, and another cluster does: where the node is told to join, or in place
-	 * of most members. One member alone may have founded another cluster by mistake.
-	 */
-	async #refuseOtherCluster(): Promise<void> {
-		const {address: own, directory, join: entries = [], tls} = this.#options;
-		const members = this.#state.members.map(({address}) => address);
-		const asked = [...new Set([...entries, ...members])].filter(address => address !== own);
-		const clusters = await Promise.all(
-			asked.map(address => clusterAt(address, this.#parts.key, tls?.ca ?? tls?.cert)),
-		);
-		if (clusters.includes(this.cluster)) return;
-		const others = asked.filter((_, index) => clusters[index] !== undefined);
-		if (others.length < majorityOf(members.length) && others.every(address => members.includes(address)))
-			return;
-		throw new Error(
-			`${directory} belongs to another cluster than ${others.join(' and ')}: start this node with its own directory, or with an empty one and \`join\``,
-		);
-	}
-
-	/** What comes in one turn of the event loop goes to the core together. */
+	/** Proposes the requests of one turn of the event loop together. */
 	#flushSoon(): void {
 		if (this.#isFlushScheduled) return;
 		this.#isFlushScheduled = true;
-		setImmediate(
-			this.#run.guard(() => {
-				this.#isFlushScheduled = false;
-				this.#flush();
-			}),
-		);
-	}
-
-	#flush(): void {
-		if (this.#newReads.length > 0) {
-			const reads = this.#newReads;
-			this.#newReads = [];
-			this.#freshReads.begin(reads);
-		}
-
-		const requests = this.#pending.take();
-		const sender = {node: this.#parts.identity.id, run: this.#storage.journal.run};
-		if (requests.length > 0) this.#driver.propose(requests.map(request => ({...sender, ...request})));
-	}
-
-	#onHeartbeat(from: ReplicaId, deliveredSlot: Slot): void {
-		this.#heartbeats.add(from, deliveredSlot);
-		if (this.#replica.proposer.phase !== 'leading') return;
-		const next = nextVotersOf(this.#state.members, this.#replica, this.#heartbeats.heard);
-		if (next) this.#driver.changeVoters(next);
-	}
-
-	#onNodeMessage(from: ReplicaId, message: NodeMessage): void {
-		const {type} = message;
-		if (type === 'snapshotRequest') void this.#sendSnapshot(from, message);
-		else if (type === 'snapshotPart') this.#fetcher.onPart(from, message);
-		else if (type !== 'logHash') this.#freshReads.onMessage(from, message);
-	}
-
-	async #sendSnapshot(to: ReplicaId, request: SnapshotRequest): Promise<void> {
-		try {
-			const part = await this.#storage.snapshots.read(request);
-			if (part && !this.#run.isStopped) this.#run.transport.send(to, [part]);
-		} catch (error) {
-			this.#run.fail(error);
-		}
-	}
-
-	#apply(decisions: ReadonlyArray<Decision<Request>>): void {
-		const {id} = this.#parts.identity;
-		const {run} = this.#storage.journal;
-		for (const {slot, value} of decisions) {
-			// A snapshot of a peer may have it already.
-			if (slot <= this.#state.appliedSlot) continue;
-			this.#state.apply(slot, value, ({node, run: itsRun, sequence}, outcome) => {
-				if (node === id && itsRun === run) this.#pending.answer(sequence, outcome);
-			});
-		}
-
-		this.#onStateChange();
+		const flush = () => {
+			this.#isFlushScheduled = false;
+			const sender = {node: this.#parts.identity.id, run: this.#replica.machine.run};
+			const requests = this.#pending.take().map(request => ({...sender, ...request}));
+			if (requests.length > 0) this.#replica.propose(requests);
+		};
+		this.#parts.environment.clock.defer(this.#replica.guard(flush));
 	}
 
 	#onStateChange(): void {
-		this.#updateMembers();
-		this.#freshReads.check();
+		this.#checkMembership();
 		if (this.#pending.hasUnsent) this.#flushSoon();
 	}
 
-	/** Machines have come or gone, if the log says so. */
-	#updateMembers(): void {
-		const {members} = this.#state;
-		if (members === this.#knownMembers || members.length === 0) return;
-		this.#knownMembers = members;
-		this.#setPeers(members);
+	/** Rejects all requests once this node is leaving, and stops it once it has left. */
+	#checkMembership(): void {
 		const {id: self} = this.#parts.identity;
-		const own = members.find(({id}) => id === self);
-		// A new member may not have read yet that it is one.
+		const own = this.#state.members.find(({id}) => id === self);
+		// A new member may not have applied its own join yet.
 		if ((own && !own.isLeaving) || self >= this.#state.nextId) return;
-		const error = new Error(`${this.#options.address} was removed from its cluster`);
+		const error = new Error(`${this.#application.address} was removed from its cluster`);
 		this.#pending.end(error);
-		if (!own) queueMicrotask(() => this.#run.fail(error));
+		// The current step of the core finishes first, so that its messages are still sent.
+		if (!own) queueMicrotask(() => this.#replica.fail(error));
 	}
 
-	#setPeers(members: readonly Member[]): void {
-		// New storage at the address of a member that has lost its own.
-		const isReplaced = ({id, address}: Member) =>
-			members.some(other => other.address === address && other.id > id);
-		this.#run.peers.setReplicas(
-			members.filter(member => !isReplaced(member)).map(this.#placeOf),
-			this.#state.nextId,
-		);
+	#abort(error: Error): void {
+		this.#stopped.abort(error);
+		this.#pending.end(error);
+		for (const reject of this.#pendingReads) reject(error);
 	}
 
-	readonly #placeOf = ({id, address}: Member) => {
-		const {tls} = this.#options;
-		const certificate = tls?.ca ?? tls?.cert;
-		const {host, port} = parseAddress(address);
-		return {id, host, port, bind: host, ...(certificate !== undefined && {certificate})};
-	};
-
-	/** How many bytes of journal lead to the next snapshot. A large state is not written for every few commands. */
-	get #snapshotBytes(): number {
-		const {snapshotBytes = defaultSnapshotBytes} = this.#options;
-		return Math.max(snapshotBytes, Math.min(this.#storage.snapshots.latestBytes, 2 * defaultSnapshotBytes));
-	}
-
-	/** The state of a peer that has more of the log. */
-	#install(slot: Slot, content: string): void {
-		if (slot <= this.#state.appliedSlot) return;
-		this.#state.restore(content);
-		const {identity} = this.#parts;
-		const outcomes = this.#state.outcomesFor(identity.id, this.#storage.journal.run);
-		for (const [sequence, outcome] of outcomes) this.#pending.answer(sequence, outcome);
-		this.#compact(content);
-		this.#onStateChange();
-	}
-
-	/** Lets the journal begin with this state. It is durable before the core drops what it covers, and votes stay (rule R8). */
-	#compact(content: string): void {
-		const {journal, snapshots} = this.#storage;
-		const {appliedSlot, configuration} = this.#state;
-		this.#isCompacting = true;
-		const compact = async () => {
-			const start = await snapshots.write(appliedSlot, content);
-			await journal.readyToRotate();
-			if (this.#run.isStopped) return;
-			this.#driver.compact(appliedSlot, configuration);
-			await journal.rotate({start, entries: this.#replica.toEntries()});
-			await snapshots.removeOthers(start);
-			this.#isCompacting = false;
-		};
-		this.#compaction = this.#compaction.then(compact).catch(error => this.#run.fail(error));
-	}
-
-	#onFatal(cause: Error): void {
+	async #onFailure(cause: Error): Promise<void> {
 		const error = toNodeError(cause);
-		this.#pending.end(error);
-		const {
-			onStop = thrown => {
-				throw thrown;
-			},
-		} = this.#options;
-		void this.#run
-			.stop()
-			.catch(() => {})
-			.then(() => setImmediate(onStop, error));
+		await this.#replica.stop().catch(() => {});
+		const {onStop = rethrow} = this.#application;
+		// Outside of this promise, so that the default ends the process with an uncaught exception.
+		this.#parts.environment.clock.defer(() => onStop(error));
 	}
+}
+
+function rethrow(error: Error): never {
+	throw error;
 }

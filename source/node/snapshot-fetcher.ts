@@ -1,14 +1,17 @@
 import {hash} from 'node:crypto';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
+import type {TransferChannel} from '../replication/index.ts';
 
-/** From a node that is too far behind: the snapshot of this slot from this byte on, or the latest one if it is gone. */
+/**
+ * Requests the snapshot of `slot` from `fromByte` on. If that snapshot is gone, the peer sends its latest.
+ */
 export type SnapshotRequest = {
 	readonly type: 'snapshotRequest';
 	readonly slot: Slot;
 	readonly fromByte: number;
 };
 
-/** The answer. */
+/** The reply to a `SnapshotRequest`. */
 export type SnapshotPart = {
 	readonly type: 'snapshotPart';
 	readonly slot: Slot;
@@ -17,10 +20,10 @@ export type SnapshotPart = {
 	readonly bytes: number;
 	/** SHA-256 of the whole snapshot, in hex. */
 	readonly hash: string;
-	/** A character for each byte. */
+	/** The bytes of this part, as a Latin-1 string. */
 	readonly data: string;
 };
-export type SnapshotMessage = SnapshotRequest | SnapshotPart;
+export type SnapshotTransfer = SnapshotRequest | SnapshotPart;
 
 export const hashOf = (content: string | Buffer): string => hash('sha256', content);
 
@@ -28,41 +31,45 @@ export const hashOf = (content: string | Buffer): string => hash('sha256', conte
 const retryMs = 1000;
 
 type SnapshotFetcherOptions = {
-	readonly send: (to: ReplicaId, message: SnapshotRequest) => void;
-	/** Another part has arrived. */
-	readonly onProgress: () => void;
+	readonly transfers: Pick<TransferChannel<SnapshotTransfer>, 'send' | 'onProgress'>;
 	readonly onSnapshot: (slot: Slot, content: string) => void;
-	/** Milliseconds of a monotonic clock. */
+	/** Returns monotonic time in milliseconds. */
 	readonly now: () => number;
 };
 
-/** Gets the snapshot of a peer, part by part, so that other traffic is not delayed. Any peer with the same one can go on. */
+/**
+ * Downloads a peer's snapshot in parts, so that other traffic is not delayed. Any peer that has the same
+ * snapshot can continue the download.
+ */
 export class SnapshotFetcher {
 	readonly #options: SnapshotFetcherOptions;
 	#parts: Buffer[] = [];
 	#length = 0;
-	/** That of which there are parts. */
+	/** SHA-256 of the snapshot being downloaded. */
 	#hash = '';
 	#slot: Slot = 0;
-	#askedAtMs = Number.NEGATIVE_INFINITY;
+	#requestedAtMs = Number.NEGATIVE_INFINITY;
 
 	constructor(options: SnapshotFetcherOptions) {
 		this.#options = options;
 	}
 
-	/** Called at every heartbeat of a peer that has what this node needs. */
+	/**
+	 * Starts or resumes the download, unless a recent request is outstanding. Called on every heartbeat of the
+	 * peer.
+	 */
 	requestFrom(peer: ReplicaId): void {
-		if (this.#options.now() - this.#askedAtMs >= retryMs) this.#request(peer);
+		if (this.#options.now() - this.#requestedAtMs >= retryMs) this.#request(peer);
 	}
 
 	onPart(from: ReplicaId, {slot, fromByte, bytes, hash: expected, data}: SnapshotPart): void {
-		const {onProgress, onSnapshot} = this.#options;
+		const {transfers, onSnapshot} = this.#options;
 		if (expected !== this.#hash) this.#begin(slot, expected);
-		// A late reply, or one that begins another snapshot in the middle.
+		// Ignore a late reply, or a part from the middle of a different snapshot.
 		if (fromByte !== this.#length) return;
 		this.#parts.push(Buffer.from(data, 'latin1'));
 		this.#length += data.length;
-		onProgress();
+		transfers.onProgress();
 		if (this.#length < bytes) {
 			this.#request(from);
 			return;
@@ -70,7 +77,7 @@ export class SnapshotFetcher {
 
 		const content = Buffer.concat(this.#parts);
 		this.#begin(0, '');
-		this.#askedAtMs = Number.NEGATIVE_INFINITY;
+		this.#requestedAtMs = Number.NEGATIVE_INFINITY;
 		if (hashOf(content) === expected) onSnapshot(slot, content.toString());
 	}
 
@@ -82,7 +89,7 @@ export class SnapshotFetcher {
 	}
 
 	#request(peer: ReplicaId): void {
-		this.#askedAtMs = this.#options.now();
-		this.#options.send(peer, {type: 'snapshotRequest', slot: this.#slot, fromByte: this.#length});
+		this.#requestedAtMs = this.#options.now();
+		this.#options.transfers.send(peer, {type: 'snapshotRequest', slot: this.#slot, fromByte: this.#length});
 	}
 }

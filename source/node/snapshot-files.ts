@@ -1,74 +1,76 @@
-import {readdir, rm} from 'node:fs/promises';
 import {join} from 'node:path';
-import {buffer} from 'node:stream/consumers';
-import {type LogPoint, logStart} from '../chat/state/log-walk.ts';
-import {stateLost} from '../common/errors.ts';
-import {withRegularFile} from '../common/regular-file.ts';
+import {storageLostError} from '../common/errors.ts';
 import {unlessMissing} from '../common/system-errors.ts';
 import type {Slot} from '../consensus/index.ts';
-import {writeAtomically} from '../replication/disk/file-system.ts';
-import {hashOf, type SnapshotPart, type SnapshotRequest} from './snapshot-fetcher.ts';
-
-const partBytes = 262_144;
+import type {Disk, LogPoint} from '../replication/index.ts';
+import {logStart, writeAtomically} from '../replication/index.ts';
+import type {SnapshotPart, SnapshotRequest} from './snapshot-fetcher.ts';
+import {hashOf} from './snapshot-fetcher.ts';
 
 /**
- * The snapshots of a node. The journal names the one with which it begins, by its slot, its length and its hash. So a new one is
- * written first, then a journal that begins with it, and then the older one is removed.
+ * The snapshot files of a node. The journal names the snapshot at which it starts by slot, length and hash.
+ * So a new snapshot is written first, then a journal that starts with it, and only then is the older one
+ * removed.
  */
 export class SnapshotFiles {
+	readonly #disk: Disk;
 	readonly #directory: string;
-	/** The snapshot with which the journal begins. */
+	/** The snapshot at which the journal starts. */
 	#latest: LogPoint;
 
-	private constructor(directory: string, latest: LogPoint) {
+	constructor(disk: Disk, directory: string, latest: LogPoint) {
+		this.#disk = disk;
 		this.#directory = directory;
 		this.#latest = latest;
-	}
-
-	/** `content`: the state with which the journal begins; undefined if that is empty. Rejects with a UserError if it is damaged. */
-	static async open(directory: string, start: LogPoint) {
-		const files = new SnapshotFiles(directory, start);
-		if (start.slot === logStart.slot) return {files, content: undefined};
-		const path = files.#pathOf(start.slot);
-		const content = await unlessMissing(withRegularFile(path, 'read', file => file.readFile()));
-		if (!content) throw stateLost(`${path} is gone`);
-		if (hashOf(content) !== start.hash) throw stateLost(`${path} is damaged`);
-		return {files, content: content.toString()};
 	}
 
 	get latestBytes(): number {
 		return this.#latest.bytes;
 	}
 
-	/** Resolves when the snapshot is durable, with what the next journal has to begin with. */
+	/**
+	 * Resolves with the latest snapshot; undefined if none was ever taken. Rejects if it is missing or damaged.
+	 */
+	async readLatest(): Promise<string | undefined> {
+		const {slot, hash} = this.#latest;
+		if (slot === logStart.slot) return undefined;
+		const path = this.#pathOf(slot);
+		const content = await unlessMissing(this.#disk.read(path));
+		if (!content) throw storageLostError(`${path} is gone`);
+		if (hashOf(content) !== hash) throw storageLostError(`${path} is damaged`);
+		return content.toString();
+	}
+
+	/** Writes a snapshot durably. Resolves with the point at which the next journal has to start. */
 	async write(slot: Slot, content: string): Promise<LogPoint> {
 		const bytes = Buffer.from(content);
-		await writeAtomically(this.#pathOf(slot), bytes);
+		await writeAtomically(this.#pathOf(slot), bytes, this.#disk);
 		return {slot, position: 0, bytes: bytes.length, hash: hashOf(bytes)};
 	}
 
-	/** To be called when the journal begins with this one. */
-	async removeOthers(latest: LogPoint): Promise<void> {
+	/** Removes all other snapshots. Call it once the journal starts at this one. */
+	async keepOnly(latest: LogPoint): Promise<void> {
 		this.#latest = latest;
 		const kept = `snapshot-${latest.slot}`;
-		for (const name of await readdir(this.#directory))
-			if (name.startsWith('snapshot-') && name !== kept) await rm(join(this.#directory, name), {force: true});
+		for (const name of await this.#disk.list(this.#directory))
+			if (name.startsWith('snapshot-') && name !== kept)
+				await this.#disk.removeAll(join(this.#directory, name));
 	}
 
-	/** Undefined if there is no snapshot, or if it has just been replaced. */
-	async read({slot, fromByte}: SnapshotRequest): Promise<SnapshotPart | undefined> {
-		const {slot: latest, bytes, hash} = this.#latest;
-		if (latest === logStart.slot) return undefined;
-		const from = slot === latest && fromByte < bytes ? fromByte : 0;
-		const end = Math.min(from + partBytes, bytes) - 1;
+	/** Returns where to continue for a peer: 0 if it asks for an older snapshot, undefined if there is none. */
+	offsetFor({slot, fromByte}: SnapshotRequest): number | undefined {
+		const latest = this.#latest;
+		if (latest.slot === logStart.slot) return undefined;
+		return slot === latest.slot && fromByte < latest.bytes ? fromByte : 0;
+	}
+
+	/** Reads a part of the latest snapshot. Resolves with undefined if that has just been replaced. */
+	async readPart(fromByte: number, maxBytes: number): Promise<SnapshotPart | undefined> {
+		const {slot, bytes, hash} = this.#latest;
 		const part = await unlessMissing(
-			withRegularFile(this.#pathOf(latest), 'read', file =>
-				buffer(file.createReadStream({start: from, end})),
-			),
+			this.#disk.readRange(this.#pathOf(slot), fromByte, Math.min(maxBytes, bytes - fromByte)),
 		);
-		return (
-			part && {type: 'snapshotPart', slot: latest, fromByte: from, bytes, hash, data: part.toString('latin1')}
-		);
+		return part && {type: 'snapshotPart', slot, fromByte, bytes, hash, data: part.toString('latin1')};
 	}
 
 	#pathOf(slot: Slot): string {

@@ -1,23 +1,21 @@
 /**
- * Like `JSON.stringify`, which would write a Map, a Set or a Promise as `{}`. This throws a TypeError instead. `what` names the data in
- * its message.
+ * Like `JSON.stringify`, but throws a TypeError for a Map, a Set or a Promise instead of writing `{}`. `what`
+ * names the data in the error message.
  */
 export function toJson(data: unknown, what: string): string {
-	// Not with a replacer, which makes it three times as slow. A cycle throws here, so `findLost` always ends.
+	// A replacer would be three times as slow. Cycles throw here, so `findUnserializable` always terminates.
 	const json: string | undefined = JSON.stringify(data);
-	const lost = json === undefined ? typeof data : findLost(data);
+	const lost = json === undefined ? typeof data : findUnserializable(data);
 	if (lost === undefined) return json!;
-	throw new TypeError(
-		`${what} must be data that JSON can carry, and not ${lost}: use arrays and plain objects`,
-	);
+	throw new TypeError(`${what} must be JSON-serializable, not ${lost}: use arrays and plain objects`);
 }
 
-/** The kind of the first object whose content JSON does not keep. */
-function findLost(data: unknown): string | undefined {
+/** Returns the type of the first object whose content JSON would drop; undefined if there is none. */
+function findUnserializable(data: unknown): string | undefined {
 	if (typeof data !== 'object' || data === null || 'toJSON' in data) return undefined;
 	if (Symbol.toStringTag in data) return `a ${data[Symbol.toStringTag]}`;
 	for (const part of Array.isArray(data) ? data : Object.values(data)) {
-		const lost = findLost(part);
+		const lost = findUnserializable(part);
 		if (lost !== undefined) return lost;
 	}
 

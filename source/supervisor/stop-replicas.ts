@@ -1,7 +1,9 @@
 import {statSync} from 'node:fs';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {ownerOf, type RunningReplica, replicaPath, runningReplicas} from '../chat/directory/process-file.ts';
+import {replicaPath} from '../chat/directory/paths.ts';
+import type {LocalReplica} from '../chat/directory/process-file.ts';
+import {ownerOf, runningReplicas} from '../chat/directory/process-file.ts';
 import {UserError} from '../common/errors.ts';
 import {codeOf} from '../common/system-errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
@@ -22,7 +24,7 @@ const pollMs = 25;
 export async function stopReplicas(
 	data: string,
 	quietMs: number,
-	isWanted: (replica: RunningReplica) => boolean = () => true,
+	isWanted: (replica: LocalReplica) => boolean = () => true,
 ): Promise<readonly ReplicaId[]> {
 	const find = async () => (await runningReplicas(data)).filter(isWanted);
 	const running = await find();
@@ -65,7 +67,7 @@ export async function killReplica(data: string, id: ReplicaId): Promise<void> {
 
 async function untilLogsAreEqual(
 	data: string,
-	running: readonly RunningReplica[],
+	running: readonly LocalReplica[],
 	timeoutMs: number,
 ): Promise<void> {
 	for (const replica of running) signal(replica, refuseRequestsSignal);
@@ -82,7 +84,7 @@ async function untilLogsAreEqual(
 	}
 }
 
-function signal({id, pid}: RunningReplica, name: NodeJS.Signals): void {
+function signal({id, pid}: LocalReplica, name: NodeJS.Signals): void {
 	try {
 		process.kill(pid, name);
 	} catch (error) {

@@ -1,4 +1,5 @@
-import {readProcessFile, removeOwner, replicaPath, runningReplicas} from '../chat/directory/process-file.ts';
+import {replicaPath} from '../chat/directory/paths.ts';
+import {readProcessFile, removeOwner, runningReplicas} from '../chat/directory/process-file.ts';
 import {UserError} from '../common/errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {type ReplicaOutput, ReplicaProcess} from './replica-process.ts';

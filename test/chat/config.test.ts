@@ -124,7 +124,7 @@ describe('parseConfig refuses an invalid file in one line with the path of the v
 		[withReplica(2, {id: -1}), 'replicas[2].id: must be a whole number from 0 to 100, is -1'],
 		[withReplica(2, {port: 7100}), 'replicas[2]: 127.0.0.1:7100 is the address of replicas[0] too'],
 		[{...validFile, colour: 'red'}, 'colour: unknown key'],
-		[{...validFile, patience: 5}, 'patience: unknown key; did you mean electionTimeoutMs?'],
+		[{...validFile, electionTimeout: 5}, 'electionTimeout: unknown key; did you mean electionTimeoutMs?'],
 		[{...validFile, 'a b': 5}, '"a b": unknown key'],
 		[
 			{...validFile, electionTimeoutMs: 0},

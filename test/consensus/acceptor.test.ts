@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import type {Promised} from '../../source/chat/state/types.ts';
+import type {ChatPromised} from '../../source/chat/state/types.ts';
 import {accept, accepted, CoreHarness, heartbeat, prepare, promise, request, value} from './core-harness.ts';
 
 const one = value(request(1));
@@ -89,7 +89,7 @@ test('splits a long promise into pages that are requested one by one', () => {
 	const pages: number[][] = [];
 	let from: number | null = 1;
 	while (from !== null) {
-		const [promise]: Promised[] = core.receive(2, prepare(2, from)).takeMessages('promise');
+		const [promise]: ChatPromised[] = core.receive(2, prepare(2, from)).takeMessages('promise');
 		pages.push(promise!.accepted.map(({slot}) => slot));
 		from = promise!.untilSlot;
 	}

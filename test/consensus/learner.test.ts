@@ -88,6 +88,16 @@ test('delivers decided values again after a restart, in the first step', () => {
 	expect(new CoreHarness(1, {}, entries).tick().takeOutput().decisions).toEqual([{slot: 1, value: one}]);
 });
 
+test('recognizes a decided value whose commands have their keys in another order', () => {
+	// A codec may build a command in another way than the application that proposed it.
+	const requests = one.requests.map(command => Object.fromEntries(Object.entries(command).reverse()));
+	const decoded = {...one, requests} as unknown as typeof one;
+	expect(JSON.stringify(decoded)).not.toBe(JSON.stringify(one));
+	const page = {type: 'logEntries', fromSlot: 1, deliveredSlot: 1} as const;
+	const core = new CoreHarness(1).receive(0, {...page, values: [one]});
+	expect(() => core.receive(2, {...page, values: [decoded]})).not.toThrow();
+});
+
 test('stops the replica when two values are decided for one slot', () => {
 	const core = new CoreHarness(1).receive(0, {
 		type: 'logEntries',

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import type {Value} from '../../source/chat/state/types.ts';
+import type {ChatValue} from '../../source/chat/state/types.ts';
 import {type Configuration, firstViewOf, noOp, type Slot} from '../../source/consensus/index.ts';
 import {
 	accept,
@@ -17,7 +17,7 @@ import {
 const newStorage = 'a'.repeat(32);
 const [r0, r1, r2] = firstVoters(3).voters as [Voter, Voter, Voter];
 type Voter = Configuration['voters'][number];
-const ending = (epoch: number, ...voters: readonly Voter[]): Value => ({
+const ending = (epoch: number, ...voters: readonly Voter[]): ChatValue => ({
 	at: 1000,
 	requests: [],
 	next: {epoch, voters},
@@ -25,7 +25,7 @@ const ending = (epoch: number, ...voters: readonly Voter[]): Value => ({
 const replaced = {id: 2, storageId: newStorage};
 /** Replica 2 decides with new storage from the next slot on. */
 const replacement = ending(1, r0, r1, replaced);
-const log = (from: Slot, ...values: readonly Value[]) =>
+const log = (from: Slot, ...values: readonly ChatValue[]) =>
 	({type: 'logEntries', fromSlot: from, values, deliveredSlot: from + values.length - 1}) as const;
 const first = firstViewOf(1);
 const one = value(request(1));

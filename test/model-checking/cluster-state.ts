@@ -1,4 +1,4 @@
-import type {JournalEntry, SubmittedRequest} from '../../source/chat/state/types.ts';
+import type {ChatJournalEntry, SubmittedRequest} from '../../source/chat/state/types.ts';
 import type {Configuration, ReplicaOptions, Slot} from '../../source/consensus/index.ts';
 import {epochOf, firstViewOf} from '../../source/consensus/index.ts';
 import {findViolation} from './invariants.ts';
@@ -77,7 +77,7 @@ export class Transitions {
 		this.#scope = scope;
 		const storages = parseVoters(scope.nodes);
 		this.first = {epoch: 0, voters: storages.slice(0, scope.firstVoters)};
-		const founding: JournalEntry = {
+		const founding: ChatJournalEntry = {
 			type: 'decided',
 			slot: 1,
 			value: {at: 0, requests: [], next: this.first},

@@ -12,8 +12,8 @@ import {nameOf, type Step} from './stepped-replica.ts';
 
 /** The first line of a script that gives every step: its nodes, and behind `|` those without a vote. See `StepScript`. */
 export const stepScriptHeader = /^steps ((?:\d[a-z] ?)+)(?:\| ((?:\d[a-z] ?)+))?$/;
-export const startLeaderCommand = 'start leader # r0 leads view 0';
-export const establishLeaderCommand = 'establish leader # also, ada and bob have sessions';
+const startLeaderCommand = 'start leader # r0 leads view 0';
+const establishLeaderCommand = 'establish leader # also, ada and bob have sessions';
 
 /** One path through the states, and its script. */
 export class Path {

@@ -1,5 +1,5 @@
 /** How often each event may happen. Within these bounds everything is tried in every order. */
-export type Bounds = {
+type Bounds = {
 	/** Views from 0 to `views` - 1 of each epoch. */
 	readonly views: number;
 	/** How often each of the two clients may submit its one message, to any replica. */

@@ -1,5 +1,5 @@
-import type {Message} from '../../source/chat/protocol/messages.ts';
-import type {JournalEntry} from '../../source/chat/state/types.ts';
+import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
+import type {ChatJournalEntry} from '../../source/chat/state/types.ts';
 import type {ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf} from '../../source/consensus/index.ts';
 import type {ObservedNode} from './invariants.ts';
@@ -33,13 +33,13 @@ export type StepResult =
 	| {readonly broken: string};
 
 /** `first`: what its journal was created with. */
-export type NodeSetup = {readonly options: ReplicaOptions; readonly first: readonly JournalEntry[]};
+export type NodeSetup = {readonly options: ReplicaOptions; readonly first: readonly ChatJournalEntry[]};
 
 export type Packet = {
 	/** Indices of nodes. */
 	readonly from: number;
 	readonly to: number;
-	readonly messages: readonly Message[];
+	readonly messages: readonly ChatPeerMessage[];
 	/**
 	 * The highest view of its messages, if all of them have one and are ignored in later views; otherwise
 	 * infinite.
@@ -231,7 +231,7 @@ export class StateSpace {
 			return intern(this.#packetsByText, this.packets, `${from}>${receiver} ${text}`, () => ({
 				from,
 				to: receiver,
-				messages: JSON.parse(text) as readonly Message[],
+				messages: JSON.parse(text) as readonly ChatPeerMessage[],
 				view,
 			}));
 		});

@@ -1,20 +1,25 @@
 import {isDeepStrictEqual} from 'node:util';
-import {ReplicaService, type ServiceStorage} from '../../source/chat/log/chat-machine.ts';
-import type {Message} from '../../source/chat/protocol/messages.ts';
+import {type ClusterConfig, defaults} from '../../source/chat/cluster.ts';
+import {ChatMachine, type ChatStorage} from '../../source/chat/log/chat-machine.ts';
+import type {ChatPeerMessage, LogTransfer} from '../../source/chat/protocol/messages.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import {decodeLogLines, type LogLine} from '../../source/chat/state/log-lines.ts';
-import {type LogPoint, LogWalk, logStart} from '../../source/chat/state/log-walk.ts';
+import {LogWalk} from '../../source/chat/state/log-walk.ts';
 import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
 import {requestFunctions} from '../../source/chat/state/requests.ts';
-import type {JournalEntry, Request, SubmittedRequest, Value} from '../../source/chat/state/types.ts';
+import type {ChatJournalEntry, ChatValue, Request, SubmittedRequest} from '../../source/chat/state/types.ts';
 import type {Configuration, ReplicaId, ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf, leaderOf, noView, Replica} from '../../source/consensus/index.ts';
-import type {StepObserver} from '../../source/replication/replica/driver.ts';
+import type {LogPoint} from '../../source/replication/journal/log-point.ts';
+import {logStart} from '../../source/replication/journal/log-point.ts';
+import {ReplicaDriver, type StepObserver} from '../../source/replication/replica/driver.ts';
+import type {TransferChannel} from '../../source/replication/state-machine.ts';
+import {isLibraryMessage, type LibraryMessage} from '../../source/replication/wire/messages.ts';
 import {InvariantViolation} from '../simulation/invariant-checker.ts';
 
 /** One event of one replica. */
 export type Step =
-	| {readonly type: 'receive'; readonly from: ReplicaId; readonly messages: readonly Message[]}
+	| {readonly type: 'receive'; readonly from: ReplicaId; readonly messages: readonly ChatPeerMessage[]}
 	| {readonly type: 'submit'; readonly request: SubmittedRequest}
 	/** Time passes until the next heartbeat. */
 	| {readonly type: 'heartbeat'}
@@ -34,7 +39,7 @@ export type Step =
 	/** Tells the leader to skip its next free slot, or to fill the slots that it skipped. */
 	| {readonly type: 'skip' | 'heal'};
 
-export type SentPacket = {readonly to: ReplicaId | 'all'; readonly messages: readonly Message[]};
+export type SentPacket = {readonly to: ReplicaId | 'all'; readonly messages: readonly ChatPeerMessage[]};
 
 /** What a replica did in all its runs, for the invariants of the whole cluster. */
 export type Observations = {
@@ -47,7 +52,7 @@ export type Observations = {
 
 /** A write to the journal. `start`: a new journal begins with it. */
 type Write = {
-	readonly entries: readonly JournalEntry[];
+	readonly entries: readonly ChatJournalEntry[];
 	readonly start?: LogPoint;
 	readonly done: () => void;
 };
@@ -60,11 +65,20 @@ export const nameOf = ({id, storageId}: {readonly id: ReplicaId; readonly storag
 
 /** More than there are clients. */
 const sessions = 10;
+/** Only the state machine's membership and checkpoint interval come from this, and no step uses either. */
+const cluster: ClusterConfig = {...defaults, f: 1, open: true, replicas: []};
+
+/** The parts of a replica that a crash destroys. */
+type Run = {
+	readonly replica: Replica<Request>;
+	readonly machine: ChatMachine;
+	readonly driver: ReplicaDriver<Request, LibraryMessage | LogTransfer>;
+};
 
 /**
- * A replica that takes one step at a time. It runs the real `ReplicaService` on storage that writes on
- * command, with a clock that stands still, so its state depends on its steps only. It checks the invariants
- * of a single replica, and throws an `InvariantViolation`.
+ * A replica that takes one step at a time. It runs the real core, `ReplicaDriver` and `ChatMachine` on storage
+ * that writes on command, with a clock that stands still, so its state depends on its steps only. It checks the
+ * invariants of a single replica, and throws an `InvariantViolation`.
  */
 export class SteppedReplica implements Observations {
 	readonly voted = new Map<string, string>();
@@ -72,7 +86,7 @@ export class SteppedReplica implements Observations {
 	readonly applied = new Map<Slot, {readonly value: string; readonly after: string}>();
 	readonly #options: ReplicaOptions;
 	/** The journal, and where it begins in the chat log. */
-	#journal: {readonly start: LogPoint; readonly entries: readonly JournalEntry[]};
+	#journal: {readonly start: LogPoint; readonly entries: readonly ChatJournalEntry[]};
 	/** The core has dropped its votes up to this slot, because the chat log covers them. */
 	#coveredSlot: Slot = 0;
 	/** The highest durable view. */
@@ -82,9 +96,9 @@ export class SteppedReplica implements Observations {
 	/** The current write, and those that wait for it. */
 	#writes: Write[] = [];
 	/** Entries that the next write takes with it. */
-	#deferred: JournalEntry[] = [];
+	#deferred: ChatJournalEntry[] = [];
 	/** Undefined while the replica is down. */
-	#service: ReplicaService | undefined;
+	#run: Run | undefined;
 	/** The slot that the core must deliver next. */
 	#nextSlot: Slot = 1;
 	/** The chat log. */
@@ -103,13 +117,13 @@ export class SteppedReplica implements Observations {
 	#awaitingNextWrite: unknown[] = [];
 
 	/** `first`: what the journal was created with. */
-	constructor(options: ReplicaOptions, first: readonly JournalEntry[]) {
+	constructor(options: ReplicaOptions, first: readonly ChatJournalEntry[]) {
 		this.#options = options;
 		this.#journal = {start: logStart, entries: first};
 	}
 
 	get isAlive(): boolean {
-		return this.#service !== undefined;
+		return this.#run !== undefined;
 	}
 
 	get isWriting(): boolean {
@@ -118,15 +132,15 @@ export class SteppedReplica implements Observations {
 
 	/** The view of the core. While the replica is down, the durable one. */
 	get view(): View {
-		return this.#service?.replica.view ?? this.promisedView;
+		return this.#run?.replica.view ?? this.promisedView;
 	}
 
 	get deliveredSlot(): Slot {
-		return this.#service?.replica.learner.deliveredSlot ?? 0;
+		return this.#run?.replica.learner.deliveredSlot ?? 0;
 	}
 
 	get isLeading(): boolean {
-		return this.#service?.replica.proposer.phase === 'leading';
+		return this.#run?.replica.proposer.phase === 'leading';
 	}
 
 	/** True if this step is possible now. */
@@ -134,15 +148,15 @@ export class SteppedReplica implements Observations {
 		if (step === 'start') return !this.isAlive;
 		if (step === 'write') return this.isWriting;
 		if (step === 'skip' || step === 'heal' || step === 'change') return this.isLeading;
-		if (step === 'checkpoint' && this.#service)
-			return !this.isWriting && this.#service.chat.appliedSlot > this.#coveredSlot;
+		if (step === 'checkpoint' && this.#run)
+			return !this.isWriting && this.#run.machine.appliedSlot > this.#coveredSlot;
 		return this.isAlive;
 	}
 
 	/** Takes a step, and returns what it sent. */
 	takeStep(step: Step): readonly SentPacket[] {
 		this.#sent = [];
-		const service = this.#service!;
+		const run = this.#run!;
 		switch (step.type) {
 			case 'start':
 				this.#start();
@@ -157,34 +171,34 @@ export class SteppedReplica implements Observations {
 				for (const message of step.messages)
 					if (message.type === 'logBytes' && message.fromByte === this.#requestedByte)
 						this.#requestedByte = undefined;
-				service.driver.receive(step.from, step.messages);
+				run.driver.receive(step.from, step.messages);
 				break;
 			case 'submit':
-				service.submit([step.request]);
+				run.driver.propose([step.request]);
 				break;
 			case 'heartbeat':
-				for (let ticks = 0; ticks < this.#options.heartbeatTicks; ticks++) service.driver.tick();
+				for (let ticks = 0; ticks < this.#options.heartbeatTicks; ticks++) run.driver.tick();
 				break;
 			case 'suspect':
-				service.driver.onDisconnected(service.replica.expectedLeader ?? this.#options.id);
+				run.driver.onDisconnected(run.replica.expectedLeader ?? this.#options.id);
 				break;
 			case 'campaign':
 				this.#isCampaignForced = true;
 				// Has no effect of its own.
-				service.driver.onFetchProgress();
+				run.driver.onFetchProgress();
 				this.#isCampaignForced = false;
 				break;
 			case 'change':
-				service.driver.changeVoters({epoch: service.replica.voters.epoch + 1, voters: step.voters});
+				run.driver.changeVoters({epoch: run.replica.voters.epoch + 1, voters: step.voters});
 				break;
 			case 'checkpoint':
-				service.compact();
+				this.#checkpoint();
 				break;
 			case 'skip':
-				service.driver.skip(service.replica.proposer.nextFreeSlot);
+				run.driver.skip(run.replica.proposer.nextFreeSlot);
 				break;
 			case 'heal':
-				service.driver.heal();
+				run.driver.heal();
 		}
 
 		if (this.#writes.every(({start}) => start)) this.#awaitingNextWrite = [];
@@ -200,11 +214,11 @@ export class SteppedReplica implements Observations {
 		const promises = [this.promisedView, [...this.#votes]];
 		// The hash at the start of the journal stands for the log before it.
 		const stored = [this.#journal, this.#writes, this.#deferred, promises, observations];
-		if (!this.#service) return JSON.stringify(stored);
-		const {replica, chat} = this.#service;
+		if (!this.#run) return JSON.stringify(stored);
+		const {replica, machine} = this.#run;
 		const run = [
 			replica.fingerprint(),
-			chat.state(),
+			machine.state.state(),
 			[...this.#prepared],
 			this.#requestedByte,
 			this.#coveredSlot,
@@ -226,10 +240,34 @@ export class SteppedReplica implements Observations {
 		const {failureDetector} = replica;
 		const canCampaign = failureDetector.canCampaign.bind(failureDetector);
 		failureDetector.canCampaign = (...rank) => this.#isCampaignForced || canCampaign(...rank);
-		this.#service = new ReplicaService({
+		const machine = new ChatMachine({
+			state: chat,
+			storage: this.#storage(),
+			cluster,
+			transfers: this.#transfers(),
+			// So late that it may always ask again.
+			clock: {
+				now: () => Number.POSITIVE_INFINITY,
+				schedule(run) {
+					run();
+					return () => {};
+				},
+			},
+			pendingRequests: () => replica.requests.commands,
+		});
+		machine.listeners.push({
+			onApplied: (slot, value) => this.#onApplied(slot, value, encodeValue(value), chat.hash),
+			onFetched: slots => {
+				for (const {lines} of slots) this.#onLines(lines);
+			},
+		});
+		this.#run = {replica, machine, driver: this.#createDriver(replica, machine)};
+	}
+
+	#createDriver(replica: Replica<Request>, machine: ChatMachine): Run['driver'] {
+		return new ReplicaDriver<Request, LibraryMessage | LogTransfer>(
 			replica,
-			chat,
-			journal: {
+			{
 				append: (entries, done) => {
 					this.#writes.push({entries: [...this.#deferred, ...entries], done});
 					this.#deferred = [];
@@ -238,31 +276,50 @@ export class SteppedReplica implements Observations {
 				},
 				defer: entries => this.#deferred.push(...entries),
 			},
-			storage: this.#storage(),
-			transport: {
+			{
 				broadcast: messages => this.#send('all', messages),
 				send: (to, messages) => this.#send(to, messages),
 			},
-			time: () => 1,
-			fetcher: {
-				bytesFor: () => Number.POSITIVE_INFINITY,
-				leader: () => null,
-				onMismatch: peer => this.#fail('identical logs', `cannot continue its log with that of r${peer}`),
-				// So late that it may always ask again.
-				now: () => Number.POSITIVE_INFINITY,
-				schedule: run => run(),
-			},
-			callbacks: {
-				onApplied: (slot, value, _result, {hash}) => this.#onApplied(slot, value, encodeValue(value), hash),
-				onFetched: slots => {
-					for (const {lines} of slots) this.#onLines(lines);
+			{
+				apply: decisions => machine.apply(decisions.filter(({slot}) => slot > machine.appliedSlot)),
+				isObsolete: request => machine.isObsolete(request),
+				reject: () => {},
+				fetchState: peer => machine.fetchState(peer),
+				onPeerMessage(from, message) {
+					if (!isLibraryMessage(message)) machine.onTransfer(from, message);
 				},
-				onResults: () => {},
-				onRejected: () => {},
 				onEvents: () => {},
 			},
-			observer: this.#observeStep,
-		});
+			() => 1,
+			this.#observeStep,
+		);
+	}
+
+	/** State transfers without flow control. */
+	#transfers(): TransferChannel<LogTransfer> {
+		return {
+			send: (to, message) => this.#send(to, [message]),
+			pageBytes: () => Number.POSITIVE_INFINITY,
+			sendPage: (to, message) => this.#send(to, [message]),
+			leader: () => null,
+			onProgress: () => this.#run!.driver.onFetchProgress(),
+			onComplete: () => this.#checkpoint(),
+			onMismatch: peer => this.#fail('identical logs', `cannot continue its log with that of r${peer}`),
+		};
+	}
+
+	/** The steps of `Checkpoints` without promises. Only the write of the new journal takes time. */
+	#checkpoint() {
+		if (this.#writes.some(({start}) => start)) return;
+		const {driver, machine} = this.#run!;
+		const state = machine.state.state();
+		// So a cached state makes no difference.
+		if (!isDeepStrictEqual(this.#replay(state.end).state(), state))
+			this.#fail('the state follows from the log', `has another one after slot ${state.end.slot}`);
+		this.#coveredSlot = state.end.slot;
+		const entries = driver.compact(machine.appliedSlot, machine.configuration);
+		this.#writes.push({start: state.end, entries, done: () => {}});
+		this.#deferred = [];
 	}
 
 	/** Applies the chat log up to this point. */
@@ -280,23 +337,19 @@ export class SteppedReplica implements Observations {
 	}
 
 	/** The chat log is durable at once, unlike the journal. */
-	#storage(): ServiceStorage {
+	#storage(): ChatStorage {
 		return {
 			append: (text, _end, done) => {
 				this.#log += text;
 				this.#exactlyOnce();
 				done();
 			},
-			compact: (state, entries, done) => {
-				// So a cached state makes no difference.
-				if (!isDeepStrictEqual(this.#replay(state.end).state(), state))
-					this.#fail('the state follows from the log', `has another one after slot ${state.end.slot}`);
-				this.#coveredSlot = state.end.slot;
-				this.#writes.push({start: state.end, entries: entries(), done});
-				this.#deferred = [];
+			checkpoint() {
+				throw new Error('a stepped replica takes its checkpoints itself');
 			},
+			close: async () => {},
 			read: (fromByte, _maxBytes, done) => {
-				const {hash, bytes: logBytes} = this.#service!.chat.end;
+				const {hash, bytes: logBytes} = this.#run!.machine.state.end;
 				const isKnown = fromByte <= logBytes;
 				done({bytes: Buffer.from(this.#log.slice(fromByte)), hash: isKnown ? hash : undefined, logBytes});
 			},
@@ -333,7 +386,7 @@ export class SteppedReplica implements Observations {
 		this.#deferred = [];
 		this.#awaitingWrite = [];
 		this.#awaitingNextWrite = [];
-		this.#service = undefined;
+		this.#run = undefined;
 	}
 
 	/** Makes entries durable. */
@@ -349,7 +402,7 @@ export class SteppedReplica implements Observations {
 		}
 	}
 
-	#send(to: ReplicaId | 'all', messages: readonly Message[]) {
+	#send(to: ReplicaId | 'all', messages: readonly ChatPeerMessage[]) {
 		for (const message of messages) this.#onSent(message);
 		this.#sent.push({to, messages});
 	}
@@ -360,7 +413,7 @@ export class SteppedReplica implements Observations {
 		throw new InvariantViolation(invariant, `${nameOf(this.#options)} ${problem}`);
 	}
 
-	#onSent(message: Message) {
+	#onSent(message: ChatPeerMessage) {
 		if (message.type === 'logBytesRequest') this.#requestedByte = message.fromByte;
 		if (!('view' in message)) return;
 		const {view, type} = message;
@@ -399,7 +452,7 @@ export class SteppedReplica implements Observations {
 	#neverChanges(
 		known: Map<string, string>,
 		invariant: string,
-		{view, slot, value}: Vote & {readonly value: Value},
+		{view, slot, value}: Vote & {readonly value: ChatValue},
 	) {
 		const key = `${view} ${slot}`;
 		const text = encodeValue(value);
@@ -427,7 +480,7 @@ export class SteppedReplica implements Observations {
 		for (const line of lines) if ('voters' in line) this.#votersByEpoch[line.epoch] = line.voters;
 	}
 
-	#onApplied(slot: Slot, {next}: Value, value: string, after: string) {
+	#onApplied(slot: Slot, {next}: ChatValue, value: string, after: string) {
 		if (next) this.#votersByEpoch[next.epoch] = next.voters;
 		const known = this.applied.get(slot) ?? {value, after};
 		if (known.value !== value || known.after !== after)

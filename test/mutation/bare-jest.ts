@@ -1,3 +1,4 @@
+import {mock as nodeMock} from 'node:test';
 import {setTimeout as delay} from 'node:timers/promises';
 import {expect} from 'expect';
 
@@ -30,6 +31,16 @@ export const test = Object.assign(addTest, {each, concurrent: addTest});
 export const jest = {
 	setTimeout(timeoutMs: number) {
 		defaultTimeoutMs = timeoutMs;
+	},
+	spyOn(object: Record<string, (...args: unknown[]) => unknown>, name: string) {
+		const {mock} = nodeMock.method(object, name);
+		return {
+			mockImplementation: (run: (...args: unknown[]) => unknown) => mock.mockImplementation(run),
+			mockRestore: () => mock.restore(),
+			get mock() {
+				return {results: mock.calls.map(({result}) => ({value: result}))};
+			},
+		};
 	},
 };
 export const beforeEach = (run: TestFunction) => {

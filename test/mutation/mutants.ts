@@ -604,21 +604,31 @@ const replicaMutants: readonly Mutant[] = [
 		'this.#count(Math.min(this.#ticks - 1, Math.floor((now() - this.#countedMs) / tickMs)));',
 	]),
 	...mutantsOf(
-		'source/chat/log/chat-machine.ts',
+		'source/replication/replica/checkpoints.ts',
 		[
 			'a new journal omits votes that were given while it waited',
 			'test chat/log/chat-machine',
-			'this.#options.storage.compact(state, entries, () => {',
-			'const earlier = entries();\n\t\tthis.#options.storage.compact(state, () => earlier, () => {',
+			'const start = await checkpoint.persist();',
+			'const entries = compact(appliedSlot, configuration);\n\t\tconst start = await checkpoint.persist();',
+			'entries: compact(appliedSlot, configuration)}',
+			'entries}',
 		],
 		[
-			'decisions that a fetched log covers are applied again',
-			'test chat/log/chat-machine',
-			'if (slot > this.chat.appliedSlot) {',
-			'{',
+			'the old snapshot is deleted while the journal still names it',
+			'simulation node',
+			'\t\tawait checkpoint.release(start);\n',
+			'',
+			'await journal.readyToRotate();',
+			'await checkpoint.release(start);\n\t\tawait journal.readyToRotate();',
 		],
 	),
-	...mutantsOf('source/chat/log/file-storage.ts', [
+	...mutantsOf('source/replication/replica/running-replica.ts', [
+		'decisions that a fetched log covers are applied again',
+		'test chat/log/chat-machine',
+		'decisions.filter(({slot}) => slot > machine.appliedSlot)',
+		'decisions',
+	]),
+	...mutantsOf('source/chat/log/chat-files.ts', [
 		'a journal begins where the chat log is not durable',
 		'test chat/log/power-cuts',
 		'await chatLog.sync();',
@@ -643,17 +653,17 @@ const replicaMutants: readonly Mutant[] = [
 		],
 	),
 	...mutantsOf(
-		'source/chat/server/voter-changes.ts',
+		'source/chat/server/chat-voters.ts',
 		[
 			'the log needs a version that one voter does not speak',
-			'test chat/server/voter-changes raises the version',
+			'test chat/server/chat-voters raises the version',
 			'Math.min(latestLogVersion, ...versions)',
 			'latestLogVersion',
 		],
 		[
 			'the version of the log is raised while a voter is away',
-			'test chat/server/voter-changes raises the version',
-			' || active.length < voters.ids.length) return;',
+			'test chat/server/chat-voters raises the version',
+			' || active.length < core.voters.ids.length) return;',
 			') return;',
 		],
 	),
@@ -735,7 +745,7 @@ const storageMutants: readonly Mutant[] = [
 		[
 			'a start ignores where the journal begins in the chat log',
 			'test chat/log/power-cuts',
-			'(first && startIn(first)) ?? logStart',
+			'(first && decodeStart(first)) ?? logStart',
 			'logStart',
 		],
 		[
@@ -814,7 +824,7 @@ const storageMutants: readonly Mutant[] = [
 		'if (entry.view > view)',
 		'if (!known)',
 	]),
-	...mutantsOf('source/replication/disk/file-system.ts', [
+	...mutantsOf('source/replication/disk/disk.ts', [
 		'the name of a small file is not durable',
 		'test chat/log/power-cuts',
 		'await files.rename(temporary, path);\n\tawait files.syncDirectory(dirname(path));',
@@ -829,19 +839,19 @@ const storageMutants: readonly Mutant[] = [
 	...mutantsOf('source/replication/replica/linearizable-reads.ts', [
 		'a read asks this replica only',
 		'test replication/replica/linearizable-reads a read waits for a majority',
-		'if (round.slots.size < voters.majority) return;',
+		'if (round.answers.size < voters.majority) return;',
 	]),
 	...mutantsOf(
-		'source/node/replicated-state.ts',
+		'source/node/node-state.ts',
 		[
 			'a command is applied again when its node repeats it',
-			'test node/replicated-state applies each request once',
+			'test node/node-state applies each request once',
 			' || session.outcomes.has(sequence);',
 			';',
 		],
 		[
 			'a new run of a node repeats numbers',
-			'test node/replicated-state a new run begins with new numbers',
+			'test node/node-state a new run begins with new numbers',
 			'if (known?.run === run) return known;',
 			'if (known) return known;',
 		],
@@ -854,7 +864,7 @@ const storageMutants: readonly Mutant[] = [
 	...mutantsOf('source/chat/directory/replica-directory.ts', [
 		'a replica starts as a new one after it has lost its storage',
 		'test chat/directory/replica-directory does not create new storage',
-		'if (existsSync(marker)) throw',
+		'if (await disk.exists(marker)) throw',
 		'if (path === marker) throw',
 	]),
 	...mutantsOf(
@@ -862,8 +872,8 @@ const storageMutants: readonly Mutant[] = [
 		[
 			'a replica uses the storage of another one',
 			'test chat/directory/replica-directory refuses storage of another replica',
-			'if (found.id !== id) throw',
-			'if (found.id < 0) throw',
+			'if (found.id !== id)',
+			'if (found.id < 0)',
 		],
 		[
 			'the identity of a replica is renamed before it is durable',
@@ -889,8 +899,8 @@ const storageMutants: readonly Mutant[] = [
 		[
 			'the lengths of journals are not durable',
 			'test chat/log/power-cuts',
-			'await writeAtomically(path, text, files).catch',
-			'await writeAtomically(path, text, {...files, fsync: async () => {}}).catch',
+			'await writeAtomically(path, text, host.disk).catch',
+			'await writeAtomically(path, text, {...host.disk, fsync: async () => {}}).catch',
 		],
 	),
 ];
@@ -923,18 +933,19 @@ const networkMutants: readonly Mutant[] = [
 		[
 			'a replayed hello is accepted',
 			'test replication/peers/peer-transport refuses a replayed hello',
-			'if (!isProven) return {error: invalidProof};',
+			"!isValidProof(hello.proof, options.secret, 'dialer', {...handshake, storage: hello})",
+			'false',
 		],
 		[
 			'two processes have the id of one replica',
 			'test replication/peers/peer-transport is refused while the first one answers',
-			'peer.connection.isWithOther(hello.run)',
+			'peer.connection.isConnectedToOtherRun(hello.run)',
 			'false',
 		],
 		[
 			'the old connection of a peer stays open',
 			'test replication/peers/peer-transport replaces the connection of a peer',
-			'if (previous) closeSocket(previous.socket, 0);',
+			'previous?.destroy();',
 		],
 	),
 	...mutantsOf(

@@ -3,7 +3,7 @@ import {join} from 'node:path';
 import {checkModel} from '../model-checking/model-checker.ts';
 import {type ScopeName, scopes} from '../model-checking/scopes.ts';
 import {directedRuns, runDirected} from '../simulation/directed-runs.ts';
-import {simulate} from '../simulation/run.ts';
+import {type ProfileName, simulate} from '../simulation/run.ts';
 import {runScript} from '../simulation/script-runner.ts';
 
 /**
@@ -11,7 +11,7 @@ import {runScript} from '../simulation/script-runner.ts';
  *
  *   node run-all-checks.ts [CHECK]
  *
- * CHECK is `script NAME`, `simulation`, `directed NAME, n=REPLICAS` or `scope NAME` of the model checker.
+ * CHECK is `script NAME`, `simulation [MIX]`, `directed NAME, n=REPLICAS` or `scope NAME` of the model checker.
  */
 const scriptDirectory = join(import.meta.dirname, '..', 'consensus', 'scripts');
 const seedCount = 60;
@@ -37,10 +37,10 @@ const checkScope = async (name: string): Promise<string | undefined> => {
 };
 
 /** Tries seeds until one fails. Which one that is changes with the program. */
-const checkSimulation = async (): Promise<string | undefined> => {
+const checkSimulation = async (mix: string): Promise<string | undefined> => {
 	for (let seed = 0; seed < seedCount; seed++) {
-		const {failure} = await simulate({seed});
-		if (failure) return failure;
+		const {ok, failure} = await simulate(mix === '' ? {seed} : {seed, profile: mix as ProfileName});
+		if (!ok) return failure!;
 	}
 
 	return undefined;

@@ -96,9 +96,9 @@ describe('startNode', () => {
 		const {node} = await start(port!, {found: true});
 		await expect(node.submit({key: 'a', value: -1})).rejects.toThrow(new CommandError('-1 is negative'));
 		expect(await node.submit({key: 'a', value: 1})).toBeNull();
-		await expect(node.submit(undefined as never)).rejects.toThrow('data that JSON can carry');
+		await expect(node.submit(undefined as never)).rejects.toThrow('JSON-serializable');
 		const tooLong = {key: 'a'.repeat(2_000_000), value: 1};
-		await expect(node.submit(tooLong)).rejects.toThrow('at most 1048576 are possible');
+		await expect(node.submit(tooLong)).rejects.toThrow('the limit is 1048576');
 	});
 
 	test('a command fails if a plain `apply` returns a promise', async () => {
@@ -114,10 +114,10 @@ describe('startNode', () => {
 	test('what JSON or the journal would lose is refused, and the node starts again', async () => {
 		const [port] = await freePorts(1);
 		const {node} = await start(port!, {found: true});
-		await expect(node.submit({key: new Set(), value: 1} as never)).rejects.toThrow('and not a Set');
+		await expect(node.submit({key: new Set(), value: 1} as never)).rejects.toThrow('not a Set');
 		await expect(node.submit(1n as never)).rejects.toThrow('BigInt');
 		for (const address of [2, [addressOf(port!)], node.status().members[0]])
-			await expect(node.remove(address as never)).rejects.toThrow('an address is HOST:PORT');
+			await expect(node.remove(address as never)).rejects.toThrow('an address must be HOST:PORT');
 		await node.submit({key: 'a', value: 1});
 		await node.stop();
 		const again = await start(port!, {});
@@ -132,9 +132,7 @@ describe('startNode', () => {
 		await node.submit({key: 'a', value: 1});
 		state = {users: [new Map()]};
 		await node.submit({key: 'b'.repeat(30_000), value: 2}).catch(() => {});
-		expect((await stopped.promise).message).toContain(
-			'`snapshot` must be data that JSON can carry, and not a Map',
-		);
+		expect((await stopped.promise).message).toContain('`snapshot` must be JSON-serializable, not a Map');
 		const again = await start(port!, {});
 		expect(await again.node.read(() => again.values().get('a'))).toBe(1);
 	});
@@ -177,7 +175,7 @@ describe('startNode', () => {
 		const line = Promise.withResolvers<string>();
 		const joined = start(two, {join: [addressOf(one)], log: line.resolve});
 		expect(await line.promise).toMatch(
-			`waits for ${addressOf(one)}, to join its cluster: connect ECONNREFUSED`,
+			`waiting to join the cluster at ${addressOf(one)}: connect ECONNREFUSED`,
 		);
 		await start(one, {found: true});
 		await joined;
@@ -214,6 +212,18 @@ describe('startNode', () => {
 		await fourth.node.remove(addressOf(ports[1]!));
 		expect((await stopped.promise).message).toContain('was removed from its cluster');
 		expect(fourth.node.status().members.map(({address}) => address)).not.toContain(addressOf(ports[1]!));
+	}, 60_000);
+
+	test('a node that is leaving refuses commands, and still serves reads', async () => {
+		const {ports, nodes} = await startThree();
+		const [staying, , leaving] = nodes;
+		await untilVoting(leaving, ports);
+		await staying.node.submit({key: 'a', value: 1});
+		// Two voters would be an even number, so the third keeps its vote.
+		await staying.node.remove(addressOf(ports[2]!));
+		await waitUntil(() => leaving.node.status().members.some(({isLeaving}) => isLeaving), 'the removal');
+		await expect(leaving.node.submit({key: 'a', value: 2})).rejects.toThrow('was removed');
+		expect(await leaving.node.read(() => leaving.values().get('a'))).toBe(1);
 	}, 60_000);
 
 	test('answers strangers, and goes on', async () => {
@@ -282,16 +292,18 @@ describe('startNode refuses', () => {
 
 	test('an address that others can reach, without a secret', async () => {
 		await expect(start(1, {address: '192.0.2.1:7000', found: true})).rejects.toThrow('the same `secret`');
-		await expect(start(1, {address: 'localhost', found: true})).rejects.toThrow('an address is HOST:PORT');
+		await expect(start(1, {address: 'localhost', found: true})).rejects.toThrow(
+			'an address must be HOST:PORT',
+		);
 	});
 
 	test.each([
 		[{bind: '0.0.0.0'}, '0.0.0.0 can be reached from other machines'],
 		[{address: '192.0.2.1:7000', secret: ''}, 'the same `secret`'],
 		[{apply: async () => 1}, '`apply` cannot be async'],
-		[{snapshot: () => new Map()}, 'and not a Map'],
-		[{join: '127.0.0.1:7000'}, '`join` is a list'],
-		[{join: ['http://127.0.0.1:7000']}, 'an address is HOST:PORT'],
+		[{snapshot: () => new Map()}, 'not a Map'],
+		[{join: '127.0.0.1:7000'}, '`join` must be an array'],
+		[{join: ['http://127.0.0.1:7000']}, 'an address must be HOST:PORT'],
 	])('%j', async (options, reason) => {
 		await expect(start(1, options as object)).rejects.toThrow(reason);
 	});
@@ -307,7 +319,7 @@ describe('startNode refuses', () => {
 	test('another secret, a directory in use, and another address', async () => {
 		const [one, two] = (await freePorts(2)) as [number, number];
 		const first = await start(one, {found: true, secret: 'right'});
-		await expect(start(two, {join: [addressOf(one)], secret: 'wrong'})).rejects.toThrow('another secret');
+		await expect(start(two, {join: [addressOf(one)], secret: 'wrong'})).rejects.toThrow('different secret');
 		await expect(start(two, {directory: join(directory, `${one}`), found: true})).rejects.toThrow(
 			'is in use',
 		);

@@ -1,9 +1,9 @@
-import type {Message} from '../../source/chat/protocol/messages.ts';
-import type {JournalEntry, Value} from '../../source/chat/state/types.ts';
+import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
+import type {ChatInput, ChatJournalEntry, ChatValue} from '../../source/chat/state/types.ts';
 import type {Configuration, ProtocolEvent, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
-import {type Node, storageIdOf} from './node.ts';
-import {paths, type ReplicaRun} from './replica-run.ts';
-import type {Image, SimulatedFileSystem} from './simulated-file-system.ts';
+import {storageIdOf} from './founding.ts';
+import type {ReplicaMachine} from './replica-machine.ts';
+import type {ReplicaRun} from './replica-run.ts';
 import type {Simulation} from './simulation.ts';
 
 /** Rare situations that a campaign must reach, because bugs appear where two of them meet. */
@@ -36,14 +36,12 @@ export const coveragePoints = [
 	'a client was told denied',
 	'a client restarted with its secret',
 	'busy',
-	'a crash lost what was not synced',
-	'a crash kept a record that was not acknowledged',
+	'a crash while a journal record was not synced',
 	'a power cut lost some sectors',
 	'a power cut garbled a sector',
 	'a crash tore a line of the chat log',
 	'a crash while the log was synced',
-	'a crash before the journal was rotated',
-	'a crash between rotation and removal of the old journal',
+	'a crash while journal segments were added or removed',
 	'a crash while the state was cached',
 	'a crash while a fetched log was only in the file',
 	'started from the cached state',
@@ -67,6 +65,11 @@ export const coveragePoints = [
 	'a misdirected write did no harm',
 	'an older copy was refused',
 	'an idle replica slept',
+	'a node fetched a snapshot',
+	'a node started from a snapshot',
+	'a removed node stopped',
+	'a request was refused during the founding',
+	'a proposal went to only one follower at first',
 ] as const;
 export type CoveragePoint = (typeof coveragePoints)[number];
 
@@ -85,16 +88,16 @@ export class CoverageTracker {
 		this.#simulation = simulation;
 	}
 
-	onEvents({id, currentRun}: Node, events: readonly ProtocolEvent[]): void {
+	onEvents({id, currentRun}: ReplicaMachine, events: readonly ProtocolEvent[]): void {
 		for (const event of events) this.#onEvent(id, event, currentRun);
 		const types = new Set(events.map(({type}) => type));
 		if (types.has('noOpProposed') && types.has('reproposed'))
 			this.#simulation.cover('a no-op was proposed beside a value that was proposed again');
 	}
 
-	onReceived({replica}: Node, messages: readonly Message[]): void {
-		if (!replica) return;
-		const {learner, acceptor} = replica;
+	onReceived({core}: ReplicaMachine, messages: readonly ChatPeerMessage[]): void {
+		if (!core) return;
+		const {learner, acceptor} = core;
 		for (const message of messages) {
 			if (message.type === 'logBytes' && message.hash === null && message.data !== '')
 				this.#simulation.cover('a part of a log ended within a slot');
@@ -103,7 +106,7 @@ export class CoverageTracker {
 				if (isNext) this.#simulation.cover('a hole was fetched, not filled');
 			}
 
-			if (message.type === 'accept' && message.view >= replica.view) {
+			if (message.type === 'accept' && message.view >= core.view) {
 				if (message.slot <= acceptor.compactedThrough)
 					this.#simulation.cover('an accept arrived for a slot before the journal');
 				if (learner.isBacklogFull) this.#simulation.cover('a vote had to wait for a checkpoint');
@@ -111,75 +114,80 @@ export class CoverageTracker {
 		}
 	}
 
-	onSent(to: readonly ReplicaId[], messages: readonly Message[]): void {
-		const {nodes} = this.#simulation;
+	onSent(to: readonly ReplicaId[], messages: readonly ChatPeerMessage[]): void {
+		const {machines} = this.#simulation;
 		for (const message of messages) {
 			if (message.type === 'request' && to.length > 1) this.#simulation.cover('a late request was broadcast');
 			if (message.type === 'accept' && message.value.next)
 				this.#onEndingProposed(message.view, message.value.next);
+			if (message.type === 'accept' && machines.length === 3 && to.length === 1 && messages.length === 1)
+				this.#simulation.cover('a proposal went to only one follower at first');
 			if (message.type !== 'promise') continue;
 			if (message.untilSlot !== null) this.#simulation.cover('a promise came in pages');
-			const candidate = nodes[to[0]!]!.replica;
+			const candidate = machines[to[0]!]!.core;
 			const isBehind =
 				candidate?.view === message.view && candidate.learner.deliveredSlot < message.unknownThrough;
 			if (isBehind) this.#simulation.cover('a candidate was behind what a peer had compacted');
 		}
 	}
 
-	onTick({replica}: Node): void {
-		if (replica?.proposer.phase !== 'leading' || !replica.learner.hasHole) return;
-		const {proposer, learner, options} = replica;
+	onInput(machine: ReplicaMachine, {type}: ChatInput): void {
+		if (type === 'tick') this.#onTick(machine);
+		if (type === 'compact' && this.#candidates.size > 0)
+			this.#simulation.cover('the journal was truncated during a view change');
+	}
+
+	#onTick({core}: ReplicaMachine): void {
+		if (core?.proposer.phase !== 'leading' || !core.learner.hasHole) return;
+		const {proposer, learner, options} = core;
 		const isFull = proposer.nextFreeSlot > learner.deliveredSlot + options.windowSlots;
 		if (isFull) this.#simulation.cover('the window was full above a hole');
 	}
 
-	onWritten(entries: readonly JournalEntry[]): void {
+	onDurable(entries: readonly ChatJournalEntry[]): void {
 		for (const entry of entries)
 			if (entry.type === 'decided' && entry.value)
 				this.#simulation.cover('a decision was learned without a vote of our own');
 	}
 
-	onApplied({next}: Value, retries: number): void {
+	onApplied({next}: ChatValue, retries: number): void {
 		if (next && next.epoch > 0) this.#simulation.cover('the voters changed');
 		if (next?.voters.some(({id, storageId}) => storageId !== storageIdOf(id, 0)))
 			this.#simulation.cover('new storage got a vote');
 		if (retries > 0) this.#simulation.cover('a request was in two slots and applied once');
 	}
 
-	onRotated(): void {
-		if (this.#candidates.size > 0) this.#simulation.cover('the journal was truncated during a view change');
-	}
-
-	onFetched({replica}: Node): void {
+	onFetched({core}: ReplicaMachine): void {
 		this.#simulation.cover('a log was fetched from a peer');
-		if (replica?.proposer.phase === 'preparing') this.#simulation.cover('a log was fetched by a candidate');
+		if (core?.proposer.phase === 'preparing') this.#simulation.cover('a log was fetched by a candidate');
 	}
 
-	onCrash({id, replica, currentRun}: Node): void {
+	onCrash({id, core, currentRun, syncing}: ReplicaMachine): void {
 		this.#candidates.delete(id);
-		const isOpen = replica?.proposer.phase === 'leading' && replica.proposer.inFlight.size > 0;
+		const isOpen = core?.proposer.phase === 'leading' && core.proposer.inFlight.size > 0;
 		if (isOpen) this.#simulation.cover('a leader crashed with proposals in flight');
-		const phase = currentRun?.compactionPhase;
+		if (syncing.some(path => path.includes('.segment')))
+			this.#simulation.cover('a crash while a journal record was not synced');
+		const phase = currentRun?.checkpointPhase;
 		if (phase) this.#simulation.cover(`a crash ${phase}`);
-		if (replica && currentRun!.chat.appliedSlot > replica.learner.deliveredSlot)
+		if (core && currentRun!.state.appliedSlot > core.learner.deliveredSlot)
 			this.#simulation.cover('a crash while a fetched log was only in the file');
 	}
 
-	onPowerCut({damage}: SimulatedFileSystem, image: Image): void {
-		if (damage.lostSectors > 0) this.#simulation.cover('a power cut lost some sectors');
-		if (damage.garbledSectors > 0) this.#simulation.cover('a power cut garbled a sector');
-		if (/[^\n]$/.test(image.get(paths.chatLog)?.toString() ?? ''))
+	onPowerCut(chatLog: Buffer | undefined): void {
+		if (/[^\n]$/.test(chatLog?.toString() ?? ''))
 			this.#simulation.cover('a crash tore a line of the chat log');
 	}
 
-	/** A run starts with so many records, after one that knew of `durable` and had appended more. */
-	onRecovered(records: number, durable: number): void {
-		if (records > durable) this.#simulation.cover('a crash kept a record that was not acknowledged');
-		else this.#simulation.cover('a crash lost what was not synced');
+	/** A run has recovered the chat up to `slot`, with the help of a cached state if `cachedSlot` is given. */
+	onStarted(slot: Slot, cachedSlot: Slot | undefined): void {
+		if (cachedSlot !== undefined)
+			this.#simulation.cover(`started from ${cachedSlot < slot ? 'an older cache' : 'the cached state'}`);
+		else if (slot > 0) this.#simulation.cover('started from the log alone');
 	}
 
-	onUnpause({replica}: Node): void {
-		if (replica?.proposer.phase === 'leading' && this.#simulation.highestView > replica.view)
+	onUnpause({core}: ReplicaMachine): void {
+		if (core?.proposer.phase === 'leading' && this.#simulation.highestView > core.view)
 			this.#simulation.cover('a leader that had been paused came back in an older view');
 	}
 

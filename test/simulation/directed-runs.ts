@@ -40,15 +40,15 @@ const expectThat = (condition: boolean, otherwise: string) => {
 };
 const expectView = ({highestView}: Simulation, view: number) =>
 	expectThat(highestView === view, `view ${highestView}, not ${view}`);
-const expectSameLogs = ({nodes}: Simulation, ids: readonly ReplicaId[]) =>
-	expectThat(new Set(ids.map(id => nodes[id]!.currentRun?.log)).size === 1, 'logs differ');
+const expectSameLogs = ({machines}: Simulation, ids: readonly ReplicaId[]) =>
+	expectThat(new Set(ids.map(id => machines[id]!.currentRun?.log)).size === 1, 'logs differ');
 const expectSameLogsWhenQuiet = async (simulation: Simulation) => {
 	for (const client of clientsOf(simulation)) client.stopChatting();
 	await simulation.advance(2 * unitsPerSecond);
 	expectSameLogs(simulation, simulation.ids);
 };
-const reportDisconnected = ({nodes}: Simulation, id: ReplicaId, peer: ReplicaId) =>
-	nodes[id]!.currentRun!.driver.onDisconnected(peer);
+const reportDisconnected = ({machines}: Simulation, id: ReplicaId, peer: ReplicaId) =>
+	machines[id]!.currentRun!.handle(({faults}) => faults.disconnected(peer));
 const allIds = (n: number) => Array.from({length: n}, (_, id) => id);
 
 export const directedRuns: readonly DirectedRun[] = [
@@ -79,9 +79,9 @@ function unresponsiveLeader(n: number, at: ReplicaId): DirectedRun[] {
 			expectThat(at === 0 || answerCount(simulation) >= 10, 'too few answers');
 		});
 	return [
-		withFault('leader sends only heartbeats', ({network}) => network.heartbeatsOnly.add(0)),
-		withFault('leader with a stalled disk', ({nodes}) => nodes[0]!.stallDisk()),
-		withFault('leader receives from f-1 only', ({network, ids}) => network.cut(ids.slice(f), [0])),
+		withFault('leader sends only heartbeats', ({links}) => links.heartbeatsOnly.add(0)),
+		withFault('leader with a stalled disk', ({machines}) => machines[0]!.stallDisk()),
+		withFault('leader receives from f-1 only', ({links, ids}) => links.cut(ids.slice(f), [0])),
 	];
 }
 
@@ -94,21 +94,21 @@ function weakFollower(n: number, id: ReplicaId): DirectedRun[] {
 		const unaffected = {...quiet, ...(at.includes(id) ? {} : {wait: 13})};
 		return [
 			directedRun(`${id} receives nothing, ${name}`, n, unaffected, async simulation => {
-				simulation.network.cut(simulation.ids, [id]);
+				simulation.links.cut(simulation.ids, [id]);
 				await chat(simulation, 15 * unitsPerSecond);
 				const said = clientsOf(simulation).reduce((sum, client) => sum + client.submittedCount, 0);
 				const slots = simulation.checker.decided.size;
 				expectThat(slots <= said + 5, `${slots} slots for ${said} messages`);
 			}),
 			directedRun(`${id} sends nothing, ${name}`, n, unaffected, async simulation => {
-				simulation.network.cut([id], simulation.ids);
+				simulation.links.cut([id], simulation.ids);
 				await chat(simulation, 15 * unitsPerSecond);
 			}),
 			directedRun(`${id} restarts ten times, ${name}`, n, quiet, async simulation => {
 				for (let round = 0; round < 10; round++) {
 					simulation.crash(id);
 					await chat(simulation, simulation.random.below(2 * unitsPerSecond));
-					simulation.nodes[id]!.start();
+					simulation.machines[id]!.start();
 					await chat(simulation, simulation.random.below(2 * unitsPerSecond));
 				}
 
@@ -134,7 +134,7 @@ function suspicions(n: number): DirectedRun[] {
 			for (const id of simulation.ids.slice((n + 1) / 2)) {
 				reportDisconnected(simulation, id, 0);
 				await simulation.advance(8);
-				simulation.crash(id, false);
+				simulation.crash(id, {isNoticed: false});
 			}
 
 			await chat(simulation, 5 * unitsPerSecond);
@@ -142,12 +142,12 @@ function suspicions(n: number): DirectedRun[] {
 			await chat(simulation, 5 * unitsPerSecond);
 		}),
 		directedRun('suspicions that ended do not count', n, undisturbed, async simulation => {
-			// Two heartbeats after a suspicion all peers know that it has ended. One tick later it would have
+			// Two heartbeats after a suspicion all peers know that it has ended. Two ticks later it would have
 			// expired.
 			for (let round = 0; round < 10; round++) {
 				for (const id of simulation.ids.slice(1)) {
 					reportDisconnected(simulation, id, 0);
-					await simulation.advance(7 * unitsPerTick);
+					await simulation.advance(6 * unitsPerTick);
 				}
 			}
 		}),
@@ -162,15 +162,15 @@ function returningReplicas(n: number): DirectedRun[] {
 	return [
 		directedRun('an isolated candidate returns', n, {at: [0], views: 1, wait: 20}, async simulation => {
 			// All others suspect the leader, and replica 1 makes view 1 durable, but its messages are lost.
-			const {network, ids, nodes} = simulation;
-			network.cut([1], ids);
+			const {links, ids, machines} = simulation;
+			links.cut([1], ids);
 			for (const id of ids) if (id > 0) reportDisconnected(simulation, id, 0);
 			await simulation.advance(30);
-			network.isolate(1);
-			expectThat(nodes[1]!.replica?.view === 1, 'no campaign');
+			links.isolate(1);
+			expectThat(machines[1]!.core?.view === 1, 'no campaign');
 			await chat(simulation, 15 * unitsPerSecond);
-			expectThat(nodes[0]!.replica?.view === 0, 'view 0 was left without a reason');
-			network.cutLinks.clear();
+			expectThat(machines[0]!.core?.view === 0, 'view 0 was left without a reason');
+			links.mendAll();
 			await chat(simulation, 2 * unitsPerSecond);
 			await expectSameLogsWhenQuiet(simulation);
 			expectView(simulation, 1);
@@ -196,13 +196,13 @@ function pendingWork(n: number): DirectedRun[] {
 			expectThat(clientsOf(simulation)[1]!.answeredCount >= 3, 'not closed');
 		}),
 		directedRun('one is behind, the leader receives nothing', n, {at: [0], views: 0}, async simulation => {
-			const {network, ids} = simulation;
-			network.cut(ids, [n - 1]);
+			const {links, ids} = simulation;
+			links.cut(ids, [n - 1]);
 			await chat(simulation, 5 * unitsPerSecond);
 			for (const client of clientsOf(simulation)) client.stopChatting();
 			await simulation.advance(2 * unitsPerSecond);
-			network.cutLinks.clear();
-			network.cut(ids, [0]);
+			links.mendAll();
+			links.cut(ids, [0]);
 			await simulation.advance(10 * unitsPerSecond);
 			expectSameLogs(simulation, ids);
 		}),
@@ -212,26 +212,26 @@ function pendingWork(n: number): DirectedRun[] {
 			{at: [0], views: 1},
 			async simulation => {
 				// The others do not receive each other's votes: they have voted, and do not know the decision.
-				const {network, ids, nodes} = simulation;
+				const {links, ids, machines} = simulation;
 				const others = ids.slice(1);
-				for (const id of others) network.cut([id], others);
-				network.cut([0], [n - 1]);
+				for (const id of others) links.cut([id], others);
+				links.cut([0], [n - 1]);
 				clientsOf(simulation)[0]!.submit();
 				await simulation.advance(25);
-				network.cutLinks.clear();
-				network.cut(ids, [0]);
-				expectThat(nodes[0]!.currentRun!.chat.position === 1, 'the leader does not know the message');
+				links.mendAll();
+				links.cut(ids, [0]);
+				expectThat(machines[0]!.currentRun!.state.position === 1, 'the leader does not know the message');
 				await simulation.advance(10 * unitsPerSecond);
-				expectThat(nodes[1]!.currentRun!.chat.position === 1, 'the others do not know the message');
+				expectThat(machines[1]!.currentRun!.state.position === 1, 'the others do not know the message');
 				expectSameLogs(simulation, others);
 			},
 		),
 		directedRun('no majority, many clients', n, overloaded, async simulation => {
-			const {network, ids} = simulation;
-			for (const id of ids.slice(f)) if (id > 0) network.isolate(id);
+			const {links, ids} = simulation;
+			for (const id of ids.slice(f)) if (id > 0) links.isolate(id);
 			await chat(simulation, 20 * unitsPerSecond);
 			expectThat(simulation.rejectedCount > 0, 'no request is rejected');
-			network.cutLinks.clear();
+			links.mendAll();
 			await simulation.advance(10 * unitsPerSecond);
 			expectThat(!clientsOf(simulation).some(({answeredCount}) => answeredCount < 5), 'no recovery');
 		}),
@@ -250,26 +250,26 @@ function brokenLinks(n: number): DirectedRun[] {
 	const served = {at: allIds(n), views: 1, wait: 60};
 	return pairs.flatMap(([a, b]) => [
 		directedRun(`no link ${a}-${b}`, n, served, async simulation => {
-			simulation.network.disconnect(a, b);
+			simulation.links.disconnect(a, b);
 			await chat(simulation, 20 * unitsPerSecond);
 			expectView(simulation, 0);
 		}),
 		...[[a, b] as const, [b, a] as const].map(([from, to]) =>
 			directedRun(`no link ${from}>${to}`, n, served, async simulation => {
-				simulation.network.cut([from], [to]);
+				simulation.links.cut([from], [to]);
 				await chat(simulation, 20 * unitsPerSecond);
 			}),
 		),
 		directedRun(`no link ${a}-${b}, one client at ${b}`, n, {...served, at: [b]}, async simulation => {
-			simulation.network.disconnect(a, b);
+			simulation.links.disconnect(a, b);
 			await simulation.advance(20 * unitsPerSecond);
 			await chat(simulation, 10 * unitsPerSecond, 3 * unitsPerSecond);
 		}),
 		directedRun(`link ${a}-${b} flaps`, n, {at: allIds(n), views: 8, wait: 60}, async simulation => {
 			for (let round = 0; round < 15; round++) {
-				simulation.network.disconnect(a, b);
+				simulation.links.disconnect(a, b);
 				await chat(simulation, 0.3 * unitsPerSecond);
-				simulation.network.cutLinks.clear();
+				simulation.links.mendAll();
 				await chat(simulation, 0.7 * unitsPerSecond);
 			}
 		}),
@@ -282,7 +282,7 @@ function partiallyConnected(): DirectedRun[] {
 	const five = allIds(5);
 	const linked = (name: string, n: number, bounds: Bounds, links: Links) =>
 		directedRun(name, n, bounds, async simulation => {
-			simulation.network.connectOnly(...links);
+			simulation.links.connectOnly(...links);
 			await chat(simulation, 40 * unitsPerSecond);
 		});
 	const star = (hub: ReplicaId, ids: readonly ReplicaId[]): Links => ids.map(id => [hub, id]);
@@ -300,9 +300,9 @@ function partiallyConnected(): DirectedRun[] {
 			const at = five.filter(id => id !== hub && id > 0);
 			const name = `constrained: 0 is gone, all are connected to ${hub}, which is behind`;
 			return directedRun(name, 5, {at, views: 4, wait: 120}, async simulation => {
-				simulation.network.isolate(hub);
+				simulation.links.isolate(hub);
 				await chat(simulation, 5 * unitsPerSecond);
-				simulation.network.connectOnly(...star(hub, at));
+				simulation.links.connectOnly(...star(hub, at));
 				await chat(simulation, 40 * unitsPerSecond);
 			});
 		}),
@@ -312,8 +312,8 @@ function partiallyConnected(): DirectedRun[] {
 		...['0-1-2', '1-0-2', '0-2-1'].map(order => chained(order, {views: 1, wait: 60})),
 		linked('ring', 5, {at: five, views: 3, wait: 150}, chain([0, 1, 2, 3, 4, 0])),
 		directedRun('one-way ring, and a hub', 5, {at: five, views: 3, wait: 150}, async simulation => {
-			simulation.network.connectOnly(...star(2, five));
-			for (const link of ['0>1', '1>3', '3>4', '4>0']) simulation.network.cutLinks.delete(link);
+			simulation.links.connectOnly(...star(2, five));
+			for (const [from, to] of chain([0, 1, 3, 4, 0])) simulation.links.mend([from], [to]);
 			await chat(simulation, 40 * unitsPerSecond);
 		}),
 	];

@@ -1,6 +1,6 @@
 import {headerBytes, recordAt} from '../../source/replication/journal/record.ts';
 import type {Random} from '../../source/simulation/random.ts';
-import type {Image} from './simulated-file-system.ts';
+import type {Image} from '../../source/simulation/simulated-disk.ts';
 
 const sectorBytes = 512;
 

@@ -6,7 +6,7 @@ import {
 	scheduleFault,
 	startLater,
 } from './fault-schedule.ts';
-import type {Node} from './node.ts';
+import type {ReplicaMachine} from './replica-machine.ts';
 import type {Simulation} from './simulation.ts';
 
 type DiskFault = {
@@ -14,46 +14,46 @@ type DiskFault = {
 	/** Probability per event in the fault profiles of `run.ts`. */
 	readonly chances: {readonly crashes: number; readonly all: number};
 	/** Returns false if it cannot happen now. */
-	readonly inject: (simulation: Simulation, node: Node) => boolean | undefined;
+	readonly inject: (simulation: Simulation, machine: ReplicaMachine) => boolean | undefined;
 };
 
 /** Faults that change the files of a replica. It starts with what it finds there, and the checker detects lost votes. */
-export const diskFaults = {
+const diskFaults = {
 	'power cut': {
 		description: 'power fails during a write; any of its sectors survive, and the last may hold random bytes',
 		chances: {crashes: 0.0006, all: 0.0004},
 		inject(simulation) {
-			const writing = simulation.nodes.filter(({currentRun, isWriting}) => currentRun && isWriting);
+			const writing = simulation.machines.filter(({currentRun, isWriting}) => currentRun && isWriting);
 			if (writing.length === 0) return false;
-			const node = simulation.random.pick(writing);
-			simulation.crash(node.id, simulation.random.chance(0.5), true);
-			return startLater(simulation, node);
+			const machine = simulation.random.pick(writing);
+			machine.crash({isNoticed: simulation.random.chance(0.5), isPowerCut: true});
+			return startLater(simulation, machine);
 		},
 	},
 
 	'short write': {
 		description: 'the disk takes only parts of each write, and then power fails',
 		chances: {crashes: 0.0003, all: 0.0002},
-		inject(simulation, node) {
-			if (!node.currentRun) return false;
+		inject(simulation, machine) {
+			if (!machine.currentRun) return false;
 			const {random} = simulation;
-			node.files.planFaults({maxWriteBytes: random.between(20, 200)});
-			return scheduleFault(simulation, random.between(10, 500), () => cutPower(simulation, node));
+			machine.disk.planFaults({maxWriteBytes: random.between(20, 200)});
+			return scheduleFault(simulation, random.between(10, 500), () => cutPower(simulation, machine));
 		},
 	},
 
 	'failed sync reads well': {
 		description: 'a sync fails, the next start reads the data from the cache, and then power fails',
 		chances: {crashes: 0.0003, all: 0.0002},
-		inject(simulation, node) {
-			if (!node.currentRun) return false;
+		inject(simulation, machine) {
+			if (!machine.currentRun) return false;
 			const {random} = simulation;
-			node.failDisk({syncsUntilError: 0}, () => {
-				startLater(simulation, node);
+			machine.failDisk({syncsUntilError: 0}, () => {
+				startLater(simulation, machine);
 				// Data that was only in the cache is lost with the power, before the next start or after it.
 				scheduleFault(simulation, random.between(1, 1500), () => {
-					if (!node.currentRun) simulation.cover('the power went while a write was only in the cache');
-					cutPower(simulation, node);
+					if (!machine.currentRun) simulation.cover('the power went while a write was only in the cache');
+					cutPower(simulation, machine);
 				});
 			});
 			return undefined;
@@ -63,33 +63,33 @@ export const diskFaults = {
 	'flipped bit': {
 		description: 'a replica crashes, and a bit of its journal flips: refused, or harmless',
 		chances: {crashes: 0.0003, all: 0.0002},
-		inject: (simulation, node) => corruptStoredData(simulation, node, flippedBit, 'a flipped bit'),
+		inject: (simulation, machine) => corruptStoredData(simulation, machine, flippedBit, 'a flipped bit'),
 	},
 
 	'misdirected write': {
 		description:
 			'a replica crashes, and a sector of its journal holds other data or zeros: refused, or harmless',
 		chances: {crashes: 0.0003, all: 0.0002},
-		inject: (simulation, node) =>
-			corruptStoredData(simulation, node, misdirectedWrite, 'a misdirected write'),
+		inject: (simulation, machine) =>
+			corruptStoredData(simulation, machine, misdirectedWrite, 'a misdirected write'),
 	},
 
 	'old copy': {
 		description: 'an older copy of a directory takes its place; peers that know the replica refuse it',
 		chances: {crashes: 0.001, all: 0.0005},
-		inject(simulation, node) {
+		inject(simulation, machine) {
 			const {random} = simulation;
-			if (node.isStorageUnusable || node.isOlderCopy) return false;
-			if (!node.hasOlderCopy) {
-				if (random.chance(0.2)) node.copyDirectory();
+			if (machine.isStorageUnusable || machine.isOlderCopy) return false;
+			if (!machine.hasOlderCopy) {
+				if (random.chance(0.2)) machine.copyDirectory();
 				return false;
 			}
 
 			// New storage has no records of peers and would accept the older copy.
-			if (isAnyStorageLost(simulation) || !canLoseStorage(simulation, node)) return false;
-			node.restoreCopy();
-			startLater(simulation, node, 100);
-			scheduleFault(simulation, random.between(500, 2500), () => replaceStorage(simulation, node));
+			if (isAnyStorageLost(simulation) || !canLoseStorage(simulation, machine)) return false;
+			machine.restoreCopy();
+			startLater(simulation, machine, 100);
+			scheduleFault(simulation, random.between(500, 2500), () => replaceStorage(simulation, machine));
 			return undefined;
 		},
 	},
@@ -106,25 +106,28 @@ export const diskFaultActions = valuesOf(({inject}) => inject);
 export const diskFaultChances = (profile: keyof DiskFault['chances']) =>
 	valuesOf(({chances}) => chances[profile]);
 
-function cutPower(simulation: Simulation, node: Node): void {
-	if (node.isStorageUnusable) return;
-	if (node.currentRun) simulation.crash(node.id, false, true);
-	else node.crash(true);
-	startLater(simulation, node);
+function cutPower(simulation: Simulation, machine: ReplicaMachine): void {
+	if (machine.isStorageUnusable) return;
+	machine.crash({isNoticed: false, isPowerCut: true});
+	startLater(simulation, machine);
 }
 
 /** Changes synced data. A start must refuse it, or the change must be harmless. */
 function corruptStoredData(
 	simulation: Simulation,
-	node: Node,
+	machine: ReplicaMachine,
 	corruption: Corruption,
-	what: NonNullable<Node['damage']>,
+	what: NonNullable<ReplicaMachine['damage']>,
 ) {
 	const {random} = simulation;
-	if (!node.currentRun || !canLoseStorage(simulation, node)) return false;
-	simulation.crash(node.id, random.chance(0.5), true, image => corruption(image, random));
-	node.damage = what;
+	if (!machine.currentRun || !canLoseStorage(simulation, machine)) return false;
+	machine.crash({
+		isNoticed: random.chance(0.5),
+		isPowerCut: true,
+		damage: image => corruption(image, random),
+	});
+	machine.damage = what;
 	// At once, so that no other replica loses its storage before this one is known to have lost its own.
-	node.start();
+	machine.start();
 	return undefined;
 }

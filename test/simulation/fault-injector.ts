@@ -3,7 +3,7 @@ import {majorityOf, type Voter} from '../../source/consensus/index.ts';
 import {diskFaultActions} from './disk-faults.ts';
 import {noFaults, type SuddenFault} from './fault-kinds.ts';
 import {canLoseStorage, loseStorage, replaceStorage, scheduleFault, startLater} from './fault-schedule.ts';
-import type {Node} from './node.ts';
+import type {ReplicaMachine} from './replica-machine.ts';
 import type {Simulation} from './simulation.ts';
 
 const dayMs = 86_400_000;
@@ -38,10 +38,10 @@ export class FaultInjector {
 	onEvent(): boolean {
 		if (--this.#eventsUntilFault > 0) return false;
 		this.#eventsUntilFault = this.#drawEventsUntilFault();
-		const {random, nodes} = this.#simulation;
+		const {random, machines} = this.#simulation;
 		const draw = random.next() * this.#totalChance;
 		const [fault] = this.#cumulativeChances.find(([, bound]) => draw < bound)!;
-		if (faultActions[fault](this.#simulation, random.pick(nodes)) === false) return false;
+		if (faultActions[fault](this.#simulation, random.pick(machines)) === false) return false;
 		this.#simulation.eventCount++;
 		this.#simulation.cover(`fault: ${fault}`);
 		return true;
@@ -53,127 +53,120 @@ export class FaultInjector {
 	}
 }
 
-/** Each acts on the simulation, most of them on one node. False: the fault was not applicable. */
+/** Each acts on the simulation, most of them on one machine. False: the fault was not applicable. */
 const faultActions: Readonly<
-	Record<SuddenFault, (simulation: Simulation, node: Node) => boolean | undefined>
+	Record<SuddenFault, (simulation: Simulation, machine: ReplicaMachine) => boolean | undefined>
 > = {
-	crash(simulation, node) {
-		if (!node.currentRun) return false;
-		simulation.crash(node.id, simulation.random.chance(0.5), simulation.random.chance(0.5));
-		return startLater(simulation, node, 1500);
+	crash(simulation, machine) {
+		if (!machine.currentRun) return false;
+		machine.crash({isNoticed: simulation.random.chance(0.5), isPowerCut: simulation.random.chance(0.5)});
+		return startLater(simulation, machine, 1500);
 	},
 
-	'crash in a write'(simulation, node) {
-		if (!node.isWriting) return false;
-		simulation.crash(node.id);
-		return startLater(simulation, node);
+	'crash in a write'(simulation, machine) {
+		if (!machine.isWriting) return false;
+		simulation.crash(machine.id);
+		return startLater(simulation, machine);
 	},
 
 	'crash in a compaction'(simulation) {
-		const moments = simulation.nodes.filter(({currentRun}) => currentRun?.compactionPhase !== undefined);
+		const moments = simulation.machines.filter(({currentRun}) => currentRun?.checkpointPhase !== undefined);
 		if (moments.length === 0) return false;
-		const node = simulation.random.pick(moments);
-		simulation.crash(node.id, true, simulation.random.chance(0.5));
-		return startLater(simulation, node);
+		const machine = simulation.random.pick(moments);
+		machine.crash({isPowerCut: simulation.random.chance(0.5)});
+		return startLater(simulation, machine);
 	},
 
 	blackout(simulation) {
-		const {nodes, random} = simulation;
+		const {machines, random} = simulation;
 		simulation.cover('all replicas crashed at once');
-		for (const {id} of nodes) simulation.crash(id, false, true);
-		for (const each of nodes) scheduleFault(simulation, random.below(100), () => each.start());
+		for (const {id} of machines) simulation.crash(id, {isNoticed: false, isPowerCut: true});
+		for (const each of machines) scheduleFault(simulation, random.below(100), () => each.start());
 		return undefined;
 	},
 
-	'sync error'(simulation, node) {
-		if (!node.currentRun) return false;
-		node.failDisk({syncsUntilError: simulation.random.below(3)}, () => {
+	'sync error'(simulation, machine) {
+		if (!machine.currentRun) return false;
+		machine.failDisk({syncsUntilError: simulation.random.below(3)}, () => {
 			simulation.cover('a sync failed, and the replica stopped');
-			startLater(simulation, node);
+			startLater(simulation, machine);
 		});
 		return undefined;
 	},
 
-	'full disk'(simulation, node) {
-		if (!node.currentRun) return false;
-		node.failDisk({freeBytes: simulation.random.below(500)}, () => {
+	'full disk'(simulation, machine) {
+		if (!machine.currentRun) return false;
+		machine.failDisk({freeBytes: simulation.random.below(500)}, () => {
 			simulation.cover('the disk was full, and the replica stopped');
-			node.isDiskFull = true;
+			machine.isDiskFull = true;
 			// The first start fails, because the disk is still full.
-			startLater(simulation, node);
+			startLater(simulation, machine);
 			scheduleFault(simulation, simulation.random.between(500, 1500), () => {
-				node.isDiskFull = false;
-				node.start();
+				machine.isDiskFull = false;
+				machine.start();
 			});
 		});
 		return undefined;
 	},
 
-	'stalled disk'(_world, node) {
-		if (node.isDiskStalled) node.resumeDisk();
-		else node.stallDisk();
+	'stalled disk'(_simulation, machine) {
+		if (machine.isDiskStalled) machine.resumeDisk();
+		else machine.stallDisk();
 		return undefined;
 	},
 
-	'slow disk'(simulation, node) {
-		node.writeSlowdown = 30;
+	'slow disk'(simulation, machine) {
+		machine.writeSlowdown = 30;
 		return scheduleFault(simulation, simulation.random.between(200, 1500), () => {
-			node.writeSlowdown = 1;
+			machine.writeSlowdown = 1;
 		});
 	},
 
-	'lost directory'(simulation, node) {
-		if (node.isStorageUnusable || !canLoseStorage(simulation, node)) return false;
-		simulation.crash(node.id);
-		return loseStorage(simulation, node);
+	'lost directory'(simulation, machine) {
+		if (machine.isStorageUnusable || !canLoseStorage(simulation, machine)) return false;
+		simulation.crash(machine.id);
+		return loseStorage(simulation, machine);
 	},
 
 	...diskFaultActions,
 
-	'old directory': (simulation, node) => swapStorage(simulation, node),
+	'old directory': (simulation, machine) => swapStorage(simulation, machine),
 
 	'lost promise'(simulation) {
-		const {nodes, network, random, highestView} = simulation;
-		const before = nodes.find(
-			({replica}) => replica?.proposer.phase === 'leading' && replica.view < highestView,
-		);
-		const candidate = nodes.find(
-			({replica}) => replica?.view === highestView && replica.proposer.phase !== 'idle',
-		);
-		const promised = nodes.filter(each => each !== candidate && each.replica?.view === highestView);
+		const {machines, links, random, highestView} = simulation;
+		const before = machines.find(({core}) => core?.proposer.phase === 'leading' && core.view < highestView);
+		const candidate = machines.find(({core}) => core?.view === highestView && core.proposer.phase !== 'idle');
+		const promised = machines.filter(each => each !== candidate && each.core?.view === highestView);
 		if (!before || !candidate || promised.length === 0) return false;
-		const node = random.pick(promised);
-		if (node.isStorageUnusable || !canLoseStorage(simulation, node)) return false;
-		simulation.crash(node.id);
-		node.loseStorage();
-		scheduleFault(simulation, random.between(1, 50), () => replaceStorage(simulation, node));
+		const machine = random.pick(promised);
+		if (machine.isStorageUnusable || !canLoseStorage(simulation, machine)) return false;
+		simulation.crash(machine.id);
+		machine.loseStorage();
+		scheduleFault(simulation, random.between(1, 50), () => replaceStorage(simulation, machine));
 		// The new storage can send to the others, but receives only from the leader of the older view, and
 		// late.
-		const others = simulation.ids.filter(id => id !== node.id && id !== before.id);
-		network.cut(others, [node.id]);
-		const link = `${before.id}>${node.id}`;
-		network.slowdowns.set(link, 30);
+		const others = simulation.ids.filter(id => id !== machine.id && id !== before.id);
+		links.cut(others, [machine.id]);
+		const link = `${before.id}>${machine.id}`;
+		links.slowdowns.set(link, 30);
 		return scheduleFault(simulation, random.between(100, 400), () => {
-			network.mend(others, [node.id]);
-			network.slowdowns.delete(link);
+			links.mend(others, [machine.id]);
+			links.slowdowns.delete(link);
 		});
 	},
 
 	'change of voters'(simulation) {
-		const {leader, nodes, random, candidates, ids} = simulation;
-		const run = leader === undefined ? undefined : nodes[leader]!.currentRun;
+		const {leader, machines, random} = simulation;
+		const run = leader === undefined ? undefined : machines[leader]!.currentRun;
 		if (!run) return false;
-		const {options, learner, voters} = run.driver.replica;
+		const {options, learner, voters} = run.core;
 		const ready: Voter[] = [{id: options.id, storageId: options.storageId}];
-		for (const [id, {storageId, deliveredSlot}] of run.heard)
+		for (const [id, {storageId, deliveredSlot}] of run.replica.voters.heard)
 			if (deliveredSlot >= learner.deliveredSlot - options.windowSlots) ready.push({id, storageId});
 		while (ready.length > 1 && random.chance(0.4)) ready.splice(random.below(ready.length), 1);
 		if (random.chance(0.5)) ready.reverse();
-		candidates.clear();
-		run.changeVoters({epoch: voters.epoch + 1, voters: ready});
-		return scheduleFault(simulation, random.between(100, 1000), () => {
-			for (const id of ids) candidates.add(id);
-		});
+		run.handle(replica => replica.changeVoters({epoch: voters.epoch + 1, voters: ready}));
+		return undefined;
 	},
 
 	'early storage restore'(simulation) {
@@ -188,9 +181,9 @@ const faultActions: Readonly<
 	'missed replacement'(simulation) {
 		const missed = undecidedReplacement(simulation);
 		if (!missed) return false;
-		const {network, random, ids} = simulation;
+		const {links, random, ids} = simulation;
 		const {voter, subject} = missed;
-		network.isolate(voter);
+		links.isolate(voter);
 		return scheduleFault(simulation, random.between(50, 600), () => {
 			swapStorage(simulation, subject, 100);
 			// With more than three replicas, a majority needs others as well.
@@ -198,57 +191,62 @@ const faultActions: Readonly<
 			const missing = Math.max(0, majorityOf(simulation.replicas) - 2);
 			while (others.length > missing) others.splice(random.below(others.length), 1);
 			const group = [voter, subject.id, ...others];
-			network.connectOnly(...group.flatMap(one => group.map(other => [one, other] as const)));
+			links.connectOnly(...group.flatMap(one => group.map(other => [one, other] as const)));
 			mendLater(simulation);
 		});
 	},
 
-	pause(simulation, node) {
-		node.pause();
-		return scheduleFault(simulation, simulation.random.between(20, 800), () => node.unpause());
+	pause(simulation, machine) {
+		machine.pause();
+		return scheduleFault(simulation, simulation.random.between(20, 800), () => machine.unpause());
 	},
 
-	'clock jump'({random}, node) {
-		node.clockSkewMs += random.between(-dayMs, dayMs);
+	'clock jump'({random}, machine) {
+		machine.clockSkewMs += random.between(-dayMs, dayMs);
 		return undefined;
 	},
 
-	'false disconnect'({random, ids}, node) {
+	'false disconnect'({random, ids}, machine) {
 		const peer = random.pick(ids);
-		if (peer === node.id) return false;
-		node.onDisconnected(peer);
+		if (peer === machine.id) return false;
+		machine.currentRun?.handle(({faults}) => faults.disconnected(peer));
 		return undefined;
 	},
 
-	cut({random, network, ids}, {id}) {
-		for (const peer of ids) if (random.chance(0.5)) network.disconnect(id, peer);
+	reset(_simulation, machine) {
+		machine.resetConnections();
 		return undefined;
 	},
 
-	'one-way cut'({random, network, ids}, {id}) {
+	cut({random, links, ids}, {id}) {
+		for (const peer of ids) if (random.chance(0.5)) links.disconnect(id, peer);
+		return undefined;
+	},
+
+	'one-way cut'({random, links, ids}, {id}) {
 		for (const peer of ids) {
 			const isBoth = random.chance(0.5);
 			const isOut = random.chance(0.5);
-			if (isBoth || isOut) network.cut([id], [peer]);
-			if (isBoth || !isOut) network.cut([peer], [id]);
+			if (isBoth || isOut) links.cut([id], [peer]);
+			if (isBoth || !isOut) links.cut([peer], [id]);
 		}
 
 		return undefined;
 	},
 
-	mend({network}) {
-		network.cutLinks.clear();
+	mend({links}) {
+		links.mendAll();
 		return undefined;
 	},
 
 	flap(simulation, {id}) {
-		const {random, network, ids} = simulation;
+		const {random, links, ids} = simulation;
 		const peer = random.pick(ids);
 		let rounds = random.between(3, 12);
 		const turn = () => {
-			network.disconnect(id, peer);
+			links.disconnect(id, peer);
 			scheduleFault(simulation, 30, () => {
-				network.connect(id, peer);
+				links.connect(id, peer);
 				if (rounds-- > 0) scheduleFault(simulation, 70, turn);
 			});
 		};
@@ -257,39 +255,45 @@ const faultActions: Readonly<
 	},
 
 	'slow link'(simulation, {id}) {
-		const {random, network, ids} = simulation;
+		const {random, links, ids} = simulation;
 		const peer = random.pick(ids);
 		const both = [`${id}>${peer}`, `${peer}>${id}`].filter(() => random.chance(0.7));
-		for (const link of both) network.slowdowns.set(link, 30);
+		for (const link of both) links.slowdowns.set(link, 30);
 		return scheduleFault(simulation, random.between(200, 1500), () => {
-			for (const link of both) network.slowdowns.delete(link);
+			for (const link of both) links.slowdowns.delete(link);
 		});
 	},
 
+	'narrow link'(simulation, {id}) {
+		const {random, links, ids} = simulation;
+		for (const peer of ids) links.bandwidths.set(`${peer}>${id}`, 50);
+		return scheduleFault(simulation, random.between(200, 1500), () => links.bandwidths.clear());
+	},
+
 	'inbound cut'(simulation, {id}) {
-		const {network, ids, random} = simulation;
-		network.cut(ids, [id]);
-		return scheduleFault(simulation, random.between(100, 1000), () => network.mend(ids, [id]));
+		const {links, ids, random} = simulation;
+		links.cut(ids, [id]);
+		return scheduleFault(simulation, random.between(100, 1000), () => links.mend(ids, [id]));
 	},
 
 	'outbound cut'(simulation, {id}) {
-		const {network, ids, random} = simulation;
-		network.cut([id], ids);
-		return scheduleFault(simulation, random.between(100, 1000), () => network.mend([id], ids));
+		const {links, ids, random} = simulation;
+		links.cut([id], ids);
+		return scheduleFault(simulation, random.between(100, 1000), () => links.mend([id], ids));
 	},
 
 	'quorum loss'(simulation, {id}) {
-		simulation.network.connectOnly(...simulation.ids.map(peer => [id, peer] as const));
+		simulation.links.connectOnly(...simulation.ids.map(peer => [id, peer] as const));
 		return mendLater(simulation);
 	},
 
 	constrained(simulation, {id}) {
-		const {network, ids, leader, random} = simulation;
+		const {links, ids, leader, random} = simulation;
 		if (leader === undefined || leader === id) return false;
-		network.isolate(id);
+		links.isolate(id);
 		return scheduleFault(simulation, random.between(50, 300), () => {
 			const others = ids.filter(peer => peer !== leader);
-			network.connectOnly(...others.map(peer => [id, peer] as const));
+			links.connectOnly(...others.map(peer => [id, peer] as const));
 			mendLater(simulation);
 		});
 	},
@@ -299,29 +303,30 @@ const faultActions: Readonly<
 			.map(id => ({id, at: simulation.random.next()}))
 			.sort((a, b) => a.at - b.at)
 			.map(({id}) => id);
-		simulation.network.connectOnly(...order.slice(1).map((id, index) => [order[index]!, id] as const));
+		simulation.links.connectOnly(...order.slice(1).map((id, index) => [order[index]!, id] as const));
 		return mendLater(simulation);
 	},
 
 	'interrupted transfer'(simulation) {
-		const {nodes, network, random} = simulation;
-		const fetching = nodes.find(({currentRun}) => currentRun?.fetchingFrom !== undefined);
+		const {machines, links, random} = simulation;
+		const fetching = machines.find(({currentRun}) => currentRun?.fetchingFrom !== undefined);
 		if (!fetching) return false;
 		const [from, to] = [[fetching.currentRun!.fetchingFrom!], [fetching.id]];
-		network.cut(from, to);
-		return scheduleFault(simulation, random.between(50, 1000), () => network.mend(from, to));
+		links.cut(from, to);
+		return scheduleFault(simulation, random.between(50, 1000), () => links.mend(from, to));
 	},
 
-	'compaction in election'({nodes}, {currentRun}) {
-		const isCampaign = nodes.some(({replica}) => replica?.proposer.phase === 'preparing');
+	'compaction in election'({machines}, {currentRun}) {
+		const isCampaign = machines.some(({core}) => core?.proposer.phase === 'preparing');
 		if (!isCampaign || !currentRun) return false;
-		currentRun.compact();
+		currentRun.handle(replica => replica.requestCheckpoint());
 		return undefined;
 	},
 
 	skip({random}, {currentRun}) {
 		if (!currentRun) return false;
-		currentRun.driver.skip(currentRun.driver.replica.proposer.nextFreeSlot + random.below(3));
+		const slot = currentRun.core.proposer.nextFreeSlot + random.below(3);
+		currentRun.handle(replica => replica.skip(slot));
 		return undefined;
 	},
 
@@ -332,30 +337,30 @@ const faultActions: Readonly<
 };
 
 function mendLater(simulation: Simulation): undefined {
-	return scheduleFault(simulation, simulation.random.between(200, 1500), () =>
-		simulation.network.cutLinks.clear(),
-	);
+	return scheduleFault(simulation, simulation.random.between(200, 1500), () => simulation.links.mendAll());
 }
 
 /** Restores the previous storage, or the later one again. */
-function swapStorage(simulation: Simulation, node: Node, latest?: number): boolean | undefined {
+function swapStorage(simulation: Simulation, machine: ReplicaMachine, latest?: number): boolean | undefined {
 	// The storage that is set aside counts as lost.
-	if (!canLoseStorage(simulation, node) || !node.restoreStorage()) return false;
-	return startLater(simulation, node, latest);
+	if (!canLoseStorage(simulation, machine) || !machine.restoreStorage()) return false;
+	return startLater(simulation, machine, latest);
 }
 
 /** Finds a replica that has voted for the new storage of another one and does not know whether that was decided. */
-function undecidedReplacement({nodes}: Simulation): {voter: ReplicaId; subject: Node} | undefined {
-	for (const {id, replica} of nodes) {
-		if (!replica) continue;
-		const {acceptor, learner, voters} = replica;
+function undecidedReplacement({
+	machines,
+}: Simulation): {voter: ReplicaId; subject: ReplicaMachine} | undefined {
+	for (const {id, core} of machines) {
+		if (!core) continue;
+		const {acceptor, learner, voters} = core;
 		const present = voters.configuration.voters;
 		for (let slot = learner.deliveredSlot + 1; slot <= acceptor.highestAcceptedSlot; slot++) {
 			const next = acceptor.accepted.get(slot)?.value.next?.voters ?? [];
 			const subject = next.find(
 				one => one.id !== id && present.some(each => each.id === one.id && each.storageId !== one.storageId),
 			);
-			if (subject) return {voter: id, subject: nodes[subject.id]!};
+			if (subject) return {voter: id, subject: machines[subject.id]!};
 		}
 	}
 
@@ -365,11 +370,10 @@ function undecidedReplacement({nodes}: Simulation): {voter: ReplicaId; subject: 
 /** Ends all faults, then gives each replica outside `core` a permanent one. Returns their descriptions. */
 export function heal(simulation: Simulation, core: readonly ReplicaId[]): string[] {
 	simulation.faults = {...noFaults, checkpointBytes: simulation.faults.checkpointBytes};
-	simulation.network.cutLinks.clear();
-	simulation.network.slowdowns.clear();
-	for (const node of simulation.nodes) {
-		node.repair();
-		if (node.replica) node.currentRun!.driver.heal();
+	simulation.links.heal();
+	for (const machine of simulation.machines) {
+		machine.repair();
+		if (machine.core) machine.currentRun!.handle(replica => replica.heal());
 	}
 
 	return simulation.ids
@@ -377,47 +381,47 @@ export function heal(simulation: Simulation, core: readonly ReplicaId[]): string
 		.map(id => {
 			const [fault, apply] = simulation.random.pick(Object.entries(permanentFaults));
 			simulation.cover(`fault: permanent ${fault}`);
-			apply(simulation, simulation.nodes[id]!);
-			return `r${id} ${fault}${simulation.nodes[id]!.isStorageUnusable ? ', without storage' : ''}`;
+			apply(simulation, simulation.machines[id]!);
+			return `r${id} ${fault}${simulation.machines[id]!.isStorageUnusable ? ', without storage' : ''}`;
 		});
 }
 
 /** Faults that a replica outside the healed majority may keep until the end. A seed chooses by index. */
-const permanentFaults: Readonly<Record<string, (simulation: Simulation, node: Node) => void>> = {
+const permanentFaults: Readonly<Record<string, (simulation: Simulation, machine: ReplicaMachine) => void>> = {
 	dead: (simulation, {id}) => simulation.crash(id),
-	'inbound cut': ({network, ids}, {id}) => network.cut(ids, [id]),
-	'outbound cut': ({network, ids}, {id}) => network.cut([id], ids),
-	'some links cut'({random, network, ids}, {id}) {
+	'inbound cut': ({links, ids}, {id}) => links.cut(ids, [id]),
+	'outbound cut': ({links, ids}, {id}) => links.cut([id], ids),
+	'some links cut'({random, links, ids}, {id}) {
 		for (const other of ids) {
-			if (random.chance(0.5)) network.cut([id], [other]);
-			if (random.chance(0.5)) network.cut([other], [id]);
+			if (random.chance(0.5)) links.cut([id], [other]);
+			if (random.chance(0.5)) links.cut([other], [id]);
 		}
 	},
-	stalled: (_simulation, node) => node.stallDisk(),
-	'heartbeats only': ({network}, {id}) => network.heartbeatsOnly.add(id),
-	flapping: (simulation, node) =>
+	stalled: (_simulation, machine) => machine.stallDisk(),
+	'heartbeats only': ({links}, {id}) => links.heartbeatsOnly.add(id),
+	flapping: (simulation, machine) =>
 		alternate(
 			simulation,
-			() => simulation.crash(node.id),
-			() => node.start(),
+			() => simulation.crash(machine.id),
+			() => machine.start(),
 		),
-	lossy: ({network}, {id}) => network.lossRates.set(id, 0.6),
+	lossy: ({links}, {id}) => links.lossRates.set(id, 0.6),
 	'isolated at times': (simulation, {id}) =>
 		alternate(
 			simulation,
-			() => simulation.network.isolate(id),
-			() => simulation.network.rejoin(id),
+			() => simulation.links.isolate(id),
+			() => simulation.links.rejoin(id),
 		),
-	slow({network, ids}, node) {
-		node.writeSlowdown = 30;
+	slow({links, ids}, machine) {
+		machine.writeSlowdown = 30;
 		for (const peer of ids)
-			for (const link of [`${node.id}>${peer}`, `${peer}>${node.id}`]) network.slowdowns.set(link, 30);
+			for (const link of [`${machine.id}>${peer}`, `${peer}>${machine.id}`]) links.slowdowns.set(link, 30);
 	},
-	pausing: (simulation, node) =>
+	pausing: (simulation, machine) =>
 		alternate(
 			simulation,
-			() => node.pause(),
-			() => node.unpause(),
+			() => machine.pause(),
+			() => machine.unpause(),
 		),
 	healthy: () => {},
 };

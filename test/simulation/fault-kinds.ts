@@ -1,7 +1,7 @@
 import {diskFaultDescriptions} from './disk-faults.ts';
 
 /** Faults that apply all the time, at the rates of a `FaultProfile`. */
-export const continuousFaults = {
+const continuousFaults = {
 	loss: 'a message is lost',
 	duplicate: 'a message arrives twice',
 	late: 'a message takes up to twenty times as long as usual, and others overtake it',
@@ -11,7 +11,7 @@ export const continuousFaults = {
 } as const;
 
 /** Faults that occur at single events, each with a probability per event. */
-export const suddenFaults = {
+const suddenFaults = {
 	crash: 'a process or its machine stops, and starts later; with the machine goes what was not synced',
 	'crash in a write': 'a process is killed between a write and its sync',
 	'crash in a compaction': 'a replica crashes while it truncates its journal behind the chat log',
@@ -33,12 +33,14 @@ export const suddenFaults = {
 		'a replica that voted for new storage does not learn that it was decided, and meets the old one',
 	pause: 'a replica is paused, and then receives at once what it missed',
 	'clock jump': 'the time of day of a replica jumps by up to a day',
-	'false disconnect': 'a connection is reported closed although it works',
+	'false disconnect': 'a peer is reported as gone although it works',
+	reset: 'all connections of a replica are reset',
 	cut: 'links of a replica are cut in both directions',
 	'one-way cut': 'links of a replica are cut, each in one direction or both',
 	mend: 'all links work again',
 	flap: 'a link goes down and comes up repeatedly',
 	'slow link': 'a link is thirty times slower for a while',
+	'narrow link': 'the links to a replica carry only 10 KB a second for a while',
 	'inbound cut': 'a replica sends and does not receive, for a while',
 	'outbound cut': 'a replica receives and does not send, for a while',
 	'quorum loss': 'all are connected to one replica only (Omni-Paxos, figure 1a)',
@@ -63,6 +65,10 @@ export type FaultProfile = {
 	readonly suddenFaults: Readonly<Partial<Record<SuddenFault, number>>>;
 	/** Range of the delay of a message that is not late, in units of simulated time. */
 	readonly messageDelay: readonly [number, number];
+	/** The same for what is retransmitted and kept in order: handshakes, reports and the end of a connection. */
+	readonly controlDelay: readonly [number, number];
+	/** Bytes that a link carries per unit of simulated time. */
+	readonly bandwidth: number;
 	/** Range of the duration of a write, in units of simulated time. */
 	readonly writeDelay: readonly [number, number];
 	/** Highest relative deviation of a replica's tick length. */
@@ -79,6 +85,8 @@ export const noFaults: FaultProfile = {
 	late: 0,
 	suddenFaults: {},
 	messageDelay: [1, 8],
+	controlDelay: [1, 4],
+	bandwidth: 5000,
 	writeDelay: [0, 4],
 	drift: 0,
 	cacheLoss: 0,

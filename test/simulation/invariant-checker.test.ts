@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
 import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
-import type {Value} from '../../source/chat/state/types.ts';
+import type {ChatValue} from '../../source/chat/state/types.ts';
 import {firstViewOf} from '../../source/consensus/index.ts';
 import {firstVoters, request, value} from '../consensus/core-harness.ts';
 import {InvariantChecker, InvariantViolation} from './invariant-checker.ts';
@@ -18,7 +18,7 @@ const acknowledged = {status: 'ok', client: 'ada', session: 1, sequence: 1, posi
 const slotResult = (text: string, hash = text, position = 1) => ({text, hash, position});
 
 /** Three replicas that have durable votes for these values. */
-function withVotes(...values: readonly Value[]): InvariantChecker {
+function withVotes(...values: readonly ChatValue[]): InvariantChecker {
 	const checker = new InvariantChecker(firstVoters(3));
 	for (const id of [0, 1, 2]) {
 		checker.onDurable(id, [{type: 'view', view: 0}]);
@@ -95,14 +95,12 @@ const violations: Record<string, () => void> = {
 	},
 	'promise never falls'() {
 		const checker = new InvariantChecker(firstVoters(3));
-		checker.onDurable(0, [
-			{type: 'view', view: 3},
-			{type: 'view', view: 2},
-		]);
+		checker.onDurable(0, [{type: 'view', view: 3}]);
+		checker.onWritten(0, [{type: 'view', view: 2}]);
 	},
 	'accepted view never decreases'() {
 		const checker = withVotes(value(request(1)));
-		checker.onDurable(0, [{type: 'accepted', view: 0, slot: 1, value: value(request(2))}]);
+		checker.onWritten(0, [{type: 'accepted', view: 0, slot: 1, value: value(request(2))}]);
 	},
 	'no vote is forgotten'() {
 		withVotes(value(request(1))).onStarted(0, 0, 0, new Map());

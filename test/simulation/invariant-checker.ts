@@ -1,15 +1,15 @@
-import type {Message} from '../../source/chat/protocol/messages.ts';
+import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import type {StateSnapshot} from '../../source/chat/state/replicated-state.ts';
 import {encodeState} from '../../source/chat/state/state-codec.ts';
 import type {
+	ChatJournalEntry,
 	ChatMessage,
-	JournalEntry,
+	ChatProposal,
+	ChatValue,
 	MessageRequest,
-	Proposal,
 	Request,
 	RequestResult,
-	Value,
 } from '../../source/chat/state/types.ts';
 import type {Configuration, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf, leaderOf, noView} from '../../source/consensus/index.ts';
@@ -151,22 +151,29 @@ export class InvariantChecker {
 		this.#highestAcknowledged = Math.max(this.#highestAcknowledged, answer.position);
 	}
 
-	/** These entries are synced. */
-	onDurable(id: ReplicaId, entries: readonly JournalEntry[]) {
-		const state = this.#currentStates[id]!;
+	/** The core wants these entries in the journal. */
+	onWritten(id: ReplicaId, entries: readonly ChatJournalEntry[]) {
 		for (const entry of entries) {
 			if (entry.type === 'decided') continue;
 			this.promisedViewNeverDecreases(id, entry.view);
-			state.view = Math.max(state.view, entry.view);
-			if (entry.type === 'accepted') {
+			if (entry.type === 'accepted')
 				this.acceptedViewNeverDecreases(id, entry.view, entry.slot, encodeValue(entry.value));
+		}
+	}
+
+	/** These entries are synced. A start or a rotation may repeat earlier ones. */
+	onDurable(id: ReplicaId, entries: readonly ChatJournalEntry[]) {
+		const state = this.#currentStates[id]!;
+		for (const entry of entries) {
+			if (entry.type === 'decided') continue;
+			state.view = Math.max(state.view, entry.view);
+			if (entry.type === 'accepted' && entry.view >= (state.votes.get(entry.slot)?.view ?? noView))
 				state.votes.set(entry.slot, {view: entry.view, text: encodeValue(entry.value)});
-			}
 		}
 	}
 
 	/** A run starts: `view` and `votes` are what it recovered, besides a log up to `logSlot`. */
-	onStarted(id: ReplicaId, logSlot: Slot, view: View, votes: ReadonlyMap<Slot, Proposal>) {
+	onStarted(id: ReplicaId, logSlot: Slot, view: View, votes: ReadonlyMap<Slot, ChatProposal>) {
 		const state = this.#currentStates[id]!;
 		if (view < state.view) {
 			throw new InvariantViolation(
@@ -183,13 +190,13 @@ export class InvariantChecker {
 			state.votes.set(vote.slot, {view: vote.view, text: encodeValue(vote.value)});
 	}
 
-	/** The chat log is durable up to this slot. */
-	onLogSynced(id: ReplicaId, slot: Slot) {
-		this.#currentStates[id]!.logSlot = slot;
+	/** So many bytes of the chat log are durable. */
+	onLogSynced(id: ReplicaId, bytes: number) {
+		this.#currentStates[id]!.logSlot = this.#logEnds.findLastIndex(end => end <= bytes);
 	}
 
 	/** A replica sends a message. */
-	onSent(id: ReplicaId, run: number, message: Message) {
+	onSent(id: ReplicaId, run: number, message: ChatPeerMessage) {
 		if (!('view' in message)) return;
 		this.onlyVotersTakePart(id, message);
 		if (message.type === 'accept') {
@@ -216,7 +223,7 @@ export class InvariantChecker {
 		}
 	}
 
-	onDecided(id: ReplicaId, previous: Slot, slot: Slot, value: Value) {
+	onDecided(id: ReplicaId, previous: Slot, slot: Slot, value: ChatValue) {
 		const text = encodeValue(value);
 		this.slotsAppliedWithoutGaps(id, previous, slot);
 		this.agreement(slot, text);
@@ -262,7 +269,7 @@ export class InvariantChecker {
 		);
 	}
 
-	noVoteIsForgotten(id: ReplicaId, slot: Slot, vote: Vote, known: Proposal | undefined) {
+	noVoteIsForgotten(id: ReplicaId, slot: Slot, vote: Vote, known: ChatProposal | undefined) {
 		const isKept =
 			known &&
 			(known.view > vote.view || (known.view === vote.view && encodeValue(known.value) === vote.text));
@@ -275,7 +282,7 @@ export class InvariantChecker {
 
 	/** What a crash left of a write must not be reported as damage. */
 	noFalseAlarm(id: ReplicaId, reason: string) {
-		throw new InvariantViolation('no false alarm', `r${id} does not start: ${reason}`);
+		throw new InvariantViolation('no false alarm', `r${id} reports: ${reason}`);
 	}
 
 	noOlderCopyIsAccepted(id: ReplicaId, peer: ReplicaId) {
@@ -358,7 +365,7 @@ export class InvariantChecker {
 		);
 	}
 
-	onlyVotersTakePart(id: ReplicaId, {type, view}: Extract<Message, {readonly view: View}>) {
+	onlyVotersTakePart(id: ReplicaId, {type, view}: Extract<ChatPeerMessage, {readonly view: View}>) {
 		if (view === noView) return;
 		const configuration = this.#configurations[epochOf(view)];
 		const {storageId} = this.#currentStates[id]!;
@@ -371,7 +378,7 @@ export class InvariantChecker {
 		throw new InvariantViolation('only voters take part', `r${id} sent ${type} of view ${view}`);
 	}
 
-	validity(slot: Slot, value: Value) {
+	validity(slot: Slot, value: ChatValue) {
 		for (const request of value.requests) {
 			const isMessage = request.type === 'message';
 			const submitted = isMessage && this.#submissions.get(request.text)?.request;
@@ -455,7 +462,7 @@ export class InvariantChecker {
 		}
 	}
 
-	/** ReplicatedState logs are prefixes of one another, byte for byte, and hashes are equal at equal slots. */
+	/** Chat logs are prefixes of one another, byte for byte, and hashes are equal at equal slots. */
 	logsAreIdentical(id: ReplicaId, slot: Slot, {text, hash, position}: SlotResult) {
 		const known = this.#slotResults[slot];
 		if (!known) {

@@ -15,7 +15,7 @@ const maxViewChanges = 6;
 
 async function runPartiallyConnected(seed: number, n: number, density: number): Promise<string | undefined> {
 	const simulation = new Simulation(seed, n).start();
-	const {random, network, ids} = simulation;
+	const {random, links, ids} = simulation;
 	const order = [...ids].map(id => ({id, at: random.next()})).sort((a, b) => a.at - b.at);
 	const star = order.slice(0, Math.floor(n / 2) + 1).map(({id}) => id);
 	const clients = star.map((id, index) => new SimulatedClient(simulation, `client${index}`, () => id));
@@ -23,8 +23,8 @@ async function runPartiallyConnected(seed: number, n: number, density: number): 
 	for (const client of clients) client.chat(Number.POSITIVE_INFINITY, 100 + random.below(1500));
 	await simulation.advance(1000);
 	const hub = star[0]!;
-	network.connectOnly(...star.slice(1).map(id => [hub, id] as const));
-	for (const a of ids) for (const b of ids) if (random.chance(density)) network.mend([a], [b]);
+	links.connectOnly(...star.slice(1).map(id => [hub, id] as const));
+	for (const a of ids) for (const b of ids) if (random.chance(density)) links.mend([a], [b]);
 
 	await simulation.advance(6000);
 	for (const client of clients) client.longestAnsweredWait = 0;

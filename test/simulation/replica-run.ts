@@ -1,360 +1,291 @@
-import {replicaPaths} from '../../source/chat/directory/replica-directory.ts';
-import {type ChatDriver, ReplicaService, type ServiceStorage} from '../../source/chat/log/chat-machine.ts';
-import {FileStorage} from '../../source/chat/log/file-storage.ts';
-import {openStorage, type RecoveredStorage} from '../../source/chat/log/open-storage.ts';
+import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
+import type {ChatListener} from '../../source/chat/log/chat-machine.ts';
 import {readStateCache} from '../../source/chat/log/state-cache.ts';
-import type {Message} from '../../source/chat/protocol/messages.ts';
-import {chatValues} from '../../source/chat/protocol/value-codec.ts';
-import {nextVoters} from '../../source/chat/server/voter-changes.ts';
+import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
+import {chatCodecs} from '../../source/chat/protocol/peer-codec.ts';
+import {type ChatReplica, type RunningChat, startChatReplica} from '../../source/chat/server/chat-replica.ts';
 import type {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
-import {requestFunctions} from '../../source/chat/state/requests.ts';
-import type {JournalEntry, Request, RequestResult} from '../../source/chat/state/types.ts';
-import {UserError} from '../../source/common/errors.ts';
-import type {Configuration, ProtocolEvent, ReplicaId, Slot} from '../../source/consensus/index.ts';
-import {Replica} from '../../source/consensus/index.ts';
-import type {DurableLog} from '../../source/replication/journal/durable-log.ts';
-import {createJournal, type Journal} from '../../source/replication/journal/journal.ts';
-import type {JournalLengths} from '../../source/replication/journal/journal-lengths.ts';
-import type {StepObserver} from '../../source/replication/replica/driver.ts';
-import type {HeardReplicas} from '../../source/replication/replica/heartbeats.ts';
-import {TickTimer} from '../../source/replication/replica/tick-timer.ts';
-import {unitsPerTick} from '../../source/simulation/event-queue.ts';
+import type {Request, RequestResult, SubmittedRequest} from '../../source/chat/state/types.ts';
+import {type ProtocolEvent, Replica, type ReplicaId, type Slot} from '../../source/consensus/index.ts';
+import {decodeEntry} from '../../source/replication/journal/entry-codec.ts';
+import {payloadOf, recordAt} from '../../source/replication/journal/record.ts';
+import type {CoreTracer} from '../../source/replication/replica/replica-setup.ts';
+import {createPacketCodec} from '../../source/replication/wire/packet-codec.ts';
+import type {SimulatedProcess} from '../../source/simulation/simulated-process.ts';
+import {dataDirectory} from './founding.ts';
 import {InvariantViolation} from './invariant-checker.ts';
-import type {Node} from './node.ts';
+import type {ReplicaMachine} from './replica-machine.ts';
 import type {Simulation} from './simulation.ts';
-import {describeChatMessages, describeEntry, formatEvent} from './trace-format.ts';
+import {describeChatMessages, describeEntry, describeMessage, formatEvent} from './trace-format.ts';
 
-/** A tick has 10 units, and takes 10 ms by default. */
-const msPerUnit = 1;
-export const paths = replicaPaths('/');
-/** Short, so that a journal has many segments. */
-const segmentBytes = 2048;
-/** How much of the log a peer gets at once. */
-const partBytes = 2000;
+const packets = createPacketCodec(chatCodecs);
 
-/** Progress of a compaction, to cover crashes in each phase. */
-type CompactionPhase =
-	| 'while the log was synced'
-	| 'before the journal was rotated'
-	| 'between rotation and removal of the old journal'
-	| 'while the state was cached';
+export function decodePacket(packet: unknown): readonly ChatPeerMessage[] {
+	const messages = packets.decode(packet);
+	if (!messages)
+		throw new Error(`a replica has sent a packet that it cannot read: ${JSON.stringify(packet)}`);
+	return messages;
+}
 
-/** One run of a replica process, from its start to a crash: the real `ReplicaService` on a simulated node. */
+/**
+ * One run of a replica, from its start to a crash. It starts the code that ships, takes the place of the client
+ * gateway, and tells the checker what the replica sends, syncs, decides and applies.
+ */
 export class ReplicaRun {
 	readonly number: number;
-	/** Runs of peers whose storage was verified. */
-	readonly verifiedRuns = new Set<number>();
 	readonly #simulation: Simulation;
-	readonly #node: Node;
-	#storage: RecoveredStorage | undefined;
-	#service: ReplicaService | undefined;
-	#tickTimer: TickTimer | undefined;
-	/** Clients that sent requests to this run, and receive its results. */
+	readonly #machine: ReplicaMachine;
+	readonly #process: SimulatedProcess;
+	#chat: ChatReplica | undefined;
+	/** The clients that have sent requests to this run, and receive its results. */
 	readonly #clients = new Set<string>();
-	readonly #unsynced: JournalEntry[] = [];
-	/** Length of the journal that is being replaced, or 0. */
-	#bytesBeforeRotation = 0;
-	#compactionPhase: CompactionPhase = 'while the log was synced';
+	/** How far each journal segment has been read for the checker. */
+	readonly #segmentOffsets = new Map<string, number>();
 	/** The peer that was asked for its log, and the applied slot at that time. */
 	#logSource: {readonly peer: ReplicaId; readonly slot: Slot} | undefined;
-	readonly #heard = new Map<
-		ReplicaId,
-		{readonly storageId: string; readonly deliveredSlot: Slot; readonly at: number}
-	>();
-	/** The last slot that the core delivered. */
-	#deliveredSlot: Slot = 0;
-	#startSlot: Slot = 0;
+	/** The last slot that was applied when the start had finished. */
+	#recoveredSlot: Slot = 0;
 
-	constructor(simulation: Simulation, node: Node, number: number) {
+	constructor(simulation: Simulation, machine: ReplicaMachine, process: SimulatedProcess) {
 		this.#simulation = simulation;
-		this.#node = node;
-		this.number = number;
-		if (node.isOlderCopy) simulation.olderCopyRuns.add(number);
+		this.#machine = machine;
+		this.#process = process;
+		this.number = simulation.nextRunNumber();
+	}
+
+	get isStarted(): boolean {
+		return this.#chat !== undefined;
+	}
+
+	get replica(): RunningChat {
+		return this.#chat!.replica;
+	}
+
+	get core(): Replica<Request> {
+		return this.replica.core;
+	}
+
+	get state(): ReplicatedState {
+		return this.#chat!.state;
 	}
 
 	/** The whole chat log. */
 	get log(): string {
-		return this.#node.files.contentOf(paths.chatLog).toString();
+		const {disk, paths} = this.#machine;
+		return disk.contentOf(paths.chatLog).toString();
 	}
 
-	get durableRecords(): number {
-		return this.#storage!.journal.durableRecords;
-	}
-
-	get journalLengths(): JournalLengths {
-		return this.#storage!.journalLengths;
-	}
-
-	get driver(): ChatDriver {
-		return this.#service!.driver;
-	}
-
-	get chat(): ReplicatedState {
-		return this.#service!.chat;
-	}
-
-	/** Undefined during the start. */
-	get replica(): Replica<Request> | undefined {
-		return this.#service?.replica;
-	}
-
-	get isAlive(): boolean {
-		return this.#node.currentRun === this;
-	}
-
-	/** Undefined unless the journal is being truncated. */
-	get compactionPhase(): CompactionPhase | undefined {
-		if (!this.#service?.isCompacting) return undefined;
-		const isRotated = this.#storage!.journal.bytesSinceRotation < this.#bytesBeforeRotation;
-		return isRotated ? 'between rotation and removal of the old journal' : this.#compactionPhase;
-	}
-
-	/** Entries that were appended and are not known to be durable. */
-	get unsyncedCount(): number {
-		return this.#unsynced.length;
+	/** The step of a checkpoint that the disk is working on. */
+	get checkpointPhase(): string | undefined {
+		const {paths, syncing} = this.#machine;
+		if (syncing.includes(paths.chatLog)) return 'while the log was synced';
+		if (syncing.includes(paths.journal)) return 'while journal segments were added or removed';
+		return syncing.some(path => path.startsWith(paths.snapshot)) ? 'while the state was cached' : undefined;
 	}
 
 	/** The peer whose log is being fetched. */
 	get fetchingFrom(): ReplicaId | undefined {
 		const {peer, slot} = this.#logSource ?? {};
-		return slot !== undefined && slot === this.#service?.chat.appliedSlot ? peer : undefined;
+		return slot !== undefined && slot === this.state.appliedSlot ? peer : undefined;
 	}
 
-	/** Takes no simulated time. */
-	async start(): Promise<void> {
-		const storage = await this.#open().catch((error: Error) => error);
-		this.#do(() => {
-			if (storage instanceof UserError) this.#node.onRefused(storage);
-			else if (storage instanceof Error) throw storage;
-			else this.#begin(storage);
-		});
-	}
-
-	async #open(): Promise<RecoveredStorage> {
-		const {id, files} = this.#node;
-		const simulation = this.#simulation;
-		const {random, faults, maxSessions: sessions} = simulation;
-		const {fileSystem} = files;
-		if (!(await fileSystem.reader.list('/')).includes('journal'))
-			await createJournal(chatValues, paths.journal, this.#node.foundingStart, files);
-		let cache = await readStateCache(paths.snapshot, fileSystem.readPrivate);
-		if (cache && random.chance(faults.cacheLoss)) {
-			simulation.cover('fault: lost cache');
-			await files.unlink(paths.snapshot);
-			cache = undefined;
-		}
-
-		const storage = await openStorage({
-			paths,
-			segmentBytes,
-			sessions,
-			onError: error => this.#onDiskError(error),
-			log: line => {
-				if (line.startsWith('the last write')) simulation.cover('a torn tail was cut');
-				// On a busy machine, a start may also say how far it is.
-				else if (!line.startsWith('reads ')) simulation.checker.noFalseAlarm(id, line);
-			},
-			fileSystem,
-			timing: {
-				idleMs: 10 * unitsPerTick * msPerUnit,
-				startTimer: (run, ms) => this.#startTimer(run, ms / msPerUnit),
-				saveMs: Number.POSITIVE_INFINITY,
-			},
-		});
-		const {appliedSlot} = storage.chat;
-		if (cache)
-			simulation.cover(
-				`started from ${cache.state.end.slot < appliedSlot ? 'an older cache' : 'the cached state'}`,
-			);
-		else if (appliedSlot > 0) simulation.cover('started from the log alone');
-		return storage;
-	}
-
-	#startTimer(run: () => void, delayUnits: number) {
-		let dueAt = 0;
-		const refresh = () => {
-			const {eventQueue} = this.#simulation;
-			dueAt = eventQueue.now + delayUnits;
-			this.#schedule(delayUnits, () => {
-				if (eventQueue.now >= dueAt) run();
-			});
+	/** Takes no simulated time, and never rejects. */
+	async start(skipSlots: readonly Slot[]): Promise<void> {
+		const onFailure = (error: Error) => {
+			if (this.#process.isAlive) this.#machine.onFailure(error);
 		};
-		refresh();
-		return {refresh};
+		await this.#start(skipSlots)
+			.then(
+				({failure}) => void failure.then(onFailure).catch(error => this.#simulation.fail(error)),
+				onFailure,
+			)
+			.catch(error => this.#simulation.fail(error));
 	}
 
-	#begin(storage: RecoveredStorage): void {
-		const {id, skipSlots, storageId} = this.#node;
-		const {chat, entries, journal} = storage;
-		this.#storage = storage;
-		this.#node.onStarted();
+	/** Runs an order in the process, as the gateway would. */
+	handle(order: (replica: RunningChat) => void): void {
+		if (this.isStarted) this.#process.dispatch(this.replica.guard(() => order(this.replica)));
+	}
+
+	submit(request: SubmittedRequest): void {
+		this.handle(() => {
+			this.#clients.add(request.client);
+			const chat = this.#chat!;
+			const refusal = this.#simulation.hasVoterPolicy ? chat.voters.refusalReason : undefined;
+			const {results, refused} = chat.submit([request], refusal);
+			if (refused.length > 0) this.#simulation.cover('a request was refused during the founding');
+			for (const result of results) {
+				this.#simulation.cover('a retry was answered from the session table');
+				if (result.status === 'ok' && result.slot <= this.#recoveredSlot)
+					this.#simulation.cover('a retry was answered from the session table of an earlier run');
+			}
+
+			this.#sendResults(results);
+		});
+	}
+
+	async #start(skipSlots: readonly Slot[]): Promise<RunningChat> {
 		const simulation = this.#simulation;
-		const startSlot = chat.appliedSlot;
-		this.#startSlot = startSlot;
-		this.#deliveredSlot = startSlot;
-		simulation.trace.add(
-			'replica',
-			() => `r${id} starts with ${entries.length} entries after slot ${startSlot}`,
-		);
-		const options = {...simulation.options, skipSlots, id, storageId};
-		const start = {slot: startSlot, configuration: chat.configuration};
-		const replica = new Replica(options, requestFunctions, entries, start);
-		simulation.checker.onStarted(id, startSlot, replica.view, replica.acceptor.accepted);
-		simulation.checker.logIsComplete(id, startSlot, this.log);
-		simulation.checker.statesAreEqual(id, chat.state());
-		const observer = simulation.createObserver?.(options, entries, start);
-		const {network, faults} = simulation;
-		const peers = simulation.ids.filter(peer => peer !== id);
-		this.#service = new ReplicaService({
-			replica,
-			chat,
-			journal: this.#observe(journal),
-			storage: this.#serviceStorage(storage),
-			transport: {
-				broadcast: (messages: readonly Message[]) => network.send(id, this.number, peers, messages),
-				send: (to: ReplicaId, messages: readonly Message[]) => {
-					if (messages.some(({type}) => type === 'logBytesRequest')) this.#onLogBytesRequest(to);
-					network.send(id, this.number, [to], messages);
-				},
-			},
-			time: () => simulation.timeOfDay(id),
-			fetcher: {
-				bytesFor: () => partBytes,
-				leader: () => replica.leader,
-				onMismatch: peer =>
-					simulation.checker.noFalseAlarm(id, `the log of r${peer} does not follow its own`),
-				now: () => simulation.eventQueue.now * msPerUnit,
-				schedule: (run, ms) => this.#schedule(ms / msPerUnit, run),
-			},
-			callbacks: {
-				onApplied: (slot, value, {logText, messages, retries}) => {
-					const {hash, position} = chat;
-					simulation.checker.onApplied(id, slot, messages, {text: logText, hash, position});
-					simulation.checker.statesAreEqual(id, chat.state());
-					simulation.coverageTracker.onApplied(value, retries);
-					simulation.trace.add(
-						'applied',
-						() => `r${id} applies slot ${slot}: ${describeChatMessages(messages)}`,
-					);
-				},
-				onResults: (_messages, results) => this.#sendResults(results),
-				onRejected: requests => {
-					simulation.rejectedCount += requests.length;
-					simulation.cover('busy');
-				},
-				onFetched: () => {
-					simulation.checker.statesAreEqual(id, chat.state());
-					simulation.coverageTracker.onFetched(this.#node);
-				},
-				onEvents: events => this.#onEvents(events),
-			},
-			observer: this.#checkOutputs(replica, observer),
+		const {checker, cluster} = simulation;
+		const {disk, id, storageId} = this.#machine;
+		const {environment} = this.#process;
+		disk.onSynced = (path, content) => this.#onSynced(path, content);
+		environment.network.onPublished = (room, event, data) => {
+			if (event === 'message') this.#onSent(room, data);
+		};
+		const host = {...environment, randomBytes: () => Buffer.from(storageId, 'hex')};
+		const directory = await openReplicaDirectory({dataDirectory, id, host});
+		const chat = await startChatReplica(environment, directory, {
+			cluster,
+			id,
+			skipSlots,
+			listener: this.#createListener(),
+			traceCore: this.#createTracer(await this.#readCachedSlot()),
+			log: line => this.#onLogLine(line),
 		});
-		const drift = faults.drift * (2 * simulation.random.next() - 1);
-		const tickUnits = Math.max(1, Math.round(unitsPerTick * (1 + drift)));
-		this.#tickTimer = new TickTimer({
-			tickMs: tickUnits,
-			now: () => simulation.eventQueue.now,
-			schedule: (run, units) => {
-				const lateUnits = faults.drift > 0 ? simulation.random.below(unitsPerTick) : 0;
-				let isCancelled = false;
-				this.#schedule(units + lateUnits, () => isCancelled || run());
-				return () => {
-					isCancelled = true;
-				};
+		this.#chat = chat;
+		this.#recoveredSlot = chat.state.appliedSlot;
+		checker.statesAreEqual(id, chat.state.state());
+		if (!simulation.hasVoterPolicy) chat.voters.quiesce();
+		chat.replica.observe({
+			onEvents: events => this.#onEvents(events),
+			onRejected: requests => {
+				simulation.rejectedCount += requests.length;
+				simulation.cover('busy');
 			},
-			tick: () => {
-				simulation.coverageTracker.onTick(this.#node);
-				this.driver.tick();
-			},
-			nextDueTick: () => replica.nextDueTick,
-			onDue: () => this.#onDueTick(),
+			onWake: () => this.#replaceVoters(),
 		});
-		this.#schedule(simulation.random.below(unitsPerTick), () => this.#tickTimer!.start());
+		return chat.replica;
 	}
 
-	/** Runs something after a delay, unless the replica crashes before. */
-	#schedule(delayUnits: number, run: () => void): void {
-		this.#node.schedule(delayUnits, () => {
-			if (this.isAlive) run();
-		});
+	/** Returns the slot of the cached state, unless the cache is missing or a fault removes it now. */
+	async #readCachedSlot(): Promise<Slot | undefined> {
+		const {faults, random} = this.#simulation;
+		const {disk, paths} = this.#machine;
+		const cache = await readStateCache(paths.snapshot, disk);
+		if (!cache || !random.chance(faults.cacheLoss)) return cache?.state.end.slot;
+		this.#simulation.cover('fault: lost cache');
+		await disk.unlink(paths.snapshot);
+		return undefined;
 	}
 
-	/** Everything that happens to the replica happens here, as in the server. */
-	handle(event: () => void): void {
-		this.#tickTimer?.beforeInput();
-		event();
-		if (this.isAlive) this.#tickTimer?.afterInput();
-	}
-
-	submit(request: Request): void {
-		if ('client' in request) this.#clients.add(request.client);
-		const {results} = this.#service!.submit([request]);
-		for (const result of results) {
-			this.#simulation.cover('a retry was answered from the session table');
-			if (result.status === 'ok' && result.slot <= this.#startSlot)
-				this.#simulation.cover('a retry was answered from the session table of an earlier run');
-		}
-
-		this.#sendResults(results);
-	}
-
-	/** Truncates the journal behind the chat log. */
-	compact(): void {
-		this.#service!.compact();
-	}
-
-	/** Does what the server does at each due tick. */
-	#onDueTick(): void {
-		const isDue = this.#service!.bytesSinceCompaction > this.#simulation.faults.checkpointBytes;
-		if (isDue || this.driver.replica.learner.isBacklogFull) this.compact();
-		if (this.driver.replica.proposer.phase === 'leading') this.#addVoters();
-	}
-
-	onMessages(from: ReplicaId, run: number, messages: readonly Message[]): void {
-		const peer = this.#simulation.nodes[from]!;
-		// The storage of an earlier run is unknown here, as its connection is closed.
-		if (peer.currentRun?.number !== run) return;
-		const at = this.#simulation.eventQueue.now;
-		for (const message of messages)
-			if (message.type === 'heartbeat')
-				this.#heard.set(from, {storageId: peer.storageId, deliveredSlot: message.deliveredSlot, at});
-	}
-
-	/**
-	 * Replicas from which heartbeats arrive. None has lost its storage since the last one: nobody could know, and the
-	 * cluster would wait for its vote for ever.
-	 */
-	get heard(): HeardReplicas {
-		const {options, eventQueue, nodes} = this.#simulation;
-		const since = eventQueue.now - options.suspicionTimeoutTicks * unitsPerTick;
-		return new Map(
-			[...this.#heard].filter(([id, {at, storageId}]) => at > since && nodes[id]!.hasStorage(storageId)),
-		);
-	}
-
-	changeVoters(next: Configuration): void {
-		this.#simulation.checker.onVotersOrdered(next);
-		this.driver.changeVoters(next);
+	#onLogLine(line: string): void {
+		if (line.includes('torn write')) this.#simulation.cover('a torn tail was cut');
+		else if (/damaged|differs|cannot be used/.test(line))
+			this.#simulation.checker.noFalseAlarm(this.#machine.id, line);
 	}
 
 	/** What an administrator does with `replace`, until it is done. */
-	#addVoters(): void {
-		const {replica} = this.driver;
-		for (const id of this.#simulation.candidates) {
-			const next = nextVoters([id], replica, this.heard);
-			if (typeof next === 'object') this.changeVoters(next);
+	#replaceVoters(): void {
+		const {core, voters} = this.replica;
+		if (core.proposer.phase !== 'leading') return;
+		for (const id of this.#simulation.candidates) if (core.voters.has(id)) voters.replace([id]);
+	}
+
+	#createListener(): ChatListener {
+		const {checker, coverageTracker, trace} = this.#simulation;
+		const {id} = this.#machine;
+		return {
+			onApplied(slot, value, {logText, messages, retries}, state) {
+				checker.onApplied(id, slot, messages, {text: logText, hash: state.hash, position: state.position});
+				checker.statesAreEqual(id, state.state());
+				coverageTracker.onApplied(value, retries);
+				trace.add('applied', () => `r${id} applies slot ${slot}: ${describeChatMessages(messages)}`);
+			},
+			onFetched: () => {
+				checker.statesAreEqual(id, this.state.state());
+				coverageTracker.onFetched(this.#machine);
+			},
+			onResults: (_messages, results) => this.#sendResults(results),
+		};
+	}
+
+	/** Checks what the core has recovered, and then each of its outputs before the replica acts on it. */
+	#createTracer(cachedSlot: Slot | undefined): CoreTracer<Request> {
+		const simulation = this.#simulation;
+		const {checker, coverageTracker, trace} = simulation;
+		const {id} = this.#machine;
+		return (options, entries, start) => {
+			trace.add('replica', () => `r${id} starts with ${entries.length} entries after slot ${start.slot}`);
+			const recovered = new Replica(options, chatCodecs.commands, entries, start);
+			checker.onStarted(id, start.slot, recovered.view, recovered.acceptor.accepted);
+			checker.logIsComplete(id, start.slot, this.log);
+			coverageTracker.onStarted(start.slot, cachedSlot);
+			this.#machine.onRecovered();
+			const observer = simulation.createObserver?.(options, entries, start);
+			let deliveredSlot = start.slot;
+			return (input, step) => {
+				const maySleep = input.type === 'tick' && this.isStarted && this.core.nextDueTick > 1;
+				coverageTracker.onInput(this.#machine, input);
+				const output = observer ? observer(input, step) : step();
+				if (maySleep) simulation.cover('an idle replica slept');
+				if (maySleep && Object.values(output).some(part => Array.isArray(part) && part.length > 0))
+					throw new InvariantViolation('an idle replica may sleep', `r${id} had something to do earlier`);
+				if (input.type === 'changeVoters') checker.onVotersOrdered(input.next);
+				if (input.type === 'compact') deliveredSlot = Math.max(deliveredSlot, input.slot);
+				else checker.onWritten(id, output.writes);
+				for (const {slot, value} of output.decisions) {
+					checker.onDecided(id, deliveredSlot, slot, value);
+					deliveredSlot = slot;
+				}
+
+				return output;
+			};
+		};
+	}
+
+	/** Tells the checker what is durable. It reads that from the disk, and takes nobody's word for it. */
+	#onSynced(path: string, content: Buffer): void {
+		const {checker, coverageTracker, trace} = this.#simulation;
+		const {id, paths} = this.#machine;
+		if (path === paths.chatLog) checker.onLogSynced(id, content.length);
+		if (!path.includes('.segment')) return;
+		let offset = this.#segmentOffsets.get(path) ?? 0;
+		for (let record = recordAt(content, offset); record; record = recordAt(content, offset)) {
+			offset += record.bytes.length;
+			const lines = payloadOf(record).split('\n');
+			const entries = lines.flatMap(line => decodeEntry(chatCodecs.values, line) ?? []);
+			checker.onDurable(id, entries);
+			if (this.isStarted) {
+				coverageTracker.onDurable(entries);
+				for (const entry of entries) trace.add('disk', () => `r${id} has on disk ${describeEntry(entry)}`);
+			}
+
+			this.#machine.onRecordSynced(record.number);
 		}
+
+		this.#segmentOffsets.set(path, offset);
+	}
+
+	#onSent(room: string, packet: unknown): void {
+		const simulation = this.#simulation;
+		const {checker, coverageTracker, ids, trace} = simulation;
+		const {id} = this.#machine;
+		const messages = decodePacket(packet);
+		const to = ids.filter(peer => peer !== id && (room === 'replicas' || room === `replica:${peer}`));
+		for (const message of messages) checker.onSent(id, this.number, message);
+		if (messages.some(({type}) => type === 'logBytesRequest')) this.#onLogBytesRequest(to[0]!);
+		simulation.sentCount += messages.length;
+		coverageTracker.onSent(to, messages);
+		trace.add(
+			'message',
+			() => `${id}>${to} ${JSON.stringify(packet)}`,
+			() => {
+				const shown = messages.filter(({type}) => type !== 'heartbeat' && type !== 'logHash');
+				if (shown.length === 0) return '';
+				return `r${id} to ${to.map(peer => `r${peer}`).join(' ')}: ${shown.map(describeMessage).join(' | ')}`;
+			},
+		);
 	}
 
 	#onEvents(events: readonly ProtocolEvent[]): void {
 		const {trace, coverageTracker} = this.#simulation;
-		for (const event of events) trace.add('event', () => `r${this.#node.id} ${formatEvent(event)}`);
-		coverageTracker.onEvents(this.#node, events);
+		for (const event of events) trace.add('event', () => `r${this.#machine.id} ${formatEvent(event)}`);
+		coverageTracker.onEvents(this.#machine, events);
 	}
 
 	#onLogBytesRequest(peer: ReplicaId): void {
-		const {appliedSlot} = this.chat;
+		const {appliedSlot} = this.state;
 		if (this.#logSource?.slot === appliedSlot && this.#logSource.peer !== peer)
 			this.#simulation.cover('a transfer continued with another peer');
 		this.#logSource = {peer, slot: appliedSlot};
@@ -366,127 +297,8 @@ export class ReplicaRun {
 			const client = clients.get(result.client);
 			if (!client || !this.#clients.has(result.client)) continue;
 			eventQueue.schedule(random.between(1, 3), () => {
-				if (this.isAlive) client.onAnswer(result);
+				if (this.#process.isAlive) client.onAnswer(result);
 			});
 		}
-	}
-
-	/** Checks each decision when the core delivers it, before it is applied, and that nothing is missed during a sleep. */
-	#checkOutputs(
-		replica: Replica<Request>,
-		observer: StepObserver<Request> | undefined,
-	): StepObserver<Request> {
-		const {id} = this.#node;
-		return (input, step) => {
-			const mayWait = input.type === 'tick' && replica.nextDueTick > 1;
-			const output = observer ? observer(input, step) : step();
-			if (mayWait) this.#simulation.cover('an idle replica slept');
-			if (mayWait && Object.values(output).some(part => Array.isArray(part) && part.length > 0))
-				throw new InvariantViolation('an idle replica may sleep', `r${id} had something to do earlier`);
-			if (input.type === 'compact') this.#deliveredSlot = Math.max(this.#deliveredSlot, input.slot);
-			for (const {slot, value} of output.decisions) {
-				this.#simulation.checker.onDecided(id, this.#deliveredSlot, slot, value);
-				this.#deliveredSlot = slot;
-			}
-
-			return output;
-		};
-	}
-
-	/** Tells the checker what is durable, before the replica relies on it. */
-	#observe(journal: Journal<Request>): DurableLog<Request> {
-		let durableCount = 0;
-		let appendedCount = 0;
-		const add = (entries: readonly JournalEntry[]) => {
-			this.#unsynced.push(...entries);
-			appendedCount += entries.length;
-		};
-		return {
-			append: (entries, done) => {
-				this.#simulation.isSettled = false;
-				add(entries);
-				const through = appendedCount;
-				journal.append(entries, () =>
-					this.#do(() => {
-						const durable = this.#unsynced.splice(0, Math.max(0, through - durableCount));
-						durableCount += durable.length;
-						this.#onDurable(durable);
-						done();
-					}),
-				);
-			},
-			defer: entries => {
-				add(entries);
-				journal.defer(entries);
-			},
-		};
-	}
-
-	#onDurable(entries: readonly JournalEntry[]): void {
-		const {checker, coverageTracker, trace} = this.#simulation;
-		const {id} = this.#node;
-		checker.onDurable(id, entries);
-		coverageTracker.onWritten(entries);
-		for (const entry of entries) trace.add('disk', () => `r${id} has on disk ${describeEntry(entry)}`);
-	}
-
-	/** Only the first error counts, as it ends the run. */
-	#onDiskError(error: Error): void {
-		if (this.isAlive) this.#node.onDiskError(error);
-	}
-
-	/** Runs a callback of the storage. Nobody else would see its errors. */
-	#do(run: () => void): void {
-		if (!this.isAlive) return;
-		try {
-			this.handle(run);
-		} catch (error) {
-			this.#simulation.fail(error as Error);
-		}
-	}
-
-	#serviceStorage({chatLog, journal}: RecoveredStorage): ServiceStorage {
-		const {id, files} = this.#node;
-		const {checker, coverageTracker, trace} = this.#simulation;
-		const storage = new FileStorage({
-			chatLog,
-			journal: {
-				readyToRotate: () => {
-					this.#compactionPhase = 'before the journal was rotated';
-					return journal.readyToRotate();
-				},
-				rotate: async start => {
-					this.#bytesBeforeRotation = journal.bytesSinceRotation;
-					await journal.rotate(start);
-					this.#bytesBeforeRotation = 0;
-					this.#compactionPhase = 'while the state was cached';
-					coverageTracker.onRotated();
-					trace.add('replica', () => `r${id} has a journal that begins after slot ${start.start.slot}`);
-				},
-			},
-			paths,
-			fileSystem: files.fileSystem,
-			isStopped: () => !this.isAlive,
-			onError: error => this.#onDiskError(error as Error),
-		});
-		return {
-			append: (...slots) => {
-				this.#simulation.isSettled = false;
-				storage.append(...slots);
-			},
-			compact: (state, toEntries, done) => {
-				this.#simulation.isSettled = false;
-				this.#compactionPhase = 'while the log was synced';
-				const entries = () => {
-					checker.onLogSynced(id, state.end.slot);
-					return toEntries();
-				};
-				storage.compact(state, entries, done);
-			},
-			read: (...part) => {
-				this.#simulation.isSettled = false;
-				storage.read(...part);
-			},
-		};
 	}
 }

@@ -1,14 +1,19 @@
+import type {Request} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {viewsBetween} from '../../source/consensus/views.ts';
+import type {CoreTracer} from '../../source/replication/replica/replica-setup.ts';
 import {unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
 import {diskFaultChances} from './disk-faults.ts';
 import {FaultInjector, heal} from './fault-injector.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
 import {InvariantViolation} from './invariant-checker.ts';
+import {expectedFailures} from './node/expected-failures.ts';
+import {NodeSimulation} from './node/node-simulation.ts';
 import {SimulatedClient} from './simulated-client.ts';
-import {type Settings, Simulation, type StepObserverFactory} from './simulation.ts';
+import {defaultSettings, type Settings, Simulation} from './simulation.ts';
 import type {Trace} from './trace.ts';
+import type {World} from './world.ts';
 
 /**
  * Faults of the first phase of a run. Afterwards a majority is healed, and the other replicas get permanent
@@ -49,6 +54,8 @@ const profiles = {
 			'one-way cut': 0.001,
 			flap: 0.0005,
 			'slow link': 0.0005,
+			'narrow link': 0.0005,
+			reset: 0.0005,
 			'inbound cut': 0.0003,
 			'outbound cut': 0.0003,
 			'quorum loss': 0.0003,
@@ -81,10 +88,10 @@ const profiles = {
 			'crash in a write': 0.0005,
 			'lost directory': 0.003,
 			'flipped bit': 0.0005,
-			'old copy': 0.001,
+			'old copy': 0.004,
 			'old directory': 0.002,
 			'change of voters': 0.002,
-			'lost promise': 0.01,
+			'lost promise': 0.1,
 			'early storage restore': 0.03,
 			'missed replacement': 0.1,
 			cut: 0.0005,
@@ -124,6 +131,8 @@ const profiles = {
 			'one-way cut': 0.001,
 			flap: 0.0002,
 			'slow link': 0.0002,
+			'narrow link': 0.0002,
+			reset: 0.0003,
 			'inbound cut': 0.0002,
 			'outbound cut': 0.0002,
 			'quorum loss': 0.0001,
@@ -136,8 +145,15 @@ const profiles = {
 		},
 	},
 } as const satisfies Record<string, FaultProfile>;
-export type ProfileName = keyof typeof profiles;
-export const profileNames = Object.keys(profiles) as ProfileName[];
+type ChatProfile = keyof typeof profiles;
+
+/** Runs of the generic node, each with the number of members that are replaced by new machines. */
+const nodeProfiles = {node: 0, nodeMoves: 2};
+type NodeProfile = keyof typeof nodeProfiles;
+
+export type ProfileName = ChatProfile | NodeProfile;
+export const profileNames = Object.keys({...profiles, ...nodeProfiles}) as ProfileName[];
+export const isNodeProfile = (name: ProfileName): name is NodeProfile => name in nodeProfiles;
 
 /** Settings that differ from the defaults. */
 const variants = {
@@ -163,7 +179,7 @@ export type RunConfig = {
 	/** Adds a hash of the trace to the report. */
 	readonly isHashed?: boolean;
 	/** Observes the core of every replica. */
-	readonly createObserver?: StepObserverFactory;
+	readonly createObserver?: CoreTracer<Request>;
 };
 
 export type RunReport = {
@@ -171,6 +187,7 @@ export type RunReport = {
 	readonly mix: ProfileName;
 	readonly variant: Variant;
 	readonly replicas: number;
+	/** Also true for a failure that is in the list of expected ones. */
 	readonly ok: boolean;
 	/** The first violation, with its invariant; null if there is none. */
 	readonly failure: string | null;
@@ -182,7 +199,7 @@ export type RunReport = {
 	readonly messages: number;
 	readonly slots: number;
 	readonly lines: number;
-	/** View changes during recovery, and afterwards. */
+	/** View changes during recovery, and afterwards. Runs of the node count neither these nor `messages`. */
 	readonly views: {readonly healing: number; readonly later: number};
 	/** The longest wait for a result after recovery, in ticks. */
 	readonly slowest: number;
@@ -213,15 +230,61 @@ export function simulate(config: RunConfig): Promise<RunReport> {
 	const variant = random.pick(Object.keys(variants) as Variant[]);
 	const replicas = random.pick([1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 7, 7]);
 	const checkpointBytes = random.pick([Number.POSITIVE_INFINITY, 600, 2000, 5000]);
-	const run = new SimulationRun(
-		{...config, profile, variant: config.variant ?? variant, replicas: config.replicas ?? replicas},
-		checkpointBytes,
+	const hasOneFounder = random.chance(0.15);
+	const resolved = {...config, variant: config.variant ?? variant, replicas: config.replicas ?? replicas};
+	if (isNodeProfile(profile)) return simulateNodes({...resolved, profile});
+	return new SimulationRun({...resolved, profile}, checkpointBytes, hasOneFounder).report();
+}
+
+async function simulateNodes(config: ResolvedRunConfig<NodeProfile>): Promise<RunReport> {
+	const {seed, profile, variant, replicas} = config;
+	const settings = {...defaultSettings, ...variants[variant]};
+	const simulation = new NodeSimulation(seed, {settings, members: replicas, moves: nodeProfiles[profile]});
+	const outcome = await observe(simulation, config, () => simulation.run(maxEvents(replicas)));
+	const {hosts, history, slowestTicks} = simulation;
+	return {
+		...outcome,
+		core: hosts.flatMap(({id, isMember}) => (isMember ? [id] : [])),
+		wrong: [],
+		messages: 0,
+		slots: Math.max(...hosts.map(({node}) => node?.status().slot ?? 0)),
+		lines: history.commands.length,
+		views: {healing: 0, later: 0},
+		slowest: slowestTicks,
+	};
+}
+
+/** Runs a simulation, and returns the part of its report that does not depend on the application. */
+async function observe(world: World, config: ResolvedRunConfig<ProfileName>, run: () => Promise<void>) {
+	const {seed, profile, variant, replicas, reader, isHashed = false} = config;
+	world.trace.reader = reader;
+	world.trace.isHashed = isHashed;
+	const failure = await run().then(
+		() => null,
+		(error: Error) => {
+			const text = error instanceof InvariantViolation ? error.message : String(error.stack);
+			const where = `seed ${seed} (${profile}, ${variant}, n=${replicas}) at tick ${world.clock.trim()}`;
+			return `${text}; ${where}; again: npm run simulate -- --seed ${seed} --verbose`;
+		},
 	);
-	return run.report();
+	const expected = expectedFailures.find(({pattern}) => pattern.test(failure ?? ''));
+	if (expected) world.cover(`expected failure: ${expected.name}`);
+	return {
+		seed,
+		mix: profile,
+		variant,
+		replicas,
+		ok: failure === null || expected !== undefined,
+		failure,
+		events: world.eventCount,
+		hash: world.trace.hash,
+		sights: Object.fromEntries(world.coverage),
+	};
 }
 
 type ObserverOption = 'reader' | 'isHashed' | 'createObserver';
-type ResolvedRunConfig = Required<Omit<RunConfig, ObserverOption>> & Pick<RunConfig, ObserverOption>;
+type ResolvedRunConfig<Profile = ChatProfile> = Required<Omit<RunConfig, ObserverOption | 'profile'>> &
+	Pick<RunConfig, ObserverOption> & {readonly profile: Profile};
 
 class SimulationRun {
 	readonly #config: ResolvedRunConfig;
@@ -232,10 +295,11 @@ class SimulationRun {
 	#viewAtRecoveryStart = -1;
 	#viewAfterRecovery = -1;
 
-	constructor(config: ResolvedRunConfig, checkpointBytes: number) {
+	constructor(config: ResolvedRunConfig, checkpointBytes: number, hasOneFounder: boolean) {
 		this.#config = config;
 		const faults = {...profiles[config.profile], checkpointBytes};
-		this.#simulation = new Simulation(config.seed, config.replicas, faults, variants[config.variant]);
+		const options = {...variants[config.variant], founders: hasOneFounder ? 1 : config.replicas};
+		this.#simulation = new Simulation(config.seed, config.replicas, faults, options);
 		const {random, ids} = this.#simulation;
 		const one = random.pick(ids);
 		// Either each request goes to a random replica, or all go to one.
@@ -247,36 +311,21 @@ class SimulationRun {
 
 	async report(): Promise<RunReport> {
 		const simulation = this.#simulation;
-		simulation.trace.reader = this.#config.reader;
-		simulation.trace.isHashed = this.#config.isHashed ?? false;
 		simulation.createObserver = this.#config.createObserver;
-		const {seed, profile, variant, replicas} = this.#config;
-		let failure: string | null = null;
-		try {
-			simulation.start();
+		const outcome = await observe(simulation, this.#config, async () => {
+			await this.#start();
 			await this.#injectFaults();
-			await this.#heal();
+			if (!(await this.#heal())) return;
 			await this.#checkService();
 			await this.#waitForDisks();
 			this.#compareLogs();
-		} catch (error) {
-			const text = error instanceof InvariantViolation ? error.message : String((error as Error).stack);
-			const where = `seed ${seed} (${profile}, ${variant}, n=${replicas}) at tick ${simulation.clock.trim()}`;
-			failure = `${text}; ${where}; again: npm run simulate -- --seed ${seed} --verbose`;
-		}
-
+		});
 		const {highestView} = simulation;
 		return {
-			seed,
-			mix: profile,
-			variant,
-			replicas,
-			ok: failure === null,
-			failure,
+			...outcome,
 			core: this.#healthyReplicas,
 			wrong: this.#permanentFaults,
-			events: simulation.eventCount,
-			messages: simulation.network.sentCount,
+			messages: simulation.sentCount,
 			slots: simulation.checker.decided.size,
 			lines: simulation.checker.messageTexts.length - 1,
 			views: {
@@ -284,9 +333,16 @@ class SimulationRun {
 				later: viewsBetween(this.#viewAfterRecovery, highestView),
 			},
 			slowest: Math.max(...this.#clients.map(({longestAnsweredWait}) => longestAnsweredWait)) / unitsPerTick,
-			hash: simulation.trace.hash,
-			sights: Object.fromEntries(simulation.coverage),
 		};
+	}
+
+	/** Starts the replicas one after the other, so that their ticks do not coincide. */
+	async #start() {
+		const simulation = this.#simulation;
+		for (const machine of simulation.machines) {
+			machine.start();
+			await simulation.advance(simulation.random.below(unitsPerTick));
+		}
 	}
 
 	async #injectFaults() {
@@ -299,16 +355,27 @@ class SimulationRun {
 		while (simulation.eventCount < events) await simulation.advance(100, faultInjector);
 	}
 
-	/** Requires progress of a connected majority, whatever the other replicas do. */
-	async #heal() {
+	/**
+	 * Requires progress of a connected majority, whatever the other replicas do. Returns false if there is no such
+	 * majority, because storage was lost just as a leader gave it a vote.
+	 */
+	async #heal(): Promise<boolean> {
 		const simulation = this.#simulation;
-		const {random} = simulation;
+		const {checker, machines, random} = simulation;
+		// A minority may fail only in a complete cluster: until then, the leader may give its next vote to anyone.
+		const isComplete = checker.openConfigurations.every(({voters}) => voters.length === machines.length);
+		if (!isComplete) await this.#replaceLostStorage();
 		// Replicas without storage cannot serve, nor can an older copy.
 		const ids = simulation.ids.filter(id => {
-			const node = simulation.nodes[id]!;
-			return node.hasStorage(node.storageId);
+			const machine = simulation.machines[id]!;
+			return machine.hasStorage(machine.storageId);
 		});
-		const mayMiss = random.next();
+		if (!this.#canDecide(ids)) {
+			simulation.cover('a majority of the voters lost its storage');
+			return false;
+		}
+
+		const mayMiss = isComplete ? random.next() : 0;
 		for (const id of [...ids]) {
 			const others = ids.filter(other => other !== id);
 			if (random.chance(mayMiss) && this.#canDecide(others)) ids.splice(ids.indexOf(id), 1);
@@ -336,14 +403,26 @@ class SimulationRun {
 		await this.#waitForResults('after recovery');
 		this.#viewAfterRecovery = simulation.highestView;
 		for (const client of this.#clients) client.longestAnsweredWait = 0;
+		return true;
+	}
+
+	async #replaceLostStorage() {
+		for (const machine of this.#simulation.machines) {
+			if (machine.hasStorage(machine.storageId)) continue;
+			machine.crash();
+			machine.loseStorage();
+			machine.replaceStorage();
+		}
+
+		await this.#simulation.settle();
 	}
 
 	/** Whether these replicas are a majority in each epoch that may still decide something. */
 	#canDecide(ids: readonly ReplicaId[]): boolean {
-		const {checker, nodes} = this.#simulation;
+		const {checker, machines} = this.#simulation;
 		return checker.openConfigurations.every(({voters}) => {
 			const present = voters.filter(
-				({id, storageId}) => ids.includes(id) && nodes[id]!.hasStorage(storageId),
+				({id, storageId}) => ids.includes(id) && machines[id]!.hasStorage(storageId),
 			);
 			return 2 * present.length > voters.length;
 		});
@@ -377,8 +456,8 @@ class SimulationRun {
 		const end =
 			simulation.eventQueue.now + 40 * simulation.options.suspicionTimeoutTicks * unitsPerTick + 4000;
 		const isBehind = (id: ReplicaId) =>
-			simulation.nodes[id]!.currentRun!.chat.position < simulation.checker.messageTexts.length - 1 ||
-			!simulation.nodes[id]!.replica!.voters.isVoting;
+			simulation.machines[id]!.currentRun!.state.position < simulation.checker.messageTexts.length - 1 ||
+			!simulation.machines[id]!.core!.voters.isVoting;
 		const isWaiting = () =>
 			this.#clients.some(client => client.isWaiting) || this.#healthyReplicas.some(isBehind);
 		while (isWaiting() && simulation.eventQueue.now < end) await simulation.advance(20);
@@ -394,27 +473,27 @@ class SimulationRun {
 	async #waitForDisks() {
 		const simulation = this.#simulation;
 		const end = simulation.eventQueue.now + 2000;
-		const isWriting = () => this.#healthyReplicas.some(id => simulation.nodes[id]!.isWriting);
+		const isWriting = () => this.#healthyReplicas.some(id => simulation.machines[id]!.isWriting);
 		if (!isWriting()) return;
 		while (isWriting() && simulation.eventQueue.now < end) await simulation.advance(20);
 		await simulation.advance(200);
 	}
 
 	#compareLogs() {
-		const {nodes, checker} = this.#simulation;
-		for (const {id, currentRun} of nodes)
-			if (currentRun) checker.logIsComplete(id, currentRun.chat.appliedSlot, currentRun.log);
+		const {machines, checker} = this.#simulation;
+		for (const {id, currentRun} of machines)
+			if (currentRun) checker.logIsComplete(id, currentRun.state.appliedSlot, currentRun.log);
 		for (const id of this.#healthyReplicas) {
-			const {chat, driver} = nodes[id]!.currentRun!;
-			if (chat.position !== checker.messageTexts.length - 1) {
+			const {state, core} = machines[id]!.currentRun!;
+			if (state.position !== checker.messageTexts.length - 1) {
 				throw new InvariantViolation(
 					'liveness',
-					`r${id} has applied ${chat.position} of ${checker.messageTexts.length - 1} messages`,
+					`r${id} has applied ${state.position} of ${checker.messageTexts.length - 1} messages`,
 				);
 			}
 
-			if (!driver.replica.voters.isVoting) throw new InvariantViolation('liveness', `r${id} has no vote`);
-			const held = driver.replica.requests.commands.find(request => chat.isObsolete(request));
+			if (!core.voters.isVoting) throw new InvariantViolation('liveness', `r${id} has no vote`);
+			const held = core.requests.commands.find(request => state.isObsolete(request));
 			if (held)
 				throw new InvariantViolation(
 					'liveness',

@@ -5,7 +5,8 @@ import {stepScriptHeader} from '../model-checking/path.ts';
 import {StepScript} from '../model-checking/step-script.ts';
 import {heal} from './fault-injector.ts';
 import {noFaults} from './fault-kinds.ts';
-import type {MessageFault} from './network.ts';
+import type {MessageFault} from './faulty-links.ts';
+import type {ReplicaRun} from './replica-run.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {type Settings, Simulation} from './simulation.ts';
 import type {TraceKind} from './trace.ts';
@@ -64,22 +65,22 @@ const commands: readonly ScriptCommand[] = [
 	[/^say (\w+) (.+)$/, (runner, name, text) => runner.submit(name!, text!)],
 	[/^run (\d+) ticks?$/, (runner, ticks) => runner.simulation.advance(Number(ticks) * unitsPerTick)],
 	[/^crash (\d)$/, (runner, id) => runner.simulation.crash(Number(id))],
-	[/^crash (\d) unnoticed$/, (runner, id) => runner.simulation.crash(Number(id), false)],
+	[/^crash (\d) unnoticed$/, (runner, id) => runner.simulation.crash(Number(id), {isNoticed: false})],
 	[/^restart (\d)$/, (runner, id) => runner.restart(Number(id))],
 	[/^wipe (\d)$/, (runner, id) => runner.loseStorage(Number(id))],
-	[/^replace storage (\d)$/, (runner, id) => runner.node(id).replaceStorage()],
+	[/^replace storage (\d)$/, (runner, id) => runner.machine(id).replaceStorage()],
 	[/^restore storage (\d)$/, (runner, id) => runner.restoreStorage(Number(id))],
-	[/^stall (\d)$/, (runner, id) => runner.node(id).stallDisk()],
-	[/^resume (\d)$/, (runner, id) => runner.node(id).resumeDisk()],
-	[/^cut (\d)>(\d)$/, (runner, a, b) => runner.simulation.network.cut([Number(a)], [Number(b)])],
-	[/^cut (\d)-(\d)$/, (runner, a, b) => runner.simulation.network.disconnect(Number(a), Number(b))],
-	[/^isolate (\d)$/, (runner, id) => runner.simulation.network.isolate(Number(id))],
-	[/^rejoin (\d)$/, (runner, id) => runner.simulation.network.rejoin(Number(id))],
+	[/^stall (\d)$/, (runner, id) => runner.machine(id).stallDisk()],
+	[/^resume (\d)$/, (runner, id) => runner.machine(id).resumeDisk()],
+	[/^cut (\d)>(\d)$/, (runner, a, b) => runner.simulation.links.cut([Number(a)], [Number(b)])],
+	[/^cut (\d)-(\d)$/, (runner, a, b) => runner.simulation.links.disconnect(Number(a), Number(b))],
+	[/^isolate (\d)$/, (runner, id) => runner.simulation.links.isolate(Number(id))],
+	[/^rejoin (\d)$/, (runner, id) => runner.simulation.links.rejoin(Number(id))],
 	[/^heal$/, runner => runner.heal()],
 	[/^lose (\w+) (\d)>(\d)$/, (runner, ...link) => runner.addMessageFault('lost', link)],
 	[/^lose every (\w+) (\d)>(\d)$/, (runner, ...link) => runner.addMessageFault('always lost', link)],
 	[/^hold (\w+) (\d)>(\d)$/, (runner, ...link) => runner.addMessageFault('held', link)],
-	[/^release$/, runner => runner.simulation.network.release()],
+	[/^release$/, runner => runner.simulation.links.release()],
 	[/^leader voters((?: \d)+)$/, (runner, ids) => runner.changeVoters(ids!.trim().split(' ').map(Number))],
 	[/^(show|hide) (message|disk)$/, (runner, verb, kind) => runner.show(kind as TraceKind, verb === 'show')],
 	[/^expect view (\d+)$/, (runner, view) => expectEqual('view', runner.simulation.highestView, Number(view))],
@@ -99,7 +100,7 @@ const commands: readonly ScriptCommand[] = [
 	],
 	[
 		/^expect log (\d) (\d+) messages?$/,
-		(runner, id, count) => expectEqual('messages', runner.runOf(id).chat.position, Number(count)),
+		(runner, id, count) => expectEqual('messages', runner.runOf(id).state.position, Number(count)),
 	],
 	[
 		/^expect (\d+) slots$/,
@@ -126,6 +127,7 @@ class ScriptRunner {
 			// An empty line separates a command from the trace before it.
 			if (this.output.at(-1)?.startsWith(' ')) this.output.push('');
 			this.output.push(`> ${command}`);
+			if (!/^(replicas|skip|client|show|hide) /.test(command)) await this.simulation.settle();
 			await run(this, ...args.slice(1));
 			await this.#simulation?.settle();
 			return;
@@ -156,9 +158,10 @@ class ScriptRunner {
 		const simulation = new Simulation(
 			1,
 			replicas,
-			{...noFaults, messageDelay: [3, 3], writeDelay: [2, 2]},
+			{...noFaults, messageDelay: [3, 3], controlDelay: [0, 0], writeDelay: [2, 2]},
 			options as Partial<Settings>,
 		);
+		simulation.hasVoterPolicy = false;
 		simulation.trace.reader = (kind, line) => {
 			if (!this.#hiddenKinds.has(kind)) this.output.push(line);
 		};
@@ -182,55 +185,53 @@ class ScriptRunner {
 	}
 
 	submit(name: string, text: string) {
-		void this.simulation;
 		if (!this.client(name).submit(text)) throw new Error(`${name} still waits for a result`);
 	}
 
 	addMessageFault(effect: MessageFault['effect'], [type, from, to]: readonly string[]) {
-		this.simulation.network.messageFaults.push({type: type!, from: Number(from), to: Number(to), effect});
+		this.simulation.links.messageFaults.push({type: type!, from: Number(from), to: Number(to), effect});
 	}
 
 	heal() {
 		const {simulation} = this;
-		const {messageDelay, writeDelay} = simulation.faults;
+		const {faults} = simulation;
 		heal(simulation, simulation.ids);
-		simulation.network.messageFaults = [];
-		simulation.faults = {...noFaults, messageDelay, writeDelay};
+		simulation.links.messageFaults = [];
+		simulation.faults = faults;
 	}
 
 	restart(id: ReplicaId) {
-		this.simulation.crash(id, false);
-		this.simulation.nodes[id]!.start();
+		this.simulation.crash(id, {isNoticed: false});
+		this.simulation.machines[id]!.start();
 	}
 
 	loseStorage(id: ReplicaId) {
 		this.simulation.crash(id);
-		this.simulation.nodes[id]!.loseStorage();
+		this.simulation.machines[id]!.loseStorage();
 	}
 
 	restoreStorage(id: ReplicaId) {
-		if (!this.simulation.nodes[id]!.restoreStorage()) throw new Error('there is no other directory');
-		this.simulation.nodes[id]!.start();
+		if (!this.simulation.machines[id]!.restoreStorage()) throw new Error('there is no other directory');
+		this.simulation.machines[id]!.start();
 	}
 
 	changeVoters(ids: readonly ReplicaId[]) {
-		const {driver} = this.leader();
-		const voters = ids.map(id => ({id, storageId: this.simulation.nodes[id]!.storageId}));
-		driver.changeVoters({epoch: driver.replica.voters.epoch + 1, voters});
+		const voters = ids.map(id => ({id, storageId: this.simulation.machines[id]!.storageId}));
+		this.leader().handle(replica => replica.changeVoters({epoch: replica.core.voters.epoch + 1, voters}));
 	}
 
 	statusOf(id: string): 'voting' | 'nonVoting' | 'dead' {
-		const {replica} = this.node(id);
-		if (!replica) return 'dead';
-		return replica.voters.isVoting ? 'voting' : 'nonVoting';
+		const {core} = this.machine(id);
+		if (!core) return 'dead';
+		return core.voters.isVoting ? 'voting' : 'nonVoting';
 	}
 
-	node(id: string | undefined) {
-		return this.simulation.nodes[Number(id)]!;
+	machine(id: string | undefined) {
+		return this.simulation.machines[Number(id)]!;
 	}
 
 	runOf(id: string | undefined) {
-		const {currentRun} = this.node(id);
+		const {currentRun} = this.machine(id);
 		if (!currentRun) throw new Error(`r${id} is down`);
 		return currentRun;
 	}
@@ -242,24 +243,22 @@ class ScriptRunner {
 	}
 
 	logs(): Set<string> {
-		return new Set(this.simulation.nodes.flatMap(({currentRun}) => (currentRun ? [currentRun.log] : [])));
+		return new Set(this.simulation.machines.flatMap(({currentRun}) => (currentRun ? [currentRun.log] : [])));
 	}
 
 	finalState(): string[] {
 		return [
 			'',
 			'> final state',
-			...this.simulation.nodes.map(
+			...this.simulation.machines.map(
 				({id, currentRun}) => `        r${id} ${currentRun ? describeRun(currentRun) : 'is down'}`,
 			),
 		];
 	}
 }
 
-type RunningReplica = ReturnType<ScriptRunner['runOf']>;
-
-function describeRun({chat, driver}: RunningReplica): string {
-	const {view, leader, role, delivered, holes, waiting} = driver.replica.status();
+function describeRun({state, core}: ReplicaRun): string {
+	const {view, leader, role, delivered, holes, waiting} = core.status();
 	const parts = [
 		role === 'follower'
 			? `in view ${fullViewName(view)}, ${leader === null ? 'knows no leader' : `follows r${leader}`}`
@@ -267,7 +266,7 @@ function describeRun({chat, driver}: RunningReplica): string {
 		`delivered ${delivered}`,
 		...(holes.length > 0 ? [`holes ${holes.join(' ')}`] : []),
 		...(waiting > 0 ? [`${waiting} waiting`] : []),
-		`${chat.position} messages`,
+		`${state.position} messages`,
 	];
 	return parts.join(', ');
 }

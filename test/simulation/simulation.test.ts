@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {campaign} from './campaign.ts';
 import {coveragePoints} from './coverage.ts';
+import {expectedFailures} from './node/expected-failures.ts';
 import {profileNames, type RunReport, simulate} from './run.ts';
 import {simulateAll} from './worker-pool.ts';
 
@@ -26,6 +27,10 @@ describe('simulate', () => {
 		expect(report.ok).toBe(true);
 	}, 480_000);
 
+	test.each(expectedFailures)('still finds the known bug: $name', async ({example, pattern}) => {
+		expect((await simulate({...example, profile: 'nodeMoves'})).failure).toMatch(pattern);
+	});
+
 	test('lists what a small campaign did not cover', async () => {
 		const {ok, missing} = await campaign({seed, runs: 1});
 		expect(ok).toBe(true);
@@ -33,7 +38,10 @@ describe('simulate', () => {
 	});
 
 	test('gives the same run for the same seed', async () => {
-		const configs = Array.from({length: 7}, (_, index) => ({seed: seed + index, isHashed: true}));
+		const configs = Array.from({length: profileNames.length}, (_, index) => ({
+			seed: seed + index,
+			isHashed: true,
+		}));
 		const reports: RunReport[] = [];
 		for await (const report of simulateAll(configs, 2)) reports.push(report);
 		expect(new Set(reports.map(({hash}) => hash)).size).toBe(configs.length);

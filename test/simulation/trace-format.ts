@@ -1,10 +1,10 @@
 import {describeEvent} from '../../source/chat/protocol/event-text.ts';
-import type {Message} from '../../source/chat/protocol/messages.ts';
-import type {ChatMessage, JournalEntry, Value} from '../../source/chat/state/types.ts';
+import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
+import type {ChatJournalEntry, ChatMessage, ChatValue} from '../../source/chat/state/types.ts';
 import type {ProtocolEvent} from '../../source/consensus/index.ts';
 import {fullViewName} from '../../source/consensus/index.ts';
 
-export function describeMessage(message: Message): string {
+export function describeMessage(message: ChatPeerMessage): string {
 	switch (message.type) {
 		case 'heartbeat': {
 			const {view, deliveredSlot, isLeading, isSuspecting, skippedSlot} = message;
@@ -42,12 +42,15 @@ export function describeMessage(message: Message): string {
 			return `log bytes request from byte ${message.fromByte}`;
 		case 'logBytes':
 			return `log bytes ${message.fromByte} to ${message.fromByte + message.data.length} of ${message.logBytes}`;
+		case 'acceptedRequest':
+		case 'acceptedSlot':
+			return message.type;
 		case 'logHash':
 			return `log hash after slot ${message.slot}: ${message.hash.slice(0, 8)}`;
 	}
 }
 
-export function describeValue({requests, next}: Value): string {
+export function describeValue({requests, next}: ChatValue): string {
 	if (next) {
 		const voters = next.voters.map(({id, storageId}) => {
 			const number = Number(storageId.slice(-4));
@@ -63,7 +66,7 @@ export function describeValue({requests, next}: Value): string {
 	return words.join(', ') || 'no-op';
 }
 
-export function describeEntry(entry: JournalEntry): string {
+export function describeEntry(entry: ChatJournalEntry): string {
 	switch (entry.type) {
 		case 'view':
 			return `view ${fullViewName(entry.view)}`;

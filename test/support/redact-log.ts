@@ -1,6 +1,7 @@
-import {LogWalk, logStart} from '../../source/chat/state/log-walk.ts';
+import {LogWalk} from '../../source/chat/state/log-walk.ts';
 import {findText, type RedactedSlot, withoutTexts} from '../../source/chat/state/redaction.ts';
 import type {Slot} from '../../source/consensus/index.ts';
+import {logStart} from '../../source/replication/journal/log-point.ts';
 import {nextHash} from '../../source/replication/replica/hash-chain.ts';
 
 /** A log without the texts of these messages, as a replica stores it, and what it knows of their slots. */

@@ -5,7 +5,7 @@ import {test} from '@jest/globals';
 type DefineTest = (name: string, run: () => Promise<void>, timeoutMs?: number) => void;
 
 /** Set in `.ci/run`, which installs the tools. */
-export const areToolsRequired = process.env.REQUIRE_TOOLS === '1';
+const areToolsRequired = process.env.REQUIRE_TOOLS === '1';
 
 /** The path of a program of the system; undefined if it is not installed. */
 export const findTool = (name: string): string | undefined =>

@@ -13,6 +13,8 @@ const {name, version, description, license, type, exports, engines, dependencies
 	readFileSync(join(root, 'package.json'), 'utf8'),
 );
 
+/** Matches static imports and exports, and `import()`. */
+const importPattern = /\b(?:from|import\s*\(?)\s*'([^']+)'/g;
 const files = new Set<string>();
 const packages = new Set<string>();
 /** Adds a file and what it imports: for a program what it loads, for declarations the types that they name. */
@@ -20,7 +22,7 @@ function add(path: string): void {
 	if (files.has(path)) return;
 	files.add(path);
 	const isProgram = !path.endsWith('.d.ts');
-	for (const [, imported] of readFileSync(path, 'utf8').matchAll(/\bfrom\s*'([^']+)'/g)) {
+	for (const [, imported] of readFileSync(path, 'utf8').matchAll(importPattern)) {
 		if (imported!.startsWith('.'))
 			add(join(dirname(path), imported!).replace(/\.[jt]s$/, isProgram ? '.js' : '.d.ts'));
 		else if (isProgram && !imported!.startsWith('node:')) packages.add(imported!);
@@ -64,7 +66,11 @@ try {
 	const pick = (from: Record<string, string>, keys: Iterable<string>) =>
 		Object.fromEntries(Array.from(keys, key => [key, from[key]]));
 	const content = {
-		...{name, version, description: `${description}: the replicated state machine alone`, license, type},
+		name,
+		version,
+		description: `${description}: the replicated state machine alone`,
+		license,
+		type,
 		exports: pick(exports, [...entries, './package.json']),
 		engines,
 		dependencies: pick(dependencies, [...packages].sort()),

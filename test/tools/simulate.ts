@@ -2,10 +2,10 @@ import {mkdirSync, mkdtempSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {integer, path} from '../../cli/arguments/argument-types.ts';
-import {Recorder} from '../../source/chat/server/monitoring/input-recording.ts';
+import {InputRecorder} from '../../source/chat/server/monitoring/input-recording.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {type CampaignReport, campaign, type ProfileReport} from '../simulation/campaign.ts';
-import {type RunReport, simulate} from '../simulation/run.ts';
+import {isNodeProfile, type RunReport, simulate} from '../simulation/run.ts';
 import {exitWithUsageError, parseCommandLine} from './command-line.ts';
 
 const tool = {
@@ -49,6 +49,8 @@ async function simulateMany(): Promise<boolean> {
 		print(JSON.stringify(report));
 	} else {
 		for (const profile of report.mixes) for (const line of formatProfile(profile)) print(line);
+		for (const [name, times] of Object.entries(report.sights))
+			if (name.startsWith('expected failure')) print(`${name}, in ${times} runs`);
 		if (!report.ok) for (const name of report.missing) print(`FAIL never covered: ${name}`);
 	}
 
@@ -74,10 +76,10 @@ async function recordInputs(failedSeed: number) {
 		exitWithUsageError(tool.name, `--trace: cannot create ${directory}: ${(error as Error).message}`);
 	}
 
-	const recorders = new Map<ReplicaId, Recorder>();
+	const recorders = new Map<ReplicaId, InputRecorder>();
 	const recorderOf = (id: ReplicaId) => {
 		const recorder =
-			recorders.get(id) ?? new Recorder(join(directory, `seed-${failedSeed}-r${id}.trace`), log);
+			recorders.get(id) ?? new InputRecorder(join(directory, `seed-${failedSeed}-r${id}.trace`), log);
 		recorders.set(id, recorder);
 		return recorder;
 	};
@@ -96,11 +98,13 @@ function formatProfile(profile: ProfileReport): string[] {
 		`${runs} runs`,
 		`${failed} failed`,
 		`${Math.round(events / runs)} events and ${Math.round(slots / runs)} slots per run`,
-		`at most ${viewsToHeal} views to recover and ${viewsLater} later`,
+		...(isNodeProfile(profile.mix)
+			? []
+			: [`at most ${viewsToHeal} views to recover and ${viewsLater} later`]),
 		`slowest result ${slowestTicks.toFixed(1)} ticks`,
 	];
 	return [
-		`${verdict} ${profile.mix.padEnd(8)} ${figures.join(', ')}`,
+		`${verdict} ${profile.mix.padEnd(9)} ${figures.join(', ')}`,
 		...failures.map(failure => `     ${failure}`),
 	];
 }
@@ -112,7 +116,7 @@ function formatRun(report: RunReport): string[] {
 		`seed ${seed}: ${mix}, ${variant}, n=${replicas}; ${events} events, ${slots} slots, ${lines} messages`,
 		...(core.length > 0 ? [`healthy: ${healthy}; permanent faults: ${wrong.join(', ') || 'none'}`] : []),
 		`hash ${hash}`,
-		failure === null ? 'ok' : `FAIL ${failure}`,
+		failure === null ? 'ok' : `${report.ok ? 'expected failure:' : 'FAIL'} ${failure}`,
 	];
 }
 

@@ -2,7 +2,7 @@ import {appendFileSync, existsSync, mkdirSync, readFileSync} from 'node:fs';
 import {dirname} from 'node:path';
 import {integer, oneOf, path} from '../../cli/arguments/argument-types.ts';
 import {formatTable} from '../../cli/commands/helpers/table.ts';
-import type {Outcome} from '../../source/demo/harness/expectations.ts';
+import type {ScenarioOutcome} from '../../source/demo/harness/expectations.ts';
 import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner.ts';
 import {LatencyHistogram} from '../../source/load/latency-histogram.ts';
 import {allScenarios} from '../soak/index.ts';
@@ -46,7 +46,7 @@ type SoakRecord = {
 	/** End of the run, ISO 8601. */
 	readonly at: string;
 	readonly commit: string;
-	readonly outcome: Outcome;
+	readonly outcome: ScenarioOutcome;
 	/** If the scenario did not pass, the reason. */
 	readonly seen: string;
 	/** Over all phases. */
@@ -133,7 +133,7 @@ function toRecord(
 }
 
 function formatOutcomes(): string {
-	const outcomes: readonly Outcome[] = ['PASS', 'FAIL', 'NOT SHOWN'];
+	const outcomes: readonly ScenarioOutcome[] = ['PASS', 'FAIL', 'NOT SHOWN'];
 	const rows = names.flatMap(name => {
 		const own = records.filter(each => each.story === name);
 		if (own.length === 0) return [];

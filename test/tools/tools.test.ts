@@ -1,7 +1,7 @@
 import {cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {replay} from '../../source/chat/server/monitoring/input-recording.ts';
+import {replayInputs} from '../../source/chat/server/monitoring/input-recording.ts';
 import {runCommand} from '../cli/test-process.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
@@ -60,7 +60,7 @@ describe('simulate', () => {
 		const names = Array.from({length: Number(count)}, (_, id) => `seed-${failedSeed}-r${id}.trace`);
 		expect(readdirSync(traces!)).toEqual(names);
 		// The core without the bug gives other outputs.
-		const replays = await Promise.all(names.map(name => replay(join(traces!, name))));
+		const replays = await Promise.all(names.map(name => replayInputs(join(traces!, name))));
 		expect(replays.some(({difference}) => difference !== null)).toBe(true);
 	}, 60_000);
 });

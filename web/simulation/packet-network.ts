@@ -34,12 +34,14 @@ export class PacketNetwork {
 	}
 
 	send(from: Place, to: Place, labels: readonly string[], deliver: () => void): void {
-		const link = `${from}>${to}`;
 		const sentAt = performance.now();
-		const latencyMs = minLatencyMs + Math.floor(Math.random() * jitterMs);
-		const arrivesAt = Math.max(sentAt + latencyMs, this.#lastArrivals.get(link) ?? 0);
-		this.#lastArrivals.set(link, arrivesAt);
+		const arrivesAt = this.#reserveArrival(from, to, minLatencyMs + Math.floor(Math.random() * jitterMs));
 		this.#carry({id: ++this.#lastId, from, to, labels, sentAt, arrivesAt, deliver});
+	}
+
+	/** Carries what is not drawn, such as a handshake. It takes no time, but does not overtake packets. */
+	signal(from: Place, to: Place, deliver: () => void): void {
+		setTimeout(deliver, this.#reserveArrival(from, to, 0) - performance.now());
 	}
 
 	hold(id: number): void {
@@ -57,6 +59,13 @@ export class PacketNetwork {
 
 	lose(id: number): void {
 		this.#packets.delete(id);
+	}
+
+	#reserveArrival(from: Place, to: Place, latencyMs: number): number {
+		const link = `${from}>${to}`;
+		const arrivesAt = Math.max(performance.now() + latencyMs, this.#lastArrivals.get(link) ?? 0);
+		this.#lastArrivals.set(link, arrivesAt);
+		return arrivesAt;
 	}
 
 	#carry(packet: Packet & {readonly arrivesAt: number}): void {

@@ -1,11 +1,19 @@
 import {compareLogs} from '../../source/chat/client/log-comparison.ts';
 import {MonitorStore} from '../../source/chat/client/monitor-store.ts';
 import {type ClusterConfig, defaults} from '../../source/chat/cluster.ts';
+import {createCluster} from '../../source/chat/directory/create-cluster.ts';
+import {replicaPath, replicaPaths} from '../../source/chat/directory/paths.ts';
 import type {CommandResult, FaultRequest} from '../../source/chat/protocol/events.ts';
 import type {RequestResult} from '../../source/chat/state/types.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
+import {Random} from '../../source/simulation/random.ts';
+import {SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
+import {SimulatedNetwork} from '../../source/simulation/simulated-network.ts';
+import {SimulatedProcess} from '../../source/simulation/simulated-process.ts';
 import {PacketNetwork} from './packet-network.ts';
-import {SimulatedReplica, storageIdOf} from './simulated-replica.ts';
+import {createPeerLinks, hostOf} from './peer-links.ts';
+import {dataDirectory, SimulatedReplica} from './simulated-replica.ts';
+import {timeline} from './virtual-time.ts';
 
 /** What a cluster tells a client that is connected to one of its replicas. */
 export type ClusterClient = {
@@ -18,7 +26,19 @@ export type ClusterClient = {
 /** What differs from the defaults. */
 export type SimulatedSettings = Readonly<Partial<Record<keyof typeof defaults, number>>>;
 
-/** A whole cluster in one thread: replicas with the classes of production, on a simulated network and simulated disks. */
+/** Duration of a sync on the disk of a running replica. */
+const syncMs = 2;
+/** Much smaller than in production, because a restart scans whole segments, which is slow with the browser's `Buffer`. */
+const segmentBytes = 32_768;
+
+/** The machine of one replica. `process` is set from a start to the next kill, and `replica` once it has recovered. */
+type Machine = {
+	disk: SimulatedDisk;
+	process?: SimulatedProcess;
+	replica?: SimulatedReplica;
+};
+
+/** A whole cluster in one thread: production replicas in simulated processes, each with a disk of its own. */
 export class SimulatedCluster {
 	readonly config: ClusterConfig;
 	readonly ids: readonly ReplicaId[];
@@ -27,23 +47,32 @@ export class SimulatedCluster {
 	readonly clients = new Set<ClusterClient>();
 	/** When a replica was started or killed last. */
 	changedAt = performance.now();
-	/** The latest run of each replica, by id. */
-	readonly #runs: SimulatedReplica[];
+	readonly #random = new Random(Math.floor(Math.random() * 2 ** 32));
+	readonly #peerNetwork = new SimulatedNetwork(
+		timeline,
+		createPeerLinks(this.network, id => this.replica(id)),
+	);
+	/** By id. */
+	#machines: Machine[] = [];
 
-	/** Founds the cluster, and starts its replicas. */
-	constructor(f: number, settings: SimulatedSettings = {}) {
+	/** Founds a cluster and starts its replicas, which takes no simulated time. */
+	static async start(f: number, settings: SimulatedSettings = {}): Promise<SimulatedCluster> {
+		const cluster = new SimulatedCluster(f, settings);
+		await cluster.#found();
+		await Promise.all(cluster.ids.map(id => cluster.restart(id)));
+		return cluster;
+	}
+
+	private constructor(f: number, settings: SimulatedSettings) {
 		this.ids = Array.from({length: 2 * f + 1}, (_, id) => id);
-		const replicas = this.ids.map(id => ({id, host: 'simulated', port: id + 1, bind: 'simulated'}));
-		this.config = {...defaults, f, replicas, open: true, ...settings};
+		const replicas = this.ids.map(id => ({id, host: hostOf(id), port: id + 1, bind: hostOf(id)}));
+		this.config = {...defaults, segmentBytes, f, replicas, open: true, ...settings};
 		this.monitor = new MonitorStore(replicas, Date.now());
-		const voters = this.ids.map(id => ({id, storageId: storageIdOf(id)}));
-		const value = {at: 0, requests: [], next: {epoch: 0, voters}};
-		this.#runs = this.ids.map(id => new SimulatedReplica(this, id, [{type: 'decided', slot: 1, value}]));
 	}
 
 	/** Undefined while it does not run. */
 	replica(id: ReplicaId | null): SimulatedReplica | undefined {
-		return id === null || this.#runs[id]?.isStopped ? undefined : this.#runs[id];
+		return id === null ? undefined : this.#machines[id]?.replica;
 	}
 
 	/** The replicas that run, in order of id. */
@@ -52,28 +81,37 @@ export class SimulatedCluster {
 	}
 
 	chatLog(id: ReplicaId): string {
-		return this.#runs[id]!.chatLog;
+		const {chatLog} = replicaPaths(replicaPath(dataDirectory, id));
+		return this.#machines[id]!.disk.contentOf(chatLog).toString();
 	}
 
 	clientsOf(id: ReplicaId): readonly ClusterClient[] {
 		return [...this.clients].filter(({replica}) => replica === id);
 	}
 
-	restart(id: ReplicaId): void {
-		if (this.replica(id)) return;
+	/** Starts a replica unless it is running. Its recovery takes no simulated time. */
+	async restart(id: ReplicaId): Promise<void> {
+		const machine = this.#machines[id]!;
+		if (machine.process) return;
 		this.changedAt = performance.now();
-		this.#runs[id] = new SimulatedReplica(this, id, this.#runs[id]!.journal);
+		const host = hostOf(id);
+		machine.disk.schedule = (run, syncedPath) => {
+			// A replica listens once it has recovered. Its first `prepare` then waits for a sync, and finds the peers connected.
+			if (syncedPath !== undefined && this.#peerNetwork.servers.has(host)) timeline.after(syncMs, run);
+			else queueMicrotask(run);
+		};
+		machine.process = this.#spawn(host, machine.disk);
+		machine.replica = await SimulatedReplica.start(this, id, machine.process.environment);
 	}
 
-	/** Ends a replica at once. Its peers and clients notice that the connections are closed. */
+	/** Like `kill -9`. The replica's peers and clients notice that their connections are closed. */
 	kill(id: ReplicaId): void {
-		const run = this.replica(id);
-		if (!run) return;
-		run.isStopped = true;
+		if (!this.replica(id)) return;
+		const {disk, process} = this.#machines[id]!;
+		process!.kill();
+		this.#machines[id] = {disk: disk.killProcess()};
 		this.changedAt = performance.now();
 		this.monitor.onDisconnected(id, 'refused', Date.now());
-		for (const peer of this.ids)
-			this.network.send(id, peer, [], () => this.replica(id) ?? this.replica(peer)?.faults.disconnected(id));
 		for (const client of this.clientsOf(id))
 			this.network.send(id, 'clients', [], () => client.onDisconnected());
 	}
@@ -88,5 +126,23 @@ export class SimulatedCluster {
 		for (const status of statuses) this.monitor.onStatus(status, Date.now());
 		const hashAt = async (id: ReplicaId, slot: Slot) => this.replica(id)?.status.hashAt(slot) ?? null;
 		this.monitor.setAgreement(await compareLogs(statuses, hashAt));
+	}
+
+	/** Creates the secret and the storage of all replicas, and copies them to each machine. */
+	async #found(): Promise<void> {
+		const disk = new SimulatedDisk(this.#random, new Map());
+		await createCluster(this.#spawn('founder', disk).environment, dataDirectory, this.ids);
+		const files = disk.contents();
+		this.#machines = this.ids.map(() => ({disk: new SimulatedDisk(this.#random, files)}));
+	}
+
+	#spawn(host: string, disk: SimulatedDisk): SimulatedProcess {
+		return new SimulatedProcess({
+			network: this.#peerNetwork,
+			host,
+			disk,
+			random: this.#random,
+			time: Date.now,
+		});
 	}
 }

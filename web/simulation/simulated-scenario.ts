@@ -67,7 +67,7 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 	}
 
 	get messages(): number {
-		return Math.max(0, ...this.alive.map(id => this.#cluster.replica(id)!.service.chat.position));
+		return Math.max(0, ...this.alive.map(id => this.#cluster.replica(id)!.chat.state.position));
 	}
 
 	get events(): readonly ReplicaEvent[] {
@@ -125,7 +125,7 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 
 	async restart(id: ReplicaId): Promise<void> {
 		this.log(`replica ${id} starts`);
-		this.#cluster.restart(id);
+		await this.#cluster.restart(id);
 	}
 
 	async skip(leader: ReplicaId): Promise<Slot> {
@@ -149,7 +149,7 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 		await this.stopClients();
 		for (const id of this.alive) await this.#execute(id, {kind: 'heal'});
 		await this.waitUntil('all running replicas have the same log', () => {
-			const ends = this.alive.map(id => this.#cluster.replica(id)!.service.chat.hash);
+			const ends = this.alive.map(id => this.#cluster.replica(id)!.chat.state.hash);
 			return new Set(ends).size === 1;
 		});
 		const {messages} = this.#cluster.replica(this.alive[0]!)!;

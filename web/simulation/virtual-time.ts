@@ -1,5 +1,6 @@
 import {EventQueue} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
+import type {Timeline} from '../../source/simulation/timeline.ts';
 
 /**
  * Time and chance of a simulation, under the names that the code of production uses. The bundler puts these in the place of
@@ -16,6 +17,9 @@ export function resetTime(seed: number): void {
 	random = new Random(seed);
 }
 
+/** The same time, for simulated processes and their network. */
+export const timeline: Timeline = {now: () => queue.now, after: (ms, run) => queue.schedule(ms, run)};
+
 const channel = new MessageChannel();
 const settling: Array<() => void> = [];
 channel.port1.onmessage = () => settling.shift()!();
@@ -27,7 +31,10 @@ export const settle = () =>
 		channel.port2.postMessage(null);
 	});
 
-/** Runs everything of the next millisecond, and what follows from it by promises. So it does not matter when the next one begins. */
+/**
+ * Runs the events of the next millisecond, and then lets the promises that follow from them settle. Both happen in
+ * one task of the browser, so the user can act only between two milliseconds, where a replay acts too.
+ */
 export async function passMillisecond(): Promise<void> {
 	const next = Math.floor(queue.now) + 1;
 	let isBusy = false;

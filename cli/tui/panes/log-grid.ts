@@ -56,7 +56,7 @@ const stateByLetter: Readonly<Record<string, CellState>> = {
 };
 
 /** Slots after the last status of a replica that is down are `unknown`. */
-export function cellOf(status: Status | null, slot: Slot, isDown: boolean): Cell {
+function cellOf(status: Status | null, slot: Slot, isDown: boolean): Cell {
 	const {from, states, views} = status?.slotStates ?? {from: 1, states: '', views: []};
 	const index = slot - from;
 	// Older slots are not reported.

@@ -8,7 +8,7 @@ import {copySelection, plainChat} from '../update/clipboard.ts';
 import {ask} from '../update/confirmations.ts';
 import {say, showError, showNotice, withEffects, withToast} from '../update/results.ts';
 import {nickChoices, replicaChoices, replicaNumber, wholeNumber} from './arguments.ts';
-import type {Command} from './command.ts';
+import type {SlashCommand} from './command.ts';
 
 /** Characters of a message in a question. */
 const maxQuoted = 200;
@@ -123,7 +123,7 @@ export const chatCommands = {
 			lines: [`${client.connection.description}; for all replicas ${monitorAdvice}`],
 		}),
 	},
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;
 
 /** What `/away` changes, and says to the user. */
 function toggleAway(

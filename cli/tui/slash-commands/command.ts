@@ -23,7 +23,7 @@ export type Place =
 	| 'menu'
 	| 'search';
 
-export type Argument = {
+export type SlashArgument = {
 	readonly name: string;
 	readonly isOptional?: true;
 	/** It is the rest of the line, and not one word. `replicas`: several ids, or `all`. */
@@ -54,10 +54,10 @@ export type CommandContext = ParsedValues & {readonly state: UiState; readonly i
  * Everything about a command: the input line, its completion, keys, the list of commands, line mode and docs/keys.md are
  * made from it.
  */
-export type Command = {
+export type SlashCommand = {
 	readonly description: string;
 	/** None by default. */
-	readonly arguments?: readonly Argument[];
+	readonly arguments?: readonly SlashArgument[];
 	/** Needed if there are arguments. */
 	readonly example?: string;
 	readonly aliases?: readonly string[];
@@ -92,7 +92,7 @@ export type LineContext = {
 	/** How to see the state of all replicas. */
 	readonly monitorAdvice: string;
 };
-export type LineMessage = {
+type LineMessage = {
 	readonly text: string;
 	readonly room?: string;
 	readonly kind?: MessageKind | undefined;

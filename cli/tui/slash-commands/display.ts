@@ -6,7 +6,7 @@ import {confirmQuit} from '../update/confirmations.ts';
 import {setMouse} from '../update/display.ts';
 import {showError, showNotice, withEffects, withToast} from '../update/results.ts';
 import {choice} from './arguments.ts';
-import type {Command, CommandContext} from './command.ts';
+import type {CommandContext, SlashCommand} from './command.ts';
 
 /** Commands about this screen: settings, notices, quitting. */
 export const displayCommands = {
@@ -39,7 +39,7 @@ export const displayCommands = {
 		run: ({state, input}) => confirmQuit(state, input),
 		runInLines: () => ({quits: true}),
 	},
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;
 
 /** Changes a setting. Without a value it is shown; without a name all settings are. */
 function changeSetting({state, input, texts: {setting: name, value}}: CommandContext): UpdateResult {

@@ -4,15 +4,15 @@ import {isUp, type ScreenInput, stateOf} from '../cluster-view.ts';
 import {type Fault, refusalOf} from '../fault-dialogs.ts';
 import {confirmFault} from '../update/confirmations.ts';
 import {choice, replicaChoices, wholeNumber} from './arguments.ts';
-import type {Argument, Command, CommandContext} from './command.ts';
+import type {CommandContext, SlashArgument, SlashCommand} from './command.ts';
 
-const replicas: Argument = {
+const replicas: SlashArgument = {
 	name: 'replicas',
 	isOptional: true,
 	rest: 'replicas',
 	choices: (_, input) => [...replicaChoices(input), choice('all', 'all replicas')],
 };
-const share: Argument = {
+const share: SlashArgument = {
 	name: 'share',
 	isOptional: true,
 	number: () => ({...probability, expected: `a share ${probability.expected}`}),
@@ -21,9 +21,9 @@ const share: Argument = {
 
 const faultCommand = (
 	key: string,
-	command: Pick<Command, 'description' | 'arguments' | 'example' | 'hint' | 'asks'>,
+	command: Pick<SlashCommand, 'description' | 'arguments' | 'example' | 'hint' | 'asks'>,
 	faultOf: (context: CommandContext) => Fault,
-): Command => ({
+): SlashCommand => ({
 	arguments: [replicas],
 	...command,
 	keys: {panes: [key]},
@@ -83,7 +83,7 @@ export const faultCommands = {
 			return {kind: 'restart', ids: idsOf(context, isForAll ? down : selected(context))};
 		},
 	),
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;
 
 /** Faults of the network, and their end. */
 export const networkCommands = {
@@ -110,4 +110,4 @@ export const networkCommands = {
 		kind: 'heal',
 		ids: idsOf(context, running(context)),
 	})),
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;

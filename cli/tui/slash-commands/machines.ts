@@ -1,6 +1,6 @@
 import type {MachineChange} from '../../commands/machines.ts';
 import {ask} from '../update/confirmations.ts';
-import type {Command} from './command.ts';
+import type {SlashCommand} from './command.ts';
 
 /** Asks, and then lets machines come or go; notices tell how far that is. */
 function machineCommand(
@@ -9,7 +9,7 @@ function machineCommand(
 	argumentName: string,
 	question: string,
 	read: (words: readonly string[]) => MachineChange,
-): Command {
+): SlashCommand {
 	return {
 		description,
 		arguments: [{name: argumentName, rest: 'text'}],
@@ -55,4 +55,4 @@ export const machineCommands = {
 			return {leaving, addresses: leaving.map((_, index) => parts[2 * index + 1] ?? '')};
 		},
 	),
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;

@@ -4,7 +4,7 @@ import {isRunning} from '../update/confirmations.ts';
 import {showView} from '../update/display.ts';
 import {withEffects, withToast} from '../update/results.ts';
 import {choice, wholeNumber} from './arguments.ts';
-import type {Argument, Command, CommandContext} from './command.ts';
+import type {CommandContext, SlashArgument, SlashCommand} from './command.ts';
 
 const maxLoadMessages = 1_000_000;
 const maxLoadClients = 1000;
@@ -24,10 +24,10 @@ export const loadCommands = {
 			isRunning(state.load) ? 'a load runs already: /load shows it, Ctrl+C there stops it' : null,
 		run: requestLoad,
 	},
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;
 
 /** The id of an own message. Those in one of these states are offered. */
-const messageId = (...states: readonly string[]): Argument => ({
+const messageId = (...states: readonly string[]): SlashArgument => ({
 	name: 'id',
 	isOptional: true,
 	number: wholeNumber,
@@ -73,7 +73,7 @@ export const requestCommands = {
 			return withEffects(state, ...failed.map(({key}): Effect => ({type: 'forget', key})));
 		},
 	},
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;
 
 /** Messages to send again as new requests. One that may already be in the chat is sent only if its id is given. */
 const failedMessages = ({input, numbers: {id}}: CommandContext) =>

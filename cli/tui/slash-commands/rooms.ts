@@ -6,7 +6,7 @@ import type {UpdateResult} from '../state.ts';
 import {leaveConversation, refusalToLeave, showConversation} from '../update/conversations.ts';
 import {say, showError, showNotice, withEffects} from '../update/results.ts';
 import {choice, nickChoices} from './arguments.ts';
-import type {Command, CommandContext, LineResult, LineState} from './command.ts';
+import type {CommandContext, LineResult, LineState, SlashCommand} from './command.ts';
 
 /** Commands about rooms and private conversations. */
 export const roomCommands = {
@@ -85,7 +85,7 @@ export const roomCommands = {
 		},
 		runInLines: ({client}) => ({lines: roomLines(client)}),
 	},
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;
 
 function open({state, input}: CommandContext, name: string): UpdateResult {
 	const problem = problemOf(name);

@@ -3,16 +3,20 @@ import {searchable} from '../../../source/common/searchable.ts';
 import {suggestion} from '../../../source/common/suggestion.ts';
 import {scenarioNames} from '../../../source/demo/scenario-names.ts';
 import {irregularSlots} from '../panes/log-grid.ts';
-import {shownView, splitSize, type View} from '../screen-size.ts';
+import {type ScreenView, shownView, splitSize} from '../screen-size.ts';
 import {showConversation} from '../update/conversations.ts';
 import {refusalOfView, searchOverlay, showView, togglePause} from '../update/display.ts';
 import {toggleIrregularOnly} from '../update/navigation.ts';
 import {showError, withEffects} from '../update/results.ts';
 import {find, findNext, jumpToMention, nextUnread} from '../update/scrolling.ts';
 import {choice, wholeNumber} from './arguments.ts';
-import type {Command} from './command.ts';
+import type {SlashCommand} from './command.ts';
 
-const viewCommand = (view: View, description: string, more?: Pick<Command, 'aliases'>): Command => ({
+const viewCommand = (
+	view: ScreenView,
+	description: string,
+	more?: Pick<SlashCommand, 'aliases'>,
+): SlashCommand => ({
 	description,
 	...more,
 	refusal: ({state, input}) => refusalOfView(view, state, input),
@@ -58,7 +62,7 @@ export const viewCommands = {
 						input,
 					),
 	},
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;
 
 /** Commands that change what a view shows. */
 export const paneCommands = {
@@ -76,7 +80,7 @@ export const paneCommands = {
 				: 'no slot that the replicas report is a hole or a no-op',
 		run: ({state, input}) => withEffects(toggleIrregularOnly(state, input)),
 	},
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;
 
 /** Commands that find something in the chat. */
 export const searchCommands = {
@@ -119,4 +123,4 @@ export const searchCommands = {
 		example: '/goto 12',
 		run: ({state, input, numbers}) => find(state, input, {type: 'position', position: numbers.number!}, -1),
 	},
-} as const satisfies Readonly<Record<string, Command>>;
+} as const satisfies Readonly<Record<string, SlashCommand>>;

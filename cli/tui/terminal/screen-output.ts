@@ -65,7 +65,7 @@ type WidthKind = 'ascii' | 'frame' | 'emoji' | 'other';
  * Adds absolute columns to a styled line, after emoji and after runs of other characters that are not ASCII. The
  * next text overwrites what was drawn too wide, and the rest of the line is erased.
  */
-export function fixColumns(line: string, columns: number): string {
+function fixColumns(line: string, columns: number): string {
 	if (isAscii(line)) return line;
 	let output = '';
 	let column = 0;

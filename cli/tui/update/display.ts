@@ -1,5 +1,5 @@
 import type {ScreenInput} from '../cluster-view.ts';
-import {showsChat, type View} from '../screen-size.ts';
+import {type ScreenView, showsChat} from '../screen-size.ts';
 import type {Overlay, UiState, UpdateResult} from '../state.ts';
 import {showError, withEffects, withToast} from './results.ts';
 
@@ -17,7 +17,7 @@ export const searchOverlay = (scope: 'history' | 'chat', {anchor}: UiState): Ove
 });
 
 /** Switches the view. What was visible of the chat is read. A replica is selected only for as long as its view is open. */
-export function showView(state: UiState, view: View): UiState {
+export function showView(state: UiState, view: ScreenView): UiState {
 	const hasRead = showsChat(state.view) && !showsChat(view) && state.anchor === null;
 	return {
 		...state,
@@ -34,7 +34,7 @@ export const showChat = (state: UiState): UiState =>
 	showsChat(state.view) ? state : showView(state, state.chatView);
 
 /** Why there is nothing to show in a view; null if there is. */
-export function refusalOfView(view: View, {load}: UiState, {info}: ScreenInput): string | null {
+export function refusalOfView(view: ScreenView, {load}: UiState, {info}: ScreenInput): string | null {
 	if (view === 'batch' && load === null) return 'no load was started: /batch does';
 	return showsChat(view) && !info.hasChat ? 'no chat is shown with --batch; Ctrl+C stops the load' : null;
 }

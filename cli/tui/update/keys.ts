@@ -12,7 +12,7 @@ import {stopSearch, withEffects} from './results.ts';
 import {scroll, scrollToEnd} from './scrolling.ts';
 import {runCommand, submitInput} from './submit.ts';
 
-export type KeyHandler = (state: UiState, input: ScreenInput) => UpdateResult;
+type KeyHandler = (state: UiState, input: ScreenInput) => UpdateResult;
 /** What the last line of the screen says beside a key; undefined: nothing, because the key does nothing now. */
 type Hint = string | ((...now: Parameters<KeyHandler>) => string | undefined);
 export type Binding = {

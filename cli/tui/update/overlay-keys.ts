@@ -2,7 +2,7 @@ import {idLimitOf, type ScreenInput} from '../cluster-view.ts';
 import {historyMatches} from '../input-history.ts';
 import {entriesOf, isNamed} from '../menu.ts';
 import type {Place} from '../slash-commands/command.ts';
-import {argumentsOf, commandOf, exampleOf, parseInput} from '../slash-commands.ts';
+import {commandOf, exampleOf, parseInput, slashArgumentsOf} from '../slash-commands.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {cancelDialog, runConfirmed} from './confirmations.ts';
@@ -120,7 +120,7 @@ function runEntry(state: UiState, input: ScreenInput): UpdateResult {
 	// Somebody who has typed something else did not mean a fault.
 	if (overlay.index === 0 && commandOf(name).asks && !isNamed(overlay.query, name))
 		return showError(state, `type ${name} to do that`, input);
-	if (given === '' && argumentsOf(name).some(({isOptional}) => !isOptional)) {
+	if (given === '' && slashArgumentsOf(name).some(({isOptional}) => !isOptional)) {
 		const next: UiState = {...state, overlay: {...overlay, query: `${name} `, index: 0}};
 		return withEffects(withToast(next, `type the rest, as in ${exampleOf(name)}`, input));
 	}

@@ -38,7 +38,7 @@ export const scrollToEnd = (state: UiState): UpdateResult =>
 	);
 
 /** Scrolls to a message and marks it as found. Shows its conversation if that is not visible. */
-export function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateResult {
+function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateResult {
 	const {entries} = input.client;
 	const entry = entries[indexOfPosition(entries, position)];
 	const name = isOmission(entry) || !entry ? state.conversation : conversationOf(entry, state.ownNicks);

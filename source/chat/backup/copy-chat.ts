@@ -7,22 +7,28 @@ import {programName} from '../../common/program-name.ts';
 import {openRegular, SpecialFileError} from '../../common/regular-file.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
 import {type Configuration, majorityOf, type ReplicaId, type Slot} from '../../consensus/index.ts';
-import {realFiles, realReader, withSharedMemory} from '../../replication/disk/file-system.ts';
-import {type ReplicaIdentity, readReplicaIdentity} from '../../replication/disk/replica-identity.ts';
-import {JournalLengths} from '../../replication/journal/journal-lengths.ts';
-import {readRunningJournal} from '../../replication/journal/recovery.ts';
-import {nextHash} from '../../replication/replica/hash-chain.ts';
-import {replicaIds, replicaPath} from '../directory/process-file.ts';
-import {replicaPaths} from '../directory/replica-directory.ts';
+import type {LogPoint, ReplicaIdentity} from '../../replication/index.ts';
+import {
+	JournalLengths,
+	logStart,
+	nextHash,
+	readReplicaIdentity,
+	readRunningJournal,
+	systemDisk,
+	systemHost,
+	withReusedBuffer,
+} from '../../replication/index.ts';
+import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
 import {addMark} from '../log/chat-log.ts';
 import {logProgress, walkFile, walkPath} from '../log/log-file.ts';
 import {readRedactions} from '../log/redactions.ts';
 import {readStateCache, type StateCache} from '../log/state-cache.ts';
 import {decodeLogLines} from '../state/log-lines.ts';
-import {type LogPoint, type LogSlot, LogWalk, logStart} from '../state/log-walk.ts';
+import type {LogSlot} from '../state/log-walk.ts';
+import {LogWalk} from '../state/log-walk.ts';
 import {findText, withoutTexts} from '../state/redaction.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
-import type {Value} from '../state/types.ts';
+import type {ChatValue} from '../state/types.ts';
 import {backupValues, JournalValues} from './journal-values.ts';
 
 export type CopyOptions = {
@@ -89,7 +95,7 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 			absentReplicas: hasMajority ? [] : absent,
 		};
 	} finally {
-		await realFiles.fsync(file.fd);
+		await systemDisk.fsync(file.fd);
 		await file.close();
 	}
 }
@@ -129,7 +135,7 @@ async function findChatLogs(source: string): Promise<readonly string[]> {
 	if (!status) throw new UserError(`${source}: there is no such file or directory`, 2);
 	// A link that the user names is followed, unlike one that is found in a directory.
 	if (!status.isDirectory()) return [await realpath(source)];
-	const paths = [source, ...(await replicaIds(source)).map(id => replicaPath(source, id))]
+	const paths = [source, ...(await replicaIds(systemDisk, source)).map(id => replicaPath(source, id))]
 		.map(replicaPaths)
 		.filter(({chatLog, journal}) => existsSync(chatLog) || existsSync(journal))
 		.map(({chatLog}) => chatLog);
@@ -147,9 +153,11 @@ async function readReplicas(
 	const pathsOf = (chatLog: string) => replicaPaths(dirname(chatLog));
 	// Before the journals, which grow while replicas run.
 	const lengths = await Promise.all(
-		chatLogs.map(each => JournalLengths.open({path: pathsOf(each).journalLengths, ...onProblem})),
+		chatLogs.map(each =>
+			JournalLengths.open({host: systemHost, path: pathsOf(each).journalLengths, ...onProblem}),
+		),
 	);
-	const reader = withSharedMemory(realReader);
+	const reader = withReusedBuffer(systemDisk);
 	const replicas: StoredReplica[] = [];
 	for (const [index, chatLog] of chatLogs.entries()) {
 		const directory = dirname(chatLog);
@@ -158,9 +166,9 @@ async function readReplicas(
 		try {
 			if (!existsSync(path)) replicas.push({chatLog});
 			else {
-				identity = await readReplicaIdentity(directory);
+				identity = await readReplicaIdentity(directory, systemDisk);
 				const known = lengths[index]!.own;
-				const {start, lastRecord} = await readRunningJournal(backupValues, path, values.add, known, reader);
+				const {start, lastRecord} = await readRunningJournal(reader, backupValues, path, values.add, known);
 				const claim = {...identity, durableRecords: lastRecord.number};
 				const isOlderCopy = !lengths.every(each => each.isCurrent(claim));
 				replicas.push({chatLog, identity, start, isOlderCopy});
@@ -238,7 +246,7 @@ async function copyLogs(
 	/** Damage that only the hash shows, and damage behind which nobody knows what was there. */
 	let wrongHash: string | undefined;
 	let end: {readonly damage: string; readonly slot: Slot} | undefined;
-	const applyValues = (find: (slot: Slot) => Value | undefined, before = Number.POSITIVE_INFINITY) => {
+	const applyValues = (find: (slot: Slot) => ChatValue | undefined, before = Number.POSITIVE_INFINITY) => {
 		for (let slot = chat.appliedSlot + 1; slot < before; slot++) {
 			const value = find(slot);
 			if (!value) return;
@@ -264,7 +272,10 @@ async function copyLogs(
 	let unfinished: LogSlot | undefined;
 	// Twice, as the first one may go on where another one is damaged.
 	for (const {chatLog, start} of replicas.length > 1 ? [...replicas, ...replicas] : replicas) {
-		const walk = new LogWalk(chat.end, await readRedactions(replicaPaths(dirname(chatLog)).redactions));
+		const walk = new LogWalk(
+			chat.end,
+			await readRedactions(replicaPaths(dirname(chatLog)).redactions, systemDisk),
+		);
 		let last: LogSlot | undefined;
 		let isFollowing = true;
 		for await (const slots of readLog(chatLog, walk, log)) {
@@ -309,10 +320,10 @@ async function copyToSnapshot(
 	{sessions, log}: CopyOptions,
 ): Promise<CopyEnd | undefined> {
 	const {snapshot, redactions} = replicaPaths(dirname(chatLog));
-	const cache = await readStateCache(snapshot);
+	const cache = await readStateCache(snapshot, systemDisk);
 	if (!cache) return undefined;
 	const {state, marks} = cache;
-	const walk = new LogWalk(logStart, await readRedactions(redactions));
+	const walk = new LogWalk(logStart, await readRedactions(redactions, systemDisk));
 	for await (const slots of readLog(chatLog, walk, log, state.end.bytes)) {
 		if (slots.some(({end: {slot, hash}}) => (hashes.get(slot) ?? hash) !== hash)) return undefined;
 		for (const {lines} of slots) output.add(lines);

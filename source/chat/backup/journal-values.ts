@@ -1,9 +1,8 @@
 import {noView, type Slot} from '../../consensus/index.ts';
-import {decodeEntry} from '../../replication/journal/entry-codec.ts';
-import {createValueCodec} from '../../replication/wire/value-codec.ts';
+import {createValueCodec, decodeEntry} from '../../replication/index.ts';
 import {requestCodec} from '../protocol/value-codec.ts';
 import {createVersionRequest} from '../state/log-version.ts';
-import type {JournalEntry, Value} from '../state/types.ts';
+import type {ChatJournalEntry, ChatValue} from '../state/types.ts';
 
 /** The only request in the journal of a backup written by version 0.2.0. */
 const oldVersionRequest = '["",0,0,"","",{"logVersion":17}]';
@@ -38,7 +37,7 @@ export class JournalValues {
 	 * Adds an entry of a journal, and the line that it comes from. If it decides a slot without a value, that is the one that was
 	 * accepted in the highest view: after a decision, all views propose the same (rule R4).
 	 */
-	readonly add = (entry: JournalEntry, line: string): void => {
+	readonly add = (entry: ChatJournalEntry, line: string): void => {
 		if (entry.type === 'view') return;
 		const {slot, value} = entry;
 		const latest = this.#latest.get(slot);
@@ -55,7 +54,7 @@ export class JournalValues {
 	};
 
 	/** The value that was decided for a slot, as far as the journals know. */
-	decided(slot: Slot): Value | undefined {
+	decided(slot: Slot): ChatValue | undefined {
 		return isDecided(this.#latest.get(slot)) ? this.latest(slot) : undefined;
 	}
 
@@ -63,12 +62,12 @@ export class JournalValues {
 	 * The decided value, or else the one that was accepted in the highest view. A new leader would propose that (rule R4), and a
 	 * majority of the replicas has accepted whatever was acknowledged.
 	 */
-	latest(slot: Slot): Value | undefined {
+	latest(slot: Slot): ChatValue | undefined {
 		const entry = this.#entry(this.#latest.get(slot));
 		return entry?.type === 'view' ? undefined : entry?.value;
 	}
 
-	#entry(latest: number | undefined): JournalEntry | undefined {
+	#entry(latest: number | undefined): ChatJournalEntry | undefined {
 		return latest === undefined
 			? undefined
 			: decodeEntry(backupValues, this.#lines.get(Math.floor(latest / 2)));

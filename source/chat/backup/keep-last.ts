@@ -1,9 +1,12 @@
 import {rename} from 'node:fs/promises';
 import {openRegular} from '../../common/regular-file.ts';
+import type {LogPoint} from '../../replication/index.ts';
+import {logStart} from '../../replication/index.ts';
 import {addMark} from '../log/chat-log.ts';
 import {linesOf, readSlots} from '../log/log-file.ts';
 import {encodeLogLine} from '../state/log-lines.ts';
-import {type LogPoint, type LogSlot, LogWalk, logStart} from '../state/log-walk.ts';
+import type {LogSlot} from '../state/log-walk.ts';
+import {LogWalk} from '../state/log-walk.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
 
 /**

@@ -5,15 +5,18 @@ import {UserError} from '../../common/errors.ts';
 import {openRegular} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
 import {noVoters} from '../../consensus/index.ts';
-import {lockName, waitForLock} from '../../replication/disk/directory-lock.ts';
-import {realFiles, syncDirectory} from '../../replication/disk/file-system.ts';
-import {ensureDataDirectory} from '../../replication/disk/private-files.ts';
-import {nextHash} from '../../replication/replica/hash-chain.ts';
+import {
+	ensureDataDirectory,
+	lockName,
+	nextHash,
+	systemDisk,
+	systemHost,
+	waitForLock,
+} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {keepServerKey} from '../directory/certificate.ts';
-import {createCluster} from '../directory/founding.ts';
-import {replicaPath} from '../directory/process-file.ts';
-import {replicaPaths} from '../directory/replica-directory.ts';
+import {createCluster} from '../directory/create-cluster.ts';
+import {replicaPath, replicaPaths} from '../directory/paths.ts';
 import {addMark} from '../log/chat-log.ts';
 import {type StateCache, writeStateCache} from '../log/state-cache.ts';
 import {encodeLogLine} from '../state/log-lines.ts';
@@ -47,7 +50,7 @@ export type RestoredChat = Omit<CopiedChat, keyof StateCache> & {readonly messag
  * replicas of the two clusters refuse each other. The directory is renamed into place once everything is durable,
  * so a crash leaves either the whole cluster or nothing.
  */
-export async function restore(options: RestoreOptions): Promise<RestoredChat> {
+export async function restoreBackup(options: RestoreOptions): Promise<RestoredChat> {
 	const {dataDirectory, source, last = Number.POSITIVE_INFINITY, log, check} = options;
 	const {sessions} = options.cluster;
 	const target = resolve(dataDirectory);
@@ -69,9 +72,9 @@ export async function restore(options: RestoreOptions): Promise<RestoredChat> {
 			const kept = last < end.position ? await keepLast(last, to, end, sessions) : {end, marks};
 			const copy = {state: {...state, end: kept.end}, marks: kept.marks};
 			await createReplicas(unfinished, to, await appendState(to, copy, sessions), options);
-			await syncDirectory(unfinished);
+			await systemDisk.syncDirectory(unfinished);
 			await rename(unfinished, target);
-			await syncDirectory(dirname(target));
+			await systemDisk.syncDirectory(dirname(target));
 			return restored;
 		} catch (error) {
 			await rm(unfinished, {recursive: true, force: true});
@@ -96,7 +99,7 @@ async function refuseUsedDirectory(dataDirectory: string, source: string): Promi
 function directoryUsed(dataDirectory: string, source: string): UserError {
 	const isSource = resolve(source) === resolve(dataDirectory);
 	const next = isSource
-		? `stop its replicas, rename it, and restore from the new name`
+		? 'stop its replicas, rename it, and restore from the new name'
 		: 'choose another --data, or move it away';
 	return new UserError(
 		`${dataDirectory} is in use, and a new cluster needs a directory of its own: ${next}`,
@@ -125,7 +128,7 @@ async function appendState(path: string, {state, marks}: StateCache, sessions: n
 	const text = encodeLogLine(line);
 	const file = await openRegular(path, 'append');
 	await file.appendFile(text);
-	await realFiles.fsync(file.fd);
+	await systemDisk.fsync(file.fd);
 	await file.close();
 	const chat = new ReplicatedState({sessions}, state);
 	chat.replay([line], {
@@ -148,7 +151,7 @@ async function createReplicas(
 ): Promise<void> {
 	const ids = cluster.replicas.map(({id}) => id);
 	const start = snapshot.state.end;
-	await createCluster(data, ids, start);
+	await createCluster(systemHost, data, ids, start);
 	await keepServerKey(cluster.replicas[0]!, source, data);
 	for (const id of ids) {
 		const path = replicaPath(data, id);
@@ -158,11 +161,11 @@ async function createReplicas(
 			if (start.bytes > longCopyBytes) log(`writes the log of r${id}`);
 			await copyFile(copied, paths.chatLog, constants.COPYFILE_FICLONE);
 			const file = await openRegular(paths.chatLog, 'update');
-			await realFiles.fsync(file.fd);
+			await systemDisk.fsync(file.fd);
 			await file.close();
 		}
 
 		// Also makes the name of the log durable.
-		await writeStateCache(paths.snapshot, snapshot);
+		await writeStateCache(paths.snapshot, snapshot, systemDisk);
 	}
 }

@@ -6,20 +6,30 @@ import {UserError} from '../../common/errors.ts';
 import {openRegular} from '../../common/regular-file.ts';
 import {isMissing, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import {isLocked} from '../../replication/disk/directory-lock.ts';
-import {type FileReader, realReader, withSharedMemory} from '../../replication/disk/file-system.ts';
-import {checkReplicaIdentity, readReplicaIdentity} from '../../replication/disk/replica-identity.ts';
-import {JournalLengths, olderCopy} from '../../replication/journal/journal-lengths.ts';
-import {type RecoveredJournal, readJournal, readRunningJournal} from '../../replication/journal/recovery.ts';
-import {clusterIdOf} from '../../replication/wire/authentication.ts';
+import type {FileReader, RecoveredJournal} from '../../replication/index.ts';
+import {
+	checkReplicaIdentity,
+	isLocked,
+	JournalLengths,
+	logStart,
+	olderCopyError,
+	readJournal,
+	readReplicaIdentity,
+	readRunningJournal,
+	systemDisk,
+	systemHost,
+	withReusedBuffer,
+} from '../../replication/index.ts';
+import {explainError} from '../advice.ts';
 import {defaults} from '../cluster.ts';
 import {readSecret, secretPath} from '../directory/cluster-secret.ts';
-import {replicaIds, replicaPath} from '../directory/process-file.ts';
-import {replicaPaths} from '../directory/replica-directory.ts';
+import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
 import {linesOf, readSlots, walkFile, walkPath} from '../log/log-file.ts';
 import {readRedactions} from '../log/redactions.ts';
+import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
-import {type LogSlot, LogWalk, logStart} from '../state/log-walk.ts';
+import type {LogSlot} from '../state/log-walk.ts';
+import {LogWalk} from '../state/log-walk.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
 import type {Request} from '../state/types.ts';
 import {JournalValues} from './journal-values.ts';
@@ -34,7 +44,7 @@ export type Verification = {
 };
 
 /** The first position at which the chat logs of two replicas differ. */
-export type Divergence = {readonly position: number; readonly replicas: readonly [ReplicaId, ReplicaId]};
+type Divergence = {readonly position: number; readonly replicas: readonly [ReplicaId, ReplicaId]};
 
 export type ReplicaVerification = {
 	readonly id: ReplicaId;
@@ -68,9 +78,12 @@ export type ReplicaVerification = {
  * Checks all files in DATA without changing them. `sessions` is the limit from cluster.json. Rejects with a
  * UserError if no replica has ever run there.
  */
-export async function verify(data: string, sessions: number = defaults.sessions): Promise<Verification> {
+export async function verifyStorage(
+	data: string,
+	sessions: number = defaults.sessions,
+): Promise<Verification> {
 	// One may have lost its directory, and left the empty file beside it.
-	const ids = await replicaIds(data, '.used').catch((error: unknown) => {
+	const ids = await replicaIds(systemDisk, data, '.used').catch((error: unknown) => {
 		throw toUserError(data, error);
 	});
 	const found = ids.filter(id => existsSync(replicaPath(data, id)));
@@ -82,7 +95,7 @@ export async function verify(data: string, sessions: number = defaults.sessions)
 
 	const inspections: ReplicaInspection[] = [];
 	// All journals use the same memory.
-	const [values, reader] = [new JournalValues(), withSharedMemory(realReader)];
+	const [values, reader] = [new JournalValues(), withReusedBuffer(systemDisk)];
 	for (const id of found)
 		inspections.push(await inspectReplica(data, id, clusterId, sessions, values, reader));
 	const replicas = inspections.map(({verification}) => verification);
@@ -120,7 +133,7 @@ async function inspectReplica(...replica: InspectedReplica): Promise<ReplicaInsp
 	const [data, id] = replica;
 	const path = replicaPath(data, id);
 	const stateOf = async () =>
-		[await isLocked(path), await readRedactions(replicaPaths(path).redactions)] as const;
+		[await isLocked(path), await readRedactions(replicaPaths(path).redactions, systemDisk)] as const;
 	const before = await stateOf();
 	const inspection = await readReplica(before[0], ...replica);
 	return isDeepStrictEqual(await stateOf(), before) ? inspection : inspectReplica(...replica);
@@ -142,18 +155,18 @@ async function readReplica(
 	const path = replicaPath(data, id);
 	const problems: string[] = [];
 	const identity = await collectProblem(problems, path, async () => {
-		const found = await readReplicaIdentity(path);
+		const found = await readReplicaIdentity(path, systemDisk);
 		checkReplicaIdentity(path, found, {...found, id, cluster: clusterId ?? found.cluster});
 		return found;
 	});
 	const onProblem = {onError: () => {}, log: (line: string) => problems.push(line)};
 	const journalLengths = await collectProblem(problems, path, () =>
-		JournalLengths.open({path: replicaPaths(path).journalLengths, ...onProblem}),
+		JournalLengths.open({host: systemHost, path: replicaPaths(path).journalLengths, ...onProblem}),
 	);
 	const journal = await collectProblem(problems, path, async () => {
 		values.clear();
 		const read = isRunning ? readRunningJournal<Request> : readJournal<Request>;
-		const found = await read(chatValues, join(path, 'journal'), values.add, journalLengths?.own, reader);
+		const found = await read(reader, chatValues, join(path, 'journal'), values.add, journalLengths?.own);
 		return {...found, values};
 	});
 	const chatLog = join(path, 'chat.log');
@@ -178,7 +191,7 @@ const findOlderCopies = (data: string, inspections: readonly ReplicaInspection[]
 		inspections.flatMap(({verification: {id: peer}, journalLengths}) =>
 			!storage || journalLengths?.isCurrent(storage) !== false
 				? []
-				: olderCopy(replicaPath(data, id), id, peer).message,
+				: explainError(olderCopyError(replicaPath(data, id), id, peer)),
 		),
 	);
 
@@ -211,7 +224,7 @@ async function readChatLog(
 		if (!isMissing(error) || start.bytes > 0) throw error;
 	});
 	if (!file) return null;
-	const redacted = await readRedactions(replicaPaths(dirname(path)).redactions);
+	const redacted = await readRedactions(replicaPaths(dirname(path)).redactions, systemDisk);
 	const chat = new ReplicatedState({sessions});
 	const sha256 = createHash('sha256');
 	let end = logStart;
@@ -267,7 +280,7 @@ async function findDivergence(
 	const longest = logs.reduce((a, b) => (b.bytes > a.bytes ? b : a), logs[0] ?? {id: 0, bytes: 0});
 	const walk = async (id: ReplicaId, bytes: number) => {
 		const {chatLog, redactions} = replicaPaths(replicaPath(data, id));
-		return walkPath(new LogWalk(logStart, await readRedactions(redactions)), chatLog, bytes);
+		return walkPath(new LogWalk(logStart, await readRedactions(redactions, systemDisk)), chatLog, bytes);
 	};
 	let first: Divergence | null = null;
 	for (const {id, bytes} of logs) {
@@ -307,7 +320,7 @@ async function collectProblem<Result>(
 	try {
 		return await step();
 	} catch (error) {
-		problems.push(toUserError(path, error).message);
+		problems.push(explainError(toUserError(path, error)));
 		return undefined;
 	}
 }

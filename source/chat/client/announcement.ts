@@ -8,7 +8,7 @@ import type {ReplicaConnection} from './connection.ts';
 const minIntervalMs = 1000;
 
 /** A list that the replica has from this client. It is sent after each change, and again after each connection. */
-export class Announcement<Item> {
+class Announcement<Item> {
 	readonly #name: 'presence' | 'readMarks';
 	readonly #decode: (value: unknown) => readonly Item[] | undefined;
 	readonly #maxItems: number;

@@ -2,12 +2,14 @@ import type {Socket} from 'socket.io-client';
 import {noAnswer} from '../../common/sockets/address.ts';
 import {describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames} from '../../common/sockets/frame-filter.ts';
-import {challengeHandshake, clusterIdOf, isValidProof} from '../../replication/wire/authentication.ts';
-import {describeMismatch, isSpoken} from '../../replication/wire/versions.ts';
+import {isValidProof} from '../../replication/index.ts';
+import {explainDialProblem} from '../advice.ts';
 import type {ReplicaAddress} from '../cluster.ts';
+import {challengeHandshake, clusterIdOf} from '../protocol/authentication.ts';
 import {
 	decodeChallenge,
 	decodeCommandResult,
+	decodeConfirmResponse,
 	decodeEvents,
 	decodeHashResponse,
 	decodeMessagePage,
@@ -22,11 +24,19 @@ import {
 	decodeWelcome,
 } from '../protocol/client-codec.ts';
 import {describeDenial, isDenial} from '../protocol/event-text.ts';
-import {type Challenge, type ClientToServer, type Hello, paths, type Welcome} from '../protocol/events.ts';
+import {
+	type Challenge,
+	type ClientToServer,
+	type Hello,
+	paths,
+	protocolVersion,
+	type Welcome,
+} from '../protocol/events.ts';
 import {newNonce} from '../protocol/nonce.ts';
 import {decodePeople} from '../protocol/presence-codec.ts';
 import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadAnswer} from '../protocol/reading-codec.ts';
+import {describeMismatch, isSupported} from '../protocol/versions.ts';
 import type {EncodedRequest} from '../state/requests.ts';
 import {type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
 
@@ -45,6 +55,7 @@ const decoders = {
 	status: decodeStatus,
 	events: decodeEvents,
 	hash: decodeHashResponse,
+	confirmed: decodeConfirmResponse,
 	commandResult: decodeCommandResult,
 };
 type Decoders = typeof decoders;
@@ -84,6 +95,9 @@ const requestOverheadBytes = 160;
  */
 export const connectTimeoutAfter = (failures: number): number => Math.min(4000, 1000 * 2 ** failures);
 
+/** The longest frame accepted from a replica; more than it ever queues for a client (`hardBytes`). */
+const maxFrameBytes = 4_194_304;
+
 /**
  * One connection to one replica. It never reconnects. Events that do not match
  * their schema are dropped.
@@ -109,11 +123,17 @@ export class ReplicaConnection {
 		this.id = options.address.id;
 		this.#secret = options.address.certificate === undefined ? options.secret : undefined;
 		const nonce = this.#secret && this.#nonce;
-		this.#socket = dial({...options.address, nonce}, paths.clients, () => this.#restartTimer());
+		this.#socket = dial(options.address, {
+			path: paths.clients,
+			// The nonce asks the replica to prove the cluster secret in its challenge.
+			query: {version: protocolVersion, ...(nonce && {nonce})},
+			maxFrameBytes,
+			onReached: () => this.#restartTimer(),
+		});
 		filterFrames(this.#socket, () => this.fail('sent an invalid frame'));
 		this.#restartTimer();
 		this.#socket.io.on('open', () => this.#restartTimer());
-		this.#socket.on('connect_error', error => this.fail(describeDialError(error)));
+		this.#socket.on('connect_error', error => this.fail(explainDialProblem(describeDialError(error))));
 		this.#socket.on('disconnect', () => this.fail('connection lost'));
 		this.#listen('challenge', decodeChallenge, challenge => this.#onChallenge(challenge));
 		this.#listen('welcome', decodeWelcome, welcome => this.#onWelcome(welcome));
@@ -181,7 +201,7 @@ export class ReplicaConnection {
 		this.challenge = challenge;
 		this.#restartTimer();
 		const {id, version} = challenge;
-		if (!isSpoken(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, true);
+		if (!isSupported(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, true);
 		else if (id !== address.id) this.fail(`replica ${id} answers at this address`);
 		else if (this.#secret) this.#authenticate(challenge, this.#secret);
 		else this.#sendHello(challenge);

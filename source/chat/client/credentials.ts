@@ -1,4 +1,6 @@
-import {clusterIdOf, type Handshake, isValidProof, proofOf} from '../../replication/wire/authentication.ts';
+import type {Handshake} from '../../replication/index.ts';
+import {isValidProof, proofOf} from '../../replication/index.ts';
+import {clusterIdOf} from '../protocol/authentication.ts';
 import type {Challenge, Hello, SignedPerson, Welcome} from '../protocol/events.ts';
 import {createIdentity, type Identity, signHello} from '../protocol/identity.ts';
 import {newNonce} from '../protocol/nonce.ts';

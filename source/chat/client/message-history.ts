@@ -31,7 +31,7 @@ export const isOmission = (entry: HistoryEntry | undefined): entry is Omission =
 export const isUnloaded = (entry: HistoryEntry | undefined): entry is Omission =>
 	isOmission(entry) && entry.omitted === 'unloaded';
 /** Whether messages of a part may be missing here. */
-export const isMissing = (entry: HistoryEntry, part?: ChatPart): entry is Omission =>
+export const isOmittedFrom = (entry: HistoryEntry, part?: ChatPart): entry is Omission =>
 	isOmission(entry) &&
 	(entry.omitted === 'unloaded' || part?.room === loadRoom) &&
 	(part === undefined || entry.without !== part.name);
@@ -79,7 +79,7 @@ export class MessageHistory {
 		for (let index = indexOfPosition(this.#entries, position); ; index += by) {
 			const entry = this.#entries[index];
 			if (entry === undefined) return undefined;
-			if (isMissing(entry, part)) return entry;
+			if (isOmittedFrom(entry, part)) return entry;
 			if (isMessage(entry) && (part?.includes(entry) ?? true)) return undefined;
 		}
 	}
@@ -90,7 +90,7 @@ export class MessageHistory {
 		for (const entry of this.#entries) {
 			const first = Math.max(firstOf(entry), range.after + 1);
 			const last = Math.min(entry.position, range.end);
-			if (!isOmission(entry) || first > last || (part && !isMissing(entry, part))) {
+			if (!isOmission(entry) || first > last || (part && !isOmittedFrom(entry, part))) {
 				add(entries, entry);
 				continue;
 			}

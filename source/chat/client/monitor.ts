@@ -1,7 +1,14 @@
 import {formatAddress} from '../../common/sockets/address.ts';
-import {epochOf, type ReplicaId, type Slot} from '../../consensus/index.ts';
+import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress, withReplicas} from '../cluster.ts';
-import type {Challenge, HashResponse, KnownReplicas, ServiceState, Status} from '../protocol/events.ts';
+import type {
+	Challenge,
+	ConfirmResponse,
+	HashResponse,
+	KnownReplicas,
+	ServiceState,
+	Status,
+} from '../protocol/events.ts';
 import {assessHealth, findLeader, isVoting, type ObservedReplica} from './cluster-health.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from './connection.ts';
 import {type Credentials, helloOf, newCredentials} from './credentials.ts';
@@ -50,6 +57,8 @@ export class Monitor {
 	readonly #clusterIds = new Map<ReplicaId, string>();
 	/** Replicas, slots and hashes of the last comparison. */
 	#comparedStatuses = '';
+	/** The number of the latest `confirm` request. */
+	#lastRound = 0;
 
 	constructor({cluster, credentials = newCredentials(), compareIntervalMs = 1000}: MonitorOptions) {
 		this.#cluster = cluster;
@@ -72,7 +81,7 @@ export class Monitor {
 		const hole = this.#findHole();
 		const deadline = now() + behindMs;
 		const [freshThrough] = await Promise.all([
-			this.#untilFresh(deadline),
+			this.#confirm(deadline),
 			// A replica that does not reach the current slot within `behindMs` is at least that far behind.
 			this.#waitUntil(
 				deadline,
@@ -96,33 +105,23 @@ export class Monitor {
 	}
 
 	/**
-	 * Waits until a replica has applied everything that was acknowledged before this call, and returns up to which slot that is
-	 * (Charapko, Ailijiang and Demirbas, Linearizable Quorum Reads in Paxos, HotStorage 2019; see also FreshReads). Null if too
-	 * few voters answer, or a slot stays undecided.
+	 * Asks the live replicas for a linearizable read, and waits until the status of one includes its result. Returns the
+	 * slot up to which the log has everything that was acknowledged before this call; null if too few voters answer, or a
+	 * slot stays undecided.
 	 */
-	async #untilFresh(deadline: number): Promise<Slot | null> {
-		for (;;) {
-			const {epoch, voting} = this.#epochState();
-			const answers = await Promise.all(voting.map(id => this.#replicaMonitors.get(id)!.requestHash(0)));
-			const accepted = answers.flatMap(answer => answer?.accepted ?? []);
-			if (accepted.length < neededVoters(this.#replicas)) return null;
-			const slot = Math.max(...accepted);
-			const isApplied = () => this.#epochState().appliedSlot >= slot;
-			await this.#waitUntil(deadline, isApplied);
-			if (!isApplied()) return null;
-			// Other voters may have decided more.
-			if (this.#epochState().epoch === epoch) return slot;
-		}
-	}
-
-	/** What the live voters know. */
-	#epochState() {
-		const voters = this.#liveReplicas().filter(({status}) => status!.role !== 'nonVoting');
-		return {
-			voting: voters.map(({id}) => id),
-			epoch: Math.max(...voters.map(({status}) => epochOf(status!.view))),
-			appliedSlot: Math.max(...voters.map(({status}) => status!.appliedSlot)),
-		};
+	async #confirm(deadline: number): Promise<Slot | null> {
+		const live = this.#liveReplicas();
+		if (live.filter(({status}) => status!.role !== 'nonVoting').length < neededVoters(this.#replicas))
+			return null;
+		const round = ++this.#lastRound;
+		const asked = live.map(({id}) => this.#replicaMonitors.get(id)!);
+		for (const monitor of asked) monitor.requestConfirmation(round);
+		const findSlot = () =>
+			asked
+				.flatMap(({confirmed}) => (confirmed && confirmed.round >= round ? [confirmed.slot] : []))
+				.find(slot => this.#liveReplicas().some(({status}) => status!.appliedSlot >= slot));
+		await this.#waitUntil(deadline, () => findSlot() !== undefined);
+		return findSlot() ?? null;
 	}
 
 	/** The status of the replica that leads the newest view; undefined if it cannot be reached, or cannot reach the others. */
@@ -287,6 +286,8 @@ type ReplicaMonitorCallbacks = {
 class ReplicaMonitor {
 	readonly id: ReplicaId;
 	serviceState: ServiceState | null = null;
+	/** The latest answer to `requestConfirmation`. */
+	confirmed: ConfirmResponse | null = null;
 	readonly address: ReplicaAddress;
 	readonly #credentials: Credentials;
 	readonly #store: MonitorStore;
@@ -344,6 +345,10 @@ class ReplicaMonitor {
 		});
 	}
 
+	requestConfirmation(round: number): void {
+		this.#connection?.emit('confirm', {round});
+	}
+
 	close(): void {
 		this.#isClosed = true;
 		this.#connection?.close();
@@ -392,6 +397,9 @@ class ReplicaMonitor {
 				break;
 			case 'hash':
 				this.#onHash(event.data);
+				break;
+			case 'confirmed':
+				this.confirmed = event.data;
 				break;
 			case 'serviceState':
 				this.serviceState = event.data;

@@ -12,7 +12,7 @@ import {
 	id,
 	maxCount,
 	reason,
-	replicaIds,
+	replicaIdsSchema,
 } from '../protocol/client-codec.ts';
 import type {ReplicaEvent} from '../protocol/events.ts';
 import {decodePeople} from '../protocol/presence-codec.ts';
@@ -117,7 +117,7 @@ const replica = v.object({
 	lastSeenAt: v.nullable(time),
 	roundTripMs: v.nullable(time),
 	isConnected: v.boolean(),
-	reachedBy: replicaIds,
+	reachedBy: replicaIdsSchema,
 	description: text,
 	killedBy: v.nullable(text),
 	isStarting: v.boolean(),
@@ -126,7 +126,7 @@ const agreement = v.object({
 	state: v.picklist(['identical', 'diverged', 'unknown']),
 	comparedAt: v.nullable(count),
 	hashes: v.array(v.object({id, hash: text})),
-	leftOut: replicaIds,
+	leftOut: replicaIdsSchema,
 	description: text,
 });
 const tone = v.picklist(['plain', 'accent', 'good', 'warn', 'bad']);

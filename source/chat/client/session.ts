@@ -447,7 +447,7 @@ export class Session {
 const openedResult: SubmitResult = {status: 'ok', sequence: null, retries: 0, position: 0, slot: 0};
 
 /** The name to try when one is taken: `alice`, `alice2`, `alice3`… */
-export function similarNick(nick: string): string {
+function similarNick(nick: string): string {
 	const [, stem = '', number = ''] = /^(.*?)(\d*)$/u.exec(nick) ?? [];
 	const next = `${Number(number || 1) + 1}`;
 	return `${Array.from(stem)

@@ -13,8 +13,7 @@ import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {programName} from '../../common/program-name.ts';
 import {userDirectory} from '../../common/user-directory.ts';
-import {createPrivate} from '../../replication/disk/file-system.ts';
-import {createPrivateDirectory, readKey} from '../../replication/disk/private-files.ts';
+import {createPrivateDirectory, createPrivateFile, readKey, systemDisk} from '../../replication/index.ts';
 import type {ReplicaAddress} from '../cluster.ts';
 import {MissingCertificate, readConfig} from '../config.ts';
 import {type ClusterSecret, readSecret, secretPath} from './cluster-secret.ts';
@@ -29,7 +28,7 @@ export const serverKeyPath = (data: string): string => join(data, 'key.pem');
  * there is nothing more to copy.
  */
 async function serverKey(data: string, secret: ClusterSecret): Promise<KeyObject> {
-	const own = await readKey(serverKeyPath(data));
+	const own = await readKey(serverKeyPath(data), systemDisk);
 	if (own !== undefined) return createPrivateKey(own);
 	const ecdh = createECDH('prime256v1');
 	const privateKey = Buffer.from(hkdfSync('sha256', secret, '', 'paxos-chat certificate', 32));
@@ -72,7 +71,7 @@ export async function keepServerKey(
 	if (certificate === undefined || !existsSync(secretPath(from))) return;
 	const key = await serverKey(from, (await readSecret(from))!);
 	if (new X509Certificate(certificate).checkPrivateKey(key))
-		await createPrivate(serverKeyPath(to), key.export({type: 'pkcs8', format: 'pem'}).toString());
+		await createPrivateFile(serverKeyPath(to), key.export({type: 'pkcs8', format: 'pem'}).toString());
 }
 
 /**
@@ -122,10 +121,10 @@ export async function ownCertificate(directory = userDirectory('DATA')): Promise
 		const {privateKey} = generateKeyPairSync('ec', {namedCurve: 'P-256'});
 		const {key, cert} = pemOf(privateKey, await createCertificate(privateKey));
 		await createPrivateDirectory(directory);
-		await createPrivate(path, key + cert);
+		await createPrivateFile(path, key + cert);
 	}
 
-	const text = (await readKey(path)) ?? '';
+	const text = (await readKey(path, systemDisk)) ?? '';
 	try {
 		if (new X509Certificate(text).checkPrivateKey(createPrivateKey(text))) return {key: text, cert: text};
 	} catch {}

@@ -3,19 +3,16 @@ import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {isLocal} from '../../common/local-address.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {whileLocked} from '../../replication/disk/directory-lock.ts';
-import {syncDirectory} from '../../replication/disk/file-system.ts';
-import {createPrivateDirectory, ensureDataDirectory} from '../../replication/disk/private-files.ts';
-import {newStorageId} from '../../replication/disk/replica-identity.ts';
-import {createStorage} from '../../replication/journal/create-storage.ts';
-import {clusterIdOf} from '../../replication/wire/authentication.ts';
+import {
+	createPrivateDirectory,
+	ensureDataDirectory,
+	systemDisk,
+	systemHost,
+	withLock,
+} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import {chatValues} from '../protocol/value-codec.ts';
-import {createVersionRequest} from '../state/log-version.ts';
-import {type LogPoint, logStart} from '../state/log-walk.ts';
-import type {JournalEntry} from '../state/types.ts';
-import {type ClusterSecret, newSecret, readSecret, secretPath, writeSecret} from './cluster-secret.ts';
-import {replicaPath} from './process-file.ts';
+import {type ClusterSecret, readSecret, secretPath} from './cluster-secret.ts';
+import {createCluster} from './create-cluster.ts';
 
 type Cluster = Pick<ClusterConfig, 'replicas'>;
 
@@ -46,7 +43,7 @@ export async function ensureFounded(data: string, cluster: Cluster): Promise<Clu
  */
 export async function found(data: string, voters: readonly ReplicaId[]): Promise<boolean> {
 	await ensureDataDirectory(data);
-	return whileLocked(data, async () => {
+	return withLock(data, async () => {
 		if (await readSecret(data)) return false;
 		const unfinished = join(data, 'founding');
 		if (!(await readSecret(unfinished))) {
@@ -57,7 +54,7 @@ export async function found(data: string, voters: readonly ReplicaId[]): Promise
 				);
 			await rm(unfinished, {recursive: true, force: true});
 			await createPrivateDirectory(unfinished);
-			await createCluster(unfinished, voters);
+			await createCluster(systemHost, unfinished, voters);
 		}
 
 		const names = await readdir(unfinished);
@@ -66,35 +63,10 @@ export async function found(data: string, voters: readonly ReplicaId[]): Promise
 			.reverse()
 			.filter(each => each !== 'secret'))
 			await rename(join(unfinished, name), join(data, name));
-		await syncDirectory(data);
+		await systemDisk.syncDirectory(data);
 		await rename(secretPath(unfinished), secretPath(data));
-		await syncDirectory(data);
+		await systemDisk.syncDirectory(data);
 		await rm(unfinished, {recursive: true});
 		return true;
 	});
-}
-
-/**
- * Creates a secret, and the storage of its first voters. They are in the slot that follows `start` in their log, with its
- * version.
- */
-export async function createCluster(
-	data: string,
-	ids: readonly ReplicaId[],
-	start: LogPoint = logStart,
-): Promise<void> {
-	const secret = newSecret();
-	const voters = ids.map(id => ({id, storageId: newStorageId()}));
-	const first: JournalEntry = {
-		type: 'decided',
-		slot: start.slot + 1,
-		value: {at: 0, requests: [createVersionRequest()], next: {epoch: 0, voters}},
-	};
-	const cluster = clusterIdOf(secret);
-	await Promise.all(
-		voters.map(voter =>
-			createStorage(chatValues, replicaPath(data, voter.id), {...voter, cluster}, {start, entries: [first]}),
-		),
-	);
-	await writeSecret(data, secret);
 }

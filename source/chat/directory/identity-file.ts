@@ -3,8 +3,7 @@ import {existsSync} from 'node:fs';
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {userDirectory} from '../../common/user-directory.ts';
-import {createPrivate} from '../../replication/disk/file-system.ts';
-import {createPrivateDirectory, readKey} from '../../replication/disk/private-files.ts';
+import {createPrivateDirectory, createPrivateFile, readKey, systemDisk} from '../../replication/index.ts';
 import {createIdentity, type Identity, newWord} from '../protocol/identity.ts';
 import {isWord} from '../protocol/nonce.ts';
 import type {ClusterSecret} from './cluster-secret.ts';
@@ -33,10 +32,10 @@ export async function readStoredIdentity(directory = userDirectory('DATA')): Pro
 	const path = pathIn(directory);
 	if (!existsSync(path)) {
 		await createPrivateDirectory(directory);
-		await createPrivate(path, `${newWord()}\n`);
+		await createPrivateFile(path, `${newWord()}\n`);
 	}
 
-	const word = (await readKey(path))?.trim() ?? '';
+	const word = (await readKey(path, systemDisk))?.trim() ?? '';
 	if (isWord(word)) return createIdentity(word);
 	throw new UserError(
 		`${path} is damaged: put a copy of it back, or remove it; without it you are somebody new, and your names in the chats are taken`,

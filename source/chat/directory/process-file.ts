@@ -1,20 +1,18 @@
 import {existsSync, readFileSync} from 'node:fs';
-import {readdir, readFile, readlink} from 'node:fs/promises';
-import {basename, join} from 'node:path';
+import {readFile, readlink} from 'node:fs/promises';
+import {join} from 'node:path';
 import * as v from 'valibot';
 import {ignoreUnlessSpecial, withRegularFile} from '../../common/regular-file.ts';
-import {codeOf, toUserError, unlessMissing} from '../../common/system-errors.ts';
+import {codeOf, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {isLocked, whileLocked} from '../../replication/disk/directory-lock.ts';
-import {bootId} from '../../replication/disk/lease.ts';
+import {bootId, isLocked, systemDisk, withLock} from '../../replication/index.ts';
+import {replicaIds, replicaPath} from './paths.ts';
 
 /** The process that uses a replica directory, or used it last. */
 export type ReplicaProcessFile = v.InferOutput<typeof fileSchema>;
 
 /** A replica that runs from a data directory, and its process. */
-export type RunningReplica = ReplicaProcessFile & {readonly id: ReplicaId};
-
-export const replicaPath = (data: string, id: ReplicaId): string => join(data, `replica-${id}`);
+export type LocalReplica = ReplicaProcessFile & {readonly id: ReplicaId};
 
 const fileName = 'process';
 const fileSchema = v.object({
@@ -51,7 +49,7 @@ const write = (directory: string, file: ReplicaProcessFile): Promise<void> =>
 	withRegularFile(join(directory, fileName), 'overwrite', handle => handle.writeFile(JSON.stringify(file)));
 
 /** The replica runs on when its owner ends. Rejects with a UserError if its file cannot be written. */
-export async function removeOwner(data: string, {id, ...file}: RunningReplica): Promise<void> {
+export async function removeOwner(data: string, {id, ...file}: LocalReplica): Promise<void> {
 	const directory = replicaPath(data, id);
 	await write(directory, {...file, owner: null}).catch((error: unknown) => {
 		throw toUserError(directory, error);
@@ -73,7 +71,7 @@ export async function readProcessFile(data: string, id: ReplicaId): Promise<Repl
 export async function ownerOf(data: string): Promise<number | null | undefined> {
 	const running = await runningReplicas(data);
 	if (running.length > 0) return running.find(({owner}) => owner !== null)?.owner ?? null;
-	for (const id of await replicaIds(data)) {
+	for (const id of await replicaIds(systemDisk, data)) {
 		const file = await readProcessFile(data, id);
 		if (file?.place !== (await ownPlace()) || file.owner === null || !isAlive(file.owner)) continue;
 		// By now, the number may be that of another program.
@@ -99,23 +97,16 @@ export function isAlive(pid: number): boolean {
 	}
 }
 
-/** The replicas that have a directory in DATA, or else the file with this suffix beside it, in order. */
-export async function replicaIds(data: string, suffix = ''): Promise<readonly ReplicaId[]> {
-	const names = (await unlessMissing(readdir(data))) ?? [];
-	const ids = names.flatMap(name => /^replica-(\d+)$/.exec(basename(name, suffix))?.[1] ?? []).map(Number);
-	return [...new Set(ids)].sort((one, other) => one - other);
-}
-
 /** The replicas that run from a data directory in this container, whoever has started them, by id. */
-export async function runningReplicas(data: string): Promise<readonly RunningReplica[]> {
-	const ids = existsSync(data) ? await replicaIds(data) : [];
+export async function runningReplicas(data: string): Promise<readonly LocalReplica[]> {
+	const ids = existsSync(data) ? await replicaIds(systemDisk, data) : [];
 	if (ids.length === 0) return [];
 	// Replicas that start have written the file before they release this lock.
-	const found = await whileLocked(data, () => Promise.all(ids.map(id => runningReplica(data, id))));
+	const found = await withLock(data, () => Promise.all(ids.map(id => runningReplica(data, id))));
 	return found.filter(each => each !== undefined);
 }
 
-async function runningReplica(data: string, id: ReplicaId): Promise<RunningReplica | undefined> {
+async function runningReplica(data: string, id: ReplicaId): Promise<LocalReplica | undefined> {
 	if (!(await isLocked(replicaPath(data, id)))) return undefined;
 	const file = await readProcessFile(data, id);
 	return file?.place === (await ownPlace()) ? {...file, id} : undefined;

@@ -1,23 +1,21 @@
-import {existsSync} from 'node:fs';
-import {rename, rm} from 'node:fs/promises';
 import {join} from 'node:path';
-import {stateLost, UserError} from '../../common/errors.ts';
+import {storageLostError, UserError} from '../../common/errors.ts';
+import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {lockDirectory, type Unlock, whileLocked} from '../../replication/disk/directory-lock.ts';
-import {writeAtomically} from '../../replication/disk/file-system.ts';
-import {takeLease} from '../../replication/disk/lease.ts';
-import {isPrivateDirectory} from '../../replication/disk/private-files.ts';
+import type {Disk, Host, ReplicaIdentity, Unlock} from '../../replication/index.ts';
 import {
 	checkReplicaIdentity,
-	newStorageId,
-	type ReplicaIdentity,
+	createStorage,
+	randomId,
 	readReplicaIdentity,
-} from '../../replication/disk/replica-identity.ts';
-import {createStorage} from '../../replication/journal/create-storage.ts';
-import {clusterIdOf} from '../../replication/wire/authentication.ts';
+	systemHost,
+	writeAtomically,
+} from '../../replication/index.ts';
+import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
 import {type ClusterSecret, readSecret, secretPath} from './cluster-secret.ts';
-import {replicaIds, replicaPath, writeProcessFile} from './process-file.ts';
+import type {ReplicaPaths} from './paths.ts';
+import {markerPath, replicaIds, replicaPath, replicaPaths} from './paths.ts';
 
 /** DATA/replica-ID, locked by this process. */
 export type ReplicaDirectory = {
@@ -30,62 +28,45 @@ export type ReplicaDirectory = {
 	readonly lost: Promise<never>;
 } & ReplicaPaths;
 
-/** The files in a replica directory, except `meta`. */
-export type ReplicaPaths = {
-	readonly journal: string;
-	/** A cache of the state: see `writeStateCache`. The file may not exist. */
-	readonly snapshot: string;
-	readonly chatLog: string;
-	/** See `writeRedactions`. The file may not exist. */
-	readonly redactions: string;
-	readonly journalLengths: string;
-	/** The file may not exist. */
-	readonly readMarks: string;
-};
-
 type ReplicaDirectoryOptions = {
 	readonly dataDirectory: string;
 	readonly id: ReplicaId;
-	readonly log?: (line: string) => void;
+	readonly log?: Logger;
+	/** Default: the real disk and randomness. */
+	readonly host?: Host;
 };
-
-/** An empty file beside the directory, from its first use on. */
-export const markerPath = (data: string, id: ReplicaId): string => `${replicaPath(data, id)}.used`;
-
-export const replicaPaths = (directory: string): ReplicaPaths => ({
-	journal: join(directory, 'journal'),
-	snapshot: join(directory, 'snapshot'),
-	chatLog: join(directory, 'chat.log'),
-	redactions: join(directory, 'redactions'),
-	journalLengths: join(directory, 'peers'),
-	readMarks: join(directory, 'read-marks'),
-});
 
 /**
  * Opens and locks the storage of a replica. If the replica has never run on this machine, creates storage without a
  * vote. Rejects with a UserError if the storage is lost, is in use, or belongs to another replica or cluster.
  */
-export async function openReplicaDirectory(options: ReplicaDirectoryOptions): Promise<ReplicaDirectory> {
-	const {dataDirectory, id, log = () => {}} = options;
-	const {secret, expected} = await readExpectedIdentity(options);
+export async function openReplicaDirectory(
+	options: ReplicaDirectoryOptions & {
+		/** Called with the directory's path once it is locked, while DATA is locked too. */
+		onLocked?(path: string): Promise<void>;
+	},
+): Promise<ReplicaDirectory> {
+	const {dataDirectory, id, log = () => {}, host = systemHost} = options;
+	const {disk} = host;
+	const {secret, expected} = await readExpectedIdentity(disk, options);
 	const path = replicaPath(dataDirectory, id);
-	const directory = await whileLocked(dataDirectory, async () => {
+	const directory = await disk.withLock(dataDirectory, async () => {
 		const marker = markerPath(dataDirectory, id);
-		if (!(await isPrivateDirectory(path))) {
-			if (existsSync(marker)) throw stateLost(`${path} is gone (is its disk mounted?)`);
-			await refuseOtherCluster(dataDirectory, expected);
-			await createStorage(chatValues, path, {...expected, storageId: newStorageId()});
+		if (!(await disk.isPrivateDirectory(path))) {
+			if (await disk.exists(marker)) throw storageLostError(`${path} is gone (is its disk mounted?)`);
+			await refuseOtherCluster(disk, dataDirectory, expected);
+			await createStorage(disk, chatValues, path, {...expected, storageId: randomId(host)});
 		}
 
-		const unlock = await lockDirectory(path);
+		const unlock = await disk.lock(path);
 		if (!unlock) throw new UserError(`${path} is in use by another process: replica ${id} runs already`);
 		try {
-			const identity = await readReplicaIdentity(path);
+			const identity = await readReplicaIdentity(path, disk);
 			checkReplicaIdentity(path, identity, expected);
 			const paths = replicaPaths(path);
-			if (!existsSync(paths.journal)) throw stateLost(`${paths.journal} is gone`);
-			if (!existsSync(marker)) await writeAtomically(marker, '');
-			await writeProcessFile(path);
+			if (!(await disk.exists(paths.journal))) throw storageLostError(`${paths.journal} is gone`);
+			if (!(await disk.exists(marker))) await writeAtomically(marker, '', disk);
+			await options.onLocked?.(path);
 			return {secret, clusterId: expected.cluster, storageId: identity.storageId, path, ...paths, unlock};
 		} catch (error) {
 			await unlock();
@@ -93,7 +74,7 @@ export async function openReplicaDirectory(options: ReplicaDirectoryOptions): Pr
 		}
 	});
 	// The other replicas of this machine do not wait for this.
-	const lease = await takeLease(path, log).catch(async (error: unknown) => {
+	const lease = await disk.lease(path, log).catch(async (error: unknown) => {
 		await directory.unlock();
 		throw error;
 	});
@@ -113,36 +94,38 @@ export async function openReplicaDirectory(options: ReplicaDirectoryOptions): Pr
 export async function replaceStorage(
 	options: ReplicaDirectoryOptions,
 ): Promise<{readonly setAside: string | undefined} | 'inUse'> {
-	const {dataDirectory, id, log = () => {}} = options;
-	const {expected} = await readExpectedIdentity(options);
-	return whileLocked(dataDirectory, async () => {
+	const {dataDirectory, id, log = () => {}, host = systemHost} = options;
+	const {disk} = host;
+	const {expected} = await readExpectedIdentity(disk, options);
+	return disk.withLock(dataDirectory, async () => {
 		const path = replicaPath(dataDirectory, id);
-		const isUnused = !existsSync(markerPath(dataDirectory, id)) && existsSync(join(path, 'meta'));
+		const isUnused =
+			!(await disk.exists(markerPath(dataDirectory, id))) && (await disk.exists(join(path, 'meta')));
 		if (isUnused) return {setAside: undefined};
 		let setAside: string | undefined;
-		if (await isPrivateDirectory(path)) {
-			const unlock = await lockDirectory(path);
-			const lease = unlock && (await takeLease(path, log));
+		if (await disk.isPrivateDirectory(path)) {
+			const unlock = await disk.lock(path);
+			const lease = unlock && (await disk.lease(path, log));
 			await lease?.release();
 			if (lease) {
-				setAside = unusedPath(`${path}.lost`);
-				await rename(path, setAside);
+				setAside = await unusedPath(disk, `${path}.lost`);
+				await disk.rename(path, setAside);
 			}
 
 			await unlock?.();
 			if (!lease) return 'inUse';
 		}
 
-		await createStorage(chatValues, path, {...expected, storageId: newStorageId()});
-		await rm(markerPath(dataDirectory, id), {force: true});
+		await createStorage(disk, chatValues, path, {...expected, storageId: randomId(host)});
+		await disk.removeAll(markerPath(dataDirectory, id));
 		return {setAside};
 	});
 }
 
 type ExpectedIdentity = Omit<ReplicaIdentity, 'storageId'>;
 
-async function readExpectedIdentity({dataDirectory, id}: ReplicaDirectoryOptions) {
-	const secret = await readSecret(dataDirectory);
+async function readExpectedIdentity(disk: Disk, {dataDirectory, id}: ReplicaDirectoryOptions) {
+	const secret = await readSecret(dataDirectory, disk);
 	if (!secret)
 		throw new UserError(
 			`there is no ${secretPath(dataDirectory)}: name the directory of the replicas with --data, or put the secret of the cluster there first`,
@@ -153,16 +136,16 @@ async function readExpectedIdentity({dataDirectory, id}: ReplicaDirectoryOptions
 }
 
 /** Before anything is created for another cluster.json. */
-async function refuseOtherCluster(data: string, expected: ExpectedIdentity): Promise<void> {
-	for (const id of await replicaIds(data)) {
+async function refuseOtherCluster(disk: Disk, data: string, expected: ExpectedIdentity): Promise<void> {
+	for (const id of await replicaIds(disk, data)) {
 		const path = replicaPath(data, id);
-		const identity = await readReplicaIdentity(path).catch(() => undefined);
+		const identity = await readReplicaIdentity(path, disk).catch(() => undefined);
 		if (identity) checkReplicaIdentity(path, identity, {...expected, id: identity.id});
 	}
 }
 
-function unusedPath(base: string): string {
+async function unusedPath(disk: Disk, base: string): Promise<string> {
 	let number = 1;
-	while (existsSync(`${base}-${number}`)) number++;
+	while (await disk.exists(`${base}-${number}`)) number++;
 	return `${base}-${number}`;
 }

@@ -1,7 +1,9 @@
 import type {ReplicaId} from '../../consensus/index.ts';
-import {type Handshake, isValidProof, proofOf} from '../../replication/wire/authentication.ts';
+import type {ClusterIdentity, Handshake} from '../../replication/index.ts';
+import {isValidProof, proofOf} from '../../replication/index.ts';
 import type {GatewayHello, OtherHello} from '../protocol/client-codec.ts';
-import {type ClusterIdentity, paths, type SignedPerson} from '../protocol/events.ts';
+import type {SignedPerson} from '../protocol/events.ts';
+import {paths} from '../protocol/events.ts';
 import {invitationHashOf, isValidSignature, personIdOf} from '../protocol/identity.ts';
 import type {Members} from '../state/members.ts';
 import type {ClientRequest, Denial, SubmittedRequest} from '../state/types.ts';

@@ -1,7 +1,7 @@
 import type {Server, Socket} from 'socket.io';
 import {networksOf} from '../../common/local-address.ts';
-import {chooseVersion} from '../../replication/wire/versions.ts';
 import type {ClientToServer, ResultRow, ServerToClient} from '../protocol/events.ts';
+import {chooseVersion} from '../protocol/versions.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {Visitor} from './admission.ts';
 
@@ -57,6 +57,8 @@ export class ClientConnection {
 	sharePath: readonly string[];
 	/** It may bring many people. */
 	isGateway = false;
+	/** Cancels the linearizable read for which this monitor waits, if there is one. */
+	cancelConfirm = () => {};
 	/** Attached clients by index, and the index of each. */
 	readonly clientIds = new Map<number, string>();
 	readonly clientIndexes = new Map<string, number>();

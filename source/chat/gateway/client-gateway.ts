@@ -1,12 +1,16 @@
 import type {Server as HttpServer, IncomingMessage} from 'node:http';
 import type {AccessLog} from '../../common/access-log.ts';
+import {isRandomId} from '../../common/checks.ts';
 import type {SharedPlaces} from '../../common/shared-places.ts';
 import {createSocketServer} from '../../common/sockets/socket-server.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import {challengeHandshake, proofOf} from '../../replication/wire/authentication.ts';
+import type {ClusterIdentity} from '../../replication/index.ts';
+import {proofOf} from '../../replication/index.ts';
+import {challengeHandshake} from '../protocol/authentication.ts';
 import {
 	createRejection,
 	decodeAttachSessions,
+	decodeConfirmRequest,
 	decodeDetachSessions,
 	decodeFaultCommand,
 	decodeHashRequest,
@@ -19,19 +23,18 @@ import {
 	type OtherHello,
 	validateRequest,
 } from '../protocol/client-codec.ts';
-import {
-	type AdminRequest,
-	type Challenge,
-	type ClusterIdentity,
-	type CommandResult,
-	type HashResponse,
-	type PeopleReadMarks,
-	paths,
-	type Rejection,
-	type ServiceState,
-	type Status,
+import type {
+	AdminRequest,
+	Challenge,
+	CommandResult,
+	HashResponse,
+	PeopleReadMarks,
+	Rejection,
+	ServiceState,
+	Status,
 } from '../protocol/events.ts';
-import {isNonce, newNonce} from '../protocol/nonce.ts';
+import {paths} from '../protocol/events.ts';
+import {newNonce} from '../protocol/nonce.ts';
 import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
 import {decodePeopleReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadRequest} from '../protocol/reading-codec.ts';
@@ -62,6 +65,8 @@ export type GatewayHandlers = LogHandlers & {
 	/** Valid requests of authenticated clients. */
 	readonly submit: (requests: readonly SubmittedRequest[], connection: ClientConnection) => void;
 	readonly hash: (slot: Slot) => HashResponse;
+	/** Linearizable read: calls `done` with the applied slot. Returns a function that cancels it. */
+	readonly confirm: (done: (slot: Slot) => void) => () => void;
 	readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
 	/** See AdmissionOptions. */
 	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
@@ -167,6 +172,12 @@ export class ClientGateway {
 			),
 			hash: createEventHandler(allRoles, decodeHashRequest, ({socket}, {slot}) => {
 				socket.emit('hash', this.#handlers.hash(slot));
+			}),
+			confirm: createEventHandler(['monitor'], decodeConfirmRequest, (connection, {round}) => {
+				connection.cancelConfirm();
+				connection.cancelConfirm = this.#handlers.confirm(slot =>
+					connection.socket.emit('confirmed', {round, slot}),
+				);
 			}),
 			faultCommand: createEventHandler([null, ...allRoles], decodeFaultCommand, (connection, command) => {
 				void this.#onFaultCommand(connection, command);
@@ -302,7 +313,7 @@ export class ClientGateway {
 		const {id, identity, secret} = this.#options;
 		const challenge = {...identity, version, id, nonce};
 		const dialerNonce = socket.handshake.query.nonce;
-		if (!isNonce(dialerNonce)) return challenge;
+		if (!isRandomId(dialerNonce)) return challenge;
 		return {...challenge, proof: proofOf(secret, 'server', challengeHandshake(challenge, dialerNonce))};
 	}
 
@@ -312,6 +323,7 @@ export class ClientGateway {
 		this.#subscriptions.unsubscribe(connection);
 		this.#presence.loseClient(connection);
 		this.#sessionRouter.detach(connection);
+		connection.cancelConfirm();
 		if (role === 'client') this.#clients--;
 		// A client that left its namespace may not join again on the same connection.
 		socket.conn.close();

@@ -12,7 +12,7 @@ const minConnections = 32;
 const trustedConnections = 1100;
 
 /** Returns the limit of open files of this process, or Infinity if it is unknown. Takes some milliseconds. */
-export function maxOpenFiles(): number {
+function maxOpenFiles(): number {
 	// Without this, the report makes a DNS query for each connection.
 	Object.assign(process.report, {excludeNetwork: true});
 	const {userLimits} = process.report.getReport() as {userLimits?: {open_files?: {soft?: unknown}}};

@@ -74,12 +74,12 @@ export function acceptInTurns(httpServer: Server, time: SharedTime): void {
 	});
 }
 
-/** A request with the query as parsed by engine.io. */
-type RequestWithQuery = IncomingMessage & {readonly _query: Readonly<Record<string, string>>};
-
 /** With the id of an open connection, the engine would accept an upgrade without calling allowRequest. */
 export const refuseUpgrade = (
-	{_query: query}: RequestWithQuery,
+	{url = ''}: IncomingMessage,
 	_response: unknown,
 	next: (error?: Error) => void,
-): void => next('sid' in query ? new Error('no upgrades') : undefined);
+): void =>
+	next(
+		URL.parse(url, 'ws://replica')?.searchParams.has('sid') !== false ? new Error('no upgrades') : undefined,
+	);

@@ -2,7 +2,7 @@ import {isDeepStrictEqual} from 'node:util';
 import type {Presence} from '../protocol/events.ts';
 
 /** What others see of a newcomer changes no more often. */
-export const minChangeMs = 30_000;
+const minChangeMs = 30_000;
 /** More people of one network who have said nothing are not shown. */
 const maxSilentPerNetwork = 8;
 

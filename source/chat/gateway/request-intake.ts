@@ -1,5 +1,5 @@
+import type {RequestQueue} from '../../consensus/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import type {ReplicaService} from '../log/chat-machine.ts';
 import {createRejection} from '../protocol/client-codec.ts';
 import type {ClientLimitedEvent, Rejection} from '../protocol/events.ts';
 import {requestFunctions} from '../state/requests.ts';
@@ -12,11 +12,13 @@ import {WriteRate} from './write-rate.ts';
 
 export type RequestIntakeOptions = {
 	readonly cluster: Pick<ClusterConfig, 'batchBytes' | 'queueRequests' | 'writeBytesPerSecond'>;
-	readonly service: () => Pick<ReplicaService, 'submit'> & {
-		readonly replica: {
-			readonly requests: Pick<ReplicaService['replica']['requests'], 'clientBytes' | 'size'>;
-		};
-	};
+	/** See `ChatReplica.submit`. */
+	submit(
+		requests: readonly Request[],
+		refusal?: string,
+	): {readonly results: readonly RequestResult[]; readonly refused: readonly Request[]};
+	/** The requests that the consensus core holds. */
+	readonly queue: Pick<RequestQueue<Request>, 'clientBytes' | 'size'>;
 	/** Why new requests are refused, of everybody or of strangers; undefined if they are not. */
 	readonly refusalReason: (isStranger: boolean) => string | undefined;
 	/** Calls back after all events of this turn of the event loop. */
@@ -114,7 +116,7 @@ export class RequestIntake {
 		// At once, as it belongs to the time that others get; see SharedTime.
 		else this.#enqueue({requests, connection});
 		// While requests of a load are being decided, its next ones collect for one slot: until the next decision or tick.
-		const isDeciding = this.#wereAllTrusted && this.#options.service().replica.requests.clientBytes > 0;
+		const isDeciding = this.#wereAllTrusted && this.#options.queue.clientBytes > 0;
 		if (!isTrusted || !isDeciding) this.submitSoon();
 	}
 
@@ -140,8 +142,8 @@ export class RequestIntake {
 
 	/** What the core has room for: usually all that was received. */
 	#nextRequests(): readonly SubmittedRequest[] {
-		const {cluster, service} = this.#options;
-		const room = maxHeldBatches * cluster.batchBytes - service().replica.requests.clientBytes;
+		const {cluster, queue} = this.#options;
+		const room = maxHeldBatches * cluster.batchBytes - queue.clientBytes;
 		const received = this.#received;
 		this.#received = [];
 		this.#wereAllTrusted = this.#waiting.size === 0;
@@ -163,9 +165,9 @@ export class RequestIntake {
 	}
 
 	#enqueueOf(visitor: Visitor, requests: readonly SubmittedRequest[], connection: ClientConnection): void {
-		const {cluster, members, onLimited, service} = this.#options;
+		const {cluster, members, onLimited, queue} = this.#options;
 		const {isTrusted, person} = visitor;
-		const held = service().replica.requests.size;
+		const held = queue.size;
 		const limit = isTrusted ? cluster.queueRequests : Math.min(cluster.queueRequests, maxQueuedOfOthers);
 		const share = isTrusted ? [trustedShare, person] : shareOf(visitor, connection, members());
 		const path = [...share, connection.nonce];
@@ -239,8 +241,8 @@ export class RequestIntake {
 	}
 
 	#submit(requests: readonly SubmittedRequest[], refusal: string | undefined): void {
-		const {onAnswered, service} = this.#options;
-		const {results, refused} = service().submit(requests, refusal);
+		const {onAnswered, submit} = this.#options;
+		const {results, refused} = submit(requests, refusal);
 		if (results.length > 0) onAnswered(results);
 		if (refusal !== undefined) this.reject(refused, refusal);
 	}

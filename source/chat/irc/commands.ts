@@ -37,7 +37,7 @@ type Command = (host: CommandHost, connection: IrcConnection, parameters: readon
 const maxJoinedRooms = 50;
 
 /** The commands of registered clients (RFC 2812), without those of operators and services. */
-export const commands: Readonly<Record<string, Command>> = {
+export const ircCommands: Readonly<Record<string, Command>> = {
 	JOIN(host, connection, [names]) {
 		if (names === '0') partAll(host, connection);
 		else for (const name of list(connection, 'JOIN', names)) join(host, connection, name);

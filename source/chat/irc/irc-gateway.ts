@@ -14,7 +14,7 @@ import {personIdOf} from '../protocol/identity.ts';
 import {isPrivate, type Room, roomOf, toRoomName} from '../state/rooms.ts';
 import type {ChatMessage, Destination} from '../state/types.ts';
 import {answerChatHistory} from './chat-history.ts';
-import {type CommandHost, commands, sendWelcome} from './commands.ts';
+import {type CommandHost, ircCommands, sendWelcome} from './commands.ts';
 import {Delivery, type DeliveryHost, lateMs, type Speaker} from './delivery.ts';
 import {DeliveryReceipts} from './delivery-receipts.ts';
 import {type Device, Devices, type DevicesFile} from './devices.ts';
@@ -341,7 +341,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	}
 
 	onCommand(connection: IrcConnection, {command, parameters}: IrcLine): void {
-		if (Object.hasOwn(commands, command)) commands[command]!(this, connection, parameters);
+		if (Object.hasOwn(ircCommands, command)) ircCommands[command]!(this, connection, parameters);
 		else connection.reply('421', `${command} :unknown command`);
 	}
 

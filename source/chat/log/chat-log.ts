@@ -1,11 +1,11 @@
 import {dirname} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import type {Slot} from '../../consensus/index.ts';
-import {type LogFile, type LogFileSystem, realLogFileSystem} from '../../replication/disk/file-system.ts';
-import {nextHash} from '../../replication/replica/hash-chain.ts';
+import type {LogFile, LogFileSystem, LogPoint} from '../../replication/index.ts';
+import {nextHash} from '../../replication/index.ts';
 import {type MessageRange, type SlotReport, slotsAround} from '../protocol/events.ts';
 import {kindOf} from '../state/log-lines.ts';
-import type {LogPoint, LogSlot} from '../state/log-walk.ts';
+import type {LogSlot} from '../state/log-walk.ts';
 import {findText, type RedactedSlot, type RedactedSlots, withoutTexts} from '../state/redaction.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {chatLogDamaged, linesOf, overwriteTexts, readAt, readSlots, writeAt} from './log-file.ts';
@@ -71,7 +71,7 @@ export class ChatLog {
 			redacted,
 		}: {readonly marks: readonly LogPoint[]; readonly end: LogPoint; readonly redacted?: RedactedSlots},
 		onError: (error: Error) => void,
-		files: LogFileSystem = realLogFileSystem,
+		files: LogFileSystem,
 	): Promise<ChatLog> {
 		const file = await files.openLog(path);
 		try {
@@ -278,14 +278,14 @@ export class ChatLog {
 	#enqueue(bytes: Buffer, end: LogPoint | undefined, done: PendingWrite['done']): void {
 		if (this.#finalError) {
 			const error = this.#finalError;
-			process.nextTick(() => done(error));
+			queueMicrotask(() => done(error));
 			return;
 		}
 
 		this.#queue.push({bytes, end, done});
 		if (this.#isWriteScheduled) return;
 		this.#isWriteScheduled = true;
-		process.nextTick(() => this.#writeAll());
+		queueMicrotask(() => this.#writeAll());
 	}
 
 	/**

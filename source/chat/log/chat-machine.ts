@@ -1,243 +1,192 @@
-import type {ProtocolEvent, Replica, ReplicaId, Slot} from '../../consensus/index.ts';
-import type {DurableLog} from '../../replication/journal/durable-log.ts';
-import type {Transport} from '../../replication/peers/transport.ts';
-import {type DriverCallbacks, ReplicaDriver, type StepObserver} from '../../replication/replica/driver.ts';
-import type {LogMessage, Message} from '../protocol/messages.ts';
-import type {LogPoint} from '../state/log-walk.ts';
+import type {Configuration, ReplicaId, Slot} from '../../consensus/index.ts';
+import type {
+	Checkpoint,
+	Clock,
+	LogPoint,
+	LogVersion,
+	StateMachine,
+	TransferChannel,
+} from '../../replication/index.ts';
+import type {ClusterConfig} from '../cluster.ts';
+import type {LogTransfer} from '../protocol/messages.ts';
 import type {RedactedSlot} from '../state/redaction.ts';
 import type {ApplyResult, ReplicatedState, StateSnapshot} from '../state/replicated-state.ts';
-import type {ChatMessage, Decision, JournalEntry, Request, RequestResult, Value} from '../state/types.ts';
+import type {ChatDecision, ChatMessage, ChatValue, Request, RequestResult} from '../state/types.ts';
 import type {LogPart} from './chat-log.ts';
-import {type FetchedSlot, LogFetcher, type LogFetcherCallbacks} from './log-fetcher.ts';
+import type {ChatMembers} from './chat-members.ts';
+import {membersOf} from './chat-members.ts';
+import type {FetchedSlot} from './log-fetcher.ts';
+import {LogFetcher} from './log-fetcher.ts';
 
-/** What connects the core with the chat. */
-export type ChatDriver = ReplicaDriver<Request, LogMessage>;
-
-/** A slot as it stands in the chat log. */
+/** A slot as it is written to the chat log. */
 type AppliedSlot = {readonly text: string; readonly end: LogPoint};
-/** Longest text that is appended at once, apart from single slots. */
+/** Maximum length of one append, unless a single slot is longer. */
 const maxAppended = 65_536;
 
-/** The chat log and the journal of one replica. Calls back in the order of the calls, and never after the replica has stopped. */
-export type ServiceStorage = {
+/** The chat log of one replica. Callbacks run in the order of the calls, and never after the replica has stopped. */
+export type ChatStorage = {
 	/**
-	 * Appends whole slots to the chat log, up to `end`. Calls back when readers can see them. `redacted`: those that have lost
-	 * texts.
+	 * Appends whole slots that end at `end`, and calls `done` once readers can see them. `redacted`: the slots
+	 * among them that arrived with texts removed.
 	 */
 	append(text: string, end: LogPoint, done: () => void, redacted?: readonly RedactedSlot[]): void;
-	/**
-	 * Makes the chat log durable up to this state, and lets the journal begin there. Texts that were removed are in neither
-	 * afterwards. `entries` is called when the journal is ready, so that votes given meanwhile are in it.
-	 */
-	compact(state: StateSnapshot, entries: () => readonly JournalEntry[], done: () => void): void;
+	/** Returns the checkpoint that makes the chat log durable up to this state, and erases redacted texts. */
+	checkpoint(state: StateSnapshot): Checkpoint;
 	/** Reads the chat log for a peer; see `ChatLog.readPart`. */
 	read(fromByte: number, maxBytes: number, done: (part: LogPart) => void): void;
+	close(): Promise<void>;
 };
 
-/** What happens in a service, for clients and observers. */
-export type ServiceCallbacks = {
-	/** `chat` is the state after this slot. */
-	onApplied(slot: Slot, value: Value, result: ApplyResult, chat: ReplicatedState): void;
-	/** These slots came from the log of a peer. */
-	onFetched(slots: readonly FetchedSlot[]): void;
-	/** The chat log has these messages, so that their clients may be answered. */
-	onResults(messages: readonly ChatMessage[], results: readonly RequestResult[]): void;
-	/** The queue is full: these requests were not taken. */
-	onRejected(requests: readonly Request[]): void;
-	onEvents(events: readonly ProtocolEvent[]): void;
+/** Notifications about the chat's state, for the gateway and for monitors. */
+export type ChatListener = {
+	/** A decided slot was applied. `state` is the state after it. */
+	onApplied?(slot: Slot, value: ChatValue, result: ApplyResult, state: ReplicatedState): void;
+	/** These slots were applied from the chat log of a peer. */
+	onFetched?(slots: readonly FetchedSlot[]): void;
+	/** The chat log has these messages, so they can be published and their clients answered. */
+	onResults?(messages: readonly ChatMessage[], results: readonly RequestResult[]): void;
 };
 
-export type ServiceOptions = {
-	readonly replica: Replica<Request>;
-	/** The state from which this run starts. */
-	readonly chat: ReplicatedState;
-	/** If `chat` has more than the chat log had when the journal began: its length then, and how many texts were removed. */
-	readonly journalStart?: {readonly bytes: number; readonly redactions: number} | undefined;
-	readonly journal: DurableLog<Request>;
-	readonly storage: ServiceStorage;
-	readonly transport: Transport<Message>;
-	/** Unix milliseconds. */
-	readonly time: () => number;
-	/** `now` and `schedule` are a clock that does not jump. */
-	readonly fetcher: Pick<LogFetcherCallbacks, 'bytesFor' | 'leader' | 'onMismatch' | 'now' | 'schedule'>;
-	readonly callbacks: ServiceCallbacks;
-	readonly observer?: StepObserver<Request> | undefined;
+type ChatMachineOptions<Storage> = {
+	/** The recovered state, at the start of the journal. */
+	readonly state: ReplicatedState;
+	readonly storage: Storage;
+	readonly cluster: ClusterConfig;
+	readonly transfers: TransferChannel<LogTransfer>;
+	readonly clock: Pick<Clock, 'now' | 'schedule'>;
+	/** Returns the requests that this replica has proposed, and whose results it has not seen. */
+	pendingRequests(): readonly Request[];
 };
 
 /**
- * A replica with its state machine: applies decisions, truncates the journal behind the chat log, and fetches the log of a
- * peer when it is too far behind.
- *
- * It has no timers, promises or files of its own. The server, the simulator and the model checker run this class on
- * different storage and clocks.
+ * The chat as a replicated state machine. Its checkpoint is the chat log itself, which is never truncated, and a
+ * replica that is far behind fetches the rest of that file from a peer.
  */
-export class ReplicaService implements DriverCallbacks<Request, LogMessage> {
-	readonly driver: ChatDriver;
-	/** The replicated state. It may be ahead of what the core has delivered, after the log of a peer was fetched. */
-	readonly chat: ReplicatedState;
-	readonly #options: ServiceOptions;
+export class ChatMachine<Storage extends ChatStorage = ChatStorage>
+	implements StateMachine<Request, LogTransfer>
+{
+	readonly state: ReplicatedState;
+	readonly storage: Storage;
+	readonly listeners: ChatListener[] = [];
+	readonly #options: ChatMachineOptions<Storage>;
 	readonly #fetcher: LogFetcher;
-	/** The journal is being truncated. */
-	#isCompacting = false;
-	#compactedBytes: number;
-	/** How many messages had lost their texts at the last compaction but one, and at the last one. */
-	#compactedRedactions: readonly [number, number];
+	#members: ChatMembers;
+	/** The length of the chat log at the last checkpoint. */
+	#checkpointBytes: number;
+	/** The number of redacted messages at the last checkpoint but one, and at the last one. */
+	#checkpointRedactions: readonly [number, number];
 
-	constructor(options: ServiceOptions) {
-		const {replica, chat, transport, storage, fetcher} = options;
-		const {bytes, redactions} = options.journalStart ?? {
-			bytes: chat.end.bytes,
-			redactions: chat.redacted.size,
-		};
+	constructor(options: ChatMachineOptions<Storage>) {
+		const {state, storage, cluster, transfers, clock} = options;
+		this.state = state;
+		this.storage = storage;
 		this.#options = options;
-		this.chat = chat;
-		this.#compactedBytes = bytes;
-		this.#compactedRedactions = [0, redactions];
+		this.#members = membersOf(cluster, state.replicas.state);
+		this.#checkpointBytes = state.end.bytes;
+		this.#checkpointRedactions = [0, state.redacted.size];
 		this.#fetcher = new LogFetcher({
-			...fetcher,
-			end: () => chat.end,
-			apply: (...fetched) => this.#applyFetched(...fetched),
-			onCaughtUp: () => this.compact(),
+			transfers,
+			clock,
+			end: () => state.end,
+			apply: (slots, redacted) => this.#applyFetched(slots, redacted),
 			read: (fromByte, maxBytes, done) =>
 				storage.read(fromByte, maxBytes, ({bytes, hash = null, ...rest}) =>
 					done({data: bytes.toString('latin1'), hash, ...rest}),
 				),
-			send: (to, message) => transport.send(to, [message]),
-			onProgress: () => this.driver.onFetchProgress(),
-		});
-		// The constructor applies what the journal holds, by its first tick.
-		this.driver = new ReplicaDriver(
-			replica,
-			options.journal,
-			transport,
-			this,
-			options.time,
-			options.observer,
-		);
-		this.#removeTexts();
-	}
-
-	get replica(): Replica<Request> {
-		return this.driver.replica;
-	}
-
-	get isCompacting(): boolean {
-		return this.#isCompacting;
-	}
-
-	/** By how much the chat log has grown since the last compaction, or since the start. */
-	get bytesSinceCompaction(): number {
-		return this.chat.end.bytes - this.#compactedBytes;
-	}
-
-	/**
-	 * Submits requests of clients. Returns the results of those that were applied before. `refusal`: a reason to take
-	 * nothing new; it is returned with the requests that it concerns.
-	 */
-	submit(
-		requests: readonly Request[],
-		refusal?: string,
-	): {readonly results: readonly RequestResult[]; readonly refused: readonly Request[]} {
-		const obsolete = refusal === undefined ? this.driver.propose(requests) : requests;
-		const results: RequestResult[] = [];
-		const refused: Request[] = [];
-		for (const request of obsolete) {
-			const result = this.chat.resultOf(request);
-			if (result) results.push(result);
-			else if (refusal !== undefined) refused.push(request);
-		}
-
-		return {results, refused};
-	}
-
-	/**
-	 * Lets the journal begin at the present end of the chat log, unless that is under way. First the chat log is durable, then
-	 * the core drops what it covers, then a new journal begins with what is left. A crash before that finds the whole journal.
-	 */
-	compact(): void {
-		if (this.#isCompacting) return;
-		this.#isCompacting = true;
-		const state = this.chat.state();
-		this.#compactedBytes = state.end.bytes;
-		this.#compactedRedactions = [this.#compactedRedactions[1], state.redacted.length];
-		const entries = () => {
-			const {end, configuration} = state;
-			this.driver.compact(end.slot, configuration);
-			return this.replica.toEntries();
-		};
-		this.#options.storage.compact(state, entries, () => {
-			this.#isCompacting = false;
-			this.#removeTexts();
 		});
 	}
 
-	/** A journal may begin with a late vote that has a removed text. The next one is without it. */
-	#removeTexts(): void {
-		if (this.chat.redacted.size > this.#compactedRedactions[0]) this.compact();
+	get appliedSlot(): Slot {
+		return this.state.appliedSlot;
 	}
 
-	// DriverCallbacks
+	get configuration(): Configuration {
+		return this.state.configuration;
+	}
 
-	apply(decisions: readonly Decision[]): void {
-		const {callbacks} = this.#options;
+	get logVersion(): LogVersion {
+		return this.state.logVersion;
+	}
+
+	get membership(): ChatMembers {
+		const {state: replicas} = this.state.replicas;
+		if (replicas !== this.#members.replicas) this.#members = membersOf(this.#options.cluster, replicas);
+		return this.#members;
+	}
+
+	apply(decisions: readonly ChatDecision[]): void {
 		const slots: AppliedSlot[] = [];
 		const messages: ChatMessage[] = [];
 		const results: RequestResult[] = [];
 		for (const {slot, value} of decisions) {
-			// A peer may have sent the log up to here before.
-			if (slot > this.chat.appliedSlot) {
-				const result = this.chat.apply(slot, value);
-				slots.push({text: result.logText, end: this.chat.end});
-				messages.push(...result.messages);
-				results.push(...result.results);
-				callbacks.onApplied(slot, value, result, this.chat);
-			}
+			const result = this.state.apply(slot, value);
+			slots.push({text: result.logText, end: this.state.end});
+			// Nobody listens while the journal is applied, and its results would take much memory.
+			if (this.listeners.length === 0) continue;
+			messages.push(...result.messages);
+			results.push(...result.results);
+			for (const listener of this.listeners) listener.onApplied?.(slot, value, result, this.state);
 		}
 
-		this.#append(slots, () => callbacks.onResults(messages, results));
-		this.#removeTexts();
+		this.#append(slots, () => this.#publish(messages, results));
 	}
 
 	isObsolete(request: Request): boolean {
-		return this.chat.isObsolete(request);
+		return this.state.isObsolete(request);
 	}
 
-	reject(requests: readonly Request[]): void {
-		this.#options.callbacks.onRejected(requests);
+	hashAt(slot: Slot): string | undefined {
+		return this.state.hashAt(slot);
+	}
+
+	isCheckpointDue(journalBytes: number): boolean {
+		// A redaction takes two checkpoints: the first new journal may start with a late vote that has the text.
+		if (this.state.redacted.size > this.#checkpointRedactions[0]) return true;
+		// Elections grow only the journal, and a state transfer only the chat log.
+		const logBytes = this.state.end.bytes - this.#checkpointBytes;
+		return Math.max(journalBytes, logBytes) > this.#options.cluster.checkpointBytes;
+	}
+
+	checkpoint(): Checkpoint {
+		const state = this.state.state();
+		this.#checkpointBytes = state.end.bytes;
+		this.#checkpointRedactions = [this.#checkpointRedactions[1], state.redacted.length];
+		return this.storage.checkpoint(state);
 	}
 
 	fetchState(from: ReplicaId): void {
 		this.#fetcher.requestFrom(from);
 	}
 
-	onPeerMessage(from: ReplicaId, message: LogMessage): void {
+	onTransfer(from: ReplicaId, message: LogTransfer): void {
 		if (message.type === 'logBytes') this.#fetcher.onBytes(from, message);
-		else if (message.type === 'logBytesRequest') this.#fetcher.onRequest(from, message);
+		else this.#fetcher.onRequest(from, message);
 	}
 
-	onEvents(events: readonly ProtocolEvent[]): void {
-		this.#options.callbacks.onEvents(events);
+	close(): Promise<void> {
+		return this.storage.close();
 	}
 
 	#applyFetched(slots: readonly FetchedSlot[], redacted: readonly RedactedSlot[]): void {
-		const {callbacks} = this.#options;
-		const messages = slots.flatMap(({lines, end}) => this.chat.replay(lines, end));
-		callbacks.onFetched(slots);
-		// The core may learn these slots later, but gives no results then.
-		const results = this.replica.requests.commands.flatMap(request => this.chat.resultOf(request) ?? []);
-		this.#append(slots, () => callbacks.onResults(messages, results), redacted);
-		this.#removeTexts();
+		const messages = slots.flatMap(({lines, end}) => this.state.replay(lines, end));
+		for (const listener of this.listeners) listener.onFetched?.(slots);
+		// The core may learn these slots later, but they are not applied again, so their results are due now.
+		const results = this.#options.pendingRequests().flatMap(request => this.state.resultOf(request) ?? []);
+		this.#append(slots, () => this.#publish(messages, results), redacted);
 	}
 
-	/** Appends slots to the chat log, many together. Not all, as it finds its messages by the ends of what was appended. */
+	#publish(messages: readonly ChatMessage[], results: readonly RequestResult[]): void {
+		for (const listener of this.listeners) listener.onResults?.(messages, results);
+	}
+
+	/** Appends slots in chunks, because the chat log indexes its messages by the ends of appends. */
 	#append(slots: readonly AppliedSlot[], done: () => void, redacted?: readonly RedactedSlot[]): void {
-		const {storage} = this.#options;
 		const last = slots.at(-1);
 		let text = '';
 		for (const slot of slots) {
 			text += slot.text;
 			if (slot !== last && text.length < maxAppended) continue;
-			storage.append(text, slot.end, slot === last ? done : () => {}, redacted);
+			this.storage.append(text, slot.end, slot === last ? done : () => {}, redacted);
 			text = '';
 		}
 	}

@@ -1,7 +1,8 @@
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import type {LogBytes, LogBytesRequest, Message} from '../protocol/messages.ts';
+import type {Clock, LogPoint, TransferChannel} from '../../replication/index.ts';
+import type {LogBytes, LogBytesRequest, LogTransfer} from '../protocol/messages.ts';
 import {decodeLogLines, type LogLine} from '../state/log-lines.ts';
-import {type LogPoint, LogWalk} from '../state/log-walk.ts';
+import {LogWalk} from '../state/log-walk.ts';
 import type {RedactedSlot} from '../state/redaction.ts';
 
 /** Time to wait for a reply before another peer is asked, and a little later this one again. */
@@ -22,31 +23,18 @@ const maxPartBytes = 67_108_864;
 export type FetchedSlot = {readonly end: LogPoint; readonly lines: readonly LogLine[]; readonly text: string};
 
 /** What fetching the log needs from its replica. */
-export type LogFetcherCallbacks = {
+type LogFetcherOptions = {
+	readonly transfers: TransferChannel<LogTransfer>;
+	readonly clock: Pick<Clock, 'now' | 'schedule'>;
 	/** The end of the own log. */
 	end(): LogPoint;
 	/** Takes the next slots. `redacted`: those that have lost texts. */
 	apply(slots: readonly FetchedSlot[], redacted: readonly RedactedSlot[]): void;
-	/** What this peer sent does not follow the own log. */
-	onMismatch(peer: ReplicaId): void;
-	/** The log is as long as that of a peer was a moment ago. */
-	onCaughtUp(): void;
 	/**
 	 * Reads about `maxBytes` of the own log for a peer. `hash`: the chain after them, or null if more must follow before they
 	 * can be checked.
 	 */
 	read(fromByte: number, maxBytes: number, done: (part: Omit<LogBytes, 'type' | 'fromByte'>) => void): void;
-	/** How much may be sent to a peer from this byte on; 0 while that is still being sent. */
-	bytesFor(peer: ReplicaId, fromByte: number): number;
-	/** The leader of the current view, if it is known to be active. */
-	leader(): ReplicaId | null;
-	send(to: ReplicaId, message: Message): void;
-	/** Resets the timeout after which the leader is suspected. */
-	onProgress(): void;
-	/** Milliseconds of a monotonic clock. */
-	now(): number;
-	/** Calls back after at least `ms` milliseconds. */
-	schedule(run: () => void, ms: number): void;
 };
 
 /**
@@ -55,7 +43,7 @@ export type LogFetcherCallbacks = {
  * not delayed, and nothing is applied before the hash chain over it ends in a hash that the sender has.
  */
 export class LogFetcher {
-	readonly #callbacks: LogFetcherCallbacks;
+	readonly #options: LogFetcherOptions;
 	/** Received, and not checked yet: what follows the own log from `#startByte` on. */
 	#received: Buffer = Buffer.alloc(0);
 	#startByte = 0;
@@ -75,13 +63,13 @@ export class LogFetcher {
 	/** When a peer may be asked that has not answered, or has sent invalid data. */
 	readonly #notBeforeMs = new Map<ReplicaId, number>();
 
-	constructor(callbacks: LogFetcherCallbacks) {
-		this.#callbacks = callbacks;
+	constructor(options: LogFetcherOptions) {
+		this.#options = options;
 	}
 
 	/** Called at every heartbeat of a peer that has what this replica needs. */
 	requestFrom(peer: ReplicaId): void {
-		const now = this.#callbacks.now();
+		const now = this.#options.clock.now();
 		const isDeferred = this.#isLeaderDeferred(peer, now);
 		if (isDeferred || now < this.#retryAtMs || now < (this.#notBeforeMs.get(peer) ?? 0)) return;
 		if (now - this.#progressAtMs > maxRestMs) this.#restUntilMs = now + maxRestMs;
@@ -89,20 +77,25 @@ export class LogFetcher {
 	}
 
 	onRequest(from: ReplicaId, {fromByte}: LogBytesRequest): void {
-		const {bytesFor, read, send} = this.#callbacks;
-		const maxBytes = bytesFor(from, fromByte);
-		if (maxBytes > 0) read(fromByte, maxBytes, part => send(from, {type: 'logBytes', fromByte, ...part}));
+		const {read, transfers} = this.#options;
+		const maxBytes = transfers.pageBytes(from, fromByte);
+		if (maxBytes === 0) return;
+		read(fromByte, maxBytes, part => {
+			const bytes = part.data.length;
+			const page = {offset: fromByte, bytes, hasMore: fromByte + bytes < part.logBytes};
+			transfers.sendPage(from, {type: 'logBytes', fromByte, ...part}, page);
+		});
 	}
 
 	onBytes(from: ReplicaId, {fromByte, data, hash, logBytes, redacted = []}: LogBytes) {
-		const {now, apply, onCaughtUp, onProgress} = this.#callbacks;
+		const {apply, clock, transfers} = this.#options;
 		// A late reply, or one for which nobody has asked.
 		if (fromByte !== this.#requestedByte) return;
 		this.#requestedByte = undefined;
-		const receivedAtMs = now();
+		const receivedAtMs = clock.now();
 		this.#leaderDeferredAtMs = undefined;
 		this.#notBeforeMs.delete(from);
-		onProgress();
+		transfers.onProgress();
 		// The own log has grown in another way meanwhile.
 		if (fromByte !== this.#findNextByte()) return this.#request(from);
 		this.#sender = this.#received.length === 0 || this.#sender === from ? from : undefined;
@@ -115,16 +108,16 @@ export class LogFetcher {
 			if (taken.slots.length > 0) apply(taken.slots, taken.redacted);
 		} else if (this.#received.length > maxPartBytes) return this.#discard();
 
-		this.#progressAtMs = now();
+		this.#progressAtMs = clock.now();
 		if (hash !== null && nextByte >= logBytes) {
 			this.#retryAtMs = Number.NEGATIVE_INFINITY;
-			onCaughtUp();
+			transfers.onComplete();
 		} else if (data !== '') this.#continue(from, receivedAtMs);
 	}
 
 	/** Where the next part begins. What was received is useless if the log has grown in another way. */
 	#findNextByte(): number {
-		const {bytes} = this.#callbacks.end();
+		const {bytes} = this.#options.end();
 		if (this.#startByte !== bytes) this.#received = Buffer.alloc(0);
 		this.#startByte = bytes;
 		return bytes + this.#received.length;
@@ -132,35 +125,35 @@ export class LogFetcher {
 
 	/** The leader is the busiest replica, so it is asked only if no other peer answers for `retryMs`. */
 	#isLeaderDeferred(peer: ReplicaId, now: number): boolean {
-		if (peer !== this.#callbacks.leader()) return false;
+		if (peer !== this.#options.transfers.leader()) return false;
 		this.#leaderDeferredAtMs ??= now;
 		return now - this.#leaderDeferredAtMs < retryMs;
 	}
 
 	#request(peer: ReplicaId): void {
-		const now = this.#callbacks.now();
+		const now = this.#options.clock.now();
 		this.#retryAtMs = now + retryMs;
 		this.#notBeforeMs.set(peer, now + 1.5 * retryMs);
 		this.#requestedByte = this.#findNextByte();
-		this.#callbacks.send(peer, {type: 'logBytesRequest', fromByte: this.#requestedByte});
+		this.#options.transfers.send(peer, {type: 'logBytesRequest', fromByte: this.#requestedByte});
 	}
 
 	/** Asks for the next part, after a pause. */
 	#continue(peer: ReplicaId, receivedAtMs: number) {
-		const {leader, schedule} = this.#callbacks;
-		const now = this.#callbacks.now();
+		const {clock, transfers} = this.#options;
+		const now = clock.now();
 		// The limit also matters if the process was suspended in the middle of a part.
 		const restMs = Math.round(Math.min(restShare * (now - receivedAtMs), this.#restUntilMs - now));
-		if (leader() === null || restMs < 1) return this.#request(peer);
+		if (transfers.leader() === null || restMs < 1) return this.#request(peer);
 		this.#retryAtMs = now + restMs + retryMs;
-		schedule(() => this.#request(peer), restMs);
+		clock.schedule(() => this.#request(peer), restMs);
 	}
 
 	/** Returns what was received, if it leads to this hash. */
 	#takeSlots(hash: string) {
 		const bytes = this.#received;
 		this.#received = Buffer.alloc(0);
-		const walk = new LogWalk(this.#callbacks.end(), this.#redacted);
+		const walk = new LogWalk(this.#options.end(), this.#redacted);
 		const found = [...walk.add(bytes), ...walk.finish()];
 		if (walk.end.hash !== hash || walk.end.bytes !== this.#startByte + bytes.length) return undefined;
 		const slots: FetchedSlot[] = [];
@@ -183,12 +176,12 @@ export class LogFetcher {
 
 	/** What was received does not follow the own log. If one peer has sent all of it, another one is asked for a while. */
 	#discard(): void {
-		const now = this.#callbacks.now();
+		const now = this.#options.clock.now();
 		this.#received = Buffer.alloc(0);
 		this.#redacted.clear();
 		this.#retryAtMs = now;
 		if (this.#sender === undefined) return;
 		this.#notBeforeMs.set(this.#sender, now + banMs);
-		this.#callbacks.onMismatch(this.#sender);
+		this.#options.transfers.onMismatch(this.#sender);
 	}
 }

@@ -1,10 +1,11 @@
 import {storageLostCode, UserError} from '../../common/errors.ts';
 import {openRegular} from '../../common/regular-file.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
-import type {LogFile, ReadableFile} from '../../replication/disk/file-system.ts';
+import type {LogFile, LogPoint, ReadableFile} from '../../replication/index.ts';
 import {decodeLogLines, findLogVersion} from '../state/log-lines.ts';
 import {latestLogVersion} from '../state/log-version.ts';
-import {type LogPoint, type LogSlot, LogWalk} from '../state/log-walk.ts';
+import type {LogSlot} from '../state/log-walk.ts';
+import {LogWalk} from '../state/log-walk.ts';
 import type {RedactedSlots} from '../state/redaction.ts';
 
 /** Takes some milliseconds to check. */

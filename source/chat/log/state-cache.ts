@@ -1,7 +1,5 @@
-import {decodeChecksummed, encodeChecksummed} from '../../replication/disk/checksummed-json.ts';
-import {realFiles, writeAtomically} from '../../replication/disk/file-system.ts';
-import {readPrivate} from '../../replication/disk/private-files.ts';
-import type {LogPoint} from '../state/log-walk.ts';
+import type {Disk, LogPoint} from '../../replication/index.ts';
+import {decodeChecksummed, encodeChecksummed, writeAtomically} from '../../replication/index.ts';
 import type {StateSnapshot} from '../state/replicated-state.ts';
 import {decodeState, encodeState} from '../state/state-codec.ts';
 
@@ -17,15 +15,15 @@ const format = 4;
 export async function writeStateCache(
 	path: string,
 	{state: {end, ...content}, marks}: StateCache,
-	files = realFiles,
+	disk: Disk,
 ): Promise<void> {
 	const text = encodeChecksummed({format, end, marks: marks.map(toRow), state: encodeState(content)});
-	await writeAtomically(path, text, files);
+	await writeAtomically(path, text, disk);
 }
 
 /** Undefined if the file is missing, damaged, or of another version. */
-export async function readStateCache(path: string, read = readPrivate): Promise<StateCache | undefined> {
-	const {format: written, ...data} = decodeChecksummed((await read(path))?.text ?? '') ?? {};
+export async function readStateCache(path: string, disk: Disk): Promise<StateCache | undefined> {
+	const {format: written, ...data} = decodeChecksummed((await disk.readPrivateFile(path))?.text ?? '') ?? {};
 	if (written !== format) return undefined;
 	// Its checksum is right, so a replica has written it.
 	const {end, marks, state: encoded} = data as {end: LogPoint; marks: readonly Row[]; state: unknown};

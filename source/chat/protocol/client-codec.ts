@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import {isCount} from '../../common/checks.ts';
+import {isCount, isRandomId} from '../../common/checks.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {decodeMessageRow, encodeMessageRow} from '../state/message-codec.ts';
 import {decodeClientRequest, resultIdOf} from '../state/requests.ts';
@@ -18,6 +18,8 @@ import {
 	type AttachSessions,
 	type Challenge,
 	type CommandResult,
+	type ConfirmRequest,
+	type ConfirmResponse,
 	checkedNamePattern,
 	clientIdPattern,
 	type EncodedMessagePage,
@@ -40,7 +42,7 @@ import {
 	type Welcome,
 } from './events.ts';
 import {validateNick} from './nick-validation.ts';
-import {isNonce, isWord} from './nonce.ts';
+import {isWord} from './nonce.ts';
 import {maxTopicBytes, validateTarget} from './target-validation.ts';
 
 /**
@@ -128,7 +130,7 @@ export function validateRequest(request: ClientRequest, isTrusted = false): stri
 	if (request.type !== 'message') {
 		if (request.type !== 'openSession' && !isTrusted)
 			return 'that needs the secret of this cluster: see --data';
-		return isNonce(request.nonce) ? undefined : 'a request outside a session has a nonce of 32 hex digits';
+		return isRandomId(request.nonce) ? undefined : 'a request outside a session has a nonce of 32 hex digits';
 	}
 
 	const {session, sequence, text, target} = request;
@@ -151,10 +153,10 @@ function decodeResult(row: readonly unknown[]): IndexedResult | undefined {
 
 	switch (outcome) {
 		case 'opened':
-			if (row.length !== 5 || !isNonce(detail)) return undefined;
+			if (row.length !== 5 || !isRandomId(detail)) return undefined;
 			return {status: outcome, clientIndex, nonce: detail, session, sequence};
 		case 'denied':
-			if (row.length !== 6 || session !== 0 || sequence !== 0 || !isNonce(detail)) return undefined;
+			if (row.length !== 6 || session !== 0 || sequence !== 0 || !isRandomId(detail)) return undefined;
 			if (!denials.includes(denial as Denial)) return undefined;
 			return {status: outcome, clientIndex, nonce: detail, session, sequence, denial: denial as Denial};
 		case 'expired':
@@ -232,7 +234,7 @@ const checkedName = v.pipe(v.string(), v.regex(checkedNamePattern));
 const probability = v.pipe(v.number(), v.minValue(0), v.maxValue(1));
 /** A sentence for people. Where it comes from is not known yet, or not trusted. */
 export const reason = v.pipe(v.string(), v.maxLength(maxReasonLength), v.transform(safeLine));
-export const replicaIds = v.pipe(v.array(id), v.maxLength(maxListLength));
+export const replicaIdsSchema = v.pipe(v.array(id), v.maxLength(maxListLength));
 const slots = v.pipe(v.array(positiveInteger), v.maxLength(maxListLength));
 
 const signedPerson = {
@@ -251,14 +253,14 @@ const serviceState = v.object({
 	hasQuorum: v.boolean(),
 	replicasToStart: count,
 	hole: v.nullable(positiveInteger),
-	fullDisks: replicaIds,
+	fullDisks: replicaIdsSchema,
 });
 
 const status = v.object({
 	view,
 	leader: v.nullable(id),
 	role: v.picklist(keysOf(roles)),
-	voters: replicaIds,
+	voters: replicaIdsSchema,
 	isSuspecting: v.boolean(),
 	accepted: count,
 	decided: count,
@@ -274,7 +276,7 @@ const status = v.object({
 	hashSlot: count,
 	compactedThrough: count,
 	clients: count,
-	connectedPeers: replicaIds,
+	connectedPeers: replicaIdsSchema,
 	faults: v.nullable(
 		v.object({
 			loss: probability,
@@ -296,7 +298,7 @@ const status = v.object({
 });
 
 const viewChangeReason = v.variant('type', [
-	v.object({type: v.literal('voters'), voters: replicaIds}),
+	v.object({type: v.literal('voters'), voters: replicaIdsSchema}),
 	v.object({type: v.literal('suspected'), previousView: view}),
 	v.object({type: v.literal('message'), peer: id}),
 ]);
@@ -336,7 +338,7 @@ const replicaEvent = v.variant('type', [
 	}),
 	v.object({...reported, type: v.literal('reproposed'), slot: count, previousView: view}),
 	v.object({...reported, type: v.literal('snapshotNeeded'), slot: count, peer: id, compactedThrough: count}),
-	v.object({...reported, type: v.literal('votersProposed'), slot: count, voters: replicaIds}),
+	v.object({...reported, type: v.literal('votersProposed'), slot: count, voters: replicaIdsSchema}),
 	v.object({...reported, type: v.literal('queueFull'), pending: count}),
 	v.object({...reported, type: v.picklist(['backlogFull', 'messagesAccepted'])}),
 	v.object({...reported, type: v.literal('clockDiffers'), differenceMs: v.pipe(v.number(), v.safeInteger())}),
@@ -356,7 +358,7 @@ const replicaEvent = v.variant('type', [
 	v.object({
 		...reported,
 		type: v.literal('messagesRefused'),
-		fullDisks: replicaIds,
+		fullDisks: replicaIdsSchema,
 		f: count,
 		isForStrangers: v.boolean(),
 	}),
@@ -421,6 +423,9 @@ export const decodeDetachSessions: (value: unknown) => readonly number[] | undef
 export const decodeSubscribe: (value: unknown) => Subscribe | undefined = createDecoder(
 	v.object({after: count, hasLoads: v.exactOptional(v.literal(true))}),
 );
+export const decodeConfirmRequest: (value: unknown) => ConfirmRequest | undefined = createDecoder(
+	v.object({round: count}),
+);
 export const decodeHashRequest: (value: unknown) => HashRequest | undefined = createDecoder(
 	v.object({slot: count}),
 );
@@ -430,7 +435,7 @@ export const decodeFaultCommand: (value: unknown) => AdminRequest | undefined = 
 		v.object({by: nick, kind: v.picklist(['kill', 'isolate', 'heal'])}),
 		v.object({by: nick, kind: v.literal('skip'), slot: v.nullable(positiveInteger)}),
 		v.object({by: nick, kind: v.literal('loss'), probability}),
-		v.object({by: nick, kind: v.literal('replace'), ids: replicaIds}),
+		v.object({by: nick, kind: v.literal('replace'), ids: replicaIdsSchema}),
 	]),
 );
 
@@ -490,7 +495,10 @@ export const decodePeopleDenied: (value: unknown) => readonly string[] | undefin
 );
 
 export const decodeHashResponse: (value: unknown) => HashResponse | undefined = createDecoder(
-	v.object({slot: count, hash: v.nullable(digest), appliedSlot: count, position: count, accepted: count}),
+	v.object({slot: count, hash: v.nullable(digest), appliedSlot: count, position: count}),
+);
+export const decodeConfirmResponse: (value: unknown) => ConfirmResponse | undefined = createDecoder(
+	v.object({round: count, slot: count}),
 );
 
 export const decodeCommandResult: (value: unknown) => CommandResult | undefined = createDecoder(
@@ -500,7 +508,7 @@ export const decodeCommandResult: (value: unknown) => CommandResult | undefined 
 			ok: v.literal(false),
 			reason,
 			slot: v.exactOptional(positiveInteger),
-			absent: v.exactOptional(replicaIds),
+			absent: v.exactOptional(replicaIdsSchema),
 		}),
 	]),
 );

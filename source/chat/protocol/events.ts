@@ -1,13 +1,13 @@
 import type {ProtocolEvent, ReplicaId, ReplicaStatus, Slot, View} from '../../consensus/index.ts';
+import type {LogVersion, PeerChallenge, PeerHello, peersPath} from '../../replication/index.ts';
 import type {LineKind} from '../state/log-lines.ts';
-import {type LogVersion, latestLogVersion} from '../state/log-version.ts';
+import {latestLogVersion} from '../state/log-version.ts';
 import type {MessageRow} from '../state/message-codec.ts';
 import type {MessageFilter} from '../state/message-filter.ts';
 import type {ReplicaListState} from '../state/replica-list.ts';
 import type {EncodedRequest} from '../state/requests.ts';
 import type {Room} from '../state/rooms.ts';
 import type {ChatMessage, Denial, RequestResult} from '../state/types.ts';
-import type {StorageClaim} from './messages.ts';
 
 /**
  * The events of all connections: names, directions and payloads. Every connection begins with a handshake, in
@@ -19,21 +19,17 @@ import type {StorageClaim} from './messages.ts';
  *                                   that they know the secret
  *   welcome      server -> dialer   replicas and administrators get the server's own proof
  *   refused      server -> dialer   the reason, in one line; the connection is closed
- *   storageLost  server -> replica  proof that the server knows a longer journal of this storage
  *
  * See authentication.ts for the proofs, and versions.ts for programs of another version.
  */
 export const protocolVersion = latestLogVersion;
-/** Paths of the two socket.io servers that share a port. Peers and clients have separate limits. */
-export const paths = {peers: '/peers/', clients: '/clients/'} as const;
-/** What all replicas of a cluster share. `rules`: a hash of the settings that affect the replicated state. */
-export type ClusterIdentity = {readonly cluster: string; readonly rules: string};
+/**
+ * Paths of the two socket.io servers that share a port. Peers and clients have separate limits. The library's path is
+ * repeated, and checked by its type, because importing its value would load the whole library into every client.
+ */
+export const paths = {peers: '/peers/' satisfies typeof peersPath, clients: '/clients/'} as const;
 
-export type Challenge = ClusterIdentity & {
-	/** Both ends use it from here on. */
-	readonly version: number;
-	readonly id: ReplicaId;
-	readonly nonce: string;
+export type Challenge = PeerChallenge & {
 	/** Absolute path of DATA, if only this machine can connect: commands in other folders find it so. */
 	readonly directory?: string;
 	/** Proves the secret to a client or monitor that has asked for it; see `challengeHandshake`. */
@@ -54,17 +50,7 @@ export type Hello =
 			readonly proof: string | null;
 	  })
 	| {readonly role: 'administrator'; readonly version: number; readonly nonce: string; readonly proof: string}
-	| (ClusterIdentity &
-			StorageClaim & {
-				readonly role: 'replica';
-				readonly version: number;
-				readonly id: ReplicaId;
-				/** Where it is reached, for a replica that was away when it came. */
-				readonly host: string;
-				readonly port: number;
-				readonly nonce: string;
-				readonly proof: string;
-			});
+	| PeerHello;
 
 /** State of the service as one replica sees it. Clients and monitors receive it in the welcome and after each change. */
 export type ServiceState = {
@@ -228,7 +214,7 @@ export type ClientLimitedEvent = {
 };
 
 /** Connections of this network are refused or closed; the log of the replica says why. */
-export type ConnectionRefusedEvent = {
+type ConnectionRefusedEvent = {
 	readonly view: View;
 	readonly type: 'connectionRefused';
 	readonly network: string;
@@ -242,7 +228,7 @@ export type FaultEvent = {readonly view: View; readonly by: string} & (
 	| {readonly type: 'skipRequested'; readonly slot: Slot}
 );
 /** Where the log of a replica came from after its start. `ownSlot`: the last slot that its own disk had. */
-export type RecoveryEvent = {readonly view: View; readonly ownSlot: Slot} & (
+type RecoveryEvent = {readonly view: View; readonly ownSlot: Slot} & (
 	| {readonly type: 'started'}
 	/** It has applied everything up to `appliedSlot`, as much as the leader had when it was found. */
 	| {readonly type: 'recovered'; readonly appliedSlot: Slot}
@@ -275,9 +261,12 @@ export type HashResponse = {
 	readonly appliedSlot: Slot;
 	/** Position of the last message in the log. */
 	readonly position: number;
-	/** The highest slot for which it has accepted a value. */
-	readonly accepted: Slot;
 };
+
+/** Requests a linearizable read. It supersedes an unanswered request on the same connection. */
+export type ConfirmRequest = {readonly round: number};
+/** The log up to `slot` has everything that was acknowledged before the request. Sent only if a majority answers. */
+export type ConfirmResponse = {readonly round: number; readonly slot: Slot};
 
 /** Fault commands from administrators, for replicas that run with --faults. */
 export type FaultCommand =
@@ -345,6 +334,8 @@ export type ClientToServer = {
 	/** What this person has read. */
 	readMarks: (marks: ReadMarks) => void;
 	hash: (request: HashRequest) => void;
+	/** Monitors only. */
+	confirm: (request: ConfirmRequest) => void;
 	/** Administrators only. */
 	faultCommand: (command: AdminRequest) => void;
 };
@@ -373,30 +364,8 @@ export type ServerToClient = {
 	status: (status: Status) => void;
 	events: (events: readonly ReplicaEvent[]) => void;
 	hash: (response: HashResponse) => void;
+	confirmed: (response: ConfirmResponse) => void;
 	commandResult: (result: CommandResult) => void;
-};
-
-/** Between replicas. After the handshake only the server sends, to the rooms `replicas` and `replica:ID`. */
-export type PeerWelcome = StorageClaim & {readonly id: ReplicaId; readonly proof: string};
-/** What a replica tells its peers about its machine. */
-export type PeerReport = {
-	/** In the journal. */
-	readonly durableRecords: number;
-	/** Of the disk: see DiskSpace. */
-	readonly freeReserves: number;
-	/** Its clock, in Unix milliseconds. */
-	readonly time: number;
-};
-export type PeerToServer = {hello: (hello: Hello) => void};
-export type ServerToPeer = {
-	challenge: (challenge: Challenge) => void;
-	welcome: (welcome: PeerWelcome) => void;
-	/** Carries the length of the journal that the server knows. */
-	storageLost: (lost: PeerWelcome) => void;
-	refused: (reason: string) => void;
-	message: (messages: readonly unknown[]) => void;
-	/** Sent after the welcome, at intervals, and when `freeReserves` changes. */
-	peerReport: (report: PeerReport) => void;
 };
 
 /** Limits of requests: bytes of UTF-8 in a text, and the form of a nick. */

@@ -9,7 +9,7 @@ import {
 	verify,
 } from 'node:crypto';
 import type {ReplicaId} from '../../consensus/index.ts';
-import type {ClusterIdentity} from './events.ts';
+import type {ClusterIdentity} from '../../replication/index.ts';
 
 /**
  * Who somebody is, on all connections and devices: an Ed25519 key that is made from one word. Whoever knows the word

@@ -1,5 +1,4 @@
-import type * as core from '../../consensus/index.ts';
-import type {Slot} from '../../consensus/index.ts';
+import type {PeerMessage} from '../../replication/index.ts';
 import type {RedactedSlot} from '../state/redaction.ts';
 import type {Request} from '../state/types.ts';
 
@@ -20,20 +19,8 @@ export type LogBytes = {
 	readonly redacted?: readonly RedactedSlot[];
 };
 
-/** The hash chain after this slot, as 64 hex digits, for comparison. */
-export type LogHash = {readonly type: 'logHash'; readonly slot: Slot; readonly hash: string};
-
-/** These messages are for the service, not for the core. */
-export type LogMessage = LogBytesRequest | LogBytes | LogHash;
+/** The state-transfer messages of the chat. */
+export type LogTransfer = LogBytesRequest | LogBytes;
 
 /** Everything that replicas of the chat send each other. */
-export type Message = core.Message<Request> | LogMessage;
-
-/** What a replica tells its peers about its storage. */
-export type StorageClaim = {
-	readonly storageId: string;
-	/** The length of its journal, by which an older copy is recognised. */
-	readonly durableRecords: number;
-	/** Random, of this process. */
-	readonly run: string;
-};
+export type ChatPeerMessage = PeerMessage<Request, LogTransfer>;

@@ -2,8 +2,6 @@ import {hash, randomBytes} from 'node:crypto';
 
 /** 128 random bits, in hex. */
 export const newNonce = (): string => randomBytes(16).toString('hex');
-export const isNonce = (value: unknown): value is string =>
-	typeof value === 'string' && /^[0-9a-f]{32}$/.test(value);
 
 /** The client id: the first 32 hex digits of the SHA-256 of the client's secret. */
 export const clientIdOf = (secret: string): string => hash('sha256', secret).slice(0, 32);

@@ -1,4 +1,5 @@
-import {type CommandCodec, createValueCodec} from '../../replication/wire/value-codec.ts';
+import type {CommandCodec} from '../../replication/index.ts';
+import {createValueCodec} from '../../replication/index.ts';
 import {decodeRequest, encodeRequest} from '../state/requests.ts';
 import type {Request} from '../state/types.ts';
 
@@ -7,7 +8,7 @@ export const requestCodec: CommandCodec<Request> = {
 	encode: request => (request.type === 'message' ? encodeRequest(request.client, request) : request),
 	decode: decodeRequest,
 	// A new log begins with its version.
-	mayStandWithVoters: requests => requests.every(({type}) => type === 'raiseLogVersion'),
+	mayAccompanyVoterChange: requests => requests.every(({type}) => type === 'raiseLogVersion'),
 };
 
 export const chatValues = createValueCodec(requestCodec);

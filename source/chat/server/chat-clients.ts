@@ -1,195 +1,180 @@
-import type {Server as HttpServer} from 'node:http';
-import {AccessLog} from '../../common/access-log.ts';
+import type {Server as HttpServer, IncomingMessage} from 'node:http';
+import type {AccessLog} from '../../common/access-log.ts';
 import type {SharedPlaces} from '../../common/shared-places.ts';
-import type {Heartbeat, ReplicaId} from '../../consensus/index.ts';
-import type {ReplicaPart} from '../../replication/replica/running-replica.ts';
-import {addressOf, foundedWith} from '../cluster.ts';
-import type {ServerCertificate} from '../directory/certificate.ts';
-import {loadReadMarks, saveReadMarks} from '../directory/read-marks-file.ts';
+import {addressOf, foundedWith, rulesHash} from '../cluster.ts';
+import {saveReadMarks} from '../directory/read-marks-file.ts';
+import type {ReplicaDirectory} from '../directory/replica-directory.ts';
 import {ClientGateway} from '../gateway/client-gateway.ts';
-import type {ConnectionLimits} from '../gateway/connection-limits.ts';
-import {createReplicaHttpServer} from '../gateway/http-server.ts';
+import type {PlainAnswer} from '../gateway/http-server.ts';
 import {RequestIntake} from '../gateway/request-intake.ts';
 import {clientLimitReasons} from '../protocol/event-text.ts';
-import type {AdminRequest, ClusterIdentity, CommandResult} from '../protocol/events.ts';
-import type {ChatMembership} from './chat-membership.ts';
-import type {ChatMachine, ServerContext} from './chat-replica.ts';
-import type {ClusterClock} from './cluster-clock.ts';
-import type {DiskSpace} from './disk-space.ts';
-import {listen, localDirectory} from './listen.ts';
+import type {AdminRequest, CommandResult, PeopleReadMarks} from '../protocol/events.ts';
+import type {ChatReplica} from './chat-replica.ts';
+import {localDirectory} from './listen.ts';
 import {executeFaultCommand} from './monitoring/fault-commands.ts';
-import {answerWatcher, type Watched} from './monitoring/metrics.ts';
+import type {Watched} from './monitoring/metrics.ts';
+import {answerWatcher} from './monitoring/metrics.ts';
 import {StatusReporter} from './monitoring/status.ts';
+import type {ServerOptions} from './server-options.ts';
 
-export type ChatClientsOptions = ServerContext & {
-	readonly identity: ClusterIdentity;
-	readonly connectionLimits: ConnectionLimits;
-	readonly certificate: ServerCertificate | undefined;
-	readonly machine: ChatMachine;
-	readonly membership: ChatMembership;
-	readonly clock: ClusterClock;
-	readonly diskSpace: DiskSpace;
-};
-
-/** Serves the chat to clients, monitors and administrators, on the port that the peers use, too. */
-export class ChatClients implements ReplicaPart {
+/** What `startServer` has opened before clients can be served. */
+type ServerParts = {
+	readonly chat: ChatReplica;
+	readonly directory: ReplicaDirectory;
 	readonly httpServer: HttpServer;
 	readonly places: SharedPlaces;
 	readonly accessLog: AccessLog;
-	readonly peerEvents: ClientGateway['peerEvents'];
-	readonly #options: ChatClientsOptions;
+	/** The read marks that the last run has saved. */
+	readonly readMarks: PeopleReadMarks;
+};
+
+/** Connects a replica with its clients, monitors and administrators, on the port that the peers use too. */
+export class ChatClients {
+	readonly #options: ServerOptions;
+	readonly #parts: ServerParts;
 	readonly #status: StatusReporter;
 	readonly #intake: RequestIntake;
 	readonly #gateway: ClientGateway;
-	/** Why new requests are refused: the replica is about to stop. */
+	/** Set once the replica is about to stop: why it refuses new requests. */
 	#shutdownReason: string | undefined;
 
-	constructor(options: ChatClientsOptions) {
-		const {certificate, cluster, connectionLimits, directory, log, machine, membership, run} = options;
+	constructor(options: ServerOptions, parts: ServerParts) {
+		const {cluster, hasFaultInjection, log} = options;
+		const {chat} = parts;
 		this.#options = options;
+		this.#parts = parts;
 		this.#status = new StatusReporter({
-			...options,
-			service: () => machine.service,
-			voterChanges: membership.voterChanges,
-			networkFaults: run.faults,
+			chat,
+			cluster,
+			hasFaultInjection,
+			log,
 			clients: () => this.#gateway.clients,
 			hasMonitors: () => this.#gateway.publisher.hasMonitors,
 			sendEvents: events => this.#gateway.publisher.sendEvents(events),
 			sendStatus: status => this.#gateway.publisher.sendStatus(status),
 		});
-		this.accessLog = new AccessLog(log, network =>
-			this.#status.report([{type: 'connectionRefused', view: run.replica.view, network}]),
-		);
-		const {httpServer, places} = createReplicaHttpServer(
-			connectionLimits,
-			certificate,
-			this.accessLog,
-			request => answerWatcher(request, directory.secret, () => this.#watched()),
-		);
-		this.httpServer = httpServer;
-		this.places = places;
 		this.#intake = this.#createIntake();
 		this.#gateway = this.#createGateway();
-		this.peerEvents = this.#gateway.peerEvents;
+		this.#gateway.readMarks.add(parts.readMarks);
+		chat.replica.peers.sideChannel = this.#gateway.peerEvents;
 		if (cluster.listed) this.#gateway.publisher.sendReplicas(foundedWith(cluster));
+		this.#publishReplicas();
 		this.#subscribe();
+		this.#status.start();
 	}
 
-	async start(): Promise<void> {
-		const {cluster, directory, id, log, run} = this.#options;
-		// The view in the journal was counted in an earlier run.
-		this.#status.counts.viewsEntered = 0;
-		this.#gateway.readMarks.add(await loadReadMarks(directory.readMarks));
-		if (run.isStopped) return;
-		await listen(this.httpServer, id, cluster);
-		// For example too many open files: the client tries again.
-		this.httpServer.on('error', error => log(`cannot take a connection: ${error.message}`, 'warn'));
-		this.#status.reportStart();
-	}
-
-	onHeartbeat(_from: ReplicaId, heartbeat: Heartbeat): void {
-		this.#status.onHeartbeat(heartbeat);
-	}
-
-	dueInMs(): number {
-		return this.#intake.isWaiting ? 0 : this.#status.dueInMs;
-	}
-
-	onDue(): void {
-		this.#intake.submitSoon();
-		this.#gateway.publisher.setServiceState(this.#status.serviceState());
-		this.#status.onTick();
-	}
-
-	/** See Server.quiesce. */
+	/** See `Server.quiesce`. */
 	quiesce(): void {
 		this.#shutdownReason ??= `r${this.#options.id} is about to stop`;
 	}
 
-	close(): Promise<void> {
-		return this.#gateway.close();
+	/** Tells the monitors that connections from this network are being refused. */
+	onNetworkRefused(network: string): void {
+		this.#status.report([{type: 'connectionRefused', view: this.#parts.chat.replica.core.view, network}]);
+	}
+
+	/** Answers a request for metrics or health; undefined for any other path. */
+	answerHttp(request: IncomingMessage): PlainAnswer | undefined {
+		return answerWatcher(request, this.#parts.directory.secret, () => this.#watched());
 	}
 
 	#subscribe(): void {
-		const {events, id} = this.#options;
-		events.on('applied', (_slot, {requests, next}, {retries}) => {
-			this.#intake.submitSoon();
-			this.#status.counts.retriesAnswered += retries;
-			if (requests.length === 0 && !next) this.#status.counts.noOps++;
+		const {replica} = this.#parts.chat;
+		replica.machine.listeners.push({
+			onApplied: () => this.#intake.submitSoon(),
+			onResults: (messages, results) => {
+				if (messages.length > 0) this.#gateway.publishMessages(messages);
+				if (results.length > 0) this.#gateway.sendResults(results);
+			},
 		});
-		events.on('results', (messages, results) => {
-			if (messages.length > 0) this.#gateway.publishMessages(messages);
-			if (results.length > 0) this.#gateway.sendResults(results);
+		replica.observe({
+			onRejected: requests => this.#intake.reject(requests, `the queue of r${this.#options.id} is full`),
+			onMembership: () => this.#publishReplicas(),
+			wakeInMs: () => (this.#intake.isWaiting ? 0 : Number.POSITIVE_INFINITY),
+			onWake: () => {
+				this.#intake.submitSoon();
+				this.#gateway.publisher.setServiceState(this.#status.serviceState());
+			},
+			close: () => this.#gateway.close(),
 		});
-		events.on('rejected', requests => this.#intake.reject(requests, `the queue of r${id} is full`));
-		events.on('report', reported => this.#status.report(reported));
-		events.on('replicas', replicas => this.#gateway.publisher.sendReplicas(replicas));
+	}
+
+	#publishReplicas(): void {
+		const {replicas} = this.#parts.chat.replica.machine.membership;
+		if (replicas.slot > 0) this.#gateway.publisher.sendReplicas(replicas);
 	}
 
 	#createIntake(): RequestIntake {
-		const {cluster, machine, run} = this.#options;
+		const {accessLog, chat} = this.#parts;
+		const {replica, state} = chat;
 		return new RequestIntake({
-			cluster,
-			service: () => machine.service,
-			members: () => machine.state.members,
+			cluster: this.#options.cluster,
+			submit: (requests, refusal) => chat.submit(requests, refusal),
+			queue: replica.core.requests,
+			members: () => state.members,
 			refusalReason: isStranger => this.#refusalReason(isStranger),
-			schedule: work => setImmediate(run.guard(work)),
+			schedule: work => setImmediate(replica.guard(work)),
 			onAnswered: results => {
 				this.#status.counts.retriesAnswered += results.length;
-				// The result follows what was appended to the log before.
-				machine.files.append('', machine.state.end, () => this.#gateway.sendResults(results));
+				// The result must not overtake the messages that were appended to the log before.
+				replica.machine.storage.append('', state.end, () => this.#gateway.sendResults(results));
 			},
 			onRejected: rejections => this.#gateway.sendResults(rejections),
 			onLimited: (address, nick, reason) => {
-				if (this.accessLog.add(address, `${nick} ${clientLimitReasons[reason]}`))
-					this.#status.report([{type: 'clientLimited', view: run.replica.view, nick, reason}]);
+				if (accessLog.add(address, `${nick} ${clientLimitReasons[reason]}`))
+					this.#status.report([{type: 'clientLimited', view: replica.core.view, nick, reason}]);
 			},
 			now: () => performance.now(),
 		});
 	}
 
 	#createGateway(): ClientGateway {
-		const {clock, cluster, directory, hasFaultInjection, id, identity, machine, run} = this.#options;
-		const {chatLog, files, state} = machine;
-		const {accessLog, httpServer, places} = this;
+		const {cluster, hasFaultInjection, id} = this.#options;
+		const {accessLog, chat, directory, httpServer, places} = this.#parts;
+		const {clusterClock, replica, state} = chat;
+		const files = replica.machine.storage;
 		return new ClientGateway({
-			...{id, hasFaultInjection, accessLog, httpServer, places},
-			identity: {...identity, ...localDirectory(this.#options)},
+			id,
+			hasFaultInjection,
+			accessLog,
+			httpServer,
+			places,
+			identity: {cluster: directory.clusterId, rules: rulesHash(cluster), ...localDirectory(this.#options)},
 			secret: directory.secret,
 			isOpen: cluster.open,
 			certificate: addressOf(cluster, id)!.certificate,
 			handlers: {
-				submit: run.guard((requests, connection) => this.#intake.add(requests, connection)),
-				// Never resolves when the replica stops: whoever waits is disconnected.
+				submit: replica.guard((requests, connection) => this.#intake.add(requests, connection)),
+				// Never resolves once the replica has stopped: the waiting client is disconnected.
 				readMessages: (...page) =>
-					run.isStopped ? new Promise(() => {}) : files.readMessages(state, ...page),
-				readSection: (...section) => chatLog.readSection(...section),
-				readSlot: slot => chatLog.readSlot(slot),
+					replica.isStopped ? new Promise(() => {}) : files.readMessages(state, ...page),
+				readSection: (...section) => files.chatLog.readSection(...section),
+				readSlot: slot => files.chatLog.readSlot(slot),
 				lastPosition: () => state.position,
 				hash: slot => this.#status.hashAt(slot),
+				confirm: done => replica.read(() => done(state.appliedSlot)),
 				executeCommand: command => this.#execute(command),
-				readDenial: (person, invitation) => state.members.readDenial(person, invitation, clock.now()),
-				sendToPeers: (event, data) => run.peers.sendEvent(event, data),
+				readDenial: (person, invitation) => state.members.readDenial(person, invitation, clusterClock.now()),
+				sendToPeers: (event, data) => replica.peers.sendEvent(event, data),
 				saveReadMarks: marks => saveReadMarks(directory.readMarks, marks),
 				chat: () => state,
 				serviceState: () => this.#status.serviceState(),
 				status: () => this.#status.status(),
-				onError: error => run.fail(error),
+				onError: error => replica.fail(error),
 			},
 		});
 	}
 
-	/** Why new requests are refused. */
+	/** Why new requests are refused; undefined if they are taken. */
 	#refusalReason(isStranger: boolean): string | undefined {
-		const {diskSpace, membership} = this.#options;
-		return (
-			this.#shutdownReason ?? membership.voterChanges.refusalReason ?? diskSpace.refusalReason(isStranger)
-		);
+		const {diskSpace, voters} = this.#parts.chat;
+		return this.#shutdownReason ?? voters.refusalReason ?? diskSpace.refusalReason(isStranger);
 	}
 
 	#watched(): Watched {
-		const {clock, cluster, id, membership} = this.#options;
-		const {active, heard} = membership.voterChanges;
+		const {cluster, id} = this.#options;
+		const {clusterClock, replica} = this.#parts.chat;
+		const {active, heard} = replica.voters;
 		return {
 			status: this.#status.status(),
 			serviceState: this.#status.serviceState(),
@@ -197,17 +182,14 @@ export class ChatClients implements ReplicaPart {
 			activeVoters: active,
 			deliveredSlots: Array.from(heard.values(), ({deliveredSlot}) => deliveredSlot),
 			windowSlots: cluster.windowSlots,
-			clockDifferenceMs: clock.differenceMs,
+			clockDifferenceMs: clusterClock.differenceMs,
 			certificate: addressOf(cluster, id)!.certificate,
 		};
 	}
 
 	#execute(command: AdminRequest): Promise<CommandResult> {
-		const {machine, membership, run} = this.#options;
-		if (command.kind === 'replace') return Promise.resolve(membership.voterChanges.replace(command.ids));
-		if (command.kind === 'isolate') membership.voterChanges.onIsolated();
-		return executeFaultCommand(command, machine.service.driver, run.faults, event =>
-			this.#status.report([event]),
-		);
+		const {replica} = this.#parts.chat;
+		if (command.kind === 'replace') return Promise.resolve(replica.voters.replace(command.ids));
+		return executeFaultCommand(command, replica, event => this.#status.report([event]));
 	}
 }

@@ -1,141 +1,197 @@
-import type {EventEmitter} from 'node:events';
-import {Replica} from '../../consensus/index.ts';
-import {realFileSystem} from '../../replication/disk/file-system.ts';
-import {CatchUpFlowControl} from '../../replication/peers/flow-control.ts';
-import type {Assembly, ReplicaMachine, ReplicaRun} from '../../replication/replica/running-replica.ts';
+import type {Logger} from '../../common/logger.ts';
+import {toUserError} from '../../common/system-errors.ts';
+import type {ReplicaId} from '../../consensus/index.ts';
+import type {Disk, Environment, ReplicaSetup, RunningReplica} from '../../replication/index.ts';
+import {startReplica} from '../../replication/index.ts';
+import {explainPeerProblem} from '../advice.ts';
+import type {ClusterConfig} from '../cluster.ts';
+import {rulesHash} from '../cluster.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
-import {applyJournal} from '../log/apply-journal.ts';
-import type {ChatLog} from '../log/chat-log.ts';
-import {type ChatDriver, ReplicaService, type ServiceCallbacks} from '../log/chat-machine.ts';
-import {FileStorage} from '../log/file-storage.ts';
-import {openStorage} from '../log/open-storage.ts';
-import type {KnownReplicas, ReportedEvent} from '../protocol/events.ts';
-import type {LogMessage} from '../protocol/messages.ts';
+import {ChatFiles} from '../log/chat-files.ts';
+import type {ChatListener} from '../log/chat-machine.ts';
+import {ChatMachine} from '../log/chat-machine.ts';
+import {recoverChat} from '../log/recover-chat.ts';
+import type {ReportedEvent} from '../protocol/events.ts';
+import {protocolVersion} from '../protocol/events.ts';
+import type {LogTransfer} from '../protocol/messages.ts';
+import {chatCodecs} from '../protocol/peer-codec.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
-import {requestFunctions} from '../state/requests.ts';
-import type {Request} from '../state/types.ts';
-import type {ClusterClock} from './cluster-clock.ts';
-import {coreOptions} from './core-options.ts';
-import type {ServerOptions} from './server-options.ts';
+import type {Request, RequestResult} from '../state/types.ts';
+import {ChatVoters} from './chat-voters.ts';
+import {ClusterClock} from './cluster-clock.ts';
+import {DiskSpace} from './disk-space.ts';
+import {stateDiverged} from './server-errors.ts';
 
-/** What a part of the server tells the parts that are built after it. */
-export type ServerEvents = {
-	applied: Parameters<ServiceCallbacks['onApplied']>;
-	fetched: [];
-	results: Parameters<ServiceCallbacks['onResults']>;
-	rejected: Parameters<ServiceCallbacks['onRejected']>;
-	/** For the log of the process, and for monitors. */
-	report: [readonly ReportedEvent[]];
-	/** Machines have come or gone. */
-	replicas: [KnownReplicas];
+/** How to run one replica of the chat. */
+export type ChatReplicaOptions = Pick<
+	ReplicaSetup<Request, LogTransfer>,
+	'skipSlots' | 'traceCore' | 'log'
+> & {
+	readonly cluster: ClusterConfig;
+	readonly id: ReplicaId;
+	/** Also sees the slots that are applied from the journal during the start. */
+	readonly listener?: ChatListener;
+	/** Called when the connection of a supposed peer is refused. */
+	onRefused?(address: string, reason: string): void;
+	/** Returns the milliseconds for which the machine has been suspended. Default: 0. */
+	sleptMs?(): number;
 };
 
-export type ChatAssembly = Assembly<Request, LogMessage>;
-
-/** What each part of the server gets. */
-export type ServerContext = ServerOptions & {
-	readonly directory: ReplicaDirectory;
-	readonly run: ReplicaRun<Request, LogMessage>;
-	readonly events: EventEmitter<ServerEvents>;
-};
-
-/** Recovers the journal, the core and the chat. Rejects with a UserError if the storage is damaged. */
-export async function recoverChat(
-	options: ServerOptions,
+/**
+ * One replica of the chat without its clients: the replication library running `ChatMachine`. The server, the
+ * simulator and the playground all start it with this function, each in its own environment.
+ *
+ * Takes over the directory, and unlocks it if the start fails. Rejects with a UserError if the storage is damaged.
+ */
+export async function startChatReplica(
+	environment: Environment,
 	directory: ReplicaDirectory,
-	onError: (error: Error) => void,
-) {
-	const {cluster, id, log, fileSystem = realFileSystem} = options;
-	const {entries, chat, ...files} = await openStorage({
-		...cluster,
-		paths: directory,
-		onError,
-		log,
-		fileSystem,
+	options: ChatReplicaOptions,
+): Promise<ChatReplica> {
+	const {cluster, id, log} = options;
+	const clusterClock = new ClusterClock({
+		wallClock: environment.clock.time,
+		steadyClock: environment.clock.now,
+		sleptMs: options.sleptMs ?? (() => 0),
 	});
-	try {
-		const core = coreOptions(cluster, id, directory.storageId, options.skipSlots);
-		const start = {slot: chat.appliedSlot, configuration: chat.configuration};
-		const replica = new Replica(core, requestFunctions, entries, start);
-		const observer = options.recorder?.startRun(core, entries, start);
-		const journalStart = await applyJournal(replica.learner.decided, chat, files.chatLog);
-		return {...files, state: chat, replica, observer, journalStart};
-	} catch (error) {
-		await files.chatLog.close();
-		await files.journal.close();
-		throw error;
-	}
-}
-export type RecoveredChat = Awaited<ReturnType<typeof recoverChat>>;
-
-/** The chat as the state machine of a replica: its service on real files. Its log takes the place of snapshots. */
-export class ChatMachine implements ReplicaMachine<Request, LogMessage> {
-	readonly state: ReplicatedState;
-	readonly chatLog: ChatLog;
-	readonly files: FileStorage;
-	/** From `connect` on. */
-	service!: ReplicaService;
-	readonly #context: ServerContext;
-	readonly #recovered: RecoveredChat;
-	readonly #clock: ClusterClock;
-
-	constructor(context: ServerContext, recovered: RecoveredChat, clock: ClusterClock) {
-		const {directory, fileSystem, run} = context;
-		this.#context = context;
-		this.#recovered = recovered;
-		this.#clock = clock;
-		this.state = recovered.state;
-		this.chatLog = recovered.chatLog;
-		this.files = new FileStorage({
-			...recovered,
+	const setup: ReplicaSetup<Request, LogTransfer> = {
+		environment,
+		settings: cluster,
+		directory,
+		identity: {cluster: directory.clusterId, id, storageId: directory.storageId},
+		peers: cluster.replicas,
+		secret: directory.secret,
+		protocol: {...chatCodecs, version: protocolVersion, rules: rulesHash(cluster)},
+		skipSlots: options.skipSlots,
+		time: () => clusterClock.now(),
+		traceCore: options.traceCore,
+		log,
+		onPeerProblem: (peer, problem) => log(`${peer} ${explainPeerProblem(problem)}`, 'warn'),
+		onRefused: (address, problem) => options.onRefused?.(address, explainPeerProblem(problem)),
+		diverged: (slot, against) => stateDiverged(directory, id, slot, against),
+	};
+	let initialFreeBytes = Number.POSITIVE_INFINITY;
+	const replica: RunningChat = await startReplica(setup, async ({start, transfers, guard, fail}) => {
+		const {clock, disk} = environment;
+		// Before the replica listens, so that it never takes a message for a disk that is full already.
+		if (cluster.reserveBytes > 0) initialFreeBytes = await freeBytesIn(disk, directory);
+		const {state, chatLog} = await recoverChat({
+			disk,
 			paths: directory,
-			fileSystem,
-			isStopped: () => run.isStopped,
-			onError: error => run.fail(error),
+			start,
+			sessions: cluster.sessions,
+			onError: fail,
+			log,
+		});
+		const machine = new ChatMachine({
+			state,
+			storage: new ChatFiles({
+				chatLog,
+				paths: directory,
+				host: environment,
+				scrubMs: cluster.scrubMs,
+				guard,
+				fail,
+			}),
+			cluster,
+			transfers,
+			clock: {now: clock.now, schedule: (run, ms) => clock.schedule(guard(run), ms)},
+			pendingRequests: () => replica.core.requests.commands,
+		});
+		if (options.listener) machine.listeners.push(options.listener);
+		return machine;
+	});
+	return new ChatReplica({environment, directory, cluster, replica, clusterClock, initialFreeBytes, log});
+}
+
+const freeBytesIn = (disk: Disk, {path}: ReplicaDirectory): Promise<number> =>
+	disk.freeBytes(path).catch((error: unknown) => {
+		throw toUserError(path, error);
+	});
+
+export type RunningChat = RunningReplica<Request, LogTransfer, ChatMachine<ChatFiles>>;
+
+type ChatReplicaParts = {
+	readonly environment: Environment;
+	readonly directory: ReplicaDirectory;
+	readonly cluster: ClusterConfig;
+	readonly replica: RunningChat;
+	readonly clusterClock: ClusterClock;
+	readonly initialFreeBytes: number;
+	readonly log: Logger;
+};
+
+/** A running replica of the chat, with the conditions under which it takes requests. See `startChatReplica`. */
+export class ChatReplica {
+	readonly replica: RunningChat;
+	readonly state: ReplicatedState;
+	readonly voters: ChatVoters;
+	readonly clusterClock: ClusterClock;
+	readonly diskSpace: DiskSpace;
+	/** Receives the events of the protocol, of the clock and of the disk. */
+	onEvents: (events: readonly ReportedEvent[]) => void = () => {};
+
+	constructor({
+		environment,
+		directory,
+		cluster,
+		replica,
+		clusterClock,
+		initialFreeBytes,
+		log,
+	}: ChatReplicaParts) {
+		const {core} = replica;
+		this.replica = replica;
+		this.state = replica.machine.state;
+		this.voters = new ChatVoters(replica, log);
+		this.clusterClock = clusterClock;
+		const diskSpace = new DiskSpace({
+			id: core.options.id,
+			reserveBytes: cluster.reserveBytes,
+			f: () => core.voters.majority - 1,
+			now: environment.clock.now,
+			initialFreeBytes,
+			freeBytes: () => freeBytesIn(environment.disk, directory),
+			onChange: () => replica.peers.setFreeReserves(diskSpace.freeReserves),
+			report: event => this.onEvents([{...event, view: core.view}]),
+		});
+		this.diskSpace = diskSpace;
+		replica.peers.setFreeReserves(diskSpace.freeReserves);
+		replica.observe({
+			onEvents: events => this.onEvents(events),
+			onPeerReport(peer, {freeReserves, time}) {
+				diskSpace.updatePeer(peer, freeReserves);
+				clusterClock.updatePeer(peer, time);
+			},
+			onReport: () => {
+				const change = clusterClock.check();
+				if (change) this.onEvents([{...change, view: core.view}]);
+				this.voters.check();
+			},
+			onWake() {
+				diskSpace.measureWhenDue(core.nextDueTick === 1).catch(error => replica.fail(error));
+				diskSpace.evaluate(replica.voters.active);
+			},
 		});
 	}
 
-	connect(): ChatDriver {
-		const {cluster, events, run} = this.#context;
-		const now = () => performance.now();
-		const transport = new CatchUpFlowControl(run.transport, now);
-		this.service = new ReplicaService({
-			...this.#recovered,
-			chat: this.state,
-			journal: run.log,
-			storage: this.files,
-			transport,
-			time: () => this.#clock.now(),
-			fetcher: {
-				bytesFor: (peer, fromByte) => transport.bytesFor(peer, fromByte),
-				leader: () => run.replica.leader,
-				onMismatch: peer => run.divergenceDetector.record(peer, this.state.appliedSlot, false),
-				now,
-				schedule: (work, ms) => setTimeout(run.guard(work), ms),
-			},
-			callbacks: {
-				onApplied: (...applied) => events.emit('applied', ...applied),
-				onFetched: () => events.emit('fetched'),
-				onResults: (messages, results) => events.emit('results', messages, results),
-				onRejected: requests => events.emit('rejected', requests),
-				onEvents: reported => events.emit('report', reported),
-			},
-		});
-		this.files.startChecks(cluster.scrubMs);
-		return this.service.driver;
-	}
+	/**
+	 * Proposes requests of clients, and returns the results of those that were applied before. With a `refusal`,
+	 * nothing is proposed, and the requests without a result are returned as `refused`.
+	 */
+	submit(
+		requests: readonly Request[],
+		refusal?: string,
+	): {readonly results: readonly RequestResult[]; readonly refused: readonly Request[]} {
+		const obsolete = refusal === undefined ? this.replica.propose(requests) : requests;
+		const results: RequestResult[] = [];
+		const refused: Request[] = [];
+		for (const request of obsolete) {
+			const result = this.state.resultOf(request);
+			if (result) results.push(result);
+			else if (refusal !== undefined) refused.push(request);
+		}
 
-	isCompactionDue(journalBytes: number): boolean {
-		// The journal grows by elections, too, and while the log is fetched only the log grows.
-		return Math.max(journalBytes, this.service.bytesSinceCompaction) > this.#context.cluster.checkpointBytes;
-	}
-
-	compact(): void {
-		this.service.compact();
-	}
-
-	async closeFiles(): Promise<void> {
-		await this.files.close();
-		await this.chatLog.close();
+		return {results, refused};
 	}
 }

@@ -1,4 +1,3 @@
-import {uptime} from 'node:os';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {ClockEvent} from '../protocol/events.ts';
 
@@ -10,15 +9,13 @@ export type ClusterClockOptions = {
 	wallClock(): number;
 	/** Milliseconds of a clock that never jumps. It may stand still while the machine sleeps. */
 	steadyClock(): number;
-	/** Milliseconds for which it has stood still. Called only after a jump of the wall clock. Default: on this machine. */
-	sleptMs?(): number;
-	/** Called once for each change. */
-	report(event: Omit<ClockEvent, 'view'>): void;
+	/** Milliseconds for which it has stood still. Called only after a jump of the wall clock. */
+	sleptMs(): number;
 };
 
 /** The time that a leader gives to messages: its own, unless most replicas disagree with it. */
 export class ClusterClock {
-	readonly #options: Required<ClusterClockOptions>;
+	readonly #options: ClusterClockOptions;
 	/** Wall clock minus `#steadyMs`, as each peer last reported it. It holds for a peer that is down, too. */
 	readonly #peerOffsets = new Map<ReplicaId, number>();
 	#isOwnBelieved = true;
@@ -27,7 +24,7 @@ export class ClusterClock {
 	#sleptMs = 0;
 
 	constructor(options: ClusterClockOptions) {
-		this.#options = {sleptMs: () => 1000 * uptime() - options.steadyClock(), ...options};
+		this.#options = options;
 	}
 
 	/** Unix milliseconds. */
@@ -46,12 +43,12 @@ export class ClusterClock {
 		this.#peerOffsets.set(peer, time - this.#steadyMs(this.#options.wallClock()));
 	}
 
-	/** Reports if this replica's clock is not believed any more, or again. */
-	check() {
+	/** Returns an event if this replica's clock has lost or regained credibility since the last call. */
+	check(): Omit<ClockEvent, 'view'> | undefined {
 		const {differenceMs} = this;
-		if ((differenceMs === 0) === this.#isOwnBelieved) return;
+		if ((differenceMs === 0) === this.#isOwnBelieved) return undefined;
 		this.#isOwnBelieved = differenceMs === 0;
-		this.#options.report({type: 'clockDiffers', differenceMs});
+		return {type: 'clockDiffers', differenceMs};
 	}
 
 	/** With the time that the machine has slept, in which the clocks of the peers have gone on. `own`: the wall clock. */

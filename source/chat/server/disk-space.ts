@@ -14,6 +14,10 @@ export type DiskSpaceOptions = {
 	readonly reserveBytes: number;
 	/** How many voters may fail. */
 	readonly f: () => number;
+	/** Returns monotonic time in milliseconds. */
+	now(): number;
+	/** Free space when the replica started, which counts until the first measurement. Default: enough. */
+	readonly initialFreeBytes?: number;
 	/** Free space on the disk of this replica. */
 	freeBytes(): Promise<number>;
 	/** `freeReserves` has changed and should be sent to the peers. */
@@ -28,6 +32,8 @@ const idleIntervalMs = 5000;
 
 /** With two reserves everybody may write, with one only those who are no strangers, and with none nobody. */
 const allReserves = 2;
+const reservesIn = (freeBytes: number, reserveBytes: number): number =>
+	reserveBytes === 0 ? allReserves : Math.min(allReserves, Math.floor(freeBytes / reserveBytes));
 
 /**
  * Decides whether new messages are refused because disks are nearly full. A replica exits when its disk is
@@ -45,12 +51,15 @@ export class DiskSpace {
 	readonly #options: DiskSpaceOptions;
 	/** How many reserves the disk of each replica, including this one, had free when it was last reported. */
 	readonly #freeReserves = new Map<ReplicaId, number>();
+	/** The reserves of this replica according to the last event. */
+	#reportedReserves = allReserves;
 	#isMeasuring = false;
 	#measuredAtMs = Number.NEGATIVE_INFINITY;
 
 	constructor(options: DiskSpaceOptions) {
 		this.#options = options;
-		this.#freeReserves.set(options.id, allReserves);
+		const {id, initialFreeBytes = Number.POSITIVE_INFINITY, reserveBytes} = options;
+		this.#freeReserves.set(id, reservesIn(initialFreeBytes, reserveBytes));
 	}
 
 	/** Of this replica. */
@@ -74,7 +83,7 @@ export class DiskSpace {
 	/** `isWriting`: this replica may write at any time. */
 	async measureWhenDue(isWriting: boolean): Promise<void> {
 		const intervalMs = isWriting || this.isLow ? writingIntervalMs : idleIntervalMs;
-		if (performance.now() - this.#measuredAtMs >= intervalMs) await this.measure();
+		if (this.#options.now() - this.#measuredAtMs >= intervalMs) await this.measure();
 	}
 
 	/** Does nothing while an earlier call waits for a slow disk. Rejects with the error of the disk. */
@@ -82,13 +91,17 @@ export class DiskSpace {
 		const {id, reserveBytes, freeBytes, onChange, report} = this.#options;
 		if (reserveBytes === 0 || this.#isMeasuring) return;
 		this.#isMeasuring = true;
-		this.#measuredAtMs = performance.now();
+		this.#measuredAtMs = this.#options.now();
 		try {
 			const free = await freeBytes();
-			const freeReserves = Math.min(allReserves, Math.floor(free / reserveBytes));
-			if (freeReserves === this.freeReserves) return;
-			this.#freeReserves.set(id, freeReserves);
-			onChange();
+			const freeReserves = reservesIn(free, reserveBytes);
+			if (freeReserves !== this.freeReserves) {
+				this.#freeReserves.set(id, freeReserves);
+				onChange();
+			}
+
+			if (freeReserves === this.#reportedReserves) return;
+			this.#reportedReserves = freeReserves;
 			report(
 				freeReserves === allReserves
 					? {type: 'diskSpaceFreed', freeBytes: free}

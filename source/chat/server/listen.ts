@@ -3,13 +3,12 @@ import {once} from 'node:events';
 import {existsSync} from 'node:fs';
 import {createServer, type Server} from 'node:net';
 import {resolve} from 'node:path';
-import {UserError} from '../../common/errors.ts';
+import {toError, UserError} from '../../common/errors.ts';
 import {isLocal, isLoopback} from '../../common/local-address.ts';
 import {codeOf} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {addressOf, type ClusterConfig} from '../cluster.ts';
-import {replicaPath} from '../directory/process-file.ts';
-import {toError} from './server-errors.ts';
+import {replicaPath} from '../directory/paths.ts';
 import type {ServerOptions} from './server-options.ts';
 
 /** Rejects like `listen`, and does not go on listening. */

@@ -2,12 +2,7 @@ import {storageLostCode, UserError} from '../../common/errors.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
 
-/** An error of whatever was thrown, which may come from another realm. */
-export const toError = (error: unknown): Error =>
-	typeof error === 'object' && error !== null && 'message' in error
-		? (error as Error)
-		: new Error(String(error));
-
+/** The error with which a replica stops when a majority of its peers has another state after this slot. */
 export const stateDiverged = (
 	{path}: ReplicaDirectory,
 	id: ReplicaId,

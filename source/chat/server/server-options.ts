@@ -1,8 +1,8 @@
 import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import type {FileSystem} from '../../replication/disk/file-system.ts';
+import type {Disk} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import type {Recorder} from './monitoring/input-recording.ts';
+import type {InputRecorder} from './monitoring/input-recording.ts';
 
 /** How to run one replica. */
 export type ServerOptions = {
@@ -21,7 +21,7 @@ export type ServerOptions = {
 	/** The replica has stopped for good, because its disk failed or an invariant broke. Called once. */
 	readonly onFatal: (error: Error) => void;
 	/** Records all inputs of the consensus core. The caller closes it when the server has stopped. */
-	readonly recorder?: Recorder | undefined;
-	/** The real one, if absent. */
-	readonly fileSystem?: FileSystem;
+	readonly recorder?: InputRecorder | undefined;
+	/** Carries the journal and the chat log. Default: the real disk. */
+	readonly disk?: Disk;
 };

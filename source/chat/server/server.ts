@@ -1,29 +1,23 @@
-import {EventEmitter} from 'node:events';
 import type {AddressInfo} from 'node:net';
+import {uptime} from 'node:os';
+import {AccessLog} from '../../common/access-log.ts';
 import {UserError} from '../../common/errors.ts';
 import {isSystemError, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import {realFileSystem} from '../../replication/disk/file-system.ts';
-import {type ReplicaPart, ReplicaRun} from '../../replication/replica/running-replica.ts';
-import {addressOf, rulesHash} from '../cluster.ts';
+import {createSystemEnvironment} from '../../replication/index.ts';
+import {addressOf} from '../cluster.ts';
 import {serverCertificate} from '../directory/certificate.ts';
 import {ensureFounded} from '../directory/founding.ts';
+import {knownReplicasPath, writeKnownReplicas} from '../directory/known-replicas.ts';
+import {writeProcessFile} from '../directory/process-file.ts';
+import {loadReadMarks} from '../directory/read-marks-file.ts';
 import {openReplicaDirectory} from '../directory/replica-directory.ts';
 import {chooseConnectionLimits} from '../gateway/connection-limits.ts';
-import {chatPackets} from '../protocol/peer-codec.ts';
-import {ChatClients, type ChatClientsOptions} from './chat-clients.ts';
-import {ChatMembership} from './chat-membership.ts';
-import {
-	type ChatAssembly,
-	ChatMachine,
-	type RecoveredChat,
-	recoverChat,
-	type ServerContext,
-} from './chat-replica.ts';
-import {ClusterClock} from './cluster-clock.ts';
-import {DiskSpace} from './disk-space.ts';
-import {tryBeforeFirstStart} from './listen.ts';
-import {stateDiverged} from './server-errors.ts';
+import {createReplicaHttpServer} from '../gateway/http-server.ts';
+import {ChatClients} from './chat-clients.ts';
+import type {RunningChat} from './chat-replica.ts';
+import {startChatReplica} from './chat-replica.ts';
+import {listen, tryBeforeFirstStart} from './listen.ts';
 import type {ServerOptions} from './server-options.ts';
 
 /** One replica of the chat on real files and sockets, with its clients. */
@@ -31,7 +25,7 @@ export type Server = {
 	readonly id: ReplicaId;
 	readonly port: number;
 	readonly appliedSlot: Slot;
-	/** Resolves when all peers were tried: false if one has proved that this replica has lost its storage. */
+	/** Resolves when all peers have been tried: false if one has proved that this replica has lost its storage. */
 	readonly isAccepted: Promise<boolean>;
 	/** Refuses new requests of clients, so that all logs become equal before the operator stops the whole cluster. */
 	quiesce(): void;
@@ -39,110 +33,73 @@ export type Server = {
 	stop(): Promise<void>;
 };
 
-/** Opens and applies the storage, then accepts connections. Rejects with a UserError if the replica must not start. */
+/** Recovers the storage, then accepts connections. Rejects with a UserError if the replica must not start. */
 export async function startServer(options: ServerOptions): Promise<Server> {
-	const {cluster, id, dataDirectory, log} = options;
-	const own = addressOf(cluster, id);
-	if (!own) throw new UserError(`there is no replica ${id} in this cluster`, 2);
+	const {cluster, id, dataDirectory, log, recorder} = options;
+	const address = addressOf(cluster, id);
+	if (!address) throw new UserError(`there is no replica ${id} in this cluster`, 2);
 	const connectionLimits = chooseConnectionLimits(cluster, log);
 	await tryBeforeFirstStart(id, cluster, dataDirectory);
-	await ensureFounded(dataDirectory, cluster);
-	const directory = await openReplicaDirectory({dataDirectory, id});
-	const {run, machine, membership, clients} = await ReplicaRun.start({
-		directory,
-		recover: async onError => ({
-			certificate: await serverCertificate(own, dataDirectory, directory.secret),
-			...(await recoverChat(options, directory, onError)),
-		}),
-		assemble: (run: ServerContext['run'], recovered) =>
-			assemble({...options, directory, run, events: new EventEmitter()}, {...recovered, connectionLimits}),
+	const secret = await ensureFounded(dataDirectory, cluster);
+	const certificate = await serverCertificate(address, dataDirectory, secret);
+
+	// Peers and clients share one port. It opens only after the recovery, so `clients` exists when these are called.
+	let clients: ChatClients | undefined;
+	const accessLog = new AccessLog(log, network => clients?.onNetworkRefused(network));
+	const {httpServer, places} = createReplicaHttpServer(connectionLimits, certificate, accessLog, request =>
+		clients?.answerHttp(request),
+	);
+	const system = await createSystemEnvironment({
+		httpServer,
+		listen: () => listen(httpServer, id, cluster),
+		onAdmitted: socket => places.free(socket),
 	});
+	const environment = {...system, disk: options.disk ?? system.disk};
+
+	const directory = await openReplicaDirectory({dataDirectory, id, log, onLocked: writeProcessFile});
+	const readMarks = await loadReadMarks(directory.readMarks).catch(async (error: unknown) => {
+		await directory.unlock();
+		throw error;
+	});
+	const chat = await startChatReplica(environment, directory, {
+		cluster,
+		id,
+		log,
+		skipSlots: options.skipSlots,
+		traceCore: recorder && ((...start) => recorder.startRun(...start)),
+		onRefused: (from, reason) => accessLog.refuse(from, `as a replica, it ${reason}`),
+		sleptMs: () => 1000 * uptime() - performance.now(),
+	});
+	const {replica} = chat;
+	replica.faults.setLoss(options.loss);
+	clients = new ChatClients(options, {chat, directory, httpServer, places, accessLog, readMarks});
+	// For example, too many open files. The client tries again.
+	httpServer.on('error', error => log(`cannot take a connection: ${error.message}`, 'warn'));
+	rememberMembers(replica, dataDirectory);
+	void replica.failure.then(error =>
+		options.onFatal(isSystemError(error) ? toUserError(directory.path, error) : error),
+	);
 	return {
 		id,
-		port: (clients.httpServer.address() as AddressInfo).port,
+		port: (httpServer.address() as AddressInfo).port,
 		get appliedSlot() {
-			return machine.state.appliedSlot;
+			return chat.state.appliedSlot;
 		},
-		isAccepted: run.peers.allTried.then(() => !run.isStopped),
+		isAccepted: replica.peers.allTried.then(() => !replica.isStopped),
 		quiesce() {
-			membership.voterChanges.quiesce();
+			chat.voters.quiesce();
 			clients.quiesce();
 		},
-		stop: () => run.stop(),
+		stop: () => replica.stop(),
 	};
 }
 
-/** The parts of the server. Each gets what it needs of those before it, and tells later ones by `context.events`. */
-function assemble(
-	context: ServerContext,
-	{
-		certificate,
-		connectionLimits,
-		...recovered
-	}: RecoveredChat & Pick<ChatClientsOptions, 'certificate' | 'connectionLimits'>,
-) {
-	const {cluster, directory, events, id, log, run} = context;
-	const identity = {cluster: directory.clusterId, rules: rulesHash(cluster)};
-	const clock = new ClusterClock({
-		wallClock: Date.now,
-		steadyClock: () => performance.now(),
-		report: event => events.emit('report', [{...event, view: run.replica.view}]),
-	});
-	const machine = new ChatMachine(context, recovered, clock);
-	const membership = new ChatMembership(context, machine);
-	const {diskSpace, ...disk} = watchDisk(context, membership);
-	const clients = new ChatClients({
-		...context,
-		...{identity, certificate, connectionLimits, machine, membership, clock, diskSpace},
-	});
-	run.faults.setLoss(context.loss);
-	const assembly: ChatAssembly = {
-		machine,
-		parts: [{onReport: () => clock.check()}, membership, disk, clients],
-		timing: cluster,
-		transport: {
-			...{cluster, identity, log},
-			httpServer: clients.httpServer,
-			packets: chatPackets,
-			secret: directory.secret,
-			logVersion: () => machine.state.logVersion,
-			freeReserves: () => diskSpace.freeReserves,
-			onReport: (peer, {freeReserves, time}) => {
-				diskSpace.updatePeer(peer, freeReserves);
-				clock.updatePeer(peer, time);
-			},
-			otherEvents: clients.peerEvents,
-			onIdentified: socket => clients.places.free(socket),
-			onRefused: (address, reason) => clients.accessLog.refuse(address, `as a replica, it ${reason}`),
-		},
-		replicas: () => membership.cluster.replicas.length,
-		diverged: (slot, against) => stateDiverged(directory, id, slot, against),
-		onFatal: error => context.onFatal(isSystemError(error) ? toUserError(directory.path, error) : error),
+/** Writes the replicas that the log names into DATA, so that commands on this machine find them. */
+function rememberMembers(replica: RunningChat, dataDirectory: string): void {
+	const write = () => {
+		const {replicas} = replica.machine.membership;
+		if (replicas.slot > 0) writeKnownReplicas(knownReplicasPath(dataDirectory), replicas);
 	};
-	return {...assembly, run, machine, membership, clients};
-}
-
-function watchDisk(
-	{cluster, directory, events, fileSystem = realFileSystem, id, run}: ServerContext,
-	{voterChanges}: ChatMembership,
-): ReplicaPart & {readonly diskSpace: DiskSpace} {
-	const diskSpace = new DiskSpace({
-		id,
-		reserveBytes: cluster.reserveBytes,
-		f: () => run.replica.voters.majority - 1,
-		freeBytes: () =>
-			fileSystem.freeBytes(directory.path).catch((error: unknown) => {
-				throw toUserError(directory.path, error);
-			}),
-		onChange: () => run.peers.sendReport(),
-		report: event => events.emit('report', [{...event, view: run.replica.view}]),
-	});
-	return {
-		diskSpace,
-		start: () => diskSpace.measure(),
-		onDue() {
-			diskSpace.measureWhenDue(run.replica.nextDueTick === 1).catch(error => run.fail(error));
-			diskSpace.evaluate(voterChanges.active);
-		},
-	};
+	write();
+	replica.observe({onMembership: write});
 }

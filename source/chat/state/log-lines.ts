@@ -1,6 +1,6 @@
 import {isCount} from '../../common/checks.ts';
 import type {Configuration, Slot} from '../../consensus/index.ts';
-import {decodeConfiguration} from '../../replication/wire/configuration-codec.ts';
+import {decodeConfiguration} from '../../replication/index.ts';
 import {decodeChatMessage, encodeChatMessage, encodeVisibly} from './message-codec.ts';
 import {decodeSessionless, isLogVersion} from './requests.ts';
 import {decodeState, encodeState, type StateContent} from './state-codec.ts';

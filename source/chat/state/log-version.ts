@@ -1,13 +1,5 @@
-import type {Slot} from '../../consensus/index.ts';
+import type {LogVersion} from '../../replication/index.ts';
 import type {Request} from './types.ts';
-
-/**
- * Part of the replicated state: reading the log after `slot` requires protocol `version` or later.
- *
- * The leader raises the version only when all voters speak a later one. Until then any replica can be
- * downgraded; afterwards the log may contain entries that the older release cannot read.
- */
-export type LogVersion = {readonly version: number; readonly slot: Slot};
 
 /** The version of an empty log. Its first slot raises it to the version of the founding replica. */
 export const firstLogVersion: LogVersion = {version: 16, slot: 0};

@@ -1,18 +1,7 @@
 import type {Slot} from '../../consensus/index.ts';
-import {chainStart, nextHash} from '../../replication/replica/hash-chain.ts';
+import type {LogPoint} from '../../replication/index.ts';
+import {nextHash} from '../../replication/index.ts';
 import {type RedactedSlots, withoutTexts} from './redaction.ts';
-
-/** Where a slot ends in chat.log. The file is the same on all replicas, so it ends there on each of them. */
-export type LogPoint = {
-	readonly slot: Slot;
-	/** How many messages there are up to here. */
-	readonly position: number;
-	readonly bytes: number;
-	/** The hash chain after the slot. */
-	readonly hash: string;
-};
-
-export const logStart: LogPoint = {slot: 0, position: 0, bytes: 0, hash: chainStart};
 
 /** The lines of a slot, and where they end. */
 export type LogSlot = {readonly end: LogPoint; readonly lines: Buffer};

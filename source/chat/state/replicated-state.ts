@@ -1,24 +1,23 @@
 import type {Slot} from '../../consensus/index.ts';
 import {noVoters} from '../../consensus/index.ts';
-import {nextHash} from '../../replication/replica/hash-chain.ts';
-import {RecentHashes} from '../../replication/replica/recent-hashes.ts';
+import type {LogPoint, LogVersion} from '../../replication/index.ts';
+import {logStart, nextHash, RecentHashes} from '../../replication/index.ts';
 import {encodeLogLine, type LogLine} from './log-lines.ts';
-import {firstLogVersion, type LogVersion} from './log-version.ts';
-import {type LogPoint, logStart} from './log-walk.ts';
+import {firstLogVersion} from './log-version.ts';
 import {Members, noMembers} from './members.ts';
 import {noChange, ReplicaList} from './replica-list.ts';
 import {requestFunctions} from './requests.ts';
 import {Rooms} from './rooms.ts';
-import {type Session, SessionTable} from './session-table.ts';
+import {type SessionEntry, SessionTable} from './session-table.ts';
 import type {StateContent} from './state-codec.ts';
 import type {
 	ChatMessage,
+	ChatValue,
 	Denial,
 	MessageRequest,
 	Request,
 	RequestResult,
 	SessionlessRequest,
-	Value,
 } from './types.ts';
 
 /** The whole replicated state, and the end of the log that leads to it. */
@@ -110,7 +109,7 @@ export class ReplicatedState {
 	}
 
 	/** Applies the next slot. Throws if it is another one, as that would leave a gap in the log. */
-	apply(slot: Slot, {at, requests, next}: Value): ApplyResult {
+	apply(slot: Slot, {at, requests, next}: ChatValue): ApplyResult {
 		if (slot !== this.appliedSlot + 1)
 			throw new Error(`cannot apply slot ${slot} after slot ${this.appliedSlot}`);
 		const messages: ChatMessage[] = [];
@@ -340,7 +339,7 @@ type RequestKind = 'next' | 'retry' | 'superseded' | 'gap' | 'expired';
  * Rule R11: a session applies number k + 1 only after k, and each number once. A message under another name than that of
  * the session is not applied. Honest clients open the session again to change it.
  */
-function classify({session, sequence, nick}: MessageRequest, known: Session | undefined): RequestKind {
+function classify({session, sequence, nick}: MessageRequest, known: SessionEntry | undefined): RequestKind {
 	if (known?.session !== session) return 'expired';
 	if (sequence > known.sequence + 1) return 'gap';
 	if (sequence > known.sequence) return nick === known.nick ? 'next' : 'gap';
@@ -356,7 +355,11 @@ function classify({session, sequence, nick}: MessageRequest, known: Session | un
  *
  * A change takes a session entry too, but only to deduplicate its retries: the entry has no right to write.
  */
-function newSession(slot: Slot, request: SessionlessRequest, previous: Session | undefined): Session {
+function newSession(
+	slot: Slot,
+	request: SessionlessRequest,
+	previous: SessionEntry | undefined,
+): SessionEntry {
 	const session = {
 		...endedSession(previous?.sequence),
 		session: slot,
@@ -370,10 +373,10 @@ function newSession(slot: Slot, request: SessionlessRequest, previous: Session |
 
 /** The rights of a session that its person may not use any more. */
 const noRights = {person: '', isTrusted: false, isRegular: false};
-const hasRights = ({person, isTrusted}: Session): boolean => isTrusted || person !== '';
+const hasRights = ({person, isTrusted}: SessionEntry): boolean => isTrusted || person !== '';
 
 /** No request can name a session of slot 0. Its client opens another one, and continues its numbers. */
-export const endedSession = (sequence = 0): Session => ({
+export const endedSession = (sequence = 0): SessionEntry => ({
 	session: 0,
 	nonce: '',
 	nick: '',
@@ -392,7 +395,7 @@ function messageOf(request: MessageRequest, position: number, slot: Slot, at: nu
 		: {position, slot, client, sequence, nick, text, at};
 }
 
-const openedResult = (client: string, {session, nonce, sequence}: Session): RequestResult => ({
+const openedResult = (client: string, {session, nonce, sequence}: SessionEntry): RequestResult => ({
 	status: 'opened',
 	client,
 	nonce,
@@ -400,7 +403,7 @@ const openedResult = (client: string, {session, nonce, sequence}: Session): Requ
 	sequence,
 });
 
-const okResult = (client: string, {session, sequence, position, slot}: Session): RequestResult => ({
+const okResult = (client: string, {session, sequence, position, slot}: SessionEntry): RequestResult => ({
 	status: 'ok',
 	client,
 	session,

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import {type CommandFunctions, type Slot, sizeOfValue} from '../../consensus/index.ts';
 import {latestLogVersion} from './log-version.ts';
-import type {ClientRequest, MessageRequest, Request, SessionlessRequest, Target, Value} from './types.ts';
+import type {ChatValue, ClientRequest, MessageRequest, Request, SessionlessRequest, Target} from './types.ts';
 
 /** The key of the latest message of each client. A leader needs it three times, and each new string would have to be hashed. */
 const latestKeys = new Map<
@@ -32,7 +32,7 @@ export const requestFunctions: CommandFunctions<Request> = {
 };
 
 /** Approximate size of a value in a message, in bytes. */
-export const sizeOf = (value: Value): number => sizeOfValue(value, requestFunctions);
+export const sizeOf = (value: ChatValue): number => sizeOfValue(value, requestFunctions);
 
 /** The session and sequence number by which results refer to a request: both 0 unless it is a message. */
 export const resultIdOf = (request: ClientRequest | Request): Pick<MessageRequest, 'session' | 'sequence'> =>
@@ -55,10 +55,7 @@ export function encodeRequest<Client>(
 	return target ? [client, session, sequence, nick, text, target] : [client, session, sequence, nick, text];
 }
 
-/**
- * Returns the request as `decodeRequest` would. The core compares values as text, so their keys must be in the
- * order of the schema. Throws if other replicas could not decode it.
- */
+/** Returns the request as other replicas will decode it. Throws if they could not. */
 export const normalizeRequest = (request: SessionlessRequest): SessionlessRequest =>
 	v.parse(sessionlessSchema, request);
 

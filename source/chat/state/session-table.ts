@@ -19,14 +19,14 @@ export type SessionState = Pick<Opener, 'person' | 'nameKey' | 'isTrusted'> & {
 	readonly slot: Slot;
 };
 
-export type Session = {-readonly [Key in Exclude<keyof SessionState, 'client'>]: SessionState[Key]};
+export type SessionEntry = {-readonly [Key in Exclude<keyof SessionState, 'client'>]: SessionState[Key]};
 
 /** Those who are no regulars share one group, because anybody can be any number of them. */
-const groupOf = ({isRegular, person}: Session): string => (isRegular ? person : '');
+const groupOf = ({isRegular, person}: SessionEntry): string => (isRegular ? person : '');
 
 type Entry = {
 	readonly client: string;
-	session: Session;
+	session: SessionEntry;
 	group: Group;
 	/** The sessions of the group that were used before and after this one. */
 	older: Entry | undefined;
@@ -62,12 +62,12 @@ export class SessionTable {
 		return this.#evictedThrough;
 	}
 
-	get(client: string): Session | undefined {
+	get(client: string): SessionEntry | undefined {
 		return this.#entries.get(client)?.session;
 	}
 
 	/** Stores the session of a client as the last used one. */
-	use(client: string, session: Session, isRegular = session.isRegular): void {
+	use(client: string, session: SessionEntry, isRegular = session.isRegular): void {
 		session.isRegular = isRegular;
 		const name = groupOf(session);
 		const known = this.#entries.get(client);

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import type {Configuration, Slot} from '../../consensus/index.ts';
-import {decodeConfiguration} from '../../replication/wire/configuration-codec.ts';
-import type {LogVersion} from './log-version.ts';
+import type {LogVersion} from '../../replication/index.ts';
+import {decodeConfiguration} from '../../replication/index.ts';
 import type {MembersState} from './members.ts';
 import type {ReplicaListState} from './replica-list.ts';
 import {isLogVersion, placesSchema} from './requests.ts';

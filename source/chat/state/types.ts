@@ -155,17 +155,14 @@ export const denials = [
 export type Denial = (typeof denials)[number];
 
 /** The types of the consensus core with requests of the chat as commands. */
-export type Value = core.Value<Request>;
-export type Proposal = core.Proposal<Request>;
-export type Promised = core.Promised<Request>;
-export type Accept = core.Accept<Request>;
-export type Requests = core.Requests<Request>;
-export type LogEntries = core.LogEntries<Request>;
-export type JournalEntry = core.JournalEntry<Request>;
-export type Input = core.Input<Request>;
-export type Output = core.Output<Request>;
-export type OutgoingMessage = core.OutgoingMessage<Request>;
-export type Decision = core.Decision<Request>;
+export type ChatValue = core.Value<Request>;
+export type ChatProposal = core.Proposal<Request>;
+export type ChatPromised = core.Promised<Request>;
+export type ChatLogEntries = core.LogEntries<Request>;
+export type ChatJournalEntry = core.JournalEntry<Request>;
+export type ChatInput = core.Input<Request>;
+export type ChatOutput = core.Output<Request>;
+export type ChatDecision = core.Decision<Request>;
 
 /** An applied message. A line of chat.log has its keys in this order. */
 export type ChatMessage = {

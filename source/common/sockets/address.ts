@@ -6,3 +6,7 @@ export const formatAddress = ({host, port}: Address): string =>
 
 /** Neither an answer nor an error in time. */
 export const noAnswer = 'no answer';
+/** The reason for a server that does not present the expected certificate. */
+export const otherCertificate = 'has another certificate';
+/** The reason for a server that does not speak TLS although it should. */
+export const notEncrypted = 'does not encrypt';

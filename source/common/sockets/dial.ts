@@ -1,31 +1,27 @@
 import {Agent as HttpAgent} from 'node:http';
 import {Agent as HttpsAgent} from 'node:https';
 import {io, type ManagerOptions, type Socket, type SocketOptions} from 'socket.io-client';
-import {paths, protocolVersion} from '../../chat/protocol/events.ts';
-import {type Address, formatAddress, noAnswer} from './address.ts';
+import {type Address, formatAddress, noAnswer, notEncrypted, otherCertificate} from './address.ts';
 import {parser} from './packet-parser.ts';
 
 export type DialAddress = Address & {
 	/** In PEM. The connection is encrypted, and refused if the server has another certificate. */
 	readonly certificate?: string;
-	/** Asks the replica to prove the cluster secret in its challenge. */
-	readonly nonce?: string | undefined;
 };
 
-/** Longest frame accepted from a replica. More than a replica queues for a client: see `hardBytes`. */
-const maxFrameBytes: Readonly<Record<string, number>> = {
-	[paths.clients]: 4_194_304,
-	[paths.peers]: 16_777_216,
+type DialOptions = {
+	readonly path: string;
+	readonly query: Readonly<Record<string, string | number>>;
+	/** A longer frame from the server closes the connection. */
+	readonly maxFrameBytes: number;
+	/** Called when the machine has accepted the TCP connection. */
+	onReached?(): void;
 };
 
-/**
- * Opens a connection to a replica. It never reconnects. `onReached` is called when the machine has accepted the
- * connection, and the replica has to answer.
- */
+/** Opens a socket.io connection over a WebSocket. It never reconnects. */
 export function dial(
-	{certificate, nonce, ...address}: DialAddress,
-	path: string,
-	onReached?: () => void,
+	{certificate, ...address}: DialAddress,
+	{path, query, maxFrameBytes, onReached}: DialOptions,
 ): Socket {
 	const agent = certificate === undefined ? new HttpAgent() : new HttpsAgent();
 	const {createConnection} = agent;
@@ -33,7 +29,7 @@ export function dial(
 		createConnection.apply(agent, given)?.once('connect', () => onReached?.());
 	const options = {
 		path,
-		query: {version: protocolVersion, ...(nonce && {nonce})},
+		query,
 		agent,
 		transports: ['websocket'],
 		parser,
@@ -41,7 +37,7 @@ export function dial(
 		forceNew: true,
 		// The types allow neither `false` here nor `maxPayload`.
 		perMessageDeflate: false,
-		maxPayload: maxFrameBytes[path],
+		maxPayload: maxFrameBytes,
 		// An unfinished closing handshake must not keep this process alive.
 		autoUnref: true,
 		// The certificate alone says who the server is, whatever its name or address.
@@ -53,9 +49,6 @@ export function dial(
 /** The system's error behind a `connect_error`. socket.io wraps it in an event, and that in another error. */
 export const causeOf = (error: unknown): {readonly code?: unknown; readonly errors?: unknown} | undefined =>
 	(error as {description?: {error?: {code?: unknown; errors?: unknown}}}).description?.error;
-
-export const otherCertificate =
-	'has another certificate than the one in cluster.json: use the same cluster.json everywhere';
 
 const dialErrors: Readonly<Record<string, string>> = {
 	ECONNREFUSED: 'refused',
@@ -94,7 +87,7 @@ export function certificateProblem(errorCode: unknown): string | undefined {
 		case 'EPROTO':
 		case 'ERR_SSL_WRONG_VERSION_NUMBER':
 		case 'ERR_SSL_PACKET_LENGTH_TOO_LONG':
-			return 'does not encrypt: use the same cluster.json everywhere';
+			return notEncrypted;
 		default:
 			return undefined;
 	}

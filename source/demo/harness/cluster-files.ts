@@ -5,7 +5,7 @@ import type {ClusterConfig, ReplicaAddress} from '../../chat/cluster.ts';
 import {parseConfig} from '../../chat/config.ts';
 import {ensureFounded} from '../../chat/directory/founding.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {ensureDataDirectory} from '../../replication/disk/private-files.ts';
+import {ensureDataDirectory} from '../../replication/index.ts';
 
 /** The connections between replicas go through them. */
 export type Proxies = {

@@ -1,6 +1,6 @@
 /** Scenarios check where they act. The first violation ends the scenario. */
 
-export type Outcome = 'PASS' | 'FAIL' | 'NOT SHOWN';
+export type ScenarioOutcome = 'PASS' | 'FAIL' | 'NOT SHOWN';
 
 /** Ends a scenario that says nothing about the replicas: NOT SHOWN. All other errors are a FAIL. */
 export class NoVerdictError extends Error {}

@@ -2,13 +2,13 @@ import {mkdtemp, rm} from 'node:fs/promises';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {ClusterFiles} from './cluster-files.ts';
-import {NoVerdictError, type Outcome} from './expectations.ts';
+import {NoVerdictError, type ScenarioOutcome} from './expectations.ts';
 import type {RunPhase, Scenario} from './scenario.ts';
 import {type PhaseFacts, TestCluster, type TestClusterContext} from './test-cluster.ts';
 
 export type ScenarioResult = {
 	readonly scenario: string;
-	readonly outcome: Outcome;
+	readonly outcome: ScenarioOutcome;
 	/** One sentence. If the scenario did not pass, the reason. */
 	readonly seen: string;
 	/** The phases that were run to their end. */
@@ -56,12 +56,12 @@ export async function runScenario(
 			await cluster.close();
 		}
 	};
-	let outcome: Outcome = 'PASS';
+	let outcome: ScenarioOutcome = 'PASS';
 	const seen = await scenario.run(runPhase, repetitions).catch((error: Error) => {
 		outcome = error instanceof NoVerdictError ? 'NOT SHOWN' : 'FAIL';
 		return error.message;
 	});
-	const keepsDirectory = outcome !== ('PASS' as Outcome) && !signal?.aborted;
+	const keepsDirectory = outcome !== ('PASS' as ScenarioOutcome) && !signal?.aborted;
 	if (!keepsDirectory) await rm(directory, {recursive: true});
 	return {
 		scenario: scenario.name,

@@ -2,11 +2,10 @@ import {accessSync, closeSync, constants, existsSync, openSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import type {DatabaseSync} from 'node:sqlite';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {UserError} from '../../common/errors.ts';
+import {StorageError, UserError} from '../../common/errors.ts';
 import {refuseSpecialFile} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
-
-export type Unlock = () => Promise<void>;
+import type {Unlock} from './disk.ts';
 
 /** The file in each directory that is locked. */
 export const lockName = 'lock';
@@ -49,11 +48,9 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 		if (code === sqliteReadOnly) return async () => {};
 		// Throws the error of the system if the file belongs to another user, which SQLite does not say.
 		accessSync(path, constants.R_OK | constants.W_OK);
-		throw new UserError(
-			`${path} cannot be locked (${(error as Error).message}): name a directory on another disk with --data`,
-			2,
-			{cause: error},
-		);
+		throw new StorageError('noLocks', `${path} cannot be locked (${(error as Error).message})`, {
+			cause: error,
+		});
 	}
 
 	locks.add(database);
@@ -93,8 +90,11 @@ export async function waitForLock(directory: string, name?: string): Promise<Unl
 	return undefined;
 }
 
-/** The replicas of a machine share DATA, and may start at the same time. */
-export async function whileLocked<Result>(data: string, run: () => Promise<Result>): Promise<Result> {
+/**
+ * Runs `run` while holding the lock of a directory that several replicas share. Rejects with a UserError if
+ * the lock is not released in time, or if `run` fails.
+ */
+export async function withLock<Result>(data: string, run: () => Promise<Result>): Promise<Result> {
 	try {
 		const unlock = await waitForLock(data);
 		if (!unlock)

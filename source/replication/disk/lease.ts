@@ -10,17 +10,12 @@ import {
 	readAndClose,
 	withRegularFile,
 } from '../../common/regular-file.ts';
+import type {Lease} from './disk.ts';
 
 /** Without a renewal for this time a lease has ended. Whoever waits measures it, so that clocks may differ. */
 const expiryMs = 4000;
 const renewalMs = expiryMs / 3;
 const pollMs = 250;
-
-export type Lease = {
-	/** Rejects with a UserError if another machine has taken the lease, because this one did not renew it in time. */
-	readonly lost: Promise<never>;
-	readonly release: () => Promise<void>;
-};
 
 /**
  * Reserves a directory for this machine; undefined if another machine holds the lease. This is for shared disks that

@@ -1,72 +1,73 @@
-import {randomBytes} from 'node:crypto';
 import {dirname, join} from 'node:path';
-import {isCount, isStorageId} from '../../common/checks.ts';
-import {stateLost, UserError} from '../../common/errors.ts';
-import {programName} from '../../common/program-name.ts';
+import {isCount, isRandomId} from '../../common/checks.ts';
+import {StorageError, storageLostError} from '../../common/errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {decodeChecksummed, encodeChecksummed} from './checksummed-json.ts';
-import {realFiles, writeAtomically} from './file-system.ts';
-import {readPrivate} from './private-files.ts';
+import type {Disk, FileOperations} from './disk.ts';
+import {writeAtomically} from './disk.ts';
 
-/** The file `meta` of a replica directory: to which replica the storage belongs. */
+/** The content of the file `meta` in a storage directory, which says whose storage it is. */
 export type ReplicaIdentity = {
 	readonly cluster: string;
 	readonly id: ReplicaId;
-	/** The log says which storage of a replica has a vote. */
+	/** The random id of this storage. The log records which storage of each replica may vote. */
 	readonly storageId: string;
 };
 
 const format = 5;
 
-export const newStorageId = (): string => randomBytes(16).toString('hex');
-
 export async function writeReplicaIdentity(
 	directory: string,
 	{cluster, id, storageId}: ReplicaIdentity,
-	files = realFiles,
+	files: FileOperations,
 ): Promise<void> {
 	const text = encodeChecksummed({format, cluster, id, storageId});
 	await writeAtomically(join(directory, 'meta'), text, files);
 }
 
-/** Rejects with a UserError if the file is missing, damaged or of another version. */
-export async function readReplicaIdentity(directory: string, read = readPrivate): Promise<ReplicaIdentity> {
+/** Reads `meta`. Rejects with a StorageError if it is missing, damaged or in another format. */
+export async function readReplicaIdentity(
+	directory: string,
+	disk: Pick<Disk, 'readPrivateFile'>,
+): Promise<ReplicaIdentity> {
 	const path = join(directory, 'meta');
-	const file = await read(path);
-	if (!file) throw stateLost(`${path} is missing: it named the replica to which ${directory} belongs`);
-	if (isOfOtherVersion(file.text))
-		throw new UserError(
-			`${dirname(directory)} was written by another version of paxos-chat: to keep its messages, rename it, and run \`${programName} restore\` with the new name`,
-			2,
+	const file = await disk.readPrivateFile(path);
+	if (!file) throw storageLostError(`${path} is missing, so the owner of ${directory} is unknown`);
+	if (hasOtherFormat(file.text))
+		throw new StorageError(
+			'otherVersion',
+			`${dirname(directory)} was written by another version of this program`,
 		);
 	const identity = decode(file.text);
-	if (!identity) throw stateLost(`${path} is damaged, or of a kind that this version does not know`);
+	if (!identity) throw storageLostError(`${path} is damaged, or in an unknown format`);
 	return identity;
 }
 
-/** Throws a UserError if the storage belongs to another replica or cluster. */
+/** Throws a StorageError if the storage belongs to another replica or cluster. */
 export function checkReplicaIdentity(
 	directory: string,
 	found: ReplicaIdentity,
 	expected: Omit<ReplicaIdentity, 'storageId'>,
 ): void {
 	const {cluster, id} = expected;
-	const refuse = (reason: string, next = '') =>
-		new UserError(`${directory} ${reason}: ${next}choose another --data`, 2);
 	if (found.cluster !== cluster)
-		throw refuse('belongs to another cluster than the secret beside it', 'put back the right secret, or ');
-	if (found.id !== id) throw refuse(`is the storage of replica ${found.id}, not of replica ${id}`);
+		throw new StorageError('otherCluster', `${directory} belongs to another cluster`);
+	if (found.id !== id)
+		throw new StorageError(
+			'otherReplica',
+			`${directory} is the storage of replica ${found.id}, not of replica ${id}`,
+		);
 }
 
 function decode(text: string): ReplicaIdentity | undefined {
 	const {format: written, cluster, id, storageId} = decodeChecksummed(text) ?? {};
 	if (!isCount(written) || typeof cluster !== 'string') return undefined;
-	if (!isCount(id) || !isStorageId(storageId)) return undefined;
+	if (!isCount(id) || !isRandomId(storageId)) return undefined;
 	return {cluster, id, storageId};
 }
 
-/** The first versions wrote no checksum. */
-function isOfOtherVersion(text: string): boolean {
+/** Returns whether the file is intact but has another format. Early formats had no checksum. */
+function hasOtherFormat(text: string): boolean {
 	try {
 		const found = JSON.parse(text);
 		const isIntact = found.checksum === undefined || decodeChecksummed(text) !== undefined;

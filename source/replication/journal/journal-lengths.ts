@@ -1,27 +1,26 @@
-import type {StorageClaim} from '../../chat/protocol/messages.ts';
-import {isCount, isStorageId} from '../../common/checks.ts';
-import {stateLost} from '../../common/errors.ts';
+import {isCount, isRandomId} from '../../common/checks.ts';
+import {storageLostError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 import {toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {decodeChecksummed, encodeChecksummed} from '../disk/checksummed-json.ts';
-import {realFiles, writeAtomically} from '../disk/file-system.ts';
-import {readPrivate} from '../disk/private-files.ts';
+import {writeAtomically} from '../disk/disk.ts';
+import type {Host} from '../environment.ts';
+import type {StorageClaim} from '../wire/peer-events.ts';
 import type {RecordId} from './record.ts';
 
 const format = 6;
+/** Interval at which the growth of journals is saved. */
+const saveMs = 1000;
 
 type JournalLength = Omit<StorageClaim, 'run'>;
 
-export type JournalLengthsOptions = {
+type JournalLengthsOptions = {
+	readonly host: Pick<Host, 'clock' | 'disk'>;
 	readonly path: string;
 	/** Called with a UserError if the disk fails. */
 	readonly onError: (error: Error) => void;
 	readonly log: Logger;
-	/** Interval at which the growth of journals is saved. */
-	readonly saveMs?: number;
-	readonly files?: typeof realFiles;
-	readonly read?: typeof readPrivate;
 };
 
 /**
@@ -48,12 +47,12 @@ export class JournalLengths {
 	}
 
 	static async open(options: JournalLengthsOptions): Promise<JournalLengths> {
-		const {path, log, read = readPrivate} = options;
-		const file = await read(path);
+		const {host, path, log} = options;
+		const file = await host.disk.readPrivateFile(path);
 		const content = file && decode(file.text);
 		if (file && !content)
 			log(
-				`${path} is damaged, and begins anew: until the replicas have reported again, older copies are not recognized`,
+				`${path} is damaged, and was reset: older copies cannot be detected until the peers have reported again`,
 				'warn',
 			);
 		return new JournalLengths(options, content ?? {journals: {}});
@@ -91,9 +90,9 @@ export class JournalLengths {
 	}
 
 	#saveWhenDue(isUrgent: boolean): void {
-		const {saveMs = 1000} = this.#options;
-		if (!this.#hasUnsavedChanges || (!isUrgent && performance.now() - this.#savedAt < saveMs)) return;
-		this.#savedAt = performance.now();
+		const now = this.#options.host.clock.now();
+		if (!this.#hasUnsavedChanges || (!isUrgent && now - this.#savedAt < saveMs)) return;
+		this.#savedAt = now;
 		void this.save();
 	}
 
@@ -104,16 +103,17 @@ export class JournalLengths {
 	}
 
 	async #write(): Promise<void> {
-		const {path, onError, files = realFiles} = this.#options;
+		const {host, path, onError} = this.#options;
 		if (!this.#hasUnsavedChanges) return;
 		this.#hasUnsavedChanges = false;
 		const text = encodeChecksummed({format, journals: Object.fromEntries(this.#lengths), own: this.#own});
-		await writeAtomically(path, text, files).catch((error: unknown) => onError(toUserError(path, error)));
+		await writeAtomically(path, text, host.disk).catch((error: unknown) => onError(toUserError(path, error)));
 	}
 }
 
-export const olderCopy = (path: string, id: ReplicaId, peer: ReplicaId) =>
-	stateLost(`${path} is an older copy: replica ${peer} has met replica ${id} with more than is in it`);
+/** Creates the error for a replica whose journal is shorter than `peer` knows it to have been. */
+export const olderCopyError = (path: string, id: ReplicaId, peer: ReplicaId) =>
+	storageLostError(`${path} is an older copy: replica ${peer} has seen replica ${id} with a longer journal`);
 
 type Content = {readonly journals: Readonly<Record<string, number>>; readonly own?: RecordId | undefined};
 
@@ -121,6 +121,6 @@ function decode(text: string): Content | undefined {
 	const content = decodeChecksummed(text) as (Content & {readonly format: unknown}) | undefined;
 	if (content?.format !== format || typeof content.journals !== 'object' || content.journals === null)
 		return undefined;
-	const isValid = Object.entries(content.journals).every(([id, count]) => isStorageId(id) && isCount(count));
+	const isValid = Object.entries(content.journals).every(([id, count]) => isRandomId(id) && isCount(count));
 	return isValid ? content : undefined;
 }

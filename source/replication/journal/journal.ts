@@ -1,19 +1,22 @@
 import {dirname} from 'node:path';
-import {type LogPoint, logStart} from '../../chat/state/log-walk.ts';
 import {UserError} from '../../common/errors.ts';
 import {toUserError} from '../../common/system-errors.ts';
 import type {JournalEntry} from '../../consensus/index.ts';
-import {type FileOperations, type FileReader, realFiles, realReader} from '../disk/file-system.ts';
+import type {FileOperations} from '../disk/disk.ts';
+import type {Host} from '../environment.ts';
 import type {ValueCodec} from '../wire/value-codec.ts';
 import type {DurableLog} from './durable-log.ts';
 import {encodeEntry} from './entry-codec.ts';
 import type {JournalLengths} from './journal-lengths.ts';
+import type {LogPoint} from './log-point.ts';
+import {logStart} from './log-point.ts';
 import {headerBytes, type JournalRecord, type RecordId, writeHeader} from './record.ts';
 import {RecordBuffer} from './record-buffer.ts';
 import {encodeStart, type RecoveredJournal, recoverJournal} from './recovery.ts';
 import {createSegment, listSegments, removeSegments, type Segment} from './segment.ts';
 
 export type JournalOptions<Command> = {
+	readonly host: Pick<Host, 'clock' | 'disk'>;
 	readonly values: ValueCodec<Command>;
 	/** See `createJournal`. Refused if it is without records, because they were lost. */
 	readonly directory: string;
@@ -23,20 +26,17 @@ export type JournalOptions<Command> = {
 	 * that is repeated after a failed one may succeed although the data is lost.
 	 */
 	readonly onError: (error: UserError) => void;
-	/** Time without a write after which an empty record follows the last one. */
-	readonly idleMs?: number;
-	/** Runs something `ms` after the last `refresh`. */
-	readonly startTimer?: (run: () => void, ms: number) => {refresh(): unknown};
 	/** Without it, the loss of the last records cannot be noticed. */
 	readonly lengths?: JournalLengths;
-	readonly files?: FileOperations;
-	readonly reader?: FileReader;
 };
 
 export type OpenJournal<Command> = Pick<RecoveredJournal, 'start' | 'tornAt'> & {
 	readonly entries: readonly JournalEntry<Command>[];
 	readonly journal: Journal<Command>;
 };
+
+/** Time without a write after which an empty record follows the last one. */
+const idleMs = 100;
 
 type PendingRecord = {
 	readonly buffer: RecordBuffer;
@@ -77,7 +77,8 @@ export class Journal<Command> implements DurableLog<Command> {
 	#queue: PendingRecord[] = [];
 	#writing: PendingRecord | undefined;
 	#spareBuffer: RecordBuffer | undefined;
-	readonly #idleTimer: {refresh(): unknown};
+	/** When the journal counts as idle, on the monotonic clock; undefined while no timer is running. */
+	#idleAtMs: number | undefined;
 	#isClosing = false;
 	#error: UserError | undefined;
 	readonly #failureCallbacks = new Set<(error: UserError) => void>();
@@ -89,7 +90,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		bytesSinceRotation: number,
 	) {
 		this.#options = options;
-		this.#files = options.files ?? realFiles;
+		this.#files = options.host.disk;
 		this.#segment = segment;
 		// Each start begins a segment.
 		this.run = segment.number;
@@ -97,8 +98,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		this.#lastDurableRecord = this.#lastRecord;
 		this.#isLastRecordExpendable = bytes.length === headerBytes;
 		this.#bytesSinceRotation = bytesSinceRotation;
-		const {idleMs = 100, startTimer = (run, ms) => setTimeout(run, ms).unref()} = options;
-		this.#idleTimer = startTimer(() => this.#onIdle(), idleMs);
+		this.#restartIdleTimer();
 		this.#prepareNextSegment();
 	}
 
@@ -107,18 +107,19 @@ export class Journal<Command> implements DurableLog<Command> {
 	 * the last record to a new segment, because after a failed sync it may be readable but not durable.
 	 */
 	static async open<Command>(options: JournalOptions<Command>): Promise<OpenJournal<Command>> {
-		const {values, directory, segmentBytes, lengths, files = realFiles, reader = realReader} = options;
+		const {values, directory, segmentBytes, lengths} = options;
+		const {disk} = options.host;
 		try {
-			const recovered = await recoverJournal(values, directory, lengths?.own, reader);
+			const recovered = await recoverJournal(disk, values, directory, lengths?.own);
 			const {start, entries, tornAt, lastRecord, highestSegment, obsoleteSegments} = recovered;
 			const segment = await createSegment(
-				files,
+				disk,
 				directory,
 				highestSegment + 1,
 				segmentBytes,
 				lastRecord.bytes,
 			);
-			await removeSegments(files, directory, obsoleteSegments);
+			await removeSegments(disk, directory, obsoleteSegments);
 			return {
 				journal: new Journal(options, segment, lastRecord, recovered.bytesSinceRotation),
 				start,
@@ -153,7 +154,7 @@ export class Journal<Command> implements DurableLog<Command> {
 	defer(entries: readonly JournalEntry<Command>[]): void {
 		if (this.#isClosedOrFailed || entries.length === 0) return;
 		this.#addToRecord(entries);
-		this.#idleTimer.refresh();
+		this.#restartIdleTimer();
 	}
 
 	/** Resolves when the next segment exists. Without it, a rotation would delay later appends. */
@@ -162,7 +163,7 @@ export class Journal<Command> implements DurableLog<Command> {
 	}
 
 	/**
-	 * Begins a new journal with these entries, after everything that was appended or deferred so far. The chat log must be
+	 * Begins a new journal with these entries, after everything that was appended or deferred so far. The checkpoint must be
 	 * durable up to `start`. Resolves when the older segments are removed. Rejects with a UserError if the disk fails or the
 	 * journal is closed.
 	 */
@@ -172,8 +173,8 @@ export class Journal<Command> implements DurableLog<Command> {
 		record.buffer.append(encodeStart(start));
 		for (const entry of entries) record.buffer.append(encodeEntry(this.#options.values, entry));
 		await this.#whenDurable(record);
-		const {directory, reader = realReader} = this.#options;
-		const segments = await listSegments(reader, directory);
+		const {directory, host} = this.#options;
+		const segments = await listSegments(host.disk, directory);
 		const older = segments.filter(({number}) => number < record.segment).map(({path}) => path);
 		await removeSegments(this.#files, directory, older);
 	}
@@ -227,7 +228,20 @@ export class Journal<Command> implements DurableLog<Command> {
 	/** Starts the next write if a callback is waiting. Deferred entries wait until the journal is idle. */
 	#writeIfAwaited(): void {
 		if (this.#queue.length > 1 || this.#queue[0]?.callbacks.length) this.#write();
-		else if (!this.#isClosedOrFailed) this.#idleTimer.refresh();
+		else if (!this.#isClosedOrFailed) this.#restartIdleTimer();
+	}
+
+	/** Runs after every write, so it moves the deadline instead of replacing the timer. */
+	#restartIdleTimer(): void {
+		const {clock} = this.#options.host;
+		const check = () => {
+			const remainingMs = this.#idleAtMs! - clock.now();
+			if (remainingMs > 0) return void clock.schedule(check, remainingMs);
+			this.#idleAtMs = undefined;
+			this.#onIdle();
+		};
+		if (this.#idleAtMs === undefined) clock.schedule(check, idleMs);
+		this.#idleAtMs = clock.now() + idleMs;
 	}
 
 	#onIdle(): void {
@@ -261,8 +275,8 @@ export class Journal<Command> implements DurableLog<Command> {
 		const {fd, position} = this.#segment;
 		this.#files.write(fd, record.buffer.bytes, from, length - from, position + from, (error, written) => {
 			if (error) this.#fail(error);
-			// A full disk writes a part, or nothing, and reports success.
-			else if (written === 0) this.#fail(new Error('the disk takes no more'));
+			// A full disk may report success after writing only part of the data, or none of it.
+			else if (written === 0) this.#fail(new Error('a write to the disk made no progress'));
 			else if (from + written < length) this.#writeRest(record, from + written, length);
 			else this.#sync(fd, record, length);
 		});
@@ -323,7 +337,7 @@ export class Journal<Command> implements DurableLog<Command> {
 	}
 }
 
-/** What a journal begins with: everything that the core needs besides the chat log up to `start`. */
+/** What a journal begins with: everything that the core needs besides the checkpoint up to `start`. */
 export type JournalStart<Command> = {
 	readonly start: LogPoint;
 	readonly entries: readonly JournalEntry<Command>[];
@@ -331,10 +345,10 @@ export type JournalStart<Command> = {
 
 /** Creates a journal with one record, so that a journal without records is known to have lost them. */
 export async function createJournal<Command>(
+	files: FileOperations,
 	values: ValueCodec<Command>,
 	directory: string,
 	{start, entries}: JournalStart<Command> = {start: logStart, entries: []},
-	files = realFiles,
 ): Promise<void> {
 	await files.makeDirectory(directory);
 	const record = new RecordBuffer();

@@ -4,7 +4,7 @@ import {UserError} from '../../common/errors.ts';
 /**
  * The unit of the journal: what is written with one write and one sync (group commit). Offsets in bytes:
  *
- *   0  magic       ff 70 78 67; UTF-8 text never contains ff, so a chat message cannot look like a record
+ *   0  magic       ff 70 78 67; UTF-8 text never contains ff, so a payload cannot look like a record
  *   4  checksum    CRC-32 of everything after it
  *   8  length      of the payload, in bytes
  *  12  previous    checksum of the previous record, also across segments
@@ -39,7 +39,7 @@ export function writeHeader(buffer: Buffer, payloadBytes: number, number: number
 /** Returns the record at this offset if it is complete and intact. Throws a UserError for another format. */
 export function recordAt(buffer: Buffer, offset: number): JournalRecord | undefined {
 	if (offset + headerBytes > buffer.length) return undefined;
-	if (magic.compare(buffer, offset, offset + magic.length) !== 0) return undefined;
+	if (buffer.readUInt32BE(offset) !== magic.readUInt32BE(0)) return undefined;
 	const end = offset + headerBytes + buffer.readUInt32LE(offset + 8);
 	if (end > buffer.length) return undefined;
 	const checksum = buffer.readUInt32LE(offset + 4);
@@ -47,7 +47,7 @@ export function recordAt(buffer: Buffer, offset: number): JournalRecord | undefi
 	const written = buffer.readUInt16LE(offset + 22);
 	if (written !== format)
 		throw new UserError(
-			`a journal of format ${written}, and this version of paxos-chat knows format ${format} only: start it with the version that wrote it`,
+			`a journal of format ${written}, and this version knows format ${format} only: start it with the version that wrote it`,
 		);
 	return {
 		number: buffer.readUIntLE(offset + 16, 6),

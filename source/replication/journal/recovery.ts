@@ -1,20 +1,22 @@
-import {type LogPoint, logStart} from '../../chat/state/log-walk.ts';
-import {stateLost, UserError} from '../../common/errors.ts';
+import {storageLostError, UserError} from '../../common/errors.ts';
 import type {JournalEntry} from '../../consensus/index.ts';
-import {type FileReader, realReader, withSharedMemory} from '../disk/file-system.ts';
+import type {FileReader} from '../disk/disk.ts';
+import {withReusedBuffer} from '../disk/disk.ts';
 import type {ValueCodec} from '../wire/value-codec.ts';
 import {decodeEntry} from './entry-codec.ts';
+import type {LogPoint} from './log-point.ts';
+import {logStart} from './log-point.ts';
 import {type JournalRecord, magic, payloadOf, type RecordId, recordAt} from './record.ts';
 import {listSegments} from './segment.ts';
 
 export type RecoveredJournal = {
-	/** Where the chat log was durable when the journal began. It has what was decided after that. */
+	/** The checkpoint at which the journal starts. The journal holds everything decided after it. */
 	readonly start: LogPoint;
 	readonly entryCount: number;
 	readonly recordCount: number;
 	/** The last intact record. It may be readable although it never became durable. */
 	readonly lastRecord: JournalRecord;
-	/** Where the journal ends with an unfinished write. */
+	/** The position of a torn write at the end of the journal, if there is one. */
 	readonly tornAt: {readonly path: string; readonly offset: number} | undefined;
 	readonly bytesSinceRotation: number;
 	readonly highestSegment: number;
@@ -22,29 +24,32 @@ export type RecoveredJournal = {
 	readonly obsoleteSegments: readonly string[];
 };
 
-/** What a segment has. Its records follow each other, so the first and the last one say which they are. */
+/** A summary of one segment. Its records are consecutive, so the first and the last identify them all. */
 type SegmentScan = {
 	readonly number: number;
 	readonly path: string;
 	readonly first: JournalRecord | undefined;
 	readonly last: JournalRecord | undefined;
-	/** Checksum of the record that the journal is known to have had; undefined if it is in another segment. */
+	/**
+	 * The checksum of the record numbered like `JournalLengths.own`; undefined if it is not in this segment.
+	 */
 	readonly knownChecksum: number | undefined;
 	readonly intactBytes: number;
-	/** Whether anything but zeros follows them. */
+	/** True if anything but zeros follows the intact records. */
 	readonly isTorn: boolean;
+	/** The number of the first intact record after a gap, which proves that the gap is not a torn write. */
 	readonly laterRecord: number | undefined;
 };
 
 /**
- * `r SLOT POSITION BYTES HASH`: a journal begins here. The record has everything that the core still needs, and the chat log
- * has the rest up to this point. So records before it are obsolete.
+ * The line `r SLOT POSITION BYTES HASH` marks the start of a journal. Its record and the checkpoint that it
+ * names hold everything the core still needs, so all earlier records are obsolete.
  */
 const startPattern = /^r (\d+) (\d+) (\d+) ([0-9a-f]{64})$/;
 export const encodeStart = ({slot, position, bytes, hash}: LogPoint): string =>
 	`r ${slot} ${position} ${bytes} ${hash}\n`;
 
-function startIn(record: JournalRecord): LogPoint | undefined {
+function decodeStart(record: JournalRecord): LogPoint | undefined {
 	const payload = payloadOf(record);
 	const [, slot, position, bytes, hash] = startPattern.exec(payload.slice(0, payload.indexOf('\n'))) ?? [];
 	return hash === undefined
@@ -54,18 +59,19 @@ function startIn(record: JournalRecord): LogPoint | undefined {
 
 /** Reads a journal with all its entries; see `readJournal`. */
 export async function recoverJournal<Command>(
+	reader: FileReader,
 	values: ValueCodec<Command>,
 	directory: string,
 	known?: RecordId,
-	reader?: FileReader,
 ): Promise<RecoveredJournal & {readonly entries: readonly JournalEntry<Command>[]}> {
 	const entries: JournalEntry<Command>[] = [];
-	return {...(await readJournal(values, directory, entry => entries.push(entry), known, reader)), entries};
+	const journal = await readJournal(reader, values, directory, entry => entries.push(entry), known);
+	return {...journal, entries};
 }
 
 /**
- * Reads a journal of which nothing is lost, and hands over its entries in order. Tries again, because a running replica may
- * change it meanwhile: then entries come again.
+ * Like `readJournal`, for a journal that a running replica may be changing. Retries after an error, so
+ * `onEntry` may see the same entries more than once.
  */
 export async function readRunningJournal<Command>(
 	...journal: Parameters<typeof readJournal<Command>>
@@ -80,22 +86,24 @@ export async function readRunningJournal<Command>(
 }
 
 /**
- * Reads a journal, and hands over its entries in order. Rejects with a UserError if records are damaged or missing; see
- * `recoverSegments`. `known` must have been read before, so that it is not newer than the journal if another process is writing.
+ * Reads a journal, and calls `onEntry` for each entry in order. Rejects with a UserError if records are
+ * damaged or missing; see `recoverSegments`. Read `known` first, so that it cannot be newer than the journal
+ * if another process is writing.
  *
- * Reads the segments twice, in the same memory: journals are long, and their entries take several times as much in memory.
+ * The segments are read twice into one buffer rather than kept, because journals are long and decoded entries
+ * take several times as much memory.
  */
 export async function readJournal<Command>(
+	files: FileReader,
 	values: ValueCodec<Command>,
 	directory: string,
 	onEntry: (entry: JournalEntry<Command>, line: string) => void,
 	known?: RecordId,
-	files: FileReader = realReader,
 ): Promise<RecoveredJournal> {
-	const reader = withSharedMemory(files);
+	const reader = withReusedBuffer(files);
 	const segmentFiles = await listSegments(reader, directory);
 	const scans: SegmentScan[] = [];
-	// The newest first, so that the older ones are complete even if another process is writing.
+	// Scan the newest first, so that the older ones are complete even if another process is writing.
 	for (const file of segmentFiles.toReversed())
 		scans.unshift({...file, ...scanSegment(await reader.read(file.path), known)});
 	const {segments, journal} = recoverSegments(directory, scans, known);
@@ -104,7 +112,7 @@ export async function readJournal<Command>(
 		const content = await reader.read(path);
 		for (let at = repeatedBytes; at < intactBytes; ) {
 			const record = recordAt(content, at);
-			if (!record) throw journalDamaged(`${path}: damaged at byte ${at}`, 'where it was intact before');
+			if (!record) throw journalDamaged(`${path}: damaged at byte ${at}`, 'which was intact a moment ago');
 			for (const line of linesOf(record)) {
 				onEntry(decodeLine(values, line, record, path), line);
 				entryCount++;
@@ -117,10 +125,10 @@ export async function readJournal<Command>(
 	return {...journal, entryCount};
 }
 
-/** The entries of a record, without where the journal begins. */
+/** Returns the entry lines of a record, without the start marker. */
 function linesOf(record: JournalRecord): readonly string[] {
 	const lines = payloadOf(record).split('\n').slice(0, -1);
-	return startIn(record) ? lines.slice(1) : lines;
+	return decodeStart(record) ? lines.slice(1) : lines;
 }
 
 function decodeLine<Command>(
@@ -132,30 +140,30 @@ function decodeLine<Command>(
 	const entry = decodeEntry(values, line);
 	if (entry) return entry;
 	throw new UserError(
-		`${path}: record ${number} holds something that this version does not know; was it written by another release of paxos-chat?`,
+		`${path}: record ${number} holds an entry that this version cannot read; was it written by another release?`,
 	);
 }
 
 /**
- * Distinguishes an unfinished write from damage. A record is written only when the previous one is durable,
- * so a crash can leave only the last one unfinished: it is ignored. If an intact record follows damaged
- * bytes, or if the journal ends before a record that it is known to have had, then an acknowledged record is
- * lost. This throws a UserError with the position.
+ * Distinguishes a torn write from damage. A record is written only once the previous one is durable, so a
+ * crash can tear only the last record, which is ignored. If an intact record follows damaged bytes, or if the
+ * journal ends before a record that it is known to have contained, an acknowledged record is lost, and this
+ * throws a StorageError with the position.
  */
 function recoverSegments(directory: string, scans: readonly SegmentScan[], known?: RecordId) {
-	// It begins a segment, and may be repeated by the next one.
-	const first = scans.findLast(scan => scan.first && startIn(scan.first))?.first;
+	// A start record is always the first in its segment. The next segment may repeat it.
+	const first = scans.findLast(scan => scan.first && decodeStart(scan.first))?.first;
 	const segments = chainSegments(scans, first?.number ?? 1);
-	// It was created with a record.
+	// Every journal is created with one record.
 	const lastRecord = segments.at(-1)?.last;
-	if (!lastRecord) throw stateLost(`${directory}: the journal is empty`);
-	if (known) checkKnown(known, segments);
+	if (!lastRecord) throw storageLostError(`${directory}: the journal is empty`);
+	if (known) checkKnownRecord(known, segments);
 	const bytes = segments.reduce((sum, {intactBytes, repeatedBytes}) => sum + intactBytes - repeatedBytes, 0);
 	const isKept = ({path}: SegmentScan) => segments.some(segment => segment.path === path);
 	const torn = scans.slice(scans.findLastIndex(isKept)).find(({isTorn}) => isTorn);
 	const isObsolete = (scan: SegmentScan) => !isKept(scan) || scan.first?.number === lastRecord.number;
 	const journal = {
-		start: (first && startIn(first)) ?? logStart,
+		start: (first && decodeStart(first)) ?? logStart,
 		recordCount: lastRecord.number - segments[0]!.first!.number + 1,
 		lastRecord,
 		tornAt: torn && {path: torn.path, offset: torn.intactBytes},
@@ -166,28 +174,30 @@ function recoverSegments(directory: string, scans: readonly SegmentScan[], known
 	return {segments, journal};
 }
 
-/** `repeatedBytes`: the length of a first record that the segment before has, too. */
+/**
+ * `repeatedBytes` is the length of the first record if it repeats the last of the previous segment, else 0.
+ */
 type ChainedSegment = SegmentScan & {readonly repeatedBytes: number};
 
-/** Throws if the journal ends before this record, or has another one in its place. */
-function checkKnown({number, checksum}: RecordId, segments: readonly ChainedSegment[]): void {
+/** Throws if the journal ends before this record, or has a different one in its place. */
+function checkKnownRecord({number, checksum}: RecordId, segments: readonly ChainedSegment[]): void {
 	const {last, path, intactBytes} = segments.at(-1)!;
 	if (last!.number < number)
 		throw journalDamaged(
 			`${path}: damaged at byte ${intactBytes}`,
-			`record ${number} was on disk once and is gone`,
+			`record ${number} was durable but is now missing`,
 		);
 	const found = segments.findLast(({knownChecksum}) => knownChecksum !== undefined);
 	if (found && found.knownChecksum !== checksum)
-		throw journalDamaged(found.path, `its record ${number} is another one than was once on disk`);
+		throw journalDamaged(found.path, `its record ${number} differs from the one that was durable`);
 }
 
-/** Returns the segments that have the records from `firstNumber` on. */
+/** Returns the segments that hold the records from `firstNumber` on. Throws if the chain has a gap. */
 function chainSegments(scans: readonly SegmentScan[], firstNumber: number): readonly ChainedSegment[] {
 	const chain: ChainedSegment[] = [];
 	for (const scan of scans) {
 		const {first, path, intactBytes, laterRecord} = scan;
-		// The first record that is needed begins a segment, so older ones are skipped as a whole.
+		// The first needed record starts a segment, so older segments are skipped entirely.
 		if ((first?.number ?? laterRecord ?? firstNumber) < firstNumber) continue;
 		if (laterRecord !== undefined) throw damagedBefore(laterRecord, path, intactBytes);
 		if (first === undefined) continue;
@@ -214,10 +224,13 @@ const damagedBefore = (laterRecord: number, path: string, offset: number) =>
 	journalDamaged(`${path}: damaged at byte ${offset}`, `record ${laterRecord} after it is intact`);
 const damagedAfter = (last: number, path: string, first: JournalRecord) =>
 	journalDamaged(path, `it begins with record ${first.number}, but record ${last + 1} is damaged or missing`);
-const journalDamaged = (location: string, reason: string) => stateLost(`${location}, ${reason}`);
+const journalDamaged = (location: string, reason: string) => storageLostError(`${location}, ${reason}`);
 
 function scanSegment(content: Buffer, known?: RecordId): Omit<SegmentScan, 'number' | 'path'> {
-	let [first, last, knownChecksum, laterRecord]: [JournalRecord?, JournalRecord?, number?, number?] = [];
+	let first: JournalRecord | undefined;
+	let last: JournalRecord | undefined;
+	let knownChecksum: number | undefined;
+	let laterRecord: number | undefined;
 	let intactBytes = 0;
 	for (;;) {
 		const record = recordAt(content, intactBytes);
@@ -240,7 +253,7 @@ function scanSegment(content: Buffer, known?: RecordId): Omit<SegmentScan, 'numb
 	return {first, last: last && copyOf(last), knownChecksum, intactBytes, isTorn, laterRecord};
 }
 
-/** The memory of the segment is used again. */
+/** Copies a record out of the read buffer, which is reused for the next segment. */
 const copyOf = (record: JournalRecord): JournalRecord => ({...record, bytes: Buffer.from(record.bytes)});
 
 const zeros = Buffer.alloc(1 << 16);

@@ -1,5 +1,6 @@
 import {join} from 'node:path';
-import {type FileOperations, type FileReader, writeAll} from '../disk/file-system.ts';
+import type {FileOperations, FileReader} from '../disk/disk.ts';
+import {writeAll} from '../disk/disk.ts';
 
 export type Segment = {
 	readonly number: number;

@@ -1,4 +1,3 @@
-import type {Message as ChatMessage} from '../../chat/protocol/messages.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Transport} from './transport.ts';
 
@@ -7,7 +6,7 @@ import type {Transport} from './transport.ts';
  * directions. Connections stay open, so the peers cannot tell a fault from a bad network. Wraps any
  * transport, real or simulated.
  */
-export class NetworkFaults<Message = ChatMessage> {
+export class NetworkFaults<Message> {
 	/** Messages dropped since start, in both directions. */
 	dropped = 0;
 	readonly #random: () => number;

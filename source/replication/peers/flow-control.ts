@@ -1,70 +1,71 @@
-import type {Message} from '../../chat/protocol/messages.ts';
-import {sizeOf} from '../../chat/state/requests.ts';
-import type {LogEntries, Value} from '../../chat/state/types.ts';
-import type {ReplicaId} from '../../consensus/index.ts';
+import type {CommandFunctions, LogEntries, Message, ReplicaId, Value} from '../../consensus/index.ts';
+import {sizeOfValue} from '../../consensus/index.ts';
+import type {Page} from '../state-machine.ts';
+import type {Tagged} from '../wire/messages.ts';
 import {RateEstimator} from './rate-estimator.ts';
 import type {Transport} from './transport.ts';
 
 /**
- * Limits the traffic to peers that are behind. The core answers them with log entries of a fixed size and
- * repeats the answer at every heartbeat. Here such a message is cut to the bandwidth of the connection, and
- * dropped while the same entries are still in flight. The core tolerates that: messages may get lost, and a
- * short answer is followed by another request. Who sends a part of the chat log asks `bytesFor` before.
+ * Limits the traffic to peers that are catching up, whether by log entries or by a state transfer.
+ *
+ * The core answers such a peer with a fixed amount of log, and repeats the answer at every heartbeat. Here the
+ * answer is cut to the bandwidth of the connection, and dropped while the same entries are in flight. The core
+ * tolerates both: messages may be lost, and a short answer is followed by another request.
  */
-export class CatchUpFlowControl implements Transport<Message> {
-	readonly #transport: Transport<Message>;
+export class FlowControl<Command, Other extends Tagged> implements Transport<Message<Command> | Other> {
+	readonly #transport: Transport<Message<Command> | Other>;
+	readonly #commands: CommandFunctions<Command>;
 	readonly #now: () => number;
-	readonly #logEntryRates = new Map<ReplicaId, RateEstimator>();
-	readonly #chatLogRates = new Map<ReplicaId, RateEstimator>();
+	readonly #logRates = new Map<ReplicaId, RateEstimator>();
+	readonly #stateRates = new Map<ReplicaId, RateEstimator>();
 
-	/** `now` gives milliseconds of a monotonic clock. */
-	constructor(transport: Transport<Message>, now: () => number) {
+	/** `now` returns monotonic time in milliseconds. */
+	constructor(
+		transport: Transport<Message<Command> | Other>,
+		commands: CommandFunctions<Command>,
+		now: () => number,
+	) {
 		this.#transport = transport;
+		this.#commands = commands;
 		this.#now = now;
 	}
 
-	/** How many bytes of the chat log a peer may get from this byte on; 0 while they are in flight. */
-	bytesFor(peer: ReplicaId, fromByte: number): number {
-		return estimatorFor(this.#chatLogRates, peer).bytesFor(fromByte, this.#now());
-	}
-
-	broadcast(messages: readonly Message[]) {
+	broadcast(messages: readonly (Message<Command> | Other)[]): void {
 		this.#transport.broadcast(messages);
 	}
 
-	send(to: ReplicaId, messages: readonly Message[]) {
-		const outgoing: Message[] = [];
+	send(to: ReplicaId, messages: readonly (Message<Command> | Other)[]): void {
+		const outgoing: (Message<Command> | Other)[] = [];
 		for (const message of messages) {
-			if (message.type === 'logBytes') {
-				const {fromByte, data, logBytes} = message;
-				const next = fromByte + data.length;
-				estimatorFor(this.#chatLogRates, to).onSent(
-					fromByte,
-					next,
-					data.length,
-					next < logBytes,
-					this.#now(),
-				);
-			}
-
-			const trimmed = message.type === 'logEntries' ? this.#trimLogEntries(to, message) : message;
+			const trimmed = isLogEntries<Command>(message) ? this.#trimLogEntries(to, message) : message;
 			if (trimmed) outgoing.push(trimmed);
 		}
 
 		if (outgoing.length > 0) this.#transport.send(to, outgoing);
 	}
 
-	#trimLogEntries(to: ReplicaId, page: LogEntries): LogEntries | undefined {
-		const estimator = estimatorFor(this.#logEntryRates, to);
+	/** See `TransferChannel.pageBytes`. */
+	pageBytes(to: ReplicaId, offset: number): number {
+		return estimatorFor(this.#stateRates, to).bytesFor(offset, this.#now());
+	}
+
+	/** See `TransferChannel.sendPage`. */
+	sendPage(to: ReplicaId, message: Other, {offset, bytes, hasMore}: Page): void {
+		estimatorFor(this.#stateRates, to).onSent(offset, offset + bytes, bytes, hasMore, this.#now());
+		this.#transport.send(to, [message]);
+	}
+
+	#trimLogEntries(to: ReplicaId, page: LogEntries<Command>): LogEntries<Command> | undefined {
+		const estimator = estimatorFor(this.#logRates, to);
 		const now = this.#now();
 		const maxBytes = estimator.bytesFor(page.fromSlot, now);
 		if (maxBytes === 0) return undefined;
-		const values: Value[] = [];
+		const values: Value<Command>[] = [];
 		let bytes = 0;
 		for (const value of page.values) {
 			if (bytes >= maxBytes) break;
 			values.push(value);
-			bytes += sizeOf(value);
+			bytes += sizeOfValue(value, this.#commands);
 		}
 
 		const next = page.fromSlot + values.length;
@@ -72,6 +73,9 @@ export class CatchUpFlowControl implements Transport<Message> {
 		return {...page, values};
 	}
 }
+
+const isLogEntries = <Command>(message: Tagged): message is LogEntries<Command> =>
+	message.type === 'logEntries';
 
 function estimatorFor(estimators: Map<ReplicaId, RateEstimator>, peer: ReplicaId): RateEstimator {
 	const estimator = estimators.get(peer) ?? new RateEstimator();

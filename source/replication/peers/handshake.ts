@@ -1,45 +1,42 @@
-import type {Challenge, ClusterIdentity, Hello, PeerReport, PeerWelcome} from '../../chat/protocol/events.ts';
-import type {StorageClaim} from '../../chat/protocol/messages.ts';
-import {isNonce} from '../../chat/protocol/nonce.ts';
-import type {LogVersion} from '../../chat/state/log-version.ts';
-import {isCount} from '../../common/checks.ts';
-import {programName} from '../../common/program-name.ts';
+import {isCount, isRandomId} from '../../common/checks.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {describeMismatch, isSpoken} from '../wire/versions.ts';
+import type {
+	ClusterIdentity,
+	PeerChallenge,
+	PeerHello,
+	PeerReport,
+	PeerWelcome,
+} from '../wire/peer-events.ts';
+import type {LogVersion} from '../wire/versions.ts';
+import {negotiateVersions} from '../wire/versions.ts';
 
 /** Longest domain name. */
 const maxHostLength = 253;
 
-/** Decodes what unauthenticated replicas send, and says why two replicas refuse each other. */
-export type PeerHello = Extract<Hello, {role: 'replica'}>;
-
-/** How long the journal of each storage was. Implemented by storage/journal-lengths.ts. */
-export type JournalLengths = {
-	of(storageId: string): number;
-	/** False for an older copy. */
-	isCurrent(claim: StorageClaim): boolean;
-	update(claim: StorageClaim): void;
-};
-
-/** Why a handshake failed. Each `kind` is logged once; `text` follows the name of the other replica. */
+/** Why a peer cannot be connected. Applications choose their advice by `kind`, and each kind is reported once. */
 export type HandshakeError = {
 	readonly kind:
 		| 'absent'
 		| 'certificate'
 		| 'version'
-		| 'secret'
+		| 'cluster'
 		| 'rules'
+		| 'address'
 		| 'id'
 		| 'proof'
 		| 'form'
 		| 'storage'
+		| 'ownStorage'
 		| 'process'
 		| 'refused';
+	/** The problem, worded to follow the name of the peer. */
 	readonly text: string;
+	/** For `address` and `storage`: the replica whose address or storage is wrong. */
+	readonly replica?: ReplicaId;
 };
 
-export const decodePeerChallenge = (data: unknown): Challenge | undefined =>
-	decodeObject<Challenge>(data, {...identityGuards, version: isCount, id: isCount, nonce: isNonce});
+export const decodePeerChallenge = (data: unknown): PeerChallenge | undefined =>
+	decodeObject<PeerChallenge>(data, {...identityGuards, version: isCount, id: isCount, nonce: isRandomId});
 
 export const decodePeerHello = (data: unknown): PeerHello | undefined =>
 	decodeObject<PeerHello>(data, {
@@ -50,7 +47,7 @@ export const decodePeerHello = (data: unknown): PeerHello | undefined =>
 		host: value => typeof value === 'string' && value.length <= maxHostLength,
 		port: value => isCount(value) && value > 0 && value < 65_536,
 		...storageGuards,
-		nonce: isNonce,
+		nonce: isRandomId,
 		proof: isShortText,
 	});
 
@@ -63,64 +60,68 @@ export const decodePeerReport = (data: unknown): PeerReport | undefined =>
 
 /** Why two replicas cannot work together, if so. */
 export function identityMismatch(
-	own: ClusterIdentity,
+	self: {readonly cluster: ClusterIdentity; readonly version: number; logVersion(): LogVersion},
 	other: ClusterIdentity & {readonly version: number},
-	logVersion: LogVersion,
 ): HandshakeError | undefined {
-	if (!isSpoken(other.version)) return versionMismatch(other.version);
+	const own = self.cluster;
+	const logVersion = self.logVersion();
+	const mismatch = versionMismatch(other.version, self.version);
+	if (mismatch) return mismatch;
 	if (other.version < logVersion.version)
 		return {
 			kind: 'version',
 			text: `speaks protocol ${other.version}, and the log needs ${logVersion.version} since slot ${logVersion.slot}: update it`,
 		};
-	if (other.cluster !== own.cluster)
-		return {kind: 'secret', text: 'has another secret: copy DATA/secret of one replica to all the others'};
-	if (other.rules !== own.rules)
-		return {
-			kind: 'rules',
-			text: 'is configured for another number of sessions: use one cluster.json',
-		};
+	if (other.cluster !== own.cluster) return {kind: 'cluster', text: 'belongs to another cluster'};
+	if (other.rules !== own.rules) return {kind: 'rules', text: 'has other settings for the replicated state'};
 	return undefined;
 }
 
 /** Other releases may use other forms of hello, but all contain a version. */
-export function malformedMessage(data: unknown): HandshakeError {
-	if (typeof data === 'object' && data !== null && Object.hasOwn(data, 'version')) {
-		const {version} = data as {version: unknown};
-		if (isCount(version) && !isSpoken(version)) return versionMismatch(version);
-	}
-
-	return {kind: 'form', text: 'does not follow the replica protocol: is another program at its address?'};
+export function malformedMessage(data: unknown, ownVersion: number): HandshakeError {
+	const hasVersion = typeof data === 'object' && data !== null && Object.hasOwn(data, 'version');
+	const {version} = (hasVersion ? data : {}) as {version?: unknown};
+	return (isCount(version) && versionMismatch(version, ownVersion)) || notAPeer;
 }
 
-const versionMismatch = (version: number): HandshakeError => ({
-	kind: 'version',
-	text: describeMismatch(version),
+function versionMismatch(version: number, ownVersion: number): HandshakeError | undefined {
+	const {isSupported, describeMismatch} = negotiateVersions(ownVersion);
+	return isSupported(version) ? undefined : {kind: 'version', text: describeMismatch(version)};
+}
+
+export const notAPeer: HandshakeError = {
+	kind: 'form',
+	text: 'does not follow the replica protocol: is another program at its address?',
+};
+
+export const helloTimedOut = (ms: number): HandshakeError => ({
+	kind: 'form',
+	text: `did not say who it is within ${ms / 1000} s`,
 });
 
 export const invalidProof: HandshakeError = {
 	kind: 'proof',
-	text: 'cannot prove that it knows the secret: copy DATA/secret of one replica to all the others',
+	text: 'cannot prove that it knows the secret',
 };
 
 /** Its votes could contradict its earlier ones. */
 export const olderCopy = (peer: ReplicaId): HandshakeError => ({
 	kind: 'storage',
-	text:
-		`runs with an older copy of its storage, and is refused: restore its latest DATA/replica-${peer}, ` +
-		`or replace it with: ${programName} replace ${peer}; the others go on without it`,
+	text: 'runs with an older copy of its storage, and is refused',
+	replica: peer,
 });
 
-/** Two processes with one id would take turns in receiving messages. The one at the address in cluster.json is right. */
-export const otherProcess = (peer: ReplicaId): HandshakeError => ({
+/** Two processes with the same id would take turns receiving messages. The one at the known address wins. */
+export const duplicateReplica = (peer: ReplicaId): HandshakeError => ({
 	kind: 'process',
-	text: `is not the replica ${peer} that answers at its address in cluster.json: stop one of them`,
+	text: `is not the replica ${peer} that answers at its address: stop one of them`,
 });
 
 /** The replica at the address of `expected` has another id. */
 export const idMismatch = (expected: ReplicaId, found: ReplicaId): HandshakeError => ({
-	kind: 'id',
-	text: `says that it is replica ${found}: check the address of replica ${expected} in every cluster.json`,
+	kind: 'address',
+	text: `says that it is replica ${found}`,
+	replica: expected,
 });
 
 /** `id` is out of range, or the id of this replica. */
@@ -131,9 +132,9 @@ export const unknownPeer = (id: ReplicaId): HandshakeError => ({
 
 const isShortText = (value: unknown): value is string => typeof value === 'string' && value.length <= 128;
 const storageGuards = {
-	storageId: isNonce,
+	storageId: isRandomId,
 	durableRecords: isCount,
-	run: isNonce,
+	run: isRandomId,
 };
 const identityGuards = {cluster: isShortText, rules: isShortText};
 

@@ -1,4 +1,5 @@
 import type {Accept, ReplicaId, Slot} from '../../consensus/index.ts';
+import type {Tagged} from '../wire/messages.ts';
 import type {Transport} from './transport.ts';
 
 /** For how long votes collect before a proposal takes them along. A replica that has not voted for as long is not busy. */
@@ -22,7 +23,7 @@ const routineMessages = new Set(['accepted', 'heartbeat', 'logHash']);
  *
  * A replica that is not busy delays nothing. This only delays and repeats messages, as any network may.
  */
-export class MessageBatching<Message extends {readonly type: string}> implements Transport<Message> {
+export class MessageBatching<Message extends Tagged> implements Transport<Message> {
 	readonly #transport: Transport<Message>;
 	readonly #twoPeers: () => readonly ReplicaId[] | undefined;
 	/** Votes that were not broadcast yet. */
@@ -122,7 +123,6 @@ export class MessageBatching<Message extends {readonly type: string}> implements
 	}
 }
 
-const isProposal = (message: {readonly type: string}): message is Accept<unknown> =>
-	message.type === 'accept';
-const isVote = (message: {readonly type: string}): message is {readonly type: string; readonly slot: Slot} =>
+const isProposal = (message: Tagged): message is Accept<unknown> => message.type === 'accept';
+const isVote = (message: Tagged): message is {readonly type: string; readonly slot: Slot} =>
 	message.type === 'accepted';

@@ -1,71 +1,49 @@
-import {once} from 'node:events';
-import type {Server as HttpServer} from 'node:http';
-import type {Server, Socket} from 'socket.io';
-import type {ClusterConfig, ReplicaAddress} from '../../chat/cluster.ts';
-import {
-	type ClusterIdentity,
-	type PeerReport,
-	type PeerToServer,
-	paths,
-	type ServerToPeer,
-} from '../../chat/protocol/events.ts';
-import type {StorageClaim} from '../../chat/protocol/messages.ts';
-import {newNonce} from '../../chat/protocol/nonce.ts';
-import type {LogVersion} from '../../chat/state/log-version.ts';
-import type {LogLevel} from '../../common/logger.ts';
-import {createSocketServer} from '../../common/sockets/socket-server.ts';
+import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {type Handshake, isValidProof, proofOf} from '../wire/authentication.ts';
-import type {PacketCodec} from '../wire/packet-codec.ts';
-import {chooseVersion} from '../wire/versions.ts';
+import type {Cancel} from '../environment.ts';
+import {randomId} from '../environment.ts';
+import type {Handshake} from '../wire/authentication.ts';
+import {isValidProof, proofOf} from '../wire/authentication.ts';
+import type {ConnectionListener, IncomingConnection, PeerAddress} from '../wire/network.ts';
+import type {PeerChallenge, PeerHello, PeerReport, PeerWelcome, StorageClaim} from '../wire/peer-events.ts';
+import {negotiateVersions} from '../wire/versions.ts';
+import type {HandshakeError} from './handshake.ts';
 import {
 	decodePeerHello,
-	type HandshakeError,
+	duplicateReplica,
+	helloTimedOut,
 	identityMismatch,
 	invalidProof,
-	type JournalLengths,
 	malformedMessage,
 	olderCopy,
-	otherProcess,
-	type PeerHello,
 	unknownPeer,
 } from './handshake.ts';
-import {type OtherEvents, PeerConnection, type Sender} from './peer-connection.ts';
+import type {ConnectionOptions, Sender} from './peer-connection.ts';
+import {PeerConnection} from './peer-connection.ts';
 import type {Transport} from './transport.ts';
 
-/** Peers send only `hello` to this server. Longer frames close the connection before they are parsed. */
-const maxHelloBytes = 16_384;
-/** From the connection to a valid hello. */
+/** Time from an incoming connection to its valid hello. */
 const handshakeTimeoutMs = 5000;
-/** A peer that is away for longer is reported in the log. A restart takes less. */
+/** A peer that is away for longer than this is reported. A restart takes less. */
 const absenceMs = 10_000;
-/** Time for a refused peer to receive the reason. */
-const closeDelayMs = 1000;
-/** Limits of the queue to a slow peer. Above them the connection is closed; the peer may connect again. */
-const maxQueuedPackets = 10_000;
-const minBacklogLimitBytes = 33_554_432;
-/** How long a replica that leaves the cluster stays connected. */
+/** How long a replica that has left the cluster stays connected, so that it learns of its removal. */
 const farewellMs = 10_000;
-/** Events that an authenticated peer may send by mistake before its connection is closed. */
+/** Number of unexpected events from an authenticated dialer at which its connection is closed. */
 const maxProtocolErrors = 3;
-
-type PeerSocket = Socket<PeerToServer, ServerToPeer>;
-/** A connection on which a peer receives, and its send queue above the kernel's buffer. */
-type Receiver = {readonly socket: PeerSocket; queuedPackets: number; queuedCharacters: number};
 
 /** Another replica: the connection on which it sends, and the one on which it receives. */
 type Peer<Message> = {
 	readonly id: ReplicaId;
-	/** With the address, for the log. */
+	/** The id and the address, for the log. */
 	readonly name: string;
 	readonly connection: PeerConnection<Message>;
-	receiver: Receiver | undefined;
-	/** Was authenticated since it was last reported as disconnected. */
+	receiver: IncomingConnection | undefined;
+	/** True if the peer has been authenticated since it was last reported as disconnected. */
 	wasConnected: boolean;
-	/** Runs while the peer is away. */
-	absenceTimer: NodeJS.Timeout | undefined;
-	/** Kinds of errors logged since the last connection to the peer. */
-	readonly loggedErrors: Set<HandshakeError['kind']>;
+	/** Set while the peer is away. */
+	cancelAbsenceTimer: Cancel | undefined;
+	/** The kinds of problems reported since the peer was last connected. */
+	readonly reportedProblems: Set<HandshakeError['kind']>;
 };
 
 type AuthenticatedPeer<Message> = {
@@ -74,102 +52,83 @@ type AuthenticatedPeer<Message> = {
 	readonly handshake: Handshake;
 };
 
-export type SocketTransportOptions<Message> = {
+/** Events that an application exchanges between replicas without replicating them. */
+export type SideChannel = {
+	/** Returns the events to send to a peer that has just connected. */
+	greeting(): ReadonlyArray<readonly [event: string, data: unknown]>;
+	/** Returns false if the event is unknown, or if its untrusted data is malformed. */
+	receive(peer: ReplicaId, event: unknown, data: unknown): boolean;
+	/** Called when the peer is no longer connected. */
+	onGone(peer: ReplicaId): void;
+};
+
+type PeerTransportOptions<Message> = ConnectionOptions<Message> & {
 	readonly id: ReplicaId;
-	readonly packets: PacketCodec<Message>;
-	/** `replicas`: those to begin with. */
-	readonly cluster: Pick<ClusterConfig, 'replicas' | 'windowSlots' | 'batchBytes'>;
-	readonly identity: ClusterIdentity;
-	/** Peers that cannot read the log are refused. */
-	logVersion(): LogVersion;
-	/** The storage of this replica. */
 	readonly storageId: string;
-	/** How many records of the journal are durable. */
+	/** The addresses to start with, including this replica's. */
+	readonly peers: readonly PeerAddress[];
+	/** See `Network.listen`. */
+	readonly maxBurstBytes: number;
+	/** Returns the number of durable records in this replica's journal. */
 	durableRecords(): number;
-	/** Of the disk: see DiskSpace. */
-	freeReserves(): number;
-	readonly journalLengths: JournalLengths;
-	readonly secret: Buffer;
-	/** Owned by the caller, which listens and closes. Only requests to `paths.peers` are handled. */
-	readonly httpServer: HttpServer;
-	onMessages(from: ReplicaId, messages: readonly Message[]): void;
-	/** Called for every report of a peer. */
-	onReport(peer: ReplicaId, report: PeerReport): void;
-	readonly otherEvents?: OtherEvents | undefined;
-	/** The peer's process has ended: all connections are closed, and a new one is refused. */
+	/** The peer's process has ended: both connections are closed, and a new one is refused. */
 	onDisconnected(peer: ReplicaId): void;
-	/** See `PeerConnection`. This replica must not vote any more. */
-	onStorageLost(peer: ReplicaId): void;
-	/** A connection has proved that it is a peer's. */
-	onIdentified?(socket: PeerSocket['request']['socket']): void;
-	/** A connection from this address was refused; the reason follows `it`. */
-	onRefused?(address: string, reason: string): void;
-	/** `connectedPeers` may have changed. */
-	onConnectionChange?(): void;
-	/** Logs a failed handshake, once for each kind, and for a peer again after it was connected. */
-	log?(text: string, level?: LogLevel, error?: HandshakeError & {readonly peer: string}): void;
+	/** See `ReplicaSetup.onPeerProblem`. */
+	onProblem(peer: string, problem: HandshakeError): void;
+	readonly onRefused?: ((address: string, problem: HandshakeError) => void) | undefined;
+	readonly log: Logger;
 };
 
 /**
- * The transport between replicas. Each replica runs a server and dials all the others. It sends to the
- * socket.io rooms of its own server (`replicas`, `replica:ID`), which peers join after the handshake, and
- * receives on the connections that it dialed. Messages are sent in the same turn of the event loop.
+ * The transport between replicas. Each replica runs a server and dials all the others. It sends to the rooms of
+ * its own server, which peers join after the handshake, and receives on the connections that it has dialed.
  *
- * Nothing is queued for peers that are away, and a broken connection may lose messages; the protocol
- * tolerates both. Received messages were validated by peer-codec.ts. An exception in a callback is a bug and
- * is not caught.
+ * Nothing is queued for a peer that is away, and a broken connection may lose messages; the protocol tolerates
+ * both. Received messages have been validated by the packet codec.
  */
-export class SocketTransport<Message> implements Transport<Message> {
-	readonly #options: SocketTransportOptions<Message>;
-	readonly #maxBacklogBytes: number;
-	readonly #server: Server<PeerToServer, ServerToPeer>;
+export class PeerTransport<Message> implements Transport<Message> {
+	/** Set by an application that exchanges events of its own; see `sendEvent`. */
+	sideChannel: SideChannel | undefined;
+	readonly #options: PeerTransportOptions<Message>;
 	readonly #peers = new Map<ReplicaId, Peer<Message>>();
-	/** Peers whose first connection is still being opened. */
+	/** Peers whose first connection attempt has not ended yet. */
 	readonly #untried = new Set<Peer<Message>>();
 	readonly #allTried = Promise.withResolvers<void>();
-	readonly #run = newNonce();
-	#replicas: readonly ReplicaAddress[];
-	/** No replica has had this id, or a higher one, as far as this one knows. */
-	#nextId: ReplicaId;
+	readonly #run: string;
+	readonly #ownAddress: PeerAddress;
+	#members: readonly PeerAddress[] = [];
+	/** The lowest id that has never been used, as far as this replica knows. */
+	#nextId: ReplicaId = 0;
+	#freeReserves = 0;
 	#isStarted = false;
 	#isClosed = false;
 
-	constructor(options: SocketTransportOptions<Message>) {
-		const {id, cluster} = options;
+	constructor(options: PeerTransportOptions<Message>) {
+		const {environment, id, peers} = options;
 		this.#options = options;
-		this.#replicas = cluster.replicas;
-		this.#nextId = Math.max(...cluster.replicas.map(replica => replica.id + 1));
-		// A new leader proposes a whole window in one step. That must not look like a peer that does not read.
-		this.#maxBacklogBytes = Math.max(minBacklogLimitBytes, 4 * cluster.windowSlots * cluster.batchBytes);
-		for (const address of cluster.replicas) if (address.id !== id) this.#addPeer(address);
-		this.#server = createSocketServer(options.httpServer, {
-			path: paths.peers,
-			maxHttpBufferSize: maxHelloBytes,
-			connectTimeout: handshakeTimeoutMs,
-			allowRequest: ({headers}, done) => {
-				// Browsers send an origin; replicas do not.
-				done('replicas only', headers.origin === undefined);
-			},
-		});
-		this.#server.engine.on('connection', (conn: PeerSocket['conn']) => {
-			// A WebSocket would wait 30 s for the other side to close it, too.
-			conn.once('close', () => destroyAfter(conn.request.socket, closeDelayMs));
-		});
-		this.#server.on('connection', socket => this.#onConnection(socket));
+		this.#run = randomId(environment);
+		this.#ownAddress = peers.find(peer => peer.id === id)!;
+		this.setPeers(peers, Math.max(...peers.map(peer => peer.id + 1)));
 	}
 
-	/** Authenticated peers whose messages are received, in order of id. */
-	get connectedPeers(): readonly ReplicaId[] {
-		return [...this.#peers.values()].filter(({connection}) => connection.isConnected).map(({id}) => id);
+	/** Resolves when every peer has accepted or refused this replica, or could not be reached. */
+	get allTried(): Promise<void> {
+		return this.#allTried.promise;
 	}
 
-	/** With what the peer sends its messages; undefined while none are received. */
+	/** Returns the storage and the protocol version of a peer; undefined while it is not connected. */
 	senderOf(peer: ReplicaId): Sender | undefined {
 		return this.#peers.get(peer)?.connection.sender;
 	}
 
+	/** Starts to accept connections. */
+	listen(): Promise<void> {
+		const {environment, maxBurstBytes} = this.#options;
+		return environment.network.listen(connection => this.#accept(connection), maxBurstBytes);
+	}
+
 	/** Starts to dial. */
-	start() {
+	start(): void {
 		this.#isStarted = true;
 		for (const peer of this.#peers.values()) {
 			this.#untried.add(peer);
@@ -179,113 +138,56 @@ export class SocketTransport<Message> implements Transport<Message> {
 		if (this.#untried.size === 0) this.#allTried.resolve();
 	}
 
-	/** Machines have come or gone. Those that leave stay connected for a moment, so that they learn of it. */
-	setReplicas(replicas: readonly ReplicaAddress[], nextId: ReplicaId) {
+	/** Connects to new members, and disconnects from former ones after `farewellMs`. */
+	setPeers(members: readonly PeerAddress[], nextId: ReplicaId): void {
+		this.#members = members;
 		this.#nextId = Math.max(this.#nextId, nextId);
-		for (const address of replicas) {
+		for (const address of members) {
 			const known = this.#peers.get(address.id);
 			if (address.id === this.#options.id || known?.name === nameOf(address)) continue;
 			if (known) this.#removePeer(known);
-			const peer = this.#addPeer(address);
-			if (this.#isStarted) this.#dial(peer);
+			this.#addPeer(address);
 		}
 
-		this.#replicas = replicas;
 		for (const peer of this.#peers.values()) {
-			const isReplica = () => this.#replicas.some(({id}) => id === peer.id);
-			if (!isReplica()) setTimeout(() => isReplica() || this.#removePeer(peer), farewellMs).unref();
+			const isMember = () => this.#members.some(({id}) => id === peer.id);
+			if (!isMember()) this.#schedule(() => isMember() || this.#removePeer(peer), farewellMs);
 		}
 	}
 
-	#addPeer(address: ReplicaAddress): Peer<Message> {
-		const options = this.#options;
-		const {id: self} = options;
-		const {id} = address;
-		const connection = new PeerConnection({
-			...options,
-			peer: address,
-			self,
-			address: this.#options.cluster.replicas.find(replica => replica.id === self)!,
-			storage: () => this.#storage,
-			onStorageLost: () => options.onStorageLost(id),
-			onMessages: messages => options.onMessages(id, messages),
-			onReport: report => options.onReport(id, report),
-			onChange: () => this.#onConnectionChange(peer),
-			onHandshakeError: error => this.#logError(peer, error),
-		});
-		const peer: Peer<Message> = {
-			id,
-			name: nameOf(address),
-			connection,
-			receiver: undefined,
-			wasConnected: false,
-			absenceTimer: undefined,
-			loggedErrors: new Set(),
-		};
-		this.#peers.set(id, peer);
-		return peer;
-	}
-
-	/** It came while this replica was away. All others that this one knows may have left, and the log is with those that came. */
-	#meet({id, host, port}: PeerHello): Peer<Message> {
-		const peer = this.#addPeer({...this.#replicas[0]!, id, host, port});
-		if (this.#isStarted) this.#dial(peer);
-		return peer;
-	}
-
-	#removePeer(peer: Peer<Message>) {
-		if (this.#peers.get(peer.id) !== peer) return;
-		this.#peers.delete(peer.id);
-		clearTimeout(peer.absenceTimer);
-		peer.connection.close();
-		if (peer.receiver) closeSocket(peer.receiver.socket, 0);
-		this.#options.otherEvents?.onGone(peer.id);
-	}
-
-	#dial(peer: Peer<Message>) {
-		this.#expectConnection(peer);
-		peer.connection.start();
-	}
-
-	/** Resolves when every peer has accepted or refused this replica, or was not reached. */
-	get allTried(): Promise<void> {
-		return this.#allTried.promise;
-	}
-
-	/** Closes all connections. No callback is called any more. Resolves when the sockets are closed. */
-	async close(): Promise<void> {
+	/** Closes all connections, after which no callback is called. Resolves when the sockets are closed. */
+	close(): Promise<void> {
 		this.#isClosed = true;
-		for (const {connection, absenceTimer} of this.#peers.values()) {
+		for (const {connection, cancelAbsenceTimer} of this.#peers.values()) {
 			connection.close();
-			clearTimeout(absenceTimer);
+			cancelAbsenceTimer?.();
 		}
 
-		const closed = [...this.#server.sockets.sockets.values()].map(socket => {
-			const {socket: tcp} = socket.request;
-			const closeEvent = tcp.closed ? undefined : once(tcp, 'close');
-			closeSocket(socket, closeDelayMs);
-			return closeEvent;
-		});
-		this.#server.engine.close();
-		await Promise.allSettled(closed);
+		return this.#options.environment.network.close();
 	}
 
-	broadcast(messages: readonly Message[]) {
-		this.#sendToRoom('replicas', messages);
+	broadcast(messages: readonly Message[]): void {
+		this.#publish('replicas', messages);
 	}
 
-	send(to: ReplicaId, messages: readonly Message[]) {
-		this.#sendToRoom(`replica:${to}`, messages);
+	send(to: ReplicaId, messages: readonly Message[]): void {
+		this.#publish(`replica:${to}`, messages);
 	}
 
-	/** Reports free space, the clock, and durable records, by which peers recognize an older copy of this storage. */
-	sendReport() {
-		this.#server.to('replicas').emit('peerReport', this.#report);
+	/** Sends a `PeerReport` to all peers. */
+	sendReport(): void {
+		this.sendEvent('peerReport', this.#report);
 	}
 
-	/** Sends all peers an event of `otherEvents`. */
-	sendEvent(event: string, data: unknown) {
-		(this.#server as Server).to('replicas').emit(event, data);
+	/** Sets the free disk space in this replica's reports, and tells the peers at once. */
+	setFreeReserves(freeReserves: number): void {
+		this.#freeReserves = freeReserves;
+		this.sendReport();
+	}
+
+	/** Sends an event to the side channel of all peers. */
+	sendEvent(event: string, data: unknown): void {
+		this.#options.environment.network.publish('replicas', event, data);
 	}
 
 	get #storage(): StorageClaim {
@@ -294,198 +196,206 @@ export class SocketTransport<Message> implements Transport<Message> {
 	}
 
 	get #report(): PeerReport {
+		const {durableRecords, environment} = this.#options;
 		return {
-			durableRecords: this.#storage.durableRecords,
-			freeReserves: this.#options.freeReserves(),
-			time: Date.now(),
+			durableRecords: durableRecords(),
+			freeReserves: this.#freeReserves,
+			time: environment.clock.time(),
 		};
 	}
 
-	#sendToRoom(room: string, messages: readonly Message[]) {
-		if (messages.length === 0 || !this.#server.sockets.adapter.rooms.has(room)) return;
-		for (const packet of this.#options.packets.split(messages))
-			this.#server.to(room).emit('message', this.#options.packets.encode(packet));
-		for (const {receiver} of this.#peers.values()) {
-			if (receiver && this.#isSlow(receiver)) closeSocket(receiver.socket, 0);
-		}
+	#schedule(run: () => void, ms: number): Cancel {
+		return this.#options.environment.clock.schedule(() => this.#isClosed || run(), ms);
 	}
 
-	/** Adds what socket.io has handed to the socket and the kernel has not accepted yet. */
-	#isSlow({socket, queuedPackets, queuedCharacters}: Receiver): boolean {
-		const backlog = queuedCharacters + socket.request.socket.writableLength;
-		return queuedPackets > maxQueuedPackets || backlog > this.#maxBacklogBytes;
+	#publish(room: string, messages: readonly Message[]): void {
+		if (messages.length === 0) return;
+		const {environment, packets} = this.#options;
+		for (const packet of packets.split(messages))
+			environment.network.publish(room, 'message', packets.encode(packet));
 	}
 
-	/** The server's side of the handshake; see events.ts. */
-	#onConnection(socket: PeerSocket) {
-		const nonce = newNonce();
-		const receiver: Receiver = {socket, queuedPackets: 0, queuedCharacters: 0};
-		const refuse = (reason: string) => this.#options.onRefused?.(socket.handshake.address, reason);
-		const deadline = setTimeout(() => {
-			refuse(`did not say who it is within ${handshakeTimeoutMs / 1000} s`);
-			closeSocket(socket, 0);
+	#addPeer(address: PeerAddress): Peer<Message> {
+		const options = this.#options;
+		const {id} = address;
+		const connection = new PeerConnection(options, {
+			peer: address,
+			self: this.#ownAddress,
+			storage: () => this.#storage,
+			onOtherEvent: (event, data) => this.sideChannel?.receive(id, event, data) ?? false,
+			onChange: () => this.#onConnectionChange(peer),
+			onProblem: problem => this.#reportProblem(peer, problem),
+		});
+		const peer: Peer<Message> = {
+			id,
+			name: nameOf(address),
+			connection,
+			receiver: undefined,
+			wasConnected: false,
+			cancelAbsenceTimer: undefined,
+			reportedProblems: new Set(),
+		};
+		this.#peers.set(id, peer);
+		if (this.#isStarted) this.#dial(peer);
+		return peer;
+	}
+
+	#removePeer(peer: Peer<Message>): void {
+		if (this.#peers.get(peer.id) !== peer) return;
+		this.#peers.delete(peer.id);
+		peer.cancelAbsenceTimer?.();
+		peer.connection.close();
+		peer.receiver?.destroy();
+		this.sideChannel?.onGone(peer.id);
+	}
+
+	#dial(peer: Peer<Message>): void {
+		this.#expectConnection(peer);
+		peer.connection.start();
+	}
+
+	/** Runs the server's side of the handshake; see peer-events.ts. */
+	#accept(connection: IncomingConnection): ConnectionListener {
+		const {cluster, environment, id, onRefused, version} = this.#options;
+		const nonce = randomId(environment);
+		const cancelDeadline = this.#schedule(() => {
+			onRefused?.(connection.remoteAddress, helloTimedOut(handshakeTimeoutMs));
+			connection.destroy();
 		}, handshakeTimeoutMs);
 		let peer: Peer<Message> | undefined;
 		let protocolErrors = 0;
-		// Handles all events here; none is passed on to listeners.
-		socket.use(([event, ...args]) => {
-			if (peer !== undefined) {
-				if (++protocolErrors >= maxProtocolErrors) closeSocket(socket, closeDelayMs);
-				return;
-			}
-			const result = this.#authenticate(event, args, nonce);
-			if ('error' in result) {
-				refuse(result.error.text);
-				socket.emit('refused', result.error.text);
-				closeSocket(socket, closeDelayMs);
-				return;
-			}
-			peer = result.peer;
-			clearTimeout(deadline);
-			this.#answerHello(result, receiver);
-		});
-		socket.on('disconnect', () => {
-			clearTimeout(deadline);
-			if (peer?.receiver === receiver) this.#removeReceiver(peer);
-			// It could join again and again, and get a challenge each time.
-			socket.conn.close();
-		});
-		socket.conn.on('packetCreate', ({data}: {data?: string}) => {
-			receiver.queuedPackets++;
-			receiver.queuedCharacters += data?.length ?? 0;
-		});
-		socket.conn.on('flush', () => {
-			receiver.queuedPackets = 0;
-			receiver.queuedCharacters = 0;
-		});
-		socket.emit('challenge', {
-			...this.#options.identity,
-			version: chooseVersion(socket.handshake.query.version),
-			id: this.#options.id,
-			nonce,
-		});
+		const chosenVersion = negotiateVersions(version).chooseVersion(connection.version);
+		connection.send('challenge', {...cluster, version: chosenVersion, id, nonce} satisfies PeerChallenge);
+		return {
+			onEvent: (event, data) => {
+				if (peer !== undefined) {
+					if (++protocolErrors >= maxProtocolErrors) connection.close();
+					return;
+				}
+
+				const result = this.#authenticate(event === 'hello' ? data : undefined, nonce);
+				if ('kind' in result) {
+					onRefused?.(connection.remoteAddress, result);
+					connection.send('refused', result.text);
+					connection.close();
+					return;
+				}
+
+				peer = result.peer;
+				cancelDeadline();
+				this.#answerHello(result, connection);
+			},
+			onClose: () => {
+				cancelDeadline();
+				if (peer?.receiver === connection) this.#removeReceiver(peer);
+			},
+		};
 	}
 
-	/** Accepts a peer, or proves to it that its storage is an older copy. */
-	#answerHello({peer, hello, handshake}: AuthenticatedPeer<Message>, receiver: Receiver) {
+	/** Returns the peer that an untrusted hello authenticates, or the reason why it does not. */
+	#authenticate(data: unknown, nonce: string): AuthenticatedPeer<Message> | HandshakeError {
+		const options = this.#options;
+		const hello = decodePeerHello(data);
+		if (hello === undefined) return malformedMessage(data, options.version);
+		const known = this.#peers.get(hello.id);
+		const mismatch = identityMismatch(options, hello);
+		if (mismatch) return mismatch;
+		if (!known && hello.id < this.#nextId) return unknownPeer(hello.id);
+		const handshake: Handshake = {
+			...options.cluster,
+			version: hello.version,
+			role: 'replica',
+			server: options.id,
+			serverNonce: nonce,
+			dialer: hello.id,
+			dialerNonce: hello.nonce,
+		};
+		if (!isValidProof(hello.proof, options.secret, 'dialer', {...handshake, storage: hello}))
+			return invalidProof;
+		// An unknown peer has joined while this replica was down. It may be the only one left with the log.
+		const {id, host, port} = hello;
+		const peer = known ?? this.#addPeer({...this.#ownAddress, id, host, port});
+		return peer.connection.isConnectedToOtherRun(hello.run) ? duplicateReplica(id) : {peer, hello, handshake};
+	}
+
+	/** Admits a peer, or proves to it that its storage is an older copy. */
+	#answerHello({peer, hello, handshake}: AuthenticatedPeer<Message>, connection: IncomingConnection): void {
 		const {id, secret, journalLengths} = this.#options;
-		const {socket} = receiver;
 		const {storageId, run} = hello;
 		const isCurrent = journalLengths.isCurrent(hello);
 		const storage = isCurrent
 			? this.#storage
 			: {storageId, durableRecords: journalLengths.of(storageId), run};
 		const proof = proofOf(secret, isCurrent ? 'server' : 'witness', {...handshake, storage});
-		socket.emit(isCurrent ? 'welcome' : 'storageLost', {id, ...storage, proof});
-		if (isCurrent) return this.#addReceiver(peer, receiver);
-		this.#logError(peer, olderCopy(peer.id));
-		closeSocket(socket, closeDelayMs);
+		connection.send(isCurrent ? 'welcome' : 'storageLost', {id, ...storage, proof} satisfies PeerWelcome);
+		if (isCurrent) {
+			this.#addReceiver(peer, connection);
+			return;
+		}
+
+		this.#reportProblem(peer, olderCopy(peer.id));
+		connection.close();
 	}
 
-	/** The peer that the first event of a connection authenticates, or why it fails. */
-	#authenticate(
-		event: unknown,
-		args: readonly unknown[],
-		nonce: string,
-	): AuthenticatedPeer<Message> | {error: HandshakeError} {
-		const data = event === 'hello' && args.length === 1 ? args[0] : undefined;
-		const hello = decodePeerHello(data);
-		if (hello === undefined) return {error: malformedMessage(data)};
-		const known = this.#peers.get(hello.id);
-		const error = identityMismatch(this.#options.identity, hello, this.#options.logVersion());
-		if (error) return {error};
-		if (!known && hello.id < this.#nextId) return {error: unknownPeer(hello.id)};
-		const handshake: Handshake = {
-			...this.#options.identity,
-			version: hello.version,
-			role: 'replica',
-			server: this.#options.id,
-			serverNonce: nonce,
-			dialer: hello.id,
-			dialerNonce: hello.nonce,
-		};
-		const isProven = isValidProof(hello.proof, this.#options.secret, 'dialer', {
-			...handshake,
-			storage: hello,
-		});
-		if (!isProven) return {error: invalidProof};
-		const peer = known ?? this.#meet(hello);
-		return peer.connection.isWithOther(hello.run) ? {error: otherProcess(peer.id)} : {peer, hello, handshake};
-	}
-
-	#addReceiver(peer: Peer<Message>, receiver: Receiver) {
+	#addReceiver(peer: Peer<Message>, receiver: IncomingConnection): void {
 		const previous = peer.receiver;
 		peer.receiver = receiver;
-		// The end of the old connection may not be noticed yet. Only one of the two may receive.
-		if (previous) closeSocket(previous.socket, 0);
-		this.#options.onIdentified?.(receiver.socket.request.socket);
-		void receiver.socket.join(['replicas', `replica:${peer.id}`]);
-		receiver.socket.emit('peerReport', this.#report);
-		for (const event of this.#options.otherEvents?.greeting() ?? [])
-			(receiver.socket as Socket).emit(...event);
+		// The end of the old connection may not have been noticed yet, and only one of the two may receive.
+		previous?.destroy();
+		receiver.admit(['replicas', `replica:${peer.id}`]);
+		receiver.send('peerReport', this.#report);
+		for (const [event, data] of this.sideChannel?.greeting() ?? []) receiver.send(event, data);
 		peer.wasConnected = true;
 		peer.connection.retryNow();
 	}
 
-	#removeReceiver(peer: Peer<Message>) {
+	#removeReceiver(peer: Peer<Message>): void {
 		peer.receiver = undefined;
 		if (this.#isClosed) return;
 		peer.connection.retryNow();
 		this.#reportIfDisconnected(peer);
 	}
 
-	#onConnectionChange(peer: Peer<Message>) {
+	#onConnectionChange(peer: Peer<Message>): void {
 		if (this.#isClosed) return;
 		if (this.#untried.delete(peer) && this.#untried.size === 0) this.#allTried.resolve();
 		if (peer.connection.isConnected) this.#onConnected(peer);
 		else {
 			this.#expectConnection(peer);
-			this.#options.otherEvents?.onGone(peer.id);
+			this.sideChannel?.onGone(peer.id);
 		}
 
-		this.#options.onConnectionChange?.();
 		this.#reportIfDisconnected(peer);
 	}
 
-	#onConnected(peer: Peer<Message>) {
+	#onConnected(peer: Peer<Message>): void {
 		peer.wasConnected = true;
-		clearTimeout(peer.absenceTimer);
-		peer.absenceTimer = undefined;
-		if (peer.loggedErrors.size > 0) this.#options.log?.(`${peer.name} is connected`);
-		peer.loggedErrors.clear();
+		peer.cancelAbsenceTimer?.();
+		peer.cancelAbsenceTimer = undefined;
+		if (peer.reportedProblems.size > 0) this.#options.log(`${peer.name} is connected`);
+		peer.reportedProblems.clear();
 	}
 
-	/** Logs later that the peer is away, unless the log already says what is wrong with it. */
-	#expectConnection(peer: Peer<Message>) {
-		peer.absenceTimer ??= setTimeout(() => {
+	/** Reports the peer as absent after `absenceMs`, unless another problem with it has been reported. */
+	#expectConnection(peer: Peer<Message>): void {
+		peer.cancelAbsenceTimer ??= this.#schedule(() => {
 			const text = `cannot be reached: ${peer.connection.problem}`;
-			if (peer.loggedErrors.size === 0) this.#logError(peer, {kind: 'absent', text});
-		}, absenceMs).unref();
+			if (peer.reportedProblems.size === 0) this.#reportProblem(peer, {kind: 'absent', text});
+		}, absenceMs);
 	}
 
-	#reportIfDisconnected(peer: Peer<Message>) {
+	#reportIfDisconnected(peer: Peer<Message>): void {
 		const {receiver, connection, wasConnected} = peer;
 		if (!wasConnected || receiver !== undefined || connection.isConnected || !connection.isRefused) return;
 		peer.wasConnected = false;
 		this.#options.onDisconnected(peer.id);
 	}
 
-	#logError({loggedErrors, name}: Peer<Message>, {kind, text}: HandshakeError) {
-		if (this.#isClosed || loggedErrors.has(kind)) return;
-		loggedErrors.add(kind);
-		this.#options.log?.(`${name} ${text}`, 'warn', {kind, text, peer: name});
+	#reportProblem({reportedProblems, name}: Peer<Message>, problem: HandshakeError): void {
+		if (this.#isClosed || reportedProblems.has(problem.kind)) return;
+		reportedProblems.add(problem.kind);
+		this.#options.onProblem(name, problem);
 	}
 }
 
-const nameOf = ({id, host, port}: ReplicaAddress) => `replica ${id} at ${host}:${port}`;
-
-/** Closes a connection, at once or when the last events had time to arrive. */
-function closeSocket(socket: PeerSocket, afterMs: number) {
-	const {socket: tcp} = socket.request;
-	socket.disconnect(true);
-	if (afterMs === 0) tcp.destroy();
-	else destroyAfter(tcp, afterMs);
-}
-
-const destroyAfter = (tcp: PeerSocket['request']['socket'], afterMs: number) =>
-	void setTimeout(() => tcp.destroy(), afterMs).unref();
+const nameOf = ({id, host, port}: PeerAddress): string => `replica ${id} at ${host}:${port}`;

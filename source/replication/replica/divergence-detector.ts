@@ -1,11 +1,11 @@
-import type {LogHash} from '../../chat/protocol/messages.ts';
 import type {Logger} from '../../common/logger.ts';
 import {majorityOf, type ReplicaId, type Slot} from '../../consensus/index.ts';
+import type {StateMachine} from '../state-machine.ts';
+import type {LogHash} from '../wire/messages.ts';
 
-export type DivergenceDetectorOptions = {
+type DivergenceDetectorOptions = {
 	readonly replicas: () => number;
-	/** The own log. */
-	readonly chat: () => {readonly appliedSlot: Slot; hashAt(slot: Slot): string | undefined};
+	readonly machine: Pick<StateMachine<never, never>, 'appliedSlot' | 'hashAt'>;
 	/** A majority of all replicas, `against`, has another log than this one. */
 	readonly onDivergence: (slot: Slot, against: readonly ReplicaId[]) => void;
 	readonly log: Logger;
@@ -25,21 +25,21 @@ export class DivergenceDetector {
 
 	/** Whether the others were told the hash of the whole log. */
 	get hasReportedAll(): boolean {
-		return this.#reportedSlot === this.#options.chat().appliedSlot;
+		return this.#reportedSlot === this.#options.machine.appliedSlot;
 	}
 
 	/** What to tell the others: the hash after the slot that was the last one at the previous call, which they have by now. */
 	report(): readonly LogHash[] {
-		const chat = this.#options.chat();
+		const {machine} = this.#options;
 		const slot = this.#lastSlot;
 		this.#reportedSlot = slot;
-		this.#lastSlot = chat.appliedSlot;
-		const hash = slot > 0 ? chat.hashAt(slot) : undefined;
+		this.#lastSlot = machine.appliedSlot;
+		const hash = slot > 0 ? machine.hashAt(slot) : undefined;
 		return hash === undefined ? [] : [{type: 'logHash', slot, hash}];
 	}
 
 	onHash(from: ReplicaId, {slot, hash}: LogHash): void {
-		const own = this.#options.chat().hashAt(slot);
+		const own = this.#options.machine.hashAt(slot);
 		if (own !== undefined) this.record(from, slot, own === hash);
 	}
 

@@ -13,6 +13,7 @@ import type {
 } from '../../consensus/index.ts';
 import type {DurableLog} from '../journal/durable-log.ts';
 import type {Transport} from '../peers/transport.ts';
+import type {Tagged} from '../wire/messages.ts';
 
 /** What the driver calls: the state machine and its clients. `Other`: messages of peers that are not for the core. */
 export type DriverCallbacks<Command, Other> = {
@@ -38,7 +39,7 @@ export type StepObserver<Command> = (input: Input<Command>, step: () => Output<C
  * Decisions are applied at once, as they are durable on a majority already. So the applied state always includes
  * everything that the core has delivered, and repeated requests are recognized before they enter the core.
  */
-export class ReplicaDriver<Command, Other extends {readonly type: string}> {
+export class ReplicaDriver<Command, Other extends Tagged> {
 	readonly replica: Replica<Command>;
 	readonly #log: DurableLog<Command>;
 	readonly #transport: Transport<Message<Command> | Other>;
@@ -95,9 +96,13 @@ export class ReplicaDriver<Command, Other extends {readonly type: string}> {
 		this.#handle({type: 'disconnected', peer});
 	}
 
-	/** The applied state is durable up to this slot, and these voters decide what follows. */
-	compact(slot: Slot, configuration: Configuration) {
+	/**
+	 * Tells the core that the state is durable up to `slot`, after which `configuration` decides. Returns the
+	 * entries with which the next journal has to start.
+	 */
+	compact(slot: Slot, configuration: Configuration): readonly JournalEntry<Command>[] {
 		this.#handle({type: 'compact', slot, configuration});
+		return this.replica.toEntries();
 	}
 
 	/** A part of the state of a peer has arrived. */
@@ -211,5 +216,4 @@ const coreMessages: Readonly<Record<Message<unknown>['type'], true>> = {
 	logEntries: true,
 	compacted: true,
 };
-const isForCore = <Command>(message: {readonly type: string}): message is Message<Command> =>
-	message.type in coreMessages;
+const isForCore = <Command>(message: Tagged): message is Message<Command> => message.type in coreMessages;

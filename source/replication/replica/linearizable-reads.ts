@@ -1,119 +1,144 @@
 import type {Epoch, Replica, ReplicaId, Slot} from '../../consensus/index.ts';
+import type {Cancel, Clock} from '../environment.ts';
+import type {Transport} from '../peers/transport.ts';
+import type {AcceptedSlot, ReadMessage} from '../wire/messages.ts';
 
-/** Asks a voter what it has accepted. */
-export type AcceptedRequest = {readonly type: 'acceptedRequest'; readonly round: number};
-/** The answer: the highest slot for which it has voted in this epoch or before. */
-export type AcceptedSlot = {
-	readonly type: 'acceptedSlot';
-	readonly round: number;
-	readonly epoch: Epoch;
-	readonly slot: Slot;
-};
-export type FreshnessMessage = AcceptedRequest | AcceptedSlot;
-
-type FreshReadsOptions<Command> = {
-	readonly replica: Replica<Command>;
-	/** Up to here the state is applied. */
-	readonly appliedSlot: () => Slot;
-	/** The storage with which a peer is connected. */
-	readonly storageIdOf: (peer: ReplicaId) => string | undefined;
-	/** Sends a message to all peers. */
-	readonly broadcast: (message: FreshnessMessage) => void;
-	readonly send: (to: ReplicaId, message: FreshnessMessage) => void;
+type LinearizableReadsOptions<Command> = {
+	readonly core: Replica<Command>;
+	readonly clock: Pick<Clock, 'now' | 'defer'>;
+	readonly transport: Transport<ReadMessage>;
+	/** Returns the last slot that the state machine has applied. */
+	appliedSlot(): Slot;
+	/** Returns the storage with which a peer is connected; undefined if it is not. */
+	storageIdOf(peer: ReplicaId): string | undefined;
 };
 
-/** A question to all voters, for all reads that began before it. */
+/** One question to all voters, on behalf of the reads that began before it. */
 type Round = {
 	readonly number: number;
 	readonly epoch: Epoch;
-	readonly slots: Map<ReplicaId, Slot>;
-	readonly done: Set<() => void>;
-	/** The highest slot that a majority has accepted something for, once a majority has answered. */
+	/** The answers so far: each voter's highest accepted slot. */
+	readonly answers: Map<ReplicaId, Slot>;
+	readonly reads: Set<() => void>;
+	/** The highest slot among the answers of the first majority; undefined until there is one. */
 	slot: Slot | undefined;
 };
 
+/** Interval at which unanswered questions are repeated. */
+const repeatMs = 100;
+
 /**
- * Reads that see everything that was acknowledged before they began, on any replica, without the leader and without a clock
- * (Charapko, Ailijiang and Demirbas, Linearizable Quorum Reads in Paxos, HotStorage 2019).
+ * Linearizable reads on any replica, without the leader and without leases (Charapko, Ailijiang and Demirbas,
+ * Linearizable Quorum Reads in Paxos, HotStorage 2019).
  *
- * What was acknowledged was accepted by a majority of the voters. So of any majority one names that slot, or a later one. When
- * this replica has applied up to there, its state is fresh. If the epoch has ended meanwhile, other voters may have
- * decided more, and they are asked again.
+ * A majority of the voters has accepted every acknowledged slot, so in any majority some voter reports that
+ * slot or a later one. The state is up to date once this replica has applied the highest reported slot. If the
+ * epoch ends in the meantime, the new voters may have decided more, so they are asked again.
  */
-export class FreshReads<Command> {
-	readonly #options: FreshReadsOptions<Command>;
+export class LinearizableReads<Command> {
+	readonly #options: LinearizableReadsOptions<Command>;
+	/** Reads of this turn of the event loop, which share the next round. */
+	readonly #queued = new Set<() => void>();
 	#rounds: Round[] = [];
 	#lastRound = 0;
+	#repeatAtMs = 0;
 
-	constructor(options: FreshReadsOptions<Command>) {
+	constructor(options: LinearizableReadsOptions<Command>) {
 		this.#options = options;
 	}
 
-	get isWaiting(): boolean {
-		return this.#rounds.length > 0;
+	/** Milliseconds until `repeatIfDue` has something to do. */
+	get dueInMs(): number {
+		return this.#rounds.length > 0 ? this.#repeatAtMs - this.#options.clock.now() : Number.POSITIVE_INFINITY;
 	}
 
-	/** Calls back, each in its turn, when the state is as fresh as it must be for reads that began before this call. */
-	begin(done: readonly (() => void)[]): void {
-		const {replica, broadcast} = this.#options;
-		const number = ++this.#lastRound;
-		const {epoch} = replica.voters;
-		this.#rounds.push({number, epoch, slots: new Map(), done: new Set(done), slot: undefined});
-		broadcast({type: 'acceptedRequest', round: number});
-		this.#onAnswer(replica.options.id, replica.options.storageId, {round: number, ...this.#accepted()});
+	/** Calls `done` once the state includes everything that was acknowledged before this call. */
+	add(done: () => void): Cancel {
+		if (this.#queued.size === 0)
+			this.#options.clock.defer(() => {
+				const reads = [...this.#queued];
+				this.#queued.clear();
+				this.#beginRound(reads);
+			});
+		// A function of its own, because two reads may share a callback.
+		const read = () => done();
+		this.#queued.add(read);
+		return () => {
+			this.#queued.delete(read);
+			this.#rounds = this.#rounds.filter(({reads}) => !reads.delete(read) || reads.size > 0);
+		};
 	}
 
-	/** This read has given up. Nobody is asked any more for a round without reads. */
-	cancel(done: () => void): void {
-		this.#rounds = this.#rounds.filter(round => !round.done.delete(done) || round.done.size > 0);
-	}
-
-	onMessage(from: ReplicaId, message: FreshnessMessage): void {
-		const {send, storageIdOf} = this.#options;
+	onMessage(from: ReplicaId, message: ReadMessage): void {
+		const {storageIdOf, transport} = this.#options;
 		if (message.type === 'acceptedSlot') this.#onAnswer(from, storageIdOf(from), message);
-		else send(from, {type: 'acceptedSlot', round: message.round, ...this.#accepted()});
+		else transport.send(from, [this.#answer(message.round)]);
 	}
 
-	/** To be called when slots were applied. */
+	/** Completes the reads whose slot is applied. Call it whenever the state has changed. */
 	check(): void {
-		const {appliedSlot, replica} = this.#options;
-		const applied = appliedSlot();
-		const ready = this.#rounds.filter(
-			({slot, epoch}) => (slot !== undefined && slot <= applied) || epoch < replica.voters.epoch,
-		);
-		if (ready.length === 0) return;
-		this.#rounds = this.#rounds.filter(round => !ready.includes(round));
-		const outdated = ready.filter(({epoch}) => epoch < replica.voters.epoch);
-		for (const round of ready) if (!outdated.includes(round)) for (const done of round.done) done();
-		if (outdated.length > 0) this.begin(outdated.flatMap(({done}) => [...done]));
+		if (this.#rounds.length === 0) return;
+		const {appliedSlot, core} = this.#options;
+		const isOutdated = ({epoch}: Round) => epoch < core.voters.epoch;
+		const isApplied = ({slot}: Round) => slot !== undefined && slot <= appliedSlot();
+		const outdated = this.#rounds.filter(isOutdated);
+		const complete = this.#rounds.filter(round => !isOutdated(round) && isApplied(round));
+		this.#rounds = this.#rounds.filter(round => !isOutdated(round) && !isApplied(round));
+		for (const {reads} of complete) for (const done of reads) done();
+		this.#beginRound(outdated.flatMap(({reads}) => [...reads]));
 	}
 
-	/** Questions or answers may have been lost. To be called now and then. */
-	repeat(): void {
+	/** Repeats the open questions, because they or their answers may have been lost. */
+	repeatIfDue(): void {
+		if (this.dueInMs > 0) return;
+		const {clock, transport} = this.#options;
+		this.#repeatAtMs = clock.now() + repeatMs;
+		this.check();
 		for (const {number, slot} of this.#rounds)
-			if (slot === undefined) this.#options.broadcast({type: 'acceptedRequest', round: number});
+			if (slot === undefined) transport.broadcast([{type: 'acceptedRequest', round: number}]);
 	}
 
-	/** What it accepted before a vote was sent is among it, as it comes from memory. */
-	#accepted(): Pick<AcceptedSlot, 'epoch' | 'slot'> {
-		const {acceptor, voters} = this.#options.replica;
-		return {epoch: Math.max(0, voters.epoch), slot: acceptor.highestAcceptedSlot};
+	#beginRound(reads: readonly (() => void)[]): void {
+		if (reads.length === 0) return;
+		const {clock, core, transport} = this.#options;
+		const number = ++this.#lastRound;
+		if (this.#rounds.length === 0) this.#repeatAtMs = clock.now() + repeatMs;
+		this.#rounds.push({
+			number,
+			epoch: core.voters.epoch,
+			answers: new Map(),
+			reads: new Set(reads),
+			slot: undefined,
+		});
+		transport.broadcast([{type: 'acceptedRequest', round: number}]);
+		this.#onAnswer(core.options.id, core.options.storageId, this.#answer(number));
+	}
+
+	/** The answer comes from memory, so it covers every vote that this replica has sent or is about to send. */
+	#answer(round: number): AcceptedSlot {
+		const {acceptor, voters} = this.#options.core;
+		return {
+			type: 'acceptedSlot',
+			round,
+			epoch: Math.max(0, voters.epoch),
+			slot: acceptor.highestAcceptedSlot,
+		};
 	}
 
 	#onAnswer(
 		from: ReplicaId,
 		storageId: string | undefined,
-		{round: number, epoch, slot}: Omit<AcceptedSlot, 'type'>,
+		{round: number, epoch, slot}: AcceptedSlot,
 	): void {
-		const {voters} = this.#options.replica;
+		const {voters} = this.#options.core;
 		const round = this.#rounds.find(each => each.number === number);
 		const isVoter = voters.configuration.voters.some(
 			voter => voter.id === from && voter.storageId === storageId,
 		);
 		if (!round || !isVoter || round.epoch !== epoch || voters.epoch !== epoch) return;
-		round.slots.set(from, slot);
-		if (round.slots.size < voters.majority) return;
-		round.slot ??= Math.max(...round.slots.values());
+		round.answers.set(from, slot);
+		if (round.answers.size < voters.majority) return;
+		round.slot ??= Math.max(...round.answers.values());
 		this.check();
 	}
 }

@@ -1,36 +1,40 @@
-import type {ClusterConfig} from '../../chat/cluster.ts';
-
-/** Between two reports to the other replicas. */
+/** Interval between two reports to the peers, and the same while there is nothing new to report. */
 const intervalMs = 1000;
-/** The same while there is nothing new to say. */
 const quietIntervalMs = 5000;
 
-export type ReportTimingOptions = Pick<ClusterConfig, 'electionTimeoutMs'> & {
-	readonly hasNews: () => boolean;
-	readonly send: () => void;
+type ReportTimerOptions = {
+	/** Returns monotonic time in milliseconds. */
+	now(): number;
+	readonly electionTimeoutMs: number;
+	hasNews(): boolean;
+	send(): void;
 };
 
-/** Has no timer of its own, so that an idle replica and its peers are woken once for a report and a heartbeat. */
-export class ReportTiming {
-	readonly #options: ReportTimingOptions;
-	#sentAtMs = performance.now();
+/**
+ * Decides when a replica reports to its peers. It has no timer of its own, so that an idle replica wakes only
+ * once for a report and a heartbeat.
+ */
+export class ReportTimer {
+	readonly #options: ReportTimerOptions;
+	#sentAtMs: number;
 
-	constructor(options: ReportTimingOptions) {
+	constructor(options: ReportTimerOptions) {
 		this.#options = options;
+		this.#sentAtMs = options.now();
 	}
 
-	/** When `sendWhenDue` must be called. */
+	/** Milliseconds until `sendIfDue` has something to do. */
 	get dueInMs(): number {
-		const {hasNews, electionTimeoutMs} = this.#options;
-		// Otherwise only the reports show often enough that this replica runs: see `PeerConnection.isWithOther`.
+		const {electionTimeoutMs, hasNews, now} = this.#options;
+		// If heartbeats are rare, only reports show often enough that this process is alive; see `isConnectedToOtherRun`.
 		const hasFrequentHeartbeats = electionTimeoutMs <= 3 * intervalMs;
 		const isQuiet = hasFrequentHeartbeats && !hasNews();
-		return this.#sentAtMs + (isQuiet ? quietIntervalMs : intervalMs) - performance.now();
+		return this.#sentAtMs + (isQuiet ? quietIntervalMs : intervalMs) - now();
 	}
 
-	sendWhenDue(): void {
+	sendIfDue(): void {
 		if (this.dueInMs > 0) return;
-		this.#sentAtMs = performance.now();
+		this.#sentAtMs = this.#options.now();
 		this.#options.send();
 	}
 }

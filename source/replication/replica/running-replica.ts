@@ -1,311 +1,437 @@
-import type {LogHash} from '../../chat/protocol/messages.ts';
-import {toError} from '../../chat/server/server-errors.ts';
-import type {Heartbeat, Message, Replica, ReplicaId, Slot} from '../../consensus/index.ts';
-import type {DurableLog} from '../journal/durable-log.ts';
+import type {
+	Configuration,
+	Heartbeat,
+	JournalEntry,
+	ProtocolEvent,
+	ReplicaId,
+	Slot,
+} from '../../consensus/index.ts';
+import {Replica} from '../../consensus/index.ts';
+import type {Cancel} from '../environment.ts';
 import type {Journal} from '../journal/journal.ts';
-import {type JournalLengths, olderCopy} from '../journal/journal-lengths.ts';
+import type {JournalLengths} from '../journal/journal-lengths.ts';
+import {olderCopyError} from '../journal/journal-lengths.ts';
 import {NetworkFaults} from '../peers/fault-injection.ts';
+import {FlowControl} from '../peers/flow-control.ts';
 import {MessageBatching} from '../peers/message-batching.ts';
-import {SocketTransport, type SocketTransportOptions} from '../peers/peer-transport.ts';
-import {DivergenceDetector, type DivergenceDetectorOptions} from './divergence-detector.ts';
-import type {ReplicaDriver} from './driver.ts';
-import {ReportTiming} from './report-timer.ts';
+import {PeerTransport} from '../peers/peer-transport.ts';
+import {toCoreOptions} from '../settings.ts';
+import type {Guard, Membership, StateMachine, TransferChannel} from '../state-machine.ts';
+import type {LibraryMessage, LogHash, PeerMessage, Tagged} from '../wire/messages.ts';
+import {isLibraryMessage} from '../wire/messages.ts';
+import {createPacketCodec} from '../wire/packet-codec.ts';
+import type {PeerReport} from '../wire/peer-events.ts';
+import {Checkpoints} from './checkpoints.ts';
+import {DivergenceDetector} from './divergence-detector.ts';
+import type {DriverCallbacks} from './driver.ts';
+import {ReplicaDriver} from './driver.ts';
+import type {Lifecycle} from './lifecycle.ts';
+import {LinearizableReads} from './linearizable-reads.ts';
+import type {ReplicaSetup} from './replica-setup.ts';
+import {ReportTimer} from './report-timer.ts';
 import {TickTimer} from './tick-timer.ts';
+import {VoterPolicy} from './voter-policy.ts';
 
-/** Everything that replicas send each other. */
-type Sent<Command, Other> = Message<Command> | LogHash | Other;
-
-/** What `ReplicaRun` adds to the options of the transport. */
-type OwnTransportOptions =
-	| 'id'
-	| 'storageId'
-	| 'durableRecords'
-	| 'journalLengths'
-	| 'onMessages'
-	| 'onDisconnected'
-	| 'onStorageLost';
-
-/** Something that runs with a replica. Parts are called in the order of their list. */
-export type ReplicaPart = {
-	/** Before the peers are dialed. If it fails, the replica does not start. */
-	start?(): Promise<void> | void;
-	/** Before the core gets it. */
+/** Hooks with which an application follows its replica. An exception in one of them stops the replica. */
+export type ReplicaObserver<Command> = {
+	/** Protocol events, such as a view change, for logs and monitors. */
+	onEvents?(events: readonly ProtocolEvent[]): void;
+	/** The queue was full, so these proposed commands were dropped. */
+	onRejected?(commands: readonly Command[]): void;
+	/** A peer's heartbeat has arrived. Called before the core handles it. */
 	onHeartbeat?(from: ReplicaId, heartbeat: Heartbeat): void;
-	/** When the part needs the next call of `onDue`, which also comes whenever the core has something to do. */
-	dueInMs?(): number;
-	onDue?(): void;
-	/** About once a second, when the replica reports to its peers. */
+	onPeerReport?(peer: ReplicaId, report: PeerReport): void;
+	/** The state machine's membership has changed. */
+	onMembership?(): void;
+	/** Called about once a second, when the replica reports to its peers; less often while it is idle. */
 	onReport?(): void;
-	/** Closes connections. The files are still open. */
+	/** Called whenever the replica wakes up. Periodic work belongs here, so that it needs no timer of its own. */
+	onWake?(): void;
+	/** Returns the milliseconds within which an idle replica must call `onWake`. */
+	wakeInMs?(): number;
+	/** Closes the application's connections when the replica stops. The files are still open. */
 	close?(): Promise<void>;
 };
 
-/** What a replica replicates, with its files besides the journal. `Other`: its messages to peers, by which it catches up. */
-export type ReplicaMachine<Command, Other extends {readonly type: string}> = {
-	/** Called once, when all parts exist. Applies what the journal holds. */
-	connect(): ReplicaDriver<Command, Other | LogHash>;
-	/** Before the driver gets them. */
-	onMessages?(from: ReplicaId, messages: ReadonlyArray<Sent<Command, Other>>): void;
-	/** `journalBytes`: written since the last compaction. */
-	isCompactionDue(journalBytes: number): boolean;
-	/** Makes the state durable and lets the journal begin there, unless that is under way. */
-	compact(): void;
-	closeFiles(): Promise<void>;
-};
-
-/** What the directory of a replica holds. */
-type Recovered<Command> = {
-	readonly replica: Replica<Command>;
+/** What `startReplica` has recovered from the disk. */
+type Recovered<Command, Machine> = {
+	readonly lifecycle: Lifecycle;
 	readonly journal: Journal<Command>;
-	readonly journalLengths: JournalLengths;
-	/** What is compared with the other replicas. */
-	readonly state: ReturnType<DivergenceDetectorOptions['chat']>;
+	readonly lengths: JournalLengths;
+	readonly entries: readonly JournalEntry<Command>[];
+	readonly machine: Machine;
 };
-
-/** What runs on it. */
-export type Assembly<Command, Other extends {readonly type: string}> = {
-	readonly machine: ReplicaMachine<Command, Other>;
-	readonly parts: readonly ReplicaPart[];
-	readonly timing: {readonly tickMs: number; readonly electionTimeoutMs: number};
-	/** Its HTTP server listens when all parts have started, and is closed with the replica. */
-	readonly transport: Omit<SocketTransportOptions<Sent<Command, Other>>, OwnTransportOptions>;
-	/** How many there are. */
-	readonly replicas: () => number;
-	/** Why this replica stops if the majority `against` has another state. */
-	readonly diverged: (slot: Slot, against: readonly ReplicaId[]) => Error;
-	/** The replica has stopped for good, because its disk failed or an invariant broke. Called once, and only after the start. */
-	readonly onFatal: (error: Error) => void;
-};
-
-/** `lost` rejects if another machine begins to use it. */
-type LockedDirectory = {readonly path: string; readonly lost: Promise<never>; unlock(): Promise<void>};
 
 /**
- * A replica from its start to its end, whatever it replicates: its time, its peers, its journal and their order. The chat and
- * `startNode` each add a state machine and a list of parts. The first error is final: nothing is sent or acknowledged after it.
+ * The run loop of a replica. It connects the consensus core with the journal, the peers, the clock and the
+ * state machine. Created by `startReplica`; once it has stopped, its methods have no effect.
  */
-export class ReplicaRun<Command, Other extends {readonly type: string}> {
-	readonly replica: Replica<Command>;
-	/** The journal, which calls back only while the replica runs. */
-	readonly log: DurableLog<Command>;
-	/** There are none unless somebody injects them. */
-	readonly faults: NetworkFaults<Sent<Command, Other>>;
-	/** This and the next two exist when `assemble` has returned. */
-	readonly peers: SocketTransport<Sent<Command, Other>>;
-	/** For all messages to peers. */
-	readonly transport: MessageBatching<Sent<Command, Other>>;
-	readonly divergenceDetector: DivergenceDetector;
-	readonly #directory: LockedDirectory;
+export class RunningReplica<
+	Command,
+	Transfer extends Tagged,
+	Machine extends StateMachine<Command, Transfer>,
+> {
+	readonly machine: Machine;
+	/** The consensus core. Read its state freely, but change it only through the methods of this class. */
+	readonly core: Replica<Command>;
+	readonly peers: PeerTransport<PeerMessage<Command, Transfer>>;
+	readonly voters: VoterPolicy<Command>;
+	/** Injected message loss and isolation; see also `isolate`, `skip` and `heal`. */
+	readonly faults: NetworkFaults<PeerMessage<Command, Transfer>>;
+	/** The state machine's side of state transfers. */
+	readonly transfers: TransferChannel<Transfer>;
+	readonly #setup: ReplicaSetup<Command, Transfer>;
+	readonly #lifecycle: Lifecycle;
 	readonly #journal: Journal<Command>;
-	readonly #assembly: Assembly<Command, Other>;
+	readonly #batching: MessageBatching<PeerMessage<Command, Transfer>>;
+	readonly #driver: ReplicaDriver<Command, LibraryMessage | Transfer>;
+	readonly #checkpoints: Checkpoints<Command>;
+	readonly #reads: LinearizableReads<Command>;
+	readonly #divergence: DivergenceDetector;
+	readonly #reportTimer: ReportTimer;
 	readonly #tickTimer: TickTimer;
-	readonly #reports: ReportTiming;
-	#driver!: ReplicaDriver<Command, Other | LogHash>;
-	/** Gets the first error. */
-	#onError: (error: Error) => void = () => {};
-	#isStopped = false;
+	readonly #observers: ReplicaObserver<Command>[] = [];
+	/** Events of the recovery, held until observers could be added. Undefined once the loop runs. */
+	#earlyEvents: ProtocolEvent[] | undefined = [];
+	#membership: Membership | undefined;
 	#stopping: Promise<void> | undefined;
 
-	/**
-	 * Resolves with what `assemble` has returned, when the replica runs. If it rejects, everything is closed and the directory is
-	 * unlocked. `recover` gives `onError` to the files that it opens, and closes them if it fails.
-	 */
-	static async start<
-		Command,
-		Other extends {readonly type: string},
-		Stored extends Recovered<Command>,
-		Assembled extends Assembly<Command, Other>,
-	>(options: {
-		readonly directory: LockedDirectory;
-		readonly recover: (onError: (error: Error) => void) => Promise<Stored>;
-		readonly assemble: (run: ReplicaRun<Command, Other>, recovered: Stored) => Assembled;
-	}): Promise<Assembled> {
-		const {directory, recover, assemble} = options;
-		let run: ReplicaRun<Command, Other> | undefined;
-		let journal: Journal<Command> | undefined;
-		let earlyError: Error | undefined;
-		const onError = (error: Error) => {
-			earlyError ??= error;
-			run?.fail(error);
-		};
-		directory.lost.catch(onError);
-		try {
-			const recovered = await recover(onError);
-			({journal} = recovered);
-			run = new ReplicaRun<Command, Other>(directory, recovered, own => assemble(own, recovered));
-			// The disk may have failed meanwhile, as the journal prepares its next segment.
-			if (earlyError) throw earlyError;
-			await run.#start();
-			return run.#assembly as Assembled;
-		} catch (error) {
-			// The first error is the one that helps.
-			await (run ? run.stop() : journal?.close())?.catch(() => {});
-			if (!run) await directory.unlock();
-			throw error;
-		}
-	}
-
-	private constructor(
-		directory: LockedDirectory,
-		{replica, journal, journalLengths, state}: Recovered<Command>,
-		assemble: (run: ReplicaRun<Command, Other>) => Assembly<Command, Other>,
-	) {
-		const {id, storageId} = replica.options;
-		this.replica = replica;
-		this.#directory = directory;
+	/** Applies the decisions in the journal before it returns. */
+	constructor(setup: ReplicaSetup<Command, Transfer>, recovered: Recovered<Command, Machine>) {
+		const {environment, identity, protocol, settings, skipSlots = []} = setup;
+		const {entries, journal, lengths, lifecycle, machine} = recovered;
+		const {clock} = environment;
+		const {id, storageId} = identity;
+		this.#setup = setup;
+		this.#lifecycle = lifecycle;
 		this.#journal = journal;
-		this.log = {
-			append: (entries, done) => journal.append(entries, this.guard(done)),
-			defer: entries => journal.defer(entries),
-		};
+		this.machine = machine;
+
+		const coreOptions = {...toCoreOptions(settings), id, storageId, skipSlots};
+		const start = {slot: machine.appliedSlot, configuration: machine.configuration};
+		const core = new Replica(coreOptions, protocol.commands, entries, start);
+		this.core = core;
+
+		// Outgoing messages pass flow control, then batching, then injected faults, and then the transport.
+		this.peers = this.#createTransport(lengths);
 		this.faults = new NetworkFaults({
-			random: Math.random,
+			random: environment.random,
 			receive: (from, messages) => this.#receive(from, messages),
 			disconnected: peer => this.#driver.onDisconnected(peer),
 		});
-		this.#assembly = assemble(this);
-		const {diverged, parts, replicas, timing, transport} = this.#assembly;
-		this.peers = new SocketTransport({
-			...transport,
-			...{id, storageId, journalLengths},
-			durableRecords: () => journal.durableRecords,
-			onMessages: this.guard((from, messages) => this.faults.receive(from, messages)),
-			onDisconnected: this.guard(peer => this.faults.disconnected(peer)),
-			onStorageLost: peer => this.fail(olderCopy(directory.path, id, peer)),
+		this.#batching = new MessageBatching(this.faults.wrap(this.peers), () => this.#twoPeers);
+		const flowControl = new FlowControl(this.#batching, protocol.commands, clock.now);
+		this.transfers = this.#createTransferChannel(flowControl);
+
+		this.voters = new VoterPolicy({
+			core,
+			clock,
+			electionTimeoutMs: settings.electionTimeoutMs,
+			membership: () => machine.membership,
+			storageIdOf: peer => this.peers.senderOf(peer)?.storageId,
+			changeVoters: next => this.changeVoters(next),
 		});
-		this.transport = new MessageBatching(this.faults.wrap(this.peers), () => this.#twoPeers);
-		this.divergenceDetector = new DivergenceDetector({
-			replicas,
-			chat: () => state,
-			onDivergence: (...found) => this.fail(diverged(...found)),
-			log: (line, level) => transport.log?.(line, level),
+		this.#reads = new LinearizableReads({
+			core,
+			clock: {now: clock.now, defer: run => clock.defer(this.guard(run))},
+			appliedSlot: () => machine.appliedSlot,
+			storageIdOf: peer => this.peers.senderOf(peer)?.storageId,
+			transport: this.#batching,
 		});
-		this.#reports = new ReportTiming({
-			electionTimeoutMs: timing.electionTimeoutMs,
-			hasNews: () => replica.nextDueTick === 1 || !this.divergenceDetector.hasReportedAll,
-			send: () => {
-				this.transport.broadcast(this.divergenceDetector.report());
-				for (const part of parts) part.onReport?.();
-				this.peers.sendReport();
-			},
+		this.#divergence = new DivergenceDetector({
+			machine,
+			replicas: () => machine.membership.peers.length,
+			onDivergence: (slot, against) => this.fail(setup.diverged(slot, against)),
+			log: setup.log,
+		});
+		this.#checkpoints = new Checkpoints({
+			machine,
+			journal,
+			lifecycle,
+			compact: (slot, configuration) => this.#input(() => this.#driver.compact(slot, configuration)),
+		});
+		this.#reportTimer = new ReportTimer({
+			now: clock.now,
+			electionTimeoutMs: settings.electionTimeoutMs,
+			hasNews: () => core.nextDueTick === 1 || !this.#divergence.hasReportedAll,
+			send: () => this.#report(),
 		});
 		this.#tickTimer = new TickTimer({
-			tickMs: timing.tickMs,
-			now: () => performance.now(),
-			schedule: (run, ms) => {
-				const timer = setTimeout(this.guard(run), ms).unref();
-				return () => clearTimeout(timer);
-			},
+			tickMs: settings.tickMs,
+			now: clock.now,
+			schedule: (run, ms) => clock.schedule(this.guard(run), ms),
 			tick: () => {
 				this.#driver.tick();
-				this.transport.tick();
+				this.#batching.tick();
 			},
-			nextDueTick: () => (replica.nextDueTick === 1 ? 1 : this.#idleTicks()),
-			onDue: () => this.#onDue(),
+			nextDueTick: () => this.#ticksUntilWake(),
+			onDue: () => this.#onWake(),
 		});
+		this.#driver = new ReplicaDriver(
+			core,
+			{
+				append: (written, done) => journal.append(written, this.guard(done)),
+				defer: written => journal.defer(written),
+			},
+			flowControl,
+			this.#createDriverCallbacks(),
+			setup.time ?? clock.time,
+			setup.traceCore?.(coreOptions, entries, start),
+		);
 	}
 
-	/** Nothing is sent or acknowledged any more. */
+	/** True after `stop` or a failure: nothing is sent or acknowledged any more. */
 	get isStopped(): boolean {
-		return this.#isStopped;
+		return this.#lifecycle.isStopped;
 	}
 
-	/** For everything that happens to the replica. An exception stops it. */
-	guard<Arguments extends unknown[]>(run: (...given: Arguments) => void): (...given: Arguments) => void {
-		return (...given) => {
-			if (this.#isStopped) return;
-			try {
-				this.#tickTimer.beforeInput();
-				run(...given);
-				this.#tickTimer.afterInput();
-			} catch (error) {
-				this.fail(error);
-			}
-		};
+	/**
+	 * Resolves with the error that has stopped the replica for good, such as a disk failure or a broken
+	 * invariant. Call `stop` then to close its files. Stays pending after a regular stop.
+	 */
+	get failure(): Promise<Error> {
+		return this.#lifecycle.failure;
 	}
 
+	/** Adds an observer. Observers are called in the order in which they were added. */
+	observe(observer: ReplicaObserver<Command>): void {
+		this.#observers.push(observer);
+	}
+
+	/**
+	 * Proposes commands, and repeats them until they are decided or obsolete. Returns those that are obsolete
+	 * already. A command may be decided in two slots, so the state machine has to deduplicate.
+	 */
+	propose(commands: readonly Command[]): readonly Command[] {
+		return this.isStopped ? [] : this.#input(() => this.#driver.propose(commands));
+	}
+
+	/**
+	 * Linearizable read: calls `done` once the state machine has applied everything that any replica had
+	 * acknowledged before this call. Waits for as long as no majority answers.
+	 */
+	read(done: () => void): Cancel {
+		return this.#reads.add(done);
+	}
+
+	/** Takes a checkpoint now, or after the one in progress. */
+	requestCheckpoint(): void {
+		this.#checkpoints.request();
+	}
+
+	/** On the leader, proposes the voters of the next epoch without the checks of `voters`. */
+	changeVoters(next: Configuration): void {
+		this.guard(() => this.#driver.changeVoters(next))();
+	}
+
+	/** Fault injection: the leader leaves this slot empty. */
+	skip(slot: Slot): void {
+		this.guard(() => this.#driver.skip(slot))();
+	}
+
+	/** Fault injection: drops all messages to and from peers. */
+	isolate(): void {
+		this.faults.isolate();
+		this.voters.forgetPeers();
+	}
+
+	/** Ends all injected faults. */
+	heal(): void {
+		this.guard(() => {
+			this.faults.heal();
+			this.#driver.heal();
+		})();
+	}
+
+	/** Wraps a callback, so that it does nothing once the replica has stopped, and an exception stops it. */
+	readonly guard: Guard = run => this.#lifecycle.guard((...args) => this.#input(() => run(...args)));
+
+	/** Stops the replica for good, and resolves `failure`. */
 	fail(error: unknown): void {
-		if (this.#isStopped) return;
-		this.#isStopped = true;
-		this.#onError(toError(error));
+		this.#lifecycle.fail(error);
 	}
 
-	/** Closes connections and files. Resolves when everything is closed. */
+	/** Closes connections and files, and unlocks the directory. Rejects if the last writes fail. */
 	stop(): Promise<void> {
-		this.#isStopped = true;
+		this.#lifecycle.isStopped = true;
 		this.#stopping ??= this.#close();
 		return this.#stopping;
 	}
 
-	async #start(): Promise<void> {
-		const {machine, onFatal, parts} = this.#assembly;
-		const failure = Promise.withResolvers<Error>();
-		this.#onError = failure.resolve;
-		this.#driver = machine.connect();
-		for (const part of parts) {
-			// A part may wait for other machines.
-			await Promise.race([part.start?.(), failure.promise]);
-			if (this.#isStopped) throw await failure.promise;
-		}
-
-		this.#onError = onFatal;
-		this.peers.start();
-		this.#tickTimer.start();
+	/** Listens for peers, and starts the loop on the next turn. Only `startReplica` calls this. */
+	async connect(): Promise<void> {
+		this.#updateMembership();
+		await this.peers.listen();
+		this.#setup.environment.clock.defer(
+			this.guard(() => {
+				const events = this.#earlyEvents ?? [];
+				this.#earlyEvents = undefined;
+				if (events.length > 0) this.#onEvents(events);
+				this.peers.start();
+				this.#tickTimer.start();
+			}),
+		);
 	}
 
-	#receive(from: ReplicaId, messages: ReadonlyArray<Sent<Command, Other>>): void {
-		const {machine, parts} = this.#assembly;
-		const {nextDueTick} = this.replica;
+	#createTransport(journalLengths: JournalLengths): PeerTransport<PeerMessage<Command, Transfer>> {
+		const {directory, environment, identity, protocol, settings} = this.#setup;
+		return new PeerTransport({
+			environment,
+			id: identity.id,
+			storageId: identity.storageId,
+			peers: this.#setup.peers,
+			cluster: {cluster: identity.cluster, rules: protocol.rules},
+			secret: this.#setup.secret,
+			version: protocol.version,
+			logVersion: () => this.machine.logVersion,
+			packets: createPacketCodec(protocol),
+			// A new leader proposes a whole window in one step, which must not look like a peer that does not read.
+			maxBurstBytes: 4 * settings.windowSlots * settings.batchBytes,
+			journalLengths,
+			durableRecords: () => this.#journal.durableRecords,
+			onMessages: this.guard((from, messages) => this.faults.receive(from, messages)),
+			onReport: this.guard((peer, report) => {
+				for (const observer of this.#observers) observer.onPeerReport?.(peer, report);
+			}),
+			onDisconnected: this.guard(peer => this.faults.disconnected(peer)),
+			onStorageLost: peer => this.fail(olderCopyError(directory.path, identity.id, peer)),
+			onProblem: this.#setup.onPeerProblem,
+			onRefused: this.#setup.onRefused,
+			log: this.#setup.log,
+		});
+	}
+
+	#createTransferChannel(
+		flowControl: FlowControl<Command, LibraryMessage | Transfer>,
+	): TransferChannel<Transfer> {
+		return {
+			send: (to, message) => flowControl.send(to, [message]),
+			pageBytes: (to, offset) => flowControl.pageBytes(to, offset),
+			sendPage: (to, message, page) => flowControl.sendPage(to, message, page),
+			leader: () => this.core.leader,
+			onProgress: () => this.#driver.onFetchProgress(),
+			onComplete: () => this.#checkpoints.request(),
+			onMismatch: peer => this.#divergence.record(peer, this.machine.appliedSlot, false),
+		};
+	}
+
+	#createDriverCallbacks(): DriverCallbacks<Command, LibraryMessage | Transfer> {
+		const {core, machine} = this;
+		return {
+			apply: decisions => {
+				// A state transfer may have covered some of them.
+				const missing = decisions.filter(({slot}) => slot > machine.appliedSlot);
+				if (missing.length === 0) return;
+				machine.apply(missing);
+				this.#onStateChanged();
+			},
+			isObsolete: command => machine.isObsolete(command),
+			reject: commands => {
+				for (const observer of this.#observers) observer.onRejected?.(commands);
+			},
+			fetchState: peer => {
+				const isInstalling = this.#checkpoints.isRunning && machine.appliedSlot > core.learner.deliveredSlot;
+				if (!isInstalling) machine.fetchState(peer);
+			},
+			onPeerMessage: (from, message) => this.#onPeerMessage(from, message),
+			onEvents: events => this.#onEvents(events),
+		};
+	}
+
+	/** Gives the core an input. An idle core first gets the ticks through which it has slept. */
+	#input<Result>(run: () => Result): Result {
+		this.#tickTimer.beforeInput();
+		const result = run();
+		this.#tickTimer.afterInput();
+		return result;
+	}
+
+	#receive(from: ReplicaId, messages: readonly PeerMessage<Command, Transfer>[]): void {
+		const {nextDueTick} = this.core;
+		// A replica that has diverged must not apply or answer anything more, not even the rest of this packet.
+		for (const message of messages) if (isLogHash(message)) this.#divergence.onHash(from, message);
+		if (this.isStopped) return;
 		for (const message of messages) {
-			if (message.type === 'heartbeat')
-				for (const part of parts) part.onHeartbeat?.(from, message as Heartbeat);
-			else if (message.type === 'logHash') this.divergenceDetector.onHash(from, message as LogHash);
+			if (!isHeartbeat(message)) continue;
+			this.voters.onHeartbeat(from, message.deliveredSlot);
+			for (const observer of this.#observers) observer.onHeartbeat?.(from, message);
 		}
 
-		if (this.#isStopped) return;
-		this.transport.onMessages(from, messages);
-		machine.onMessages?.(from, messages);
+		this.#batching.onMessages(from, messages);
 		this.#driver.receive(from, messages);
-		// An idle follower is woken by the heartbeats of the leader, and does everything else then, too.
-		if (this.replica.nextDueTick > nextDueTick) this.#onDue();
+		// An idle follower is woken by the leader's heartbeats, and does its periodic work then.
+		if (!this.isStopped && this.core.nextDueTick > nextDueTick) this.#onWake();
 	}
 
-	/** The two other replicas, if there are three and each that is connected has a vote. */
+	#onPeerMessage(from: ReplicaId, message: LibraryMessage | Transfer): void {
+		if (!isLibraryMessage(message)) {
+			this.machine.onTransfer(from, message);
+			this.#onStateChanged();
+		} else if (!isLogHash(message)) this.#reads.onMessage(from, message);
+	}
+
+	#onEvents(events: readonly ProtocolEvent[]): void {
+		if (this.#earlyEvents) this.#earlyEvents.push(...events);
+		else for (const observer of this.#observers) observer.onEvents?.(events);
+	}
+
+	#onStateChanged(): void {
+		// Memberships that the journal has superseded are skipped.
+		if (this.#membership) this.#updateMembership();
+		this.#reads.check();
+	}
+
+	#updateMembership(): void {
+		const {membership} = this.machine;
+		if (membership === this.#membership) return;
+		this.#membership = membership;
+		this.peers.setPeers(membership.peers, membership.nextId);
+		for (const observer of this.#observers) observer.onMembership?.();
+	}
+
+	/** The two other replicas, if there are exactly three and each connected one has a vote. */
 	get #twoPeers(): readonly ReplicaId[] | undefined {
-		const {voters} = this.replica.voters.configuration;
-		if (voters.length !== 3 || this.#assembly.replicas() !== 3) return undefined;
+		const {voters} = this.core.voters.configuration;
+		if (voters.length !== 3 || this.machine.membership.peers.length !== 3) return undefined;
 		if (voters.some(({id, storageId}) => (this.peers.senderOf(id)?.storageId ?? storageId) !== storageId))
 			return undefined;
-		return voters.map(({id}) => id).filter(id => id !== this.replica.options.id);
+		return voters.map(({id}) => id).filter(id => id !== this.core.options.id);
 	}
 
-	/** For how long an idle replica may sleep. */
-	#idleTicks(): number {
-		const {parts, timing} = this.#assembly;
-		const ms = parts.reduce(
-			(least, part) => Math.min(least, part.dueInMs?.() ?? least),
-			this.#reports.dueInMs,
-		);
-		return Math.max(1, Math.min(Math.ceil(ms / timing.tickMs), this.replica.nextDueTick));
+	/** Returns 1 while the replica is busy, and otherwise the number of ticks for which it may sleep. */
+	#ticksUntilWake(): number {
+		const {nextDueTick} = this.core;
+		if (nextDueTick === 1) return 1;
+		let ms = Math.min(this.#reportTimer.dueInMs, this.#reads.dueInMs);
+		for (const observer of this.#observers) ms = Math.min(ms, observer.wakeInMs?.() ?? ms);
+		return Math.max(1, Math.min(Math.ceil(ms / this.#setup.settings.tickMs), nextDueTick));
 	}
 
-	#onDue(): void {
-		const {machine, parts} = this.#assembly;
-		for (const part of parts) part.onDue?.();
-		if (this.replica.learner.isBacklogFull || machine.isCompactionDue(this.#journal.bytesSinceRotation))
-			machine.compact();
-		this.#reports.sendWhenDue();
+	#onWake(): void {
+		this.#updateMembership();
+		for (const observer of this.#observers) observer.onWake?.();
+		this.#reads.repeatIfDue();
+		if (this.core.learner.isBacklogFull && !this.#checkpoints.isRunning) this.#checkpoints.request();
+		else this.#checkpoints.takeIfDue();
+		this.#reportTimer.sendIfDue();
+	}
+
+	#report(): void {
+		this.#batching.broadcast(this.#divergence.report());
+		for (const observer of this.#observers) observer.onReport?.();
+		this.peers.sendReport();
 	}
 
 	async #close(): Promise<void> {
-		const {machine, parts, transport} = this.#assembly;
-		// Stop listening first, so that disconnected clients fail fast and try another replica.
-		transport.httpServer.close();
-		await Promise.all([...parts.map(part => part.close?.()), this.peers.close()]);
-		transport.httpServer.closeAllConnections();
-		const closed = await Promise.allSettled([machine.closeFiles()]);
-		closed.push(...(await Promise.allSettled([this.#journal.close()])));
-		await this.#directory.unlock();
-		for (const each of closed) if (each.status === 'rejected') throw each.reason;
+		// The peers come first: closing them stops the listener, so that clients fail fast and go elsewhere.
+		await Promise.all([this.peers.close(), ...this.#observers.map(observer => observer.close?.())]);
+		await this.#checkpoints.close();
+		const results = await Promise.allSettled([this.machine.close()]);
+		results.push(...(await Promise.allSettled([this.#journal.close()])));
+		await this.#setup.directory.unlock();
+		for (const result of results) if (result.status === 'rejected') throw result.reason;
 	}
 }
+
+const isLogHash = (message: Tagged): message is LogHash => message.type === 'logHash';
+const isHeartbeat = (message: Tagged): message is Heartbeat => message.type === 'heartbeat';

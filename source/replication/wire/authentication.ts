@@ -1,7 +1,6 @@
-import {createHash, createHmac, timingSafeEqual} from 'node:crypto';
-import type {Challenge, ClusterIdentity} from '../../chat/protocol/events.ts';
-import type {StorageClaim} from '../../chat/protocol/messages.ts';
+import {createHmac, timingSafeEqual} from 'node:crypto';
 import type {ReplicaId} from '../../consensus/index.ts';
+import type {ClusterIdentity, StorageClaim} from './peer-events.ts';
 
 /**
  * What a proof covers. Replicas and administrators prove that they know the cluster secret, and the server
@@ -11,7 +10,8 @@ import type {ReplicaId} from '../../consensus/index.ts';
 export type Handshake = ClusterIdentity & {
 	/** Version of the protocol. */
 	readonly version: number;
-	readonly role: 'replica' | 'administrator' | 'client';
+	/** `replica`, or a role of the application's clients. */
+	readonly role: string;
 	/** The replica that was dialed, and the nonce of its challenge. */
 	readonly server: ReplicaId;
 	readonly serverNonce: string;
@@ -36,7 +36,7 @@ export function proofOf(secret: Buffer, prover: Prover, handshake: Handshake): s
 		handshake;
 	// JSON is unambiguous: two different handshakes never have the same text.
 	const fields = [
-		'paxos-chat',
+		'handshake',
 		version,
 		prover,
 		role,
@@ -54,38 +54,10 @@ export function proofOf(secret: Buffer, prover: Prover, handshake: Handshake): s
 
 /** Whether `proof`, which may be any value, is the proof of that end. Compares in constant time. */
 export const isValidProof = (proof: unknown, secret: Buffer, prover: Prover, handshake: Handshake): boolean =>
-	isEqual(proof, () => proofOf(secret, prover, handshake));
+	isSameDigest(proof, () => proofOf(secret, prover, handshake));
 
-/**
- * What the proof in a challenge covers. The client's nonce prevents a replay, and the id of the replica
- * prevents relaying the proof of another replica.
- */
-export const challengeHandshake = (challenge: Challenge, dialerNonce: string): Handshake => ({
-	cluster: challenge.cluster,
-	rules: challenge.rules,
-	version: challenge.version,
-	role: 'client',
-	server: challenge.id,
-	serverNonce: challenge.nonce,
-	dialer: null,
-	dialerNonce,
-});
-
-/** Lets a program on another machine read the metrics of all replicas, and nothing else. */
-export const metricsTokenOf = (secret: Buffer): string =>
-	createHmac('sha256', secret)
-		.update(JSON.stringify(['paxos-chat', 'metrics']))
-		.digest('hex');
-
-/** Whether `token`, which may be any value, is that of the cluster. Compares in constant time. */
-export const isMetricsToken = (token: unknown, secret: Buffer): boolean =>
-	isEqual(token, () => metricsTokenOf(secret));
-
-const isEqual = (given: unknown, expected: () => string): boolean =>
+/** Compares an untrusted value with a SHA-256 digest in hex, in constant time. */
+export const isSameDigest = (given: unknown, expected: () => string): boolean =>
 	typeof given === 'string' &&
 	/^[0-9a-f]{64}$/.test(given) &&
 	timingSafeEqual(Buffer.from(given), Buffer.from(expected()));
-
-/** The public id of the cluster with this secret: 32 hex digits of a hash. */
-export const clusterIdOf = (secret: Buffer): string =>
-	createHash('sha256').update('paxos-chat cluster\n').update(secret).digest('hex').slice(0, 32);

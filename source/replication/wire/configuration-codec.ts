@@ -1,4 +1,4 @@
-import {isCount, isStorageId} from '../../common/checks.ts';
+import {isCount, isRandomId} from '../../common/checks.ts';
 import {type Configuration, noVoters, type Voter} from '../../consensus/index.ts';
 
 /** Limits what a peer can make this replica keep in each snapshot. */
@@ -12,7 +12,7 @@ export function decodeConfiguration(data: unknown): Configuration | undefined {
 	const voters: Voter[] = [];
 	for (const row of rows as unknown[]) {
 		const {id, storageId} = (row ?? {}) as {id?: unknown; storageId?: unknown};
-		if (!isCount(id) || !isStorageId(storageId) || voters.some(voter => voter.id === id)) return undefined;
+		if (!isCount(id) || !isRandomId(storageId) || voters.some(voter => voter.id === id)) return undefined;
 		voters.push({id, storageId});
 	}
 

@@ -1,9 +1,10 @@
 import {isCount} from '../../common/checks.ts';
 import type {CommandFunctions, Message, Proposal, Slot, Value, View} from '../../consensus/index.ts';
+import type {LibraryMessage, PeerMessage, Tagged} from './messages.ts';
 import type {ValueCodec} from './value-codec.ts';
 
-/** What crosses a socket between replicas in one event: a row for each message. */
-export type Packet = readonly unknown[];
+/** The data of one `message` event between replicas: one row per message. */
+type Packet = readonly unknown[];
 
 /** How messages between replicas are written. */
 export type PacketCodec<Sent> = {
@@ -14,13 +15,13 @@ export type PacketCodec<Sent> = {
 	readonly split: (messages: readonly Sent[]) => ReadonlyArray<readonly Sent[]>;
 };
 
-/** How the messages that are not for the core are written. A row begins with their type. */
-export type OtherMessages<Other> = {
-	readonly encode: (message: Other) => readonly unknown[];
+/** Encodes the state-transfer messages of an application. A row begins with the type of its message. */
+export type TransferCodec<Transfer> = {
+	readonly encode: (message: Transfer) => readonly unknown[];
 	/** Undefined if it is no such message. The row is untrusted. */
-	readonly decode: (row: readonly unknown[]) => Other | undefined;
+	readonly decode: (row: readonly unknown[]) => Transfer | undefined;
 	/** About how many characters it has. */
-	readonly lengthOf: (message: Other) => number;
+	readonly lengthOf: (message: Transfer) => number;
 };
 
 /** Maximum of rows in a packet and of values in a message. Replicas send fewer. */
@@ -38,15 +39,19 @@ const maxView = 2 ** 52;
  * so there is no schema library: an accept with 400 requests of 100 bytes takes about 0.2 ms, nearly all of
  * it in JSON.parse.
  */
-export function createPacketCodec<Command, Other extends {readonly type: string}>(
-	values: ValueCodec<Command>,
-	{sizeOf}: Pick<CommandFunctions<Command>, 'sizeOf'>,
-	other: OtherMessages<Other>,
-): PacketCodec<Message<Command> | Other> {
-	type Sent = Message<Command> | Other;
+export function createPacketCodec<Command, Transfer extends Tagged>({
+	commands: {sizeOf},
+	values,
+	transfers,
+}: {
+	readonly commands: Pick<CommandFunctions<Command>, 'sizeOf'>;
+	readonly values: ValueCodec<Command>;
+	readonly transfers: TransferCodec<Transfer>;
+}): PacketCodec<PeerMessage<Command, Transfer>> {
+	type Sent = PeerMessage<Command, Transfer>;
 
 	function encodeMessage(sent: Sent): readonly unknown[] {
-		const message = sent as Message<Command>;
+		const message = sent as Message<Command> | LibraryMessage;
 		const {type} = message;
 		switch (type) {
 			case 'heartbeat':
@@ -77,8 +82,14 @@ export function createPacketCodec<Command, Other extends {readonly type: string}
 				return [type, message.fromSlot, message.values.map(values.encode), message.deliveredSlot];
 			case 'compacted':
 				return [type, message.compactedThrough];
+			case 'logHash':
+				return [type, message.slot, message.hash];
+			case 'acceptedRequest':
+				return [type, message.round];
+			case 'acceptedSlot':
+				return [type, message.round, message.epoch, message.slot];
 			default:
-				return other.encode(sent as Other);
+				return transfers.encode(sent as Transfer);
 		}
 	}
 
@@ -129,8 +140,15 @@ export function createPacketCodec<Command, Other extends {readonly type: string}
 			}
 			case 'compacted':
 				return row.length === 2 && isSlot(one) ? {type, compactedThrough: one} : undefined;
+			case 'logHash':
+				return row.length === 3 && isSlot(one) && isHash(two) ? {type, slot: one, hash: two} : undefined;
+			case 'acceptedRequest':
+				return row.length === 2 && isCount(one) ? {type, round: one} : undefined;
+			case 'acceptedSlot':
+				if (row.length !== 4 || !isCount(one) || !isCount(two) || !isCount(three)) return undefined;
+				return {type, round: one, epoch: two, slot: three};
 			default:
-				return other.decode(row);
+				return transfers.decode(row);
 		}
 	}
 
@@ -155,7 +173,7 @@ export function createPacketCodec<Command, Other extends {readonly type: string}
 	const textLengthOf = (value: Value<Command>) => values.encode(value).length;
 
 	function encodedLengthOf(sent: Sent): number {
-		const message = sent as Message<Command>;
+		const message = sent as Message<Command> | LibraryMessage;
 		switch (message.type) {
 			case 'accept':
 				return textLengthOf(message.value);
@@ -170,9 +188,12 @@ export function createPacketCodec<Command, Other extends {readonly type: string}
 			case 'accepted':
 			case 'logRequest':
 			case 'compacted':
+			case 'logHash':
+			case 'acceptedRequest':
+			case 'acceptedSlot':
 				return 0;
 			default:
-				return other.lengthOf(sent as Other);
+				return transfers.lengthOf(sent as Transfer);
 		}
 	}
 
@@ -216,6 +237,6 @@ export function decodeList<Item>(
 }
 
 const isView = (value: unknown): value is View => isCount(value) && value <= maxView;
-export const isSlot = (value: unknown): value is Slot => isCount(value) && value >= 1;
+const isSlot = (value: unknown): value is Slot => isCount(value) && value >= 1;
 export const isHash = (value: unknown): value is string =>
 	typeof value === 'string' && /^[0-9a-f]{64}$/.test(value);

@@ -7,8 +7,8 @@ export type CommandCodec<Command> = {
 	readonly encode: (command: Command) => unknown;
 	/** Undefined if it is no such command. The data is untrusted. */
 	readonly decode: (data: unknown) => Command | undefined;
-	/** Whether these commands may stand in a slot that names the next voters. */
-	readonly mayStandWithVoters?: (requests: readonly Command[]) => boolean;
+	/** Returns whether these commands may share a slot with a change of voters. By default, none may. */
+	readonly mayAccompanyVoterChange?: (requests: readonly Command[]) => boolean;
 };
 
 /** How values are written in the journal, and sent to peers. */
@@ -29,7 +29,7 @@ export type ValueCodec<Command> = {
 export function createValueCodec<Command>({
 	encode: encodeCommand,
 	decode: decodeCommand,
-	mayStandWithVoters = requests => requests.length === 0,
+	mayAccompanyVoterChange = requests => requests.length === 0,
 }: CommandCodec<Command>): ValueCodec<Command> {
 	const encodedValues = new WeakMap<Value<Command>, string>();
 
@@ -68,8 +68,8 @@ export function createValueCodec<Command>({
 		const requests = rows.map(row => decodeCommand(row));
 		if (!requests.every(request => request !== undefined)) return undefined;
 
-		// There is always a voter.
-		if (next && (next.voters.length === 0 || !mayStandWithVoters(requests))) return undefined;
+		// An epoch needs at least one voter.
+		if (next && (next.voters.length === 0 || !mayAccompanyVoterChange(requests))) return undefined;
 		return next ? {at, requests, next} : {at, requests};
 	}
 

@@ -1,23 +1,27 @@
-import {protocolVersion} from '../../chat/protocol/events.ts';
+import type {Slot} from '../../consensus/index.ts';
+
+/** Readers of the log after `slot` must speak at least this version of the application's protocol. */
+export type LogVersion = {readonly version: number; readonly slot: Slot};
 
 /**
- * Two releases that follow each other work together: each speaks its own version of the protocol and the one before.
- * The dialer names its version in the query of the connection, and the challenge says which one both use.
- * Version 16 names none, and knows no other.
+ * Version negotiation for a program whose protocol is `current`. Each release also speaks the version before
+ * its own, so that a cluster can be upgraded one replica at a time. The dialer announces its version when it
+ * connects, and the server's challenge says which one both ends use.
  */
-const previousVersion = protocolVersion - 1;
-
-/** The highest version that both ends speak. `announced`: untrusted. */
-export const chooseVersion = (announced: unknown): number =>
-	Number(announced) >= protocolVersion ? protocolVersion : previousVersion;
-
-export const isSpoken = (version: number): boolean =>
-	version === protocolVersion || version === previousVersion;
-
-/** Why two programs cannot work together, and which one to update. It follows the name of the other. */
-export function describeMismatch(version: number): string {
-	const versions = `speaks protocol ${version}, and this program ${previousVersion} and ${protocolVersion}`;
-	return version < previousVersion
-		? `${versions}: update it to the release between them first, and then to this one`
-		: `${versions}: update this program to the release between them first, and then to that one`;
+export function negotiateVersions(current: number) {
+	const previous = current - 1;
+	return {
+		/** Returns the highest version that both ends speak. `announced` is untrusted. */
+		chooseVersion: (announced: unknown): number => (Number(announced) >= current ? current : previous),
+		isSupported: (version: number): boolean => version === current || version === previous,
+		/**
+		 * Explains why two programs are incompatible and which to update. The text follows the other side's name.
+		 */
+		describeMismatch(version: number): string {
+			const versions = `speaks protocol ${version}, and this program ${previous} and ${current}`;
+			return version < previous
+				? `${versions}: update it to the release between them first, and then to this one`
+				: `${versions}: update this program to the release between them first, and then to that one`;
+		},
+	};
 }

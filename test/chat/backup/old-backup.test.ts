@@ -1,8 +1,8 @@
 import {cpSync, readFileSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {restore} from '../../../source/chat/backup/restore.ts';
-import {verify} from '../../../source/chat/backup/verify.ts';
+import {restoreBackup} from '../../../source/chat/backup/restore.ts';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {defaults} from '../../../source/chat/cluster.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
@@ -20,10 +20,10 @@ describe('restore of a backup written by version 0.2.0', () => {
 		if (!hasSnapshot) rmSync(join(source, 'replica-0/snapshot'));
 		const logged: string[] = [];
 		const cluster = {...defaults, replicas};
-		const restored = await restore({source, dataDirectory, cluster, log: line => logged.push(line)});
+		const restored = await restoreBackup({source, dataDirectory, cluster, log: line => logged.push(line)});
 		expect(restored).toEqual({messages: 4, gaps: [], isDamaged: false, absentReplicas: []});
 		expect(logged).toEqual([]);
-		expect((await verify(dataDirectory)).ok).toBe(true);
+		expect((await verifyStorage(dataDirectory)).ok).toBe(true);
 
 		const {chat} = await startStorage(dataDirectory, 1);
 		const [alice, bob, carol] = ['alice', 'bob', 'carol'].map(nick => chat.members.ownerOf(nameKeyOf(nick)));

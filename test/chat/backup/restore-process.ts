@@ -1,11 +1,11 @@
-import {restore} from '../../../source/chat/backup/restore.ts';
-import {verify} from '../../../source/chat/backup/verify.ts';
+import {restoreBackup} from '../../../source/chat/backup/restore.ts';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {defaults} from '../../../source/chat/cluster.ts';
 import {replicas} from '../log/sample-replica.ts';
 
 /** `restore-process.ts SOURCE DATA`: restores a chat, verifies both, and prints the number of messages. */
 const [source, dataDirectory] = process.argv.slice(2) as [string, string];
 const cluster = {...defaults, replicas};
-const {messages} = await restore({source, dataDirectory, cluster, log: () => {}});
-const verified = [await verify(source), await verify(dataDirectory)];
+const {messages} = await restoreBackup({source, dataDirectory, cluster, log: () => {}});
+const verified = [await verifyStorage(source), await verifyStorage(dataDirectory)];
 process.stdout.write(`${messages} ${verified.every(({ok}) => ok) ? 'ok' : 'NOT ok'}`);

@@ -13,8 +13,8 @@ import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {promisify} from 'node:util';
 import {beforeEach, expect, test} from '@jest/globals';
-import {type RestoreOptions, restore} from '../../../source/chat/backup/restore.ts';
-import {verify} from '../../../source/chat/backup/verify.ts';
+import {type RestoreOptions, restoreBackup} from '../../../source/chat/backup/restore.ts';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {defaults} from '../../../source/chat/cluster.ts';
 import {readConfig} from '../../../source/chat/config.ts';
 import {ensureCertificate, serverCertificate} from '../../../source/chat/directory/certificate.ts';
@@ -22,7 +22,14 @@ import {readSecret} from '../../../source/chat/directory/cluster-secret.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
 import {normalizeRequest} from '../../../source/chat/state/requests.ts';
-import type {JournalEntry, MemberChange, Request, Target, Value} from '../../../source/chat/state/types.ts';
+import type {
+	ChatJournalEntry,
+	ChatValue,
+	MemberChange,
+	Request,
+	Target,
+} from '../../../source/chat/state/types.ts';
+import {systemDisk, systemHost} from '../../../source/replication/index.ts';
 import {Journal} from '../../../source/replication/journal/journal.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
@@ -42,7 +49,7 @@ beforeEach(async () => {
 const cluster = {...defaults, segmentBytes: 4096, open: true, replicas};
 const options = {cluster, log: (line: string) => logged.push(line)};
 const restoreFrom = (source: string, dataDirectory = target, check?: RestoreOptions['check']) =>
-	restore({...options, source, dataDirectory, ...(check && {check})});
+	restoreBackup({...options, source, dataDirectory, ...(check && {check})});
 const logOf = (data: string, id: number) => readFileSync(join(data, `replica-${id}/chat.log`), 'utf8');
 /** The log that was copied, without the state that follows it. */
 const copyOf = (data: string) => logOf(data, 0).replace(/.*\n$/, '');
@@ -65,7 +72,7 @@ test('all replicas of the new cluster have the longest log, and the same state',
 	const {chat} = await createSampleReplica(source, 0, 30, [12]);
 	await createSampleReplica(source, 1, 25);
 	expect(await restoreFrom(source)).toEqual({...whole, messages: chat.position});
-	expect(await verify(target)).toMatchObject({ok: true, replicas: [{id: 0}, {id: 1}, {id: 2}]});
+	expect(await verifyStorage(target)).toMatchObject({ok: true, replicas: [{id: 0}, {id: 1}, {id: 2}]});
 	expect(copyOf(target)).toBe(logOf(source, 0));
 	for (const id of [1, 2]) expect(logOf(target, id)).toBe(logOf(target, 0));
 	await expectSnapshot(target);
@@ -160,8 +167,8 @@ test('keeps the last messages only, and everything else that was known', async (
 		[9, ['hi', 'on call: eve', 'bye, eve']],
 	] as const) {
 		const dataDirectory = join(parent, `last-${last}`);
-		expect(await restore({...options, source, dataDirectory, last})).toEqual({...whole, messages: 3});
-		expect((await verify(dataDirectory)).ok).toBe(true);
+		expect(await restoreBackup({...options, source, dataDirectory, last})).toEqual({...whole, messages: 3});
+		expect((await verifyStorage(dataDirectory)).ok).toBe(true);
 		await expectSnapshot(dataDirectory);
 		const written = [...logOf(dataDirectory, 1).matchAll(/"text":"([^"]*)"/g)].map(([, text]) => text);
 		expect(written).toEqual(texts);
@@ -171,7 +178,7 @@ test('keeps the last messages only, and everything else that was known', async (
 	}
 });
 
-const messages = (first: number, ...texts: readonly string[]): Value => ({
+const messages = (first: number, ...texts: readonly string[]): ChatValue => ({
 	at: 5000,
 	requests: texts.map((text, index) => ({
 		type: 'message',
@@ -182,19 +189,20 @@ const messages = (first: number, ...texts: readonly string[]): Value => ({
 		text,
 	})),
 });
-const accepted = (view: number, slot: number, value: Value): JournalEntry => ({
+const accepted = (view: number, slot: number, value: ChatValue): ChatJournalEntry => ({
 	...{type: 'accepted', view, slot, value},
 });
 
 /** Writes a replica with 14 messages in 10 slots, and then these votes. */
-async function createVoter(id: number, ...votes: readonly JournalEntry[]) {
+async function createVoter(id: number, ...votes: readonly ChatJournalEntry[]) {
 	const replica = await createSampleReplica(source, id, 10);
 	await appendVotes(replica.journal, votes);
 	return replica;
 }
 
-async function appendVotes(directory: string, votes: readonly JournalEntry[]) {
+async function appendVotes(directory: string, votes: readonly ChatJournalEntry[]) {
 	const {journal} = await Journal.open({
+		host: systemHost,
 		values: chatValues,
 		directory,
 		segmentBytes: 4096,
@@ -208,7 +216,7 @@ async function appendVotes(directory: string, votes: readonly JournalEntry[]) {
 test('a full journal fits into a small heap', async () => {
 	const slots = Array.from({length: 60_000}, (_, index) => 11 + index);
 	const text = 'a message '.repeat(8);
-	const votes = slots.flatMap((slot): JournalEntry[] => [
+	const votes = slots.flatMap((slot): ChatJournalEntry[] => [
 		accepted(1, slot, messages(slot + 4, text)),
 		{type: 'decided', slot},
 	]);
@@ -360,7 +368,7 @@ test('has the certificate that everybody knows who has joined', async () => {
 	writeFileSync(config, JSON.stringify({f: 1, replicas, tls: true}));
 	await ensureCertificate(config, source, (await readSecret(source))!);
 	const encrypted = readConfig(config);
-	await restore({source, dataDirectory: target, cluster: encrypted, log: () => {}});
+	await restoreBackup({source, dataDirectory: target, cluster: encrypted, log: () => {}});
 	const [address] = encrypted.replicas;
 	expect(await serverCertificate(address!, target, (await readSecret(target))!)).toEqual(
 		await serverCertificate(address!, source, (await readSecret(source))!),
@@ -374,7 +382,7 @@ test('a crash on the way leaves no cluster, and a used directory is refused', as
 	writeFileSync(join(unfinished, 'secret'), 'half');
 	await restoreFrom(source);
 	expect(readdirSync(parent).sort()).toEqual(['new', 'old']);
-	expect((await verify(target)).ok).toBe(true);
+	expect((await verifyStorage(target)).ok).toBe(true);
 	await expect(restoreFrom(source)).rejects.toThrow('choose another --data, or move it away');
 	await expect(restoreFrom(source, source)).rejects.toThrow('rename it, and restore from the new name');
 	await expect(restoreFrom(join(parent, 'nowhere'), join(parent, 'other'))).rejects.toThrow('no such file');
@@ -387,7 +395,7 @@ test('a replica that loses its part of the restored log has no vote', async () =
 	writeFileSync(join(target, 'replica-0/chat.log'), '');
 	await expect(start(0)).rejects.toThrow('chat.log is damaged after byte 0');
 	// Another machine has only the secret.
-	const {entries} = await recoverJournal(chatValues, join(target, 'replica-1/journal'));
+	const {entries} = await recoverJournal(systemDisk, chatValues, join(target, 'replica-1/journal'));
 	const voters = entries.flatMap(entry => ('value' in entry ? (entry.value?.next?.voters ?? []) : []));
 	rmSync(join(target, 'replica-1'), {recursive: true});
 	const {storageId, unlock} = await openReplicaDirectory({dataDirectory: target, id: 1});

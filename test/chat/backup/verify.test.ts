@@ -11,11 +11,12 @@ import {
 } from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
-import {verify} from '../../../source/chat/backup/verify.ts';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
-import type {Request, Value} from '../../../source/chat/state/types.ts';
+import type {ChatValue, Request} from '../../../source/chat/state/types.ts';
 import {readReplicaIdentity} from '../../../source/replication/disk/replica-identity.ts';
+import {systemDisk} from '../../../source/replication/index.ts';
 import {headerBytes} from '../../../source/replication/journal/record.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
@@ -32,7 +33,7 @@ const createReplica = (id: number, slots: number, ...compactedSlots: number[]) =
 	createSampleReplica(dataDirectory, id, slots, compactedSlots);
 
 const problemsOf = async () => {
-	const {replicas, problems, ok} = await verify(dataDirectory);
+	const {replicas, problems, ok} = await verifyStorage(dataDirectory);
 	const all = [...problems, ...replicas.flatMap(replica => replica.problems)];
 	expect(ok).toBe(all.length === 0);
 	for (const problem of all) expect(problem).not.toContain('\n');
@@ -46,7 +47,7 @@ describe('verify', () => {
 			await createReplica(1, 25, 12, 20),
 			await createReplica(2, 18, 17),
 		];
-		const report = await verify(dataDirectory);
+		const report = await verifyStorage(dataDirectory);
 		expect(report).toMatchObject({ok: true, diverged: false, divergence: null, problems: []});
 		expect(report.replicas.map(({id}) => id)).toEqual([0, 1, 2]);
 		for (const [index, {chat, chatLog}] of samples.entries()) {
@@ -69,16 +70,19 @@ describe('verify', () => {
 			);
 		rmSync(join(path, 'lock'), {force: true});
 		const before = [readdirSync(path), contents()];
-		await verify(dataDirectory);
+		await verifyStorage(dataDirectory);
 		expect([readdirSync(path), contents()]).toEqual(before);
 	});
 
 	test('keeps no replica from starting meanwhile, and reports that one is running', async () => {
 		await createReplica(0, 12, 8);
-		const verification = verify(dataDirectory);
+		const verification = verifyStorage(dataDirectory);
 		const {unlock} = await openReplicaDirectory({dataDirectory, id: 0});
 		expect(await verification).toMatchObject({ok: true});
-		expect(await verify(dataDirectory)).toMatchObject({ok: true, replicas: [{id: 0, isRunning: true}]});
+		expect(await verifyStorage(dataDirectory)).toMatchObject({
+			ok: true,
+			replicas: [{id: 0, isRunning: true}],
+		});
 		await unlock();
 	});
 
@@ -86,27 +90,30 @@ describe('verify', () => {
 		await ensureSecret(dataDirectory);
 		const {unlock, chatLog} = await openReplicaDirectory({dataDirectory, id: 0});
 		await unlock();
-		expect(await verify(dataDirectory)).toMatchObject({ok: true, replicas: [{log: null}]});
+		expect(await verifyStorage(dataDirectory)).toMatchObject({ok: true, replicas: [{log: null}]});
 		writeFileSync(chatLog, '');
-		expect(await verify(dataDirectory)).toMatchObject({ok: true, replicas: [{log: {messages: 0, bytes: 0}}]});
+		expect(await verifyStorage(dataDirectory)).toMatchObject({
+			ok: true,
+			replicas: [{log: {messages: 0, bytes: 0}}],
+		});
 	});
 
 	test('refuses a directory without replicas as a wrong argument', async () => {
-		await expect(verify(dataDirectory)).rejects.toMatchObject({
+		await expect(verifyStorage(dataDirectory)).rejects.toMatchObject({
 			exitCode: 2,
 			message: expect.stringContaining('--data'),
 		});
-		await expect(verify(join(dataDirectory, 'nowhere'))).rejects.toMatchObject({exitCode: 2});
+		await expect(verifyStorage(join(dataDirectory, 'nowhere'))).rejects.toMatchObject({exitCode: 2});
 	});
 });
 
 describe('verify with diverged replicas', () => {
 	test('reports the first position at which two chat logs differ, although each fits its journal', async () => {
 		await createReplica(0, 30);
-		const decide = (slot: number): Value =>
+		const decide = (slot: number): ChatValue =>
 			JSON.parse(JSON.stringify(sampleValue(slot)).replace('message 9 ', 'message X '));
 		await createSampleReplica(dataDirectory, 1, 22, [], false, {decide});
-		const report = await verify(dataDirectory);
+		const report = await verifyStorage(dataDirectory);
 		expect(report).toMatchObject({ok: false, diverged: true, divergence: {position: 9, replicas: [0, 1]}});
 		expect(report.replicas.map(({ok}) => ok)).toEqual([true, true]);
 	});
@@ -116,7 +123,7 @@ describe('verify with diverged replicas', () => {
 		await createReplica(1, 22);
 		const {chatLog} = await createReplica(2, 21, 19);
 		writeFileSync(chatLog, readFileSync(chatLog, 'utf8').replace('message 5 ', 'message Y '));
-		const report = await verify(dataDirectory);
+		const report = await verifyStorage(dataDirectory);
 		expect(report.divergence).toEqual({position: 5, replicas: [0, 2]});
 		expect(report.replicas[2]?.problems).toEqual([expect.stringContaining('their hash is another one')]);
 	});
@@ -143,7 +150,7 @@ describe('verify with damaged files', () => {
 		buffer.fill(0, end + 10);
 		writeFileSync(last, buffer);
 		appendFileSync(join(path, 'chat.log'), '{"position":99,');
-		const report = await verify(dataDirectory);
+		const report = await verifyStorage(dataDirectory);
 		expect(report.ok).toBe(true);
 		expect(report.replicas[0]?.journal?.tornAt).toEqual({path: last, offset: end});
 	});
@@ -163,8 +170,8 @@ describe('verify with damaged files', () => {
 	test('reports older storage than another replica knows', async () => {
 		const {path} = await createReplica(0, 5);
 		const {path: other, journal} = await createReplica(1, 20);
-		const {storageId} = await readReplicaIdentity(other);
-		const records = (await recoverJournal(chatValues, journal)).lastRecord.number;
+		const {storageId} = await readReplicaIdentity(other, systemDisk);
+		const records = (await recoverJournal(systemDisk, chatValues, journal)).lastRecord.number;
 		const lengths = await openJournalLengths(join(path, 'peers'));
 		lengths.update({storageId, durableRecords: records + 1});
 		await lengths.save();
@@ -173,7 +180,9 @@ describe('verify with damaged files', () => {
 		lengths.update({storageId, durableRecords: records + 2});
 		await lengths.save();
 		expect(await problemsOf()).toEqual([
-			expect.stringContaining(`${other} is an older copy: replica 0 has met replica 1 with more`),
+			expect.stringContaining(
+				`${other} is an older copy: replica 0 has seen replica 1 with a longer journal`,
+			),
 		]);
 		const {unlock} = await openReplicaDirectory({dataDirectory, id: 1});
 		// A running replica writes while it is read, so this is not checked.
@@ -192,13 +201,13 @@ describe('verify with damaged files', () => {
 			buffer.fill(0, end);
 		writeFileSync(path, buffer);
 		expect(await problemsOf()).toEqual([
-			expect.stringMatching(/damaged at byte \d+, record \d+ was on disk once/),
+			expect.stringMatching(/damaged at byte \d+, record \d+ was durable/),
 		]);
 	});
 
 	test('reports where a chat log is damaged', async () => {
 		const {chatLog, journal} = await createReplica(0, 20, 12);
-		const {start} = await recoverJournal(chatValues, journal);
+		const {start} = await recoverJournal(systemDisk, chatValues, journal);
 		const text = readFileSync(chatLog, 'utf8');
 		const second = text.indexOf('\n') + 1;
 		const cases: [from: string, to: string, expected: string][] = [
@@ -224,7 +233,7 @@ describe('verify with damaged files', () => {
 
 	test('names the slot from which the journal replaces what is damaged in a chat log', async () => {
 		const {chatLog, journal} = await createReplica(0, 20, 12);
-		const {bytes} = (await recoverJournal(chatValues, journal)).start;
+		const {bytes} = (await recoverJournal(systemDisk, chatValues, journal)).start;
 		const intact = readFileSync(chatLog);
 		for (const at of [bytes, bytes + 100, intact.indexOf('message 20'), intact.length - 9]) {
 			const flipped = Buffer.from(intact);
@@ -242,7 +251,7 @@ describe('verify with damaged files', () => {
 
 	test('accepts a missing, torn or zero-filled end after the start of the journal', async () => {
 		const {chatLog, journal} = await createReplica(0, 20, 12);
-		const {bytes} = (await recoverJournal(chatValues, journal)).start;
+		const {bytes} = (await recoverJournal(systemDisk, chatValues, journal)).start;
 		const whole = readFileSync(chatLog);
 		for (let size = bytes; size <= whole.length; size += 37) {
 			writeFileSync(chatLog, whole.subarray(0, size));
@@ -282,8 +291,8 @@ describe('verify with damaged files', () => {
 			decide,
 		});
 		expect(readFileSync(chatLog, 'utf8').match(/message of ./g)).toEqual(['message of c']);
-		expect((await verify(dataDirectory, 2)).ok).toBe(true);
-		expect((await verify(dataDirectory, 3)).ok).toBe(false);
+		expect((await verifyStorage(dataDirectory, 2)).ok).toBe(true);
+		expect((await verifyStorage(dataDirectory, 3)).ok).toBe(false);
 	});
 
 	test('reports a missing secret', async () => {
@@ -326,13 +335,13 @@ describe('verify with damaged files', () => {
 				const flipped = Buffer.from(intact);
 				flipped[at]! ^= 1;
 				writeFileSync(join(path, name), flipped);
-				const {ok} = await verify(dataDirectory);
+				const {ok} = await verifyStorage(dataDirectory);
 				if (!ok) found++;
 				else throw new Error(`${name}: byte ${at} was overlooked`);
 			}
 			writeFileSync(join(path, name), intact);
 		}
 		expect(found).toBeGreaterThan(50);
-		expect((await verify(dataDirectory)).ok).toBe(true);
+		expect((await verifyStorage(dataDirectory)).ok).toBe(true);
 	});
 });

@@ -115,6 +115,8 @@ export type FakeBehavior = {
 	/** False: it sends no hashes and statuses. */
 	answersRequests?: boolean;
 	hash?: (slot: number) => string | null;
+	/** The result of a linearizable read; null: it does not complete. Default: the applied slot. */
+	confirm?: () => number | null;
 	/** End of its log. Default: the end of the shared chat. */
 	lastPosition?: () => number;
 };
@@ -268,8 +270,13 @@ export class FakeReplica {
 			if (this.behavior.answersRequests === false) return;
 			const isKnown = slot <= this.status.appliedSlot;
 			const hash = this.behavior.hash ? this.behavior.hash(slot) : isKnown ? 'a'.repeat(64) : null;
-			const {accepted, appliedSlot} = this.status;
-			socket.emit('hash', {slot, hash, appliedSlot, accepted, position: this.lastPosition});
+			const {appliedSlot} = this.status;
+			socket.emit('hash', {slot, hash, appliedSlot, position: this.lastPosition});
+		});
+		socket.on('confirm', ({round}) => {
+			if (this.behavior.answersRequests === false) return;
+			const slot = this.behavior.confirm ? this.behavior.confirm() : this.status.appliedSlot;
+			if (slot !== null) socket.emit('confirmed', {round, slot});
 		});
 	}
 

@@ -1,9 +1,9 @@
 import {describe, expect, test} from '@jest/globals';
 import {io} from 'socket.io-client';
 import {Monitor} from '../../../source/chat/client/monitor.ts';
+import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {type Challenge, paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
 import {newNonce} from '../../../source/chat/protocol/nonce.ts';
-import {clusterIdOf} from '../../../source/replication/wire/authentication.ts';
 import {TestProcess, waitUntil} from '../../cli/test-process.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {type InProcessCluster, startCluster} from '../server/test-cluster.ts';

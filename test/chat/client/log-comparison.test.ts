@@ -18,7 +18,7 @@ function requestHashOf(logs: readonly FakeLog[], requests: string[] = []) {
 		const {appliedSlot, from = 1, letter = 'a', isSilent = false} = logs[id]!;
 		if (isSilent) return Promise.resolve(null);
 		const hash = slot >= from && slot <= appliedSlot ? hashOf(letter, slot) : null;
-		return Promise.resolve({slot, hash, appliedSlot, position: 0, accepted: 0});
+		return Promise.resolve({slot, hash, appliedSlot, position: 0});
 	};
 }
 
@@ -92,8 +92,8 @@ describe('compareLogs', () => {
 		const agreement = await compareLogs(at(1000, 1000), (id, slot) =>
 			Promise.resolve(
 				id === 0
-					? {slot, hash: hashOf('a', slot), appliedSlot: 1000, position: 0, accepted: 0}
-					: {slot, hash: null, appliedSlot: --appliedSlot, position: 0, accepted: 0},
+					? {slot, hash: hashOf('a', slot), appliedSlot: 1000, position: 0}
+					: {slot, hash: null, appliedSlot: --appliedSlot, position: 0},
 			),
 		);
 		expect(agreement.state).toBe('unknown');

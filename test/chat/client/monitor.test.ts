@@ -65,26 +65,29 @@ describe('Monitor.once', () => {
 		});
 	}, 10_000);
 
-	test('includes everything that a majority has accepted before', async () => {
+	test('includes everything that a replica has confirmed by a linearizable read', async () => {
 		const {cluster, replicas} = await startAt(40);
-		// Acknowledged by replicas 1 and 2, and not yet applied anywhere.
-		for (const replica of replicas.slice(1)) replica.setStatus({accepted: 41});
+		// Acknowledged, and not yet in any status.
 		const asked = new Set<number>();
 		for (const {behavior, id} of replicas) {
-			behavior.hash = () => {
+			behavior.confirm = () => {
 				asked.add(id);
-				return 'a'.repeat(64);
+				return 41;
 			};
 		}
 
 		const once = createMonitor({cluster}).once();
 		await until('all three are asked', () => asked.size === 3);
 		for (const replica of replicas) replica.setStatus(progress(41));
-		expect(await once).toMatchObject({freshThrough: 41});
+		expect(await once).toMatchObject({
+			freshThrough: 41,
+			replicas: expect.arrayContaining([expect.objectContaining({executed: 41})]),
+		});
 	});
 
 	test('says that it may be out of date if the slot stays undecided, or too few voters answer', async () => {
 		const hole = await startFakeCluster(3);
+		for (const {behavior} of hole.replicas) behavior.confirm = () => null;
 		for (const replica of hole.replicas) replica.setStatus({...progress(40), accepted: 42});
 		const minority = await startAt(40, 3, [{}, {isDown: true}, {isDown: true}]);
 		const reports = [hole, minority].map(({cluster}) => createMonitor({cluster}).once());

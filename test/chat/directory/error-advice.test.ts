@@ -1,6 +1,7 @@
 import {chmodSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
+import {explainError} from '../../../source/chat/advice.ts';
 import {replaceStorage} from '../../../source/chat/directory/replica-directory.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {ensureDataDirectory} from '../../../source/replication/disk/private-files.ts';
@@ -34,7 +35,7 @@ async function start(): Promise<{logged?: readonly string[]; refusal: string; st
 	} catch (error) {
 		if (!(error instanceof UserError)) throw error;
 		expect(error.message).not.toContain('\n');
-		return {refusal: error.message};
+		return {refusal: explainError(error)};
 	}
 }
 
@@ -116,7 +117,7 @@ describe('advice in storage errors', () => {
 });
 
 test('a data directory that cannot be created has to be another one', async () => {
-	await expect(ensureDataDirectory('/dev/null/data')).rejects.toThrow(
+	expect(await ensureDataDirectory('/dev/null/data').catch(explainError)).toMatch(
 		/^\/dev\/null\/data cannot be created here \(E\w+\): start in a directory of your own, or name one with --data$/,
 	);
 });

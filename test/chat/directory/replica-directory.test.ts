@@ -18,16 +18,18 @@ import {networkInterfaces} from 'node:os';
 import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {explainError} from '../../../source/chat/advice.ts';
 import type {ReplicaAddress} from '../../../source/chat/cluster.ts';
 import {ensureFounded, found} from '../../../source/chat/directory/founding.ts';
 import {openReplicaDirectory, replaceStorage} from '../../../source/chat/directory/replica-directory.ts';
+import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {isLocal} from '../../../source/common/local-address.ts';
 import {encodeChecksummed} from '../../../source/replication/disk/checksummed-json.ts';
 import {lockName} from '../../../source/replication/disk/directory-lock.ts';
+import {systemDisk} from '../../../source/replication/index.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
-import {clusterIdOf} from '../../../source/replication/wire/authentication.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {createNamespaces} from '../../support/namespaces.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
@@ -74,7 +76,7 @@ const refusal = async (run: () => Promise<unknown>, exitCode: number): Promise<s
 	expect(error).toBeInstanceOf(UserError);
 	expect(error.exitCode).toBe(exitCode);
 	expect(error.message).not.toContain('\n');
-	return error.message;
+	return explainError(error);
 };
 
 const namesIn = (path: string) =>
@@ -180,7 +182,7 @@ describe('openReplicaDirectory', () => {
 		const {lost} = await open().finally(() => clock.mockRestore());
 		// Or it was frozen, and another one has taken its place.
 		writeFileSync(lease, 'another machine');
-		await expect(lost).rejects.toThrow('in use by another machine, which has started this replica');
+		await expect(lost).rejects.toThrow('in use by another machine, which started this replica');
 	});
 
 	test('does not create new storage for a replica whose storage is lost', async () => {
@@ -242,7 +244,9 @@ describe('openReplicaDirectory', () => {
 			encodeChecksummed({format: 2, ...identity, isNewcomer: false}),
 		]) {
 			writeFileSync(join(path, 'meta'), text);
-			expect(await refusal(() => open(), 2)).toContain('another version of paxos-chat: to keep its messages');
+			expect(await refusal(() => open(), 2)).toContain(
+				'another version of this program: to keep its messages',
+			);
 		}
 	});
 });
@@ -327,7 +331,8 @@ describe('the data directory', () => {
 });
 
 describe('founding a cluster', () => {
-	const journalOf = (id: number) => recoverJournal(chatValues, join(dataDirectory, `replica-${id}/journal`));
+	const journalOf = (id: number) =>
+		recoverJournal(systemDisk, chatValues, join(dataDirectory, `replica-${id}/journal`));
 	const votersOf = async (id: number) =>
 		(await journalOf(id)).entries.map(entry => 'value' in entry && entry.value?.next);
 

@@ -73,7 +73,7 @@ async function connectActiveClient() {
 
 const event = fc.oneof(
 	fc.constantFrom('hello', 'attachSessions', 'detachSessions', 'submit', 'subscribe', 'presence'),
-	fc.constantFrom('read', 'readMarks', 'hash', 'faultCommand'),
+	fc.constantFrom('read', 'readMarks', 'hash', 'confirm', 'faultCommand'),
 	fc.constantFrom(
 		'error',
 		'disconnect',

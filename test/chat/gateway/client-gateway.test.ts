@@ -693,7 +693,7 @@ describe('ClientGateway: broadcasts', () => {
 
 	test('answers requests for a hash', async () => {
 		const {port} = await startGateway({
-			handlers: {hash: slot => ({slot, hash: 'f'.repeat(64), appliedSlot: 9, position: 0, accepted: 0})},
+			handlers: {hash: slot => ({slot, hash: 'f'.repeat(64), appliedSlot: 9, position: 0})},
 		});
 		for (const connect of [connectClient, connectMonitor, connectAdministrator]) {
 			const client = await connect(port);
@@ -703,9 +703,26 @@ describe('ClientGateway: broadcasts', () => {
 				hash: 'f'.repeat(64),
 				appliedSlot: 9,
 				position: 0,
-				accepted: 0,
 			});
 		}
+	});
+
+	test('confirms a read to a monitor, and cancels one that is superseded or whose connection has closed', async () => {
+		const reads = new Set<(slot: number) => void>();
+		const confirm = (done: (slot: number) => void) => {
+			reads.add(done);
+			return () => void reads.delete(done);
+		};
+		const {port} = await startGateway({handlers: {confirm}});
+		const monitor = await connectMonitor(port);
+		for (const round of [1, 2]) monitor.socket.emit('confirm', {round});
+		monitor.socket.emit('hash', {slot: 0});
+		await monitor.next('hash');
+		expect(reads.size).toBe(1);
+		for (const done of reads) done(9);
+		expect(await monitor.next('confirmed')).toEqual({round: 2, slot: 9});
+		monitor.socket.disconnect();
+		await until(() => reads.size === 0);
 	});
 });
 
@@ -725,7 +742,7 @@ describe('ClientGateway: connections that do not read', () => {
 
 	test('closes them when too much is queued', async () => {
 		const {gateway, port} = await startGateway({
-			handlers: {hash: slot => ({slot, hash: 'f'.repeat(50_000), appliedSlot: 1, position: 0, accepted: 0})},
+			handlers: {hash: slot => ({slot, hash: 'f'.repeat(50_000), appliedSlot: 1, position: 0})},
 		});
 		const silentSocket = await openRawClient(port);
 		tcpOf(silentSocket).pause();

@@ -9,17 +9,16 @@ import {
 	type GatewayOptions,
 } from '../../../source/chat/gateway/client-gateway.ts';
 import {createReplicaHttpServer} from '../../../source/chat/gateway/http-server.ts';
+import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {decodeMessagePage, decodeResults} from '../../../source/chat/protocol/client-codec.ts';
-import {
-	type Challenge,
-	type ClusterIdentity,
-	type MessagePage,
-	type MessageRange,
-	paths,
-	protocolVersion,
-	type Rejection,
-	type ServerToClient,
+import type {
+	Challenge,
+	MessagePage,
+	MessageRange,
+	Rejection,
+	ServerToClient,
 } from '../../../source/chat/protocol/events.ts';
+import {paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
 import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {encodeRequest} from '../../../source/chat/state/requests.ts';
@@ -30,7 +29,8 @@ import type {
 	RequestResult,
 	SubmittedRequest,
 } from '../../../source/chat/state/types.ts';
-import {clusterIdOf, proofOf} from '../../../source/replication/wire/authentication.ts';
+import type {ClusterIdentity} from '../../../source/replication/index.ts';
+import {proofOf} from '../../../source/replication/wire/authentication.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {readNoSlot, sectionOf} from '../../support/message-reader.ts';
@@ -46,7 +46,7 @@ export const identity: ClusterIdentity = {
 };
 
 /** A chat log on a slow disk. */
-export class SlowLog {
+class SlowLog {
 	readonly messages: ChatMessage[] = [];
 	/** Called before each read returns. Tests replace it to delay or fail reads. */
 	beforeRead: () => Promise<void> = () => new Promise(resolve => setImmediate(resolve));
@@ -112,7 +112,8 @@ export async function startGateway({connections = 1000, handlers, ...options}: G
 			readSection: log.readSection,
 			readSlot: readNoSlot,
 			lastPosition: () => log.messages.length,
-			hash: slot => ({slot, hash: null, appliedSlot: log.messages.length, position: 0, accepted: 0}),
+			hash: slot => ({slot, hash: null, appliedSlot: log.messages.length, position: 0}),
+			confirm: () => () => {},
 			readDenial: () => undefined,
 			sendToPeers: () => {},
 			saveReadMarks: async () => {},

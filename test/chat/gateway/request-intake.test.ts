@@ -52,7 +52,8 @@ beforeEach(() => {
 				return queueRequests;
 			},
 		},
-		service: () => ({replica: {requests}, submit}),
+		submit,
+		queue: requests,
 		members: () => ({
 			isMember: person => person.startsWith('member'),
 			isRegular: person => /^(?:member|regular)/.test(person),

@@ -2,7 +2,7 @@ import {existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} 
 import {join} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import {expect, jest, test} from '@jest/globals';
-import {verify} from '../../../source/chat/backup/verify.ts';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {requestFunctions} from '../../../source/chat/state/requests.ts';
 import type {Request} from '../../../source/chat/state/types.ts';
 import {UserError} from '../../../source/common/errors.ts';
@@ -43,7 +43,7 @@ async function start(dataDirectory: string): Promise<StartResult> {
 		}
 	});
 	const {paths, chat, entries, journalLengths, logged} = storage;
-	const warnings = logged.filter(line => !line.startsWith('the last write before this start was unfinished'));
+	const warnings = logged.filter(line => !line.startsWith('discarded a torn write'));
 	return {
 		state: [
 			paths.clusterId,
@@ -88,14 +88,14 @@ async function outcomeOf(data: string, name: string, healthy: StartResult): Prom
 	const path = join(data, name);
 	const before = existsSync(path) ? readFileSync(path) : undefined;
 	// Verify first, because a start repairs files.
-	const {ok} = await verify(data).catch(error => {
+	const {ok} = await verifyStorage(data).catch(error => {
 		if (!(error instanceof UserError)) throw error;
 		return {ok: false};
 	});
 	try {
 		const {state, votes, entries, lengths, isTorn, warnings} = await start(data);
 		if (!isDeepStrictEqual(lengths, healthy.lengths)) {
-			const isKnown = before === undefined || warnings.some(line => line.includes('begins anew'));
+			const isKnown = before === undefined || warnings.some(line => line.includes('was reset'));
 			return isKnown && lengths.every(length => length === 0) ? 'forgotten' : 'silent';
 		}
 

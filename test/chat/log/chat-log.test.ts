@@ -4,11 +4,14 @@ import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
 import {ChatLog} from '../../../source/chat/log/chat-log.ts';
 import {encodeLogLine} from '../../../source/chat/state/log-lines.ts';
-import {type LogPoint, LogWalk, logStart} from '../../../source/chat/state/log-walk.ts';
+import {LogWalk} from '../../../source/chat/state/log-walk.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import type {ChatMessage, Request} from '../../../source/chat/state/types.ts';
 import {UserError} from '../../../source/common/errors.ts';
-import {type LogFile, realLogFileSystem} from '../../../source/replication/disk/file-system.ts';
+import type {LogFile} from '../../../source/replication/disk/disk.ts';
+import {systemDisk} from '../../../source/replication/index.ts';
+import type {LogPoint} from '../../../source/replication/journal/log-point.ts';
+import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
@@ -26,7 +29,7 @@ const rethrow = (error: Error): void => {
 	throw error;
 };
 const empty = {marks: [logStart], end: logStart};
-const open = (to: Parameters<typeof ChatLog.open>[1] = empty) => ChatLog.open(path, to, rethrow);
+const open = (to: Parameters<typeof ChatLog.open>[1] = empty) => ChatLog.open(path, to, rethrow, systemDisk);
 
 /** Slots with a message each, after the one that opens the session. */
 function slotsOf(texts: readonly string[]) {
@@ -256,7 +259,7 @@ describe('ChatLog on a failing disk', () => {
 		const errors: Error[] = [];
 		const disk = {writes: 0, errors};
 		const openLog = async (name: string): Promise<LogFile> => {
-			const file = await realLogFileSystem.openLog(name);
+			const file = await systemDisk.openLog(name);
 			const write: LogFile['write'] = (bytes, from, length, position) => {
 				const outcome = outcomes[disk.writes++] ?? length;
 				if (outcome instanceof Error) throw outcome;
@@ -264,7 +267,7 @@ describe('ChatLog on a failing disk', () => {
 			};
 			return {...file, write};
 		};
-		const files = {...realLogFileSystem, openLog};
+		const files = {...systemDisk, openLog};
 		return {disk, log: await ChatLog.open(path, empty, error => errors.push(error), files)};
 	}
 
@@ -272,7 +275,7 @@ describe('ChatLog on a failing disk', () => {
 		const {disk, log} = await openOn([100, 1, 50]);
 		let done = 0;
 		for (const {logText, end} of [first, second]) log.append(logText, end, () => done++);
-		expect([await log.read(0, 10), done]).toEqual([rangeOf([]), 0]);
+		expect([disk.writes, done, await log.read(0, 10)]).toEqual([0, 0, rangeOf([])]);
 		await log.sync();
 		expect([disk.writes, done, disk.errors]).toEqual([4, 2, []]);
 		expect(readFileSync(path, 'utf8')).toBe(textOf([first, second]));

@@ -1,10 +1,13 @@
 import {describe, expect, test} from '@jest/globals';
 import {LogFetcher} from '../../../source/chat/log/log-fetcher.ts';
-import type {LogBytes, Message} from '../../../source/chat/protocol/messages.ts';
-import {type LogPoint, logStart} from '../../../source/chat/state/log-walk.ts';
+import type {ChatPeerMessage, LogBytes, LogTransfer} from '../../../source/chat/protocol/messages.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {requestFunctions} from '../../../source/chat/state/requests.ts';
+import type {Request} from '../../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
-import {CatchUpFlowControl} from '../../../source/replication/peers/flow-control.ts';
+import type {LogPoint} from '../../../source/replication/journal/log-point.ts';
+import {logStart} from '../../../source/replication/journal/log-point.ts';
+import {FlowControl} from '../../../source/replication/peers/flow-control.ts';
 import {EventQueue} from '../../../source/simulation/event-queue.ts';
 
 /** Virtual time. */
@@ -50,7 +53,8 @@ class TestNetwork {
 	readonly events = new EventQueue();
 	readonly replicas = [0, 1, 2].map(() => new TestReplica());
 	/** Returns the message to deliver, or null to lose it. */
-	intercept: (from: ReplicaId, message: Message) => Message | null = (_from, message) => message;
+	intercept: (from: ReplicaId, message: ChatPeerMessage) => ChatPeerMessage | null = (_from, message) =>
+		message;
 	maxPartBytes = 300;
 	/** Time that r0 needs for a part, and the sum of it. */
 	msPerPart = 0;
@@ -83,7 +87,7 @@ class TestNetwork {
 		return this.isEqual;
 	}
 
-	deliver(from: ReplicaId, to: ReplicaId, message: Message, delayMs = latencyMs): void {
+	deliver(from: ReplicaId, to: ReplicaId, message: ChatPeerMessage, delayMs = latencyMs): void {
 		this.events.schedule(delayMs, () => {
 			const {isRunning, fetcher} = this.replicas[to]!;
 			if (!isRunning) return;
@@ -94,13 +98,14 @@ class TestNetwork {
 
 	#createFetcher(id: ReplicaId, replica: TestReplica, leader: ReplicaId | null): LogFetcher {
 		const now = () => this.events.now + this.workedMs;
-		const carry = (to: ReplicaId, message: Message) => {
+		const carry = (to: ReplicaId, message: ChatPeerMessage) => {
 			if (message.type === 'logBytesRequest') this.requests.push([to, message.fromByte]);
 			const carried = this.intercept(id, message);
 			if (carried) this.deliver(id, to, carried);
 		};
-		const flowControl = new CatchUpFlowControl(
+		const flowControl = new FlowControl<Request, LogTransfer>(
 			{broadcast: () => {}, send: (to, messages) => messages.map(message => carry(to, message))},
+			requestFunctions,
 			now,
 		);
 		return new LogFetcher({
@@ -110,10 +115,6 @@ class TestNetwork {
 				replica.append(slots.map(({text}) => text).join(''));
 				this.workedMs += this.msPerPart;
 			},
-			onMismatch: peer => this.mismatches.push(peer),
-			onCaughtUp: () => {
-				this.caughtUp++;
-			},
 			read: (fromByte, maxBytes, done) => {
 				const {marks, log} = replica;
 				const mark = marks.findLast(
@@ -122,12 +123,22 @@ class TestNetwork {
 				const data = log.slice(fromByte, mark?.bytes ?? fromByte + maxBytes);
 				done({data, hash: mark?.hash ?? null, logBytes: log.length});
 			},
-			bytesFor: (peer, fromByte) => Math.min(flowControl.bytesFor(peer, fromByte), this.maxPartBytes),
-			leader: () => leader,
-			send: (to, message) => flowControl.send(to, [message]),
-			onProgress: () => {},
-			now,
-			schedule: (run, ms) => this.events.schedule(ms, run),
+			transfers: {
+				send: (to, message) => flowControl.send(to, [message]),
+				pageBytes: (to, offset) => Math.min(flowControl.pageBytes(to, offset), this.maxPartBytes),
+				sendPage: (to, message, page) => flowControl.sendPage(to, message, page),
+				leader: () => leader,
+				onProgress: () => {},
+				onComplete: () => this.caughtUp++,
+				onMismatch: peer => this.mismatches.push(peer),
+			},
+			clock: {
+				now,
+				schedule: (run, ms) => {
+					this.events.schedule(ms, run);
+					return () => {};
+				},
+			},
 		});
 	}
 
@@ -138,7 +149,7 @@ class TestNetwork {
 	}
 }
 
-const isPart = (message: Message): message is LogBytes => message.type === 'logBytes';
+const isPart = (message: ChatPeerMessage): message is LogBytes => message.type === 'logBytes';
 
 test('fetches a long log in parts, and each byte once', () => {
 	const network = new TestNetwork();

@@ -1,47 +1,40 @@
 import {basename, join} from 'node:path';
 import {setImmediate as turn} from 'node:timers/promises';
 import {isDeepStrictEqual} from 'node:util';
-import {expect, test} from '@jest/globals';
-import {replicaPath} from '../../../source/chat/directory/process-file.ts';
-import {markerPath, replicaPaths} from '../../../source/chat/directory/replica-directory.ts';
-import {ReplicaService} from '../../../source/chat/log/chat-machine.ts';
-import {FileStorage} from '../../../source/chat/log/file-storage.ts';
-import {openStorage, type RecoveredStorage} from '../../../source/chat/log/open-storage.ts';
-import type {Message} from '../../../source/chat/protocol/messages.ts';
+import {expect, jest, test} from '@jest/globals';
+import type {ClusterConfig} from '../../../source/chat/cluster.ts';
+import {markerPath} from '../../../source/chat/directory/paths.ts';
+import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
-import {logStart} from '../../../source/chat/state/log-walk.ts';
+import type {RunningChat} from '../../../source/chat/server/chat-replica.ts';
 import {ReplicatedState, type StateSnapshot} from '../../../source/chat/state/replicated-state.ts';
 import {requestFunctions} from '../../../source/chat/state/requests.ts';
-import type {JournalEntry, Request, Value} from '../../../source/chat/state/types.ts';
+import type {ChatJournalEntry, ChatValue, Request} from '../../../source/chat/state/types.ts';
 import type {ReplicaId, Slot, View} from '../../../source/consensus/index.ts';
 import {defaultOptions, noView, Replica} from '../../../source/consensus/index.ts';
-import {writeAtomically} from '../../../source/replication/disk/file-system.ts';
+import {writeAtomically} from '../../../source/replication/disk/disk.ts';
 import {readReplicaIdentity} from '../../../source/replication/disk/replica-identity.ts';
 import {createStorage} from '../../../source/replication/journal/create-storage.ts';
+import {JournalLengths} from '../../../source/replication/journal/journal-lengths.ts';
+import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {Random} from '../../../source/simulation/random.ts';
-import {type DiskFaultPlan, type Image, SimulatedFileSystem} from '../../simulation/simulated-file-system.ts';
+import {type DiskFaultPlan, type Image, SimulatedDisk} from '../../../source/simulation/simulated-disk.ts';
 import {redactLog} from '../../support/redact-log.ts';
+import {dataDirectory as data, identity, LoneReplica, path, paths} from './lone-replica.ts';
+import {hostWithoutTimers, openStorage} from './sample-replica.ts';
 
 /** Number of crash states to check, for example CRASH_STATES=1000000. */
 const stateCount = Number(process.env.CRASH_STATES ?? 4000);
 const timeoutMs = 60_000 + stateCount * 10;
 
-const data = '/data';
-const id = 1;
-const path = replicaPath(data, id);
-const paths = replicaPaths(path);
+const {id, storageId} = identity;
 const marker = basename(markerPath(data, id));
-const cluster = 'c'.repeat(32);
-const segmentBytes = 4096;
-/** The journal begins anew whenever the chat log has grown by this much. */
-const compactionBytes = 700;
 /** The most that a peer sends of its log at once. */
 const partBytes = 500;
 const sessions = 10;
 const voters = [0, 1, 2].map(voter => ({id: voter, storageId: String(voter).repeat(32)}));
-const {storageId} = voters[id]!;
 /** The first slot of each log. Storage is created with it. */
-const founding: Value = {at: 0, requests: [], next: {epoch: 0, voters}};
+const founding: ChatValue = {at: 0, requests: [], next: {epoch: 0, voters}};
 
 /** What a crash must not lose, because others may rely on it already. */
 type Guarantees = {
@@ -75,13 +68,13 @@ const counts = {
 
 /** The decided value of each slot, and the state after it. Every fifth slot is a no-op. */
 class ReferenceLog {
-	readonly #values: Value[] = [];
+	readonly #values: ChatValue[] = [];
 	readonly #chat = new ReplicatedState({sessions});
 	readonly #states: StateSnapshot[] = [this.#chat.state()];
 	#log = Buffer.alloc(0);
 	#sequence = 0;
 
-	value(slot: Slot): Value {
+	value(slot: Slot): ChatValue {
 		while (this.#values.length < slot) this.#next();
 		return this.#values[slot - 1]!;
 	}
@@ -123,7 +116,7 @@ class ReferenceLog {
 		this.#states.push(this.#chat.state());
 	}
 
-	#make(slot: Slot): Value {
+	#make(slot: Slot): ChatValue {
 		const requestOf = (session: Slot, sequence: number, text: string): Request => ({
 			type: 'message',
 			client: 'ada',
@@ -174,7 +167,7 @@ test(
 /** One replica on one disk, through crashes and restarts. */
 class CrashHistory {
 	readonly random: Random;
-	files: SimulatedFileSystem;
+	files: SimulatedDisk;
 	guarantees: Guarantees = {
 		isCreated: false,
 		isMarked: false,
@@ -191,7 +184,7 @@ class CrashHistory {
 
 	constructor(seed: number) {
 		this.random = new Random(seed);
-		this.files = new SimulatedFileSystem(this.random, new Map([[`${data}/`, Buffer.alloc(0)]]));
+		this.files = new SimulatedDisk(this.random, new Map([[`${data}/`, Buffer.alloc(0)]]));
 	}
 
 	async play(): Promise<void> {
@@ -205,7 +198,7 @@ class CrashHistory {
 			if (this.random.chance(0.3)) continue;
 			const image = next.crashImage();
 			await this.#check(image, this.guarantees);
-			this.files = new SimulatedFileSystem(this.random, image);
+			this.files = new SimulatedDisk(this.random, image);
 		}
 	}
 
@@ -245,15 +238,8 @@ class CrashHistory {
 		if (random.chance(0.4)) files.planFaults(this.#faultPlan());
 		try {
 			await this.#openDirectory();
-			let replica: RunningReplica | undefined;
-			let diskError: Error | undefined;
-			const onError = (error: Error) => {
-				diskError ??= error;
-				replica?.fail(error);
-			};
-			const storage = await this.complete(openStorageIn(files, onError));
-			if (diskError) throw diskError;
-			replica = new RunningReplica(this, storage);
+			const replica = new ReplicaWithPeers(this);
+			await this.complete(replica.start());
 			await replica.run(random.between(5, 60));
 		} catch (error) {
 			if (!/ENOSPC|EIO/.test((error as Error).message)) throw error;
@@ -267,9 +253,8 @@ class CrashHistory {
 	async #openDirectory(): Promise<void> {
 		const {files} = this;
 		if (!(await files.list(data)).includes(`replica-${id}`)) {
-			const identity = {cluster, id, replicas: 3, storageId};
 			const start = {start: logStart, entries: [{type: 'decided', slot: 1, value: founding}] as const};
-			await this.complete(createStorage(chatValues, path, identity, start, files));
+			await this.complete(createStorage(files, chatValues, path, identity, start));
 		}
 
 		// The name of the directory is durable as soon as a start can see it.
@@ -291,8 +276,7 @@ class CrashHistory {
 
 	async #check(image: Image, guarantees: Guarantees): Promise<void> {
 		counts.states++;
-		const files = new SimulatedFileSystem(new Random(1), image);
-		const {readPrivate} = files.fileSystem;
+		const files = new SimulatedDisk(new Random(1), image);
 		const names = await files.list(data);
 		if (guarantees.isMarked && !names.includes(marker)) throw new Error(`${marker} is missing`);
 		if (!names.includes(`replica-${id}`)) {
@@ -301,7 +285,7 @@ class CrashHistory {
 			return;
 		}
 
-		if ((await readReplicaIdentity(path, readPrivate)).storageId !== storageId)
+		if ((await readReplicaIdentity(path, files)).storageId !== storageId)
 			throw new Error('the storage id has changed');
 		if (!(await files.list(path)).includes('journal')) throw new Error('the journal is missing');
 		for (const position of referenceLog.redacted(guarantees.redactedThrough)) {
@@ -310,9 +294,9 @@ class CrashHistory {
 		}
 
 		const {state, journalLengths, logged} = await this.#start(files, guarantees);
-		if (logged.some(line => line.startsWith('the last write'))) counts.torn++;
+		if (logged.some(line => line.startsWith('discarded a torn write'))) counts.torn++;
 		// On a busy machine a start may also say how far it is.
-		const warning = logged.find(line => !/^(?:the last write|reads) /.test(line));
+		const warning = logged.find(line => !/^(?:discarded a torn write|reads) /.test(line));
 		if (warning !== undefined) throw new Error(`the start warns: ${warning}`);
 		for (const [peer, length] of guarantees.journalLengths)
 			if (journalLengths.of(voters[peer]!.storageId) < length)
@@ -322,16 +306,17 @@ class CrashHistory {
 		if (this.random.chance(0.8)) return;
 		const needed = [paths.chatLog, paths.journal, paths.redactions, join(path, 'meta')];
 		const rest = new Map([...image].filter(([name]) => needed.some(each => name.startsWith(each))));
-		const again = await this.#start(new SimulatedFileSystem(new Random(1), rest), guarantees);
+		const again = await this.#start(new SimulatedDisk(new Random(1), rest), guarantees);
 		if (!isDeepStrictEqual(again.state, state)) throw new Error('the state depends on other files');
 	}
 
-	async #start(files: SimulatedFileSystem, guarantees: Guarantees) {
+	async #start(files: SimulatedDisk, guarantees: Guarantees) {
 		const logged: string[] = [];
-		const onError = (error: Error) => {
-			throw error;
-		};
-		const {chat, entries, journalLengths} = await openStorageIn(files, onError, line => logged.push(line));
+		const {chat, entries, journalLengths} = await openStorage(path, {
+			host: {...hostWithoutTimers, disk: files},
+			sessions,
+			log: line => logged.push(line),
+		});
 		const slot = chat.appliedSlot;
 		if (slot < guarantees.compactedThrough)
 			throw new Error(
@@ -365,128 +350,97 @@ class CrashHistory {
 	}
 }
 
-const openStorageIn = (
-	files: SimulatedFileSystem,
-	onError: (error: Error) => void,
-	log = (_line: string) => {},
-) =>
-	openStorage({
-		paths,
-		segmentBytes,
-		sessions,
-		onError,
-		log,
-		fileSystem: files.fileSystem,
-		timing: {idleMs: 5000, saveMs: 0},
-	});
-
-const options = {
-	...defaultOptions,
+/** The time that passes with each step of a run. */
+const stepMs = 500;
+const settings: Partial<ClusterConfig> = {
+	sessions,
+	checkpointBytes: 700,
 	windowSlots: 8,
 	retainBytes: 0,
+	reserveBytes: 0,
+	tickMs: stepMs,
+	heartbeatMs: 10 * stepMs,
+	staggerMs: 25 * stepMs,
 	// This replica never suspects a leader. The simulated peers lead and change the view.
-	suspicionTimeoutTicks: 1_000_000,
-	id,
-	storageId,
+	electionTimeoutMs: 1_000_000 * stepMs,
+	holeTimeoutMs: 0,
 };
-const createCore = (chat: ReplicatedState, entries: readonly JournalEntry[]) =>
+
+const options = {...defaultOptions, windowSlots: 8, retainBytes: 0, id, storageId};
+const createCore = (chat: ReplicatedState, entries: readonly ChatJournalEntry[]) =>
 	new Replica(options, requestFunctions, entries, {
 		slot: chat.appliedSlot,
 		configuration: chat.configuration,
 	});
 
-/** A replica service between start and crash, on simulated files, with the messages of two simulated peers. */
-class RunningReplica {
+/** A replica between start and crash, on simulated files, with the messages of two simulated peers. */
+class ReplicaWithPeers {
 	readonly #history: CrashHistory;
 	readonly #random: Random;
-	readonly #storage: RecoveredStorage;
-	readonly #service: ReplicaService;
+	#lone!: LoneReplica;
+	#journalLengths!: JournalLengths;
 	/** Until here a peer has the log. */
 	#peerSlot: Slot = 0;
 	/** The journal of this run has begun after this slot. */
 	#compactedSlot: Slot = 0;
-	#now = 0;
-	#isStopped = false;
-	#error: Error | undefined;
 
-	constructor(history: CrashHistory, storage: RecoveredStorage) {
+	constructor(history: CrashHistory) {
 		this.#history = history;
 		this.#random = history.random;
-		this.#storage = storage;
-		const {chat, entries, journal} = storage;
-		const files = new FileStorage({
-			...storage,
-			paths,
-			fileSystem: history.files.fileSystem,
-			isStopped: () => this.#isStopped,
-			onError: error => this.fail(error as Error),
-		});
-		this.#service = new ReplicaService({
-			replica: createCore(chat, entries),
-			chat,
-			journal,
-			storage: {
-				append: files.append.bind(files),
-				compact: (state, toEntries, done) =>
-					files.compact(state, toEntries, () => {
-						this.#onCompacted(state.end.slot);
-						done();
-					}),
-				read: files.read.bind(files),
-			},
-			transport: {
-				broadcast: messages => this.#onSent(messages),
-				send: (_to, messages) => this.#onSent(messages),
-			},
-			time: () => 0,
-			fetcher: {
-				bytesFor: () => 0,
-				leader: () => null,
-				onMismatch: () => this.fail(new Error('the log of the peer is another one')),
-				now: () => this.#now,
-				schedule: () => {},
-			},
-			callbacks: {
-				onApplied: () => {},
-				onFetched: () => counts.fetches++,
-				onResults: () => {},
-				onRejected: () => {},
-				onEvents: () => {},
-			},
-		});
 	}
 
-	fail(error: Error): void {
-		this.#error ??= error;
-		this.#isStopped = true;
+	get #replica(): RunningChat {
+		return this.#lone.chat.replica;
+	}
+
+	async start(): Promise<void> {
+		// Only authenticated peers can report their lengths to the replica, so the test updates them directly.
+		const openLengths = jest.spyOn(JournalLengths, 'open');
+		try {
+			this.#lone = await LoneReplica.start(this.#history.files, {
+				settings,
+				listener: {onFetched: () => counts.fetches++},
+				onSent: messages => this.#onSent(messages),
+			});
+			this.#journalLengths = await (openLengths.mock.results[0]!.value as Promise<JournalLengths>);
+		} finally {
+			openLengths.mockRestore();
+		}
+
+		const {machine, transfers} = this.#replica;
+		transfers.onMismatch = () => this.#replica.fail(new Error('the log of the peer is another one'));
+		const takeCheckpoint = machine.checkpoint.bind(machine);
+		machine.checkpoint = () => {
+			const {persist, release} = takeCheckpoint();
+			return {persist, release: start => release(start).then(() => this.#onCompacted(start.slot))};
+		};
 	}
 
 	/** Throws the first error of the disk. */
 	async run(steps: number): Promise<void> {
-		for (let step = 0; step < steps && !this.#isStopped; step++) {
+		const replica = this.#replica;
+		for (let step = 0; step < steps && !replica.isStopped; step++) {
 			this.#step();
 			await this.#history.runDisk(this.#random.pick([0, 1, 3, 10, 30]));
 		}
 
-		this.#isStopped = true;
-		if (this.#error) throw this.#error;
+		if (replica.isStopped) throw await replica.failure;
+		replica.fail(new Error('the process is killed'));
 	}
 
 	#step(): void {
 		const random = this.#random;
-		this.#now += 500;
-		if (this.#service.bytesSinceCompaction > compactionBytes) this.#service.compact();
+		this.#lone.advance(stepMs);
 		const choice = random.next();
 		if (choice < 0.6) for (let slots = random.between(1, 3); slots > 0; slots--) this.#propose();
 		else if (choice < 0.7) this.#changeView();
 		else if (choice < 0.8) this.#saveLength(random.pick([0, 2]));
 		else if (choice < 0.85) this.#fetchLog();
-		else this.#service.driver.tick();
 	}
 
 	/** The leader proposes the next slot or one that is still open, and usually sends its vote with it. */
 	#propose(): void {
-		const {view, learner} = this.#service.replica;
+		const {view, learner} = this.#replica.core;
 		if (view === noView) {
 			this.#changeView();
 			return;
@@ -497,30 +451,27 @@ class RunningReplica {
 			learner.deliveredSlot + this.#random.between(1, 4),
 		);
 		this.#history.guarantee({proposed: Math.max(this.#history.guarantees.proposed, slot)});
-		const vote: Message[] = this.#random.chance(0.9) ? [{type: 'accepted', view, slot}] : [];
-		this.#service.driver.receive(view % 3, [
-			{type: 'accept', view, slot, value: referenceLog.value(slot)},
-			...vote,
-		]);
+		const vote: ChatPeerMessage[] = this.#random.chance(0.9) ? [{type: 'accepted', view, slot}] : [];
+		this.#lone.receive(view % 3, {type: 'accept', view, slot, value: referenceLog.value(slot)}, ...vote);
 	}
 
 	#changeView(): void {
 		const leader = this.#random.pick([0, 2]);
-		const {view} = this.#service.replica;
+		const {view} = this.#replica.core;
 		const next = Array.from({length: 3}, (_, step) => view + 1 + step).find(
 			candidate => candidate % 3 === leader,
 		)!;
-		this.#service.driver.receive(leader, [{type: 'prepare', view: next, fromSlot: 1}]);
+		this.#lone.receive(leader, {type: 'prepare', view: next, fromSlot: 1});
 	}
 
 	/** A peer reports a longer journal. */
 	#saveLength(peer: ReplicaId): void {
-		const {journalLengths} = this.#storage;
+		const journalLengths = this.#journalLengths;
 		const {storageId: peerStorageId} = voters[peer]!;
 		const durableRecords = journalLengths.of(peerStorageId) + this.#random.between(1, 9);
 		journalLengths.update({storageId: peerStorageId, durableRecords});
 		void journalLengths.save().then(() => {
-			if (this.#error) return;
+			if (this.#replica.isStopped) return;
 			counts.savedLengths++;
 			const saved = this.#history.guarantees.journalLengths;
 			this.#history.guarantee({journalLengths: new Map([...saved, [peer, durableRecords]])});
@@ -528,10 +479,11 @@ class RunningReplica {
 	}
 
 	#fetchLog(): void {
-		const next = this.#service.chat.appliedSlot + this.#random.between(1, 12);
+		const next = this.#replica.machine.appliedSlot + this.#random.between(1, 12);
 		this.#peerSlot = Math.max(this.#peerSlot, next);
 		this.#history.guarantee({proposed: Math.max(this.#history.guarantees.proposed, this.#peerSlot)});
-		this.#service.fetchState(0);
+		// The replica would hesitate to ask the leader.
+		this.#replica.machine.fetchState(this.#replica.core.leader === 0 ? 2 : 0);
 	}
 
 	/** The peer sends what it has after this byte, up to the end of a slot if possible. */
@@ -552,9 +504,7 @@ class RunningReplica {
 				texts.some(([start, end]) => end > fromByte && start < fromByte + data.length),
 			),
 		} as const;
-		setImmediate(() => {
-			if (!this.#isStopped) this.#service.driver.receive(0, [message]);
-		});
+		setImmediate(() => this.#lone.receive(0, message));
 	}
 
 	/** From here on the replica may have dropped its votes up to this slot. */
@@ -570,7 +520,7 @@ class RunningReplica {
 		this.#compactedSlot = slot;
 	}
 
-	#onSent(messages: readonly Message[]): void {
+	#onSent(messages: readonly ChatPeerMessage[]): void {
 		for (const message of messages) {
 			if (message.type === 'logBytesRequest') this.#sendLog(message.fromByte);
 			const {guarantees} = this.#history;

@@ -1,15 +1,19 @@
 import {cpSync, existsSync, rmSync} from 'node:fs';
 import {newSecret, readSecret, writeSecret} from '../../../source/chat/directory/cluster-secret.ts';
-import {replicaPath} from '../../../source/chat/directory/process-file.ts';
+import {replicaPath, replicaPaths} from '../../../source/chat/directory/paths.ts';
+import {writeProcessFile} from '../../../source/chat/directory/process-file.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
-import {openStorage, type RecoveredStorage} from '../../../source/chat/log/open-storage.ts';
+import {recoverChat} from '../../../source/chat/log/recover-chat.ts';
 import {writeStateCache} from '../../../source/chat/log/state-cache.ts';
+import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
-import type {JournalEntry, Value} from '../../../source/chat/state/types.ts';
+import type {ChatJournalEntry, ChatValue} from '../../../source/chat/state/types.ts';
+import type {Logger} from '../../../source/common/logger.ts';
 import {ensureDataDirectory} from '../../../source/replication/disk/private-files.ts';
+import {type Host, systemDisk, systemHost} from '../../../source/replication/index.ts';
 import {createStorage} from '../../../source/replication/journal/create-storage.ts';
 import {JournalLengths} from '../../../source/replication/journal/journal-lengths.ts';
-import {clusterIdOf} from '../../../source/replication/wire/authentication.ts';
+import {openJournal} from '../../../source/replication/journal/open-journal.ts';
 
 export const replicas = [0, 1, 2].map(id => ({id, host: '127.0.0.1', port: 7100 + id, bind: '127.0.0.1'}));
 
@@ -17,7 +21,7 @@ const storageIdOf = (id: number) => String(id).repeat(32);
 const voters = replicas.map(({id}) => ({id, storageId: storageIdOf(id)}));
 
 /** Slot 1 opens a session, slot 4 names the voters, every fourth one after it is a no-op, and the others hold two messages. */
-export function sampleValue(slot: number): Value {
+export function sampleValue(slot: number): ChatValue {
 	if (slot === 1) {
 		const opening = {type: 'openSession', client: 'ada', nonce: '', nick: 'ada'} as const;
 		return {at: 1000, requests: [opening]};
@@ -44,17 +48,36 @@ export function sampleValue(slot: number): Value {
 /** With a secret alone, each replica begins with an empty log. */
 export async function ensureSecret(dataDirectory: string): Promise<void> {
 	await ensureDataDirectory(dataDirectory);
-	if (!(await readSecret(dataDirectory))) await writeSecret(dataDirectory, newSecret());
+	if (!(await readSecret(dataDirectory))) await writeSecret(dataDirectory, newSecret(systemHost));
 }
 
-const storageOptions = {
-	segmentBytes: 4096,
-	sessions: 100,
-	onError(error: Error) {
-		throw error;
-	},
-	log: () => {},
+/** The real disk with timers that never fire, so that the journal writes nothing of its own accord. */
+export const hostWithoutTimers: Host = {
+	...systemHost,
+	clock: {...systemHost.clock, schedule: () => () => {}},
 };
+
+type StorageOptions = {readonly host?: Host; readonly sessions?: number; readonly log?: Logger};
+
+/** Recovers the journal and the chat in the order of `startChatReplica`, without running the replica. */
+export async function openStorage(directory: string, options: StorageOptions = {}) {
+	const {host = systemHost, sessions = 100, log = () => {}} = options;
+	const onError = (error: Error) => {
+		throw error;
+	};
+	const opened = await openJournal({host, directory, values: chatValues, segmentBytes: 4096, onError, log});
+	const {journal, lengths: journalLengths, start, entries} = opened;
+	try {
+		const paths = replicaPaths(directory);
+		const {state: chat, chatLog} = await recoverChat({disk: host.disk, paths, start, sessions, onError, log});
+		return {journal, journalLengths, entries, chat, chatLog};
+	} catch (error) {
+		await journal.close();
+		throw error;
+	}
+}
+
+type RecoveredStorage = Awaited<ReturnType<typeof openStorage>>;
 
 /** Writes the directory of a replica that applied `slots` slots, and let its journal begin anew after `compactedSlots`. */
 export async function createSampleReplica(
@@ -68,16 +91,15 @@ export async function createSampleReplica(
 	await ensureSecret(dataDirectory);
 	const identity = {cluster: clusterIdOf((await readSecret(dataDirectory))!), id};
 	const path = replicaPath(dataDirectory, id);
-	if (!existsSync(path)) await createStorage(chatValues, path, {...identity, storageId: storageIdOf(id)});
-	const directory = await openReplicaDirectory({dataDirectory, id});
-	const {chat, journal, journalLengths, chatLog} = await openStorage({
-		...storageOptions,
-		paths: directory,
+	if (!existsSync(path))
+		await createStorage(systemDisk, chatValues, path, {...identity, storageId: storageIdOf(id)});
+	const directory = await openReplicaDirectory({dataDirectory, id, onLocked: writeProcessFile});
+	const {chat, journal, journalLengths, chatLog} = await openStorage(path, {
+		host: isKilled ? hostWithoutTimers : systemHost,
 		sessions,
-		...(isKilled && {timing: {idleMs: 1_000_000}}),
 	});
 	for (let slot = 1; slot <= slots; slot++) {
-		const entries: JournalEntry[] = [
+		const entries: ChatJournalEntry[] = [
 			{type: 'accepted', view: 0, slot, value: decide(slot)},
 			{type: 'decided', slot},
 		];
@@ -86,7 +108,7 @@ export async function createSampleReplica(
 		if (compactedSlots.includes(slot)) {
 			await chatLog.sync();
 			await journal.rotate({start: chat.end, entries: [{type: 'view', view: 0}]});
-			await writeStateCache(directory.snapshot, {state: chat.state(), marks: chatLog.marks});
+			await writeStateCache(directory.snapshot, {state: chat.state(), marks: chatLog.marks}, systemDisk);
 		}
 	}
 	await chatLog.close();
@@ -103,11 +125,11 @@ export async function startStorage(
 	id: number,
 	use: (storage: RecoveredStorage) => Promise<void> = async () => {},
 ) {
-	const paths = await openReplicaDirectory({dataDirectory, id});
+	const paths = await openReplicaDirectory({dataDirectory, id, onLocked: writeProcessFile});
 	const logged: string[] = [];
 	let storage: RecoveredStorage | undefined;
 	try {
-		storage = await openStorage({...storageOptions, paths, log: line => logged.push(line)});
+		storage = await openStorage(paths.path, {log: line => logged.push(line)});
 		await use(storage);
 		return {...storage, paths, logged};
 	} finally {
@@ -117,7 +139,8 @@ export async function startStorage(
 	}
 }
 
-export const openJournalLengths = (path: string) => JournalLengths.open({path, onError() {}, log() {}});
+export const openJournalLengths = (path: string) =>
+	JournalLengths.open({host: systemHost, path, onError() {}, log() {}});
 
 export function replaceDirectory(from: string, to: string): void {
 	rmSync(to, {recursive: true, force: true});

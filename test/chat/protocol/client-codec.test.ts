@@ -274,8 +274,9 @@ const events: Record<
 	events: [wire.decodeEvents, fc.array(replicaEvent, {maxLength: 5})],
 	hashResponse: [
 		wire.decodeHashResponse,
-		fc.record({slot: count, hash: fc.option(digest), appliedSlot: count, position: count, accepted: count}),
+		fc.record({slot: count, hash: fc.option(digest), appliedSlot: count, position: count}),
 	],
+	confirmResponse: [wire.decodeConfirmResponse, fc.record({round: count, slot: count})],
 	commandResult: [
 		wire.decodeCommandResult,
 		fc.oneof(

@@ -34,7 +34,6 @@ test('every name has a key that replicas accept', () => {
 	const given = {type: 'openSession', client: 'c', nick: 'n', nonce: 'n', opener} as const;
 	const request = normalizeRequest(given);
 	const decoded = decodeRequest(JSON.parse(JSON.stringify(request)));
-	// The core compares values as text, also the order of their keys.
 	expect(JSON.stringify(decoded)).toBe(JSON.stringify(request));
 	expect(JSON.stringify(given)).not.toBe(JSON.stringify(request));
 });

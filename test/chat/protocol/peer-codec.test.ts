@@ -1,13 +1,16 @@
 import {describe, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {Message} from '../../../source/chat/protocol/messages.ts';
-import {decodePacket, encodePacket, splitIntoPackets} from '../../../source/chat/protocol/peer-codec.ts';
+import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
+import {chatCodecs} from '../../../source/chat/protocol/peer-codec.ts';
 import {encodeValue} from '../../../source/chat/protocol/value-codec.ts';
 import {createVersionRequest} from '../../../source/chat/state/log-version.ts';
 import {sizeOf} from '../../../source/chat/state/requests.ts';
-import type {MessageRequest, Request, Value} from '../../../source/chat/state/types.ts';
+import type {ChatValue, MessageRequest, Request} from '../../../source/chat/state/types.ts';
 import {noOp} from '../../../source/consensus/index.ts';
+import {createPacketCodec} from '../../../source/replication/wire/packet-codec.ts';
 import {createValueCodec} from '../../../source/replication/wire/value-codec.ts';
+
+const {decode: decodePacket, encode: encodePacket, split: splitIntoPackets} = createPacketCodec(chatCodecs);
 
 const request: MessageRequest = {
 	type: 'message',
@@ -17,10 +20,10 @@ const request: MessageRequest = {
 	nick: 'zoë',
 	text: 'a "line"\u2028 with \\ and \n, and 👋, and half of it: \ud83d',
 };
-const value: Value = {at: 1_790_000_000_000, requests: [request, {...request, sequence: 4, text: 'x'}]};
+const value: ChatValue = {at: 1_790_000_000_000, requests: [request, {...request, sequence: 4, text: 'x'}]};
 const text = encodeValue(value);
 
-const ending: Value = {
+const ending: ChatValue = {
 	at: 5,
 	requests: [],
 	next: {epoch: 3, voters: [{id: 2, storageId: '0f'.repeat(16)}]},
@@ -35,13 +38,13 @@ test('a value is not much larger than its size says, whatever is in it', () => {
 		{...request, text: '\u0001'.repeat(4096)},
 		{type: 'openSession' as const, client: request.client, nonce: '0'.repeat(32), nick: 'zoë', opener},
 	]) {
-		const large: Value = {at: 1, requests: Array<Request>(100).fill(each)};
+		const large: ChatValue = {at: 1, requests: Array<Request>(100).fill(each)};
 		expect(encodeValue(large).length).toBeLessThan(7 * sizeOf(large));
 	}
 });
 
 /** Each type of message, with the limits of its fields. */
-const messages: readonly Message[] = [
+const messages: readonly ChatPeerMessage[] = [
 	{type: 'heartbeat', view: 4, deliveredSlot: 17, isLeading: true, isSuspecting: false, skippedSlot: 18},
 	{type: 'heartbeat', view: -1, deliveredSlot: 0, isLeading: false, isSuspecting: true, skippedSlot: 0},
 	{type: 'prepare', view: 2 ** 52, fromSlot: 1},
@@ -103,10 +106,10 @@ describe('encodePacket and decodePacket', () => {
 	});
 
 	test('encode a value once for all peers and the journal, and cache the text that was received', () => {
-		const fresh: Value = {...value};
+		const fresh: ChatValue = {...value};
 		const [row] = encodePacket([{type: 'accept', view: 1, slot: 2, value: fresh}]) as [unknown[]];
 		expect(row[3]).toBe(encodeValue(fresh));
-		const [decoded] = decodePacket(viaJson([row])) as [Message & {type: 'accept'}];
+		const [decoded] = decodePacket(viaJson([row])) as [ChatPeerMessage & {type: 'accept'}];
 		expect(encodeValue(decoded.value)).toBe(text);
 	});
 });
@@ -254,7 +257,7 @@ test('decodePacket returns objects of its own', () => {
 });
 
 describe('splitIntoPackets', () => {
-	const big = (slot: number): Message => ({
+	const big = (slot: number): ChatPeerMessage => ({
 		type: 'accept',
 		view: 1,
 		slot,

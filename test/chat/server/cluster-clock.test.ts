@@ -12,49 +12,52 @@ function createClock() {
 		wallClock: () => trueTime() + machine.error,
 		steadyClock: () => machine.uptime,
 		sleptMs: () => machine.sleptMs,
-		report: ({differenceMs}) => reported.push(differenceMs),
 	});
-	return {machine, reported, trueTime, clock};
+	const check = () => {
+		const event = clock.check();
+		if (event) reported.push(event.differenceMs);
+	};
+	return {machine, reported, trueTime, clock, check};
 }
 
 test('believes its own clock while others agree, and while it is alone', () => {
-	const {machine, reported, trueTime, clock} = createClock();
+	const {machine, reported, trueTime, clock, check} = createClock();
 	machine.error = 30 * day;
 	expect(clock.now()).toBe(trueTime() + 30 * day);
 	machine.error = 4000;
 	clock.updatePeer(1, trueTime());
 	clock.updatePeer(2, trueTime() - 4000);
-	clock.check();
+	check();
 	expect(clock.now()).toBe(trueTime() + 4000);
 	expect(reported).toEqual([]);
 });
 
 test('uses the time of the others if its clock is wrong, and reports that once', () => {
-	const {machine, reported, trueTime, clock} = createClock();
+	const {machine, reported, trueTime, clock, check} = createClock();
 	for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
 	machine.error = 30 * day;
 	machine.uptime += 60_000;
 	expect(clock.now()).toBe(trueTime());
-	clock.check();
-	clock.check();
+	check();
+	check();
 	machine.error = -day;
 	expect(clock.now()).toBe(trueTime());
 	machine.error = 0;
-	clock.check();
-	clock.check();
+	check();
+	check();
 	expect(reported).toEqual([30 * day, 0]);
 });
 
 test.each([false, true])(
 	'believes its own clock after the machine has slept, heard from the others %p',
 	isHeard => {
-		const {machine, reported, trueTime, clock} = createClock();
+		const {machine, reported, trueTime, clock, check} = createClock();
 		for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
 		for (const sleptMs of [day, 8000, 8000]) {
 			machine.sleptMs += sleptMs;
 			if (isHeard) for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
 			expect(clock.now()).toBe(trueTime());
-			clock.check();
+			check();
 		}
 
 		machine.error = day;
@@ -65,11 +68,8 @@ test.each([false, true])(
 
 test('reports nothing if a millisecond passes during the check', () => {
 	let time = 1_800_000_000_000;
-	const reported: unknown[] = [];
-	const report = (event: unknown) => void reported.push(event);
-	const clock = new ClusterClock({wallClock: () => ++time, steadyClock: () => 0, report});
-	clock.check();
-	expect(reported).toEqual([]);
+	const clock = new ClusterClock({wallClock: () => ++time, steadyClock: () => 0, sleptMs: () => 0});
+	expect(clock.check()).toBeUndefined();
 });
 
 test('is not misled by a minority with wrong clocks', () => {

@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {Monitor} from '../../../source/chat/client/monitor.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
-import {realFileSystem} from '../../../source/replication/disk/file-system.ts';
+import {systemDisk} from '../../../source/replication/index.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {connectClient, createOpenRequest, createRequest, type TestClient} from '../gateway/fixtures.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
@@ -11,7 +11,7 @@ async function startWithDisks() {
 	const cluster = await InProcessCluster.create(1, {reserveBytes: 1000});
 	const freeBytes = [5000, 5000, 5000];
 	const start = (id: ReplicaId) =>
-		cluster.start(id, {fileSystem: {...realFileSystem, freeBytes: async () => freeBytes[id]!}});
+		cluster.start(id, {disk: {...systemDisk, freeBytes: async () => freeBytes[id]!}});
 	await Promise.all([0, 1, 2].map(start));
 	return {cluster, freeBytes, start};
 }

@@ -1,5 +1,6 @@
 import {expect, jest, test} from '@jest/globals';
 import {DiskSpace, type DiskSpaceChange} from '../../../source/chat/server/disk-space.ts';
+import {createDisk, LoneReplica} from '../log/lone-replica.ts';
 
 /** Creates the instance of replica 0 of 2f + 1. `disk.bytes` is its free space. */
 function createDiskSpace(f: number, reserveBytes = 1000) {
@@ -10,6 +11,7 @@ function createDiskSpace(f: number, reserveBytes = 1000) {
 		id: 0,
 		reserveBytes,
 		f: () => f,
+		now: () => performance.now(),
 		freeBytes: async () => {
 			disk.measurements++;
 			return disk.bytes;
@@ -63,12 +65,41 @@ test('measures less often while nothing is written, unless the disk is nearly fu
 	jest.useRealTimers();
 });
 
+test('a replica knows that its disk is full as soon as it has started', async () => {
+	const disk = await createDisk();
+	let measurements = 0;
+	// Only the first measurement ends.
+	disk.freeBytes = async () => (measurements++ === 0 ? 0 : new Promise(() => {}));
+	const lone = await LoneReplica.start(disk);
+	const {diskSpace, replica} = lone.chat;
+	expect([diskSpace.freeReserves, diskSpace.isLow]).toEqual([0, true]);
+	await replica.stop();
+});
+
+test('counts the free space at the start at once, and reports it with the first measurement', async () => {
+	const events: DiskSpaceChange[] = [];
+	const diskSpace = new DiskSpace({
+		id: 0,
+		reserveBytes: 1000,
+		f: () => 0,
+		now: () => 0,
+		initialFreeBytes: 10,
+		freeBytes: async () => 10,
+		onChange: () => {},
+		report: event => events.push(event),
+	});
+	expect([diskSpace.freeReserves, events]).toEqual([0, []]);
+	await diskSpace.measure();
+	expect(events).toEqual([{type: 'diskSpaceLow', freeBytes: 10, reserveBytes: 1000}]);
+});
+
 test('does not measure again while a slow disk replies, and rejects with its error', async () => {
 	const measurements: Array<PromiseWithResolvers<number>> = [];
 	const diskSpace = new DiskSpace({
 		id: 0,
 		reserveBytes: 1,
 		f: () => 0,
+		now: () => performance.now(),
 		freeBytes: () => {
 			measurements.push(Promise.withResolvers());
 			return measurements.at(-1)!.promise;

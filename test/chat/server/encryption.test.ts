@@ -13,6 +13,7 @@ import {readConfig} from '../../../source/chat/config.ts';
 import {ensureCertificate} from '../../../source/chat/directory/certificate.ts';
 import {newSecret, readSecret, writeSecret} from '../../../source/chat/directory/cluster-secret.ts';
 import {ensureDataDirectory} from '../../../source/replication/disk/private-files.ts';
+import {systemHost} from '../../../source/replication/index.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 
 let cluster: InProcessCluster;
@@ -143,7 +144,7 @@ test('a client says nothing to a server that does not encrypt', async () => {
 test('a replica does not start with a certificate that belongs to another secret', async () => {
 	const {path: data} = await InProcessCluster.create(0);
 	await ensureDataDirectory(join(data, 'other'));
-	await writeSecret(join(data, 'other'), newSecret());
+	await writeSecret(join(data, 'other'), newSecret(systemHost));
 	await cluster.stop(2);
 	const start = cluster.start(2, {cluster: encrypted, dataDirectory: join(data, 'other')});
 	await expect(start).rejects.toThrow(/does not belong to the secret/);

@@ -1,8 +1,8 @@
 import {renameSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
-import {restore} from '../../../source/chat/backup/restore.ts';
-import {verify} from '../../../source/chat/backup/verify.ts';
+import {restoreBackup} from '../../../source/chat/backup/restore.ts';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {isUnloaded} from '../../../source/chat/client/message-history.ts';
 import type {SubscriptionStart} from '../../../source/chat/client/subscription.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';
@@ -30,8 +30,8 @@ async function keepLast(last: number) {
 	const dataDirectory = cluster.dataDirectory(0);
 	renameSync(dataDirectory, source);
 	for (const id of [1, 2]) rmSync(cluster.dataDirectory(id), {recursive: true});
-	const restored = await restore({source, dataDirectory, cluster: cluster.config, last, log: () => {}});
-	expect((await verify(dataDirectory)).ok).toBe(true);
+	const restored = await restoreBackup({source, dataDirectory, cluster: cluster.config, last, log: () => {}});
+	expect((await verifyStorage(dataDirectory)).ok).toBe(true);
 	await cluster.found();
 	await cluster.startAll();
 	return restored;

@@ -1,8 +1,8 @@
 import {cp, rm} from 'node:fs/promises';
 import {join} from 'node:path';
 import {expect, jest, test} from '@jest/globals';
-import {restore} from '../../../source/chat/backup/restore.ts';
-import {verify} from '../../../source/chat/backup/verify.ts';
+import {restoreBackup} from '../../../source/chat/backup/restore.ts';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import type {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import {targetOf} from '../../../source/chat/state/rooms.ts';
@@ -52,7 +52,7 @@ test('a removed text is in no file and on no screen any more, while others write
 
 	await cluster.untilLogHasVersion();
 	const operator = connect(cluster, {credentials: await cluster.operator(), via: 1});
-	const verified = verify(cluster.dataDirectory(0));
+	const verified = verifyStorage(cluster.dataDirectory(0));
 	for (const position of positions)
 		expect(await operator.changeMembers({type: 'redact', position}, 'root')).toBeUndefined();
 	expect(await verified).toMatchObject({ok: true});
@@ -89,9 +89,9 @@ async function expectNoTextInCopy(cluster: InProcessCluster, ids: readonly numbe
 
 	expect(filesWith(source, stored)).not.toEqual([]);
 	const options = {source, dataDirectory: copy, cluster: cluster.config, log: () => {}};
-	expect(await restore(options)).toMatchObject({gaps: []});
+	expect(await restoreBackup(options)).toMatchObject({gaps: []});
 	expect(filesWith(copy, stored)).toEqual([]);
-	expect(await verify(copy)).toMatchObject({ok: true});
+	expect(await verifyStorage(copy)).toMatchObject({ok: true});
 	for (const path of [source, copy]) await rm(path, {recursive: true});
 }
 
@@ -132,7 +132,7 @@ test('replicas that were away, or are new, get the same log without the text', a
 		await cluster.stop(id);
 		await rm(cluster.filePath(id, 'snapshot'));
 		await cluster.start(id);
-		expect(await verify(cluster.dataDirectory(id))).toMatchObject({ok: true});
+		expect(await verifyStorage(cluster.dataDirectory(id))).toMatchObject({ok: true});
 	}
 
 	await untilRemoved(cluster);

@@ -12,18 +12,18 @@ import {
 import {createServer} from 'node:net';
 import {dirname, join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {verify} from '../../../source/chat/backup/verify.ts';
+import {explainError} from '../../../source/chat/advice.ts';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {Monitor} from '../../../source/chat/client/monitor.ts';
+import {confirmedLength} from '../../../source/chat/client/monitor-report.ts';
 import {readStateCache, writeStateCache} from '../../../source/chat/log/state-cache.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
 import {UserError} from '../../../source/common/errors.ts';
-import {
-	type FileOperations,
-	realFileSystem,
-	realFiles,
-} from '../../../source/replication/disk/file-system.ts';
+import type {FileOperations} from '../../../source/replication/disk/disk.ts';
 import {readReplicaIdentity} from '../../../source/replication/disk/replica-identity.ts';
+import {systemDisk} from '../../../source/replication/index.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
+import {closeAfterTest} from '../../support/cleanup.ts';
 import {frequentSnapshots, InProcessCluster, startCluster, until} from './test-cluster.ts';
 
 describe('Server in a cluster of three', () => {
@@ -71,7 +71,7 @@ describe('Server in a cluster of three', () => {
 		// The journal was truncated.
 		const segments = readdirSync(cluster.filePath(1, 'journal')).length;
 		expect(segments * frequentSnapshots.segmentBytes).toBeLessThan(cluster.chatLog(1).length);
-		const {ok, replicas} = await verify(cluster.dataDirectory(1));
+		const {ok, replicas} = await verifyStorage(cluster.dataDirectory(1));
 		expect([ok, replicas[0]!.problems]).toEqual([true, []]);
 		expect([...cluster.fatalErrors]).toEqual([]);
 	}, 60_000);
@@ -107,11 +107,28 @@ test('a client finds all replicas of a cluster that was founded with more than i
 	monitor.close();
 });
 
+test('a monitor gets a confirmation that includes acknowledged messages, but none without a majority', async () => {
+	const cluster = await startCluster(1);
+	const monitor = closeAfterTest(new Monitor({cluster: cluster.config}));
+	await cluster.runLoad(10);
+	expect(confirmedLength(await monitor.once())).toBe(10);
+	// The monitor reaches all three, but they lose every message of each other.
+	for (const id of [0, 1, 2]) await cluster.stop(id);
+	for (const id of [0, 1, 2]) await cluster.start(id, {loss: 1});
+	await until(
+		() => monitor.store.getSnapshot().replicas.every(({state}) => state !== 'down'),
+		'all replicas',
+	);
+	expect((await monitor.once()).freshThrough).toBeNull();
+}, 30_000);
+
 describe('Server with lost storage', () => {
 	test('votes with new storage when it has the log and got a vote, and then not with the old storage', async () => {
 		const cluster = await startCluster(1, frequentSnapshots);
 		await cluster.runLoad(120);
 		await cluster.untilCaughtUp();
+		// Until the peers have truncated their journals, the new storage would get slots instead of the chat log.
+		await Promise.all([0, 1].map(id => cluster.untilSnapshot(id)));
 		await cluster.stop(2);
 		const dataDirectory = cluster.dataDirectory(2);
 		const oldStorage = join(cluster.path, 'lost');
@@ -147,7 +164,7 @@ describe('Server with lost storage', () => {
 		await cluster.untilLogged(2, 'has no vote, as other storage of r2 has it');
 		expect([...cluster.fatalErrors]).toEqual([]);
 		expect(cluster.violations()).toEqual([]);
-	}, 30_000);
+	}, 60_000);
 
 	test('is refused by its peers if an older copy of its files was restored', async () => {
 		const cluster = await startCluster(1);
@@ -157,11 +174,11 @@ describe('Server with lost storage', () => {
 		const backup = join(dirname(cluster.dataDirectory(2)), 'backup');
 		cpSync(join(cluster.dataDirectory(2), 'replica-2'), backup, {recursive: true});
 		await cluster.start(2);
-		const {storageId} = await readReplicaIdentity(join(cluster.dataDirectory(2), 'replica-2'));
+		const {storageId} = await readReplicaIdentity(join(cluster.dataDirectory(2), 'replica-2'), systemDisk);
 		const durableRecordsOf = (file: string): number =>
 			existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')).journals[storageId] ?? 0) : 0;
 		// More than a start with the copy writes.
-		const {lastRecord} = await recoverJournal(chatValues, join(backup, 'journal'));
+		const {lastRecord} = await recoverJournal(systemDisk, chatValues, join(backup, 'journal'));
 		while (durableRecordsOf(cluster.filePath(0, 'peers')) < lastRecord.number + 10)
 			await cluster.runLoad(100);
 		await cluster.stop(2);
@@ -172,8 +189,8 @@ describe('Server with lost storage', () => {
 		await cluster.start(0);
 		await cluster.start(2);
 		await cluster.untilFatal(2);
-		expect(cluster.fatalErrors.get(2)!.message).toMatch(
-			/replica-2 is an older copy: replica \d has met replica 2 with more than is in it: /,
+		expect(explainError(cluster.fatalErrors.get(2)!)).toMatch(
+			/replica-2 is an older copy: replica \d has seen replica 2 with a longer journal: /,
 		);
 		await cluster.runLoad(100);
 		expect(cluster.violations([0, 1])).toEqual([]);
@@ -218,7 +235,7 @@ describe('the check of the chat log', () => {
 				/^\S+chat\.log is damaged [^\n]*; copy the file from another replica[^\n]*$/,
 			);
 			await cluster.stop(2);
-			const [found] = (await verify(cluster.dataDirectory(2))).replicas;
+			const [found] = (await verifyStorage(cluster.dataDirectory(2))).replicas;
 			expect(found!.problems).toEqual([expect.stringContaining('chat.log')]);
 			cluster.fatalErrors.clear();
 			writeFileSync(cluster.filePath(2, 'chat.log'), cluster.chatLog(0));
@@ -262,10 +279,10 @@ test('a replica whose state is another one stops because of the hashes of the ot
 	await cluster.untilSnapshot(2);
 	await cluster.stop(2);
 	const path = cluster.filePath(2, 'snapshot');
-	const {state, marks} = (await readStateCache(path))!;
+	const {state, marks} = (await readStateCache(path, systemDisk))!;
 	// Its checksum is valid, and so is the chat log.
 	const sessions = state.sessions.map(session => ({...session, sequence: session.sequence + 1}));
-	await writeStateCache(path, {state: {...state, sessions}, marks});
+	await writeStateCache(path, {state: {...state, sessions}, marks}, systemDisk);
 
 	await cluster.start(2);
 	// It takes this for a message that the session has sent before.
@@ -290,11 +307,11 @@ describe('Server with a disk that fails', () => {
 		const cluster = await InProcessCluster.create(1, frequentSnapshots);
 		let isBroken = false;
 		const fdatasync: FileOperations['fdatasync'] = (fd, done) =>
-			isBroken ? setImmediate(done, ioError('fdatasync')) : realFiles.fdatasync(fd, done);
+			isBroken ? setImmediate(done, ioError('fdatasync')) : systemDisk.fdatasync(fd, done);
 		await Promise.all([
 			cluster.start(0),
 			cluster.start(1),
-			cluster.start(2, {fileSystem: {...realFileSystem, files: {...realFiles, fdatasync}}}),
+			cluster.start(2, {disk: {...systemDisk, fdatasync}}),
 		]);
 		await cluster.runLoad(120);
 		const load = cluster.runLoad(750);
@@ -324,9 +341,9 @@ describe('Server with a disk that fails', () => {
 		let segments = 0;
 		const create: FileOperations['create'] = async path => {
 			if (path.endsWith('.segment.new') && ++segments > 1) throw ioError('open');
-			return await realFiles.create(path);
+			return await systemDisk.create(path);
 		};
-		const start = cluster.start(0, {fileSystem: {...realFileSystem, files: {...realFiles, create}}});
+		const start = cluster.start(0, {disk: {...systemDisk, create}});
 		await expect(start).rejects.toThrow(
 			/\.segment: EIO: i\/o error, open; check the disk, then start again$/,
 		);

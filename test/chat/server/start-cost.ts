@@ -2,11 +2,11 @@ import {readConfig} from '../../../source/chat/config.ts';
 import {startServer} from '../../../source/chat/server/server.ts';
 
 /**
- * Starts replica 0 and prints the cost as JSON: milliseconds, and bytes of RAM that are in use afterwards.
+ * Starts replica 0 and prints the cost as JSON: milliseconds of CPU time, and bytes of RAM that are in use afterwards.
  * Arguments: cluster.json and the data directory.
  */
 const [config, dataDirectory] = process.argv.slice(2) as [string, string];
-const startedAt = performance.now();
+const usageBefore = process.cpuUsage();
 const server = await startServer({
 	cluster: readConfig(config),
 	id: 0,
@@ -19,7 +19,7 @@ const server = await startServer({
 		throw error;
 	},
 });
-const ms = performance.now() - startedAt;
+const ms = process.cpuUsage(usageBefore).user / 1000;
 globalThis.gc!();
 const {heapUsed, external, arrayBuffers} = process.memoryUsage();
 process.stdout.write(

@@ -1,13 +1,15 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {decodeLogLines, encodeLogLine} from '../../../source/chat/state/log-lines.ts';
-import {type LogPoint, LogWalk, logStart} from '../../../source/chat/state/log-walk.ts';
+import {LogWalk} from '../../../source/chat/state/log-walk.ts';
 import type {RedactedSlot, RedactedSlots} from '../../../source/chat/state/redaction.ts';
 import {ReplicatedState, type StateSnapshot} from '../../../source/chat/state/replicated-state.ts';
 import {normalizeRequest} from '../../../source/chat/state/requests.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
-import type {MemberChange, Opener, Request, Target, Value} from '../../../source/chat/state/types.ts';
+import type {ChatValue, MemberChange, Opener, Request, Target} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
+import type {LogPoint} from '../../../source/replication/journal/log-point.ts';
+import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {redactLog} from '../../support/redact-log.ts';
 
 const hashOf = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
@@ -90,7 +92,7 @@ test('the log leads to the same state, whatever was decided, and from any slot o
 				for (const [index, {at, intents, epoch}] of slots.entries()) {
 					const next =
 						epoch === undefined ? undefined : {epoch, voters: [{id: 1, storageId: hashOf(`${epoch}`)}]};
-					const value: Value = {
+					const value: ChatValue = {
 						at,
 						requests: intents.map(each => requestOf(each, chat)),
 						...(next && {next}),

@@ -5,12 +5,12 @@ import {createVersionRequest, latestLogVersion} from '../../../source/chat/state
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
 import type {
+	ChatValue,
 	MessageRequest,
 	Request,
 	RequestResult,
 	SubmittedRequest,
 	Target,
-	Value,
 } from '../../../source/chat/state/types.ts';
 import {noOp} from '../../../source/consensus/index.ts';
 import {ReferenceModel} from './reference-model.ts';
@@ -62,7 +62,7 @@ test('keeps the rooms and their topics, also in a snapshot', () => {
 	).toEqual(['#mainwelcome', '#r101']);
 });
 
-const slotOf = (at: number, ...requests: Request[]): Value => ({at, requests});
+const slotOf = (at: number, ...requests: Request[]): ChatValue => ({at, requests});
 
 /** Applies the next slot and returns the results. */
 const applyNext = (chat: ReplicatedState, ...requests: Request[]): readonly RequestResult[] =>
@@ -506,7 +506,7 @@ describe('times and hashes', () => {
 });
 
 describe('determinism', () => {
-	const values: Value[] = [
+	const values: ChatValue[] = [
 		slotOf(1_790_000_000_000, openRequest('a'), openRequest('İstanbul')),
 		noOp,
 		slotOf(

@@ -2,7 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {hasQuorum} from '../../../cli/tui/cluster-view.ts';
 import {drawFrame} from '../../../cli/tui/frame.ts';
-import type {View} from '../../../cli/tui/screen-size.ts';
+import type {ScreenView} from '../../../cli/tui/screen-size.ts';
 import {rowWidth, textOf} from '../../../cli/tui/text-rows.ts';
 import type {MonitoredReplica} from '../../../source/chat/client/monitor-store.ts';
 import {decodeStatus, maxCount} from '../../../source/chat/protocol/client-codec.ts';
@@ -22,7 +22,7 @@ const sizes = [
 	[200, 50],
 	[60, 20],
 ] as const;
-const views: readonly View[] = ['chat', 'monitor', 'split', 'log', 'events'];
+const views: readonly ScreenView[] = ['chat', 'monitor', 'split', 'log', 'events'];
 
 const kinds = [
 	'unknown',

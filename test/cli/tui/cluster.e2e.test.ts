@@ -54,7 +54,7 @@ describe('full screen on a running cluster', () => {
 		proxies.cut(links);
 		const delayed = cluster.replicas.map(each => ({...each, port: proxies.port(each.id, (each.id + 1) % 3)}));
 		const path = join(directory.path, 'delayed.json');
-		writeFileSync(path, JSON.stringify({...cluster, replicas: delayed}));
+		writeFileSync(path, JSON.stringify({f: cluster.f, replicas: delayed}));
 		// With --read-only it starts no replicas, however long the search takes.
 		const screen = open(['--config', path, '--read-only'], {columns: 80, rows: 24});
 		await screen.waitUntil(/looking for the replicas/);

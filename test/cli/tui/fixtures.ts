@@ -15,8 +15,8 @@ import {closeAfterTest} from '../../support/cleanup.ts';
 
 export const news = {type: 'news'} as const;
 export const noon = new Date(2026, 10, 23, 12, 0, 0).getTime();
-export const ownClient = 'a'.repeat(32);
-export const otherClient = 'b'.repeat(32);
+const ownClient = 'a'.repeat(32);
+const otherClient = 'b'.repeat(32);
 
 export const chatMessageOf = (position: number, change: Partial<ChatMessage> = {}): ChatMessage => ({
 	position,

@@ -2,7 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {beforeStart} from '../../../cli/tui/cluster-view.ts';
 import {drawFrame, type Frame} from '../../../cli/tui/frame.ts';
-import type {View} from '../../../cli/tui/screen-size.ts';
+import type {ScreenView} from '../../../cli/tui/screen-size.ts';
 import type {UiState} from '../../../cli/tui/state.ts';
 import {rowWidth, textOf, widthOf, wrapText} from '../../../cli/tui/text-rows.ts';
 import {MonitorStore} from '../../../source/chat/client/monitor-store.ts';
@@ -37,7 +37,7 @@ const hostile = [
 	'line\u2028two\u0085three\nfour',
 ];
 const textOfAll = ({rows}: Frame) => rows.map(textOf).join('\n');
-const views: readonly View[] = ['chat', 'monitor', 'split', 'log', 'events'];
+const views: readonly ScreenView[] = ['chat', 'monitor', 'split', 'log', 'events'];
 const sizes = [
 	[120, 36],
 	[80, 24],
@@ -342,7 +342,7 @@ test.each([
 
 test('offers nothing with --read-only that it would refuse', () => {
 	const input = screenInputOf({info: {isReadOnly: true}, columns: 80, rows: 24});
-	const textAfter = (view: View, script: string) =>
+	const textAfter = (view: ScreenView, script: string) =>
 		textOfAll(drawFrame(press(uiStateOf({view}), script, input).state, input));
 	expect(textAfter('chat', "'hello'")).not.toMatch(/Enter send|newline/);
 	expect(textAfter('chat', "'/goto 1'")).toContain('Enter run');

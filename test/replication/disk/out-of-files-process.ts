@@ -1,6 +1,7 @@
 import {closeSync, openSync} from 'node:fs';
 import {dirname} from 'node:path';
-import {realReader, writeAtomically} from '../../../source/replication/disk/file-system.ts';
+import {writeAtomically} from '../../../source/replication/disk/disk.ts';
+import {systemDisk} from '../../../source/replication/disk/system-disk.ts';
 
 /** Uses up its file descriptors, and checks that file operations wait until some are free again. */
 const [path = ''] = process.argv.slice(2);
@@ -16,9 +17,9 @@ const openOne = (): boolean => {
 };
 // Run once with free descriptors, so that modules that load lazily are loaded.
 const operations: ReadonlyArray<() => Promise<unknown>> = [
-	() => writeAtomically(path, 'written'),
-	() => realReader.list(dirname(path)),
-	() => realReader.read(path),
+	() => writeAtomically(path, 'written', systemDisk),
+	() => systemDisk.list(dirname(path)),
+	() => systemDisk.read(path),
 ];
 for (const run of operations) await run();
 while (openOne());

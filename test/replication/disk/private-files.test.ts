@@ -14,10 +14,8 @@ jest.unstable_mockModule('node:fs/promises', () => ({
 }));
 const {ensureDataDirectory} = await import('../../../source/replication/disk/private-files.ts');
 
-test('ensureDataDirectory asks for another disk where permissions have no effect', async () => {
+test('ensureDataDirectory refuses a disk where permissions have no effect', async () => {
 	const data = join(temporaryDirectory(), 'data');
 	for (let start = 1; start <= 2; start++)
-		await expect(ensureDataDirectory(data)).rejects.toThrow(
-			/data is on a disk without permissions, .*: name a directory on another disk, such as --data /,
-		);
+		await expect(ensureDataDirectory(data)).rejects.toThrow(/data is on a disk without permissions/);
 });

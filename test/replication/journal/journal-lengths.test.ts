@@ -4,6 +4,7 @@ import {beforeEach, describe, expect, test} from '@jest/globals';
 import {UserError} from '../../../source/common/errors.ts';
 import {encodeChecksummed} from '../../../source/replication/disk/checksummed-json.ts';
 import {JournalLengths} from '../../../source/replication/journal/journal-lengths.ts';
+import {systemHost} from '../../../source/replication/system-environment.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
 const storageA = '1'.repeat(32);
@@ -21,7 +22,12 @@ beforeEach(async () => {
 });
 
 const open = () =>
-	JournalLengths.open({path, onError: error => errors.push(error), log: line => logged.push(line)});
+	JournalLengths.open({
+		host: systemHost,
+		path,
+		onError: error => errors.push(error),
+		log: line => logged.push(line),
+	});
 
 describe('JournalLengths', () => {
 	test('recognizes an older copy, also after a restart, but allows for one record that a crash may have torn', async () => {
@@ -65,7 +71,7 @@ describe('JournalLengths', () => {
 	])('begins anew with a file that it cannot decode, and logs that: %s', async text => {
 		writeFileSync(path, text);
 		const lengths = await open();
-		expect(logged).toEqual([expect.stringMatching(/^\S+peers is damaged, and begins anew: /)]);
+		expect(logged).toEqual([expect.stringMatching(/^\S+peers is damaged, and was reset: /)]);
 		lengths.update({storageId: storageA, durableRecords: 1});
 		await lengths.save();
 		expect((await open()).of(storageA)).toBe(1);

@@ -1,22 +1,25 @@
 import {setImmediate as turn} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
 import {chatValues, encodeValue} from '../../../source/chat/protocol/value-codec.ts';
-import {logStart} from '../../../source/chat/state/log-walk.ts';
-import type {JournalEntry} from '../../../source/chat/state/types.ts';
+import type {ChatJournalEntry} from '../../../source/chat/state/types.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {createJournal, Journal} from '../../../source/replication/journal/journal.ts';
 import {JournalLengths} from '../../../source/replication/journal/journal-lengths.ts';
+import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {headerBytes, recordAt} from '../../../source/replication/journal/record.ts';
 import {Random} from '../../../source/simulation/random.ts';
-import {type Image, SimulatedFileSystem} from '../../simulation/simulated-file-system.ts';
+import {type Image, SimulatedDisk} from '../../../source/simulation/simulated-disk.ts';
+import {ManualClock} from '../manual-clock.ts';
 
 /** Damage, errors and segments. What crashes and power cuts leave is in power-cuts.test.ts. */
 const directory = '/journal';
 const lengthsPath = '/peers';
+/** Time without a write after which the journal is idle. */
+const idleMs = 100;
 
-const view = (number: number): JournalEntry => ({type: 'view', view: number});
-const decided = (slot: number): JournalEntry => ({type: 'decided', slot});
-const accepted = (slot: number, text: string): Extract<JournalEntry, {type: 'accepted'}> => ({
+const view = (number: number): ChatJournalEntry => ({type: 'view', view: number});
+const decided = (slot: number): ChatJournalEntry => ({type: 'decided', slot});
+const accepted = (slot: number, text: string): Extract<ChatJournalEntry, {type: 'accepted'}> => ({
 	type: 'accepted',
 	view: 1,
 	slot,
@@ -29,27 +32,23 @@ const votes = (count: number, text = 'z'.repeat(150)) =>
  * Opens the journal in these files, or a new one. The simulated disk finishes its work within a turn of the event loop, and
  * `files.contents()` is what a kill leaves.
  */
-async function open(image?: Image, {segmentBytes = 2048, saveMs = Number.POSITIVE_INFINITY} = {}) {
-	const files = new SimulatedFileSystem(new Random(1), image ?? new Map());
-	if (!image) await createJournal(chatValues, directory, undefined, files);
+async function open(image?: Image, {segmentBytes = 2048} = {}) {
+	const files = new SimulatedDisk(new Random(1), image ?? new Map());
+	if (!image) await createJournal(files, chatValues, directory);
 	const errors: Error[] = [];
 	const onError = (error: Error) => errors.push(error);
-	const read = files.fileSystem.readPrivate;
-	const lengths = await JournalLengths.open({path: lengthsPath, onError() {}, log() {}, saveMs, files, read});
-	let onIdle = () => {};
-	const startTimer = (run: () => void) => {
-		onIdle = run;
-		return {refresh: () => {}};
-	};
-	const options = {directory, segmentBytes, onError, startTimer, lengths, files, reader: files};
-	const opened = await Journal.open({values: chatValues, ...options});
+	const clock = new ManualClock();
+	const host = {clock, disk: files};
+	const lengths = await JournalLengths.open({host, path: lengthsPath, onError() {}, log() {}});
+	const opened = await Journal.open({host, values: chatValues, directory, segmentBytes, onError, lengths});
 	await turn();
 	return {
 		...opened,
+		clock,
 		files,
 		errors,
 		/** Writes each entry as a record of its own. Resolves with the files after that. */
-		async write(...entries: readonly JournalEntry[]): Promise<Image> {
+		async write(...entries: readonly ChatJournalEntry[]): Promise<Image> {
 			for (const entry of entries) {
 				await new Promise<void>(done => opened.journal.append([entry], done));
 				await turn();
@@ -59,7 +58,7 @@ async function open(image?: Image, {segmentBytes = 2048, saveMs = Number.POSITIV
 		},
 		/** Lets the time pass after which the journal is idle. Resolves with the files after that. */
 		async idle(): Promise<Image> {
-			onIdle();
+			clock.advance(idleMs);
 			await turn();
 			return files.contents();
 		},
@@ -171,12 +170,12 @@ describe('Journal with damage', () => {
 
 	test('refuses a journal without any record, instead of creating a new one', async () => {
 		const empty = new Map([[`${directory}/`, Buffer.alloc(0)]]);
-		expect(await refusal(empty)).toContain('the journal is empty: this replica does not vote');
+		expect(await refusal(empty)).toContain('the journal is empty');
 	});
 });
 
 describe('Journal with a known length', () => {
-	async function writeUntilIdle(entries: readonly JournalEntry[]): Promise<Image> {
+	async function writeUntilIdle(entries: readonly ChatJournalEntry[]): Promise<Image> {
 		const {write, idle} = await open();
 		await write(...entries);
 		return idle();
@@ -192,32 +191,39 @@ describe('Journal with a known length', () => {
 				// The first record is the empty one of a new journal, and the last one that of an idle journal.
 				if (index === 0) expect(await refusal(files)).toContain('the journal is empty');
 				else if (index === records.length - 1) expect(await entriesIn(files)).toEqual(all);
-				else expect(await refusal(files)).toContain(`byte ${start}, record 5 was on disk once and is gone`);
+				else expect(await refusal(files)).toContain(`byte ${start}, record 5 was durable but is now missing`);
 			}
 		}
 	});
 
 	test('knows its length under load, too', async () => {
-		const image = await (await open(undefined, {saveMs: 0})).write(...votes(12, ''));
+		const {clock, files, write} = await open();
+		for (const vote of votes(12, '')) {
+			// The length is saved once a second. No timer runs, so the journal is never idle.
+			clock.skip(1000);
+			await write(vote);
+		}
+
+		const image = files.contents();
 		const {path, content, records} = lastSegment(image);
 		const cut = changed(image, path, content.subarray(0, records[10]!.start));
-		expect(await refusal(cut)).toMatch(/record \d+ was on disk once and is gone/);
+		expect(await refusal(cut)).toMatch(/record \d+ was durable but is now missing/);
 	});
 
 	test('refuses a journal without its last segment, an older copy, and another one that is as long', async () => {
 		const image = await writeUntilIdle(votes(60));
 		const withJournalOf = (other: Image) => changed(other, lengthsPath, image.get(lengthsPath)!);
 		for (const shorter of [without(image, lastSegment(image).path), await writeUntilIdle(votes(30))])
-			expect(await refusal(withJournalOf(shorter))).toContain('was on disk once and is gone');
+			expect(await refusal(withJournalOf(shorter))).toContain('was durable but is now missing');
 		const other = await writeUntilIdle(votes(60, 'other'));
-		expect(await refusal(withJournalOf(other))).toContain('is another one than was once on disk');
+		expect(await refusal(withJournalOf(other))).toContain('differs from the one that was durable');
 	});
 });
 
 describe('Journal after a disk error', () => {
 	const text = 'e'.repeat(500);
 
-	test.each<[string, (files: SimulatedFileSystem) => unknown, string]>([
+	test.each<[string, (files: SimulatedDisk) => unknown, string]>([
 		['a sync fails, even if the next would succeed', files => files.planFaults({syncsUntilError: 0}), 'EIO'],
 		['the disk is full', files => files.planFaults({freeBytes: 0}), 'free some space on the disk'],
 		[
@@ -228,7 +234,7 @@ describe('Journal after a disk error', () => {
 		[
 			'a write takes no bytes',
 			files => (files.write = (_fd, _buffer, _offset, _length, _position, done) => done(null, 0)),
-			'the disk takes no more',
+			'a write to the disk made no progress',
 		],
 	])('reports it once, then writes and acknowledges nothing, when %s', async (_, injectFault, expected) => {
 		const {journal, files, errors, write, idle} = await open(undefined, {segmentBytes: 8192});
@@ -303,7 +309,7 @@ describe('Journal segments', () => {
 describe('Journal entries', () => {
 	test('keep text of any kind unchanged, also if it is longer than a segment, in its wire format', async () => {
 		const vote = accepted(1, 'line\nbreak \u2028 "quotes" \\ \u{1f600} ä');
-		const entries: JournalEntry[] = [
+		const entries: ChatJournalEntry[] = [
 			view(0),
 			accepted(2, 'ä'.repeat(3_000_000)),
 			{type: 'decided', slot: 2, value: {at: 0, requests: []}},
@@ -324,6 +330,6 @@ describe('Journal entries', () => {
 
 	test('are refused, not skipped, if they cannot be decoded', async () => {
 		const image = await (await open()).write(view(-5));
-		expect(await refusal(image, 1)).toContain('holds something that this version does not know');
+		expect(await refusal(image, 1)).toContain('holds an entry that this version cannot read');
 	});
 });

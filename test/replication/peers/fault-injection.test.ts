@@ -1,18 +1,18 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
-import type {Message} from '../../../source/chat/protocol/messages.ts';
+import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {NetworkFaults} from '../../../source/replication/peers/fault-injection.ts';
 import type {Transport} from '../../../source/replication/peers/transport.ts';
 
-const logRequest = (fromSlot: number): Message => ({type: 'logRequest', fromSlot});
-const vote = (slot: number): Message => ({type: 'accepted', view: 0, slot});
+const logRequest = (fromSlot: number): ChatPeerMessage => ({type: 'logRequest', fromSlot});
+const vote = (slot: number): ChatPeerMessage => ({type: 'accepted', view: 0, slot});
 
 let randomNumbers: number[];
-let received: Array<[ReplicaId, readonly Message[]]>;
-let sent: Array<[ReplicaId | 'all', readonly Message[]]>;
+let received: Array<[ReplicaId, readonly ChatPeerMessage[]]>;
+let sent: Array<[ReplicaId | 'all', readonly ChatPeerMessage[]]>;
 let disconnected: ReplicaId[];
-let faults: NetworkFaults;
-let transport: Transport<Message>;
+let faults: NetworkFaults<ChatPeerMessage>;
+let transport: Transport<ChatPeerMessage>;
 
 beforeEach(() => {
 	randomNumbers = [];

@@ -1,15 +1,19 @@
 import {createServer, type Server as HttpServer} from 'node:http';
 import type {AddressInfo, Socket as TcpSocket} from 'node:net';
 import {setTimeout as pause} from 'node:timers/promises';
-import {defaults, type ReplicaAddress} from '../../../source/chat/cluster.ts';
-import type {ClusterIdentity} from '../../../source/chat/protocol/events.ts';
-import type {Message, StorageClaim} from '../../../source/chat/protocol/messages.ts';
-import {chatPackets} from '../../../source/chat/protocol/peer-codec.ts';
+import {defaults} from '../../../source/chat/cluster.ts';
+import {protocolVersion} from '../../../source/chat/protocol/events.ts';
+import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
+import {chatCodecs} from '../../../source/chat/protocol/peer-codec.ts';
 import {firstLogVersion} from '../../../source/chat/state/log-version.ts';
 import {AccessLog} from '../../../source/common/access-log.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
-import type {OtherEvents} from '../../../source/replication/peers/peer-connection.ts';
-import {SocketTransport} from '../../../source/replication/peers/peer-transport.ts';
+import {PeerTransport, type SideChannel} from '../../../source/replication/peers/peer-transport.ts';
+import {systemHost} from '../../../source/replication/system-environment.ts';
+import type {Network, PeerAddress} from '../../../source/replication/wire/network.ts';
+import {createPacketCodec} from '../../../source/replication/wire/packet-codec.ts';
+import type {ClusterIdentity, StorageClaim} from '../../../source/replication/wire/peer-events.ts';
+import {SocketNetwork} from '../../../source/replication/wire/socket-network.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 
 export const secret = Buffer.from('5e'.repeat(32), 'hex');
@@ -21,6 +25,11 @@ export const storageClaimOf = (id: ReplicaId): StorageClaim => ({
 	run: '0'.repeat(32),
 });
 export const identity: ClusterIdentity = {cluster: 'cluster', rules: 'rules'};
+const packets = createPacketCodec(chatCodecs);
+export const encodePacket = packets.encode;
+
+/** Ids in these tests are below this number. */
+const maxPeers = 100;
 
 /** A transport with an HTTP server of its own, and all that it reported. */
 export class TestPeer {
@@ -28,22 +37,20 @@ export class TestPeer {
 	readonly port: number;
 	readonly http: HttpServer;
 	readonly connections = new Set<TcpSocket>();
-	readonly received: Array<{readonly from: ReplicaId; readonly message: Message}> = [];
+	readonly received: Array<{readonly from: ReplicaId; readonly message: ChatPeerMessage}> = [];
 	readonly disconnected: ReplicaId[] = [];
 	/** Peers that know a longer journal of this one. */
 	readonly storageLostFor: ReplicaId[] = [];
 	/** The lengths of journals, by storage id. */
 	readonly durableRecords = new Map<string, number>();
 	readonly freeReservesByReplica = new Map<ReplicaId, number>();
-	/** The last other event of each peer; null if it is gone. */
+	/** The last side-channel event of each peer; null if it is gone. */
 	readonly notes = new Map<ReplicaId, unknown>();
 	logVersion = firstLogVersion;
-	/** Free space on its own disk. */
-	freeReserves = 2;
 	readonly logLines: string[] = [];
 	readonly accessLog = new AccessLog(line => this.logLines.push(line));
 	readonly connectedPeersHistory: Array<readonly ReplicaId[]> = [];
-	#transport: SocketTransport<Message> | undefined;
+	#transport: PeerTransport<ChatPeerMessage> | undefined;
 
 	private constructor(id: ReplicaId, http: HttpServer) {
 		this.id = id;
@@ -65,31 +72,42 @@ export class TestPeer {
 		return closeAfterTest(new TestPeer(id, http));
 	}
 
-	readonly events: OtherEvents = {
+	readonly #sideChannel: SideChannel = {
 		greeting: () => [['note', 'hello']],
 		receive: (peer, event, data) => event === 'note' && Boolean(this.notes.set(peer, data)),
-		onGone: peer => this.notes.set(peer, null),
+		onGone: peer => {
+			this.notes.set(peer, null);
+			this.#recordConnectedPeers();
+		},
 	};
 
-	get transport(): SocketTransport<Message> {
+	get transport(): PeerTransport<ChatPeerMessage> {
 		if (this.#transport === undefined) throw new Error('not open');
 		return this.#transport;
 	}
 
+	/** The authenticated peers whose messages are received, in order of id. */
+	get connectedPeers(): readonly ReplicaId[] {
+		return Array.from({length: maxPeers}, (_, id) => id).filter(id => this.transport.senderOf(id));
+	}
+
 	open(
-		addresses: readonly ReplicaAddress[],
+		addresses: readonly PeerAddress[],
 		overrides: Partial<ClusterIdentity> & {secret?: Buffer; storage?: StorageClaim} = {},
 	): this {
 		const {secret: otherSecret, storage = storageClaimOf(this.id), ...otherIdentity} = overrides;
-		this.#transport = new SocketTransport({
-			packets: chatPackets,
+		const network = new SocketNetwork({httpServer: this.http});
+		this.#transport = new PeerTransport({
+			environment: {...systemHost, network: this.#observed(network)},
+			packets,
 			id: this.id,
-			cluster: {...defaults, replicas: addresses},
-			identity: {...identity, ...otherIdentity},
+			peers: addresses,
+			maxBurstBytes: 4 * defaults.windowSlots * defaults.batchBytes,
+			version: protocolVersion,
+			cluster: {...identity, ...otherIdentity},
 			logVersion: () => this.logVersion,
 			storageId: storage.storageId,
 			durableRecords: () => storage.durableRecords,
-			freeReserves: () => this.freeReserves,
 			journalLengths: {
 				of: storageId => this.durableRecords.get(storageId) ?? 0,
 				isCurrent: ({storageId, durableRecords}) =>
@@ -97,38 +115,56 @@ export class TestPeer {
 				update: ({storageId, durableRecords}) => this.durableRecords.set(storageId, durableRecords),
 			},
 			secret: otherSecret ?? secret,
-			httpServer: this.http,
 			onMessages: (from, messages) => {
 				for (const message of messages) this.received.push({from, message});
 			},
 			onReport: (peer, {freeReserves}) => this.freeReservesByReplica.set(peer, freeReserves),
-			otherEvents: this.events,
 			onDisconnected: peer => this.disconnected.push(peer),
 			onStorageLost: peer => this.storageLostFor.push(peer),
-			onConnectionChange: () => {
-				const {connectedPeers} = this.transport;
-				if (connectedPeers.join() !== (this.connectedPeersHistory.at(-1) ?? []).join())
-					this.connectedPeersHistory.push(connectedPeers);
-			},
-			onRefused: (address, reason) => this.accessLog.add(address, `it ${reason}`),
+			onProblem: (peer, {text}) => this.logLines.push(`${peer} ${text}`),
+			onRefused: (address, {text}) => this.accessLog.add(address, `it ${text}`),
 			log: text => this.logLines.push(text),
 		});
+		this.#transport.sideChannel = this.#sideChannel;
+		// The HTTP server is listening already, so there is nothing to wait for.
+		void this.#transport.listen();
 		this.#transport.start();
 		return this;
 	}
 
+	/** Wraps a network, so that the connected peers are recorded after each event that may be a welcome. */
+	#observed(network: Network): Network {
+		return {
+			listen: (accept, maxBurstBytes) => network.listen(accept, maxBurstBytes),
+			publish: (room, event, data) => network.publish(room, event, data),
+			close: () => network.close(),
+			dial: (address, version, listener) =>
+				network.dial(address, version, {
+					...listener,
+					onEvent: (event, data) => {
+						listener.onEvent(event, data);
+						if (event !== 'message') this.#recordConnectedPeers();
+					},
+				}),
+		};
+	}
+
+	#recordConnectedPeers(): void {
+		const {connectedPeers} = this;
+		if (connectedPeers.join() !== (this.connectedPeersHistory.at(-1) ?? []).join())
+			this.connectedPeersHistory.push(connectedPeers);
+	}
+
 	async close(): Promise<void> {
 		await this.#transport?.close();
-		if (!this.http.listening) return;
-		const closed = new Promise<void>(resolve => this.http.close(() => resolve()));
+		this.http.close();
 		for (const tcp of this.connections) tcp.destroy();
-		await closed;
 	}
 }
 
 export const addressesOf = (
 	peers: ReadonlyArray<{readonly id: ReplicaId; readonly port: number}>,
-): ReplicaAddress[] => peers.map(({id, port}) => ({id, host: '127.0.0.1', port, bind: '127.0.0.1'}));
+): PeerAddress[] => peers.map(({id, port}) => ({id, host: '127.0.0.1', port}));
 
 /** Polls the condition. Rejects after `timeoutMs` with the description. */
 export async function until(

@@ -1,14 +1,16 @@
 import {expect, test} from '@jest/globals';
-import type {Message} from '../../../source/chat/protocol/messages.ts';
-import type {LogEntries, Value} from '../../../source/chat/state/types.ts';
+import type {ChatPeerMessage, LogTransfer} from '../../../source/chat/protocol/messages.ts';
+import {requestFunctions} from '../../../source/chat/state/requests.ts';
+import type {ChatLogEntries, ChatValue, Request} from '../../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
-import {CatchUpFlowControl} from '../../../source/replication/peers/flow-control.ts';
+import {FlowControl} from '../../../source/replication/peers/flow-control.ts';
+import type {LibraryMessage} from '../../../source/replication/wire/messages.ts';
 
-const value = (text: string): Value => ({
+const value = (text: string): ChatValue => ({
 	at: 1,
 	requests: [{type: 'message', client: 'a', session: 1, sequence: 1, nick: 'a', text}],
 });
-const page = (fromSlot: number, count: number, deliveredSlot: number): LogEntries => ({
+const page = (fromSlot: number, count: number, deliveredSlot: number): ChatLogEntries => ({
 	type: 'logEntries',
 	fromSlot,
 	values: Array.from({length: count}, (_, index) => value(`${fromSlot + index} ${'x'.repeat(900)}`)),
@@ -18,12 +20,13 @@ const page = (fromSlot: number, count: number, deliveredSlot: number): LogEntrie
 /** A flow control whose clock the test sets, and what it sent. */
 function createFlowControl() {
 	const clock = {now: 0};
-	const sent: Array<readonly [to: ReplicaId | 'all', message: Message]> = [];
-	const flowControl = new CatchUpFlowControl(
+	const sent: Array<readonly [to: ReplicaId | 'all', message: ChatPeerMessage]> = [];
+	const flowControl = new FlowControl<Request, LibraryMessage | LogTransfer>(
 		{
 			broadcast: messages => void sent.push(...messages.map(message => ['all', message] as const)),
 			send: (to, messages) => void sent.push(...messages.map(message => [to, message] as const)),
 		},
+		requestFunctions,
 		() => clock.now,
 	);
 	return {clock, sent, flowControl};
@@ -31,7 +34,7 @@ function createFlowControl() {
 
 test('passes on messages that are not for catching up', () => {
 	const {flowControl, sent} = createFlowControl();
-	const vote: Message = {type: 'accepted', view: 0, slot: 1};
+	const vote: ChatPeerMessage = {type: 'accepted', view: 0, slot: 1};
 	flowControl.broadcast([vote, page(1, 100, 100)]);
 	flowControl.send(2, [vote, vote]);
 	expect(sent).toEqual([
@@ -45,14 +48,14 @@ test('passes on messages that are not for catching up', () => {
 test('cuts log entries to the bandwidth, from their beginning', () => {
 	const {flowControl, sent, clock} = createFlowControl();
 	flowControl.send(2, [page(1, 100, 500)]);
-	const [, first] = sent[0]! as [ReplicaId, LogEntries];
+	const [, first] = sent[0]! as [ReplicaId, ChatLogEntries];
 	expect(first).toEqual({...page(1, 100, 500), values: page(1, 2, 500).values});
 	// At 1 Mbit/s all entries of one message would take a second.
 	let from = 3;
 	for (let round = 0; round < 100; round++) {
-		clock.now += 1 + (sent.at(-1)![1] as LogEntries).values.length * 8.4;
+		clock.now += 1 + (sent.at(-1)![1] as ChatLogEntries).values.length * 8.4;
 		flowControl.send(2, [page(from, 120, 5000)]);
-		const {values} = sent.at(-1)![1] as LogEntries;
+		const {values} = sent.at(-1)![1] as ChatLogEntries;
 		expect(values.length * 8.4).toBeLessThan(110);
 		from += values.length;
 	}
@@ -62,7 +65,7 @@ test('cuts log entries to the bandwidth, from their beginning', () => {
 
 test('measures each peer on its own, and does not repeat entries that are in flight', () => {
 	const {flowControl, sent, clock} = createFlowControl();
-	const vote: Message = {type: 'accepted', view: 0, slot: 1};
+	const vote: ChatPeerMessage = {type: 'accepted', view: 0, slot: 1};
 	flowControl.send(1, [page(1, 10, 10)]);
 	flowControl.send(2, [page(1, 10, 10)]);
 	clock.now = 100;
@@ -80,5 +83,22 @@ test('sends at least one value, however large', () => {
 	flowControl.send(1, [
 		{type: 'logEntries', fromSlot: 1, values: [value('x'.repeat(100_000)), value('y')], deliveredSlot: 2},
 	]);
-	expect((sent[0]![1] as LogEntries).values).toHaveLength(1);
+	expect((sent[0]![1] as ChatLogEntries).values).toHaveLength(1);
+});
+
+test('does not repeat a page of a state transfer that is in flight, but sends the next one', () => {
+	const {flowControl, sent, clock} = createFlowControl();
+	const bytes = flowControl.pageBytes(1, 0);
+	const part: LogTransfer = {
+		type: 'logBytes',
+		fromByte: 0,
+		data: 'x'.repeat(bytes),
+		hash: null,
+		logBytes: 1e6,
+	};
+	flowControl.sendPage(1, part, {offset: 0, bytes, hasMore: true});
+	expect(sent).toEqual([[1, part]]);
+	clock.now = 10;
+	expect([flowControl.pageBytes(1, 0), flowControl.pageBytes(2, 0)]).toEqual([0, bytes]);
+	expect(flowControl.pageBytes(1, bytes)).toBeGreaterThan(0);
 });

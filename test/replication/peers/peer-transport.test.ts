@@ -6,17 +6,26 @@ import {runInNewContext} from 'node:vm';
 import {describe, expect, test} from '@jest/globals';
 import type {WebSocket} from 'ws';
 import {defaults} from '../../../source/chat/cluster.ts';
-import {type ClusterIdentity, paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
-import type {Message} from '../../../source/chat/protocol/messages.ts';
-import {encodePacket} from '../../../source/chat/protocol/peer-codec.ts';
+import {paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
+import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
 import {type Handshake, proofOf} from '../../../source/replication/wire/authentication.ts';
+import type {ClusterIdentity} from '../../../source/replication/wire/peer-events.ts';
 import {Random} from '../../../source/simulation/random.ts';
 import {onCleanup} from '../../support/cleanup.ts';
-import {addressesOf, identity, secret, storageClaimOf, storageIdOf, TestPeer, until} from './fixtures.ts';
+import {
+	addressesOf,
+	encodePacket,
+	identity,
+	secret,
+	storageClaimOf,
+	storageIdOf,
+	TestPeer,
+	until,
+} from './fixtures.ts';
 import {helloTo, openFrame, RawPeer, rawServer} from './raw-peer.ts';
 
-const vote = (slot: number): Message => ({type: 'accepted', view: 0, slot});
-const largeAccept = (length: number): Message => ({
+const vote = (slot: number): ChatPeerMessage => ({type: 'accepted', view: 0, slot});
+const largeAccept = (length: number): ChatPeerMessage => ({
 	type: 'accept',
 	view: 0,
 	slot: 1,
@@ -51,7 +60,7 @@ async function openAlone(port = 1): Promise<TestPeer> {
 
 const untilConnected = (peers: readonly TestPeer[]) =>
 	until(
-		() => peers.every(({transport}) => transport.connectedPeers.length === peers.length - 1),
+		() => peers.every(({connectedPeers}) => connectedPeers.length === peers.length - 1),
 		'all to be connected',
 	);
 
@@ -88,7 +97,7 @@ function welcome(socket: WebSocket, onWelcome = () => {}, version = protocolVers
 	answerHello(socket, answer, version);
 }
 
-test('SocketTransport broadcasts to every replica but the sender, and sends to one only, in order', async () => {
+test('PeerTransport broadcasts to every replica but the sender, and sends to one only, in order', async () => {
 	const peers = await connectPeers(3);
 	for (const {id, transport} of peers) {
 		transport.send((id + 1) % 3, [vote(1)]);
@@ -103,7 +112,7 @@ test('SocketTransport broadcasts to every replica but the sender, and sends to o
 	}
 });
 
-describe('SocketTransport: connections', () => {
+describe('PeerTransport: connections', () => {
 	test('reports a closed peer at once, and connects again when it is back', async () => {
 		const [zero, one, two] = await connectPeers(3);
 		expect([zero, one, two].flatMap(({logLines, disconnected}) => [...logLines, ...disconnected])).toEqual(
@@ -112,12 +121,12 @@ describe('SocketTransport: connections', () => {
 		await two.close();
 		const areReported = () => zero.disconnected.length > 0 && one.disconnected.length > 0;
 		await until(areReported, 'the disconnection, before the suspicion timeout', defaults.electionTimeoutMs);
-		expect([
-			zero.transport.connectedPeers,
-			one.transport.connectedPeers,
-			zero.disconnected,
-			one.disconnected,
-		]).toEqual([[1], [0], [2], [2]]);
+		expect([zero.connectedPeers, one.connectedPeers, zero.disconnected, one.disconnected]).toEqual([
+			[1],
+			[0],
+			[2],
+			[2],
+		]);
 		// A transport that is closed reports nothing.
 		expect(two.disconnected).toEqual([]);
 		zero.transport.broadcast([vote(1)]);
@@ -138,8 +147,7 @@ describe('SocketTransport: connections', () => {
 	test('sends its disk report and other events at once, and to each peer that connects', async () => {
 		const [zero, one] = await connectPeers(2);
 		await until(() => one.notes.get(0) === 'hello', 'the greeting');
-		zero.freeReserves = 1;
-		zero.transport.sendReport();
+		zero.transport.setFreeReserves(1);
 		zero.transport.sendEvent('note', 'news');
 		await until(() => one.freeReservesByReplica.get(0) === 1 && one.notes.get(0) === 'news', 'the changes');
 		await one.close();
@@ -173,7 +181,7 @@ describe('SocketTransport: connections', () => {
 });
 
 /** These only wait, so they do it together. */
-describe('SocketTransport: time limits', () => {
+describe('PeerTransport: time limits', () => {
 	test.concurrent('logs a peer that is away for ten seconds, and why, and that it is back', async () => {
 		const [zero, one, two] = await listenAll(3);
 		const addresses = addressesOf([zero, one, two]);
@@ -203,7 +211,7 @@ describe('SocketTransport: time limits', () => {
 	test.concurrent('accepts a second process with the id of a replica when the first one is silent, as after a power cut', async () => {
 		const server = await rawServer(socket => welcome(socket));
 		const zero = await openAlone(server.port);
-		await until(() => zero.transport.connectedPeers.includes(1), 'the first one');
+		await until(() => zero.connectedPeers.includes(1), 'the first one');
 		const authenticate = async () => {
 			const {peer, challenge} = await RawPeer.connect(zero.port);
 			peer.send('hello', helloTo(challenge, 1, {...storageClaimOf(1), run: '1'.repeat(32)}));
@@ -231,15 +239,15 @@ describe('SocketTransport: time limits', () => {
 	});
 });
 
-describe('SocketTransport: refused handshakes', () => {
+describe('PeerTransport: refused handshakes', () => {
 	const mismatches: ReadonlyArray<[string, Partial<ClusterIdentity> & {secret?: Buffer}, RegExp]> = [
-		['another secret', {cluster: 'other', secret: Buffer.alloc(32)}, /has another secret: copy DATA\/secret/],
+		['another secret', {cluster: 'other', secret: Buffer.alloc(32)}, /belongs to another cluster/],
 		[
 			'the right identity without the secret',
 			{secret: Buffer.alloc(32)},
 			/cannot prove|refuses this replica/,
 		],
-		['other rules', {rules: 'other'}, /is configured for another number of sessions/],
+		['other rules', {rules: 'other'}, /has other settings/],
 	];
 	test.each(mismatches)(
 		'refuses a peer with %s, logs it once, and keeps the others',
@@ -255,9 +263,9 @@ describe('SocketTransport: refused handshakes', () => {
 			let connections = 0;
 			zero.http.on('connection', () => connections++);
 			await until(() => connections >= 2, 'more attempts');
-			expect(zero.transport.connectedPeers).toEqual([1]);
-			expect(one.transport.connectedPeers).toEqual([0]);
-			expect(two.transport.connectedPeers).toEqual([]);
+			expect(zero.connectedPeers).toEqual([1]);
+			expect(one.connectedPeers).toEqual([0]);
+			expect(two.connectedPeers).toEqual([]);
 			expect(zero.logLines.join()).toMatch(expected);
 			expect(new Set(zero.logLines).size).toBe(zero.logLines.length);
 			expect(zero.logLines.length).toBeLessThanOrEqual(2);
@@ -275,19 +283,19 @@ describe('SocketTransport: refused handshakes', () => {
 		one.open([atZero!, atOne!, atTwo!]);
 		await until(() => zero.logLines.length > 0);
 		expect(zero.logLines[0]).toMatch(/^replica 1 at 127\.0\.0\.1:\d+ |^replica 2 at /);
-		expect(zero.logLines[0]).toMatch(/says that it is replica \d: check the address/);
-		expect(zero.transport.connectedPeers).toEqual([]);
+		expect(zero.logLines[0]).toMatch(/says that it is replica \d/);
+		expect(zero.connectedPeers).toEqual([]);
 	});
 
 	test('meets a replica that came while it was away, but none that has left', async () => {
 		const [one, two, three] = [await listen(1), await listen(2), await listen(3)];
 		two.open(addressesOf([{id: 0, port: 1}, two]));
 		three.open(addressesOf([two, three]));
-		await until(() => two.transport.connectedPeers.includes(3) && three.transport.connectedPeers.includes(2));
+		await until(() => two.connectedPeers.includes(3) && three.connectedPeers.includes(2));
 		one.open(addressesOf([one, two]));
 		await until(() => one.logLines.length > 0);
 		expect(one.logLines[0]).toMatch(/replica 1, which is not a peer/);
-		expect(two.transport.connectedPeers).toEqual([3]);
+		expect(two.connectedPeers).toEqual([3]);
 	});
 
 	const invalidHellos: ReadonlyArray<[string, (hello: ReturnType<typeof helloTo>) => unknown, RegExp]> = [
@@ -348,7 +356,7 @@ describe('SocketTransport: refused handshakes', () => {
 			welcome(socket, () => {}, protocolVersion - 1);
 		});
 		const zero = await openAlone(port);
-		await until(() => zero.transport.connectedPeers.includes(1));
+		await until(() => zero.connectedPeers.includes(1));
 		expect(hellos).toEqual([expect.objectContaining({version: protocolVersion - 1})]);
 		const {peer, hello} = await RawPeer.authenticate(zero.port, 2, '');
 		expect(hello).toMatchObject({version: protocolVersion - 1});
@@ -394,7 +402,7 @@ describe('SocketTransport: refused handshakes', () => {
 	});
 });
 
-describe('SocketTransport: untrusted input', () => {
+describe('PeerTransport: untrusted input', () => {
 	test('closes connections with random frames, and keeps the others', async () => {
 		const [zero, one] = await connectPeers(2);
 		// Sends the frame at first or after the challenge, then a hello that ends the connection.
@@ -505,7 +513,7 @@ describe('SocketTransport: untrusted input', () => {
 		const addresses = addressesOf([zero, ...frames.map((_, index) => ({id: index + 1, port}))]);
 		zero.open(addresses, identity);
 		await until(() => next >= frames.length * 2, 'every frame to be received');
-		expect(zero.transport.connectedPeers).toEqual([]);
+		expect(zero.connectedPeers).toEqual([]);
 		expect(zero.logLines.length).toBeLessThanOrEqual(frames.length);
 	}, 20_000);
 
@@ -536,7 +544,7 @@ describe('SocketTransport: untrusted input', () => {
 	});
 });
 
-describe('SocketTransport: a second process with the id of a replica', () => {
+describe('PeerTransport: a second process with the id of a replica', () => {
 	test('is refused while the first one answers at its address', async () => {
 		const peers = await connectPeers(3);
 		const [zero, one] = peers;
@@ -552,7 +560,7 @@ describe('SocketTransport: a second process with the id of a replica', () => {
 	});
 });
 
-describe('SocketTransport: an older copy of a storage', () => {
+describe('PeerTransport: an older copy of a storage', () => {
 	test('is refused and informed, and the others continue', async () => {
 		const peers = await listenAll(3);
 		const [zero, one, two] = peers;
@@ -560,7 +568,7 @@ describe('SocketTransport: an older copy of a storage', () => {
 		for (const each of peers) each.open(addressesOf(peers));
 		await until(() => two.storageLostFor.length > 0, 'r2 to be informed');
 		await until(
-			() => zero.transport.connectedPeers.includes(1) && one.transport.connectedPeers.includes(0),
+			() => zero.connectedPeers.includes(1) && one.connectedPeers.includes(0),
 			'the others to be connected',
 		);
 		expect(two.storageLostFor[0]).toBe(0);
@@ -573,7 +581,7 @@ describe('SocketTransport: an older copy of a storage', () => {
 		expect(two.received.filter(({from}) => from === 0)).toEqual([]);
 		expect(zero.logLines).toEqual([
 			expect.stringMatching(
-				/^replica 2 at 127\.0\.0\.1:\d+ runs with an older copy of its storage, and is refused: /,
+				/^replica 2 at 127\.0\.0\.1:\d+ runs with an older copy of its storage, and is refused/,
 			),
 		]);
 		// A replica that has not met it before remembers what it has now.
@@ -632,7 +640,7 @@ describe('SocketTransport: an older copy of a storage', () => {
 	});
 });
 
-describe('SocketTransport: performance', () => {
+describe('PeerTransport: performance', () => {
 	test('passes messages to the kernel within the same turn of the event loop', async () => {
 		const [zero] = await connectPeers(3);
 		const written = () => [...zero.connections].reduce((sum, tcp) => sum + tcp.bytesWritten, 0);
@@ -672,7 +680,7 @@ describe('SocketTransport: performance', () => {
 		const all = addressesOf([zero, one, {id: 2, port: 1}]);
 		zero.open(all);
 		one.open(all);
-		await until(() => one.transport.connectedPeers.includes(0));
+		await until(() => one.connectedPeers.includes(0));
 		const {peer} = await RawPeer.authenticate(zero.port, 2);
 		peer.socket.pause();
 		const before = heapBytes();

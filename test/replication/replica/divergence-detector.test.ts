@@ -8,16 +8,19 @@ const hash = (letter: string) => letter.repeat(64);
 function createDetector(replicas: number) {
 	const divergences: Array<readonly [slot: Slot, against: readonly ReplicaId[]]> = [];
 	const logged: string[] = [];
-	const chat = {appliedSlot: 20, hashAt: (slot: Slot) => (slot >= 10 && slot <= 20 ? hash('a') : undefined)};
+	const machine = {
+		appliedSlot: 20,
+		hashAt: (slot: Slot) => (slot >= 10 && slot <= 20 ? hash('a') : undefined),
+	};
 	const detector = new DivergenceDetector({
 		replicas: () => replicas,
-		chat: () => chat,
+		machine,
 		onDivergence: (slot, against) => divergences.push([slot, against]),
 		log: text => logged.push(text),
 	});
 	const receive = (from: ReplicaId, slot: Slot, letter: string) =>
 		detector.onHash(from, {type: 'logHash', slot, hash: hash(letter)});
-	return {detector, chat, receive, divergences, logged};
+	return {detector, machine, receive, divergences, logged};
 }
 
 test('logs a difference once, and reports a divergence from a majority', () => {
@@ -42,9 +45,9 @@ test('ignores slots whose hash it does not have, and replicas that have the same
 });
 
 test('reports the hash after a slot that the others have by now', () => {
-	const {detector, chat} = createDetector(3);
+	const {detector, machine} = createDetector(3);
 	expect(detector.report()).toEqual([]);
-	chat.appliedSlot = 30;
+	machine.appliedSlot = 30;
 	expect(detector.report()).toEqual([{type: 'logHash', slot: 20, hash: hash('a')}]);
 	expect(detector.hasReportedAll).toBe(false);
 	detector.report();

@@ -1,6 +1,8 @@
 import {expect, test} from '@jest/globals';
 import type {Replica, Slot} from '../../../source/consensus/index.ts';
-import {type FreshnessMessage, FreshReads} from '../../../source/replication/replica/linearizable-reads.ts';
+import {LinearizableReads} from '../../../source/replication/replica/linearizable-reads.ts';
+import type {ReadMessage} from '../../../source/replication/wire/messages.ts';
+import {ManualClock} from '../manual-clock.ts';
 
 const storageIdOf = (id: number) => `storage ${id}`;
 const voters = {
@@ -12,26 +14,30 @@ const voters = {
 /** Replica 0, which has accepted and applied slot 3. */
 function createReads() {
 	const state = {applied: 3 as Slot, voters};
-	const sent: FreshnessMessage[] = [];
-	const replica = {
+	const sent: ReadMessage[] = [];
+	const clock = new ManualClock();
+	const core = {
 		options: {id: 0, storageId: storageIdOf(0)},
 		acceptor: {highestAcceptedSlot: 3},
 		get voters() {
 			return state.voters;
 		},
 	};
-	const reads = new FreshReads({
-		replica: replica as unknown as Replica<string>,
+	const reads = new LinearizableReads({
+		core: core as unknown as Replica<string>,
+		clock,
 		appliedSlot: () => state.applied,
 		storageIdOf,
-		broadcast: message => sent.push(message),
-		send: (_, message) => sent.push(message),
+		transport: {broadcast: messages => sent.push(...messages), send: (_, messages) => sent.push(...messages)},
 	});
 	let answered = 0;
-	const begin = () => reads.begin([() => answered++]);
+	const begin = () => {
+		reads.add(() => answered++);
+		clock.advance(0);
+	};
 	const answer = (from: number, slot: Slot, epoch = state.voters.epoch) =>
 		reads.onMessage(from, {type: 'acceptedSlot', round: sent.length, epoch, slot});
-	return {reads, state, sent, begin, answer, answered: () => answered};
+	return {reads, clock, state, sent, begin, answer, answered: () => answered};
 }
 
 test('a read waits for a majority, and for the highest slot that one of it has accepted', () => {
@@ -63,13 +69,15 @@ test('a read asks the next voters if the epoch ends meanwhile', () => {
 });
 
 test('nobody is asked again for reads that have given up', () => {
-	const {reads, sent} = createReads();
-	const [one, two] = [() => {}, () => {}];
-	reads.begin([one, two]);
-	reads.cancel(one);
-	reads.repeat();
-	reads.cancel(two);
-	reads.repeat();
+	const {clock, reads, sent} = createReads();
+	const cancels = [reads.add(() => {}), reads.add(() => {})];
+	clock.advance(0);
+	for (const cancel of cancels) {
+		cancel();
+		clock.advance(100);
+		reads.repeatIfDue();
+	}
+
 	expect(sent).toHaveLength(2);
-	expect(reads.isWaiting).toBe(false);
+	expect(reads.dueInMs).toBe(Number.POSITIVE_INFINITY);
 });

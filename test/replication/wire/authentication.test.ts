@@ -1,7 +1,8 @@
 import {createHmac} from 'node:crypto';
 import {describe, expect, test} from '@jest/globals';
 import {clientIdPattern} from '../../../source/chat/protocol/events.ts';
-import {clientIdOf, isNonce, newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {isRandomId} from '../../../source/common/checks.ts';
 import {type Handshake, isValidProof, proofOf} from '../../../source/replication/wire/authentication.ts';
 
 const secret = Buffer.from('a'.repeat(64), 'hex');
@@ -26,7 +27,7 @@ describe('proofOf', () => {
 
 	test('is the HMAC-SHA256 of all fields of the handshake', () => {
 		const names = ['dialer', 'replica', 0, 1, 'c1', 'r1', '0'.repeat(32), '1'.repeat(32)];
-		const facts = ['paxos-chat', 16, ...names];
+		const facts = ['handshake', 16, ...names];
 		const expected = createHmac('sha256', secret).update(JSON.stringify(facts)).digest('hex');
 		expect(proofOf(secret, 'dialer', handshake)).toBe(expected);
 	});
@@ -73,7 +74,7 @@ describe('proofOf', () => {
 test('newNonce returns 32 hex digits that do not repeat', () => {
 	const nonces = Array.from({length: 1000}, newNonce);
 	expect(new Set(nonces).size).toBe(1000);
-	expect(nonces.every(isNonce)).toBe(true);
+	expect(nonces.every(isRandomId)).toBe(true);
 	for (const other of [
 		undefined,
 		null,
@@ -84,7 +85,7 @@ test('newNonce returns 32 hex digits that do not repeat', () => {
 		'0'.repeat(33),
 		['0'.repeat(32)],
 	])
-		expect(isNonce(other)).toBe(false);
+		expect(isRandomId(other)).toBe(false);
 });
 
 test('clientIdOf returns the first 32 hex digits of the SHA-256 of the secret', () => {

@@ -1,8 +1,11 @@
 import type {Slot} from '../../../consensus/index.ts';
 import {viewName} from '../../../consensus/index.ts';
-import type {NetworkFaults} from '../../../replication/peers/fault-injection.ts';
-import type {ChatDriver} from '../../log/chat-machine.ts';
 import type {CommandResult, FaultEvent, FaultRequest} from '../../protocol/events.ts';
+import type {RunningChat} from '../chat-replica.ts';
+
+type FaultTarget = Pick<RunningChat, 'core' | 'skip' | 'isolate' | 'heal'> & {
+	readonly faults: Pick<RunningChat['faults'], 'setLoss'>;
+};
 
 /** How long `heal` waits for the no-op of a skipped slot to be decided. */
 const healTimeoutMs = 2000;
@@ -18,12 +21,11 @@ const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(r
  */
 export async function executeFaultCommand(
 	command: FaultRequest,
-	driver: ChatDriver,
-	faults: NetworkFaults,
+	replica: FaultTarget,
 	report: (event: FaultEvent) => void,
 	kill: () => void = () => process.kill(process.pid, 'SIGKILL'),
 ): Promise<CommandResult> {
-	const reported = {view: Math.max(0, driver.replica.view), by: command.by};
+	const reported = {view: Math.max(0, replica.core.view), by: command.by};
 	switch (command.kind) {
 		case 'kill':
 			report({...reported, type: 'faultInjected', fault: command.kind});
@@ -31,22 +33,21 @@ export async function executeFaultCommand(
 			kill();
 			return {ok: true};
 		case 'isolate':
-			faults.isolate();
+			replica.isolate();
 			report({...reported, type: 'faultInjected', fault: command.kind});
 			return {ok: true};
 		case 'heal': {
-			const hole = driver.replica.proposer.skippedSlot;
-			faults.heal();
-			driver.heal();
+			const hole = replica.core.proposer.skippedSlot;
+			replica.heal();
 			report({...reported, type: 'faultInjected', fault: command.kind});
-			return waitForSlot(hole, driver);
+			return waitForSlot(hole, replica);
 		}
 		case 'loss':
-			faults.setLoss(command.probability);
+			replica.faults.setLoss(command.probability);
 			report({...reported, type: 'lossInjected', probability: command.probability});
 			return {ok: true};
 		case 'skip': {
-			const result = skip(command.slot, driver);
+			const result = skip(command.slot, replica);
 			if (result.ok) report({...reported, type: 'skipRequested', slot: result.slot!});
 			return result;
 		}
@@ -54,8 +55,8 @@ export async function executeFaultCommand(
 }
 
 /** Waits until the slot that this leader has skipped on order is filled; 0 if it has skipped none. */
-async function waitForSlot(hole: Slot, driver: ChatDriver): Promise<CommandResult> {
-	const {learner} = driver.replica;
+async function waitForSlot(hole: Slot, replica: FaultTarget): Promise<CommandResult> {
+	const {learner} = replica.core;
 	const deadline = performance.now() + healTimeoutMs;
 	while (learner.deliveredSlot < hole) {
 		if (performance.now() > deadline)
@@ -69,8 +70,8 @@ async function waitForSlot(hole: Slot, driver: ChatDriver): Promise<CommandResul
 	return {ok: true};
 }
 
-function skip(wanted: Slot | null, driver: ChatDriver): CommandResult {
-	const {proposer, view, leader, options} = driver.replica;
+function skip(wanted: Slot | null, replica: FaultTarget): CommandResult {
+	const {proposer, view, leader, options} = replica.core;
 	if (proposer.phase !== 'leading') {
 		const who = leader === null ? 'it has no leader' : `r${leader} leads it`;
 		return {ok: false, reason: `r${options.id} does not lead view ${viewName(view)}: ${who}`};
@@ -79,6 +80,6 @@ function skip(wanted: Slot | null, driver: ChatDriver): CommandResult {
 	const free = proposer.nextFreeSlot;
 	const slot = wanted ?? free;
 	if (slot < free) return {ok: false, reason: `slot ${slot} is proposed already`, slot: free};
-	driver.skip(slot);
+	replica.skip(slot);
 	return {ok: true, slot};
 }

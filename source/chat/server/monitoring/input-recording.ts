@@ -5,9 +5,9 @@ import {UserError} from '../../../common/errors.ts';
 import type {Logger} from '../../../common/logger.ts';
 import type {Configuration, ReplicaOptions, ReplicaStatus, Slot} from '../../../consensus/index.ts';
 import {Replica} from '../../../consensus/index.ts';
-import type {StepObserver} from '../../../replication/replica/driver.ts';
+import type {StepObserver} from '../../../replication/index.ts';
 import {requestFunctions} from '../../state/requests.ts';
-import type {Input, JournalEntry, Output, Request} from '../../state/types.ts';
+import type {ChatInput, ChatJournalEntry, ChatOutput, Request} from '../../state/types.ts';
 
 /**
  * A recording is a file of JSON lines (`replica --trace`). It has the initial state of each run of a replica,
@@ -22,10 +22,10 @@ type RunStart = {
 	readonly trace: 3;
 	readonly options: ReplicaOptions;
 	readonly snapshot: SnapshotStart;
-	readonly entries: readonly JournalEntry[];
+	readonly entries: readonly ChatJournalEntry[];
 };
 type SnapshotStart = {readonly slot: Slot; readonly configuration: Configuration};
-type RecordedStep = {readonly input: Input; readonly digest?: string; readonly broken?: string};
+type RecordedStep = {readonly input: ChatInput; readonly digest?: string; readonly broken?: string};
 
 /** Stands for Infinity, which JSON does not have, in `holeTimeoutTicks`. */
 const infinity = 'never';
@@ -39,14 +39,14 @@ const decodeOptions = (options: ReplicaOptions): ReplicaOptions => ({
 
 const initialDigest = '';
 /** Digest of an output and all outputs before it. */
-const outputDigest = (previous: string, output: Output): string =>
+const outputDigest = (previous: string, output: ChatOutput): string =>
 	createHash('sha256').update(previous).update(JSON.stringify(output)).digest('hex').slice(0, 16);
 
 /**
  * Writes a recording. Each line is written synchronously, so that `kill -9` loses none. Appends to a
  * file that exists.
  */
-export class Recorder {
+export class InputRecorder {
 	readonly #path: string;
 	readonly #log: Logger;
 	/** Undefined after it was closed or a write has failed. */
@@ -68,7 +68,7 @@ export class Recorder {
 	/** Records the arguments of a new replica. Returns the observer that records its steps. */
 	startRun(
 		options: ReplicaOptions,
-		entries: readonly JournalEntry[],
+		entries: readonly ChatJournalEntry[],
 		snapshot: SnapshotStart,
 	): StepObserver<Request> {
 		this.#digest = initialDigest;
@@ -81,7 +81,7 @@ export class Recorder {
 		this.#file = undefined;
 	}
 
-	#record(input: Input, step: () => Output): Output {
+	#record(input: ChatInput, step: () => ChatOutput): ChatOutput {
 		try {
 			const output = step();
 			this.#digest = outputDigest(this.#digest, output);
@@ -132,7 +132,7 @@ export type Replay = {
  * Runs the core with the inputs of a recording, up to the first output that is not as recorded. Throws a
  * UserError if the file is not a recording.
  */
-export async function replay(path: string): Promise<Replay> {
+export async function replayInputs(path: string): Promise<Replay> {
 	let replica: Replica<Request> | undefined;
 	let digest = initialDigest;
 	let [number, lives, steps] = [0, 0, 0];

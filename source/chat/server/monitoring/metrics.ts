@@ -2,8 +2,8 @@ import {X509Certificate} from 'node:crypto';
 import type {IncomingMessage} from 'node:http';
 import {isLoopback} from '../../../common/local-address.ts';
 import type {ReplicaId, Slot} from '../../../consensus/index.ts';
-import {isMetricsToken} from '../../../replication/wire/authentication.ts';
 import type {PlainAnswer} from '../../gateway/http-server.ts';
+import {isMetricsToken} from '../../protocol/authentication.ts';
 import type {ServiceState, Status} from '../../protocol/events.ts';
 
 /** What a replica knows about itself, for programs that watch it. Nothing of it names people, or what they write. */

@@ -1,25 +1,18 @@
 import {countOf} from '../../../common/count-of.ts';
 import type {Logger} from '../../../common/logger.ts';
-import type {Heartbeat, ReplicaId, Slot} from '../../../consensus/index.ts';
+import type {Slot} from '../../../consensus/index.ts';
 import {viewName} from '../../../consensus/index.ts';
-import type {NetworkFaults} from '../../../replication/peers/fault-injection.ts';
 import type {ClusterConfig} from '../../cluster.ts';
-import type {ReplicaService} from '../../log/chat-machine.ts';
 import {describeEvent, levelOf} from '../../protocol/event-text.ts';
 import type {HashResponse, ReplicaEvent, ReportedEvent, ServiceState, Status} from '../../protocol/events.ts';
 import {latestLogVersion} from '../../state/log-version.ts';
-import type {DiskSpace} from '../disk-space.ts';
-import type {VoterChanges} from '../voter-changes.ts';
+import type {ChatReplica} from '../chat-replica.ts';
 import {EventThrottle} from './event-throttle.ts';
-import {slotSummaryOf} from './slot-summary.ts';
+import {isNoOp, slotSummaryOf} from './slot-summary.ts';
 
-export type StatusSources = {
-	readonly id: ReplicaId;
+type StatusSources = {
+	readonly chat: ChatReplica;
 	readonly cluster: ClusterConfig;
-	readonly service: () => ReplicaService;
-	readonly voterChanges: VoterChanges;
-	readonly diskSpace: Pick<DiskSpace, 'fullDisks' | 'isLow'>;
-	readonly networkFaults: NetworkFaults;
 	readonly hasFaultInjection: boolean;
 	/** Clients that are connected. */
 	readonly clients: () => number;
@@ -45,8 +38,6 @@ export class StatusReporter {
 	/** Since the start of the process. */
 	readonly counts = {retriesAnswered: 0, viewsEntered: 0, noOps: 0};
 	readonly #eventThrottle = new EventThrottle(() => performance.now());
-	/** The core runs before the replica listens. Its events wait, so that they follow `started`. Null after that. */
-	#earlyEvents: ReportedEvent[] | null = [];
 	/** From the start until the replica has what the leader had then. `leaderSlot`: null until the leader is found. */
 	#recovery: {readonly ownSlot: Slot; readonly leaderSlot: Slot | null} | null = null;
 	#publishedAtMs = 0;
@@ -61,8 +52,29 @@ export class StatusReporter {
 		this.#sources = sources;
 	}
 
-	onHeartbeat({isLeading, deliveredSlot}: Heartbeat): void {
-		if (isLeading) this.#setRecoveryEnd(deliveredSlot);
+	/** Subscribes to the replica, and reports its start. */
+	start(): void {
+		const {chat} = this.#sources;
+		const {replica} = chat;
+		chat.onEvents = events => this.report(events);
+		replica.machine.listeners.push({
+			onApplied: (_slot, value, {retries}) => {
+				this.counts.retriesAnswered += retries;
+				if (isNoOp(value)) this.counts.noOps++;
+			},
+		});
+		replica.observe({
+			onHeartbeat: (_from, {isLeading, deliveredSlot}) => {
+				if (isLeading) this.#setRecoveryEnd(deliveredSlot);
+			},
+			wakeInMs: () => this.#dueInMs,
+			onWake: () => this.#onWake(),
+		});
+		const ownSlot = chat.state.appliedSlot;
+		this.#recovery = {ownSlot, leaderSlot: null};
+		this.report([
+			{type: 'started', view: Math.max(0, replica.core.view), ownSlot: isNew(ownSlot) ? 0 : ownSlot},
+		]);
 	}
 
 	/** After a start: up to which slot the leader had the log. */
@@ -75,12 +87,8 @@ export class StatusReporter {
 		const leading = events.find(event => event.type === 'leading');
 		if (leading) this.#setRecoveryEnd(leading.fromSlot - 1);
 		this.counts.viewsEntered += events.filter(({type}) => type === 'viewEntered').length;
-		if (this.#earlyEvents === null) this.#send(events);
-		else this.#earlyEvents.push(...events);
-	}
-
-	#send(events: readonly ReportedEvent[]): void {
-		const {id, log, sendEvents} = this.#sources;
+		const {chat, log, sendEvents} = this.#sources;
+		const {id} = chat.replica.core.options;
 		const at = Date.now();
 		const reported = this.#eventThrottle.filter(events);
 		if (reported.length === 0) return;
@@ -94,28 +102,15 @@ export class StatusReporter {
 		sendEvents(reported.map(event => ({...event, replica: id, at})));
 	}
 
-	reportStart(): void {
-		const earlyEvents = this.#earlyEvents ?? [];
-		this.#earlyEvents = null;
-		const {replica, chat} = this.#sources.service();
-		const ownSlot = chat.appliedSlot;
-		this.#recovery = {ownSlot, leaderSlot: null};
-		this.#send([
-			{type: 'started', view: Math.max(0, replica.view), ownSlot: isNew(ownSlot) ? 0 : ownSlot},
-			...earlyEvents,
-		]);
-	}
-
-	/** When `onTick` must be called. */
-	get dueInMs(): number {
+	/** Milliseconds until the monitors need the next status. */
+	get #dueInMs(): number {
 		if (!this.#sources.hasMonitors()) return Number.POSITIVE_INFINITY;
 		return this.#publishedAtMs + maxStatusIntervalMs - performance.now();
 	}
 
-	/** To be called after each due tick of the core. */
-	onTick(): void {
+	#onWake(): void {
 		this.#reportRecovery();
-		const {appliedSlot} = this.#sources.service().chat;
+		const {appliedSlot} = this.#sources.chat.state;
 		const now = performance.now();
 		const hasProgress = appliedSlot !== this.#appliedSlot;
 		// Monitors compare replicas, so each reports the end of a quiet time at once.
@@ -128,7 +123,7 @@ export class StatusReporter {
 
 	/** Logs the end of the chat log while it grows. The last such line is the same on all replicas that agree. */
 	#logProgress(nowMs: number): void {
-		const {chat} = this.#sources.service();
+		const {state: chat} = this.#sources.chat;
 		if (chat.appliedSlot === this.#logged.slot || nowMs - this.#logged.atMs < progressIntervalMs) return;
 		this.#logged = {slot: chat.appliedSlot, atMs: nowMs};
 		this.#sources.log(
@@ -139,18 +134,19 @@ export class StatusReporter {
 	/** Reports once after a start that this replica is up to date, and what it got from the others. */
 	#reportRecovery(): void {
 		if (this.#recovery === null) return;
-		const {replica, chat} = this.#sources.service();
+		const {core} = this.#sources.chat.replica;
+		const {state: chat} = this.#sources.chat;
 		const {ownSlot, leaderSlot} = this.#recovery;
 		if (leaderSlot === null || chat.appliedSlot < leaderSlot) return;
 		this.#recovery = null;
 		// What this replica has voted for, it has stored itself, even if it learned of the decision after the start.
 		let storedSlot = ownSlot;
-		while (replica.acceptor.accepted.has(storedSlot + 1)) storedSlot++;
+		while (core.acceptor.accepted.has(storedSlot + 1)) storedSlot++;
 		if (isNew(ownSlot) && storedSlot >= leaderSlot) return;
 		this.report([
 			{
 				type: 'recovered',
-				view: replica.view,
+				view: core.view,
 				ownSlot: isNew(ownSlot) ? 0 : storedSlot,
 				appliedSlot: leaderSlot,
 			},
@@ -158,38 +154,39 @@ export class StatusReporter {
 	}
 
 	serviceState(): ServiceState {
-		const {voterChanges, service, diskSpace} = this.#sources;
-		const {replica, chat} = service();
+		const {diskSpace, replica, state: chat, voters} = this.#sources.chat;
+		const {core} = replica;
 		return {
-			view: Math.max(0, replica.view),
-			leader: replica.leader,
+			view: Math.max(0, core.view),
+			leader: core.leader,
 			position: chat.position,
 			appliedSlot: chat.appliedSlot,
-			hasQuorum: voterChanges.hasQuorum,
-			replicasToStart: voterChanges.replicasToStart,
-			hole: replica.hole,
+			hasQuorum: voters.hasQuorum,
+			replicasToStart: voters.replicasToStart,
+			hole: core.hole,
 			fullDisks: diskSpace.fullDisks,
 		};
 	}
 
 	status(): Status {
-		const {id, service, diskSpace, voterChanges, networkFaults, hasFaultInjection, clients} = this.#sources;
-		const {replica, chat} = service();
-		const {loss, isIsolated, dropped} = networkFaults;
+		const {hasFaultInjection, clients} = this.#sources;
+		const {diskSpace, replica, state: chat} = this.#sources.chat;
+		const {core} = replica;
+		const {loss, isIsolated, dropped} = replica.faults;
 		return {
-			...replica.status(),
-			id,
+			...core.status(),
+			id: core.options.id,
 			now: Date.now(),
 			appliedSlot: chat.appliedSlot,
 			messages: chat.position,
 			hash: chat.hash,
 			hashSlot: chat.appliedSlot,
-			compactedThrough: replica.acceptor.compactedThrough,
+			compactedThrough: core.acceptor.compactedThrough,
 			clients: clients(),
-			connectedPeers: [...voterChanges.heard.keys()],
+			connectedPeers: [...replica.voters.heard.keys()],
 			faults: hasFaultInjection || loss > 0 ? {loss, isIsolated, dropped} : null,
 			counts: this.counts,
-			slotStates: slotSummaryOf(replica),
+			slotStates: slotSummaryOf(core),
 			skippedSlot: this.#skippedSlot(),
 			isDiskLow: diskSpace.isLow,
 			logVersion: {...chat.logVersion, latest: latestLogVersion},
@@ -203,18 +200,12 @@ export class StatusReporter {
 	}
 
 	hashAt(slot: number): HashResponse {
-		const {chat, replica} = this.#sources.service();
-		return {
-			slot,
-			hash: chat.hashAt(slot) ?? null,
-			appliedSlot: chat.appliedSlot,
-			position: chat.position,
-			accepted: replica.acceptor.highestAcceptedSlot,
-		};
+		const {state} = this.#sources.chat;
+		return {slot, hash: state.hashAt(slot) ?? null, appliedSlot: state.appliedSlot, position: state.position};
 	}
 
 	#skippedSlot(): Status['skippedSlot'] {
-		const hold = this.#sources.service().replica.skipHold;
+		const hold = this.#sources.chat.replica.core.skipHold;
 		if (hold === null) return null;
 		const {slot, ticks} = hold;
 		return {slot, remainingMs: Number.isFinite(ticks) ? ticks * this.#sources.cluster.tickMs : null};

@@ -1,9 +1,9 @@
 import {appendFileSync, existsSync, readFileSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
-import {Recorder, replay} from '../../../../source/chat/server/monitoring/input-recording.ts';
+import {InputRecorder, replayInputs} from '../../../../source/chat/server/monitoring/input-recording.ts';
 import {requestFunctions} from '../../../../source/chat/state/requests.ts';
-import type {Input} from '../../../../source/chat/state/types.ts';
+import type {ChatInput} from '../../../../source/chat/state/types.ts';
 import {Replica} from '../../../../source/consensus/index.ts';
 import {TestDirectory} from '../../../cli/test-process.ts';
 import {options as coreOptions, firstVoters, request, value} from '../../../consensus/core-harness.ts';
@@ -23,8 +23,8 @@ const options = {
 	holeTimeoutTicks: Number.POSITIVE_INFINITY,
 };
 const snapshot = {slot: 0, configuration: firstVoters(3)};
-const tick: Input = {type: 'tick', now: 1};
-const accept = (text: string): Input => ({
+const tick: ChatInput = {type: 'tick', now: 1};
+const accept = (text: string): ChatInput => ({
 	type: 'messages',
 	now: 1,
 	from: 0,
@@ -36,8 +36,8 @@ const fail = (text: string) => {
 };
 
 /** Records a run with these inputs. Returns the message of the error that ended it, if any. */
-function record(...inputs: readonly Input[]): string | undefined {
-	const recorder = new Recorder(path, fail);
+function record(...inputs: readonly ChatInput[]): string | undefined {
+	const recorder = new InputRecorder(path, fail);
 	const replica = new Replica(options, requestFunctions, [], snapshot);
 	const observe = recorder.startRun(options, [], snapshot);
 	try {
@@ -62,46 +62,46 @@ describe('replay reports the line of a difference', () => {
 		const lines = linesOf();
 		lines[2] = lines[2]!.replace(/"digest":"\w/, '"digest":"-');
 		rewrite(lines);
-		expect(await replay(path)).toMatchObject({ok: false, difference: {line: 3}, steps: 2});
-		expect((await replay(path)).difference!.text).toMatch(
+		expect(await replayInputs(path)).toMatchObject({ok: false, difference: {line: 3}, steps: 2});
+		expect((await replayInputs(path)).difference!.text).toMatch(
 			/^messages: the output -\w{15} was recorded, now it is /,
 		);
 	});
 
 	test('in an input, by its output', async () => {
 		rewrite(linesOf().map(line => line.replace('"text":"one"', '"text":"two"')));
-		expect(await replay(path)).toMatchObject({ok: false, difference: {line: 3}});
+		expect(await replayInputs(path)).toMatchObject({ok: false, difference: {line: 3}});
 	});
 
 	test('in the initial state', async () => {
 		rewrite(linesOf().map(line => line.replace('"id":1', '"id":0')));
-		expect(await replay(path)).toMatchObject({ok: false, replica: {id: 0}});
+		expect(await replayInputs(path)).toMatchObject({ok: false, replica: {id: 0}});
 	});
 });
 
 test('records a violated invariant, and replays it', async () => {
 	expect(record(accept('one'), accept('two'))).toMatch(/^invariant broken: R3/);
-	expect(await replay(path)).toMatchObject({
+	expect(await replayInputs(path)).toMatchObject({
 		ok: true,
 		broken: {line: 3, text: expect.stringMatching(/^invariant broken: R3/)},
 	});
 	rewrite(linesOf().map(line => line.replace('"two"', '"one"')));
-	expect(await replay(path)).toMatchObject({ok: false, difference: {line: 3}});
+	expect(await replayInputs(path)).toMatchObject({ok: false, difference: {line: 3}});
 });
 
 test('records an infinite hole timeout', async () => {
 	record(tick);
 	expect(JSON.parse(linesOf()[0]!)).toMatchObject({options: {holeTimeoutTicks: 'never'}});
-	expect(await replay(path)).toMatchObject({ok: true, steps: 1});
+	expect(await replayInputs(path)).toMatchObject({ok: true, steps: 1});
 });
 
 describe('the recording of a killed process', () => {
 	test('has an unfinished last line, which replay skips and reports, and the next run begins a new one', async () => {
 		record(tick, accept('one'), tick);
 		writeFileSync(path, readFileSync(path, 'utf8').slice(0, -7));
-		expect(await replay(path)).toMatchObject({ok: true, steps: 2, torn: [4]});
+		expect(await replayInputs(path)).toMatchObject({ok: true, steps: 2, torn: [4]});
 		record(tick, tick);
-		expect(await replay(path)).toMatchObject({ok: true, lives: 2, steps: 4, torn: [4]});
+		expect(await replayInputs(path)).toMatchObject({ok: true, lives: 2, steps: 4, torn: [4]});
 	});
 
 	test('is refused if another line is damaged', async () => {
@@ -109,7 +109,7 @@ describe('the recording of a killed process', () => {
 		const lines = linesOf();
 		lines[2] = lines[2]!.slice(3);
 		rewrite(lines);
-		await expect(replay(path)).rejects.toThrow(
+		await expect(replayInputs(path)).rejects.toThrow(
 			`${path}: line 3 is damaged, so the lines after it cannot be replayed`,
 		);
 	});
@@ -130,16 +130,16 @@ describe('replay refuses', () => {
 		],
 	])('%j: %s', async (text, why) => {
 		writeFileSync(path, text);
-		await expect(replay(path)).rejects.toThrow(why);
+		await expect(replayInputs(path)).rejects.toThrow(why);
 	});
 
 	test('a missing file', async () => {
-		await expect(replay(path)).rejects.toThrow(`cannot read ${path}: ENOENT`);
+		await expect(replayInputs(path)).rejects.toThrow(`cannot read ${path}: ENOENT`);
 	});
 });
 
 test('refuses to record to a directory', () => {
-	expect(() => new Recorder(directory, () => {})).toThrow(`cannot record to ${directory}: EISDIR`);
+	expect(() => new InputRecorder(directory, () => {})).toThrow(`cannot record to ${directory}: EISDIR`);
 });
 
 test('creates a file that only its owner can read', () => {
@@ -151,7 +151,7 @@ test('creates a file that only its owner can read', () => {
 	'stops recording when the disk is full, and the replica continues',
 	() => {
 		const logged: string[] = [];
-		const recorder = new Recorder('/dev/full', text => logged.push(text));
+		const recorder = new InputRecorder('/dev/full', text => logged.push(text));
 		const replica = new Replica(options, requestFunctions, [], snapshot);
 		const observe = recorder.startRun(options, [], snapshot);
 		for (const input of [tick, accept('one')])
@@ -173,7 +173,7 @@ test('replays a replica process that was killed and restarted', async () => {
 	// When this message is decided, everything that the first run left open is decided too.
 	expect(await testDirectory.run(['--nick', 'bob'], 'three\n')).toMatchObject({code: 0});
 	expect(await second.stop('SIGTERM')).toMatchObject({code: 0});
-	const result = await replay(join(testDirectory.path, 'r0.trace'));
+	const result = await replayInputs(join(testDirectory.path, 'r0.trace'));
 	expect(result).toMatchObject({
 		ok: true,
 		lives: 2,

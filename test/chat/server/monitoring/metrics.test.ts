@@ -3,8 +3,8 @@ import {get, type IncomingMessage} from 'node:http';
 import {text} from 'node:stream/consumers';
 import {setTimeout as pause} from 'node:timers/promises';
 import {beforeAll, describe, expect, test} from '@jest/globals';
+import {metricsTokenOf} from '../../../../source/chat/protocol/authentication.ts';
 import {answerWatcher, type Watched} from '../../../../source/chat/server/monitoring/metrics.ts';
-import {metricsTokenOf} from '../../../../source/replication/wire/authentication.ts';
 import {type InProcessCluster, startCluster} from '../test-cluster.ts';
 
 describe('a replica', () => {

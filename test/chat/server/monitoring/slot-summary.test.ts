@@ -1,21 +1,21 @@
 import {expect, test} from '@jest/globals';
 import {decodeStatus} from '../../../../source/chat/protocol/client-codec.ts';
 import {slotSummaryOf} from '../../../../source/chat/server/monitoring/slot-summary.ts';
-import type {JournalEntry} from '../../../../source/chat/state/types.ts';
+import type {ChatJournalEntry} from '../../../../source/chat/state/types.ts';
 import {noOp, type Slot} from '../../../../source/consensus/index.ts';
 import {value as batchOf, CoreHarness, request} from '../../../consensus/core-harness.ts';
 import {statusOf} from '../../client/fake-replica.ts';
 
-const accepted = (view: number, slot: Slot, value = batchOf(request(1))): JournalEntry => ({
+const accepted = (view: number, slot: Slot, value = batchOf(request(1))): ChatJournalEntry => ({
 	type: 'accepted',
 	view,
 	slot,
 	value,
 });
-const decided = (slot: Slot): JournalEntry => ({type: 'decided', slot});
+const decided = (slot: Slot): ChatJournalEntry => ({type: 'decided', slot});
 
 /** Summarizes the slots of a replica with these journal entries after a snapshot. */
-const statesOf = (entries: readonly JournalEntry[], snapshotSlot = 0) =>
+const statesOf = (entries: readonly ChatJournalEntry[], snapshotSlot = 0) =>
 	slotSummaryOf(new CoreHarness(1, {}, [{type: 'view', view: 3}, ...entries], snapshotSlot).tick().replica);
 
 test('returns a letter and the view of the vote for each slot', () => {
@@ -29,21 +29,6 @@ test('returns a letter and the view of the vote for each slot', () => {
 		accepted(3, 5),
 	];
 	expect(statesOf(entries)).toEqual({from: 1, states: 'EN-DA', views: [0, 2, -1, 3, 3]});
-});
-
-test('does not read the requests of applied slots, of which a replica keeps only the text', () => {
-	const value = {at: 5, requests: [request(1)]};
-	const {replica} = new CoreHarness(1, {}, [
-		{type: 'view', view: 3},
-		accepted(0, 1, value),
-		decided(1),
-	]).tick();
-	Object.defineProperty(value, 'requests', {
-		get() {
-			throw new Error('parsed for a status');
-		},
-	});
-	expect(slotSummaryOf(replica).states).toBe('E');
 });
 
 test('marks slots that a snapshot covers, and returns at most 128 slots', () => {

@@ -1,7 +1,12 @@
 import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {defaults} from '../../../../source/chat/cluster.ts';
 import type {ReplicaEvent, Status} from '../../../../source/chat/protocol/events.ts';
-import {StatusReporter, type StatusSources} from '../../../../source/chat/server/monitoring/status.ts';
+import type {ChatReplica} from '../../../../source/chat/server/chat-replica.ts';
+import {StatusReporter} from '../../../../source/chat/server/monitoring/status.ts';
+import type {Request} from '../../../../source/chat/state/types.ts';
+import type {Heartbeat} from '../../../../source/consensus/index.ts';
+import type {ReplicaObserver} from '../../../../source/replication/replica/running-replica.ts';
+import {startCluster} from '../test-cluster.ts';
 
 beforeEach(() => {
 	jest.useFakeTimers();
@@ -10,11 +15,13 @@ afterEach(() => {
 	jest.useRealTimers();
 });
 
+/** Creates a reporter for a fake replica. `observer` gets the hooks that the reporter adds in `start`. */
 function createReporter(hasMonitors = true) {
 	const sent: Array<Status | ReplicaEvent> = [];
 	const logged: string[] = [];
 	const chat = {appliedSlot: 5, position: 3, hash: ''};
 	const replica = {
+		options: {id: 0},
 		view: 1,
 		leader: 0,
 		skipHold: null as {slot: number; ticks: number} | null,
@@ -23,34 +30,38 @@ function createReporter(hasMonitors = true) {
 		learner: {decided: new Map(), highestDecidedSlot: 0, deliveredSlot: 0},
 		status: () => ({}),
 	};
-	const sources = {
-		id: 0,
-		cluster: {...defaults, open: true, replicas: []},
-		service: () => ({replica, chat}),
-		diskSpace: {isLow: false},
-		voterChanges: {hasQuorum: true, heard: new Map()},
-		networkFaults: {loss: 0, isIsolated: false, dropped: 0},
+	const observer = {} as Required<ReplicaObserver<Request>>;
+	const running = {
+		core: replica,
+		machine: {listeners: []},
+		voters: {heard: new Map()},
+		faults: {loss: 0, isIsolated: false, dropped: 0},
+		observe: (hooks: ReplicaObserver<Request>) => Object.assign(observer, hooks),
+	};
+	const reporter = new StatusReporter({
+		chat: {replica: running, state: chat, diskSpace: {isLow: false}} as unknown as ChatReplica,
+		cluster: {...defaults, f: 1, open: true, replicas: []},
 		hasFaultInjection: true,
 		clients: () => 0,
-		log: (line: string, level = 'info') => logged.push(`${level} ${line}`),
+		log: (line, level = 'info') => logged.push(`${level} ${line}`),
 		hasMonitors: () => hasMonitors,
-		sendEvents: (events: readonly ReplicaEvent[]) => sent.push(...events),
-		sendStatus: (status: Status) => sent.push(status),
-	};
-	return {reporter: new StatusReporter(sources as unknown as StatusSources), chat, replica, sent, logged};
+		sendEvents: events => sent.push(...events),
+		sendStatus: status => sent.push(status),
+	});
+	return {reporter, observer, chat, replica, sent, logged};
 }
 
 const heartbeat = (deliveredSlot: number) =>
-	({type: 'heartbeat', isLeading: true, deliveredSlot}) as unknown as Parameters<
-		StatusReporter['onHeartbeat']
-	>[0];
+	({type: 'heartbeat', isLeading: true, deliveredSlot}) as Heartbeat;
 
 describe('StatusReporter', () => {
 	test('logs its progress at most every two seconds, and not while the log stands still', () => {
-		const {reporter, chat, logged} = createReporter(false);
+		const {reporter, observer, chat, logged} = createReporter(false);
+		reporter.start();
+		logged.length = 0;
 		for (let slot = 1; slot <= 100; slot++) {
 			if (slot <= 30) Object.assign(chat, {appliedSlot: slot, position: 2 * slot, hash: `${slot}`.repeat(9)});
-			reporter.onTick();
+			observer.onWake();
 			jest.advanceTimersByTime(100);
 		}
 
@@ -63,7 +74,7 @@ describe('StatusReporter', () => {
 
 	test('logs a hole as a warning', () => {
 		const {reporter, logged} = createReporter();
-		reporter.reportStart();
+		reporter.start();
 		reporter.report([{type: 'holeFound', view: 1, slot: 6, highestDecidedSlot: 7}]);
 		expect(logged).toEqual([
 			expect.stringMatching(/^info .* starts /),
@@ -72,10 +83,10 @@ describe('StatusReporter', () => {
 	});
 
 	test('sends the status with each event, and after the first progress of a quiet replica', () => {
-		const {reporter, chat, sent} = createReporter();
+		const {reporter, observer, chat, sent} = createReporter();
 		jest.advanceTimersByTime(1000);
-		reporter.reportStart();
-		reporter.onTick();
+		reporter.start();
+		observer.onWake();
 		sent.length = 0;
 		chat.position++;
 		reporter.report([{type: 'holeFilled', view: 1, slot: 5}]);
@@ -85,21 +96,25 @@ describe('StatusReporter', () => {
 		]);
 		jest.advanceTimersByTime(1000);
 		sent.length = 0;
-		for (chat.appliedSlot of [6, 7, 8]) reporter.onTick();
+		for (chat.appliedSlot of [6, 7, 8]) observer.onWake();
 		expect(sent).toEqual([expect.objectContaining({appliedSlot: 6})]);
 	});
 
 	test('sends the status to monitors at least every 600 ms, and needs no call without them', () => {
-		const {reporter, sent} = createReporter();
-		reporter.onTick();
+		const {reporter, observer, sent} = createReporter();
+		reporter.start();
+		observer.onWake();
+		sent.length = 0;
 		for (let count = 0; count < 10; count++) {
-			jest.advanceTimersByTime(reporter.dueInMs);
-			reporter.onTick();
+			jest.advanceTimersByTime(observer.wakeInMs());
+			observer.onWake();
 		}
 		const times = sent.map(status => (status as Status).now);
 		expect(times).toHaveLength(10);
 		expect(times[9]! - times[0]!).toBe(5400);
-		expect(createReporter(false).reporter.dueInMs).toBe(Number.POSITIVE_INFINITY);
+		const unwatched = createReporter(false);
+		unwatched.reporter.start();
+		expect(unwatched.observer.wakeInMs()).toBe(Number.POSITIVE_INFINITY);
 	});
 
 	test('counts down to the end of a requested skip, and never up, while ticks are late', () => {
@@ -115,24 +130,24 @@ describe('StatusReporter', () => {
 		expect(remaining[0]).toBe(10_000);
 	});
 
-	test('reports the start before the view that the core has entered meanwhile', () => {
-		const {reporter, sent} = createReporter();
-		reporter.report([{type: 'viewEntered', view: 0, reason: {type: 'voters', voters: [0, 1, 2]}}]);
-		expect(sent).toEqual([]);
-		reporter.reportStart();
-		expect(sent.filter(each => 'type' in each)).toMatchObject([{type: 'started'}, {type: 'viewEntered'}]);
+	test('reports the start before the view that the core has entered meanwhile', async () => {
+		jest.useRealTimers();
+		// A single replica enters its first view while it applies its journal.
+		const cluster = await startCluster(0);
+		await cluster.untilLogged(0, 'enters view 0');
+		expect(cluster.logText(0)).toMatch(/ starts [\s\S]* enters view 0/);
 	});
 
 	test('reports once after a start where the log came from', () => {
-		const {reporter, chat, sent} = createReporter();
-		reporter.reportStart();
-		reporter.onTick();
-		reporter.onHeartbeat(heartbeat(9));
-		reporter.onTick();
+		const {reporter, observer, chat, sent} = createReporter();
+		reporter.start();
+		observer.onWake();
+		observer.onHeartbeat(0, heartbeat(9));
+		observer.onWake();
 		expect(sent).toContainEqual(expect.objectContaining({type: 'started', ownSlot: 5}));
 		expect(sent).not.toContainEqual(expect.objectContaining({type: 'recovered'}));
 		chat.appliedSlot = 9;
-		for (let tick = 0; tick < 3; tick++) reporter.onTick();
+		for (let tick = 0; tick < 3; tick++) observer.onWake();
 		expect(sent.filter(each => 'type' in each && each.type === 'recovered')).toEqual([
 			expect.objectContaining({ownSlot: 5, appliedSlot: 9}),
 		]);
@@ -145,29 +160,29 @@ describe('StatusReporter', () => {
 	])(
 		'what it has voted for since a start with slot %i did not come from the others',
 		(ownSlot, voted, reported) => {
-			const {reporter, chat, replica, sent} = createReporter();
+			const {reporter, observer, chat, replica, sent} = createReporter();
 			chat.appliedSlot = ownSlot;
-			reporter.reportStart();
+			reporter.start();
 			for (const slot of voted) replica.acceptor.accepted.set(slot, {});
 			chat.appliedSlot = 7;
-			reporter.onHeartbeat(heartbeat(7));
-			reporter.onTick();
+			observer.onHeartbeat(0, heartbeat(7));
+			observer.onWake();
 			expect(sent.filter(each => 'type' in each && each.type === 'recovered')).toMatchObject(reported);
 		},
 	);
 
 	test.each([
 		['a leader', ({reporter}) => reporter.report([{type: 'leading', view: 0, fromSlot: 1, promises: 2}])],
-		['a follower', ({reporter}) => reporter.onHeartbeat(heartbeat(0))],
+		['a follower', ({observer}) => observer.onHeartbeat(0, heartbeat(0))],
 	] satisfies [string, (created: ReturnType<typeof createReporter>) => void][])(
 		'reports no recovery of %s of a new cluster, even if it has applied a slot by then',
 		(_, findLeader) => {
 			const created = createReporter();
 			created.chat.appliedSlot = 0;
-			created.reporter.reportStart();
+			created.reporter.start();
 			findLeader(created);
 			created.chat.appliedSlot = 1;
-			created.reporter.onTick();
+			created.observer.onWake();
 			expect(created.sent).not.toContainEqual(expect.objectContaining({type: 'recovered'}));
 		},
 	);

@@ -1,0 +1,54 @@
+/**
+ * The replication library says only what is wrong. This file adds what a user of the chat can do about it, in
+ * terms of the chat's commands, flags and files.
+ */
+
+import type {StorageErrorKind} from '../common/errors.ts';
+import {messageOf, StorageError} from '../common/errors.ts';
+import {programName} from '../common/program-name.ts';
+import {notEncrypted, otherCertificate} from '../common/sockets/address.ts';
+import type {HandshakeError} from '../replication/index.ts';
+
+const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
+	lost: `this replica does not vote, and the others go on without it; restore its files, or replace its storage with ${programName} replace ID`,
+	notWritable: 'start in a directory of your own, or name one with --data',
+	notPrivate: 'chmod 700 it, or choose another --data',
+	noPermissions: 'name a directory on another disk, such as --data ~/paxos-chat',
+	noLocks: 'name a directory on another disk with --data',
+	otherVersion: `to keep its messages, rename it, and run \`${programName} restore\` with the new name`,
+	otherCluster: 'put the right secret back beside it, or choose another --data',
+	otherReplica: 'choose another --data',
+};
+
+/** Returns the message of an error, followed by advice if it is a `StorageError`. */
+export const explainError = (error: unknown): string =>
+	error instanceof StorageError ? `${error.message}: ${storageAdvice[error.kind]}` : messageOf(error);
+
+/** Adds advice to a result of `describeDialError`. */
+export function explainDialProblem(problem: string): string {
+	const advice = 'use the same cluster.json everywhere';
+	if (problem === otherCertificate) return `${problem} than the one in cluster.json: ${advice}`;
+	return problem === notEncrypted ? `${problem}: ${advice}` : problem;
+}
+
+/** Says why a peer cannot be connected, and what to do about it. The result follows the name of the peer. */
+export function explainPeerProblem({kind, text, replica}: HandshakeError): string {
+	const copySecret = 'copy DATA/secret of one replica to all the others';
+	switch (kind) {
+		// The id of a chat's cluster is derived from its secret.
+		case 'cluster':
+			return `has another secret: ${copySecret}`;
+		case 'proof':
+			return `${text}: ${copySecret}`;
+		case 'rules':
+			return 'is configured for another number of sessions: use one cluster.json';
+		case 'address':
+			return `${text}: check the address of replica ${replica} in every cluster.json`;
+		case 'storage':
+			return `${text}: restore its latest DATA/replica-${replica}, or replace it with: ${programName} replace ${replica}; the others go on without it`;
+		case 'certificate':
+			return explainDialProblem(text);
+		default:
+			return text;
+	}
+}

@@ -1,0 +1,87 @@
+import type {Logger} from '../../common/logger.ts';
+import type {Disk, LogPoint, ReadableFile} from '../../replication/index.ts';
+import {logStart} from '../../replication/index.ts';
+import type {ReplicaPaths} from '../directory/paths.ts';
+import type {RedactedSlots} from '../state/redaction.ts';
+import {ReplicatedState} from '../state/replicated-state.ts';
+import {addMark, ChatLog} from './chat-log.ts';
+import {linesOf, logProgress, overwriteTexts, readSlots} from './log-file.ts';
+import {readRedactions} from './redactions.ts';
+import {readStateCache, type StateCache, writeStateCache} from './state-cache.ts';
+
+type RecoverOptions = {
+	readonly disk: Disk;
+	readonly paths: ReplicaPaths;
+	/** The point at which the journal starts. */
+	readonly start: LogPoint;
+	/** See ReplicatedState. */
+	readonly sessions: number;
+	/** Called with the first error of the chat log. Nothing is written after it. */
+	readonly onError: (error: Error) => void;
+	readonly log: Logger;
+};
+
+/** Recovers the chat's state at the start of the journal, and opens its log. Rejects with a UserError on damage. */
+export async function recoverChat(
+	options: RecoverOptions,
+): Promise<{readonly state: ReplicatedState; readonly chatLog: ChatLog}> {
+	const {disk, paths, start, onError} = options;
+	const redacted = await readRedactions(paths.redactions, disk);
+	const {chat, marks} = await recoverState(options, start, redacted);
+	// This truncates the chat log, which is safe: the journal has everything that followed.
+	const chatLog = await ChatLog.open(paths.chatLog, {marks, end: chat.end, redacted}, onError, disk);
+	return {state: chat, chatLog};
+}
+
+type RecoveredChat = {readonly chat: ReplicatedState; readonly marks: readonly LogPoint[]};
+
+/** The state at the start of the journal: from the cache if that leads there, or else from the chat log alone. */
+async function recoverState(
+	options: RecoverOptions,
+	start: LogPoint,
+	redacted: RedactedSlots,
+): Promise<RecoveredChat> {
+	const {paths, log, disk} = options;
+	let cache = await readStateCache(paths.snapshot, disk);
+	const file = await disk.openLog(paths.chatLog);
+	try {
+		// A crash may have come in the middle of it.
+		await overwriteTexts(file, redacted, start.bytes);
+		const {chat, marks} = await replayLog(options, file, start, redacted, cache).catch((error: Error) => {
+			if (!cache) throw error;
+			log(`${paths.snapshot} cannot be used (${error.message.split(';')[0]}): reads the whole log`, 'warn');
+			cache = undefined;
+			return replayLog(options, file, start, redacted);
+		});
+		// The next start need not read all this again.
+		if (start.bytes > (cache?.state.end.bytes ?? 0))
+			await writeStateCache(paths.snapshot, {state: chat.state(), marks}, disk);
+		return {chat, marks};
+	} finally {
+		await file.close();
+	}
+}
+
+async function replayLog(
+	{paths: {chatLog: path}, sessions, log}: RecoverOptions,
+	file: ReadableFile,
+	start: LogPoint,
+	redacted: RedactedSlots,
+	cache?: StateCache,
+): Promise<RecoveredChat> {
+	const chat = new ReplicatedState({sessions}, cache?.state);
+	const marks = [...(cache?.marks ?? [logStart])];
+	// So a log is noticed that is not the one of the cache.
+	for await (const _ of readSlots(path, file, marks.at(-1)!, chat.end, redacted));
+	const onProgress = logProgress(`reads ${path}`, log);
+	for await (const slots of readSlots(path, file, chat.end, start, redacted)) {
+		for (const slot of slots) {
+			chat.replay(linesOf(path, slot), slot.end);
+			addMark(marks, slot.end);
+		}
+
+		onProgress(chat.end.bytes / start.bytes);
+	}
+
+	return {chat, marks};
+}

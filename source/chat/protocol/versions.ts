@@ -1,0 +1,5 @@
+import {negotiateVersions} from '../../replication/index.ts';
+import {protocolVersion} from './events.ts';
+
+/** Version negotiation between the clients and replicas of the chat. */
+export const {chooseVersion, isSupported, describeMismatch} = negotiateVersions(protocolVersion);

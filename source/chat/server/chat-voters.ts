@@ -1,0 +1,116 @@
+import type {Logger} from '../../common/logger.ts';
+import type {ReplicaId} from '../../consensus/index.ts';
+import type {RunningReplica} from '../../replication/index.ts';
+import type {ClusterConfig} from '../cluster.ts';
+import {addressOf} from '../cluster.ts';
+import type {ChatMachine} from '../log/chat-machine.ts';
+import {describeFounding} from '../protocol/event-text.ts';
+import type {LogTransfer} from '../protocol/messages.ts';
+import {createVersionRequest, latestLogVersion} from '../state/log-version.ts';
+import type {Request} from '../state/types.ts';
+
+/** The parts of a replica that `ChatVoters` uses. */
+type VotingReplica = Pick<
+	RunningReplica<Request, LogTransfer, ChatMachine>,
+	'core' | 'voters' | 'propose'
+> & {
+	readonly machine: Pick<ChatMachine, 'membership' | 'logVersion'>;
+	readonly peers: {senderOf(peer: ReplicaId): {readonly version: number} | undefined};
+};
+
+/**
+ * What the chat concludes from its voters: whether a new cluster may take messages yet, what the operator has to
+ * do, and when the log's version can be raised. The library's `VoterPolicy` changes the voters.
+ */
+export class ChatVoters {
+	readonly #replica: VotingReplica;
+	readonly #log: Logger;
+	#lastNotice: string | undefined;
+	#isQuiescing = false;
+
+	constructor(replica: VotingReplica, log: Logger) {
+		this.#replica = replica;
+		this.#log = log;
+	}
+
+	get hasQuorum(): boolean {
+		return this.#isFounded && this.#replica.voters.hasQuorum;
+	}
+
+	/** Why requests are refused: every message must reach f+1 disks, even while the cluster is being founded. */
+	get refusalReason(): string | undefined {
+		if (this.#isFounded) return undefined;
+		const {replicasToStart} = this;
+		return replicasToStart > 0
+			? describeFounding(replicasToStart, this.#cluster.f)
+			: `too few replicas have a vote: waiting for ${namesOf(this.#replica.voters.missing)}`;
+	}
+
+	/** See `ServiceState.replicasToStart`. A replica that has not met the founder yet cannot tell, and says 0. */
+	get replicasToStart(): number {
+		const {core, voters} = this.#replica;
+		const {ids} = core.voters;
+		if (this.#isFounded || ids.length === 0) return 0;
+		const started = new Set([core.options.id, ...ids, ...voters.heard.keys()]);
+		return Math.max(0, 2 * this.#cluster.f - started.size);
+	}
+
+	/** Stops changing the voters and the log's version, so that all logs are equal when the cluster stops. */
+	quiesce(): void {
+		this.#isQuiescing = true;
+		this.#replica.voters.pause();
+	}
+
+	/** Logs what the operator has to do, and raises the log's version if possible. Call it periodically. */
+	check(): void {
+		const notice = this.#notice;
+		if (notice !== undefined && notice !== this.#lastNotice) this.#log(notice, 'warn');
+		this.#lastNotice = notice;
+		if (!this.#isQuiescing) this.#raiseLogVersion();
+	}
+
+	get #cluster(): ClusterConfig {
+		return this.#replica.machine.membership.cluster;
+	}
+
+	/** True once a majority of the voters is more than f replicas, which takes 2f voters. */
+	get #isFounded(): boolean {
+		const {core, machine} = this.#replica;
+		const {ids, majority} = core.voters;
+		return ids.length > 0 && (machine.membership.replicas.slot > 0 || majority > this.#cluster.f);
+	}
+
+	/** On the leader, raises the version once all voters are alive and speak a later one than the log has. */
+	#raiseLogVersion(): void {
+		const {core, machine, peers, voters} = this.#replica;
+		const {active} = voters;
+		if (core.proposer.phase !== 'leading' || active.length < core.voters.ids.length) return;
+		const versions = active.flatMap(id => (id === core.options.id ? [] : (peers.senderOf(id)?.version ?? 0)));
+		const version = Math.min(latestLogVersion, ...versions);
+		if (version <= machine.logVersion.version) return;
+		this.#log(
+			`all voters speak protocol ${version}: the log needs it from now on, and earlier releases cannot take part any more`,
+		);
+		this.#replica.propose([createVersionRequest(version)]);
+	}
+
+	get #notice(): string | undefined {
+		const {voters, proposer, leader, learner, options} = this.#replica.core;
+		const {missing} = this.#replica.voters;
+		const own = addressOf(this.#cluster, options.id);
+		if (!own) return 'is no replica of this cluster any more: it may be switched off';
+		if (own.isLeaving) return 'leaves the cluster: it has a vote until the others can do without';
+		if (this.replicasToStart > 0) return this.refusalReason;
+		if (proposer.phase === 'leading' && missing.length > 0)
+			return `waits for ${namesOf(missing)}: a replica gets its vote once it answers and has caught up`;
+		if (voters.ids.length === 0)
+			return 'has no vote yet, and has met no replica that has one: start the one with which the cluster was founded, or, if its storage is lost, a new cluster with another --data';
+		const leaderSlot = this.#replica.voters.lastSlotOf(leader ?? options.id);
+		if (leaderSlot === undefined || learner.deliveredSlot < leaderSlot) return undefined;
+		return voters.isVoting || !voters.has(options.id)
+			? undefined
+			: `has no vote, as other storage of r${options.id} has it; if this one is to be used, type: paxos-chat replace ${options.id}`;
+	}
+}
+
+const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');

@@ -1,0 +1,114 @@
+import {once} from 'node:events';
+import {
+	createServer,
+	type IncomingMessage,
+	request as requestPlain,
+	type Server,
+	type ServerResponse,
+} from 'node:http';
+import {createServer as createEncryptedServer, request as requestEncrypted} from 'node:https';
+import {formatAddress} from '../common/sockets/address.ts';
+import {certificateProblem} from '../common/sockets/dial.ts';
+import {codeOf} from '../common/system-errors.ts';
+import type {JoinChannel, JoinResponse} from './join.ts';
+import type {NodeOptions} from './options.ts';
+import {parseAddress} from './options.ts';
+
+const path = '/join';
+const maxBodyBytes = 65_536;
+const httpTimeouts = {headersTimeout: 5000, requestTimeout: 30_000};
+const selfCheckTimeoutMs = 1000;
+
+type ListenOptions = Pick<NodeOptions<never, unknown, never>, 'address' | 'bind' | 'tls'>;
+
+/** The production `JoinChannel`: POST requests to the HTTP server on which the node's peers connect too. */
+export class HttpJoinChannel implements JoinChannel {
+	readonly httpServer: Server;
+	readonly #options: ListenOptions;
+	#answer: (body: string) => Promise<JoinResponse> = async () => ({status: 503, body: '{}'});
+
+	constructor(options: ListenOptions) {
+		const {tls} = options;
+		this.#options = options;
+		// socket.io wraps the listener that exists when it attaches, and passes on the requests that are not its
+		// own.
+		const listener = (request: IncomingMessage, response: ServerResponse) =>
+			void this.#respond(request, response);
+		this.httpServer = tls
+			? createEncryptedServer(
+					{...httpTimeouts, key: tls.key, cert: tls.cert, minVersion: 'TLSv1.3'},
+					listener,
+				)
+			: createServer(httpTimeouts, listener);
+	}
+
+	async listen(answer: (body: string) => Promise<JoinResponse>): Promise<void> {
+		const {address, bind, tls} = this.#options;
+		const {host, port} = parseAddress(address);
+		this.#answer = answer;
+		this.httpServer.listen(port, bind ?? host);
+		await once(this.httpServer, 'listening');
+		if (tls) await this.#checkOwnCertificate(formatAddress({host: bind ?? host, port}));
+	}
+
+	post(address: string, body: string, timeoutMs: number): Promise<JoinResponse> {
+		return this.#post(address, body, timeoutMs).catch((error: Error) => {
+			throw new Error(describeRequestError(error), {cause: error});
+		});
+	}
+
+	async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+		const {status, body} =
+			request.url === path && request.method === 'POST'
+				? await readBody(request).then(this.#answer, () => ({status: 400, body: '{}'}))
+				: {status: 404, body: '{}'};
+		response.writeHead(status, {connection: 'close'}).end(body);
+	}
+
+	/**
+	 * Rejects if other nodes would refuse this node's certificate, which would make it an unreachable member.
+	 */
+	async #checkOwnCertificate(address: string): Promise<void> {
+		await this.#post(address, '{}', selfCheckTimeoutMs).catch((error: Error) => {
+			if (certificateProblem(codeOf(error)))
+				throw new Error(
+					`other nodes would refuse \`tls.cert\`: ${error.message}; it must be valid, and signed by \`tls.ca\``,
+				);
+		});
+	}
+
+	#post(address: string, body: string, timeoutMs: number): Promise<JoinResponse> {
+		const {tls} = this.#options;
+		const url = new URL(path, `${tls ? 'https' : 'http'}://${address}`);
+		const options = {method: 'POST', signal: AbortSignal.timeout(timeoutMs)};
+		return new Promise((resolve, reject) => {
+			const onResponse = (response: IncomingMessage) =>
+				readBody(response).then(text => resolve({status: response.statusCode ?? 0, body: text}), reject);
+			const request = tls
+				? requestEncrypted(
+						url,
+						{...options, ca: [tls.ca ?? tls.cert], checkServerIdentity: () => undefined},
+						onResponse,
+					)
+				: requestPlain(url, options, onResponse);
+			request.on('error', reject);
+			request.end(body);
+		});
+	}
+}
+
+function describeRequestError(error: Error): string {
+	if (error.name === 'AbortError') return 'no answer, perhaps because it has no quorum';
+	const isAboutTls = codeOf(error) === 'ECONNRESET' || certificateProblem(codeOf(error)) !== undefined;
+	return `${error.message.trim()}${isAboutTls ? '; do all nodes have `tls`, with the same certificate authority?' : ''}`;
+}
+
+async function readBody(message: IncomingMessage): Promise<string> {
+	let text = '';
+	for await (const chunk of message.setEncoding('utf8')) {
+		text += chunk;
+		if (text.length > maxBodyBytes) throw new Error('too long');
+	}
+
+	return text;
+}

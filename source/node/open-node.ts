@@ -1,0 +1,119 @@
+import {createHash} from 'node:crypto';
+import type {Logger} from '../common/logger.ts';
+import {majorityOf} from '../consensus/index.ts';
+import type {ReplicaIdentity} from '../replication/index.ts';
+import {createStorage, randomId, readReplicaIdentity} from '../replication/index.ts';
+import type {JoinWelcome} from './join.ts';
+import {handleJoinRequest, JoinClient} from './join.ts';
+import {foundCluster, lockNodeDirectory} from './node-directory.ts';
+import type {NodeEnvironment} from './node-environment.ts';
+import {toNodeError} from './node-errors.ts';
+import type {NodeOptions} from './options.ts';
+import type {Member} from './requests.ts';
+import {nodeCodecs} from './requests.ts';
+import {RunningNode} from './running-node.ts';
+
+type Application = NodeOptions<unknown, unknown, unknown>;
+
+/**
+ * Starts a node in any environment: locks the directory, founds or joins a cluster if it is empty, and starts
+ * the replica. Rejects, with everything closed, if the node must not start.
+ */
+export async function openNode(
+	application: Application,
+	environment: NodeEnvironment,
+	log: Logger,
+): Promise<RunningNode> {
+	const key = createHash('sha256')
+		.update(`paxos-chat node\n${application.secret ?? ''}`)
+		.digest();
+	const client = new JoinClient(environment, key, log);
+	const directory = await lockNodeDirectory(environment.disk, application.directory, log).catch(
+		(error: unknown) => {
+			throw toNodeError(error);
+		},
+	);
+	let node: RunningNode | undefined;
+	// Other nodes are told that this one is not ready until it has started.
+	let member: RunningNode | undefined;
+	try {
+		await environment.joinChannel.listen(body => handleJoinRequest(body, key, member));
+		const {identity, seeds} = await loadOrCreateIdentity(application, environment, directory.path, client);
+		node = await RunningNode.start(application, {environment, directory, identity, seeds, key, log});
+		checkAddress(application, identity, node);
+		if (seeds.length === 0) await refuseOtherCluster(application, node, client);
+		// The node has joined before, but stopped before it received any log.
+		if (seeds.length + node.members.length === 0)
+			node.setSeeds((await joinCluster(application, client, identity.storageId, node.stopped)).members);
+		await node.activate();
+		member = node;
+		return node;
+	} catch (error) {
+		await (node ? node.stop() : Promise.all([environment.network.close(), directory.unlock()])).catch(
+			() => {},
+		);
+		throw toNodeError(error);
+	}
+}
+
+/** Returns the identity in the directory. If there is none yet, founds a cluster or joins one. */
+async function loadOrCreateIdentity(
+	application: Application,
+	environment: NodeEnvironment,
+	path: string,
+	client: JoinClient,
+): Promise<{readonly identity: ReplicaIdentity; readonly seeds: readonly Member[]}> {
+	const {disk} = environment;
+	if (await disk.exists(path)) return {identity: await readReplicaIdentity(path, disk), seeds: []};
+	if (application.found)
+		return {identity: await foundCluster(environment, path, application.address), seeds: []};
+	const storageId = randomId(environment);
+	const {cluster, id, members} = await joinCluster(application, client, storageId);
+	const identity = {cluster, id, storageId};
+	await createStorage(disk, nodeCodecs.values, path, identity);
+	return {identity, seeds: members};
+}
+
+function joinCluster(
+	{address, directory, join = []}: Application,
+	client: JoinClient,
+	storageId: string,
+	signal?: AbortSignal,
+): Promise<JoinWelcome> {
+	const others = join.filter(other => other !== address);
+	if (others.length > 0) return client.join(others, {address, storageId}, signal);
+	throw new TypeError(
+		`${directory} holds no log yet: start the first node of a new cluster with \`found: true\`, and all others with \`join: ['HOST:PORT']\` of another node`,
+	);
+}
+
+/** Throws if the log has a different address for this node. */
+function checkAddress({address}: Application, identity: ReplicaIdentity, {members}: RunningNode): void {
+	const own = members.find(({id}) => id === identity.id);
+	if (own && own.address !== address)
+		throw new Error(
+			`the cluster knows this node as ${own.address}: start it with that address, or with an empty directory and \`join\``,
+		);
+}
+
+/**
+ * Rejects if no node of this directory's cluster answers, while another cluster does: at an address in
+ * `join`, or in place of a majority of the members. A single member may have founded another cluster by
+ * mistake.
+ */
+async function refuseOtherCluster(
+	{address: own, directory, join = []}: Application,
+	node: RunningNode,
+	client: JoinClient,
+): Promise<void> {
+	const members = node.members.map(({address}) => address);
+	const asked = [...new Set([...join, ...members])].filter(address => address !== own);
+	const clusters = await Promise.all(asked.map(address => client.clusterAt(address)));
+	if (clusters.includes(node.cluster)) return;
+	const others = asked.filter((_, index) => clusters[index] !== undefined);
+	if (others.length < majorityOf(members.length) && others.every(address => members.includes(address)))
+		return;
+	throw new Error(
+		`${directory} belongs to another cluster than ${others.join(' and ')}: start this node with its own directory, or with an empty one and \`join\``,
+	);
+}

@@ -1,0 +1,162 @@
+import {dirname} from 'node:path';
+import {UserError} from '../../common/errors.ts';
+import type {Logger} from '../../common/logger.ts';
+
+/** Every operation by which a replica reads or changes its storage. Failures are the system's errors. */
+export type Disk = FileOperations &
+	FileReader &
+	LogFileSystem &
+	DirectoryGuards & {
+		exists(path: string): Promise<boolean>;
+		/** Reads up to `length` bytes of a file, starting at `position`. */
+		readRange(path: string, position: number, length: number): Promise<Buffer>;
+		/** Reads a text file; undefined if it does not exist. `isPrivate`: other users cannot access it. */
+		readPrivateFile(path: string): Promise<{text: string; isPrivate: boolean} | undefined>;
+		/** Returns the free space, in bytes, of the file system that holds this path. */
+		freeBytes(path: string): Promise<number>;
+	};
+
+/** Keeps other users, processes and machines out of a directory. */
+type DirectoryGuards = {
+	/** Returns whether the directory exists, and restricts it to its owner if so. */
+	isPrivateDirectory(path: string): Promise<boolean>;
+	/** Creates the directory and its parents if necessary, and restricts it to its owner. */
+	ensurePrivateDirectory(path: string): Promise<void>;
+	/** Locks a directory for this process; undefined if another process holds the lock. */
+	lock(directory: string): Promise<Unlock | undefined>;
+	/** Runs `run` with the lock of a directory, waiting briefly for another process that holds it. */
+	withLock<Result>(directory: string, run: () => Promise<Result>): Promise<Result>;
+	/** Reserves a directory on a shared disk for this machine; undefined if another machine has it. */
+	lease(directory: string, log: Logger): Promise<Lease | undefined>;
+};
+
+export type Unlock = () => Promise<void>;
+
+export type Lease = {
+	/** Rejects with a UserError if another machine has taken the lease, because this one did not renew it in time. */
+	readonly lost: Promise<never>;
+	readonly release: () => Promise<void>;
+};
+
+/** All changes, except writes to a `LogFile`. */
+export type FileOperations = {
+	write(
+		fd: number,
+		buffer: Buffer,
+		offset: number,
+		length: number,
+		position: number,
+		done: (error: Error | null, written: number) => void,
+	): void;
+	fdatasync(fd: number, done: (error: Error | null) => void): void;
+	/** Creates or empties a file of mode 0600. */
+	create(path: string): Promise<number>;
+	close(fd: number): Promise<void>;
+	fsync(fd: number): Promise<void>;
+	rename(from: string, to: string): Promise<void>;
+	unlink(path: string): Promise<void>;
+	/** Creates a directory of mode 0700. */
+	makeDirectory(path: string): Promise<void>;
+	/** Removes a file or a directory with its content, if it exists. */
+	removeAll(path: string): Promise<void>;
+	syncDirectory(path: string): Promise<void>;
+};
+
+/** Both reject with ENOENT if the path does not exist. */
+export type FileReader = {
+	list(directory: string): Promise<readonly string[]>;
+	/** `memory`: used for the content if it is long enough. */
+	read(path: string, memory?: Buffer): Promise<Buffer>;
+};
+
+export type ReadableFile = {
+	read(buffer: Buffer, offset: number, length: number, position: number): Promise<{bytesRead: number}>;
+};
+
+export type LogFile = ReadableFile & {
+	size(): Promise<number>;
+	/** Writes synchronously into the page cache. Returns the number of bytes; throws the system's error. */
+	write(bytes: Buffer, from: number, length: number, position: number): number;
+	truncate(bytes: number): Promise<void>;
+	datasync(): Promise<void>;
+	close(): Promise<void>;
+};
+
+export type LogFileSystem = {
+	/** Opens a file of mode 0600, and creates it if it does not exist. */
+	openLog(path: string): Promise<LogFile>;
+	syncDirectory(path: string): Promise<void>;
+};
+
+/** Returns a reader that reuses one buffer, so each result is valid only until the next read. */
+export function withReusedBuffer(reader: FileReader): FileReader {
+	let memory: Buffer | undefined;
+	return {
+		list: reader.list,
+		async read(path) {
+			const content = await reader.read(path, memory);
+			if (content.length > (memory?.length ?? 0)) memory = content;
+			return content;
+		},
+	};
+}
+
+/** Writes the whole buffer. Rejects with the system's error, or if a write makes no progress. */
+export async function writeAll(
+	files: FileOperations,
+	fd: number,
+	buffer: Buffer,
+	position: number,
+): Promise<void> {
+	for (let done = 0; done < buffer.length; ) {
+		const written = await new Promise<number>((resolve, reject) => {
+			files.write(fd, buffer, done, buffer.length - done, position + done, (error, count) => {
+				if (error) reject(error);
+				else resolve(count);
+			});
+		});
+		if (written === 0) throw new Error('the disk took nothing of a write');
+		done += written;
+	}
+}
+
+/** Replaces a file atomically: after a crash it has the old content or the new one. Mode 0600. */
+export async function writeAtomically(
+	path: string,
+	text: string | Buffer,
+	files: FileOperations,
+): Promise<void> {
+	const temporary = `${path}.new`;
+	await writeDurably(temporary, text, files);
+	await files.rename(temporary, path);
+	await files.syncDirectory(dirname(path));
+}
+
+/** Writes and syncs a file of mode 0600. Its name is durable only after `syncDirectory`. */
+export async function writeDurably(
+	path: string,
+	content: string | Buffer,
+	files: FileOperations,
+): Promise<void> {
+	const fd = await files.create(path);
+	try {
+		await writeAll(files, fd, Buffer.from(content), 0);
+		await files.fsync(fd);
+	} finally {
+		await files.close(fd);
+	}
+}
+
+/** Reads a key file; undefined if there is none. Rejects with a UserError if other users can read it. */
+export async function readKey(
+	path: string,
+	disk: Pick<Disk, 'readPrivateFile'>,
+): Promise<string | undefined> {
+	const file = await disk.readPrivateFile(path);
+	if (file?.isPrivate === false)
+		throw new UserError(
+			`${path} can be read by other users: chmod 600 it, or move it to another disk if that has no effect`,
+			2,
+		);
+	return file?.text;
+}

@@ -1,0 +1,129 @@
+import {randomBytes} from 'node:crypto';
+import {close, constants, existsSync, fdatasync, fsync, write, writeSync} from 'node:fs';
+import {link, mkdir, open, readdir, rename, rm, statfs, unlink} from 'node:fs/promises';
+import {dirname} from 'node:path';
+import {promisify} from 'node:util';
+import {openRegular, openRegularDescriptor, withRegularFile} from '../../common/regular-file.ts';
+import {codeOf, retryWhenOutOfFiles} from '../../common/system-errors.ts';
+import {lockDirectory, withLock} from './directory-lock.ts';
+import type {Disk, FileOperations, FileReader, LogFileSystem} from './disk.ts';
+import {writeDurably} from './disk.ts';
+import {takeLease} from './lease.ts';
+import {ensureDataDirectory, isPrivateDirectory, readPrivateFile} from './private-files.ts';
+
+/** A shorter write is copied into the page cache in less time than a round trip to a thread takes. */
+const longWriteBytes = 65_536;
+
+const files: FileOperations = {
+	/** Synchronous, unless it is long: the zeros of a new segment would stop the replica until all are written. */
+	write(fd, buffer, offset, length, position, done) {
+		if (length >= longWriteBytes) return write(fd, buffer, offset, length, position, done);
+		let written: number;
+		try {
+			written = writeSync(fd, buffer, offset, length, position);
+		} catch (error) {
+			process.nextTick(done, error as Error, 0);
+			return;
+		}
+
+		done(null, written);
+	},
+	fdatasync,
+	create: path => retryWhenOutOfFiles(() => openRegularDescriptor(path, 'overwrite')),
+	close: promisify(close),
+	fsync: promisify(fsync),
+	rename,
+	unlink,
+	makeDirectory: path => mkdir(path, {mode: 0o700}),
+	removeAll: path => rm(path, {recursive: true, force: true}),
+	syncDirectory,
+};
+
+const reader: FileReader = {
+	list: path => retryWhenOutOfFiles(() => readdir(path)),
+	async read(path, memory = Buffer.alloc(0)) {
+		const file = await retryWhenOutOfFiles(() => openRegular(path));
+		try {
+			const {size} = await file.stat();
+			const buffer = size > memory.length ? Buffer.allocUnsafeSlow(size) : memory;
+			const {bytesRead} = await file.read(buffer, 0, size, 0);
+			return buffer.subarray(0, bytesRead);
+		} finally {
+			await file.close();
+		}
+	},
+};
+
+const logs: LogFileSystem = {
+	async openLog(path) {
+		const file = await openRegular(path, 'updateOrCreate');
+		return {
+			read: (buffer, offset, length, position) => file.read(buffer, offset, length, position),
+			size: async () => (await file.stat()).size,
+			write: (bytes, from, length, position) => writeSync(file.fd, bytes, from, length, position),
+			async truncate(bytes) {
+				await file.truncate(bytes);
+				await file.chmod(0o600);
+			},
+			datasync: () => promisify(fdatasync)(file.fd),
+			close: () => file.close(),
+		};
+	},
+	syncDirectory,
+};
+
+/**
+ * The real file system. Files are synced by descriptor, because Yarn's Plug'n'Play replaces Node's file handles
+ * with ones that cannot sync.
+ */
+export const systemDisk: Disk = {
+	...files,
+	...reader,
+	...logs,
+	exists: async path => existsSync(path),
+	readRange: (path, position, length) =>
+		withRegularFile(path, 'read', async file => {
+			const {buffer, bytesRead} = await file.read(Buffer.allocUnsafe(length), 0, length, position);
+			return buffer.subarray(0, bytesRead);
+		}),
+	readPrivateFile,
+	isPrivateDirectory,
+	ensurePrivateDirectory: ensureDataDirectory,
+	lock: lockDirectory,
+	withLock,
+	lease: takeLease,
+	freeBytes: async path => {
+		const {bavail, bsize} = await statfs(path);
+		return bavail * bsize;
+	},
+};
+
+/** Makes new, renamed and removed names in a directory durable. */
+async function syncDirectory(path: string): Promise<void> {
+	const handle = await retryWhenOutOfFiles(() => open(path, constants.O_RDONLY | constants.O_DIRECTORY));
+	try {
+		await files.fsync(handle.fd);
+	} finally {
+		await handle.close();
+	}
+}
+
+/**
+ * Creates a file of mode 0600 if there is none, and resolves with whether it did. Processes that start together all
+ * find the content of the first one.
+ */
+export async function createPrivateFile(path: string, text: string): Promise<boolean> {
+	const temporary = `${path}.${randomBytes(8).toString('hex')}.new`;
+	try {
+		await writeDurably(temporary, text, files);
+		// `link` does not replace a file.
+		await link(temporary, path);
+		return true;
+	} catch (error) {
+		if (codeOf(error) === 'EEXIST') return false;
+		throw error;
+	} finally {
+		await rm(temporary, {force: true});
+		await syncDirectory(dirname(path));
+	}
+}

@@ -1,0 +1,62 @@
+/**
+ * The replication library: runs any `StateMachine` on the consensus core, with a journal, peers and
+ * checkpoints. Applications import only this file. See README.md beside it.
+ */
+
+export {decodeChecksummed, encodeChecksummed} from './disk/checksummed-json.ts';
+export {isLocked, lockName, waitForLock, withLock} from './disk/directory-lock.ts';
+export {
+	type Disk,
+	type FileOperations,
+	type FileReader,
+	type LogFile,
+	type LogFileSystem,
+	type ReadableFile,
+	readKey,
+	type Unlock,
+	withReusedBuffer,
+	writeAtomically,
+} from './disk/disk.ts';
+export {bootId} from './disk/lease.ts';
+export {createPrivateDirectory, ensureDataDirectory} from './disk/private-files.ts';
+export {checkReplicaIdentity, type ReplicaIdentity, readReplicaIdentity} from './disk/replica-identity.ts';
+export {createPrivateFile, systemDisk} from './disk/system-disk.ts';
+export {type Cancel, type Clock, type Environment, type Host, randomId} from './environment.ts';
+export {createStorage} from './journal/create-storage.ts';
+export {decodeEntry} from './journal/entry-codec.ts';
+export {JournalLengths, olderCopyError} from './journal/journal-lengths.ts';
+export {type LogPoint, logStart} from './journal/log-point.ts';
+export {journalPaths} from './journal/open-journal.ts';
+export {type RecoveredJournal, readJournal, readRunningJournal} from './journal/recovery.ts';
+
+export type {HandshakeError} from './peers/handshake.ts';
+export type {StepObserver} from './replica/driver.ts';
+export {chainStart, nextHash} from './replica/hash-chain.ts';
+export {RecentHashes} from './replica/recent-hashes.ts';
+export type {LockedDirectory, Protocol, ReplicaSetup} from './replica/replica-setup.ts';
+export {RunningReplica} from './replica/running-replica.ts';
+export {startReplica} from './replica/start-replica.ts';
+export {defaultSettings, type Settings} from './settings.ts';
+export type {
+	Checkpoint,
+	MachineContext,
+	Membership,
+	StateMachine,
+	TransferChannel,
+} from './state-machine.ts';
+export {createSystemEnvironment, systemHost} from './system-environment.ts';
+export {type Handshake, isSameDigest, isValidProof, proofOf} from './wire/authentication.ts';
+export {decodeConfiguration} from './wire/configuration-codec.ts';
+export type {PeerMessage} from './wire/messages.ts';
+export type {
+	ConnectionListener,
+	DialListener,
+	IncomingConnection,
+	Network,
+	OutgoingConnection,
+	PeerAddress,
+} from './wire/network.ts';
+export {createPacketCodec, decodeList, isHash, type TransferCodec} from './wire/packet-codec.ts';
+export {type ClusterIdentity, type PeerChallenge, type PeerHello, peersPath} from './wire/peer-events.ts';
+export {type CommandCodec, createValueCodec} from './wire/value-codec.ts';
+export {type LogVersion, negotiateVersions} from './wire/versions.ts';

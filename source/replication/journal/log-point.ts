@@ -1,0 +1,15 @@
+import type {Slot} from '../../consensus/index.ts';
+import {chainStart} from '../replica/hash-chain.ts';
+
+/** The point up to which a checkpoint has the log. The journal stores it, and interprets only `slot`. */
+export type LogPoint = {
+	readonly slot: Slot;
+	/** A count of the state machine's choice, such as the number of items it has applied. */
+	readonly position: number;
+	/** The length and the hash of the checkpoint's data, by which the state machine verifies it. */
+	readonly bytes: number;
+	readonly hash: string;
+};
+
+/** The point before the first slot. */
+export const logStart: LogPoint = {slot: 0, position: 0, bytes: 0, hash: chainStart};

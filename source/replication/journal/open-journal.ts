@@ -1,0 +1,36 @@
+import {join} from 'node:path';
+import type {Logger} from '../../common/logger.ts';
+import type {Host} from '../environment.ts';
+import type {ValueCodec} from '../wire/value-codec.ts';
+import type {OpenJournal} from './journal.ts';
+import {Journal} from './journal.ts';
+import {JournalLengths} from './journal-lengths.ts';
+
+type OpenJournalOptions<Command> = {
+	readonly host: Pick<Host, 'clock' | 'disk'>;
+	/** The storage directory, made by `createStorage`. */
+	readonly directory: string;
+	readonly values: ValueCodec<Command>;
+	readonly segmentBytes: number;
+	/** Called with the first disk error. Nothing is written after it. */
+	readonly onError: (error: Error) => void;
+	readonly log: Logger;
+};
+
+/** The paths of the library's files within a storage directory. */
+export const journalPaths = (directory: string) => ({
+	journal: join(directory, 'journal'),
+	journalLengths: join(directory, 'peers'),
+});
+
+/** Recovers the journal of a storage directory, and checks it against its known length. See `Journal.open`. */
+export async function openJournal<Command>(
+	options: OpenJournalOptions<Command>,
+): Promise<OpenJournal<Command> & {readonly lengths: JournalLengths}> {
+	const {host, directory, values, segmentBytes, onError, log} = options;
+	const paths = journalPaths(directory);
+	const lengths = await JournalLengths.open({host, path: paths.journalLengths, onError, log});
+	const opened = await Journal.open({host, directory: paths.journal, values, segmentBytes, lengths, onError});
+	if (opened.tornAt) log(`discarded a torn write in ${opened.tornAt.path}`, 'warn');
+	return {...opened, lengths};
+}

@@ -1,0 +1,73 @@
+import type {Configuration, JournalEntry, Slot} from '../../consensus/index.ts';
+import type {Journal} from '../journal/journal.ts';
+import type {StateMachine} from '../state-machine.ts';
+import type {Lifecycle} from './lifecycle.ts';
+
+type CheckpointsOptions<Command> = {
+	readonly machine: Pick<
+		StateMachine<Command, unknown>,
+		'appliedSlot' | 'configuration' | 'checkpoint' | 'isCheckpointDue'
+	>;
+	readonly journal: Pick<Journal<Command>, 'bytesSinceRotation' | 'readyToRotate' | 'rotate'>;
+	/** Lets the core drop the slots up to `slot`, and returns the entries that it still needs. */
+	compact(slot: Slot, configuration: Configuration): readonly JournalEntry<Command>[];
+	readonly lifecycle: Pick<Lifecycle, 'isStopped' | 'fail'>;
+};
+
+/**
+ * Truncates the journal behind the state machine's checkpoints, one at a time. The order is rule R8: the state
+ * becomes durable, the core drops what it covers, a new journal starts with the rest, and only then may older
+ * data be deleted. A crash at any point leaves a journal together with the checkpoint that it names.
+ */
+export class Checkpoints<Command> {
+	readonly #options: CheckpointsOptions<Command>;
+	/** Resolves when the checkpoint in progress has ended. Never rejects. */
+	#running: Promise<void> | undefined;
+	#isRequested = false;
+
+	constructor(options: CheckpointsOptions<Command>) {
+		this.#options = options;
+	}
+
+	get isRunning(): boolean {
+		return this.#running !== undefined;
+	}
+
+	/** Takes a checkpoint now, or after the one in progress. */
+	request(): void {
+		this.#isRequested = true;
+		this.takeIfDue();
+	}
+
+	/** Takes a checkpoint if one was requested or the state machine asks for it, unless one is in progress. */
+	takeIfDue(): void {
+		const {journal, lifecycle, machine} = this.#options;
+		if (this.isRunning || lifecycle.isStopped) return;
+		if (!this.#isRequested && !machine.isCheckpointDue(journal.bytesSinceRotation)) return;
+		this.#isRequested = false;
+		this.#running = this.#take()
+			.then(() => {
+				this.#running = undefined;
+				this.takeIfDue();
+			})
+			.catch(lifecycle.fail);
+	}
+
+	/** Waits for the checkpoint in progress. Call it after the replica has stopped. */
+	async close(): Promise<void> {
+		await this.#running;
+	}
+
+	async #take(): Promise<void> {
+		const {compact, journal, lifecycle, machine} = this.#options;
+		const {appliedSlot, configuration} = machine;
+		const checkpoint = machine.checkpoint();
+		const start = await checkpoint.persist();
+		// Votes would queue up behind a rotation that has to wait for its segment.
+		await journal.readyToRotate();
+		if (lifecycle.isStopped) return;
+		// The entries are collected last, so that they include the votes cast in the meantime.
+		await journal.rotate({start, entries: compact(appliedSlot, configuration)});
+		await checkpoint.release(start);
+	}
+}

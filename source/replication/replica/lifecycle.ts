@@ -1,0 +1,33 @@
+import {toError} from '../../common/errors.ts';
+import type {Guard} from '../state-machine.ts';
+
+/** Tracks whether a replica has stopped. The first error is final: nothing is sent or acknowledged after it. */
+export class Lifecycle {
+	isStopped = false;
+	/** Resolves with the error that has stopped the replica. Stays pending after a regular stop. */
+	readonly failure: Promise<Error>;
+	readonly #onFailure: (error: Error) => void;
+
+	constructor() {
+		const {promise, resolve} = Promise.withResolvers<Error>();
+		this.failure = promise;
+		this.#onFailure = resolve;
+	}
+
+	readonly fail = (error: unknown): void => {
+		if (this.isStopped) return;
+		this.isStopped = true;
+		this.#onFailure(toError(error));
+	};
+
+	readonly guard: Guard =
+		run =>
+		(...args) => {
+			if (this.isStopped) return;
+			try {
+				run(...args);
+			} catch (error) {
+				this.fail(error);
+			}
+		};
+}

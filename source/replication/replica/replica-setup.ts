@@ -1,0 +1,69 @@
+import type {Logger} from '../../common/logger.ts';
+import type {
+	CommandFunctions,
+	Configuration,
+	JournalEntry,
+	ReplicaId,
+	ReplicaOptions,
+	Slot,
+} from '../../consensus/index.ts';
+import type {ReplicaIdentity} from '../disk/replica-identity.ts';
+import type {Environment} from '../environment.ts';
+import type {HandshakeError} from '../peers/handshake.ts';
+import type {Settings} from '../settings.ts';
+import type {PeerAddress} from '../wire/network.ts';
+import type {TransferCodec} from '../wire/packet-codec.ts';
+import type {ValueCodec} from '../wire/value-codec.ts';
+import type {StepObserver} from './driver.ts';
+
+/** What `startReplica` needs besides the state machine. */
+export type ReplicaSetup<Command, Transfer> = {
+	readonly environment: Environment;
+	readonly settings: Settings;
+	/** Made by `createStorage`, and locked by the caller. The replica unlocks it when it stops. */
+	readonly directory: LockedDirectory;
+	readonly identity: ReplicaIdentity;
+	/** This replica's address, and the peers to try first. The state machine's membership supersedes them. */
+	readonly peers: readonly PeerAddress[];
+	/** The key with which the replicas of the cluster authenticate each other. */
+	readonly secret: Buffer;
+	readonly protocol: Protocol<Command, Transfer>;
+	/** Fault injection: slots to skip if this replica leads when they come up. */
+	readonly skipSlots?: readonly Slot[] | undefined;
+	/** Returns the time, in Unix milliseconds, that a leader puts into its proposals. Default: the clock's. */
+	readonly time?: () => number;
+	/** Called with the arguments of the consensus core. The observer that it returns sees every step. */
+	readonly traceCore?: CoreTracer<Command> | undefined;
+	readonly log: Logger;
+	/** Called when a peer cannot be connected: once for each kind of problem, until it is connected again. */
+	onPeerProblem(peer: string, problem: HandshakeError): void;
+	/** Called when an incoming connection is refused. */
+	onRefused?(address: string, problem: HandshakeError): void;
+	/** Creates the error with which this replica stops when the majority `against` has another state. */
+	diverged(slot: Slot, against: readonly ReplicaId[]): Error;
+};
+
+/** How the replicas of an application talk to each other. */
+export type Protocol<Command, Transfer> = {
+	/** The version that this program speaks. It also works with the version before. */
+	readonly version: number;
+	/** A fingerprint of the settings that affect the state. Peers with another one are refused. */
+	readonly rules: string;
+	readonly commands: CommandFunctions<Command>;
+	readonly values: ValueCodec<Command>;
+	readonly transfers: TransferCodec<Transfer>;
+};
+
+/** A storage directory that only this process uses. */
+export type LockedDirectory = {
+	readonly path: string;
+	/** Rejects if another machine starts to use the directory. */
+	readonly lost: Promise<never>;
+	unlock(): Promise<void>;
+};
+
+export type CoreTracer<Command> = (
+	options: ReplicaOptions,
+	entries: readonly JournalEntry<Command>[],
+	start: {readonly slot: Slot; readonly configuration: Configuration},
+) => StepObserver<Command>;

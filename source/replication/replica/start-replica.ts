@@ -1,0 +1,70 @@
+import {openJournal} from '../journal/open-journal.ts';
+import type {MachineContext, StateMachine, TransferChannel} from '../state-machine.ts';
+import type {Tagged} from '../wire/messages.ts';
+import {Lifecycle} from './lifecycle.ts';
+import type {ReplicaSetup} from './replica-setup.ts';
+import {RunningReplica} from './running-replica.ts';
+
+/**
+ * Starts a replica: recovers the journal, lets `openMachine` recover the checkpoint at which it starts, applies
+ * the decisions since then, and listens for peers. The replica begins to take part on the next turn of the
+ * event loop, so observers that are added as soon as the promise resolves miss nothing.
+ *
+ * Rejects if the storage is damaged or the network cannot listen. Everything is closed and unlocked then.
+ */
+export async function startReplica<
+	Command,
+	Transfer extends Tagged,
+	Machine extends StateMachine<Command, Transfer>,
+>(
+	setup: ReplicaSetup<Command, Transfer>,
+	openMachine: (context: MachineContext<Transfer>) => Promise<Machine>,
+): Promise<RunningReplica<Command, Transfer, Machine>> {
+	const {directory, environment, log, protocol, settings} = setup;
+	const lifecycle = new Lifecycle();
+	const {fail, guard} = lifecycle;
+	directory.lost.catch(fail);
+	let cleanups: Array<() => Promise<void>> = [directory.unlock];
+	try {
+		const {journal, lengths, start, entries} = await openJournal({
+			host: environment,
+			directory: directory.path,
+			values: protocol.values,
+			segmentBytes: settings.segmentBytes,
+			onError: fail,
+			log,
+		});
+		cleanups.unshift(() => journal.close());
+		const transfers = deferredChannel(() => replica.transfers);
+		const machine = await openMachine({start, run: journal.run, transfers, guard, fail});
+		cleanups.unshift(() => machine.close());
+		const replica: RunningReplica<Command, Transfer, Machine> = new RunningReplica(setup, {
+			lifecycle,
+			journal,
+			lengths,
+			entries,
+			machine,
+		});
+		cleanups = [() => replica.stop()];
+		// The disk may have failed in the meantime, while the journal prepared its next segment.
+		if (!lifecycle.isStopped) await replica.connect();
+		if (lifecycle.isStopped) throw await lifecycle.failure;
+		return replica;
+	} catch (error) {
+		lifecycle.fail(error);
+		// The first error is the one that explains the failure.
+		for (const cleanup of cleanups) await cleanup().catch(() => {});
+		throw error;
+	}
+}
+
+/** A state machine is opened before its replica exists, and uses the channel only later. */
+const deferredChannel = <Transfer>(channel: () => TransferChannel<Transfer>): TransferChannel<Transfer> => ({
+	send: (to, message) => channel().send(to, message),
+	pageBytes: (to, offset) => channel().pageBytes(to, offset),
+	sendPage: (to, message, page) => channel().sendPage(to, message, page),
+	leader: () => channel().leader(),
+	onProgress: () => channel().onProgress(),
+	onComplete: () => channel().onComplete(),
+	onMismatch: peer => channel().onMismatch(peer),
+});

@@ -1,0 +1,178 @@
+import type {Configuration, Replica, ReplicaId, Slot} from '../../consensus/index.ts';
+import {majorityOf} from '../../consensus/index.ts';
+import type {Clock} from '../environment.ts';
+import type {Membership} from '../state-machine.ts';
+
+/**
+ * The peers whose heartbeats arrive: the storage that each one uses, and how far it has delivered the log.
+ */
+export type LivePeers = ReadonlyMap<ReplicaId, {readonly storageId: string; readonly deliveredSlot: Slot}>;
+
+/** The state of a `replace`. `absent`: replicas that need new storage if they are not running. */
+export type ReplaceResult =
+	| {readonly ok: true}
+	| {readonly ok: false; readonly reason: string; readonly absent?: readonly ReplicaId[]};
+
+type VoterPolicyOptions<Command> = {
+	readonly core: Replica<Command>;
+	readonly clock: Pick<Clock, 'now'>;
+	/** How long a heartbeat counts as a sign of life. */
+	readonly electionTimeoutMs: number;
+	membership(): Pick<Membership, 'wantedVoters' | 'allowsVoters'>;
+	/** Returns the storage with which a peer is connected; undefined if it is not. */
+	storageIdOf(peer: ReplicaId): string | undefined;
+	changeVoters(next: Configuration): void;
+};
+
+/**
+ * Tracks which peers are alive, and on the leader moves the voters toward the state machine's membership (rule
+ * R12). A member gets its vote once it has caught up. New storage of an existing voter gets one only through
+ * `replace`, because the old storage may merely be unreachable.
+ */
+export class VoterPolicy<Command> {
+	readonly #options: VoterPolicyOptions<Command>;
+	readonly #heartbeats = new Map<
+		ReplicaId,
+		{readonly storageId: string; readonly deliveredSlot: Slot; readonly atMs: number}
+	>();
+	#isPaused = false;
+
+	constructor(options: VoterPolicyOptions<Command>) {
+		this.#options = options;
+	}
+
+	/** Peers with a recent heartbeat from the storage with which they are connected now. */
+	get heard(): LivePeers {
+		const {clock, electionTimeoutMs, storageIdOf} = this.#options;
+		const since = clock.now() - electionTimeoutMs;
+		return new Map(
+			[...this.#heartbeats].filter(
+				([id, {storageId, atMs}]) => atMs > since && storageIdOf(id) === storageId,
+			),
+		);
+	}
+
+	/** The voters that are alive, including this replica if it has a vote. */
+	get active(): readonly ReplicaId[] {
+		const {options, voters} = this.#options.core;
+		const {heard} = this;
+		return voters.configuration.voters.flatMap(({id, storageId}) => {
+			const current = id === options.id ? options.storageId : heard.get(id)?.storageId;
+			return current === storageId ? [id] : [];
+		});
+	}
+
+	/** True if a majority of the voters is alive. */
+	get hasQuorum(): boolean {
+		return this.active.length >= this.#options.core.voters.majority;
+	}
+
+	/** Members that should vote, and have no vote with any storage. */
+	get missing(): readonly ReplicaId[] {
+		const {core, membership} = this.#options;
+		return membership().wantedVoters.filter(id => !core.voters.has(id));
+	}
+
+	/** Returns the slot that a peer had delivered at its last heartbeat, however old that is. */
+	lastSlotOf(peer: ReplicaId): Slot | undefined {
+		return this.#heartbeats.get(peer)?.deliveredSlot;
+	}
+
+	onHeartbeat(from: ReplicaId, deliveredSlot: Slot): void {
+		const {clock, core, storageIdOf} = this.#options;
+		const storageId = storageIdOf(from);
+		if (storageId !== undefined) this.#heartbeats.set(from, {storageId, deliveredSlot, atMs: clock.now()});
+		if (core.proposer.phase === 'leading' && !this.#isPaused) this.#adjust();
+	}
+
+	/** Forgets all heartbeats, because this replica has been isolated. */
+	forgetPeers(): void {
+		this.#heartbeats.clear();
+	}
+
+	/** Stops changing the voters automatically, for example so that all logs are equal before a shutdown. */
+	pause(): void {
+		this.#isPaused = true;
+	}
+
+	/**
+	 * Gives votes to the storage that these replicas use now. Call it on the leader, and repeat the call until
+	 * the result is `ok`.
+	 */
+	replace(ids: readonly ReplicaId[]): ReplaceResult {
+		const {core, changeVoters} = this.#options;
+		const {options, proposer, voters} = core;
+		const {active, heard} = this;
+		if (proposer.phase !== 'leading') return {ok: false, reason: `r${options.id} is no longer the leader`};
+		const next = nextVoters(core, heard, ids);
+		if (next === undefined) return {ok: true};
+		// Checked first: without a majority, nobody may give up storage, because its votes may still be needed.
+		if (active.length < voters.majority)
+			return {ok: false, reason: `only ${namesOf(active)} can decide that, of ${namesOf(voters.ids)}`};
+		if (typeof next === 'string')
+			return {ok: false, reason: next, absent: ids.filter(id => id !== options.id && !heard.has(id))};
+		changeVoters(next);
+		return {ok: false, reason: `${namesOf(ids)} gets a vote`};
+	}
+
+	#adjust(): void {
+		const {core, changeVoters, membership} = this.#options;
+		const {wantedVoters, allowsVoters} = membership();
+		const {ids} = core.voters;
+		const {missing} = this;
+		const leaving = ids.filter(id => !wantedVoters.includes(id));
+		if (missing.length + leaving.length === 0) return;
+		const {heard} = this;
+		const ready = missing.filter(id => typeof nextVoters(core, heard, [id]) === 'object');
+		// In order of preference: the whole change; one newcomer fewer, for parity; keeping those who leave.
+		const change = [
+			{added: ready, removed: leaving},
+			{added: ready.slice(0, -1), removed: leaving},
+			{added: ready, removed: []},
+		].find(({added, removed}) =>
+			allowsVoters(ids.length + added.length - removed.length, removed.length > 0),
+		);
+		const next = change && nextVoters(core, heard, change.added, change.removed);
+		if (typeof next === 'object') changeVoters(next);
+	}
+}
+
+/**
+ * Returns the voters of the next epoch, in which the `wanted` replicas vote with the storage that they use now,
+ * and the `leaving` ones do not. Returns undefined if nothing would change, and a reason if it has to wait.
+ *
+ * An epoch whose voters never answer stops the cluster forever. So every new voter, and a majority of all next
+ * voters, must be alive and have nearly the whole log. Only the leader can tell.
+ */
+export function nextVoters<Command>(
+	{options, learner, voters: {configuration}}: Replica<Command>,
+	heard: LivePeers,
+	wanted: readonly ReplicaId[],
+	leaving: readonly ReplicaId[] = [],
+): Configuration | string | undefined {
+	const {id: self, storageId, windowSlots} = options;
+	const {deliveredSlot} = learner;
+	const alive = new Map([...heard, [self, {storageId, deliveredSlot}]]);
+	const isVoter = (id: ReplicaId) =>
+		configuration.voters.some(voter => voter.id === id && voter.storageId === alive.get(id)?.storageId);
+	const added = wanted.filter(id => !isVoter(id));
+	if (added.length + leaving.length === 0) return undefined;
+	const isCaughtUp = (id: ReplicaId) => (alive.get(id)?.deliveredSlot ?? -1) >= deliveredSlot - windowSlots;
+	const absent = added.filter(id => !alive.has(id));
+	if (absent.length > 0) return `${namesOf(absent)} does not answer`;
+	const behind = added.filter(id => !isCaughtUp(id));
+	if (behind.length > 0) return `${namesOf(behind)} catches up`;
+	const rankOf = (id: ReplicaId) => (id === self ? 0 : alive.has(id) ? 1 : 2);
+	const kept = configuration.voters.filter(({id}) => ![...added, ...leaving].includes(id));
+	// The first voter leads the next epoch: the leader itself, or if it is leaving, a replica that is alive.
+	const voters = [...kept, ...added.map(id => ({id, storageId: alive.get(id)!.storageId}))].sort(
+		(one, other) => rankOf(one.id) - rankOf(other.id) || one.id - other.id,
+	);
+	const ids = voters.map(({id}) => id);
+	const answering = ids.filter(id => added.includes(id) || (isVoter(id) && isCaughtUp(id)));
+	if (answering.length < majorityOf(ids.length))
+		return `only ${namesOf(answering)} would answer of ${namesOf(ids.toSorted((one, other) => one - other))}`;
+	return {epoch: configuration.epoch + 1, voters};
+}
+
+const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');

@@ -1,0 +1,27 @@
+import type {Epoch, Message, Slot} from '../../consensus/index.ts';
+
+/** A message whose `type` tells its kind. */
+export type Tagged = {readonly type: string};
+
+/** Everything that replicas send each other: messages of the core, of the library and of the state machine. */
+export type PeerMessage<Command, Transfer> = Message<Command> | LibraryMessage | Transfer;
+
+export type LibraryMessage = LogHash | ReadMessage;
+
+/** The sender's hash after this slot, as 64 hex digits. See `DivergenceDetector`. */
+export type LogHash = {readonly type: 'logHash'; readonly slot: Slot; readonly hash: string};
+
+/** See `LinearizableReads`. */
+export type ReadMessage = AcceptedRequest | AcceptedSlot;
+/** Asks a voter for its highest accepted slot. */
+type AcceptedRequest = {readonly type: 'acceptedRequest'; readonly round: number};
+/** The highest slot for which the sender has voted, in its current epoch or an earlier one. */
+export type AcceptedSlot = {
+	readonly type: 'acceptedSlot';
+	readonly round: number;
+	readonly epoch: Epoch;
+	readonly slot: Slot;
+};
+
+export const isLibraryMessage = (message: Tagged): message is LibraryMessage =>
+	message.type === 'logHash' || message.type === 'acceptedRequest' || message.type === 'acceptedSlot';

@@ -1,0 +1,67 @@
+import type {ReplicaId} from '../../consensus/index.ts';
+
+/** Where a replica accepts connections. */
+export type PeerAddress = {
+	readonly id: ReplicaId;
+	readonly host: string;
+	readonly port: number;
+	/** In PEM. If present, connections are encrypted, and the replica must present this certificate. */
+	readonly certificate?: string;
+};
+
+/**
+ * Connections between replicas, modeled on socket.io: they carry named events with JSON data, and a server
+ * sends to rooms of connections. Authentication and reconnection are left to `PeerTransport`.
+ */
+export type Network = {
+	/**
+	 * Starts to accept connections. An admitted connection is closed if its send queue exceeds `maxBurstBytes`
+	 * by far. Rejects if the address cannot be used.
+	 */
+	listen(
+		accept: (connection: IncomingConnection) => ConnectionListener,
+		maxBurstBytes: number,
+	): Promise<void>;
+	/** Sends an event to the connections in a room. Nothing is queued for peers that are not connected. */
+	publish(room: string, event: string, data: unknown): void;
+	/** Opens a connection that announces a protocol version. It never reconnects. */
+	dial(address: PeerAddress, version: number, listener: DialListener): OutgoingConnection;
+	/** Stops listening, and closes all incoming connections. */
+	close(): Promise<void>;
+};
+
+export type ConnectionListener = {
+	/** Both arguments are untrusted. */
+	onEvent(event: unknown, data: unknown): void;
+	onClose(): void;
+};
+
+export type IncomingConnection = {
+	readonly remoteAddress: string;
+	/** The protocol version that the dialer has announced. Untrusted. */
+	readonly version: unknown;
+	send(event: string, data: unknown): void;
+	/** Marks the connection as authenticated, and adds it to these rooms. */
+	admit(rooms: readonly string[]): void;
+	/** Closes the connection after the events that were sent have had time to arrive. */
+	close(): void;
+	/** Closes the connection at once. */
+	destroy(): void;
+};
+
+export type DialListener = ConnectionListener & {
+	onOpen(): void;
+	/** The connection could not be opened, or the server has broken the framing. */
+	onError(error: DialError): void;
+};
+
+/** `refused`: the machine answers, but no process listens. `text` follows the name of the peer. */
+export type DialError = {
+	readonly kind: 'refused' | 'unreachable' | 'certificate' | 'malformed';
+	readonly text: string;
+};
+
+export type OutgoingConnection = {
+	send(event: string, data: unknown): void;
+	close(): void;
+};

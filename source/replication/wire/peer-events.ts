@@ -1,0 +1,58 @@
+import type {ReplicaId} from '../../consensus/index.ts';
+
+/**
+ * The events on a connection between two replicas. The server speaks first, and after the handshake it is the
+ * only one that sends, to the rooms `replicas` and `replica:ID`:
+ *
+ *   challenge    server -> dialer   the server's identity, and a nonce
+ *   hello        dialer -> server   the dialer's identity and storage, and its proof of the secret
+ *   welcome      server -> dialer   the server's storage and proof
+ *   refused      server -> dialer   the reason, in one line; the connection is closed
+ *   storageLost  server -> dialer   proof that the server knows a longer journal of the dialer's storage
+ *   message      server -> dialer   a packet of messages; see packet-codec.ts
+ *   peerReport   server -> dialer   after the welcome, at intervals, and when `freeReserves` changes
+ *
+ * See authentication.ts for the proofs, and versions.ts for peers of another version.
+ */
+export const peersPath = '/peers/';
+
+/** What all replicas of a cluster share. `rules`: a fingerprint of the settings that affect the state. */
+export type ClusterIdentity = {readonly cluster: string; readonly rules: string};
+
+export type PeerChallenge = ClusterIdentity & {
+	/** The protocol version that both ends use from here on. */
+	readonly version: number;
+	readonly id: ReplicaId;
+	readonly nonce: string;
+};
+
+export type PeerHello = PeerChallenge &
+	StorageClaim & {
+		readonly role: 'replica';
+		/** The dialer's own address, for a server that was down when the dialer joined the cluster. */
+		readonly host: string;
+		readonly port: number;
+		readonly proof: string;
+	};
+
+/** The data of `welcome` and of `storageLost`. */
+export type PeerWelcome = StorageClaim & {readonly id: ReplicaId; readonly proof: string};
+
+/** What a replica tells its peers about its storage. */
+export type StorageClaim = {
+	readonly storageId: string;
+	/** The length of its journal, by which peers recognize an older copy. */
+	readonly durableRecords: number;
+	/** A random id of the process. */
+	readonly run: string;
+};
+
+/** What a replica tells its peers about its machine. */
+export type PeerReport = {
+	/** The length of its journal. */
+	readonly durableRecords: number;
+	/** Free disk space, in units that the application chooses. See `PeerTransport.setFreeReserves`. */
+	readonly freeReserves: number;
+	/** Its wall clock, in Unix milliseconds. */
+	readonly time: number;
+};

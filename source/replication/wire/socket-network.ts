@@ -1,0 +1,170 @@
+import {once} from 'node:events';
+import type {Server as HttpServer} from 'node:http';
+import type {Socket as TcpSocket} from 'node:net';
+import type {Server, Socket} from 'socket.io';
+import {causeOf, certificateProblem, describeDialError, dial} from '../../common/sockets/dial.ts';
+import {filterFrames} from '../../common/sockets/frame-filter.ts';
+import {createSocketServer} from '../../common/sockets/socket-server.ts';
+import type {
+	ConnectionListener,
+	DialError,
+	DialListener,
+	IncomingConnection,
+	Network,
+	OutgoingConnection,
+	PeerAddress,
+} from './network.ts';
+import {peersPath} from './peer-events.ts';
+
+export type SocketNetworkOptions = {
+	/** May serve other paths, too. The network closes it. */
+	readonly httpServer: HttpServer;
+	/** Makes `httpServer` listen. Omit it if the server is listening already. */
+	listen?(): Promise<void>;
+	/** Called when a connection has proved that it belongs to a peer. */
+	onAdmitted?(socket: TcpSocket): void;
+};
+
+/** Dialers send only their hello. A longer frame closes the connection before it is parsed. */
+const maxHelloBytes = 16_384;
+const maxFrameBytes = 16_777_216;
+/** Time from the WebSocket upgrade to the first socket.io packet. */
+const connectTimeoutMs = 5000;
+/** Time for a refused peer to receive the reason. */
+const closeDelayMs = 1000;
+/** Limits of the queue to a slow peer. Above them its connection is closed; the peer may connect again. */
+const maxQueuedPackets = 10_000;
+const minBacklogLimitBytes = 33_554_432;
+
+/** The send queue of a connection inside socket.io, before the data reaches the TCP socket. */
+type SendQueue = {packets: number; characters: number};
+
+/** The production `Network`: socket.io over WebSockets, with TLS if the HTTP server has it. */
+export class SocketNetwork implements Network {
+	readonly #options: SocketNetworkOptions;
+	readonly #admitted = new Map<Socket, SendQueue>();
+	#server: Server | undefined;
+	#maxBacklogBytes = minBacklogLimitBytes;
+
+	constructor(options: SocketNetworkOptions) {
+		this.#options = options;
+	}
+
+	async listen(
+		accept: (connection: IncomingConnection) => ConnectionListener,
+		maxBurstBytes: number,
+	): Promise<void> {
+		this.#maxBacklogBytes = Math.max(minBacklogLimitBytes, maxBurstBytes);
+		this.#server = createSocketServer(this.#options.httpServer, {
+			path: peersPath,
+			maxHttpBufferSize: maxHelloBytes,
+			connectTimeout: connectTimeoutMs,
+			// Browsers send an origin; replicas do not.
+			allowRequest: ({headers}, done) => done('replicas only', headers.origin === undefined),
+		});
+		this.#server.engine.on('connection', (conn: Socket['conn']) => {
+			// Otherwise a closing WebSocket would wait 30 s for the other side.
+			conn.once('close', () => destroyLater(conn.request.socket));
+		});
+		this.#server.on('connection', socket => this.#serve(socket, accept));
+		await this.#options.listen?.();
+	}
+
+	publish(room: string, event: string, data: unknown): void {
+		if (!this.#server?.sockets.adapter.rooms.has(room)) return;
+		this.#server.to(room).emit(event, data);
+		for (const [socket, {packets, characters}] of this.#admitted) {
+			const backlogBytes = characters + socket.request.socket.writableLength;
+			if (packets > maxQueuedPackets || backlogBytes > this.#maxBacklogBytes) destroy(socket);
+		}
+	}
+
+	dial(address: PeerAddress, version: number, listener: DialListener): OutgoingConnection {
+		const socket = dial(address, {path: peersPath, query: {version}, maxFrameBytes});
+		socket.on('connect', () => listener.onOpen());
+		socket.on('connect_error', error => listener.onError(toDialError(error)));
+		socket.on('disconnect', () => listener.onClose());
+		filterFrames(socket, () => listener.onError({kind: 'malformed', text: 'sent an invalid frame'}));
+		socket.onAny((event: unknown, ...args: unknown[]) => listener.onEvent(event, onlyArgument(args)));
+		return {send: (event, data) => void socket.emit(event, data), close: () => void socket.disconnect()};
+	}
+
+	async close(): Promise<void> {
+		const {httpServer} = this.#options;
+		httpServer.close();
+		const closed = Array.from(this.#server?.sockets.sockets.values() ?? [], socket => {
+			const {socket: tcp} = socket.request;
+			const closeEvent = tcp.closed ? undefined : once(tcp, 'close');
+			close(socket);
+			return closeEvent;
+		});
+		this.#server?.engine.close();
+		await Promise.allSettled(closed);
+		httpServer.closeAllConnections();
+	}
+
+	#serve(socket: Socket, accept: (connection: IncomingConnection) => ConnectionListener): void {
+		const queue = watchSendQueue(socket);
+		const listener = accept({
+			remoteAddress: socket.handshake.address,
+			version: socket.handshake.query.version,
+			send: (event, data) => void socket.emit(event, data),
+			admit: rooms => {
+				this.#admitted.set(socket, queue);
+				this.#options.onAdmitted?.(socket.request.socket);
+				void socket.join([...rooms]);
+			},
+			close: () => close(socket),
+			destroy: () => destroy(socket),
+		});
+		// The middleware never calls `next`, so that no event reaches a listener of socket.io.
+		socket.use(([event, ...args]) => listener.onEvent(event, onlyArgument(args)));
+		socket.on('disconnect', () => {
+			this.#admitted.delete(socket);
+			listener.onClose();
+			// Otherwise the dialer could join again and again, and get a challenge each time.
+			socket.conn.close();
+		});
+	}
+}
+
+const onlyArgument = (args: readonly unknown[]): unknown => (args.length === 1 ? args[0] : undefined);
+
+function watchSendQueue({conn}: Socket): SendQueue {
+	const queue = {packets: 0, characters: 0};
+	conn.on('packetCreate', ({data}: {data?: string}) => {
+		queue.packets++;
+		queue.characters += data?.length ?? 0;
+	});
+	conn.on('flush', () => {
+		queue.packets = 0;
+		queue.characters = 0;
+	});
+	return queue;
+}
+
+function close(socket: Socket): void {
+	socket.disconnect(true);
+	destroyLater(socket.request.socket);
+}
+
+function destroy(socket: Socket): void {
+	socket.disconnect(true);
+	socket.request.socket.destroy();
+}
+
+const destroyLater = (tcp: TcpSocket): void => void setTimeout(() => tcp.destroy(), closeDelayMs).unref();
+
+function toDialError(error: unknown): DialError {
+	const cause = causeOf(error);
+	const text = describeDialError(error);
+	if (certificateProblem(cause?.code) !== undefined) return {kind: 'certificate', text};
+	// A host name with several addresses counts as refused only if all of them refuse.
+	const attempts: ReadonlyArray<{code?: unknown} | undefined> = Array.isArray(cause?.errors)
+		? cause.errors
+		: [cause];
+	return {
+		kind: attempts.every(attempt => attempt?.code === 'ECONNREFUSED') ? 'refused' : 'unreachable',
+		text,
+	};
+}

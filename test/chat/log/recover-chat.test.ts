@@ -1,0 +1,76 @@
+import {readFileSync, rmSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {expect, test} from '@jest/globals';
+import {readStateCache, writeStateCache} from '../../../source/chat/log/state-cache.ts';
+import {createVersionRequest, latestLogVersion} from '../../../source/chat/state/log-version.ts';
+import type {ChatValue} from '../../../source/chat/state/types.ts';
+import {systemDisk} from '../../../source/replication/index.ts';
+import {logStart} from '../../../source/replication/journal/log-point.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {createSampleReplica, openJournalLengths, sampleValue, startStorage} from './sample-replica.ts';
+
+test('a missing, damaged, older, later or foreign snapshot never changes the state, and a cut journal is refused', async () => {
+	const data = temporaryDirectory();
+	const snapshotAfter = async (slot: number, decide = sampleValue) => {
+		const name = join(data, `${slot}${decide.name}`);
+		const {snapshot} = await createSampleReplica(name, 0, 40, [slot], false, {decide});
+		return {text: readFileSync(snapshot), cache: (await readStateCache(snapshot, systemDisk))!};
+	};
+	const foreignValue = (slot: number): ChatValue =>
+		JSON.parse(JSON.stringify(sampleValue(slot)).replaceAll('message ', 'massage '));
+	const foreign = await snapshotAfter(20, foreignValue);
+	const paths = await createSampleReplica(data, 0, 40, [20]);
+	const own = readFileSync(paths.snapshot);
+	const cache = (await readStateCache(paths.snapshot, systemDisk))!;
+	const start = async () => {
+		const {chat, logged} = await startStorage(data, 0);
+		expect(chat.state()).toEqual(cache.state);
+		// So the next start does not read the whole log again.
+		expect(readFileSync(paths.snapshot)).toEqual(own);
+		return logged;
+	};
+	expect(await start()).toEqual([]);
+	rmSync(paths.snapshot);
+	expect(await start()).toEqual([]);
+	const damaged = Buffer.from(own);
+	damaged[500]! ^= 1;
+	for (const text of [Buffer.alloc(0), own.subarray(0, -1), damaged, (await snapshotAfter(10)).text]) {
+		writeFileSync(paths.snapshot, text);
+		expect(await start()).toEqual([]);
+	}
+
+	for (const text of [(await snapshotAfter(30)).text, foreign.text]) {
+		writeFileSync(paths.snapshot, text);
+		expect(await start()).toEqual([
+			expect.stringMatching(/snapshot cannot be used .*: reads the whole log$/),
+		]);
+	}
+
+	const lengths = await openJournalLengths(paths.journalLengths);
+	lengths.updateOwn({number: 999, checksum: 0}, true);
+	await lengths.save();
+	await expect(start()).rejects.toThrow('record 999 was durable but is now missing');
+	rmSync(paths.journalLengths);
+
+	// No part of the log shows that it is not the one of this state.
+	await writeStateCache(
+		paths.snapshot,
+		{...foreign.cache, marks: [logStart, foreign.cache.state.end]},
+		systemDisk,
+	);
+	expect(await start()).toHaveLength(1);
+});
+
+test('refuses a log of a newer version in one line, and leaves it unchanged', async () => {
+	const data = temporaryDirectory();
+	const newer = latestLogVersion + 1;
+	const decide = (slot: number): ChatValue =>
+		slot === 5 ? {at: 1, requests: [createVersionRequest(newer)]} : sampleValue(slot);
+	const {chatLog} = await createSampleReplica(data, 0, 5, [5], false, {decide});
+	const before = readFileSync(chatLog);
+	await expect(startStorage(data, 0)).rejects.toMatchObject({
+		exitCode: 1,
+		message: `${chatLog} needs protocol ${newer}, but this release speaks only ${latestLogVersion}; nothing is damaged: update paxos-chat and start it again`,
+	});
+	expect(readFileSync(chatLog)).toEqual(before);
+});

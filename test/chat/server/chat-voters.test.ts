@@ -1,0 +1,267 @@
+import {beforeEach, describe, expect, test} from '@jest/globals';
+import {defaults} from '../../../source/chat/cluster.ts';
+import {membersOf} from '../../../source/chat/log/chat-members.ts';
+import {ChatVoters} from '../../../source/chat/server/chat-voters.ts';
+import {
+	createVersionRequest,
+	firstLogVersion,
+	latestLogVersion,
+} from '../../../source/chat/state/log-version.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import type {Request} from '../../../source/chat/state/types.ts';
+import type {Configuration, Replica, ReplicaId} from '../../../source/consensus/index.ts';
+import type {LivePeers} from '../../../source/replication/replica/voter-policy.ts';
+import {nextVoters, VoterPolicy} from '../../../source/replication/replica/voter-policy.ts';
+import type {LogVersion} from '../../../source/replication/wire/versions.ts';
+
+const storageOf = (id: ReplicaId, storage = 'a') => `${id}${storage}`;
+const voter = (name: string) => ({id: Number(name[0]), storageId: name});
+const votersOf = (names: string) => names.split(' ').filter(Boolean).map(voter);
+
+/** What is read of a replica. */
+type Core = {
+	options: {id: ReplicaId; storageId: string; windowSlots: number};
+	learner: {deliveredSlot: number};
+	proposer: {phase: string};
+	leader: ReplicaId | null;
+	voters: {
+		configuration: Configuration;
+		ids: readonly ReplicaId[];
+		isVoting: boolean;
+		majority: number;
+		has: (id: ReplicaId) => boolean;
+	};
+};
+
+function coreOf(names: string, own = '0a'): Core {
+	const configuration = {epoch: 3, voters: votersOf(names)};
+	const ids = configuration.voters.map(({id}) => id);
+	const {id, storageId} = voter(own);
+	return {
+		options: {id, storageId, windowSlots: 64},
+		learner: {deliveredSlot: 1000},
+		proposer: {phase: 'leading'},
+		leader: id,
+		voters: {
+			configuration,
+			ids,
+			isVoting: names.includes(own),
+			majority: Math.floor(ids.length / 2) + 1,
+			has: other => ids.includes(other),
+		},
+	};
+}
+
+/** `heard`: storages, each with the slot that it has delivered if that is not the latest. */
+function nextOf(
+	voters: string,
+	wanted: readonly ReplicaId[],
+	heard: string,
+	leaving: readonly ReplicaId[] = [],
+) {
+	const present: LivePeers = new Map(
+		heard.split(' ').map(text => {
+			const [name = '', slot = 1000] = text.split(':');
+			return [Number(name[0]), {storageId: name, deliveredSlot: Number(slot)}];
+		}),
+	);
+	const next = nextVoters(coreOf(voters) as unknown as Replica<never>, present, wanted, leaving);
+	return typeof next === 'object'
+		? `${next.epoch}: ${next.voters.map(each => each.storageId).join(' ')}`
+		: next;
+}
+
+describe('nextVoters', () => {
+	test.each([
+		['new storage of one', '0a 1a 2a', [2], '1a 2b', '4: 0a 1a 2b'],
+		['two of five at once', '0a 1a 2a 3a 4a', [3, 4], '1a 2a 3b 4b', '4: 0a 1a 2a 3b 4b'],
+		['one that has no vote yet', '0a', [1], '1a', '4: 0a 1a'],
+		['the leader first, so that it goes on leading', '1a 0a 2a', [2], '1a 2b', '4: 0a 1a 2b'],
+		['nobody, if they have their votes', '0a 1a 2a', [1, 2], '1a 2a', undefined],
+		['one that is nearly up to date', '0a 1a 2a', [2], '1a 2b:936', '4: 0a 1a 2b'],
+	] as const)('names %s', (_, voters, wanted, heard, expected) => {
+		expect(nextOf(voters, wanted, heard)).toBe(expected);
+	});
+
+	test('lets one lead that answers, if the leader leaves', () => {
+		expect(nextOf('0a 1a 2a 3a 4a', [], '2a 3a 4a', [0, 4])).toBe('4: 2a 3a 1a');
+	});
+
+	test.each([
+		['one that is silent', '0a 1a 2a', [2], '1a', 'r2 does not answer'],
+		['one that is far behind', '0a 1a 2a', [2], '1a 2b:935', 'r2 catches up'],
+		[
+			'those who would need others that are silent',
+			'0a 1a 2a 3a 4a',
+			[4],
+			'4b',
+			'only r0 r4 would answer of r0 r1 r2 r3 r4',
+		],
+		[
+			'those who would need others with lost storage',
+			'0a 1a 2a 3a 4a',
+			[4],
+			'1b 2b 4b',
+			'only r0 r4 would answer of r0 r1 r2 r3 r4',
+		],
+	] as const)('waits for %s', (_, voters, wanted, heard, expected) => {
+		expect(nextOf(voters, wanted, heard)).toBe(expected);
+	});
+});
+
+describe('ChatVoters with the VoterPolicy of the library', () => {
+	let core: Core;
+	let storages: Record<ReplicaId, string>;
+	let now: number;
+	let proposed: Configuration[];
+	let versions: Record<ReplicaId, number>;
+	let logVersion: LogVersion;
+	let raised: unknown[];
+	let logged: string[];
+	let create: (f: number) => ChatVoters;
+	let policy: VoterPolicy<Request>;
+	let changes: ChatVoters;
+	beforeEach(() => {
+		core = coreOf('0a');
+		storages = {1: storageOf(1), 2: storageOf(2)};
+		now = 0;
+		proposed = [];
+		versions = {1: latestLogVersion, 2: latestLogVersion};
+		logVersion = {version: latestLogVersion, slot: 1};
+		raised = [];
+		logged = [];
+		// Tests replace the core, and this follows them.
+		const current = new Proxy({}, {get: (_, key) => core[key as keyof Core]}) as Replica<Request>;
+		const senderOf = (peer: ReplicaId) =>
+			storages[peer] === undefined ? undefined : {storageId: storages[peer], version: versions[peer]!};
+		create = f => {
+			const replicas = Array.from({length: 2 * f + 1}, (_, id) => ({id, host: 'h', port: 1, bind: 'h'}));
+			const membership = membersOf(
+				{...defaults, f, open: true, replicas},
+				new ReplicatedState({sessions: 1}).replicas.state,
+			);
+			policy = new VoterPolicy({
+				core: current,
+				clock: {now: () => now},
+				electionTimeoutMs: 1000,
+				membership: () => membership,
+				storageIdOf: peer => senderOf(peer)?.storageId,
+				changeVoters: next => proposed.push(next),
+			});
+			const machine = {
+				membership,
+				get logVersion() {
+					return logVersion;
+				},
+			};
+			const propose = (requests: readonly Request[]) => {
+				raised.push(...requests);
+				return [];
+			};
+			return new ChatVoters({core: current, voters: policy, machine, peers: {senderOf}, propose}, line =>
+				logged.push(line),
+			);
+		};
+		changes = create(1);
+	});
+
+	test('adds replicas that have never had a vote, when they have caught up', () => {
+		expect(changes.refusalReason).toMatch(/: start one more replica$/);
+		policy.onHeartbeat(1, 500);
+		expect(changes.refusalReason).toBe('too few replicas have a vote: waiting for r1 r2');
+		expect(proposed).toEqual([]);
+		policy.onHeartbeat(1, 990);
+		expect(proposed).toEqual([{epoch: 4, voters: votersOf('0a 1a')}]);
+		core = coreOf('0a 1a');
+		expect([changes.refusalReason, changes.hasQuorum, policy.active]).toEqual([undefined, true, [0, 1]]);
+		changes.check();
+		changes.check();
+		expect(logged).toEqual(['waits for r2: a replica gets its vote once it answers and has caught up']);
+	});
+
+	test('refuses messages that would be on fewer than f+1 disks', () => {
+		const reasons = ['', '0a', '0a 1a 2a', '0a 1a 2a 3a'].map(voters => {
+			core = coreOf(voters);
+			return create(2).refusalReason;
+		});
+		expect(reasons).toEqual([
+			'too few replicas have a vote: waiting for r0 r1 r2 r3 r4',
+			'a new cluster needs 4 of its 5 replicas for the first start: start 3 more replicas',
+			'a new cluster needs 4 of its 5 replicas for the first start: start one more replica',
+			undefined,
+		]);
+	});
+
+	test('adds none that lost storage had a vote, until somebody wants that', () => {
+		core = coreOf('0a 1a 2a');
+		storages[2] = storageOf(2, 'b');
+		policy.onHeartbeat(1, 1000);
+		policy.onHeartbeat(2, 1000);
+		expect([proposed, policy.active]).toEqual([[], [0, 1]]);
+		expect(policy.replace([2])).toEqual({ok: false, reason: 'r2 gets a vote'});
+		expect(proposed).toEqual([{epoch: 4, voters: votersOf('0a 1a 2b')}]);
+		core = coreOf('0a 1a 2b');
+		expect(policy.replace([2])).toEqual({ok: true});
+	});
+
+	test('counts a replica only for a while after its last heartbeat', () => {
+		core = coreOf('0a 1a 2a');
+		policy.onHeartbeat(1, 1000);
+		expect(changes.hasQuorum).toBe(true);
+		// It has ended, and runs with other storage.
+		storages[1] = storageOf(1, 'b');
+		expect(policy.active).toEqual([0]);
+		storages[1] = storageOf(1);
+		now = 1001;
+		expect(changes.hasQuorum).toBe(false);
+		expect(policy.replace([2])).toEqual({ok: false, reason: 'only r0 can decide that, of r0 r1 r2'});
+		core.proposer.phase = 'idle';
+		expect(policy.replace([2])).toEqual({ok: false, reason: 'r0 is no longer the leader'});
+	});
+
+	test('raises the version of the log when all voters answer and speak it', () => {
+		core = coreOf('0a 1a 2a');
+		logVersion = firstLogVersion;
+		policy.onHeartbeat(1, 1000);
+		changes.check();
+		policy.onHeartbeat(2, 1000);
+		versions[2] = 16;
+		changes.check();
+		core.proposer.phase = 'idle';
+		versions[2] = latestLogVersion;
+		changes.check();
+		expect(raised).toEqual([]);
+		core.proposer.phase = 'leading';
+		changes.check();
+		expect(raised).toEqual([createVersionRequest()]);
+		// Not while the replicas stop: their logs would differ by that slot.
+		changes.quiesce();
+		changes.check();
+		expect(raised).toHaveLength(1);
+	});
+
+	test('names those whose storage may be replaced, but none without a majority', () => {
+		core = coreOf('0a 1a 2a');
+		expect(policy.replace([2])).not.toHaveProperty('absent');
+		policy.onHeartbeat(1, 1000);
+		expect(policy.replace([1, 2])).toEqual({ok: false, reason: 'r2 does not answer', absent: [2]});
+	});
+
+	test('logs that it waits for somebody who has a vote', () => {
+		core = {...coreOf('', '1a'), leader: null, proposer: {phase: 'idle'}};
+		changes.check();
+		expect(logged).toEqual([expect.stringContaining('has met no replica that has one')]);
+	});
+
+	test('logs how a replica gets a vote that runs with other storage than had one', () => {
+		core = {...coreOf('0a 1a 2a', '2b'), leader: 0, proposer: {phase: 'idle'}};
+		storages[0] = storageOf(0);
+		core.learner.deliveredSlot = 900;
+		policy.onHeartbeat(0, 1000);
+		changes.check();
+		expect(logged).toEqual([]);
+		core.learner.deliveredSlot = 1000;
+		changes.check();
+		expect(logged).toEqual([expect.stringMatching(/^has no vote, .* type: paxos-chat replace 2$/)]);
+	});
+});

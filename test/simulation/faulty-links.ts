@@ -1,0 +1,200 @@
+import type {ReplicaId} from '../../source/consensus/index.ts';
+import type {Links} from '../../source/simulation/simulated-network.ts';
+import type {World} from './world.ts';
+
+/** A fault for messages of one type on one link. `held` messages wait for `release`. */
+export type MessageFault = {
+	readonly type: string;
+	readonly from: ReplicaId;
+	readonly to: ReplicaId;
+	readonly effect: 'lost' | 'always lost' | 'held';
+};
+
+/** One direction of the wire between two machines. */
+type Link = {
+	readonly from: number;
+	readonly to: number;
+	/** 'from>to' */
+	readonly name: string;
+	isCut: boolean;
+	/** What is retransmitted once the link has been mended. */
+	readonly waiting: Array<() => void>;
+	/** The time until which the wire is occupied by what was sent before. */
+	busyUntil: number;
+	/** The time at which the last punctual packet arrives. */
+	lastArrival: number;
+};
+
+/** A message on the wire: its type, followed by its fields. */
+type Row = readonly [type: string, ...fields: unknown[]];
+
+/** The host name of a simulated machine. */
+export const hostOf = (machine: number): string => String(machine);
+
+/** Links with limited bandwidth that can be cut, and that lose, duplicate, delay and reorder messages. */
+export class FaultyLinks implements Links {
+	/** Replicas whose other messages are lost. */
+	readonly heartbeatsOnly = new Set<ReplicaId>();
+	/** Loss per replica, if higher than that of the simulation. */
+	readonly lossRates = new Map<ReplicaId, number>();
+	/** Delay factors per link, written 'from>to'. */
+	readonly slowdowns = new Map<string, number>();
+	/** Bytes per unit of time, for links that are narrower than those of the fault profile. */
+	readonly bandwidths = new Map<string, number>();
+	messageFaults: MessageFault[] = [];
+	/** Called before a packet is handed to a connection. */
+	onArrival: (from: number, to: number, packet: string) => void = () => {};
+	readonly #heldMessages: (() => void)[] = [];
+	readonly #world: World;
+	readonly #links: ReadonlyArray<readonly Link[]>;
+
+	constructor(world: World) {
+		const {ids} = world;
+		this.#world = world;
+		this.#links = ids.map(from =>
+			ids.map(to => ({
+				from,
+				to,
+				name: `${from}>${to}`,
+				isCut: false,
+				waiting: [],
+				busyUntil: 0,
+				lastArrival: 0,
+			})),
+		);
+	}
+
+	cut(from: readonly ReplicaId[], to: readonly ReplicaId[]): void {
+		for (const a of from) for (const b of to) this.#links[a]![b]!.isCut = a !== b;
+	}
+
+	mend(from: readonly ReplicaId[], to: readonly ReplicaId[]): void {
+		for (const link of from.flatMap(a => to.map(b => this.#links[a]![b]!))) {
+			link.isCut = false;
+			for (const attempt of link.waiting.splice(0)) this.#world.eventQueue.schedule(1, attempt);
+		}
+	}
+
+	mendAll(): void {
+		this.mend(this.#world.ids, this.#world.ids);
+	}
+
+	/** Cuts a link in both directions. */
+	disconnect(a: ReplicaId, b: ReplicaId): void {
+		this.cut([a], [b]);
+		this.cut([b], [a]);
+	}
+
+	connect(a: ReplicaId, b: ReplicaId): void {
+		this.mend([a], [b]);
+		this.mend([b], [a]);
+	}
+
+	isolate(id: ReplicaId): void {
+		this.cut([id], this.#world.ids);
+		this.cut(this.#world.ids, [id]);
+	}
+
+	rejoin(id: ReplicaId): void {
+		this.mend([id], this.#world.ids);
+		this.mend(this.#world.ids, [id]);
+	}
+
+	/** Cuts all links except these, which work in both directions. */
+	connectOnly(...links: readonly (readonly [ReplicaId, ReplicaId])[]): void {
+		this.cut(this.#world.ids, this.#world.ids);
+		for (const [a, b] of links) this.connect(a, b);
+	}
+
+	/** Ends all faults of single links. */
+	heal(): void {
+		this.mendAll();
+		this.slowdowns.clear();
+		this.bandwidths.clear();
+	}
+
+	/** Delivers the held messages. */
+	release(): void {
+		for (const deliver of this.#heldMessages.splice(0)) deliver();
+	}
+
+	transmit(from: string, to: string, bytes: number, arrive: () => void): void {
+		const {eventQueue, faults, random} = this.#world;
+		const link = this.#linkOf(from, to);
+		const attempt = () => {
+			if (link.isCut) link.waiting.push(attempt);
+			else arrive();
+		};
+		const delay = this.#delayOf(link, bytes, random.between(...faults.controlDelay));
+		// The end of a connection does not overtake its last packets.
+		eventQueue.schedule(Math.max(delay, link.lastArrival - eventQueue.now), attempt);
+	}
+
+	carry(from: string, to: string, packet: string, arrive: (packet: string) => void): void {
+		const {faults, random} = this.#world;
+		const link = this.#linkOf(from, to);
+		if (link.isCut) return;
+		const loss = Math.max(faults.loss, this.lossRates.get(link.from) ?? 0, this.lossRates.get(link.to) ?? 0);
+		const isHeartbeatsOnly = this.heartbeatsOnly.has(link.from);
+		if (loss + faults.duplicate + faults.late + this.messageFaults.length === 0 && !isHeartbeatsOnly) {
+			this.#send(link, packet, arrive);
+			return;
+		}
+
+		for (const row of JSON.parse(packet) as readonly Row[]) {
+			const [type] = row;
+			const single = JSON.stringify([row]);
+			if (random.chance(loss)) this.#world.cover('fault: loss');
+			else if (isHeartbeatsOnly && type !== 'heartbeat') continue;
+			else if (!this.#applyMessageFault(link, type, () => this.#deliver(link, single, 1, arrive))) {
+				this.#send(link, single, arrive);
+				if (!random.chance(faults.duplicate)) continue;
+				this.#world.cover('fault: duplicate');
+				this.#send(link, single, arrive);
+			}
+		}
+	}
+
+	#linkOf(from: string, to: string): Link {
+		return this.#links[Number(from)]![Number(to)]!;
+	}
+
+	/** Returns the time for which data waits for the wire, occupies it and travels. */
+	#delayOf(link: Link, bytes: number, latency: number): number {
+		const {eventQueue, faults} = this.#world;
+		const bandwidth = this.bandwidths.get(link.name) ?? faults.bandwidth;
+		link.busyUntil = Math.max(link.busyUntil, eventQueue.now) + bytes / bandwidth;
+		return Math.floor(link.busyUntil - eventQueue.now) + latency * (this.slowdowns.get(link.name) ?? 1);
+	}
+
+	#send(link: Link, packet: string, arrive: (packet: string) => void): void {
+		const {eventQueue, faults, random} = this.#world;
+		const [least, most] = faults.messageDelay;
+		const isLate = random.chance(faults.late);
+		const delay = this.#delayOf(link, packet.length, random.between(least, isLate ? 200 : most));
+		if (isLate) this.#world.cover('fault: late');
+		else link.lastArrival = Math.max(link.lastArrival, eventQueue.now + delay);
+		this.#deliver(link, packet, delay, arrive);
+	}
+
+	/** Returns true if a `MessageFault` has taken the message. */
+	#applyMessageFault({from, to}: Link, type: string, deliver: () => void): boolean {
+		const fault = this.messageFaults.find(each => each.type === type && each.from === from && each.to === to);
+		if (!fault) return false;
+		if (fault.effect !== 'always lost')
+			this.messageFaults = this.messageFaults.filter(each => each !== fault);
+		if (fault.effect === 'held') this.#heldMessages.push(deliver);
+		this.#world.trace.add('replica', () => `${type} from r${from} to r${to} is ${fault.effect}`);
+		return true;
+	}
+
+	#deliver(link: Link, packet: string, delay: number, arrive: (packet: string) => void): void {
+		this.#world.eventQueue.schedule(delay, () => {
+			// A link that is cut also loses the messages in transit.
+			if (link.isCut) return;
+			this.#world.eventCount++;
+			this.onArrival(link.from, link.to, packet);
+			arrive(packet);
+		});
+	}
+}

@@ -1,0 +1,37 @@
+import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {createCluster} from '../../source/chat/directory/create-cluster.ts';
+import {replicaPath} from '../../source/chat/directory/paths.ts';
+import type {ReplicaId} from '../../source/consensus/index.ts';
+import {systemHost} from '../../source/replication/system-environment.ts';
+import {Random} from '../../source/simulation/random.ts';
+import {type Image, SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
+
+export const dataDirectory = '/data';
+const maxFounders = 9;
+const storageIdBytes = 16;
+
+/** A storage id that can be read in a trace. `number` counts the directories of a machine. */
+export const storageIdOf = (id: ReplicaId, number: number): string =>
+	`${id}${String(number).padStart(4, '0')}`.padStart(2 * storageIdBytes, '0');
+
+/** The files that `createCluster` writes for the replicas 0 to `founders` - 1. The secret is always the same. */
+async function createFiles(founders: number): Promise<Image> {
+	const ids = Array.from({length: founders}, (_, id) => id);
+	const storageIds = ids.map(id => Buffer.from(storageIdOf(id, 0), 'hex'));
+	const randomBytes = (length: number) =>
+		length === storageIdBytes ? storageIds.shift()! : Buffer.alloc(length, 1);
+	const disk = new SimulatedDisk(new Random(0), new Map());
+	await createCluster({...systemHost, disk, randomBytes}, dataDirectory, ids);
+	return disk.contents();
+}
+
+const clusters = await Promise.all(
+	Array.from({length: maxFounders + 1}, (_, founders) => createFiles(founders)),
+);
+
+/** The files on a machine before its first start: the secret, and its storage if it is one of the founders. */
+export function initialFiles(id: ReplicaId, founders: number): Image {
+	const isOwn = (path: string) =>
+		path === secretPath(dataDirectory) || path.startsWith(`${replicaPath(dataDirectory, id)}/`);
+	return new Map([...clusters[founders]!].filter(([path]) => isOwn(path)));
+}

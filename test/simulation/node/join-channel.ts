@@ -1,0 +1,36 @@
+import type {JoinChannel, JoinResponse} from '../../../source/node/join.ts';
+import {parseAddress} from '../../../source/node/options.ts';
+import type {SimulatedProcess} from '../../../source/simulation/simulated-process.ts';
+
+type Listener = {readonly process: SimulatedProcess; answer(body: string): Promise<JoinResponse>};
+
+/** Carries the requests to join over the simulated links. As with HTTP, a request may outlive its timeout. */
+export class JoinNetwork {
+	readonly #listeners = new Map<string, Listener>();
+
+	channelOf(process: SimulatedProcess): JoinChannel {
+		const {host} = process.environment.network;
+		return {
+			listen: async answer => void this.#listeners.set(host, {process, answer}),
+			post: (address, body, timeoutMs) => this.#post(process, parseAddress(address).host, body, timeoutMs),
+		};
+	}
+
+	#post(process: SimulatedProcess, to: string, body: string, timeoutMs: number): Promise<JoinResponse> {
+		const {clock, network} = process.environment;
+		const {links} = network.network;
+		const {promise, resolve, reject} = Promise.withResolvers<JoinResponse>();
+		const reply = (settle: () => void) => links.transmit(to, network.host, 0, () => process.dispatch(settle));
+		clock.schedule(() => reject(new Error('no answer')), timeoutMs);
+		links.transmit(network.host, to, body.length, () => {
+			const listener = this.#listeners.get(to);
+			if (!listener?.process.isAlive) reply(() => reject(new Error('connection refused')));
+			else
+				listener.process.dispatch(async () => {
+					const response = await listener.answer(body);
+					reply(() => resolve(response));
+				});
+		});
+		return promise;
+	}
+}

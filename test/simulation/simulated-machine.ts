@@ -1,0 +1,129 @@
+import {type Image, SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
+import {SimulatedProcess} from '../../source/simulation/simulated-process.ts';
+import {hostOf} from './faulty-links.ts';
+import {msPerUnit, tickMs, type World} from './world.ts';
+
+/** Wall-clock time at the start of a simulation, in Unix milliseconds. */
+const startTimeMs = 1_790_000_000_000;
+
+/** How a process ends. In a power cut only synced data is certain to survive, and `damage` may change even that. */
+export type Crash = {
+	/** Whether the peers see the connections close. Default: true. */
+	readonly isNoticed?: boolean;
+	readonly isPowerCut?: boolean;
+	damage?(image: Image): void;
+};
+
+/** A computer with a disk and a clock, which outlives the processes that run on it. */
+export class SimulatedMachine {
+	readonly id: number;
+	disk: SimulatedDisk;
+	process: SimulatedProcess | undefined;
+	/** The error of its wall clock. */
+	clockSkewMs = 0;
+	isDiskStalled = false;
+	/** A factor for the duration of syncs. */
+	writeSlowdown = 1;
+	readonly #world: World;
+	/** The syncs that have not finished, each with the path of its file or directory. */
+	readonly #syncs = new Map<() => void, string>();
+	/** The syncs that would have finished if the disk were not stalled. */
+	#stalledSyncs: (() => void)[] = [];
+
+	constructor(world: World, id: number, image: Image = new Map()) {
+		this.#world = world;
+		this.id = id;
+		this.disk = new SimulatedDisk(world.random, image);
+	}
+
+	/** The paths that are being synced. */
+	get syncing(): readonly string[] {
+		return [...this.#syncs.values()];
+	}
+
+	get isWriting(): boolean {
+		return this.#syncs.size > 0;
+	}
+
+	/** Creates a process. Its syncs take no time until `slowDownSyncs` is called. */
+	spawn(): SimulatedProcess {
+		const {eventQueue, faults, network, random} = this.#world;
+		this.process = new SimulatedProcess({
+			network,
+			host: hostOf(this.id),
+			disk: this.disk,
+			random,
+			time: () => startTimeMs + eventQueue.now * msPerUnit + this.clockSkewMs,
+			clockRate: 1 + faults.drift * (2 * random.next() - 1),
+			timerLatenessMs: () => (this.#world.faults.drift > 0 ? random.below(tickMs) : 0),
+		});
+		return this.process;
+	}
+
+	/** Makes the syncs of the current process take the time that the fault profile gives. */
+	slowDownSyncs(): void {
+		this.disk.schedule = (run, syncedPath) => {
+			if (syncedPath === undefined) queueMicrotask(run);
+			else {
+				this.#syncs.set(run, syncedPath);
+				this.#finishLater(run);
+			}
+		};
+	}
+
+	crash({isNoticed = true, isPowerCut = false, damage}: Crash = {}): void {
+		this.process?.kill(isNoticed);
+		this.process = undefined;
+		this.isDiskStalled = false;
+		this.#syncs.clear();
+		this.#stalledSyncs = [];
+		this.disk = this.disk.killProcess();
+		if (!isPowerCut) return;
+		const image = this.disk.crashImage();
+		if (this.disk.damage.lostSectors > 0) this.#world.cover('a power cut lost some sectors');
+		if (this.disk.damage.garbledSectors > 0) this.#world.cover('a power cut garbled a sector');
+		damage?.(image);
+		this.disk = new SimulatedDisk(this.#world.random, image);
+	}
+
+	/** Like SIGSTOP. */
+	pause(): void {
+		this.process?.pause();
+	}
+
+	unpause(): void {
+		this.process?.resume();
+	}
+
+	resetConnections(): void {
+		for (const socket of [...(this.process?.environment.network.sockets ?? [])]) socket.close();
+	}
+
+	stallDisk(): void {
+		this.isDiskStalled = true;
+	}
+
+	resumeDisk(): void {
+		this.isDiskStalled = false;
+		for (const run of this.#stalledSyncs.splice(0)) this.#finishLater(run);
+	}
+
+	/** Ends the faults of the disk, and a pause. */
+	repair(): void {
+		this.writeSlowdown = 1;
+		this.disk.planFaults({});
+		this.resumeDisk();
+		this.unpause();
+	}
+
+	#finishLater(run: () => void): void {
+		const {eventQueue, faults, random} = this.#world;
+		const {process} = this;
+		eventQueue.schedule(random.between(...faults.writeDelay) * this.writeSlowdown, () =>
+			process?.dispatch(() => {
+				if (this.isDiskStalled) this.#stalledSyncs.push(run);
+				else if (this.#syncs.delete(run)) run();
+			}),
+		);
+	}
+}

@@ -1,0 +1,73 @@
+import {setImmediate as nextTurn} from 'node:timers/promises';
+import {EventQueue, unitsPerTick} from '../../source/simulation/event-queue.ts';
+import {Random} from '../../source/simulation/random.ts';
+import {SimulatedNetwork} from '../../source/simulation/simulated-network.ts';
+import type {FaultProfile} from './fault-kinds.ts';
+import {FaultyLinks} from './faulty-links.ts';
+import {Trace} from './trace.ts';
+
+/** A tick takes 50 ms, so that a short run also reaches the timers of the library that count seconds. */
+export const msPerUnit = 5;
+export const tickMs = unitsPerTick * msPerUnit;
+
+/** The time, randomness and network of one simulation, whichever application runs in it. */
+export class World {
+	readonly random: Random;
+	readonly eventQueue = new EventQueue();
+	readonly trace = new Trace(() => this.clock);
+	/** The numbers of the machines. */
+	readonly ids: readonly number[];
+	readonly links: FaultyLinks;
+	readonly network: SimulatedNetwork;
+	faults: FaultProfile;
+	/** Packets and requests that reached a process, and sudden faults. */
+	eventCount = 0;
+	/** How often each coverage point was reached and each fault occurred. */
+	readonly coverage = new Map<string, number>();
+	#error: Error | undefined;
+
+	constructor(seed: number, machines: number, faults: FaultProfile) {
+		const {eventQueue} = this;
+		this.random = new Random(seed);
+		this.ids = Array.from({length: machines}, (_, id) => id);
+		this.faults = faults;
+		this.links = new FaultyLinks(this);
+		const timeline = {
+			now: () => eventQueue.now * msPerUnit,
+			after: (ms: number, run: () => void) => eventQueue.schedule(Math.ceil(ms / msPerUnit), run),
+		};
+		this.network = new SimulatedNetwork(timeline, this.links);
+	}
+
+	/** Simulated time in ticks, for the trace. */
+	get clock(): string {
+		return (this.eventQueue.now / unitsPerTick).toFixed(1).padStart(7);
+	}
+
+	cover(situation: string): void {
+		this.coverage.set(situation, (this.coverage.get(situation) ?? 0) + 1);
+	}
+
+	/** Runs the simulation for `duration` units. `onEvent` may inject a fault, and returns whether it did. */
+	async advance(duration: number, faultInjector?: {onEvent(): boolean}): Promise<void> {
+		const end = this.eventQueue.now + duration;
+		await this.settle();
+		while (this.eventQueue.runNext(end)) {
+			await this.settle();
+			if (faultInjector?.onEvent()) await this.settle();
+		}
+
+		this.eventQueue.now = end;
+	}
+
+	/** Waits for all promises that take no simulated time, such as those of a start. */
+	async settle(): Promise<void> {
+		await nextTurn();
+		if (this.#error) throw this.#error;
+	}
+
+	/** Ends the simulation with an error that a process would otherwise have caught. */
+	fail(error: Error): void {
+		this.#error ??= error;
+	}
+}

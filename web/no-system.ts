@@ -1,0 +1,8 @@
+/**
+ * Replaces `system-disk.ts` and `system-environment.ts` in the bundle. Shared code names them as default arguments,
+ * and the playground always passes simulated ones.
+ */
+export const systemDisk = undefined;
+export const systemHost = undefined;
+export const createPrivateFile = undefined;
+export const createSystemEnvironment = undefined;
