@@ -12,7 +12,7 @@ export type Host = {
 	readonly clock: Clock;
 	/** Returns a number from 0 (inclusive) to 1 (exclusive). Not for secrets. */
 	random(): number;
-	/** Returns bytes that are fit for secrets and nonces. */
+	/** Returns bytes that are suitable for secrets and nonces. */
 	randomBytes(length: number): Buffer;
 	readonly disk: Disk;
 };

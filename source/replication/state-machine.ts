@@ -13,7 +13,9 @@ import type {LogVersion} from './wire/versions.ts';
 export type StateMachine<Command, Transfer> = {
 	/** The last slot that the state reflects. After a state transfer it is ahead of the consensus core. */
 	readonly appliedSlot: Slot;
-	/** The voters that decide the slot after `appliedSlot`, taken from the last value with `next` (rule R12). */
+	/**
+	 * The voters that decide the slot after `appliedSlot`, taken from the last value with `next` (rule R12).
+	 */
 	readonly configuration: Configuration;
 	/** The members as of `appliedSlot`. Return the same object until they change. */
 	readonly membership: Membership;
@@ -44,7 +46,9 @@ export type StateMachine<Command, Transfer> = {
 	close(): Promise<void>;
 };
 
-/** A captured state. The library calls `persist`, truncates the journal, and then calls `release` (rule R8). */
+/**
+ * A captured state. The library calls `persist`, truncates the journal, and then calls `release` (rule R8).
+ */
 export type Checkpoint = {
 	/** Makes the state durable. Resolves with the point at which the next journal starts. */
 	persist(): Promise<LogPoint>;
@@ -94,7 +98,9 @@ export type TransferChannel<Transfer> = {
 	leader(): ReplicaId | null;
 	/** Reports that a page has arrived, so that the leader is not suspected while the transfer is running. */
 	onProgress(): void;
-	/** Reports that the fetched state is applied. The library takes a checkpoint, and the core resumes there. */
+	/**
+	 * Reports that the fetched state is applied. The library takes a checkpoint, and the core resumes there.
+	 */
 	onComplete(): void;
 	/** Reports that a peer's state does not continue this one. If a majority differs, the replica stops. */
 	onMismatch(peer: ReplicaId): void;

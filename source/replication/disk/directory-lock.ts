@@ -7,22 +7,24 @@ import {refuseSpecialFile} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
 import type {Unlock} from './disk.ts';
 
-/** The file in each directory that is locked. */
+/** The name of the lock file within a directory. */
 export const lockName = 'lock';
-/** Locks the file when it begins to write, and creates no other file. */
+/** Takes SQLite's write lock, without creating a journal file. */
 const lockStatement = 'PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE';
 const sqliteBusy = 5;
 const sqliteReadOnly = 8;
 const notWritableCodes: ReadonlySet<string> = new Set(['EROFS', 'EACCES', 'EPERM']);
 
-/** Keeps the garbage collector from releasing a lock. */
+/** The open locks, referenced here so that garbage collection does not release them. */
 const locks = new Set<DatabaseSync>();
 
 /**
- * Locks a directory for this process; undefined if another process holds the lock. The lock is a record lock of the
- * kernel (`fcntl`) on the file `lock` in the directory. So it holds in every container and under every path, and the
- * kernel releases it however the process exits. Node has such locks only in SQLite. This process must not open the
- * file in another way, because closing it would release the lock.
+ * Locks a directory for this process. Resolves with undefined if another process holds the lock, and rejects
+ * with a StorageError if the file system does not support locks.
+ *
+ * The lock is a POSIX record lock (`fcntl`) on a file in the directory, so it works across containers and
+ * path aliases, and the kernel releases it however the process exits. Node offers such locks only through
+ * SQLite. This process must not open the file in any other way, because closing it would release the lock.
  */
 export async function lockDirectory(directory: string, name = lockName): Promise<Unlock | undefined> {
 	const path = join(resolve(directory), name);
@@ -30,7 +32,7 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 		closeSync(openSync(path, 'wx', 0o600));
 	} catch (error) {
 		const code = codeOf(error) ?? '';
-		// A directory that cannot be changed from here needs no lock.
+		// A read-only directory needs no lock.
 		if (notWritableCodes.has(code)) return async () => {};
 		if (code !== 'EEXIST') throw error;
 	}
@@ -46,7 +48,7 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 		const code = (error as {errcode?: number}).errcode;
 		if (code === sqliteBusy) return undefined;
 		if (code === sqliteReadOnly) return async () => {};
-		// Throws the error of the system if the file belongs to another user, which SQLite does not say.
+		// SQLite does not report that the file belongs to another user, so let the system throw that error.
 		accessSync(path, constants.R_OK | constants.W_OK);
 		throw new StorageError('noLocks', `${path} cannot be locked (${(error as Error).message})`, {
 			cause: error,
@@ -59,16 +61,16 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 	};
 }
 
-/** Whether a process has locked the directory. */
+/** Returns whether any process holds the lock of the directory. */
 export async function isLocked(directory: string): Promise<boolean> {
-	// Without this file nobody has, and root must not create it for the user of the replicas.
+	// Without a lock file there is no lock. Do not create one: if this is root, the replica could not open it.
 	if (!existsSync(join(directory, lockName))) return false;
 	const unlock = await lockDirectory(directory);
 	await unlock?.();
 	return unlock === undefined;
 }
 
-/** Without the warning of Node 22 that SQLite is experimental, which would be a line in the log. */
+/** Loads SQLite without Node 22's warning that it is experimental, which would end up in the log. */
 function loadSqlite(): typeof import('node:sqlite') {
 	const {emitWarning} = process;
 	process.emitWarning = () => {};
@@ -79,7 +81,7 @@ function loadSqlite(): typeof import('node:sqlite') {
 	}
 }
 
-/** Waits up to five seconds for a lock that is never held for long; undefined if it is still taken. */
+/** Waits up to five seconds for a short-lived lock. Resolves with undefined if it is still held. */
 export async function waitForLock(directory: string, name?: string): Promise<Unlock | undefined> {
 	for (let tries = 0; tries < 500; tries++) {
 		const unlock = await lockDirectory(directory, name);
@@ -99,7 +101,7 @@ export async function withLock<Result>(data: string, run: () => Promise<Result>)
 		const unlock = await waitForLock(data);
 		if (!unlock)
 			throw new UserError(
-				`${data} is in use by another process; wait until it has exited, or end it, then start again`,
+				`${data} is in use by another process; wait for it to exit or stop it, then start again`,
 			);
 		try {
 			return await run();

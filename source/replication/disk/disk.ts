@@ -2,7 +2,7 @@ import {dirname} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 
-/** Every operation by which a replica reads or changes its storage. Failures are the system's errors. */
+/** Every operation by which a replica reads or changes its storage. Failures are system errors. */
 export type Disk = FileOperations &
 	FileReader &
 	LogFileSystem &
@@ -33,12 +33,15 @@ type DirectoryGuards = {
 export type Unlock = () => Promise<void>;
 
 export type Lease = {
-	/** Rejects with a UserError if another machine has taken the lease, because this one did not renew it in time. */
+	/**
+	 * Rejects with a UserError if another machine has taken the lease, because this one did not renew it in
+	 * time.
+	 */
 	readonly lost: Promise<never>;
 	readonly release: () => Promise<void>;
 };
 
-/** All changes, except writes to a `LogFile`. */
+/** The operations that modify the file system, except for writes to a `LogFile`. */
 export type FileOperations = {
 	write(
 		fd: number,
@@ -49,23 +52,23 @@ export type FileOperations = {
 		done: (error: Error | null, written: number) => void,
 	): void;
 	fdatasync(fd: number, done: (error: Error | null) => void): void;
-	/** Creates or empties a file of mode 0600. */
+	/** Creates or truncates a file with mode 0600, and resolves with its descriptor. */
 	create(path: string): Promise<number>;
 	close(fd: number): Promise<void>;
 	fsync(fd: number): Promise<void>;
 	rename(from: string, to: string): Promise<void>;
 	unlink(path: string): Promise<void>;
-	/** Creates a directory of mode 0700. */
+	/** Creates a directory with mode 0700. */
 	makeDirectory(path: string): Promise<void>;
 	/** Removes a file or a directory with its content, if it exists. */
 	removeAll(path: string): Promise<void>;
 	syncDirectory(path: string): Promise<void>;
 };
 
-/** Both reject with ENOENT if the path does not exist. */
+/** Read access to the file system. Both methods reject with ENOENT if the path does not exist. */
 export type FileReader = {
 	list(directory: string): Promise<readonly string[]>;
-	/** `memory`: used for the content if it is long enough. */
+	/** Reads a whole file, into `memory` if that is large enough. */
 	read(path: string, memory?: Buffer): Promise<Buffer>;
 };
 
@@ -73,9 +76,12 @@ export type ReadableFile = {
 	read(buffer: Buffer, offset: number, length: number, position: number): Promise<{bytesRead: number}>;
 };
 
+/** An open file that a state machine appends to. */
 export type LogFile = ReadableFile & {
 	size(): Promise<number>;
-	/** Writes synchronously into the page cache. Returns the number of bytes; throws the system's error. */
+	/**
+	 * Writes synchronously into the page cache. Returns the number of bytes written, or throws a system error.
+	 */
 	write(bytes: Buffer, from: number, length: number, position: number): number;
 	truncate(bytes: number): Promise<void>;
 	datasync(): Promise<void>;
@@ -83,7 +89,7 @@ export type LogFile = ReadableFile & {
 };
 
 export type LogFileSystem = {
-	/** Opens a file of mode 0600, and creates it if it does not exist. */
+	/** Opens a file for reading and writing, and creates it with mode 0600 if it does not exist. */
 	openLog(path: string): Promise<LogFile>;
 	syncDirectory(path: string): Promise<void>;
 };
@@ -101,7 +107,7 @@ export function withReusedBuffer(reader: FileReader): FileReader {
 	};
 }
 
-/** Writes the whole buffer. Rejects with the system's error, or if a write makes no progress. */
+/** Writes the whole buffer. Rejects with a system error, or if a write makes no progress. */
 export async function writeAll(
 	files: FileOperations,
 	fd: number,
@@ -115,12 +121,12 @@ export async function writeAll(
 				else resolve(count);
 			});
 		});
-		if (written === 0) throw new Error('the disk took nothing of a write');
+		if (written === 0) throw new Error('a write to the disk made no progress');
 		done += written;
 	}
 }
 
-/** Replaces a file atomically: after a crash it has the old content or the new one. Mode 0600. */
+/** Replaces a file atomically: after a crash it has either the old or the new content. Its mode is 0600. */
 export async function writeAtomically(
 	path: string,
 	text: string | Buffer,
@@ -132,7 +138,7 @@ export async function writeAtomically(
 	await files.syncDirectory(dirname(path));
 }
 
-/** Writes and syncs a file of mode 0600. Its name is durable only after `syncDirectory`. */
+/** Writes and syncs a file with mode 0600. Its name is durable only after `syncDirectory`. */
 export async function writeDurably(
 	path: string,
 	content: string | Buffer,

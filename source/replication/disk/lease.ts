@@ -12,16 +12,21 @@ import {
 } from '../../common/regular-file.ts';
 import type {Lease} from './disk.ts';
 
-/** Without a renewal for this time a lease has ended. Whoever waits measures it, so that clocks may differ. */
+/**
+ * A lease expires unless it is renewed within this time. The waiting machine measures it, so clocks need not
+ * agree.
+ */
 const expiryMs = 4000;
 const renewalMs = expiryMs / 3;
 const pollMs = 250;
 
 /**
- * Reserves a directory for this machine; undefined if another machine holds the lease. This is for shared disks that
- * keep locks within each machine (see `lockDirectory`, which decides between the processes of one). The file `lease`
- * names the machine, and its time changes as long as the directory is in use. Errors of the disk are ignored, as they
- * must not stop a replica that needs no lease. Rejects with a SpecialFileError if the file is not regular.
+ * Reserves a directory for this machine. Resolves with undefined if another machine holds the lease.
+ *
+ * Some shared disks enforce locks only within each machine, so `lockDirectory` is not enough there. The file
+ * `lease` names the holder, who keeps updating its modification time. Disk errors are ignored, because they
+ * must not stop a replica that needs no lease. Rejects with a SpecialFileError if the file is not a regular
+ * file.
  */
 export async function takeLease(directory: string, log: Logger): Promise<Lease | undefined> {
 	const path = join(directory, 'lease');
@@ -29,7 +34,7 @@ export async function takeLease(directory: string, log: Logger): Promise<Lease |
 	const holder = await readLease(path);
 	if (holder && holder.machine !== machine) {
 		log(
-			`waits ${expiryMs / 1000} s: ${directory} was not closed, and another machine could use it if the disk is shared`,
+			`waiting ${expiryMs / 1000} s: ${directory} was not closed cleanly, and another machine may be using it if the disk is shared`,
 			'warn',
 		);
 		if (await isRenewed(path, holder)) return undefined;
@@ -44,7 +49,7 @@ export async function takeLease(directory: string, log: Logger): Promise<Lease |
 		clearInterval(timer);
 		lost.reject(
 			new UserError(
-				`${directory} is in use by another machine, which has started this replica while it did not respond here; this one stops`,
+				`${directory} is in use by another machine, which started this replica while it was unresponsive here; this process stops`,
 			),
 		);
 	};
@@ -69,18 +74,21 @@ async function isRenewed(path: string, holder: LeaseFile): Promise<boolean> {
 }
 
 /**
- * Only the opening may have to wait for a server. Each further call to the threads of Node would wake an idle replica twice,
- * and that costs more than the call.
+ * Only the open is asynchronous, because only it may wait for a file server. Each further call to the thread
+ * pool would wake an idle replica twice, which costs more than the call itself.
  */
 const readMachine = async (path: string): Promise<string> => readAndClose(await openRegularDescriptor(path));
 
-/** Opens the file, because only then NFS asks the server for its present time. */
+/** Opens the file rather than calling `stat`, because only then does NFS refresh its cached attributes. */
 const readLease = (path: string): Promise<LeaseFile | undefined> =>
 	withRegularFile(path, 'read', async file => ({
 		machine: await file.readFile('utf8'),
 		renewedAt: (await file.stat()).mtimeMs,
 	})).catch(() => undefined);
 
-/** Differs for each kernel and each of its starts. Containers of one machine share it. */
+/**
+ * Returns an id that is unique to this machine and boot, and shared by its containers. Falls back to the host
+ * name.
+ */
 export const bootId = (): Promise<string> =>
 	readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => `${hostname()}\n`);

@@ -18,19 +18,22 @@ export const readPrivateFile = (path: string): Promise<{text: string; isPrivate:
 		}),
 	);
 
-/** Whether the directory exists. Sets its mode to 0700. Rejects with a UserError for a link or a file. */
+/**
+ * Returns whether the directory exists, and sets its mode to 0700 if so. Rejects with a UserError if the path
+ * is a symbolic link or a file, or if the directory cannot be made private.
+ */
 export async function isPrivateDirectory(path: string): Promise<boolean> {
 	const status = await unlessMissing(lstat(path));
 	if (!status) return false;
-	if (status.isSymbolicLink()) throw new UserError(`${path} is a symbolic link: name its target instead`, 2);
+	if (status.isSymbolicLink()) throw new UserError(`${path} is a symbolic link: use its target instead`, 2);
 	if (!status.isDirectory()) throw new UserError(`${path} is not a directory`, 2);
 	if ((status.mode & otherUsersMask) !== 0) await restrictAccess(path);
 	return true;
 }
 
 /**
- * Creates a directory of mode 0700, and those above it. The option `recursive` of Node never ends if the system reports
- * a missing directory for a path whose parent exists, as below /proc and where directories are mounted on demand.
+ * Creates a directory and its parents with mode 0700. Node's `recursive` option loops forever if `mkdir`
+ * reports ENOENT although the parent exists, as it does under /proc and under automount points.
  */
 export async function createPrivateDirectory(path: string): Promise<void> {
 	const parent = dirname(path);
@@ -40,7 +43,9 @@ export async function createPrivateDirectory(path: string): Promise<void> {
 	});
 }
 
-/** Creates the data directory if it does not exist. */
+/**
+ * Creates a private data directory if it does not exist. Rejects with a StorageError if that is not allowed.
+ */
 export async function ensureDataDirectory(data: string): Promise<void> {
 	try {
 		if (await isPrivateDirectory(data)) return;
@@ -56,7 +61,7 @@ export async function ensureDataDirectory(data: string): Promise<void> {
 
 const notWritableCodes: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR']);
 
-/** Changes only an empty directory or one of this program, in case the path was mistyped. */
+/** Sets the mode to 0700, but only if the directory is empty or holds our files: the path may be a typo. */
 async function restrictAccess(path: string): Promise<void> {
 	const names = await readdir(path);
 	const isOurs = names.length === 0 || names.includes('secret') || names.includes('meta');

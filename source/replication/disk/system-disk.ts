@@ -11,11 +11,11 @@ import {writeDurably} from './disk.ts';
 import {takeLease} from './lease.ts';
 import {ensureDataDirectory, isPrivateDirectory, readPrivateFile} from './private-files.ts';
 
-/** A shorter write is copied into the page cache in less time than a round trip to a thread takes. */
+/** Below this size, copying into the page cache is faster than a round trip to the thread pool. */
 const longWriteBytes = 65_536;
 
 const files: FileOperations = {
-	/** Synchronous, unless it is long: the zeros of a new segment would stop the replica until all are written. */
+	/** Short writes are synchronous. Long ones, such as zero-filling a segment, would block the event loop. */
 	write(fd, buffer, offset, length, position, done) {
 		if (length >= longWriteBytes) return write(fd, buffer, offset, length, position, done);
 		let written: number;
@@ -73,8 +73,8 @@ const logs: LogFileSystem = {
 };
 
 /**
- * The real file system. Files are synced by descriptor, because Yarn's Plug'n'Play replaces Node's file handles
- * with ones that cannot sync.
+ * The real file system. Files are synced by descriptor, because Yarn's Plug'n'Play replaces Node's file
+ * handles with ones that cannot sync.
  */
 export const systemDisk: Disk = {
 	...files,
@@ -98,7 +98,7 @@ export const systemDisk: Disk = {
 	},
 };
 
-/** Makes new, renamed and removed names in a directory durable. */
+/** Makes the creation, renaming and removal of a directory's entries durable. */
 async function syncDirectory(path: string): Promise<void> {
 	const handle = await retryWhenOutOfFiles(() => open(path, constants.O_RDONLY | constants.O_DIRECTORY));
 	try {
@@ -109,14 +109,14 @@ async function syncDirectory(path: string): Promise<void> {
 }
 
 /**
- * Creates a file of mode 0600 if there is none, and resolves with whether it did. Processes that start together all
- * find the content of the first one.
+ * Creates a file with mode 0600 unless it exists, and resolves with whether it did. If several processes
+ * race, they all see the complete content of the winner.
  */
 export async function createPrivateFile(path: string, text: string): Promise<boolean> {
 	const temporary = `${path}.${randomBytes(8).toString('hex')}.new`;
 	try {
 		await writeDurably(temporary, text, files);
-		// `link` does not replace a file.
+		// Unlike `rename`, `link` never replaces an existing file.
 		await link(temporary, path);
 		return true;
 	} catch (error) {

@@ -5,7 +5,7 @@ import type {ValueCodec} from '../wire/value-codec.ts';
 import {createJournal, type JournalStart} from './journal.ts';
 import {journalPaths} from './open-journal.ts';
 
-/** Creates a replica directory, and renames it to its final name only once its content is durable. */
+/** Creates a storage directory, and renames it to its final name only once its content is durable. */
 export async function createStorage<Command>(
 	files: FileOperations,
 	values: ValueCodec<Command>,

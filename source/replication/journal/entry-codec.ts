@@ -16,6 +16,7 @@ export function encodeEntry<Command>(values: ValueCodec<Command>, entry: Journal
 	}
 }
 
+/** Decodes a line without its newline. Returns undefined if it is not a valid entry. */
 export function decodeEntry<Command>(
 	values: ValueCodec<Command>,
 	line: string,
@@ -39,8 +40,8 @@ export function decodeEntry<Command>(
 }
 
 /**
- * Encodes the text of a value again if it contains a line break or a lone surrogate. Both are valid in JSON,
- * but a value that was read back would differ from the accepted one.
+ * Re-encodes a value whose text contains a newline or a lone surrogate. Both are valid in JSON, but neither
+ * would survive the round trip through the journal.
  */
 function toSingleLine(text: string): string {
 	return text.isWellFormed() && !text.includes('\n') ? text : JSON.stringify(JSON.parse(text));

@@ -10,7 +10,7 @@ import type {StorageClaim} from '../wire/peer-events.ts';
 import type {RecordId} from './record.ts';
 
 const format = 6;
-/** Interval at which the growth of journals is saved. */
+/** Minimum interval between two saves while the journal is busy. */
 const saveMs = 1000;
 
 type JournalLength = Omit<StorageClaim, 'run'>;
@@ -24,13 +24,17 @@ type JournalLengthsOptions = {
 };
 
 /**
- * How long journals were. One that is shorter has forgotten votes, and could contradict them, although it may look intact:
- * - The own journal, if it was cut between two records, or has lost a segment. The file names a record that it has had. No
- *   write waits for that, so if only the last second under load is missing, this passes for a crash.
- * - The journals of the peers, if an older copy of a directory was restored. Of each storage the file has the number of
- *   records that it last reported.
+ * Records the known lengths of journals. A journal that is shorter may look intact, but it has forgotten
+ * votes and could contradict them. Two cases are detected:
  *
- * If the file is missing or damaged, it begins anew. That alone loses nothing, because an intact journal has all votes.
+ * - This replica's journal was truncated at a record boundary, or has lost a segment. The file names a record
+ *   that the journal is known to contain. Writes do not wait for the file, so under load the loss of the last
+ *   second is indistinguishable from a crash.
+ * - A peer was restored from an older copy of its directory. The file holds the number of records that each
+ *   storage last reported.
+ *
+ * A missing or damaged file is started afresh. That alone loses nothing, since an intact journal has all
+ * votes.
  */
 export class JournalLengths {
 	readonly #options: JournalLengthsOptions;
@@ -58,28 +62,32 @@ export class JournalLengths {
 		return new JournalLengths(options, content ?? {journals: {}});
 	}
 
-	/** A record that the own journal has had. Recovery does not discard it, because another one was durable after it. */
+	/**
+	 * A record that this replica's journal must contain. A later one was durable, so recovery cannot discard
+	 * it.
+	 */
 	get own(): RecordId | undefined {
 		return this.#own;
 	}
 
-	/** Call it when the record after this one is durable, too. Saves it at once if the journal is idle. */
+	/** Sets `own`. Call it once the next record is durable too. Saves immediately if the journal is idle. */
 	updateOwn(record: RecordId, isIdle: boolean): void {
 		this.#own = record;
 		this.#hasUnsavedChanges = true;
 		this.#saveWhenDue(isIdle);
 	}
 
-	/** 0 if this storage is unknown. */
+	/** Returns the number of records that a storage is known to have had; 0 if the storage is unknown. */
 	of(storageId: string): number {
 		return this.#lengths.get(storageId) ?? 0;
 	}
 
-	/** False for an older copy. The last record may be missing, because recovery can discard it. */
+	/** Returns false for an older copy. Tolerates one missing record, because recovery may discard the last. */
 	isCurrent({storageId, durableRecords}: JournalLength): boolean {
 		return durableRecords + 1 >= this.of(storageId);
 	}
 
+	/** Records the length that a peer has reported. */
 	update({storageId, durableRecords}: JournalLength): void {
 		if (durableRecords > this.of(storageId)) {
 			this.#lengths.set(storageId, durableRecords);

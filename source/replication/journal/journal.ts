@@ -18,15 +18,17 @@ import {createSegment, listSegments, removeSegments, type Segment} from './segme
 export type JournalOptions<Command> = {
 	readonly host: Pick<Host, 'clock' | 'disk'>;
 	readonly values: ValueCodec<Command>;
-	/** See `createJournal`. Refused if it is without records, because they were lost. */
+	/**
+	 * A directory made by `createJournal`. If it has no records, they were lost, and the journal is refused.
+	 */
 	readonly directory: string;
 	readonly segmentBytes: number;
 	/**
-	 * Called once, with the first disk error; no `done` is called after it. The replica has to stop: a sync
-	 * that is repeated after a failed one may succeed although the data is lost.
+	 * Called once, with the first disk error, after which no `done` is called. The replica must stop: retrying
+	 * a failed sync may succeed even though the data is lost.
 	 */
 	readonly onError: (error: UserError) => void;
-	/** Without it, the loss of the last records cannot be noticed. */
+	/** Detects the loss of the last records, which otherwise goes unnoticed. */
 	readonly lengths?: JournalLengths;
 };
 
@@ -35,30 +37,30 @@ export type OpenJournal<Command> = Pick<RecoveredJournal, 'start' | 'tornAt'> & 
 	readonly journal: Journal<Command>;
 };
 
-/** Time without a write after which an empty record follows the last one. */
+/** Idle time after which an empty record is written to seal the last one. */
 const idleMs = 100;
 
 type PendingRecord = {
 	readonly buffer: RecordBuffer;
 	readonly callbacks: (() => void)[];
-	/** Whether it contains entries that were appended, not only deferred ones, which may be lost. */
+	/** True if the record has appended entries. Deferred entries alone may be lost. */
 	isAwaited: boolean;
-	/** Whether it begins a new segment and replaces all older ones. */
+	/** True if the record starts a new segment and supersedes all older ones. */
 	readonly isRotation: boolean;
 	/** Assigned when the record is written. */
 	segment: number;
 };
 
 /**
- * The write-ahead log of a replica: segments of chained records with checksums. Entries that are appended
+ * The write-ahead log of a replica: a chain of checksummed records, stored in segment files. Entries appended
  * while a record is being written go into the next one (group commit).
  *
- * A crash can leave only the last record unfinished, and recovery discards it. So that damage to an
- * acknowledged record is not mistaken for that, each one is soon followed by another: when the journal is
- * idle or closed, by an empty record. JournalLengths knows, with some delay, which records were durable.
+ * A crash can tear only the last record, and recovery discards it. To tell damage to an acknowledged record
+ * from a torn write, every such record is soon followed by another, which is empty if the journal is idle or
+ * closing. `JournalLengths` also tracks, with some delay, which records were durable.
  */
 export class Journal<Command> implements DurableLog<Command> {
-	/** Grows with each start. */
+	/** A number that increases with every start of the replica. */
 	readonly run: number;
 	readonly #options: JournalOptions<Command>;
 	readonly #files: FileOperations;
@@ -66,14 +68,14 @@ export class Journal<Command> implements DurableLog<Command> {
 	/** Created in advance, so that no append waits for it. */
 	#nextSegment: Segment | undefined;
 	#segmentPreparation: Promise<void> | undefined;
-	/** Perhaps it is still being written. */
+	/** The latest record, which may still be being written. */
 	#lastRecord: RecordId;
 	#lastDurableRecord: RecordId;
-	/** Whether the last record contains nothing that was acknowledged. */
+	/** True if the last record contains nothing that was acknowledged. */
 	#isLastRecordExpendable: boolean;
 	#bytesSinceRotation: number;
 
-	/** In order; new entries go into the last one. */
+	/** Records waiting to be written, oldest first. New entries go into the last one. */
 	#queue: PendingRecord[] = [];
 	#writing: PendingRecord | undefined;
 	#spareBuffer: RecordBuffer | undefined;
@@ -92,7 +94,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		this.#options = options;
 		this.#files = options.host.disk;
 		this.#segment = segment;
-		// Each start begins a segment.
+		// Every start creates a new segment.
 		this.run = segment.number;
 		this.#lastRecord = {number, checksum};
 		this.#lastDurableRecord = this.#lastRecord;
@@ -103,8 +105,8 @@ export class Journal<Command> implements DurableLog<Command> {
 	}
 
 	/**
-	 * Recovers the journal and discards an unfinished write. Rejects with a UserError if it is damaged. Copies
-	 * the last record to a new segment, because after a failed sync it may be readable but not durable.
+	 * Recovers the journal and discards a torn write. Rejects with a UserError if the journal is damaged.
+	 * Copies the last record to a new segment, because after a failed sync it may be readable but not durable.
 	 */
 	static async open<Command>(options: JournalOptions<Command>): Promise<OpenJournal<Command>> {
 		const {values, directory, segmentBytes, lengths} = options;
@@ -135,7 +137,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		return this.#lastDurableRecord.number;
 	}
 
-	/** Shows when a checkpoint is due. */
+	/** The number of bytes written since the last rotation, which decides when a checkpoint is due. */
 	get bytesSinceRotation(): number {
 		return this.#bytesSinceRotation;
 	}
@@ -157,15 +159,15 @@ export class Journal<Command> implements DurableLog<Command> {
 		this.#restartIdleTimer();
 	}
 
-	/** Resolves when the next segment exists. Without it, a rotation would delay later appends. */
+	/** Resolves once the next segment exists. A rotation that had to wait for it would delay later appends. */
 	async readyToRotate(): Promise<void> {
 		while (!this.#nextSegment && !this.#isClosedOrFailed) await this.#segmentPreparation;
 	}
 
 	/**
-	 * Begins a new journal with these entries, after everything that was appended or deferred so far. The checkpoint must be
-	 * durable up to `start`. Resolves when the older segments are removed. Rejects with a UserError if the disk fails or the
-	 * journal is closed.
+	 * Starts a new journal with these entries, after everything appended or deferred so far. The checkpoint at
+	 * `start` must be durable. Resolves once the older segments are removed. Rejects with a UserError if the
+	 * disk fails or the journal is closed.
 	 */
 	async rotate({start, entries}: JournalStart<Command>): Promise<void> {
 		this.#assertOpen();
@@ -258,7 +260,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		const isFull = this.#segment.position + length > this.#options.segmentBytes;
 		if (record.isRotation || isFull) {
 			if (this.#nextSegment) this.#switchSegment(this.#nextSegment);
-			// Only a rotation waits for the next segment. Other records let the full one grow.
+			// Only a rotation waits for the next segment. Other records extend the full one.
 			else if (record.isRotation) return;
 		}
 
@@ -294,16 +296,16 @@ export class Journal<Command> implements DurableLog<Command> {
 		this.#bytesSinceRotation = record.isRotation ? 0 : this.#bytesSinceRotation + length;
 		this.#isLastRecordExpendable = !record.isAwaited;
 		this.#spareBuffer = record.buffer.recycle();
-		// Not this record, because recovery may still discard the last one as unfinished.
+		// Name the previous record, because recovery may still discard the last one as torn.
 		this.#options.lengths?.updateOwn(this.#lastDurableRecord, this.#isLastRecordExpendable);
 		this.#lastDurableRecord = this.#lastRecord;
-		// Start the next write before the callbacks run: it has waited for this one.
+		// Start the next write before running the callbacks, since it has already waited for this one.
 		this.#writeIfAwaited();
 		for (const done of record.callbacks) done();
 	}
 
 	#switchSegment(segment: Segment): void {
-		// Everything in it is synced, so an error of close can be ignored.
+		// The old segment is fully synced, so a failure to close it is harmless.
 		this.#files.close(this.#segment.fd).catch(() => {});
 		this.#segment = segment;
 		this.#nextSegment = undefined;
@@ -337,13 +339,13 @@ export class Journal<Command> implements DurableLog<Command> {
 	}
 }
 
-/** What a journal begins with: everything that the core needs besides the checkpoint up to `start`. */
+/** The first record of a journal: its checkpoint, and the entries that the core needs in addition to it. */
 export type JournalStart<Command> = {
 	readonly start: LogPoint;
 	readonly entries: readonly JournalEntry<Command>[];
 };
 
-/** Creates a journal with one record, so that a journal without records is known to have lost them. */
+/** Creates a journal with one record, so that an empty journal always means data loss. */
 export async function createJournal<Command>(
 	files: FileOperations,
 	values: ValueCodec<Command>,

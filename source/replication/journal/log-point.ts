@@ -1,7 +1,7 @@
 import type {Slot} from '../../consensus/index.ts';
 import {chainStart} from '../replica/hash-chain.ts';
 
-/** The point up to which a checkpoint has the log. The journal stores it, and interprets only `slot`. */
+/** The point in the log that a checkpoint covers. The journal stores it, and interprets only `slot`. */
 export type LogPoint = {
 	readonly slot: Slot;
 	/** A count of the state machine's choice, such as the number of items it has applied. */

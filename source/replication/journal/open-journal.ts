@@ -23,7 +23,9 @@ export const journalPaths = (directory: string) => ({
 	journalLengths: join(directory, 'peers'),
 });
 
-/** Recovers the journal of a storage directory, and checks it against its known length. See `Journal.open`. */
+/**
+ * Recovers the journal of a storage directory, and checks it against its known length. See `Journal.open`.
+ */
 export async function openJournal<Command>(
 	options: OpenJournalOptions<Command>,
 ): Promise<OpenJournal<Command> & {readonly lengths: JournalLengths}> {

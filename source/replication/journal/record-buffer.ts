@@ -4,12 +4,12 @@ const initialBytes = 1 << 18;
 const maxReusedBytes = 1 << 22;
 
 /**
- * Collects the payload of a record, behind space for its header. Payload that waits for a slow disk is kept
- * outside the JavaScript heap, which is small, and is not copied again when it is written.
+ * Accumulates the payload of a record, leaving room for the header. Data that waits for a slow disk thus
+ * stays off the small JavaScript heap, and is written without another copy.
  */
 export class RecordBuffer {
 	bytes = Buffer.allocUnsafe(initialBytes);
-	/** Bytes in use, with the header. */
+	/** The number of bytes in use, including the header. */
 	length = headerBytes;
 
 	append(text: string): void {
@@ -24,7 +24,7 @@ export class RecordBuffer {
 		this.length += this.bytes.write(text, this.length, 'utf8');
 	}
 
-	/** Empties the buffer for the next record. Undefined if it is too large to keep. */
+	/** Empties the buffer for the next record and returns it; undefined if it is too large to keep. */
 	recycle(): RecordBuffer | undefined {
 		this.length = headerBytes;
 		return this.bytes.length > maxReusedBytes ? undefined : this;

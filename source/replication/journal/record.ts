@@ -2,7 +2,7 @@ import {crc32} from 'node:zlib';
 import {UserError} from '../../common/errors.ts';
 
 /**
- * The unit of the journal: what is written with one write and one sync (group commit). Offsets in bytes:
+ * The unit of the journal: the entries that share one write and one sync (group commit). Offsets in bytes:
  *
  *   0  magic       ff 70 78 67; UTF-8 text never contains ff, so a payload cannot look like a record
  *   4  checksum    CRC-32 of everything after it
@@ -17,7 +17,7 @@ export type JournalRecord = RecordId & {
 	readonly bytes: Buffer;
 };
 
-/** The checksum of a record depends on all records before it. */
+/** Identifies a record. Its checksum depends on all earlier records. */
 export type RecordId = {readonly number: number; readonly checksum: number};
 
 export const magic = Buffer.from([0xff, 0x70, 0x78, 0x67]);
@@ -36,7 +36,9 @@ export function writeHeader(buffer: Buffer, payloadBytes: number, number: number
 	return checksum;
 }
 
-/** Returns the record at this offset if it is complete and intact. Throws a UserError for another format. */
+/**
+ * Returns the record at this offset if it is complete and intact. Throws a UserError for an unknown format.
+ */
 export function recordAt(buffer: Buffer, offset: number): JournalRecord | undefined {
 	if (offset + headerBytes > buffer.length) return undefined;
 	if (buffer.readUInt32BE(offset) !== magic.readUInt32BE(0)) return undefined;
@@ -47,7 +49,7 @@ export function recordAt(buffer: Buffer, offset: number): JournalRecord | undefi
 	const written = buffer.readUInt16LE(offset + 22);
 	if (written !== format)
 		throw new UserError(
-			`a journal of format ${written}, and this version knows format ${format} only: start it with the version that wrote it`,
+			`the journal has format ${written}, but this version reads only format ${format}: use the version that wrote it`,
 		);
 	return {
 		number: buffer.readUIntLE(offset + 16, 6),

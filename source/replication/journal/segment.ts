@@ -9,12 +9,15 @@ export type Segment = {
 	position: number;
 };
 
-/** Linux caches a file in parts as large as its writes, and each sync goes through a whole part. */
+/**
+ * Written in small chunks: Linux sizes page-cache folios by the write, and each sync processes a whole folio.
+ */
 const zeros = Buffer.alloc(1 << 16);
 
 const segmentPath = (directory: string, number: number) =>
 	join(directory, `${String(number).padStart(8, '0')}.segment`);
 
+/** Lists the segments in a directory, oldest first. */
 export async function listSegments(
 	reader: FileReader,
 	directory: string,
@@ -27,9 +30,9 @@ export async function listSegments(
 }
 
 /**
- * Creates a segment that begins with `head` and is filled with zeros. Later writes do not change its
- * metadata, which halves the time of a sync. It is renamed to its final name once it is durable. If a crash
- * interrupts this, the next start creates the same segment.
+ * Creates a segment that starts with `head` and is zero-filled to `bytes`. Later writes then leave its
+ * metadata unchanged, which halves the time of a sync. The file gets its final name only once it is durable;
+ * after a crash, the next start creates it again.
  */
 export async function createSegment(
 	files: FileOperations,

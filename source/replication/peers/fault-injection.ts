@@ -17,7 +17,7 @@ export class NetworkFaults<Message> {
 	#loss = 0;
 	#isIsolated = false;
 
-	/** `random` returns a number from 0 to 1, exclusive. The other options receive what passes. */
+	/** `random` returns a number in [0, 1). The two callbacks receive whatever the faults let through. */
 	constructor(options: {
 		random: () => number;
 		receive(from: ReplicaId, messages: readonly Message[]): void;
@@ -28,7 +28,7 @@ export class NetworkFaults<Message> {
 		this.#disconnected = options.disconnected;
 	}
 
-	/** The share of received messages that is dropped, from 0 to 1. */
+	/** The fraction of received messages that is dropped, from 0 to 1. */
 	get loss(): number {
 		return this.#loss;
 	}
@@ -37,9 +37,10 @@ export class NetworkFaults<Message> {
 		return this.#isIsolated;
 	}
 
-	/** Throws a RangeError unless `probability` is from 0 to 1. */
+	/** Throws a RangeError unless `probability` is between 0 and 1. */
 	setLoss(probability: number) {
-		if (!(probability >= 0 && probability <= 1)) throw new RangeError('a probability is from 0 to 1');
+		if (!(probability >= 0 && probability <= 1))
+			throw new RangeError('a probability must be between 0 and 1');
 		this.#loss = probability;
 	}
 
@@ -69,7 +70,7 @@ export class NetworkFaults<Message> {
 		};
 	}
 
-	/** Each message is dropped or kept on its own, also within one packet. */
+	/** Passes on received messages. Each one is dropped or kept independently, even within a packet. */
 	receive(from: ReplicaId, messages: readonly Message[]) {
 		this.#disconnectedPeers.delete(from);
 		if (this.#isIsolated) {
@@ -81,7 +82,7 @@ export class NetworkFaults<Message> {
 		if (delivered.length > 0) this.#receive(from, delivered);
 	}
 
-	/** During an isolation, reported when it ends. */
+	/** Passes on a disconnection. While the replica is isolated, it is held back until `heal`. */
 	disconnected(peer: ReplicaId) {
 		if (this.#isIsolated) this.#disconnectedPeers.add(peer);
 		else this.#disconnected(peer);

@@ -8,9 +8,9 @@ import type {Transport} from './transport.ts';
 /**
  * Limits the traffic to peers that are catching up, whether by log entries or by a state transfer.
  *
- * The core answers such a peer with a fixed amount of log, and repeats the answer at every heartbeat. Here the
- * answer is cut to the bandwidth of the connection, and dropped while the same entries are in flight. The core
- * tolerates both: messages may be lost, and a short answer is followed by another request.
+ * The core answers such a peer with a fixed amount of log, and repeats the answer at every heartbeat. Here
+ * the answer is cut to the bandwidth of the connection, and dropped while the same entries are in flight. The
+ * core tolerates both: messages may be lost, and a short answer is followed by another request.
  */
 export class FlowControl<Command, Other extends Tagged> implements Transport<Message<Command> | Other> {
 	readonly #transport: Transport<Message<Command> | Other>;

@@ -10,10 +10,12 @@ import type {
 import type {LogVersion} from '../wire/versions.ts';
 import {negotiateVersions} from '../wire/versions.ts';
 
-/** Longest domain name. */
+/** The maximum length of a domain name. */
 const maxHostLength = 253;
 
-/** Why a peer cannot be connected. Applications choose their advice by `kind`, and each kind is reported once. */
+/**
+ * Why a peer cannot be connected. Applications choose their advice by `kind`, and each kind is reported once.
+ */
 export type HandshakeError = {
 	readonly kind:
 		| 'absent'
@@ -51,14 +53,14 @@ export const decodePeerHello = (data: unknown): PeerHello | undefined =>
 		proof: isShortText,
 	});
 
-/** For `welcome` and `storageLost`. */
+/** Decodes the data of a `welcome` or `storageLost` event. */
 export const decodePeerWelcome = (data: unknown): PeerWelcome | undefined =>
 	decodeObject<PeerWelcome>(data, {...storageGuards, id: isCount, proof: isShortText});
 
 export const decodePeerReport = (data: unknown): PeerReport | undefined =>
 	decodeObject<PeerReport>(data, {durableRecords: isCount, freeReserves: isCount, time: isCount});
 
-/** Why two replicas cannot work together, if so. */
+/** Returns the reason why two replicas cannot work together; undefined if they can. */
 export function identityMismatch(
 	self: {readonly cluster: ClusterIdentity; readonly version: number; logVersion(): LogVersion},
 	other: ClusterIdentity & {readonly version: number},
@@ -73,11 +75,15 @@ export function identityMismatch(
 			text: `speaks protocol ${other.version}, and the log needs ${logVersion.version} since slot ${logVersion.slot}: update it`,
 		};
 	if (other.cluster !== own.cluster) return {kind: 'cluster', text: 'belongs to another cluster'};
-	if (other.rules !== own.rules) return {kind: 'rules', text: 'has other settings for the replicated state'};
+	if (other.rules !== own.rules)
+		return {kind: 'rules', text: 'has different settings for the replicated state'};
 	return undefined;
 }
 
-/** Other releases may use other forms of hello, but all contain a version. */
+/**
+ * Returns the error for a handshake message that cannot be decoded. Other releases may use other formats, but
+ * all of them include a version, so a version mismatch is reported as such.
+ */
 export function malformedMessage(data: unknown, ownVersion: number): HandshakeError {
 	const hasVersion = typeof data === 'object' && data !== null && Object.hasOwn(data, 'version');
 	const {version} = (hasVersion ? data : {}) as {version?: unknown};
@@ -96,7 +102,7 @@ export const notAPeer: HandshakeError = {
 
 export const helloTimedOut = (ms: number): HandshakeError => ({
 	kind: 'form',
-	text: `did not say who it is within ${ms / 1000} s`,
+	text: `did not identify itself within ${ms / 1000} s`,
 });
 
 export const invalidProof: HandshakeError = {
@@ -104,7 +110,7 @@ export const invalidProof: HandshakeError = {
 	text: 'cannot prove that it knows the secret',
 };
 
-/** Its votes could contradict its earlier ones. */
+/** The peer runs on an older copy of its storage, so its votes could contradict its earlier ones. */
 export const olderCopy = (peer: ReplicaId): HandshakeError => ({
 	kind: 'storage',
 	text: 'runs with an older copy of its storage, and is refused',
@@ -117,14 +123,14 @@ export const duplicateReplica = (peer: ReplicaId): HandshakeError => ({
 	text: `is not the replica ${peer} that answers at its address: stop one of them`,
 });
 
-/** The replica at the address of `expected` has another id. */
+/** The replica at the address of `expected` has a different id. */
 export const idMismatch = (expected: ReplicaId, found: ReplicaId): HandshakeError => ({
 	kind: 'address',
 	text: `says that it is replica ${found}`,
 	replica: expected,
 });
 
-/** `id` is out of range, or the id of this replica. */
+/** The id belongs to a former member, or to this replica itself. */
 export const unknownPeer = (id: ReplicaId): HandshakeError => ({
 	kind: 'id',
 	text: `says that it is replica ${id}, which is not a peer of this one: it has left the cluster, or the same id was started twice`,
@@ -138,7 +144,7 @@ const storageGuards = {
 };
 const identityGuards = {cluster: isShortText, rules: isShortText};
 
-/** Builds a new object if the data has exactly these keys and each guard accepts its value. */
+/** Returns a copy of the data if it has exactly the keys of `guards`, and each guard accepts its value. */
 function decodeObject<Type>(
 	data: unknown,
 	guards: {readonly [Key in keyof Type]: (value: unknown) => boolean},

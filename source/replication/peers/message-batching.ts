@@ -2,39 +2,51 @@ import type {Accept, ReplicaId, Slot} from '../../consensus/index.ts';
 import type {Tagged} from '../wire/messages.ts';
 import type {Transport} from './transport.ts';
 
-/** For how long votes collect before a proposal takes them along. A replica that has not voted for as long is not busy. */
+/**
+ * Ticks for which votes accumulate before a proposal carries them. A replica that has not voted for this long
+ * is idle.
+ */
 const batchTicks = 2;
-/** Keeps followers well within `windowSlots` of the leader, also on fast machines. */
+/** Keeps followers well within `windowSlots` of the leader, even on fast machines. */
 const maxBatchVotes = 16;
-/** Number of requests from which a proposal is not delayed. It costs more to apply than to send, and followers would work in bursts. */
-const largeProposal = 64;
-/** For how long a peer is taken to wait for decisions, after it has proposed or asked for something. */
+/**
+ * A proposal with this many requests is never delayed: applying it costs more than sending it, and followers
+ * would work in bursts.
+ */
+const largeProposalRequests = 64;
+/**
+ * Ticks for which a peer is assumed to be waiting for decisions after it has proposed or requested something.
+ */
 const waitingTicks = 50;
-/** What peers send without waiting for anything. */
-const routineMessages = new Set(['accepted', 'heartbeat', 'logHash']);
+/** Message types that do not indicate that the sender is waiting for anything. */
+const routineMessageTypes = new Set(['accepted', 'heartbeat', 'logHash']);
 
 /**
- * Saves most packets of three busy replicas. The core broadcasts each proposal and each vote, but a slot needs few of them at once.
+ * Eliminates most packets in a busy cluster of three. The core broadcasts every proposal and every vote, but
+ * few of them are needed immediately to decide a slot.
  *
- * - A vote goes to the peer that waits for it, if there is one at most: the leader, or a follower that has forwarded a request.
- *   Others get it with a later proposal or heartbeat, as Raft's followers learn of a commit.
- * - A proposal goes to the follower that has lately voted first, which makes a majority with the leader ("thrifty" in Moraru et al.,
- *   Egalitarian Paxos, 2013). The other one gets those of a tick together, and takes its place if it votes first then.
+ * - If at most one peer is waiting (the leader, or a follower that has forwarded a request), a vote goes only
+ *   to that peer. The others receive it with a later proposal or heartbeat, much as Raft's followers learn of
+ *   a commit.
+ * - A proposal goes to the follower that was last the first to vote, which forms a majority with the leader
+ *   ("thrifty" in Moraru et al., Egalitarian Paxos, 2013). The other follower receives a tick's proposals in
+ *   one batch, and takes over the role if it then votes first.
  *
- * A replica that is not busy delays nothing. This only delays and repeats messages, as any network may.
+ * An idle replica delays nothing. Batching is safe because it only delays and duplicates messages, as any
+ * network may.
  */
 export class MessageBatching<Message extends Tagged> implements Transport<Message> {
 	readonly #transport: Transport<Message>;
 	readonly #twoPeers: () => readonly ReplicaId[] | undefined;
-	/** Votes that were not broadcast yet. */
+	/** Votes that have not been broadcast yet. */
 	readonly #votes: Message[] = [];
-	/** Proposals that only the faster follower has. */
+	/** Proposals that so far have been sent only to the faster follower. */
 	#delayed:
 		| {readonly faster: ReplicaId; readonly slower: ReplicaId; readonly proposals: Message[]}
 		| undefined;
-	/** The highest slot for which a peer has voted, and the peer that was first. */
+	/** The highest slot for which a peer has voted, and the peer that voted first. */
 	#firstVote: {readonly slot: Slot; readonly from: ReplicaId} | undefined;
-	/** The peers that wait, and up to which tick. */
+	/** The peers that are waiting for decisions, each with the tick until which it counts as waiting. */
 	readonly #waiting = new Map<ReplicaId, number>();
 	#isLastProposalLarge = false;
 	#ticks = 0;
@@ -42,8 +54,9 @@ export class MessageBatching<Message extends Tagged> implements Transport<Messag
 	#lastVoteTick = Number.NEGATIVE_INFINITY;
 
 	/**
-	 * `twoPeers`: the other voters if there are three in all, so that each follower decides by its own vote and that of the leader.
-	 * Otherwise it needs those of other followers, which cannot know that it waits, and nothing is delayed.
+	 * `twoPeers` returns the other two voters if there are exactly three, in which case a follower can decide
+	 * with its own vote and the leader's. With more voters nothing is delayed: a follower then needs the votes
+	 * of other followers, which cannot know that it is waiting.
 	 */
 	constructor(transport: Transport<Message>, twoPeers: () => readonly ReplicaId[] | undefined) {
 		this.#transport = transport;
@@ -51,10 +64,12 @@ export class MessageBatching<Message extends Tagged> implements Transport<Messag
 	}
 
 	broadcast(messages: readonly Message[]): void {
-		// The core delivers after a whole packet, and drops a `prepare` of an epoch whose first slot it has not delivered.
+		// Flush first: the core delivers only after a whole packet, and drops a `prepare` for an epoch that it
+		// has not reached.
 		if (messages.some(({type}) => type === 'prepare')) this.#broadcastAfterDelayed([]);
 		for (const message of messages)
-			if (isProposal(message)) this.#isLastProposalLarge = message.value.requests.length >= largeProposal;
+			if (isProposal(message))
+				this.#isLastProposalLarge = message.value.requests.length >= largeProposalRequests;
 		// A follower applies several slots in little more time than one.
 		const isCollecting = this.#ticks - this.#lastBatchTick < batchTicks && this.#votes.length < maxBatchVotes;
 		if (this.#isLastProposalLarge) this.#broadcastAfterDelayed(messages);
@@ -67,17 +82,17 @@ export class MessageBatching<Message extends Tagged> implements Transport<Messag
 		this.#transport.send(to, messages);
 	}
 
-	/** To be called before the core gets them. */
+	/** Observes received messages. Call it before passing them to the core. */
 	onMessages(from: ReplicaId, messages: readonly Message[]): void {
 		for (const message of messages)
 			if (isVote(message) && message.slot > (this.#firstVote?.slot ?? 0))
 				this.#firstVote = {slot: message.slot, from};
-		if (messages.every(({type}) => routineMessages.has(type))) return;
+		if (messages.every(({type}) => routineMessageTypes.has(type))) return;
 		if (!this.#waiting.has(from)) this.#broadcastAfterDelayed([]);
 		this.#waiting.set(from, this.#ticks + waitingTicks);
 	}
 
-	/** To be called with each tick of the core. */
+	/** Flushes delayed messages that are due. Call it on every tick of the core. */
 	tick(): void {
 		this.#ticks++;
 		for (const [peer, lastTick] of this.#waiting) if (lastTick < this.#ticks) this.#waiting.delete(peer);

@@ -84,7 +84,7 @@ export class PeerConnection<Message> {
 	readonly #link: Link;
 	readonly #clock: Clock;
 	#connection: OutgoingConnection | undefined;
-	/** Set from the challenge on. */
+	/** Undefined until the challenge has arrived. */
 	#handshake: Handshake | undefined;
 	/** Cancels the handshake deadline while connecting, and otherwise the next attempt. */
 	#cancelTimer: Cancel | undefined;
@@ -303,7 +303,7 @@ export class PeerConnection<Message> {
 
 const ownStorageLost: HandshakeError = {
 	kind: 'ownStorage',
-	text: 'knows more of the storage of this replica',
+	text: 'has proved that this replica runs on an older copy of its storage',
 };
 
 /** Makes the text of an unauthenticated server safe for the log. */

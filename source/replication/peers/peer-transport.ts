@@ -80,11 +80,12 @@ type PeerTransportOptions<Message> = ConnectionOptions<Message> & {
 };
 
 /**
- * The transport between replicas. Each replica runs a server and dials all the others. It sends to the rooms of
- * its own server, which peers join after the handshake, and receives on the connections that it has dialed.
+ * The transport between replicas. Each replica runs a server and dials all the others. It sends to the rooms
+ * of its own server, which peers join after the handshake, and receives on the connections that it has
+ * dialed.
  *
- * Nothing is queued for a peer that is away, and a broken connection may lose messages; the protocol tolerates
- * both. Received messages have been validated by the packet codec.
+ * Nothing is queued for a peer that is away, and a broken connection may lose messages; the protocol
+ * tolerates both. Received messages have been validated by the packet codec.
  */
 export class PeerTransport<Message> implements Transport<Message> {
 	/** Set by an application that exchanges events of its own; see `sendEvent`. */

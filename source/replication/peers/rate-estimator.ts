@@ -4,39 +4,39 @@ const maxPageBytes = 262_144;
 /** How long a page may occupy the connection, and so delay a heartbeat. */
 const maxPageMs = 50;
 /**
- * The bandwidth is that of the fastest of this many recent pages, because slower ones were delayed by
- * something else. With half as many, transfers took twice as long on an overloaded machine, where random
- * delays of 200 ms were added to a round trip of 20 ms.
+ * The bandwidth is estimated from the fastest of this many recent pages, since slower ones were delayed by
+ * something else. With half as many samples, transfers took twice as long on an overloaded machine that added
+ * random delays of 200 ms to a round trip of 20 ms.
  */
 const sampleCount = 8;
-/** How long a page counts as in flight. Doubles each time that the same page is sent again. */
+/** How long a page counts as in flight. Doubles with each retransmission of the same page. */
 const minRetryMs = 200;
 const maxRetryMs = 5000;
 
 /**
- * Chooses the size of catch-up pages by the measured bandwidth. Heartbeats and proposals share the connection
- * and wait behind each page, and the queue is not visible here: the system buffers more than a slow
- * connection carries in seconds. A peer requests the next page as soon as it has received one, so the time
- * between two requests shows the bandwidth. A series begins with a small page; later ones are as large as the
- * connection carries in `maxPageMs`.
+ * Sizes catch-up pages according to the measured bandwidth. Heartbeats and proposals share the connection and
+ * queue behind each page, and that queue is invisible here, because the kernel can buffer seconds' worth of a
+ * slow connection's traffic. A peer requests the next page as soon as it has received one, so the time
+ * between requests reveals the bandwidth. A series starts with a small page; later pages are as large as the
+ * connection can carry in `maxPageMs`.
  */
 export class RateEstimator {
 	#pageBytes = minPageBytes;
-	/** The range of the last page, end excluded. */
+	/** The range of the last page; the end is exclusive. */
 	#pageStart = 0;
 	#pageEnd = 0;
 	#sentBytes = 0;
 	#sentAtMs = Number.NEGATIVE_INFINITY;
-	/** The peer requests the next page as soon as it receives this one. */
+	/** True if the peer will request the next page as soon as it receives the last one. */
 	#hasMore = false;
 	/** The last page counts as in flight for this long. */
 	#retryMs = minRetryMs;
 	/** Shortest time from a page to the next request. */
 	#roundTripMs = Number.POSITIVE_INFINITY;
-	/** Bytes per millisecond of the latest pages. */
+	/** The throughput of the most recent pages, in bytes per millisecond. */
 	#samples: number[] = [];
 
-	/** The size of a page that begins at `first`; 0 while that is in flight. */
+	/** Returns the size in bytes for a page that starts at `first`; 0 while that page is in flight. */
 	bytesFor(first: number, nowMs: number): number {
 		const elapsedMs = Math.max(1, nowMs - this.#sentAtMs);
 		const isRepeated = first >= this.#pageStart && first < this.#pageEnd;
@@ -48,7 +48,10 @@ export class RateEstimator {
 		return this.#pageBytes;
 	}
 
-	/** Records a page from `first` to before `next`. `hasMore`: the peer will request the next one at once. */
+	/**
+	 * Records that the range [`first`, `next`) was sent. `hasMore`: the peer will request the next page at
+	 * once.
+	 */
 	onSent(first: number, next: number, bytes: number, hasMore: boolean, nowMs: number): void {
 		this.#pageStart = first;
 		this.#pageEnd = next;

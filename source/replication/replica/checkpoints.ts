@@ -15,9 +15,9 @@ type CheckpointsOptions<Command> = {
 };
 
 /**
- * Truncates the journal behind the state machine's checkpoints, one at a time. The order is rule R8: the state
- * becomes durable, the core drops what it covers, a new journal starts with the rest, and only then may older
- * data be deleted. A crash at any point leaves a journal together with the checkpoint that it names.
+ * Truncates the journal behind the state machine's checkpoints, one at a time. The order is rule R8: the
+ * state becomes durable, the core drops what it covers, a new journal starts with the rest, and only then may
+ * older data be deleted. A crash at any point leaves a journal together with the checkpoint that it names.
  */
 export class Checkpoints<Command> {
 	readonly #options: CheckpointsOptions<Command>;

@@ -6,15 +6,18 @@ import type {LogHash} from '../wire/messages.ts';
 type DivergenceDetectorOptions = {
 	readonly replicas: () => number;
 	readonly machine: Pick<StateMachine<never, never>, 'appliedSlot' | 'hashAt'>;
-	/** A majority of all replicas, `against`, has another log than this one. */
+	/** Called when `against`, a majority of all replicas, have a different log from this one. */
 	readonly onDivergence: (slot: Slot, against: readonly ReplicaId[]) => void;
 	readonly log: Logger;
 };
 
-/** Compares the logs of all replicas by their hash chains. Equal hashes mean equal states, as the log has everything. */
+/**
+ * Detects diverging replicas by comparing hash chains. The log determines the state, so equal hashes imply
+ * equal states.
+ */
 export class DivergenceDetector {
 	readonly #options: DivergenceDetectorOptions;
-	/** Replicas whose log was another one when it was last compared. */
+	/** The peers whose log differed at the last comparison. */
 	readonly #differing = new Set<ReplicaId>();
 	#lastSlot: Slot = 0;
 	#reportedSlot: Slot = 0;
@@ -23,12 +26,15 @@ export class DivergenceDetector {
 		this.#options = options;
 	}
 
-	/** Whether the others were told the hash of the whole log. */
+	/** True if the peers have been sent the hash of the last applied slot. */
 	get hasReportedAll(): boolean {
 		return this.#reportedSlot === this.#options.machine.appliedSlot;
 	}
 
-	/** What to tell the others: the hash after the slot that was the last one at the previous call, which they have by now. */
+	/**
+	 * Returns the messages to broadcast. The hash is for the slot that was last applied at the previous call,
+	 * which the peers should have reached by now.
+	 */
 	report(): readonly LogHash[] {
 		const {machine} = this.#options;
 		const slot = this.#lastSlot;
@@ -43,7 +49,7 @@ export class DivergenceDetector {
 		if (own !== undefined) this.record(from, slot, own === hash);
 	}
 
-	/** The log of a replica was compared with the own one. */
+	/** Records the result of comparing a peer's log with this replica's. */
 	record(from: ReplicaId, slot: Slot, isSame: boolean): void {
 		const {replicas, onDivergence, log} = this.#options;
 		if (isSame) {
@@ -53,7 +59,7 @@ export class DivergenceDetector {
 
 		if (!this.#differing.has(from)) {
 			log(`the log up to slot ${slot} differs from that of r${from}: one of the two is damaged`, 'warn');
-			// The other one may not have been there at the last report, and in an idle cluster there is no next one.
+			// Report again: the peer may have missed the last report, and an idle cluster sends no further ones.
 			this.#reportedSlot = 0;
 		}
 

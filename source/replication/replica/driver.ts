@@ -15,29 +15,34 @@ import type {DurableLog} from '../journal/durable-log.ts';
 import type {Transport} from '../peers/transport.ts';
 import type {Tagged} from '../wire/messages.ts';
 
-/** What the driver calls: the state machine and its clients. `Other`: messages of peers that are not for the core. */
+/**
+ * The driver's callbacks into the state machine and its clients. `Other` is the type of peer messages that
+ * are not for the core.
+ */
 export type DriverCallbacks<Command, Other> = {
 	/** Called in slot order, without gaps, once for each slot. */
 	apply(decisions: readonly Decision<Command>[]): void;
-	/** True if the request was applied already, or can never be: the service answers it from its state. */
+	/** Returns true if the request has been applied, or never can be, so that it need not enter the core. */
 	isObsolete(request: Command): boolean;
-	/** The queue is full: these requests were not taken. */
+	/** Called with the requests that were dropped because the queue is full. */
 	reject(requests: readonly Command[]): void;
-	/** The replica is so far behind that it needs the state of this peer. Repeated with every heartbeat. */
+	/** Called, on every heartbeat, while the replica is so far behind that it needs this peer's state. */
 	fetchState(from: ReplicaId): void;
 	onPeerMessage(from: ReplicaId, message: Other): void;
 	onEvents(events: readonly ProtocolEvent[]): void;
 };
 
-/** Called for each step of the core. It must call `step` once, and return its output. */
+/** Wraps each step of the core. It must call `step` exactly once and return its output. */
 export type StepObserver<Command> = (input: Input<Command>, step: () => Output<Command>) => Output<Command>;
 
 /**
- * Connects the core with a journal, a transport and a state machine. Messages are sent only when everything that
- * they promise is durable. Steps that are taken during a write share the next write.
+ * Connects the core to a journal, a transport and a state machine, under one rule: write, then send. A
+ * message is sent only once everything it promises is durable. Steps taken during a write share the next
+ * write.
  *
- * Decisions are applied at once, as they are durable on a majority already. So the applied state always includes
- * everything that the core has delivered, and repeated requests are recognized before they enter the core.
+ * Decisions are applied immediately, since they are already durable on a majority. The applied state
+ * therefore includes everything the core has delivered, and duplicate requests are caught before they enter
+ * the core.
  */
 export class ReplicaDriver<Command, Other extends Tagged> {
 	readonly replica: Replica<Command>;
@@ -49,7 +54,7 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	#pendingOutputs: Output<Command>[] = [];
 	#isWriting = false;
 
-	/** Applies what the journal holds before it returns. `now` gives Unix milliseconds. */
+	/** Applies the decisions in the journal before it returns. `now` returns Unix milliseconds. */
 	constructor(
 		replica: Replica<Command>,
 		log: DurableLog<Command>,
@@ -71,12 +76,12 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		this.#handle({type: 'tick', now: this.#now()});
 	}
 
-	/** Returns the requests that are obsolete. The others go into the core. */
+	/** Passes requests to the core, except for the obsolete ones, which it returns. */
 	propose(requests: readonly Command[]): readonly Command[] {
-		const open: Command[] = [];
+		const pending: Command[] = [];
 		const obsolete: Command[] = [];
-		for (const request of requests) (this.#callbacks.isObsolete(request) ? obsolete : open).push(request);
-		if (open.length > 0) this.#handle({type: 'request', now: this.#now(), requests: open});
+		for (const request of requests) (this.#callbacks.isObsolete(request) ? obsolete : pending).push(request);
+		if (pending.length > 0) this.#handle({type: 'request', now: this.#now(), requests: pending});
 		return obsolete;
 	}
 
@@ -105,7 +110,7 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		return this.replica.toEntries();
 	}
 
-	/** A part of the state of a peer has arrived. */
+	/** Tells the core that a page of a state transfer has arrived. */
 	onFetchProgress() {
 		this.#handle({type: 'snapshotProgress'});
 	}
@@ -130,14 +135,14 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		return requests.filter(request => !this.#callbacks.isObsolete(request));
 	}
 
-	/** Removes requests that became obsolete while they waited. Undefined if none is left. */
+	/** Removes requests that became obsolete while they were queued. Returns undefined if none remain. */
 	#dropObsolete(message: Requests<Command>): Requests<Command> | undefined {
-		const open = this.#withoutObsolete(message.requests);
-		if (open.length === message.requests.length) return message;
-		const isOpen = new Set(open);
-		const obsolete = message.requests.filter(request => !isOpen.has(request));
+		const pending = this.#withoutObsolete(message.requests);
+		if (pending.length === message.requests.length) return message;
+		const pendingSet = new Set(pending);
+		const obsolete = message.requests.filter(request => !pendingSet.has(request));
 		this.#step({type: 'obsolete', requests: obsolete});
-		return open.length > 0 ? {...message, requests: open} : undefined;
+		return pending.length > 0 ? {...message, requests: pending} : undefined;
 	}
 
 	#handle(input: Input<Command>) {
@@ -161,7 +166,7 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 			this.#pendingOutputs = [];
 			const entries: JournalEntry<Command>[] = [];
 			for (const {writes} of outputs) for (const entry of writes) entries.push(entry);
-			// A view or a vote must be durable before it is sent. A decision is durable on a majority already.
+			// A view or a vote must be durable before it is sent. A decision is already durable on a majority.
 			if (entries.some(entry => entry.type !== 'decided')) {
 				this.#isWriting = true;
 				this.#log.append(entries, () => {
@@ -177,7 +182,10 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		}
 	}
 
-	/** Sends one packet to all, one to each peer with messages of its own, and last its own messages to the core. */
+	/**
+	 * Sends one broadcast packet, then one packet per addressed peer, and finally feeds the core its messages
+	 * to itself.
+	 */
 	#sendMessages(outputs: readonly Output<Command>[]) {
 		const {id} = this.replica.options;
 		const toAll: Message<Command>[] = [];

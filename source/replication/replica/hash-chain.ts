@@ -1,21 +1,22 @@
 import {hash} from 'node:crypto';
 
 /**
- * Start of the hash chain over a log: h(0) is 64 zeros, and h(s) is the SHA-256, in hex, of h(s-1) followed by
- * the lines of slot s. Every slot has a line, so that replicas can be compared after any slot.
+ * The start of the hash chain over a log: h(0) is 64 zeros, and h(s) is the SHA-256, in hex, of h(s-1)
+ * followed by the state machine's record of slot s. Every slot extends the chain, so replicas can be compared
+ * at any slot.
  */
 export const chainStart = '0'.repeat(64);
 
-/** Returns the hash after a slot. `lines`: the state machine's record of it. */
+/** Returns the hash after a slot, given the previous hash and the state machine's record of the slot. */
 export function nextHash(previous: string, lines: string | Buffer): string {
-	// In one call, because an object for each hash would take five times as long.
+	// The one-shot `hash` is five times as fast as creating a Hash object.
 	if (typeof lines === 'string') return hash('sha256', previous + lines);
 	const length = chainStart.length + lines.length;
-	// Joined in the same memory each time, because memory outside the JavaScript heap is freed late.
-	if (length > memory.length) memory = Buffer.allocUnsafeSlow(2 * length);
-	memory.write(previous, 'latin1');
-	memory.set(lines, chainStart.length);
-	return hash('sha256', memory.subarray(0, length));
+	// Concatenate in a reused buffer, because off-heap memory is freed late.
+	if (length > scratch.length) scratch = Buffer.allocUnsafeSlow(2 * length);
+	scratch.write(previous, 'latin1');
+	scratch.set(lines, chainStart.length);
+	return hash('sha256', scratch.subarray(0, length));
 }
 
-let memory = Buffer.allocUnsafeSlow(1024);
+let scratch = Buffer.allocUnsafeSlow(1024);

@@ -1,10 +1,12 @@
 import {toError} from '../../common/errors.ts';
 import type {Guard} from '../state-machine.ts';
 
-/** Tracks whether a replica has stopped. The first error is final: nothing is sent or acknowledged after it. */
+/**
+ * Tracks whether a replica has stopped. The first error is final: nothing is sent or acknowledged after it.
+ */
 export class Lifecycle {
 	isStopped = false;
-	/** Resolves with the error that has stopped the replica. Stays pending after a regular stop. */
+	/** Resolves with the error that has stopped the replica. Stays pending after a normal stop. */
 	readonly failure: Promise<Error>;
 	readonly #onFailure: (error: Error) => void;
 

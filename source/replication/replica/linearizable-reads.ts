@@ -32,8 +32,8 @@ const repeatMs = 100;
  * Linearizable Quorum Reads in Paxos, HotStorage 2019).
  *
  * A majority of the voters has accepted every acknowledged slot, so in any majority some voter reports that
- * slot or a later one. The state is up to date once this replica has applied the highest reported slot. If the
- * epoch ends in the meantime, the new voters may have decided more, so they are asked again.
+ * slot or a later one. The state is up to date once this replica has applied the highest reported slot. If
+ * the epoch ends in the meantime, the new voters may have decided more, so they are asked again.
  */
 export class LinearizableReads<Command> {
 	readonly #options: LinearizableReadsOptions<Command>;

@@ -3,12 +3,12 @@ import type {Slot} from '../../consensus/index.ts';
 const hashBytes = 32;
 
 /**
- * The hashes after the latest slots. They are outside the JavaScript heap: there, each would live so long that only a full
- * garbage collection frees it.
+ * The hashes of the most recent slots. They are stored off the JavaScript heap, where they would live long
+ * enough that only a full garbage collection could free them.
  */
 export class RecentHashes {
 	readonly #limit: number;
-	/** The hash after `#first` is at the beginning. It grows up to `#limit` hashes, and then the oldest ones are replaced. */
+	/** A ring buffer that starts with the hash of `#first`, and grows until it holds `#limit` hashes. */
 	#bytes = Buffer.allocUnsafe(32 * hashBytes);
 	#first: Slot = 0;
 	#last: Slot = -1;
@@ -17,7 +17,7 @@ export class RecentHashes {
 		this.#limit = limit;
 	}
 
-	/** Forgets all others if they do not end with the slot before. */
+	/** Adds the hash of a slot. If the slot does not follow the last one, all earlier hashes are discarded. */
 	add(slot: Slot, hash: string): void {
 		if (slot !== this.#last + 1) this.#first = slot;
 		this.#last = slot;
@@ -26,7 +26,7 @@ export class RecentHashes {
 		this.#bytes.write(hash, at, 'hex');
 	}
 
-	/** Undefined if the slot is not known. */
+	/** Returns the hash of a slot, in hex; undefined if it was never added or has been evicted. */
 	at(slot: Slot): string | undefined {
 		if (slot < this.#first || slot > this.#last || slot <= this.#last - this.#limit) return undefined;
 		const at = this.#indexOf(slot);

@@ -1,4 +1,4 @@
-/** Interval between two reports to the peers, and the same while there is nothing new to report. */
+/** The intervals between reports to the peers: normally, and while there is nothing new to report. */
 const intervalMs = 1000;
 const quietIntervalMs = 5000;
 

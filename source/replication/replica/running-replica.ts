@@ -45,7 +45,9 @@ export type ReplicaObserver<Command> = {
 	onMembership?(): void;
 	/** Called about once a second, when the replica reports to its peers; less often while it is idle. */
 	onReport?(): void;
-	/** Called whenever the replica wakes up. Periodic work belongs here, so that it needs no timer of its own. */
+	/**
+	 * Called whenever the replica wakes up. Periodic work belongs here, so that it needs no timer of its own.
+	 */
 	onWake?(): void;
 	/** Returns the milliseconds within which an idle replica must call `onWake`. */
 	wakeInMs?(): number;
@@ -187,7 +189,7 @@ export class RunningReplica<
 
 	/**
 	 * Resolves with the error that has stopped the replica for good, such as a disk failure or a broken
-	 * invariant. Call `stop` then to close its files. Stays pending after a regular stop.
+	 * invariant. Call `stop` then to close its files. Stays pending after a normal stop.
 	 */
 	get failure(): Promise<Error> {
 		return this.#lifecycle.failure;
@@ -199,8 +201,8 @@ export class RunningReplica<
 	}
 
 	/**
-	 * Proposes commands, and repeats them until they are decided or obsolete. Returns those that are obsolete
-	 * already. A command may be decided in two slots, so the state machine has to deduplicate.
+	 * Proposes commands, and repeats them until they are decided or obsolete. Returns those that are already
+	 * obsolete. A command may be decided in two slots, so the state machine has to deduplicate.
 	 */
 	propose(commands: readonly Command[]): readonly Command[] {
 		return this.isStopped ? [] : this.#input(() => this.#driver.propose(commands));

@@ -6,9 +6,9 @@ import type {ReplicaSetup} from './replica-setup.ts';
 import {RunningReplica} from './running-replica.ts';
 
 /**
- * Starts a replica: recovers the journal, lets `openMachine` recover the checkpoint at which it starts, applies
- * the decisions since then, and listens for peers. The replica begins to take part on the next turn of the
- * event loop, so observers that are added as soon as the promise resolves miss nothing.
+ * Starts a replica: recovers the journal, lets `openMachine` recover the checkpoint at which it starts,
+ * applies the decisions since then, and listens for peers. The replica begins to take part on the next turn
+ * of the event loop, so observers that are added as soon as the promise resolves miss nothing.
  *
  * Rejects if the storage is damaged or the network cannot listen. Everything is closed and unlocked then.
  */

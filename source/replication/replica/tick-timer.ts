@@ -1,29 +1,30 @@
 export type TickTimerOptions = {
-	/** Length of a tick. */
+	/** The length of a tick, in milliseconds. */
 	readonly tickMs: number;
-	/** Milliseconds of a monotonic clock. */
+	/** Returns monotonic time in milliseconds. */
 	readonly now: () => number;
-	/** Returns a function that cancels it. */
+	/** Calls `run` after `ms` milliseconds. Returns a function that cancels the call. */
 	readonly schedule: (run: () => void, ms: number) => () => void;
-	/** One tick of the core. */
+	/** Advances the core by one tick. */
 	readonly tick: () => void;
-	/** See Replica.nextDueTick. */
+	/** Returns the number of ticks until there is work to do; see `Replica.nextDueTick`. */
 	readonly nextDueTick: () => number;
-	/** Called after a tick that was due. */
+	/** Called after each tick at which work was due. */
 	readonly onDue: () => void;
 };
 
 /**
- * The time of the core. An idle replica sleeps until its next heartbeat, because what it costs to count ticks is to be woken for
- * them. The ticks that have passed are counted together, at the end or before another input.
+ * Drives the core's clock. Waking up is the main cost of a tick, so an idle replica sleeps until its next
+ * heartbeat. The elapsed ticks are then delivered together, on waking or before any other input.
  *
- * After a pause of the process no more ticks come than were planned, so that the leader is not suspected for the pause.
+ * After the process was suspended, the core gets no more ticks than were scheduled, so that the pause does
+ * not make it suspect the leader.
  */
 export class TickTimer {
 	readonly #options: TickTimerOptions;
-	/** Until then, all ticks are counted. */
+	/** The time up to which all ticks have been delivered. */
 	#countedMs = 0;
-	/** How many ticks are left; the last one is due. */
+	/** The number of ticks left in the current sleep. Work is due at the last one. */
 	#ticks = 1;
 	#cancel = () => {};
 
@@ -31,21 +32,21 @@ export class TickTimer {
 		this.#options = options;
 	}
 
-	/** Begins with a tick. */
+	/** Starts the timer, and delivers the first tick immediately. */
 	start(): void {
 		const {now, tickMs} = this.#options;
 		this.#countedMs = now() - tickMs;
 		this.#wake();
 	}
 
-	/** To be called before the core gets an input that is no tick. */
+	/** Delivers the elapsed ticks. Call it before giving the core any input other than a tick. */
 	beforeInput(): void {
 		if (this.#ticks === 1) return;
 		const {now, tickMs} = this.#options;
 		this.#count(Math.min(this.#ticks - 1, Math.floor((now() - this.#countedMs) / tickMs)));
 	}
 
-	/** To be called after it: another tick may be due. */
+	/** Reschedules the timer. Call it after such an input, which may have changed the next due tick. */
 	afterInput(): void {
 		if (this.#ticks === 1) return;
 		const ticks = this.#options.nextDueTick();
@@ -62,7 +63,8 @@ export class TickTimer {
 	#wake(): void {
 		const {now, onDue, nextDueTick, tickMs} = this.#options;
 		this.#count(this.#ticks);
-		// Timers are always a little late. That is no pause, and the next tick comes sooner.
+		// Timers always fire slightly late, which the next sleep makes up for. A whole tick late counts as a
+		// pause.
 		if (now() - this.#countedMs >= tickMs) this.#countedMs = now();
 		onDue();
 		this.#sleep(nextDueTick());

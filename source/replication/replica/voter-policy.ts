@@ -25,9 +25,9 @@ type VoterPolicyOptions<Command> = {
 };
 
 /**
- * Tracks which peers are alive, and on the leader moves the voters toward the state machine's membership (rule
- * R12). A member gets its vote once it has caught up. New storage of an existing voter gets one only through
- * `replace`, because the old storage may merely be unreachable.
+ * Tracks which peers are alive, and on the leader moves the voters toward the state machine's membership
+ * (rule R12). A member gets its vote once it has caught up. New storage of an existing voter gets one only
+ * through `replace`, because the old storage may merely be unreachable.
  */
 export class VoterPolicy<Command> {
 	readonly #options: VoterPolicyOptions<Command>;
@@ -106,7 +106,8 @@ export class VoterPolicy<Command> {
 		if (proposer.phase !== 'leading') return {ok: false, reason: `r${options.id} is no longer the leader`};
 		const next = nextVoters(core, heard, ids);
 		if (next === undefined) return {ok: true};
-		// Checked first: without a majority, nobody may give up storage, because its votes may still be needed.
+		// Checked first: without a majority, no replica may give up its storage, because its votes may still be
+		// needed.
 		if (active.length < voters.majority)
 			return {ok: false, reason: `only ${namesOf(active)} can decide that, of ${namesOf(voters.ids)}`};
 		if (typeof next === 'string')
@@ -124,7 +125,7 @@ export class VoterPolicy<Command> {
 		if (missing.length + leaving.length === 0) return;
 		const {heard} = this;
 		const ready = missing.filter(id => typeof nextVoters(core, heard, [id]) === 'object');
-		// In order of preference: the whole change; one newcomer fewer, for parity; keeping those who leave.
+		// In order of preference: the whole change; one newcomer fewer, for parity; keeping the leaving voters.
 		const change = [
 			{added: ready, removed: leaving},
 			{added: ready.slice(0, -1), removed: leaving},
@@ -138,11 +139,12 @@ export class VoterPolicy<Command> {
 }
 
 /**
- * Returns the voters of the next epoch, in which the `wanted` replicas vote with the storage that they use now,
- * and the `leaving` ones do not. Returns undefined if nothing would change, and a reason if it has to wait.
+ * Returns the voters of the next epoch, in which the `wanted` replicas vote with the storage that they use
+ * now, and the `leaving` ones do not. Returns undefined if nothing would change, and a reason if it has to
+ * wait.
  *
- * An epoch whose voters never answer stops the cluster forever. So every new voter, and a majority of all next
- * voters, must be alive and have nearly the whole log. Only the leader can tell.
+ * An epoch whose voters never answer stops the cluster forever. So every new voter, and a majority of all
+ * next voters, must be alive and have nearly the whole log. Only the leader can tell.
  */
 export function nextVoters<Command>(
 	{options, learner, voters: {configuration}}: Replica<Command>,

@@ -3,34 +3,38 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import type {ClusterIdentity, StorageClaim} from './peer-events.ts';
 
 /**
- * What a proof covers. Replicas and administrators prove that they know the cluster secret, and the server
- * proves it in return. The secret itself is never sent. Each end adds a new nonce to every handshake, so a
- * recorded proof cannot be replayed. Clients and monitors sign who they are (identity.ts), and may prove the secret, too.
+ * The fields that a proof covers. The dialer proves that it knows the cluster secret, and the server proves
+ * it in return; the secret itself is never sent. Both ends contribute a fresh nonce to every handshake, so a
+ * recorded proof cannot be replayed. An application may use the same scheme for its own clients.
  */
 export type Handshake = ClusterIdentity & {
-	/** Version of the protocol. */
+	/** The negotiated protocol version. */
 	readonly version: number;
 	/** `replica`, or a role of the application's clients. */
 	readonly role: string;
 	/** The replica that was dialed, and the nonce of its challenge. */
 	readonly server: ReplicaId;
 	readonly serverNonce: string;
-	/** The id of the dialing replica, null for others, and the nonce of its hello. For a client it is the public key. */
+	/**
+	 * The id of the dialing replica (null for a client), and the nonce of its hello (a client's public key).
+	 */
 	readonly dialer: ReplicaId | null;
 	readonly dialerNonce: string;
 	/**
-	 * The certificate of the connection, if it is encrypted, between replicas and others. Without it a server could pass
-	 * on the challenge of another cluster, and use the answer there.
+	 * The server's certificate, on an encrypted connection with a client. Without it, a server could relay the
+	 * challenge of another cluster and use the answer there.
 	 */
 	readonly certificate?: string | undefined;
-	/** The storage that the proof is about. Administrators have none. */
+	/** The storage that the proof vouches for. Only replicas have one. */
 	readonly storage?: StorageClaim;
 };
 
-/** Proves the secret, or (`witness`) that the server knows the dialer with more than it has now. */
+/**
+ * The party that gives a proof. A `witness` is a server attesting that the dialer once had a longer journal.
+ */
 export type Prover = 'dialer' | 'server' | 'witness';
 
-/** The proof of one end, HMAC-SHA256 in hex. Each end proves something else, so no proof can be sent back. */
+/** Computes a proof as HMAC-SHA256 in hex. It covers the prover, so it cannot be reflected to its sender. */
 export function proofOf(secret: Buffer, prover: Prover, handshake: Handshake): string {
 	const {version, role, server, serverNonce, dialer, dialerNonce, cluster, rules, certificate, storage} =
 		handshake;
@@ -52,7 +56,7 @@ export function proofOf(secret: Buffer, prover: Prover, handshake: Handshake): s
 	return createHmac('sha256', secret).update(JSON.stringify(fields)).digest('hex');
 }
 
-/** Whether `proof`, which may be any value, is the proof of that end. Compares in constant time. */
+/** Verifies an untrusted proof in constant time. */
 export const isValidProof = (proof: unknown, secret: Buffer, prover: Prover, handshake: Handshake): boolean =>
 	isSameDigest(proof, () => proofOf(secret, prover, handshake));
 

@@ -1,10 +1,13 @@
 import {isCount, isRandomId} from '../../common/checks.ts';
 import {type Configuration, noVoters, type Voter} from '../../consensus/index.ts';
 
-/** Limits what a peer can make this replica keep in each snapshot. */
+/** Bounds the size of a configuration, which a peer could otherwise inflate in every snapshot. */
 const maxVoters = 99;
 
-/** Validates untrusted data. The result has its keys always in the same order, as the hash of the state covers them. */
+/**
+ * Decodes an untrusted configuration; undefined if it is invalid. The keys of the result have a fixed order,
+ * because the state hash depends on it.
+ */
 export function decodeConfiguration(data: unknown): Configuration | undefined {
 	const {epoch, voters: rows} = (data ?? {}) as {epoch?: unknown; voters?: unknown};
 	if (!Array.isArray(rows) || rows.length > maxVoters) return undefined;

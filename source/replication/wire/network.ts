@@ -5,7 +5,7 @@ export type PeerAddress = {
 	readonly id: ReplicaId;
 	readonly host: string;
 	readonly port: number;
-	/** In PEM. If present, connections are encrypted, and the replica must present this certificate. */
+	/** A certificate in PEM. If present, connections are encrypted, and the replica must present it. */
 	readonly certificate?: string;
 };
 
@@ -15,8 +15,8 @@ export type PeerAddress = {
  */
 export type Network = {
 	/**
-	 * Starts to accept connections. An admitted connection is closed if its send queue exceeds `maxBurstBytes`
-	 * by far. Rejects if the address cannot be used.
+	 * Starts to accept connections. An admitted connection is closed if its send queue grows beyond a limit of
+	 * at least `maxBurstBytes`. Rejects if the address cannot be used.
 	 */
 	listen(
 		accept: (connection: IncomingConnection) => ConnectionListener,

@@ -6,34 +6,36 @@ import type {ValueCodec} from './value-codec.ts';
 /** The data of one `message` event between replicas: one row per message. */
 type Packet = readonly unknown[];
 
-/** How messages between replicas are written. */
+/** The wire encoding of messages between replicas. */
 export type PacketCodec<Sent> = {
 	readonly encode: (messages: readonly Sent[]) => Packet;
-	/** The messages of an untrusted packet; undefined if one of them is invalid. Never throws. */
+	/** Decodes an untrusted packet; undefined if any of its messages is invalid. Never throws. */
 	readonly decode: (packet: unknown) => Sent[] | undefined;
-	/** Keeps frames small: a new leader may propose a whole window in one step. Keeps the order. */
+	/**
+	 * Splits messages into packets of bounded size, in order. A new leader may propose a whole window at once.
+	 */
 	readonly split: (messages: readonly Sent[]) => ReadonlyArray<readonly Sent[]>;
 };
 
 /** Encodes the state-transfer messages of an application. A row begins with the type of its message. */
 export type TransferCodec<Transfer> = {
 	readonly encode: (message: Transfer) => readonly unknown[];
-	/** Undefined if it is no such message. The row is untrusted. */
+	/** Decodes an untrusted row; undefined if it is not a valid transfer message. */
 	readonly decode: (row: readonly unknown[]) => Transfer | undefined;
-	/** About how many characters it has. */
+	/** Returns the approximate encoded length of a message, in characters. */
 	readonly lengthOf: (message: Transfer) => number;
 };
 
-/** Maximum of rows in a packet and of values in a message. Replicas send fewer. */
+/** The maximum number of rows in a packet, and of values in a message. */
 const maxItems = 100_000;
-/** A packet is complete when its values have this many characters. */
+/** A packet is full once its values reach this many characters. */
 const targetPacketLength = 1_048_576;
 /** Never reached in practice, and far below the largest safe integer. */
 const maxView = 2 ** 52;
 
 /**
- * Encodes and decodes messages between replicas. A message is a row: its type, then its fields in the order
- * of types.ts. Values are included as text, so each is encoded once for all peers and for the journal.
+ * Encodes and decodes messages between replicas. A message is a row: its type, then its fields in a fixed
+ * order. Values are included as text, so each is encoded once for all peers and for the journal.
  *
  * Decoding builds new objects field by field. A packet with one invalid row is invalid. This is the hot path,
  * so there is no schema library: an accept with 400 requests of 100 bytes takes about 0.2 ms, nearly all of
@@ -161,8 +163,8 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 	}
 
 	/**
-	 * The text is written to the journal as received, and must be read from there as the same value. So it has to
-	 * be one line, start like the output of `values.encode`, and be valid UTF-8.
+	 * The text is written to the journal as received, and must be read from there as the same value. So it has
+	 * to be one line, start like the output of `values.encode`, and be valid UTF-8.
 	 */
 	function decodeWireValue(text: unknown): Value<Command> | undefined {
 		if (typeof text !== 'string' || !text.startsWith('{"at":')) return undefined;
@@ -220,7 +222,7 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 	};
 }
 
-/** Undefined if one item is invalid, or if there are more than a replica sends. */
+/** Decodes an untrusted list; undefined if any item is invalid, or if there are more than `maxItems`. */
 export function decodeList<Item>(
 	list: unknown,
 	decodeItem: (item: unknown) => Item | undefined,

@@ -2,22 +2,22 @@ import {isCount} from '../../common/checks.ts';
 import type {Value} from '../../consensus/index.ts';
 import {decodeConfiguration} from './configuration-codec.ts';
 
-/** How a kind of command is written in a value: as data that JSON can carry. */
+/** Converts an application's commands to and from JSON-serializable data. */
 export type CommandCodec<Command> = {
 	readonly encode: (command: Command) => unknown;
-	/** Undefined if it is no such command. The data is untrusted. */
+	/** Decodes untrusted data; undefined if it is not a valid command. */
 	readonly decode: (data: unknown) => Command | undefined;
 	/** Returns whether these commands may share a slot with a change of voters. By default, none may. */
 	readonly mayAccompanyVoterChange?: (requests: readonly Command[]) => boolean;
 };
 
-/** How values are written in the journal, and sent to peers. */
+/** The text encoding of values, used both in the journal and on the wire. */
 export type ValueCodec<Command> = {
-	/** The text of a value, without line breaks. */
+	/** Encodes a value as JSON text. */
 	readonly encode: (value: Value<Command>) => string;
-	/** Parses a value from untrusted text. Undefined if it is not a value. */
+	/** Parses untrusted text; undefined if it is not a valid value. */
 	readonly parse: (text: string) => Value<Command> | undefined;
-	/** The same for a value that will soon be sent or written again: keeps its text. */
+	/** Like `parse`, but caches the text, for a value that will soon be sent or written again. */
 	readonly decode: (text: string) => Value<Command> | undefined;
 };
 
@@ -33,7 +33,10 @@ export function createValueCodec<Command>({
 }: CommandCodec<Command>): ValueCodec<Command> {
 	const encodedValues = new WeakMap<Value<Command>, string>();
 
-	/** JSON needs six characters for a control character, while the core's memory limits count one. */
+	/**
+	 * Skips texts with control characters: JSON takes six characters for each, but the core's memory limits
+	 * count one.
+	 */
 	function remember(value: Value<Command>, text: string): void {
 		if (!text.includes('\\u00')) encodedValues.set(value, text);
 	}
@@ -64,7 +67,7 @@ export function createValueCodec<Command>({
 		const next = nextObject === undefined ? undefined : decodeConfiguration(nextObject);
 		if (Object.keys(parsed).length !== (next ? 3 : 2)) return undefined;
 		if (!isCount(at) || !Array.isArray(rows)) return undefined;
-		// Not with `push`, which reserves space for 16 more: most values have one request.
+		// Use `map`, because `push` reserves room for 16 more items and most values have only one request.
 		const requests = rows.map(row => decodeCommand(row));
 		if (!requests.every(request => request !== undefined)) return undefined;
 

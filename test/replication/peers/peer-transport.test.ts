@@ -247,7 +247,7 @@ describe('PeerTransport: refused handshakes', () => {
 			{secret: Buffer.alloc(32)},
 			/cannot prove|refuses this replica/,
 		],
-		['other rules', {rules: 'other'}, /has other settings/],
+		['other rules', {rules: 'other'}, /has different settings/],
 	];
 	test.each(mismatches)(
 		'refuses a peer with %s, logs it once, and keeps the others',
