@@ -64,6 +64,8 @@ describe('replicas as processes on a disk that is really full', () => {
 			for (const filler of fillers) writeFileSync(filler, Buffer.alloc(2_621_440));
 
 			const replicas = await cluster.spawnAll();
+			// The first election may take longer than the timeout below.
+			await cluster.runLoad(1, {clients: 1});
 			// A small load, so that the reserve is enough until all replicas know that it is reached.
 			const {report, description} = await cluster.tryLoad(100_000, {
 				clients: 1,
