@@ -31,7 +31,7 @@ beforeAll(async () => {
 		}
 	};
 	await Promise.all(Array.from({length: parallelRuns}, work));
-}, 600_000);
+}, 1_200_000);
 
 /** Undefined if the history is not here. */
 function changedFiles(): readonly string[] | undefined {

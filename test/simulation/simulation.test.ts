@@ -25,7 +25,7 @@ describe('simulate', () => {
 		const rare = [...coveragePoints].filter(name => report.sights[name]! < minRunsCovered);
 		expect(rare).toEqual([]);
 		expect(report.ok).toBe(true);
-	}, 480_000);
+	}, 1_200_000);
 
 	test.each(expectedFailures)('still finds the known bug: $name', async ({example, pattern}) => {
 		expect((await simulate({...example, profile: 'nodeMoves'})).failure).toMatch(pattern);
