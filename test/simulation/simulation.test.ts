@@ -2,7 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import {campaign} from './campaign.ts';
 import {coveragePoints} from './coverage.ts';
 import {expectedFailures} from './node/expected-failures.ts';
-import {profileNames, type RunReport, simulate} from './run.ts';
+import {isNodeProfile, profileNames, type RunReport, simulate} from './run.ts';
 import {simulateAll} from './worker-pool.ts';
 
 /** The seeds of this test. `npm run simulate` runs others. */
@@ -20,7 +20,9 @@ describe('simulate', () => {
 		const report = await campaign({seed, runs});
 		expect(report.mixes.flatMap(({failures}) => failures)).toEqual([]);
 		expect(report.mixes.map(({mix}) => mix)).toEqual(profileNames);
-		for (const profile of report.mixes) expect(profile.leastEvents).toBeGreaterThanOrEqual(1000);
+		// A single node has no peers, and a cluster that runs into a known bug falls silent.
+		for (const {mix, leastEvents} of report.mixes)
+			expect(leastEvents).toBeGreaterThanOrEqual(isNodeProfile(mix) ? 1 : 1000);
 		expect(report.missing).toEqual([]);
 		const rare = [...coveragePoints].filter(name => report.sights[name]! < minRunsCovered);
 		expect(rare).toEqual([]);

@@ -13,6 +13,6 @@ export const expectedFailures: readonly ExpectedFailure[] = [
 		// slot that ends the epoch. Nobody is left who could send it.
 		name: 'a hand-over is not confirmed',
 		pattern: /^liveness: .*\(nodeMoves, /,
-		example: {seed: 2, replicas: 1},
+		example: {seed: 4, replicas: 1},
 	},
 ];
