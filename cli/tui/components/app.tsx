@@ -1,3 +1,4 @@
+import {existsSync} from 'node:fs';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {AdminClient} from '../../../source/chat/client/admin-client.ts';
 import {Client} from '../../../source/chat/client/client.ts';
@@ -202,6 +203,10 @@ export class App {
 		let started: readonly ReplicaId[] = [];
 		// Also if another process was faster.
 		let isStarting = false;
+		const enableFaults = async () =>
+			screen.updateInfo({faultsDisabledReason: await this.#openAdminClient().catch(messageOf)});
+		// The screen may show a running cluster before the search for replicas has ended.
+		if (existsSync(secretPath(replicas.flags.data))) await enableFaults();
 		if (initialView === 'chat') {
 			await opened;
 			started = await replicas.start(line => {
@@ -211,7 +216,8 @@ export class App {
 			});
 		}
 
-		screen.updateInfo({faultsDisabledReason: await this.#openAdminClient().catch(messageOf)});
+		// The secret of a new cluster exists only now.
+		if (!this.#adminClient) await enableFaults();
 		if (isStarting) await this.#untilOnline(started);
 		else if (replicas.wereRunning) await this.#untilConnected();
 		screen.updateInfo({startupStatus: null});
