@@ -137,6 +137,8 @@ test('replicas take time, randomness and files from their environment, so that t
 		'source/chat/log/log-file.ts',
 		// These implement the real environment.
 		'source/node/http-join-channel.ts',
+		// It only formats a time from the log.
+		'source/node/recovery.ts',
 		'source/replication/disk/directory-lock.ts',
 		'source/replication/disk/lease.ts',
 		'source/replication/disk/private-files.ts',

@@ -26,6 +26,7 @@ const slow = pathsOf([
 	'cli/coming-and-going.test.ts',
 	'cli/commands/export.test.ts',
 	'cli/installed.test.ts',
+	'cli/commands/interrupted-removal.test.ts',
 	'cli/commands/join.test.ts',
 	'cli/line-mode/json-mode.test.ts',
 	'cli/commands/machines.test.ts',

@@ -9,6 +9,7 @@ import {
 	readKnownReplicas,
 	writeKnownReplicas,
 } from '../../source/chat/directory/known-replicas.ts';
+import {replicaPath} from '../../source/chat/directory/paths.ts';
 import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
 import {validateNick} from '../../source/chat/protocol/nick-validation.ts';
 import {usualConfig} from '../../source/common/config-path.ts';
@@ -16,6 +17,7 @@ import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
+import {releaseMarkerPath} from '../../source/replication/index.ts';
 import {parseValue, replicaId} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
@@ -26,7 +28,7 @@ import {statePathOf} from './state-file.ts';
  * unless `isScreen`: the full screen shows that itself.
  */
 export function loadCluster(flags: Flags, isScreen = false): ClusterConfig {
-	const cluster = withKnownReplicas(sized(readConfig(flags.config), flags), flags);
+	const cluster = withoutReleased(withKnownReplicas(sized(readConfig(flags.config), flags), flags), flags);
 	if (flags.isBuiltIn && !isScreen) log(builtInNotice);
 	if (flags.via !== undefined) parseReplicaId(cluster, '--via', String(flags.via));
 	return cluster;
@@ -56,6 +58,13 @@ function sized(cluster: ClusterConfig, {replicas: count, config, data}: Flags): 
 function withKnownReplicas(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
 	const known = readKnownReplicas(rememberedPath(cluster) ?? knownReplicasPath(data));
 	return known ? withReplicas(cluster, known) : cluster;
+}
+
+/** A replica never sees the slot that releases it, so the list that it has stored still names it. */
+function withoutReleased(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
+	const replicas = cluster.replicas.filter(({id}) => !existsSync(releaseMarkerPath(replicaPath(data, id))));
+	const isUnchanged = replicas.length === cluster.replicas.length || replicas.length === 0;
+	return isUnchanged || cluster.invitation ? cluster : {listed: cluster.replicas, ...cluster, replicas};
 }
 
 /** Only for a cluster that was joined. Others may have the same addresses as a new one, whose replicas are in DATA. */

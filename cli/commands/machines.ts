@@ -1,5 +1,5 @@
 import type {Monitor} from '../../source/chat/client/monitor.ts';
-import {type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
+import {addressOf, type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
 import {tryToListen} from '../../source/chat/server/listen.ts';
@@ -153,7 +153,8 @@ async function untilVoting(
 		const {replicas} = monitor.store.getSnapshot();
 		const {leader} = monitor;
 		const hasNoVote = ({id}: ReplicaPlace) => !leader?.voters.includes(id);
-		const remaining = leaving.filter(id => !leader || leader.voters.includes(id));
+		// The log drops a replica from the list once the new voters have confirmed that they have taken over.
+		const remaining = leaving.filter(id => addressOf(monitor.cluster, id));
 		if (leader && remaining.length === 0 && !added.some(hasNoVote)) return undefined;
 		// Nobody loses a vote before all others have theirs.
 		const missing = leader

@@ -6,6 +6,7 @@ import {InputRecorder} from '../../source/chat/server/monitoring/input-recording
 import {startServer} from '../../source/chat/server/server.ts';
 import type {Logger} from '../../source/common/logger.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
+import {isReleasedError} from '../../source/replication/index.ts';
 import {untilOwnerEnds} from '../../source/supervisor/owner.ts';
 import type {ReplicaMessage} from '../../source/supervisor/replica-process.ts';
 import {refuseRequestsSignal} from '../../source/supervisor/stop-replicas.ts';
@@ -60,10 +61,18 @@ async function runReplica(
 	const code = await Promise.race([
 		untilShutdown(),
 		untilOwnerEnds(flags.data, id).then(() => 0),
-		fatalError.promise,
+		fatalError.promise.catch(error => exitIfReleased(error, log)),
 	]);
 	await server.stop();
 	return code;
+}
+
+/** Leaving the cluster is a normal end, also for the process that has just started this replica. */
+async function exitIfReleased(error: unknown, log: Logger): Promise<number> {
+	if (!isReleasedError(error)) throw error;
+	log(explainError(error));
+	await tellStarter({type: 'ready'});
+	return 0;
 }
 
 /** A peer that hangs does not hold up the start. */

@@ -18,9 +18,9 @@ const node = await startNode({
 		entries.set(key, value);
 		return true;
 	},
-	snapshot: () => [...entries],
+	snapshot: () => entries,
 	restore(state) {
-		entries = new Map(state);
+		entries = state;
 	},
 });
 

@@ -15,6 +15,7 @@ const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
 	notPrivate: 'chmod 700 it, or choose another --data',
 	noPermissions: 'name a directory on another disk, such as --data ~/paxos-chat',
 	noLocks: 'name a directory on another disk with --data',
+	released: 'it may be switched off, and its directory deleted',
 	otherVersion: `to keep its messages, rename it, and run \`${programName} restore\` with the new name`,
 	otherCluster: 'put the right secret back beside it, or choose another --data',
 	otherReplica: 'choose another --data',

@@ -28,6 +28,8 @@ export type StorageErrorKind =
 	| 'noPermissions'
 	/** The file system does not support locks. */
 	| 'noLocks'
+	/** The replica has left the cluster, and the remaining ones no longer need it. */
+	| 'released'
 	| 'otherVersion'
 	| 'otherCluster'
 	| 'otherReplica';

@@ -30,6 +30,11 @@ export class OutputBuilder<Command> {
 		this.#output.messages.push({to: 'all', message});
 	}
 
+	/** Sends values or commands again, because they may have been lost. */
+	repeat(to: ReplicaId | 'all', message: Message<Command>) {
+		this.#output.messages.push({to, message, isRepeat: true});
+	}
+
 	deliver(slot: Slot, value: Value<Command>) {
 		this.#output.decisions.push({slot, value});
 	}

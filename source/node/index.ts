@@ -1,5 +1,15 @@
 /** A replicated state machine in a few lines: see docs/node.md. */
 
-export {startNode} from './node.ts';
-export type {NodeOptions} from './options.ts';
-export {CommandError, type Node, type NodeStatus} from './types.ts';
+export {recoverCluster, startNode} from './node.ts';
+export type {ApplyContext, NodeOptions} from './options.ts';
+export type {Recovery, RecoveryOptions} from './recovery.ts';
+export {
+	type CallOptions,
+	CommandError,
+	type CommandOutcome,
+	type Node,
+	NodeError,
+	type NodeErrorCode,
+	type NodeStatus,
+	type SubmitOptions,
+} from './types.ts';

@@ -1,20 +1,25 @@
 import {createHmac} from 'node:crypto';
-import {isCount, isRandomId} from '../common/checks.ts';
 import {messageOf} from '../common/errors.ts';
 import type {Logger} from '../common/logger.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import type {Host} from '../replication/index.ts';
 import {isSameDigest, randomId} from '../replication/index.ts';
-import type {Member} from './requests.ts';
+import {unlessAborted} from './abort.ts';
+import type {Join, Member} from './requests.ts';
+import {decodeJoin} from './requests.ts';
 
-/** What a joining node learns from a member. */
-export type JoinWelcome = {
+/** A member's description of its cluster. */
+export type ClusterDescription = {
 	readonly cluster: string;
-	readonly id: ReplicaId;
+	/** The id that the next member gets. A request to join names it, and so is valid only once. */
+	readonly nextId: ReplicaId;
 	readonly members: readonly Member[];
 };
 
-export type NewMember = Pick<Member, 'address' | 'storageId'>;
+/** The answer to a successful request to join. */
+export type JoinWelcome = ClusterDescription & {readonly id: ReplicaId};
+
+type NewMember = Pick<Member, 'address' | 'storageId'>;
 
 /** An HTTP status and a JSON body. */
 export type JoinResponse = {readonly status: number; readonly body: string};
@@ -34,6 +39,8 @@ const joinTimeoutMs = 5000;
 const queryTimeoutMs = 1000;
 const retryMs = 500;
 
+const statuses = {ok: 200, malformed: 400, otherSecret: 403, outdated: 409, notReady: 503} as const;
+
 /** Both requests and responses prove knowledge of the secret. */
 const signatureOf = (key: Buffer, ...content: readonly unknown[]): string =>
 	createHmac('sha256', key).update(JSON.stringify(content)).digest('hex');
@@ -42,28 +49,54 @@ const isSigned = (proof: unknown, key: Buffer, ...content: readonly unknown[]): 
 
 /** The part of a running node that handles join requests. */
 type JoinHandler = {
-	readonly cluster: string;
-	addMember(member: NewMember): Promise<JoinWelcome>;
+	readonly description: ClusterDescription;
+	/** Resolves with the id of the member; undefined if the request is outdated. Rejects if it cannot tell. */
+	addMember(join: Join): Promise<ReplicaId | undefined>;
 };
 
-/** Answers a request to join, or a query for the cluster's id. `node` is undefined until it has started. */
+/**
+ * Answers a request for the description of the cluster, which may also ask to join it. `node` is undefined until
+ * it has started. The response is signed together with the nonce of the request.
+ */
 export async function handleJoinRequest(
 	body: string,
 	key: Buffer,
 	node: JoinHandler | undefined,
 ): Promise<JoinResponse> {
-	const respond = (status: number, content = {}) => ({status, body: JSON.stringify(content)});
+	const refuse = (status: number) => ({status, body: '{}'});
+	const {nonce, cluster, join, proof} = parseObject(body);
+	const member = decodeJoin(join);
+	if (typeof nonce !== 'string' || (join !== undefined && !member)) return refuse(statuses.malformed);
+	if (!isSigned(proof, key, 'request', nonce, cluster, member)) return refuse(statuses.otherSecret);
+	if (!node) return refuse(statuses.notReady);
+	const respond = (answer: ClusterDescription | JoinWelcome) => ({
+		status: statuses.ok,
+		body: JSON.stringify({answer, proof: signatureOf(key, 'response', nonce, answer)}),
+	});
+	if (!member) return respond(node.description);
+	if (cluster !== node.description.cluster) return refuse(statuses.outdated);
+	return node.addMember(member).then(
+		id => (id === undefined ? refuse(statuses.outdated) : respond({...node.description, id})),
+		() => refuse(statuses.notReady),
+	);
+}
+
+/** Parses untrusted JSON. Returns an empty object if it is malformed. */
+function parseObject(text: string): Readonly<Record<string, unknown>> {
 	try {
-		const {address, storageId, proof, nonce} = JSON.parse(body) as Record<string, unknown>;
-		if (node && typeof nonce === 'string' && isSigned(proof, key, 'which', nonce))
-			return respond(200, {cluster: node.cluster, proof: signatureOf(key, 'cluster', nonce, node.cluster)});
-		if (typeof address !== 'string' || !isRandomId(storageId)) return respond(400);
-		if (!isSigned(proof, key, 'join', address, storageId)) return respond(403);
-		if (!node) return respond(503);
-		const welcome = await node.addMember({address, storageId});
-		return respond(200, {...welcome, proof: signatureOf(key, 'welcome', storageId, welcome)});
+		return JSON.parse(text) ?? {};
 	} catch {
-		return respond(503);
+		return {};
+	}
+}
+
+/** A refusal that may end by itself. Other errors need the operator. */
+class RetryLater extends Error {
+	readonly status: number | undefined;
+
+	constructor(reason: string, status?: number) {
+		super(reason);
+		this.status = status;
 	}
 }
 
@@ -80,57 +113,62 @@ export class JoinClient {
 	}
 
 	/**
-	 * Asks the addresses in turn, without a time limit, until one has added this member. Rejects if one
-	 * refuses.
+	 * Asks the addresses in turn until one has added this member. Rejects if one has a different secret, or with
+	 * the reason of the signal.
 	 */
 	async join(addresses: readonly string[], member: NewMember, signal?: AbortSignal): Promise<JoinWelcome> {
 		const logged = new Set<string>();
 		for (;;) {
 			for (const address of addresses) {
-				signal?.throwIfAborted();
-				const result = await this.#askToJoin(address, member);
-				if (typeof result !== 'string') return result;
-				const line = `waiting to join the cluster at ${address}: ${result}`;
-				if (!logged.has(line)) this.#log(line);
-				logged.add(line);
+				try {
+					return await this.#askToJoin(address, member, signal);
+				} catch (error) {
+					if (!(error instanceof RetryLater)) throw error;
+					// Nodes that join at the same time outdate each other's requests, which is normal.
+					if (error.status === statuses.outdated) continue;
+					const line = `waiting to join the cluster at ${address}: ${error.message}`;
+					if (!logged.has(line)) this.#log(line);
+					logged.add(line);
+				}
 			}
 
-			await new Promise<void>(resolve => this.#environment.clock.schedule(resolve, retryMs));
+			const pause = new Promise<void>(resolve => this.#environment.clock.schedule(resolve, retryMs));
+			await unlessAborted(pause, signal);
 		}
 	}
 
-	/**
-	 * Resolves with the cluster of the node at an address; undefined unless it answers soon and proves the
-	 * secret.
-	 */
-	async clusterAt(address: string): Promise<string | undefined> {
-		const nonce = randomId(this.#environment);
-		const query = JSON.stringify({nonce, proof: signatureOf(this.#key, 'which', nonce)});
-		try {
-			const {body} = await this.#environment.joinChannel.post(address, query, queryTimeoutMs);
-			const {cluster, proof} = JSON.parse(body);
-			return isSigned(proof, this.#key, 'cluster', nonce, cluster) ? cluster : undefined;
-		} catch {
-			return undefined;
-		}
+	/** Resolves with the cluster of the node at an address; undefined unless it answers soon and proves the secret. */
+	describe(address: string): Promise<ClusterDescription | undefined> {
+		return this.#request(address, queryTimeoutMs).catch(() => undefined);
 	}
 
-	/** Resolves with the welcome, or with the reason to ask again later. */
-	async #askToJoin(address: string, member: NewMember): Promise<JoinWelcome | string> {
+	async #askToJoin(address: string, member: NewMember, signal?: AbortSignal): Promise<JoinWelcome> {
+		const {cluster, nextId} = await unlessAborted(this.#request(address, joinTimeoutMs), signal);
+		const join = {address: member.address, storageId: member.storageId, nextId};
+		return (await unlessAborted(this.#request(address, joinTimeoutMs, cluster, join), signal)) as JoinWelcome;
+	}
+
+	async #request(
+		address: string,
+		timeoutMs: number,
+		cluster?: string,
+		join?: Join,
+	): Promise<ClusterDescription> {
 		const key = this.#key;
-		const request = JSON.stringify({
-			...member,
-			proof: signatureOf(key, 'join', member.address, member.storageId),
-		});
-		const response = await this.#environment.joinChannel
-			.post(address, request, joinTimeoutMs)
-			.catch(messageOf);
-		if (typeof response === 'string') return response;
-		if (response.status === 403) throw new Error(`${address} refuses this node: it has a different secret`);
-		if (response.status !== 200) return response.status === 503 ? 'it is not ready' : 'it is another program';
-		const {proof, ...welcome} = JSON.parse(response.body) as JoinWelcome & {readonly proof: unknown};
-		if (!isSigned(proof, key, 'welcome', member.storageId, welcome) || !isCount(welcome.id))
+		const nonce = randomId(this.#environment);
+		const request = {nonce, cluster, join, proof: signatureOf(key, 'request', nonce, cluster, join)};
+		const {status, body} = await this.#environment.joinChannel
+			.post(address, JSON.stringify(request), timeoutMs)
+			.catch((error: unknown) => {
+				throw new RetryLater(messageOf(error));
+			});
+		if (status === statuses.otherSecret)
+			throw new Error(`${address} refuses this node: it has a different secret`);
+		if (status === statuses.notReady) throw new RetryLater('it is starting, or has no quorum');
+		if (status !== statuses.ok) throw new RetryLater('it is another program', status);
+		const {answer, proof} = parseObject(body);
+		if (!isSigned(proof, key, 'response', nonce, answer))
 			throw new Error(`${address} cannot prove that it knows the secret`);
-		return welcome;
+		return answer as ClusterDescription;
 	}
 }

@@ -5,7 +5,10 @@ import type {Disk, Host, LockedDirectory, ReplicaIdentity} from '../replication/
 import {createStorage, logStart, randomId} from '../replication/index.ts';
 import {nodeCodecs} from './requests.ts';
 
-/** Locks the application's directory. The journal and the snapshots are in its subdirectory `node`. */
+/** Returns the subdirectory of the application's directory that holds the journal and the snapshots. */
+export const storagePath = (directory: string): string => join(directory, 'node');
+
+/** Locks the application's directory. The result has the `storagePath`. */
 export async function lockNodeDirectory(
 	disk: Disk,
 	directory: string,
@@ -26,7 +29,7 @@ export async function lockNodeDirectory(
 	// A failed start may unlock twice, and by then the lease may belong to the next process.
 	let unlocking: Promise<void> | undefined;
 	return {
-		path: join(directory, 'node'),
+		path: storagePath(directory),
 		unlock() {
 			unlocking ??= lease.release().finally(unlock);
 			return unlocking;
@@ -41,7 +44,8 @@ export async function lockNodeDirectory(
 export async function foundCluster(host: Host, path: string, address: string): Promise<ReplicaIdentity> {
 	const identity = {cluster: randomId(host), id: 0, storageId: randomId(host)};
 	const {id, storageId} = identity;
-	const founder = {node: id, run: 0, sequence: 1, answered: 0, change: {join: {address, storageId}}};
+	const change = {join: {address, storageId, nextId: id}};
+	const founder = {node: id, run: 0, sequence: 1, answered: 0, change};
 	const value = {at: 0, requests: [founder], next: {epoch: 0, voters: [{id, storageId}]}};
 	await createStorage(host.disk, nodeCodecs.values, path, identity, {
 		start: logStart,

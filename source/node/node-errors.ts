@@ -1,10 +1,13 @@
 import type {StorageErrorKind} from '../common/errors.ts';
-import {StorageError, toError} from '../common/errors.ts';
+import {messageOf, StorageError, toError} from '../common/errors.ts';
 import type {Slot} from '../consensus/index.ts';
 import type {HandshakeError} from '../replication/index.ts';
+import type {CommandOutcome} from './types.ts';
+import {NodeError} from './types.ts';
 
 const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
-	lost: 'this node does not vote, and the others go on without it; restore its files, or start it with an empty directory and `join`',
+	lost: 'this node must not vote; if a majority of the others is running, start it with an empty directory and `join`, and otherwise call `recoverCluster` with the most recent directory',
+	released: 'it may be switched off; to add it again, start it with an empty directory and `join`',
 	notWritable: 'choose a `directory` that this user can write to',
 	notPrivate: 'chmod 700 it, or choose another `directory`',
 	noPermissions: 'choose a `directory` on another disk',
@@ -17,7 +20,19 @@ const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
 /** Converts any thrown value to an error, and adds advice in terms of `NodeOptions` to a `StorageError`. */
 export function toNodeError(error: unknown): Error {
 	if (!(error instanceof StorageError)) return toError(error);
-	return new Error(`${error.message}: ${storageAdvice[error.kind]}`, {cause: error});
+	const advice = storageAdvice[error.kind];
+	if (error.kind !== 'released') return new Error(`${error.message}: ${advice}`, {cause: error});
+	return new NodeError('REMOVED', 'not applied', `this node was removed from its cluster: ${advice}`);
+}
+
+/** Creates the error for a call that `signal` has ended. */
+export const abortedError = ({reason}: AbortSignal, outcome: CommandOutcome): NodeError =>
+	new NodeError('ABORTED', outcome, `the call was aborted: ${messageOf(reason)}`, {cause: reason});
+
+/** Creates the error for a call to a node that has stopped for this reason. */
+export function stoppedError(reason: Error, outcome: CommandOutcome): NodeError {
+	const code = reason instanceof NodeError ? reason.code : 'STOPPED';
+	return new NodeError(code, outcome, reason.message, {cause: reason});
 }
 
 /** Creates the error with which a node stops when a majority has computed different results. */
@@ -31,9 +46,9 @@ const problems: Partial<Record<HandshakeError['kind'], string>> = {
 	certificate: 'presents no valid certificate: check `tls` on both nodes, and their clocks',
 	rules: 'is a different kind of program',
 	address: 'has started with an empty directory, and joins again',
-	id: 'has started with an empty directory, and joins again',
 	process: 'is not the one that answers at its address: two processes run with copies of one directory',
-	storage: 'runs with an older copy of its directory, and is refused: start it with an empty one and `join`',
+	storage:
+		'runs with an older copy of its directory, and is refused: if this node has a quorum, start that one with an empty directory and `join`, and otherwise see `recoverCluster`',
 };
 
 /**

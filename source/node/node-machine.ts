@@ -1,7 +1,10 @@
+import {messageOf} from '../common/errors.ts';
+import type {Logger} from '../common/logger.ts';
 import type {Configuration, Decision, ReplicaId, Slot} from '../consensus/index.ts';
 import type {
 	Checkpoint,
 	Host,
+	LogPoint,
 	LogVersion,
 	MachineContext,
 	Membership,
@@ -9,10 +12,10 @@ import type {
 	ReplicaIdentity,
 	StateMachine,
 } from '../replication/index.ts';
-import type {Outcome} from './node-state.ts';
-import {NodeState} from './node-state.ts';
+import {maxStateBytes, NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import {parseAddress} from './options.ts';
+import type {Outcome} from './outcome.ts';
 import type {Member, NodeRequest} from './requests.ts';
 import type {SnapshotPart, SnapshotRequest, SnapshotTransfer} from './snapshot-fetcher.ts';
 import {SnapshotFetcher} from './snapshot-fetcher.ts';
@@ -20,6 +23,9 @@ import {SnapshotFiles} from './snapshot-files.ts';
 
 /** The size of the journal at which a snapshot is taken, unless the application chooses another. */
 const defaultSnapshotBytes = 16_777_216;
+
+/** The shortest pause after a snapshot has failed. The pause is also ten times as long as the attempt. */
+const snapshotRetryMs = 10_000;
 
 /** The node protocol has only one version so far. */
 export const nodeLogVersion: LogVersion = {version: 1, slot: 0};
@@ -30,8 +36,7 @@ type NodeMachineOptions = {
 	/** The storage directory. */
 	readonly path: string;
 	readonly host: Pick<Host, 'clock' | 'disk'>;
-	/** The members that a joining node was told about. They stand in until its log names any. */
-	readonly seeds: readonly Member[];
+	readonly log: Logger;
 	/** Called with the outcome of each request that this run of the node has submitted. */
 	onOutcome(sequence: number, outcome: Outcome): void;
 	/** Called after the state has changed. */
@@ -44,20 +49,22 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	readonly logVersion = nodeLogVersion;
 	/** A number that grows with every start of this node. */
 	readonly run: number;
-	/** See `NodeMachineOptions.seeds`. */
-	seeds: readonly Member[];
 	readonly #options: NodeMachineOptions;
 	readonly #context: MachineContext<SnapshotTransfer>;
 	readonly #snapshots: SnapshotFiles;
 	readonly #fetcher: SnapshotFetcher;
 	#membership: (Membership & {readonly members: readonly Member[]}) | undefined;
+	/** A snapshot that was fetched from a peer, until it is written to this node's disk. */
+	#fetched: {readonly slot: Slot; readonly content: Buffer} | undefined;
+	/** The last snapshot that could not be taken. */
+	#failed: {readonly slot: Slot; readonly retryAtMs: number} | undefined;
 
 	/** Restores the snapshot at which the journal starts. Rejects if it is missing or damaged. */
 	static async open(
 		options: NodeMachineOptions,
 		context: MachineContext<SnapshotTransfer>,
 	): Promise<NodeMachine> {
-		const snapshots = new SnapshotFiles(options.host.disk, options.path, context.start);
+		const snapshots = new SnapshotFiles(options.host, options.path, context.start);
 		const machine = new NodeMachine(options, context, snapshots);
 		const content = await snapshots.readLatest();
 		if (content !== undefined) machine.state.restore(content);
@@ -71,14 +78,16 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	) {
 		this.state = new NodeState(options.application);
 		this.run = context.run;
-		this.seeds = options.seeds;
 		this.#options = options;
 		this.#context = context;
 		this.#snapshots = snapshots;
 		this.#fetcher = new SnapshotFetcher({
 			transfers: context.transfers,
 			now: options.host.clock.now,
-			onSnapshot: (slot, content) => this.#install(slot, content),
+			appliedSlot: () => this.state.appliedSlot,
+			onSnapshot: content => this.#install(content),
+			nameOf: peer => this.state.members.find(({id}) => id === peer)?.address ?? `member ${peer}`,
+			log: options.log,
 		});
 	}
 
@@ -91,7 +100,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	}
 
 	get membership(): Membership {
-		const members = this.state.members.length > 0 ? this.state.members : this.seeds;
+		const {members} = this.state;
 		if (members !== this.#membership?.members) this.#membership = {...this.#membershipOf(members), members};
 		return this.#membership;
 	}
@@ -104,6 +113,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 			});
 		}
 
+		this.#fetcher.dropObsolete();
 		onChange();
 	}
 
@@ -119,17 +129,22 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		const {snapshotBytes = defaultSnapshotBytes} = this.#options.application;
 		// A large state raises the threshold, so that it is not written again after every few commands.
 		return (
-			journalBytes > Math.max(snapshotBytes, Math.min(this.#snapshots.latestBytes, 2 * defaultSnapshotBytes))
+			journalBytes > Math.max(snapshotBytes, Math.min(this.#snapshots.latest.bytes, 2 * defaultSnapshotBytes))
 		);
 	}
 
-	checkpoint(): Checkpoint {
+	checkpoint(): Checkpoint | undefined {
+		const snapshots = this.#snapshots;
 		const {appliedSlot} = this.state;
-		const content = this.state.encode();
-		return {
-			persist: () => this.#snapshots.write(appliedSlot, content),
-			release: start => this.#snapshots.keepOnly(start),
-		};
+		const release = (start: LogPoint) => snapshots.setLatest(start);
+		// A peer needs the log that was written during its download, or it would have to start another one. That log
+		// is smaller than the snapshot if the link carries twice the rate of the commands.
+		const extraRetainBytes = snapshots.isDownloaded ? 2 * snapshots.latest.bytes : 0;
+		if (appliedSlot === snapshots.latest.slot)
+			return {persist: async () => snapshots.latest, release, extraRetainBytes};
+		const content = this.#fetched?.slot === appliedSlot ? this.#fetched.content : this.#tryToEncode();
+		this.#fetched = undefined;
+		return content && {persist: () => snapshots.write(appliedSlot, content), release, extraRetainBytes};
 	}
 
 	fetchState(from: ReplicaId): void {
@@ -144,24 +159,54 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	/** Snapshots are open only while they are read or written. */
 	async close(): Promise<void> {}
 
-	#sendPart(to: ReplicaId, request: SnapshotRequest): void {
-		const {fail, guard, transfers} = this.#context;
-		const offset = this.#snapshots.offsetFor(request);
-		const maxBytes = offset === undefined ? 0 : transfers.pageBytes(to, offset);
-		if (offset === undefined || maxBytes === 0) return;
-		const send = (part: SnapshotPart | undefined) => {
-			if (!part) return;
-			const bytes = part.data.length;
-			transfers.sendPage(to, part, {offset, bytes, hasMore: offset + bytes < part.bytes});
-		};
-		this.#snapshots.readPart(offset, maxBytes).then(guard(send), fail);
+	/**
+	 * Encodes the state; undefined if that fails. Stopping the node would not help: it would replay its log,
+	 * reach the same state, and stop again. While it runs, further commands can repair the state.
+	 */
+	#tryToEncode(): Buffer | undefined {
+		const {host, log} = this.#options;
+		const {appliedSlot} = this.state;
+		const startMs = host.clock.now();
+		if (this.#failed && (this.#failed.slot === appliedSlot || startMs < this.#failed.retryAtMs))
+			return undefined;
+		try {
+			const content = this.state.encode();
+			if (content.length > maxStateBytes / 2)
+				log(
+					`the state has ${Math.round(content.length / 1e6)} MB: snapshots fail above ${maxStateBytes / 1e6} MB`,
+				);
+			return content;
+		} catch (error) {
+			const nowMs = host.clock.now();
+			this.#failed = {
+				slot: appliedSlot,
+				retryAtMs: nowMs + Math.max(snapshotRetryMs, 10 * (nowMs - startMs)),
+			};
+			log(
+				`cannot take a snapshot: ${messageOf(error)}; the log is kept, but commands wait once it has 64 MiB: shrink or repair the state, or change \`snapshot\``,
+			);
+			return undefined;
+		}
 	}
 
-	/** Installs a peer's snapshot, unless this node has already applied its slot. */
-	#install(slot: Slot, content: string): void {
-		if (slot <= this.state.appliedSlot) return;
+	#sendPart(to: ReplicaId, request: SnapshotRequest): void {
+		const {fail, guard, transfers} = this.#context;
+		const position = this.#snapshots.locate(request);
+		const maxBytes = position ? transfers.pageBytes(to, position.offset) : 0;
+		if (!position || maxBytes === 0) return;
+		const send = (part: SnapshotPart | undefined) => {
+			if (!part) return;
+			const {data, fromByte: offset} = part;
+			transfers.sendPage(to, part, {offset, bytes: data.length, hasMore: offset + data.length < part.bytes});
+		};
+		this.#snapshots.readPart(position, maxBytes).then(guard(send), fail);
+	}
+
+	#install(content: Buffer): void {
 		const {identity, onChange, onOutcome} = this.#options;
 		this.state.restore(content);
+		this.#fetched = {slot: this.state.appliedSlot, content};
+		this.#fetcher.dropObsolete();
 		for (const [sequence, outcome] of this.state.outcomesFor(identity.id, this.run))
 			onOutcome(sequence, outcome);
 		this.#context.transfers.onComplete();
@@ -169,17 +214,15 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	}
 
 	#membershipOf(members: readonly Member[]): Membership {
-		// A later member at the same address has taken the place of one that lost its storage.
-		const isReplaced = ({id, address}: Member) =>
-			members.some(other => other.address === address && other.id > id);
+		const wantedVoters = members.flatMap(({id, isLeaving}) => (isLeaving ? [] : [id]));
 		return {
-			peers: members
-				.filter(member => !isReplaced(member))
-				.map(member => peerAddressOf(member, this.#options.application)),
+			peers: members.map(member => peerAddressOf(member, this.#options.application)),
 			nextId: this.state.nextId,
-			wantedVoters: members.flatMap(({id, isLeaving}) => (isLeaving ? [] : [id])),
-			// An even number of voters needs a larger majority without tolerating more failures.
-			allowsVoters: count => count % 2 === 1,
+			wantedVoters,
+			// An even number of voters needs a larger majority without tolerating more failures. And leaving voters
+			// stay until their successors are ready, so that a move does not pass through a smaller cluster.
+			allowsVoters: count =>
+				count % 2 === 1 && count >= Math.min(this.state.configuration.voters.length, wantedVoters.length - 1),
 		};
 	}
 }

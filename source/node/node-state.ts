@@ -1,55 +1,54 @@
+import {messageOf} from '../common/errors.ts';
 import {type Configuration, noVoters, type ReplicaId, type Slot, type Value} from '../consensus/index.ts';
-import {chainStart, nextHash, RecentHashes} from '../replication/index.ts';
-import {assertSynchronous, type NodeOptions} from './options.ts';
-import type {Change, Member, NodeRequest} from './requests.ts';
-import {toJson} from './to-json.ts';
+import {chainStart, nextHash, RecentHashes, releases} from '../replication/index.ts';
+import {NodeSession, type SessionContent} from './node-session.ts';
+import {type ApplyContext, assertSynchronous, type NodeOptions} from './options.ts';
+import {maxMessageLength, type Outcome} from './outcome.ts';
+import type {Change, Join, Member, NodeRequest} from './requests.ts';
+import {type RetryEntry, RetryWindow} from './retry-window.ts';
+import {deserialize, serialize} from './serialization.ts';
 
 /** The application's state machine. */
 type Application = Pick<NodeOptions<unknown, unknown, unknown>, 'apply' | 'snapshot' | 'restore'>;
 
-/** The outcome of a request, identical on all nodes: its result as JSON, if any, or an error message. */
-export type Outcome = {readonly result?: string} | {readonly error: string};
-
-/** The deduplication state for the requests of one node. */
-type Session = {
-	readonly run: number;
-	/** The node has received all outcomes up to this sequence number. */
-	answered: number;
-	/** The outcomes that the node may still need, by sequence number. */
-	readonly outcomes: Map<number, Outcome>;
-};
-
-/** The JSON content of a snapshot. */
-type SnapshotContent = {
+/** The first line of a snapshot, as JSON. The serialized state of the application follows it. */
+type SnapshotHeader = {
 	readonly slot: Slot;
 	readonly hash: string;
+	readonly time: number;
+	readonly generation: number;
 	readonly configuration: Configuration;
 	readonly members: readonly Member[];
 	readonly nextId: ReplicaId;
-	readonly sessions: ReadonlyArray<
-		readonly [ReplicaId, run: number, answered: number, outcomes: ReadonlyArray<readonly [number, Outcome]>]
-	>;
-	readonly state: unknown;
+	readonly sessions: ReadonlyArray<readonly [ReplicaId, SessionContent]>;
+	readonly retries: readonly RetryEntry[];
 };
 
 /** The number of recent hashes kept, so that nodes at different slots can be compared. */
 const retainedHashes = 10_000;
+/** The serialized state has to fit into one string when it is restored. V8 allows 536 million characters. */
+export const maxStateBytes = 500_000_000;
 
 /**
- * The replicated state of a node. Applies decided values in slot order, and each request exactly once. It is
- * deterministic as long as the application is.
+ * The replicated state of a node. Applies decided values in slot order, and the requests of each node once and
+ * in order. It is deterministic as long as the application is.
  */
 export class NodeState {
 	readonly #application: Application;
 	#slot: Slot = 0;
 	#hash = chainStart;
 	readonly #hashes = new RecentHashes(retainedHashes);
+	/** When the last value was proposed, in Unix milliseconds; 0 if none has a time. */
+	time = 0;
+	/** See `ApplyContext.generation`. */
+	generation = 0;
 	/** The voters that decide the next slot (rule R12). */
 	configuration = noVoters;
 	members: readonly Member[] = [];
 	/** The lowest id that has never been used. */
 	nextId: ReplicaId = 0;
-	#sessions = new Map<ReplicaId, Session>();
+	#sessions = new Map<ReplicaId, NodeSession>();
+	#retries = new RetryWindow();
 
 	constructor(application: Application) {
 		this.#application = application;
@@ -64,44 +63,42 @@ export class NodeState {
 		return this.#hashes.at(slot);
 	}
 
-	/** Applies the next slot, and calls `onOutcome` for each request that is not a duplicate. */
+	/** Applies the next slot, and calls `onOutcome` for each request that takes effect in it. */
 	apply(
 		slot: Slot,
 		{at, requests, next}: Value<NodeRequest>,
-		onOutcome: (request: NodeRequest, outcome: Outcome) => void,
+		onOutcome?: (request: Pick<NodeRequest, 'node' | 'run' | 'sequence'>, outcome: Outcome) => void,
 	): void {
 		if (slot !== this.#slot + 1) throw new Error(`cannot apply slot ${slot} after slot ${this.#slot}`);
-		const outcomes: Outcome[] = [];
+		const results: string[] = [];
 		for (const request of requests) {
 			if (this.isObsolete(request)) continue;
-			const session = this.#sessionOf(request);
-			session.answered = Math.max(session.answered, request.answered);
-			for (const sequence of session.outcomes.keys())
-				if (sequence <= session.answered) session.outcomes.delete(sequence);
-			const outcome = this.#applyChange(request.change, {slot, time: at});
-			// If the change removed its own sender, the session is already deleted and this has no effect.
-			session.outcomes.set(request.sequence, outcome);
-			// Error messages are not hashed, because they may differ, for example between versions of Node.
-			outcomes.push('error' in outcome ? {error: ''} : outcome);
-			onOutcome(request, outcome);
+			const {node, run} = request;
+			this.#sessionOf(request).add(request, (sequence, change) => {
+				const outcome = this.#applyChange(change, {slot, time: at, generation: this.generation});
+				// Error messages are not hashed, because they may differ, for example between versions of Node.
+				results.push('result' in outcome ? outcome.result : outcome.code);
+				onOutcome?.({node, run, sequence}, outcome);
+				return outcome;
+			});
 		}
 
 		if (next) this.#setVoters(next);
+		if (at > 0) this.time = at;
 		this.#slot = slot;
-		this.#hash = nextHash(this.#hash, JSON.stringify(outcomes));
+		this.#hash = nextHash(this.#hash, results.join('\n'));
 		this.#hashes.add(slot, this.#hash);
 	}
 
 	/**
-	 * Returns true if the request has been applied, or never can be. A lagging node may not know the sender
-	 * yet.
+	 * Returns true if the request has been decided, or never can take effect. A lagging node may not know the
+	 * sender yet.
 	 */
 	isObsolete({node, run, sequence}: NodeRequest): boolean {
-		if (this.members.length === 0) return false;
-		if (!this.members.some(({id, isLeaving}) => id === node && !isLeaving)) return node < this.nextId;
+		if (!this.members.some(({id}) => id === node)) return node < this.nextId;
 		const session = this.#sessions.get(node);
 		if (!session || session.run < run) return false;
-		return session.run > run || sequence <= session.answered || session.outcomes.has(sequence);
+		return session.run > run || session.has(sequence);
 	}
 
 	/** Returns the outcomes that a run of a node may not have received, for use after installing a snapshot. */
@@ -110,97 +107,121 @@ export class NodeState {
 		return session?.run === run ? session.outcomes : new Map();
 	}
 
-	/** Encodes the whole state as JSON. */
-	encode(): string {
-		const content: SnapshotContent = {
+	/** Makes this the first state of a new cluster with one member. The application's state and the ids stay. */
+	refound(founder: Member, generation: number): void {
+		const {id, storageId} = founder;
+		this.generation = generation;
+		this.configuration = {epoch: 0, voters: [{id, storageId}]};
+		this.members = [founder];
+		this.nextId = id + 1;
+		this.#sessions.clear();
+	}
+
+	/** Encodes the whole state. Throws if the application's `snapshot` fails, or returns too much. */
+	encode(): Buffer {
+		const header: SnapshotHeader = {
 			slot: this.#slot,
 			hash: this.#hash,
+			time: this.time,
+			generation: this.generation,
 			configuration: this.configuration,
 			members: this.members,
 			nextId: this.nextId,
-			sessions: [...this.#sessions].map(([id, {run, answered, outcomes}]) => [
-				id,
-				run,
-				answered,
-				[...outcomes],
-			]),
-			state: this.#application.snapshot(),
+			sessions: Array.from(this.#sessions, ([id, {content}]) => [id, content]),
+			retries: this.#retries.entries,
 		};
-		return toJson(content, 'the result of `snapshot`');
+		const state = Buffer.from(serialize(this.#application.snapshot(), 'the result of `snapshot`'));
+		if (state.length > maxStateBytes)
+			throw new RangeError(
+				`the result of \`snapshot\` has ${state.length} bytes: the limit is ${maxStateBytes}`,
+			);
+		return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), state]);
 	}
 
 	/** Replaces the state with the result of `encode`, which may come from another node. */
-	restore(encoded: string): void {
-		const {slot, hash, configuration, members, nextId, sessions, state}: SnapshotContent =
-			JSON.parse(encoded);
+	restore(snapshot: Buffer): void {
+		const headerEnd = snapshot.indexOf('\n');
+		const header: SnapshotHeader = JSON.parse(snapshot.toString('utf8', 0, headerEnd));
+		const state = deserialize(snapshot.toString('utf8', headerEnd + 1));
 		assertSynchronous('restore', this.#application.restore(state));
-		this.#slot = slot;
-		this.#hash = hash;
-		this.#hashes.add(slot, hash);
-		this.configuration = configuration;
-		this.members = members;
-		this.nextId = nextId;
-		this.#sessions = new Map(
-			sessions.map(([id, run, answered, outcomes]) => [id, {run, answered, outcomes: new Map(outcomes)}]),
-		);
+		this.#slot = header.slot;
+		this.#hash = header.hash;
+		this.#hashes.add(header.slot, header.hash);
+		this.time = header.time;
+		this.generation = header.generation;
+		this.configuration = header.configuration;
+		this.members = header.members;
+		this.nextId = header.nextId;
+		this.#sessions = new Map(header.sessions.map(([id, content]) => [id, new NodeSession(content)]));
+		this.#retries = new RetryWindow(header.retries);
 	}
 
-	#sessionOf({node, run}: NodeRequest): Session {
+	#sessionOf({node, run}: NodeRequest): NodeSession {
 		const known = this.#sessions.get(node);
 		if (known?.run === run) return known;
-		const session = {run, answered: 0, outcomes: new Map()};
+		const session = new NodeSession({run});
 		this.#sessions.set(node, session);
 		return session;
 	}
 
-	#applyChange(change: Change, context: {readonly slot: Slot; readonly time: number}): Outcome {
-		if (change === null) return {};
-		try {
-			const value =
-				typeof change === 'string'
-					? assertSynchronous('apply', this.#application.apply(JSON.parse(change), context))
-					: 'join' in change
-						? this.#join(change.join)
-						: this.#remove(change.remove);
-			const result = JSON.stringify(value);
-			return result === undefined ? {} : {result};
-		} catch (error) {
-			return {error: error instanceof Error ? error.message : String(error)};
-		}
+	#applyChange(change: Change, context: ApplyContext): Outcome {
+		const applyCommand = (command: string) =>
+			outcomeOf(() => assertSynchronous('apply', this.#application.apply(deserialize(command), context)));
+		if (change === null) return outcomeOf(() => undefined);
+		if (typeof change === 'string') return applyCommand(change);
+		if ('command' in change) return this.#retries.applyOnce(change, () => applyCommand(change.command));
+		return outcomeOf(() => ('join' in change ? this.#join(change.join) : this.#remove(change.remove)));
 	}
 
 	/**
-	 * Adds a member and returns its id. A previous member at the same address has lost its storage, and leaves.
+	 * Adds a member and returns its id; undefined if another node has joined since the request was made. Such a
+	 * request may have outlived its sender, whose successor at the same address it would otherwise remove.
 	 */
-	#join({address, storageId}: Pick<Member, 'address' | 'storageId'>): ReplicaId {
+	#join({address, storageId, nextId}: Join): ReplicaId | undefined {
 		const known = this.members.find(member => member.storageId === storageId);
-		if (known?.isLeaving) throw new Error('this storage has left the cluster');
 		if (known) return known.id;
+		if (nextId !== this.nextId) return undefined;
 		const id = this.nextId++;
-		this.#leave(member => member.address === address);
+		// A previous member at the same address has lost its storage.
+		this.#markLeaving(address);
 		this.members = [...this.members, {id, address, storageId}];
 		return id;
 	}
 
 	#remove(address: string): void {
-		const present = this.members.filter(({isLeaving}) => !isLeaving);
-		if (!present.some(member => member.address === address))
+		if (!this.members.some(member => member.address === address))
 			throw new Error(`no member has the address ${address}`);
-		if (present.length === 1) throw new Error('the last member cannot be removed');
-		this.#leave(member => member.address === address);
+		if (this.members.every(member => member.isLeaving || member.address === address))
+			throw new Error('the last member cannot be removed');
+		this.#markLeaving(address);
 	}
 
-	#leave(matches: (member: Member) => boolean): void {
-		for (const member of this.members.filter(matches)) this.#sessions.delete(member.id);
-		this.members = this.members.map(member => (matches(member) ? {...member, isLeaving: true} : member));
-		this.#setVoters(this.configuration);
-	}
-
-	/** Sets the voters. A leaving node remains a member for as long as it has a vote. */
-	#setVoters(configuration: Configuration): void {
-		this.configuration = configuration;
-		this.members = this.members.filter(
-			({id, isLeaving}) => !isLeaving || configuration.voters.some(voter => voter.id === id),
+	#markLeaving(address: string): void {
+		this.members = this.members.map(member =>
+			member.address === address ? {...member, isLeaving: true} : member,
 		);
+	}
+
+	/** Sets the voters, and drops the leaving members that this change releases (rule R13). */
+	#setVoters(next: Configuration): void {
+		const released = this.members.filter(
+			({id, isLeaving}) => isLeaving && releases(this.configuration, next, id),
+		);
+		for (const {id} of released) this.#sessions.delete(id);
+		this.members = this.members.filter(member => !released.includes(member));
+		this.configuration = next;
+	}
+}
+
+/** Runs a step of the state machine, and captures its result or its exception. */
+function outcomeOf(run: () => unknown): Outcome {
+	let hasReturned = false;
+	try {
+		const result = run();
+		hasReturned = true;
+		return {result: serialize(result, 'the result of `apply`')};
+	} catch (error) {
+		const code = hasReturned ? 'RESULT_LOST' : 'COMMAND_FAILED';
+		return {code, message: messageOf(error).slice(0, maxMessageLength)};
 	}
 }

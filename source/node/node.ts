@@ -1,14 +1,18 @@
-import {createSystemEnvironment, defaultSettings} from '../replication/index.ts';
+import {createSystemEnvironment, defaultSettings, systemHost} from '../replication/index.ts';
 import {HttpJoinChannel} from './http-join-channel.ts';
+import {toNodeError} from './node-errors.ts';
 import {openNode} from './open-node.ts';
 import type {NodeOptions} from './options.ts';
 import {checkOptions} from './options.ts';
+import type {Recovery, RecoveryOptions} from './recovery.ts';
+import {recoverDirectory} from './recovery.ts';
 import type {Node} from './types.ts';
 
 /**
  * Starts a node of a replicated state machine. Resolves once the node has applied the log in its directory;
  * `submit` and `read` wait for it to catch up with the cluster. Rejects with a TypeError for invalid options,
- * and with an Error if the directory or the address cannot be used.
+ * with a NodeError if the node was removed or `signal` aborts, and with an Error if the directory or the address
+ * cannot be used.
  */
 export async function startNode<Command, Result, State>(
 	options: NodeOptions<Command, Result, State>,
@@ -23,6 +27,26 @@ export async function startNode<Command, Result, State>(
 		line => log(line),
 	);
 	return node as Node<Command, Result>;
+}
+
+/**
+ * Disaster recovery, for when a majority is lost for good: creates a new cluster in `directory` from the
+ * surviving directory `from`, and resolves with how far its log reaches. Start the new cluster's first node with
+ * `startNode`, and let the others join with empty directories.
+ *
+ * Acknowledged commands are lost if the survivor did not have them. The new cluster has an id of its own, so old
+ * members that return cannot connect to it. Rejects, and creates nothing, if `from` is in use or damaged.
+ */
+export async function recoverCluster<Command, Result, State>(
+	options: RecoveryOptions<Command, Result, State>,
+): Promise<Recovery> {
+	checkOptions(options);
+	const {from, log = warn} = options;
+	if (typeof from !== 'string') throw new TypeError('`from` must be the directory of a surviving node');
+	const application = options as RecoveryOptions<unknown, unknown, unknown>;
+	return recoverDirectory(application, systemHost, line => log(line)).catch((error: unknown) => {
+		throw toNodeError(error);
+	});
 }
 
 const warn = (line: string): void => process.emitWarning(line, 'PaxosNode');

@@ -3,11 +3,12 @@ import type {Logger} from '../common/logger.ts';
 import {majorityOf} from '../consensus/index.ts';
 import type {ReplicaIdentity} from '../replication/index.ts';
 import {createStorage, randomId, readReplicaIdentity} from '../replication/index.ts';
-import type {JoinWelcome} from './join.ts';
+import {unlessAborted} from './abort.ts';
+import type {ClusterDescription, JoinWelcome} from './join.ts';
 import {handleJoinRequest, JoinClient} from './join.ts';
 import {foundCluster, lockNodeDirectory} from './node-directory.ts';
 import type {NodeEnvironment} from './node-environment.ts';
-import {toNodeError} from './node-errors.ts';
+import {abortedError, toNodeError} from './node-errors.ts';
 import type {NodeOptions} from './options.ts';
 import type {Member} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
@@ -24,6 +25,7 @@ export async function openNode(
 	environment: NodeEnvironment,
 	log: Logger,
 ): Promise<RunningNode> {
+	const {signal} = application;
 	const key = createHash('sha256')
 		.update(`paxos-chat node\n${application.secret ?? ''}`)
 		.digest();
@@ -37,14 +39,14 @@ export async function openNode(
 	// Other nodes are told that this one is not ready until it has started.
 	let member: RunningNode | undefined;
 	try {
+		signal?.throwIfAborted();
 		await environment.joinChannel.listen(body => handleJoinRequest(body, key, member));
 		const {identity, seeds} = await loadOrCreateIdentity(application, environment, directory.path, client);
 		node = await RunningNode.start(application, {environment, directory, identity, seeds, key, log});
-		checkAddress(application, identity, node);
-		if (seeds.length === 0) await refuseOtherCluster(application, node, client);
-		// The node has joined before, but stopped before it received any log.
-		if (seeds.length + node.members.length === 0)
-			node.setSeeds((await joinCluster(application, client, identity.storageId, node.stopped)).members);
+		checkAddress(application, identity, node.description);
+		if (seeds.length === 0)
+			node.introduce(await unlessAborted(findMembers(application, node.description, client), signal));
+		signal?.throwIfAborted();
 		await node.activate();
 		member = node;
 		return node;
@@ -52,7 +54,7 @@ export async function openNode(
 		await (node ? node.stop() : Promise.all([environment.network.close(), directory.unlock()])).catch(
 			() => {},
 		);
-		throw toNodeError(error);
+		throw signal?.aborted ? abortedError(signal, 'not applied') : toNodeError(error);
 	}
 }
 
@@ -75,10 +77,9 @@ async function loadOrCreateIdentity(
 }
 
 function joinCluster(
-	{address, directory, join = []}: Application,
+	{address, directory, join = [], signal}: Application,
 	client: JoinClient,
 	storageId: string,
-	signal?: AbortSignal,
 ): Promise<JoinWelcome> {
 	const others = join.filter(other => other !== address);
 	if (others.length > 0) return client.join(others, {address, storageId}, signal);
@@ -88,7 +89,11 @@ function joinCluster(
 }
 
 /** Throws if the log has a different address for this node. */
-function checkAddress({address}: Application, identity: ReplicaIdentity, {members}: RunningNode): void {
+function checkAddress(
+	{address}: Application,
+	identity: ReplicaIdentity,
+	{members}: ClusterDescription,
+): void {
 	const own = members.find(({id}) => id === identity.id);
 	if (own && own.address !== address)
 		throw new Error(
@@ -97,22 +102,24 @@ function checkAddress({address}: Application, identity: ReplicaIdentity, {member
 }
 
 /**
+ * Returns the members that the other nodes know. The log of this one may name only nodes that have left.
+ *
  * Rejects if no node of this directory's cluster answers, while another cluster does: at an address in
  * `join`, or in place of a majority of the members. A single member may have founded another cluster by
  * mistake.
  */
-async function refuseOtherCluster(
+async function findMembers(
 	{address: own, directory, join = []}: Application,
-	node: RunningNode,
+	{cluster, members}: ClusterDescription,
 	client: JoinClient,
-): Promise<void> {
-	const members = node.members.map(({address}) => address);
-	const asked = [...new Set([...join, ...members])].filter(address => address !== own);
-	const clusters = await Promise.all(asked.map(address => client.clusterAt(address)));
-	if (clusters.includes(node.cluster)) return;
-	const others = asked.filter((_, index) => clusters[index] !== undefined);
-	if (others.length < majorityOf(members.length) && others.every(address => members.includes(address)))
-		return;
+): Promise<readonly Member[]> {
+	const known = members.map(({address}) => address);
+	const asked = [...new Set([...join, ...known])].filter(address => address !== own);
+	const answers = await Promise.all(asked.map(address => client.describe(address)));
+	const found = answers.flatMap(answer => (answer?.cluster === cluster ? [answer] : []));
+	if (found.length > 0) return found.flatMap(answer => answer.members);
+	const others = asked.filter((_, index) => answers[index] !== undefined);
+	if (others.length < majorityOf(known.length) && others.every(address => known.includes(address))) return [];
 	throw new Error(
 		`${directory} belongs to another cluster than ${others.join(' and ')}: start this node with its own directory, or with an empty one and \`join\``,
 	);

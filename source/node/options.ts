@@ -1,8 +1,21 @@
 import {isAsyncFunction} from 'node:util/types';
 import {isLoopback} from '../common/local-address.ts';
-import {toJson} from './to-json.ts';
+import {serialize} from './serialization.ts';
 
-/** The options of `startNode`. Commands, results and the state must be JSON-serializable. */
+/** The second argument of `apply`. It is the same on all nodes. */
+export type ApplyContext = {
+	/** The position in the log. It never decreases within a generation, but several commands may share it. */
+	readonly slot: number;
+	/** The leader's clock, in Unix milliseconds. It may go back a little when the leader changes. */
+	readonly time: number;
+	/** 0 in a new cluster. `recoverCluster` raises it to the time of the recovery, in Unix milliseconds. */
+	readonly generation: number;
+};
+
+/**
+ * The options of `startNode`. Commands, results and the state may hold plain objects, arrays, Maps, Sets, Dates,
+ * binary data and all primitives except symbols.
+ */
 export type NodeOptions<Command, Result, State> = {
 	/** The directory for the journal and snapshots. No other node or program may use it. */
 	readonly directory: string;
@@ -22,8 +35,8 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	readonly found?: boolean;
 	/**
-	 * The addresses of existing members, for every node but the founder. Needed until the node has first caught
-	 * up.
+	 * The addresses of existing members, for every node but the founder. Required for the first start. Later
+	 * they help a node to find members that have joined while it was down.
 	 */
 	readonly join?: readonly string[];
 	/**
@@ -40,16 +53,13 @@ export type NodeOptions<Command, Result, State> = {
 	/**
 	 * Applies a command to the state, and returns the result for `submit`. Every node calls it with the same
 	 * commands in the same order, so it must be synchronous and deterministic: no clock, file or random number.
-	 * Use `context.time` for a timestamp that all nodes agree on, in Unix milliseconds.
+	 * At every start it is called again for the commands since the last snapshot.
 	 *
 	 * If it throws, the command fails on all nodes alike. Changes made before the throw are not rolled back, so
 	 * validate first.
 	 */
-	apply(command: Command, context: {readonly slot: number; readonly time: number}): Result;
-	/**
-	 * Returns the whole state as plain JSON data, without Maps or Sets. The log is then truncated up to this
-	 * point.
-	 */
+	apply(command: Command, context: ApplyContext): Result;
+	/** Returns the whole state, of up to 500 MB when serialized. The log is then truncated up to this point. */
 	snapshot(): State;
 	/** Replaces the whole state with a result of `snapshot`, which may come from another node. */
 	restore(state: State): void;
@@ -58,6 +68,14 @@ export type NodeOptions<Command, Result, State> = {
 	 * @default 16 MiB
 	 */
 	readonly snapshotBytes?: number;
+	/**
+	 * The size of the commands that may wait for their result, each counted with 1 KiB of overhead. Above it,
+	 * `submit` rejects with `QUEUE_FULL`.
+	 * @default 256 MiB
+	 */
+	readonly queueBytes?: number;
+	/** Cancels the start, which may wait for a member to answer. It has no effect on a node that has started. */
+	readonly signal?: AbortSignal;
 	/**
 	 * Receives log lines for the operator.
 	 * @default `process.emitWarning`, which prints to stderr
@@ -83,7 +101,12 @@ export function checkOptions(options: NodeOptions<never, unknown, unknown>): voi
 	}
 
 	// Check `snapshot` now, because the first real call comes only after megabytes of commands.
-	toJson([options.snapshot()], 'the result of `snapshot`');
+	serialize(options.snapshot(), 'the result of `snapshot`');
+	for (const name of ['snapshotBytes', 'queueBytes'] as const) {
+		const bytes = options[name];
+		if (bytes !== undefined && !(bytes > 0)) throw new TypeError(`\`${name}\` must be a positive number`);
+	}
+
 	if (join && !Array.isArray(join)) throw new TypeError("`join` must be an array, such as ['HOST:PORT']");
 	for (const other of join ?? []) parseAddress(other);
 	const {host} = parseAddress(address);
@@ -106,11 +129,18 @@ export function assertSynchronous<Result>(name: 'apply' | 'restore', result: Res
 const asyncError = (name: string): TypeError =>
 	new TypeError(`\`${name}\` cannot be async: the next command follows as soon as it returns`);
 
-/** Parses `host:port` or `[IPv6]:port`. Throws a TypeError for anything else. */
+const addressPattern = /^(?:\[(?<ipv6>[^\]]+)\]|(?<name>[^:]+)):(?<port>\d{1,5})$/;
+
+/** Returns true for `host:port` and `[IPv6]:port`. */
+export function isAddress(address: unknown): address is string {
+	const port = typeof address === 'string' ? Number(addressPattern.exec(address)?.groups?.port) : 0;
+	return port >= 1 && port <= 65_535;
+}
+
+/** Splits an address into its host and port. Throws a TypeError unless `isAddress` accepts it. */
 export function parseAddress(address: string): {readonly host: string; readonly port: number} {
-	const [, host, port] =
-		/^(?:\[([^\]]+)\]|[^:]+):(\d{1,5})$/.exec(typeof address === 'string' ? address : '') ?? [];
-	if (port === undefined || Number(port) < 1 || Number(port) > 65_535)
+	if (!isAddress(address))
 		throw new TypeError(`an address must be HOST:PORT, not ${JSON.stringify(address)}`);
-	return {host: host ?? address.slice(0, address.lastIndexOf(':')), port: Number(port)};
+	const {ipv6, name, port} = addressPattern.exec(address)!.groups!;
+	return {host: ipv6 ?? name!, port: Number(port)};
 }

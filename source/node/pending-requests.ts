@@ -1,69 +1,127 @@
-import type {Outcome} from './node-state.ts';
+import type {Cancel} from '../replication/index.ts';
+import {onAbort} from './abort.ts';
+import {abortedError} from './node-errors.ts';
+import type {Outcome} from './outcome.ts';
+import {resultOf} from './outcome.ts';
 import type {Change, NodeRequest} from './requests.ts';
-import {CommandError} from './types.ts';
+import {sizeOfChange} from './requests.ts';
+import type {CommandOutcome} from './types.ts';
+import {NodeError} from './types.ts';
 
-type Waiter = {readonly resolve: (outcome: Outcome) => void; readonly reject: (error: Error) => void};
-type UnsentRequest = Pick<NodeRequest, 'sequence' | 'change'>;
+/**
+ * The size of the requests that are on their way through the cluster at a time; a larger one travels alone.
+ * Heartbeats queue behind them, and even a link of 20 Mbit/s carries this much in a tenth of a second.
+ */
+const windowBytes = 262_144;
+/** The approximate memory that a waiting call takes besides its command. */
+const overheadBytes = 1024;
 
-/** Tracks this node's requests until their outcomes are known. */
+type Call = {
+	readonly change: Change;
+	resolve(result: unknown): void;
+	reject(error: unknown): void;
+	readonly cancelAbort: Cancel;
+};
+
+type NumberedRequest = Omit<NodeRequest, 'node' | 'run'>;
+
+/** Holds this node's requests until their outcomes are known, and applies backpressure. */
 export class PendingRequests {
-	readonly #onAdded: () => void;
-	/** The callers waiting for an outcome, by sequence number. */
-	readonly #waiting = new Map<number, Waiter>();
+	readonly #maxBytes: number;
+	/** The calls that have not left the node, oldest first. They have no sequence number yet. */
+	readonly #queued = new Set<Call>();
+	/** The calls that were proposed, by sequence number. An aborted one stays until its outcome is known. */
+	readonly #sent = new Map<number, Call>();
+	/** The requests that the core has rejected because its queue was full. */
+	#rejected: NumberedRequest[] = [];
 	#lastSequence = 0;
-	/** Requests that have not been proposed yet. */
-	#unsent: UnsentRequest[] = [];
-	/** The error with which all requests are rejected; undefined until `end` is called. */
-	#endError: Error | undefined;
+	#bytes = 0;
+	#sentBytes = 0;
 
-	/** `onAdded` is called whenever `take` has a new request to return. */
-	constructor(onAdded: () => void) {
-		this.#onAdded = onAdded;
+	constructor(maxBytes: number) {
+		this.#maxBytes = maxBytes;
 	}
 
-	/** Queues a request, and resolves with its result. Rejects with a CommandError if the command fails. */
-	add(change: Change): Promise<unknown> {
-		if (this.#endError) return Promise.reject(this.#endError);
-		const sequence = ++this.#lastSequence;
+	/** True if `take` may have something to return. */
+	get hasUnsent(): boolean {
+		return this.#queued.size + this.#rejected.length > 0;
+	}
+
+	/** Queues a request, and resolves with its result. Rejects with a NodeError. */
+	add(change: Change, signal?: AbortSignal): Promise<unknown> {
 		return new Promise((resolve, reject) => {
-			this.#waiting.set(sequence, {
-				resolve: outcome => {
-					if ('error' in outcome) reject(new CommandError(outcome.error));
-					else resolve(outcome.result === undefined ? undefined : JSON.parse(outcome.result));
-				},
-				reject,
+			if (signal?.aborted) throw abortedError(signal, 'not applied');
+			const bytes = this.#bytes + sizeOfChange(change) + overheadBytes;
+			if (this.#bytes > 0 && bytes > this.#maxBytes)
+				throw new NodeError(
+					'QUEUE_FULL',
+					'not applied',
+					`${this.#queued.size + this.#sent.size} commands are waiting on this node: wait for their results, or raise \`queueBytes\``,
+				);
+			const cancelAbort = onAbort(signal, () => {
+				const wasQueued = this.#queued.delete(call);
+				if (wasQueued) this.#release(call);
+				reject(abortedError(signal!, wasQueued ? 'not applied' : 'unknown'));
 			});
-			this.#unsent.push({sequence, change});
-			this.#onAdded();
+			const call = {change, resolve, reject, cancelAbort};
+			this.#bytes = bytes;
+			this.#queued.add(call);
 		});
 	}
 
-	get hasUnsent(): boolean {
-		return this.#unsent.length > 0;
+	/** Returns the requests to propose now: the rejected ones, and as many new ones as the window allows. */
+	take(): readonly NumberedRequest[] {
+		const requests = this.#rejected;
+		this.#rejected = [];
+		// Outcomes arrive in order.
+		const answered = this.#lastSequence - this.#sent.size;
+		for (const call of this.#queued) {
+			const sentBytes = this.#sentBytes + sizeOfChange(call.change);
+			if (this.#sent.size > 0 && sentBytes > windowBytes) break;
+			const sequence = ++this.#lastSequence;
+			this.#sentBytes = sentBytes;
+			this.#queued.delete(call);
+			this.#sent.set(sequence, call);
+			requests.push({sequence, answered, change: call.change});
+		}
+
+		return requests;
 	}
 
-	/** Dequeues the unsent requests, each with the sequence number up to which all outcomes are known. */
-	take(): ReadonlyArray<UnsentRequest & Pick<NodeRequest, 'answered'>> {
-		const unsent = this.#unsent;
-		this.#unsent = [];
-		const [oldest = 1] = this.#waiting.keys();
-		return unsent.map(({sequence, change}) => ({sequence, change, answered: oldest - 1}));
-	}
-
-	/** Requeues requests that the core has rejected because its queue was full. */
-	requeue(requests: readonly UnsentRequest[]): void {
-		this.#unsent.unshift(...requests);
+	/** Takes back requests that the core has rejected. */
+	requeue(requests: readonly NumberedRequest[]): void {
+		this.#rejected = this.#rejected.concat(requests);
 	}
 
 	answer(sequence: number, outcome: Outcome): void {
-		this.#waiting.get(sequence)?.resolve(outcome);
-		this.#waiting.delete(sequence);
+		const call = this.#sent.get(sequence);
+		if (!call) return;
+		this.#sent.delete(sequence);
+		this.#sentBytes -= sizeOfChange(call.change);
+		this.#release(call);
+		try {
+			call.resolve(resultOf(outcome));
+		} catch (error) {
+			call.reject(error);
+		}
 	}
 
-	/** Rejects all pending and future requests. */
-	end(error: Error): void {
-		this.#endError ??= error;
-		for (const {reject} of this.#waiting.values()) reject(this.#endError);
-		this.#waiting.clear();
+	/** Rejects all calls. Nothing may be added afterwards. */
+	rejectAll(errorFor: (outcome: CommandOutcome) => Error): void {
+		const reject = (calls: Iterable<Call>, error: Error) => {
+			for (const call of calls) {
+				this.#release(call);
+				call.reject(error);
+			}
+		};
+		reject(this.#sent.values(), errorFor('unknown'));
+		reject(this.#queued, errorFor('not applied'));
+		this.#sent.clear();
+		this.#queued.clear();
+	}
+
+	#release({change, cancelAbort}: Call): void {
+		this.#bytes -= sizeOfChange(change) + overheadBytes;
+		cancelAbort();
 	}
 }

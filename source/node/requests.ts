@@ -2,6 +2,7 @@ import {isCount, isRandomId} from '../common/checks.ts';
 import type {CommandFunctions, ReplicaId} from '../consensus/index.ts';
 import type {TransferCodec} from '../replication/index.ts';
 import {createValueCodec, isHash} from '../replication/index.ts';
+import {isAddress} from './options.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 
 /** A member of the cluster. A node with new storage is a new member, with an id that has never been used. */
@@ -10,23 +11,32 @@ export type Member = {
 	/** `host:port` */
 	readonly address: string;
 	readonly storageId: string;
-	/** Set if the member was removed or has lost its storage. It leaves once its vote is no longer needed. */
+	/** Set if the member was removed or has lost its storage. It stays until the others have taken over. */
 	readonly isLeaving?: true;
 };
 
-/** The payload of a request: an application command as JSON, a membership change, or null for a no-op. */
-export type Change =
-	| string
-	| null
-	| {readonly join: Pick<Member, 'address' | 'storageId'>}
-	| {readonly remove: string};
+/** A node's request to become a member. It is valid only while `nextId` is the id that it would get. */
+export type Join = Pick<Member, 'address' | 'storageId'> & {readonly nextId: ReplicaId};
+
+/** A serialized command of the application, with the id by which its retries are recognized. */
+export type IdentifiedCommand = {readonly command: string; readonly id: string};
+
+/** The payload of a request: a serialized command, a membership change, or null for a no-op. */
+export type Change = string | IdentifiedCommand | null | {readonly join: Join} | {readonly remove: string};
+
+/** Returns about how many bytes a request with this payload takes in a message. */
+export function sizeOfChange(change: Change): number {
+	const otherFields = 50;
+	if (typeof change === 'string') return change.length + otherFields;
+	return change && 'command' in change ? change.command.length + change.id.length + otherFields : otherFields;
+}
 
 /** A request in the log. The triple (node, run, sequence) identifies it across retransmissions. */
 export type NodeRequest = {
 	readonly node: ReplicaId;
 	/** Increases with every start of the node. */
 	readonly run: number;
-	/** Counts from 1 within each run. */
+	/** Counts from 1 within each run. Requests are applied in this order. */
 	readonly sequence: number;
 	/** The node has received the outcomes of its requests up to this sequence number. */
 	readonly answered: number;
@@ -35,8 +45,7 @@ export type NodeRequest = {
 
 const commands: CommandFunctions<NodeRequest> = {
 	keyOf: ({node, run, sequence}) => `${node}/${run}/${sequence}`,
-	// The constant approximates the size of the other fields.
-	sizeOf: ({change}) => (typeof change === 'string' ? change.length : 0) + 50,
+	sizeOf: ({change}) => sizeOfChange(change),
 };
 
 const values = createValueCodec<NodeRequest>({
@@ -54,10 +63,19 @@ const values = createValueCodec<NodeRequest>({
 
 function decodeChange(data: unknown): Change | undefined {
 	if (data === null || typeof data === 'string') return data;
-	const {join, remove} = (data ?? {}) as {join?: unknown; remove?: unknown};
+	const {command, id, join, remove} = (data ?? {}) as Record<string, unknown>;
+	if (typeof command === 'string' && typeof id === 'string') return {command, id};
 	if (typeof remove === 'string') return {remove};
-	const {address, storageId} = (join ?? {}) as {address?: unknown; storageId?: unknown};
-	return typeof address === 'string' && isRandomId(storageId) ? {join: {address, storageId}} : undefined;
+	const decoded = decodeJoin(join);
+	return decoded && {join: decoded};
+}
+
+/** Decodes an untrusted request to join; undefined if it is malformed. */
+export function decodeJoin(data: unknown): Join | undefined {
+	const {address, storageId, nextId} = (data ?? {}) as Record<string, unknown>;
+	return isAddress(address) && isRandomId(storageId) && isCount(nextId)
+		? {address, storageId, nextId}
+		: undefined;
 }
 
 const transfers: TransferCodec<SnapshotTransfer> = {

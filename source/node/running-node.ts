@@ -1,4 +1,5 @@
 import {createHmac} from 'node:crypto';
+import {messageOf} from '../common/errors.ts';
 import type {Logger} from '../common/logger.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import type {
@@ -9,25 +10,29 @@ import type {
 	RunningReplica,
 } from '../replication/index.ts';
 import {startReplica} from '../replication/index.ts';
-import type {JoinWelcome, NewMember} from './join.ts';
+import {onAbort} from './abort.ts';
+import type {ClusterDescription} from './join.ts';
 import type {NodeEnvironment} from './node-environment.ts';
-import {describePeerProblem, diverged, toNodeError} from './node-errors.ts';
+import {abortedError, describePeerProblem, diverged, stoppedError, toNodeError} from './node-errors.ts';
 import {NodeMachine, nodeLogVersion, peerAddressOf} from './node-machine.ts';
 import type {NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import {parseAddress} from './options.ts';
 import {PendingRequests} from './pending-requests.ts';
-import type {Member, NodeRequest} from './requests.ts';
+import type {Change, Join, Member, NodeRequest} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
+import {serialize} from './serialization.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';
-import {toJson} from './to-json.ts';
-import type {Node, NodeStatus} from './types.ts';
+import type {CallOptions, Node, NodeStatus, SubmitOptions} from './types.ts';
+import {NodeError} from './types.ts';
 
 /** A read that the voters have not answered by then also goes through the log. */
 const readFallbackMs = 500;
-/** A read fails after this time. An election takes much less. */
+/** A read without a signal fails after this time. An election takes much less. */
 const readTimeoutMs = 5000;
 const maxCommandLength = 1_048_576;
+const maxIdLength = 200;
+const defaultQueueBytes = 268_435_456;
 
 const protocol: Protocol<NodeRequest, SnapshotTransfer> = {
 	...nodeCodecs,
@@ -57,9 +62,10 @@ export class RunningNode implements Node<unknown, unknown> {
 	readonly #replica: NodeReplica;
 	readonly #state: NodeState;
 	readonly #pending: PendingRequests;
-	/** Rejects the reads in progress. Unlike commands, reads continue while the node is leaving. */
+	/** Rejects the reads in progress. */
 	readonly #pendingReads = new Set<(error: Error) => void>();
-	readonly #stopped = new AbortController();
+	/** Why the node has stopped; undefined while it runs. */
+	#stopReason: Error | undefined;
 	#isFlushScheduled = false;
 
 	/** Starts the replica. Takes over the directory, and unlocks it if the start fails. */
@@ -89,12 +95,12 @@ export class RunningNode implements Node<unknown, unknown> {
 					identity,
 					path: directory.path,
 					host: environment,
-					seeds,
+					log,
 					onOutcome: (sequence, outcome) => {
 						if (node) node.#pending.answer(sequence, outcome);
 					},
 					onChange: () => {
-						if (node) node.#onStateChange();
+						if (node) node.#flushSoon();
 					},
 				},
 				context,
@@ -109,29 +115,24 @@ export class RunningNode implements Node<unknown, unknown> {
 		this.#parts = parts;
 		this.#replica = replica;
 		this.#state = replica.machine.state;
-		this.#pending = new PendingRequests(() => this.#flushSoon());
-		replica.observe({onRejected: requests => this.#pending.requeue(requests)});
-		void replica.failure.then(error => this.#abort(toNodeError(error)));
-		this.#checkMembership();
+		this.#pending = new PendingRequests(application.queueBytes ?? defaultQueueBytes);
+		replica.observe({
+			onRejected: requests => this.#pending.requeue(requests),
+			onWake: () => this.#flushSoon(),
+		});
+		void replica.failure.then(error => this.#rejectCalls(toNodeError(error)));
 	}
 
-	/** Aborted, with the reason, once the node has been stopped or has failed. */
-	get stopped(): AbortSignal {
-		return this.#stopped.signal;
+	/** The cluster according to this node's log. It has no members until a joining node has the first slot. */
+	get description(): ClusterDescription {
+		const {members, nextId} = this.#state;
+		return {cluster: this.#parts.identity.cluster, nextId, members};
 	}
 
-	get cluster(): string {
-		return this.#parts.identity.cluster;
-	}
-
-	/** The members that the log names; empty until a joining node has caught up with the first slot. */
-	get members(): readonly Member[] {
-		return this.#state.members;
-	}
-
-	/** Sets the members from which a node without any log fetches it. */
-	setSeeds(seeds: readonly Member[]): void {
-		this.#replica.machine.seeds = seeds;
+	/** Connects to members that another node has named, in case the log does not know them yet. */
+	introduce(members: readonly Member[]): void {
+		if (this.#replica.isStopped) return;
+		this.#replica.peers.introduce(members.map(member => peerAddressOf(member, this.#application)));
 	}
 
 	/**
@@ -142,21 +143,27 @@ export class RunningNode implements Node<unknown, unknown> {
 		void this.#replica.failure.then(error => this.#onFailure(error));
 	}
 
-	async submit(command: unknown): Promise<unknown> {
-		const change = toJson(command, 'a command');
-		if (change.length > maxCommandLength)
-			throw new RangeError(
-				`the command has ${change.length} characters as JSON: the limit is ${maxCommandLength}`,
+	async submit(command: unknown, {id, signal}: SubmitOptions = {}): Promise<unknown> {
+		if (id !== undefined && !(typeof id === 'string' && id !== '' && id.length <= maxIdLength))
+			throw new TypeError(`\`id\` must be a string of 1 to ${maxIdLength} characters`);
+		const text = serializeCommand(command);
+		if (this.#isLeaving)
+			throw new NodeError(
+				'REMOVED',
+				'not applied',
+				'this node was removed from its cluster: use another one',
 			);
-		return this.#pending.add(change);
+		return this.#request(id === undefined ? text : {command: text, id}, signal);
 	}
 
-	async read<Value>(query: () => Value): Promise<Value> {
+	async read<Value>(query: () => Value, {signal}: CallOptions = {}): Promise<Value> {
 		const {clock} = this.#parts.environment;
 		const replica = this.#replica;
-		this.stopped.throwIfAborted();
+		if (this.#stopReason) throw stoppedError(this.#stopReason, 'not applied');
+		if (signal?.aborted) throw abortedError(signal, 'not applied');
 		const {promise, resolve, reject} = Promise.withResolvers<void>();
 		const cancelRead = replica.read(resolve);
+		const cancelAbort = onAbort(signal, () => reject(abortedError(signal!, 'not applied')));
 		this.#pendingReads.add(reject);
 		// Intervals are counted instead of time, so that a suspended process does not time out when it resumes.
 		let waitedMs = 0;
@@ -165,40 +172,54 @@ export class RunningNode implements Node<unknown, unknown> {
 			// A vote for a value that is never decided would make the read wait forever.
 			if (!isInLog && replica.voters.hasQuorum) {
 				isInLog = true;
-				this.#pending.add(null).then(() => resolve(), reject);
+				this.#request(null).then(
+					() => resolve(),
+					() => {
+						isInLog = false;
+					},
+				);
 			}
 
 			waitedMs += readFallbackMs;
-			if (waitedMs >= readTimeoutMs) reject(new Error(`cannot read: ${this.#readFailureReason}`));
-			else cancelTimer = clock.schedule(check, readFallbackMs);
+			if (signal || waitedMs < readTimeoutMs) cancelTimer = clock.schedule(check, readFallbackMs);
+			else reject(new NodeError('READ_TIMEOUT', 'not applied', `cannot read: ${this.#readFailureReason}`));
 		};
 		let cancelTimer = clock.schedule(check, readFallbackMs);
 		await promise.finally(() => {
 			cancelTimer();
 			cancelRead();
+			cancelAbort();
 			this.#pendingReads.delete(reject);
 		});
 		return query();
 	}
 
-	async remove(address: string): Promise<void> {
+	async remove(address: string, {signal}: CallOptions = {}): Promise<void> {
 		// Validate first: a request with anything but a string could not be decoded from the journal.
 		parseAddress(address);
-		await this.#pending.add({remove: address});
+		await this.#request({remove: address}, signal);
 	}
 
-	/** Adds a member on behalf of a node that is joining. Resolves once the cluster has decided that. */
-	async addMember(member: NewMember): Promise<JoinWelcome> {
-		const id = (await this.#pending.add({join: member})) as ReplicaId;
-		return {cluster: this.cluster, id, members: this.#state.members};
+	/**
+	 * Adds a member on behalf of a node that is joining, and resolves with its id; undefined if the request is
+	 * outdated. Rejects without a quorum, so that the node asks another member instead of waiting here.
+	 */
+	async addMember(join: Join): Promise<ReplicaId | undefined> {
+		const {members, nextId} = this.#state;
+		const known = members.find(({storageId}) => storageId === join.storageId);
+		if (known || join.nextId < nextId) return known?.id;
+		if (!this.#reachesCluster) throw new Error('no quorum');
+		return (await this.#request({join})) as ReplicaId | undefined;
 	}
 
 	status(): NodeStatus {
 		const {members, configuration, appliedSlot} = this.#state;
+		const {isStopped, voters} = this.#replica;
+		const leader = isStopped ? null : voters.leader;
 		return {
 			address: this.#application.address,
-			leader: members.find(({id}) => id === this.#replica.core.leader)?.address,
-			hasQuorum: this.#replica.voters.hasQuorum,
+			leader: members.find(({id}) => id === leader)?.address,
+			hasQuorum: !isStopped && voters.hasQuorum,
 			members: members.map(({id, address, isLeaving = false}) => ({
 				address,
 				isLeaving,
@@ -209,8 +230,19 @@ export class RunningNode implements Node<unknown, unknown> {
 	}
 
 	stop(): Promise<void> {
-		this.#abort(new Error('the node was stopped: pending commands are applied once or not at all'));
+		this.#rejectCalls(new Error('the node was stopped'));
 		return this.#replica.stop();
+	}
+
+	get #isLeaving(): boolean {
+		return this.#state.members.some(({id, isLeaving}) => isLeaving && id === this.#parts.identity.id);
+	}
+
+	/** True if a request has a chance: this node hears a majority, or a leader that may. */
+	get #reachesCluster(): boolean {
+		const {core, voters} = this.#replica;
+		const followsLeader = core.leader !== null && core.leader !== core.options.id;
+		return (followsLeader && !core.failureDetector.isSuspecting) || voters.hasQuorum;
 	}
 
 	/** Why a read cannot complete. */
@@ -222,12 +254,23 @@ export class RunningNode implements Node<unknown, unknown> {
 			: `slot ${core.hole} is a hole`;
 	}
 
-	/** Proposes the requests of one turn of the event loop together. */
+	#request(change: Change, signal?: AbortSignal): Promise<unknown> {
+		if (this.#stopReason) return Promise.reject(stoppedError(this.#stopReason, 'not applied'));
+		const result = this.#pending.add(change, signal);
+		this.#flushSoon();
+		return result;
+	}
+
+	/**
+	 * Proposes the requests of one turn of the event loop together. They are held back while the cluster is out of
+	 * reach, so that aborting them still means that they are not applied.
+	 */
 	#flushSoon(): void {
-		if (this.#isFlushScheduled) return;
+		if (this.#isFlushScheduled || !this.#pending.hasUnsent) return;
 		this.#isFlushScheduled = true;
 		const flush = () => {
 			this.#isFlushScheduled = false;
+			if (!this.#reachesCluster) return;
 			const sender = {node: this.#parts.identity.id, run: this.#replica.machine.run};
 			const requests = this.#pending.take().map(request => ({...sender, ...request}));
 			if (requests.length > 0) this.#replica.propose(requests);
@@ -235,27 +278,11 @@ export class RunningNode implements Node<unknown, unknown> {
 		this.#parts.environment.clock.defer(this.#replica.guard(flush));
 	}
 
-	#onStateChange(): void {
-		this.#checkMembership();
-		if (this.#pending.hasUnsent) this.#flushSoon();
-	}
-
-	/** Rejects all requests once this node is leaving, and stops it once it has left. */
-	#checkMembership(): void {
-		const {id: self} = this.#parts.identity;
-		const own = this.#state.members.find(({id}) => id === self);
-		// A new member may not have applied its own join yet.
-		if ((own && !own.isLeaving) || self >= this.#state.nextId) return;
-		const error = new Error(`${this.#application.address} was removed from its cluster`);
-		this.#pending.end(error);
-		// The current step of the core finishes first, so that its messages are still sent.
-		if (!own) queueMicrotask(() => this.#replica.fail(error));
-	}
-
-	#abort(error: Error): void {
-		this.#stopped.abort(error);
-		this.#pending.end(error);
-		for (const reject of this.#pendingReads) reject(error);
+	#rejectCalls(reason: Error): void {
+		if (this.#stopReason) return;
+		this.#stopReason = reason;
+		this.#pending.rejectAll(outcome => stoppedError(reason, outcome));
+		for (const reject of this.#pendingReads) reject(stoppedError(reason, 'not applied'));
 	}
 
 	async #onFailure(cause: Error): Promise<void> {
@@ -265,6 +292,19 @@ export class RunningNode implements Node<unknown, unknown> {
 		// Outside of this promise, so that the default ends the process with an uncaught exception.
 		this.#parts.environment.clock.defer(() => onStop(error));
 	}
+}
+
+function serializeCommand(command: unknown): string {
+	let text: string;
+	try {
+		text = serialize(command, 'the command');
+	} catch (error) {
+		throw new NodeError('NOT_SERIALIZABLE', 'not applied', messageOf(error), {cause: error});
+	}
+
+	if (text.length <= maxCommandLength) return text;
+	const message = `the command has ${text.length} characters when serialized: the limit is ${maxCommandLength}`;
+	throw new NodeError('TOO_LARGE', 'not applied', message);
 }
 
 function rethrow(error: Error): never {

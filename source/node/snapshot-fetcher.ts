@@ -1,6 +1,8 @@
 import {hash} from 'node:crypto';
+import type {Logger} from '../common/logger.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 import type {TransferChannel} from '../replication/index.ts';
+import {TransferSource} from '../replication/index.ts';
 
 /**
  * Requests the snapshot of `slot` from `fromByte` on. If that snapshot is gone, the peer sends its latest.
@@ -25,71 +27,111 @@ export type SnapshotPart = {
 };
 export type SnapshotTransfer = SnapshotRequest | SnapshotPart;
 
-export const hashOf = (content: string | Buffer): string => hash('sha256', content);
+export const hashOf = (content: Buffer): string => hash('sha256', content);
 
-/** Time to wait for a reply before another peer is asked. */
-const retryMs = 1000;
+/** The shortest silence after which another peer is asked. A source pauses while it takes its own snapshot. */
+const sourceTimeoutMs = 3000;
+/** How long a peer is not asked again after its snapshot has turned out to be damaged. */
+const avoidMs = 30_000;
+/** Interval between the log lines of a long download. */
+const progressMs = 3000;
 
 type SnapshotFetcherOptions = {
 	readonly transfers: Pick<TransferChannel<SnapshotTransfer>, 'send' | 'onProgress'>;
-	readonly onSnapshot: (slot: Slot, content: string) => void;
+	appliedSlot(): Slot;
+	onSnapshot(content: Buffer): void;
+	/** Returns the address of a peer, for the log. */
+	nameOf(peer: ReplicaId): string;
 	/** Returns monotonic time in milliseconds. */
 	readonly now: () => number;
+	readonly log: Logger;
+};
+
+/** The first `length` bytes of one peer's snapshot. */
+type Download = Pick<SnapshotPart, 'slot' | 'bytes' | 'hash'> & {
+	readonly parts: Buffer[];
+	length: number;
+	/** When progress is logged next, and whether it has been before. */
+	logAtMs: number;
+	isLogged: boolean;
 };
 
 /**
- * Downloads a peer's snapshot in parts, so that other traffic is not delayed. Any peer that has the same
- * snapshot can continue the download.
+ * Downloads a snapshot in parts, so that other traffic is not delayed, and from one peer at a time. Nodes take
+ * their snapshots at different slots, so a download is kept for each peer: changing the source loses nothing.
  */
 export class SnapshotFetcher {
 	readonly #options: SnapshotFetcherOptions;
-	#parts: Buffer[] = [];
-	#length = 0;
-	/** SHA-256 of the snapshot being downloaded. */
-	#hash = '';
-	#slot: Slot = 0;
-	#requestedAtMs = Number.NEGATIVE_INFINITY;
+	readonly #source: TransferSource;
+	readonly #downloads = new Map<ReplicaId, Download>();
+	readonly #avoidedUntilMs = new Map<ReplicaId, number>();
+	/** The slot that was applied when the last part was requested. */
+	#appliedAtRequest: Slot = 0;
 
 	constructor(options: SnapshotFetcherOptions) {
 		this.#options = options;
+		this.#source = new TransferSource(options.now, sourceTimeoutMs);
 	}
 
-	/**
-	 * Starts or resumes the download, unless a recent request is outstanding. Called on every heartbeat of the
-	 * peer.
-	 */
+	/** Starts or resumes the download, unless another peer is the source. Called on every heartbeat of the peer. */
 	requestFrom(peer: ReplicaId): void {
-		if (this.#options.now() - this.#requestedAtMs >= retryMs) this.#request(peer);
+		const {appliedSlot, now, transfers} = this.#options;
+		const isAvoided = now() < (this.#avoidedUntilMs.get(peer) ?? Number.NEGATIVE_INFINITY);
+		const {slot = 0, length = 0} = this.#downloads.get(peer) ?? {};
+		if (isAvoided || !this.#source.takeTurn(peer, length)) return;
+		this.#appliedAtRequest = appliedSlot();
+		transfers.send(peer, {type: 'snapshotRequest', slot, fromByte: length});
 	}
 
-	onPart(from: ReplicaId, {slot, fromByte, bytes, hash: expected, data}: SnapshotPart): void {
-		const {transfers, onSnapshot} = this.#options;
-		if (expected !== this.#hash) this.#begin(slot, expected);
-		// Ignore a late reply, or a part from the middle of a different snapshot.
-		if (fromByte !== this.#length) return;
-		this.#parts.push(Buffer.from(data, 'latin1'));
-		this.#length += data.length;
-		transfers.onProgress();
-		if (this.#length < bytes) {
-			this.#request(from);
-			return;
+	onPart(from: ReplicaId, part: SnapshotPart): void {
+		const download = this.#downloadFor(from, part);
+		if (!download) return;
+		download.parts.push(Buffer.from(part.data, 'latin1'));
+		download.length += part.data.length;
+		const hasMore = download.length < download.bytes;
+		this.#source.onPage(from, hasMore);
+		this.#options.transfers.onProgress();
+		this.#logProgress(from, download);
+		if (!hasMore) this.#finish(from, download);
+		// The download pauses while another peer supplies the log, which is cheaper.
+		else if (this.#options.appliedSlot() === this.#appliedAtRequest) this.requestFrom(from);
+	}
+
+	/** Frees the downloads that the state has overtaken. */
+	dropObsolete(): void {
+		for (const [peer, {slot}] of this.#downloads)
+			if (slot <= this.#options.appliedSlot()) this.#downloads.delete(peer);
+	}
+
+	/** Returns the download that this part continues or begins; undefined if the part is late or useless. */
+	#downloadFor(from: ReplicaId, {slot, fromByte, bytes, hash}: SnapshotPart): Download | undefined {
+		const {appliedSlot, now} = this.#options;
+		const known = this.#downloads.get(from);
+		if (known?.hash === hash) return fromByte === known.length ? known : undefined;
+		if (fromByte > 0 || slot <= appliedSlot() || slot < (known?.slot ?? 0)) return undefined;
+		const download = {slot, bytes, hash, parts: [], length: 0, logAtMs: now() + progressMs, isLogged: false};
+		this.#downloads.set(from, download);
+		return download;
+	}
+
+	#logProgress(from: ReplicaId, download: Download): void {
+		const {log, nameOf, now} = this.#options;
+		const {bytes, length, logAtMs, isLogged} = download;
+		if (now() < logAtMs && !(isLogged && length >= bytes)) return;
+		download.logAtMs = now() + progressMs;
+		download.isLogged = true;
+		const percent = Math.floor((100 * length) / bytes);
+		log(`fetching a snapshot of ${(bytes / 1e6).toFixed(1)} MB from ${nameOf(from)}: ${percent} %`);
+	}
+
+	#finish(from: ReplicaId, {parts, hash: expected}: Download): void {
+		const {log, nameOf, now, onSnapshot} = this.#options;
+		const content = Buffer.concat(parts);
+		this.#downloads.delete(from);
+		if (hashOf(content) === expected) onSnapshot(content);
+		else {
+			log(`the snapshot of ${nameOf(from)} is damaged: check the disk of that node; asking the others`);
+			this.#avoidedUntilMs.set(from, now() + avoidMs);
 		}
-
-		const content = Buffer.concat(this.#parts);
-		this.#begin(0, '');
-		this.#requestedAtMs = Number.NEGATIVE_INFINITY;
-		if (hashOf(content) === expected) onSnapshot(slot, content.toString());
-	}
-
-	#begin(slot: Slot, expected: string): void {
-		this.#slot = slot;
-		this.#hash = expected;
-		this.#parts = [];
-		this.#length = 0;
-	}
-
-	#request(peer: ReplicaId): void {
-		this.#requestedAtMs = this.#options.now();
-		this.#options.transfers.send(peer, {type: 'snapshotRequest', slot: this.#slot, fromByte: this.#length});
 	}
 }

@@ -2,78 +2,100 @@ import {join} from 'node:path';
 import {storageLostError} from '../common/errors.ts';
 import {unlessMissing} from '../common/system-errors.ts';
 import type {Slot} from '../consensus/index.ts';
-import type {Disk, LogPoint} from '../replication/index.ts';
+import type {Host, LogPoint} from '../replication/index.ts';
 import {logStart, writeAtomically} from '../replication/index.ts';
 import type {SnapshotPart, SnapshotRequest} from './snapshot-fetcher.ts';
 import {hashOf} from './snapshot-fetcher.ts';
 
+/** A superseded snapshot is kept for this long after a peer has last asked for a part of it. */
+const pinMs = 60_000;
+
+/** A position within one of the snapshots. */
+type SnapshotOffset = {readonly snapshot: LogPoint; readonly offset: number};
+
 /**
  * The snapshot files of a node. The journal names the snapshot at which it starts by slot, length and hash.
  * So a new snapshot is written first, then a journal that starts with it, and only then is the older one
- * removed.
+ * removed. A snapshot that a peer is downloading stays, or a slow download would start over forever.
  */
 export class SnapshotFiles {
-	readonly #disk: Disk;
+	readonly #host: Pick<Host, 'clock' | 'disk'>;
 	readonly #directory: string;
-	/** The snapshot at which the journal starts. */
 	#latest: LogPoint;
+	/** The snapshots that peers are downloading, by slot. */
+	readonly #pinned = new Map<Slot, {readonly snapshot: LogPoint; readonly untilMs: number}>();
 
-	constructor(disk: Disk, directory: string, latest: LogPoint) {
-		this.#disk = disk;
+	constructor(host: Pick<Host, 'clock' | 'disk'>, directory: string, latest = logStart) {
+		this.#host = host;
 		this.#directory = directory;
 		this.#latest = latest;
 	}
 
-	get latestBytes(): number {
-		return this.#latest.bytes;
+	/** The snapshot at which the journal starts; `logStart` if none was ever taken. */
+	get latest(): LogPoint {
+		return this.#latest;
+	}
+
+	/** True if a peer has recently asked for a part of a snapshot. */
+	get isDownloaded(): boolean {
+		return [...this.#pinned.values()].some(({untilMs}) => untilMs >= this.#host.clock.now());
 	}
 
 	/**
 	 * Resolves with the latest snapshot; undefined if none was ever taken. Rejects if it is missing or damaged.
 	 */
-	async readLatest(): Promise<string | undefined> {
+	async readLatest(): Promise<Buffer | undefined> {
 		const {slot, hash} = this.#latest;
 		if (slot === logStart.slot) return undefined;
 		const path = this.#pathOf(slot);
-		const content = await unlessMissing(this.#disk.read(path));
+		const content = await unlessMissing(this.#host.disk.read(path));
 		if (!content) throw storageLostError(`${path} is gone`);
 		if (hashOf(content) !== hash) throw storageLostError(`${path} is damaged`);
-		return content.toString();
+		return content;
 	}
 
 	/** Writes a snapshot durably. Resolves with the point at which the next journal has to start. */
-	async write(slot: Slot, content: string): Promise<LogPoint> {
-		const bytes = Buffer.from(content);
-		await writeAtomically(this.#pathOf(slot), bytes, this.#disk);
-		return {slot, position: 0, bytes: bytes.length, hash: hashOf(bytes)};
+	async write(slot: Slot, content: Buffer): Promise<LogPoint> {
+		await writeAtomically(this.#pathOf(slot), content, this.#host.disk);
+		return {slot, position: 0, bytes: content.length, hash: hashOf(content)};
 	}
 
-	/** Removes all other snapshots. Call it once the journal starts at this one. */
-	async keepOnly(latest: LogPoint): Promise<void> {
+	/** Removes the snapshots that are no longer needed. Call it once the journal starts at `latest`. */
+	async setLatest(latest: LogPoint): Promise<void> {
+		const {clock, disk} = this.#host;
 		this.#latest = latest;
-		const kept = `snapshot-${latest.slot}`;
-		for (const name of await this.#disk.list(this.#directory))
-			if (name.startsWith('snapshot-') && name !== kept)
-				await this.#disk.removeAll(join(this.#directory, name));
+		for (const [slot, {untilMs}] of this.#pinned) if (untilMs < clock.now()) this.#pinned.delete(slot);
+		const kept = [latest.slot, ...this.#pinned.keys()].map(nameOf);
+		for (const name of await disk.list(this.#directory))
+			if (name.startsWith(namePrefix) && !kept.includes(name))
+				await disk.removeAll(join(this.#directory, name));
 	}
 
-	/** Returns where to continue for a peer: 0 if it asks for an older snapshot, undefined if there is none. */
-	offsetFor({slot, fromByte}: SnapshotRequest): number | undefined {
-		const latest = this.#latest;
-		if (latest.slot === logStart.slot) return undefined;
-		return slot === latest.slot && fromByte < latest.bytes ? fromByte : 0;
+	/**
+	 * Returns where to continue for a peer, and keeps that snapshot for now. If the requested one is gone, that is
+	 * the start of the latest; undefined if there is none.
+	 */
+	locate({slot, fromByte}: SnapshotRequest): SnapshotOffset | undefined {
+		const snapshot = this.#pinned.get(slot)?.snapshot ?? this.#latest;
+		if (snapshot.slot === logStart.slot) return undefined;
+		this.#pinned.set(snapshot.slot, {snapshot, untilMs: this.#host.clock.now() + pinMs});
+		return {snapshot, offset: slot === snapshot.slot && fromByte < snapshot.bytes ? fromByte : 0};
 	}
 
-	/** Reads a part of the latest snapshot. Resolves with undefined if that has just been replaced. */
-	async readPart(fromByte: number, maxBytes: number): Promise<SnapshotPart | undefined> {
-		const {slot, bytes, hash} = this.#latest;
+	/** Reads a part of a snapshot. Resolves with undefined if its file is gone. */
+	async readPart({snapshot, offset}: SnapshotOffset, maxBytes: number): Promise<SnapshotPart | undefined> {
+		const {slot, bytes, hash} = snapshot;
 		const part = await unlessMissing(
-			this.#disk.readRange(this.#pathOf(slot), fromByte, Math.min(maxBytes, bytes - fromByte)),
+			this.#host.disk.readRange(this.#pathOf(slot), offset, Math.min(maxBytes, bytes - offset)),
 		);
-		return part && {type: 'snapshotPart', slot, fromByte, bytes, hash, data: part.toString('latin1')};
+		if (!part?.length) return undefined;
+		return {type: 'snapshotPart', slot, fromByte: offset, bytes, hash, data: part.toString('latin1')};
 	}
 
 	#pathOf(slot: Slot): string {
-		return join(this.#directory, `snapshot-${slot}`);
+		return join(this.#directory, nameOf(slot));
 	}
 }
+
+const namePrefix = 'snapshot-';
+const nameOf = (slot: Slot): string => `${namePrefix}${slot}`;

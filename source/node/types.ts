@@ -1,19 +1,55 @@
+/** Why a call has failed. docs/node.md lists the outcomes that each code can have. */
+export type NodeErrorCode =
+	/** The command holds something that would not arrive unchanged, such as a function. */
+	| 'NOT_SERIALIZABLE'
+	| 'TOO_LARGE'
+	| 'QUEUE_FULL'
+	/** The signal of the call has aborted. Its reason is the `cause`. */
+	| 'ABORTED'
+	/** The node was stopped, or has failed. */
+	| 'STOPPED'
+	| 'REMOVED'
+	/** The `id` of the command was recently used for a different one. */
+	| 'ID_CONFLICT'
+	/** `apply` has thrown, or the cluster has refused to remove a member. */
+	| 'COMMAND_FAILED'
+	/** `apply` has returned, but its result cannot be serialized, or was too large to keep for a retry. */
+	| 'RESULT_LOST'
+	| 'READ_TIMEOUT';
+
+/** Whether `apply` has run for a command. `unknown`: it runs at most once, perhaps after the error. */
+export type CommandOutcome = 'not applied' | 'unknown' | 'applied';
+
+/** The error of a call to a node. `outcome` describes this call only, not earlier ones with the same `id`. */
+export class NodeError extends Error {
+	override readonly name: string = 'NodeError';
+	readonly code: NodeErrorCode;
+	readonly outcome: CommandOutcome;
+
+	constructor(code: NodeErrorCode, outcome: CommandOutcome, message: string, options?: ErrorOptions) {
+		super(message, options);
+		this.code = code;
+		this.outcome = outcome;
+	}
+}
+
 /** The error of a command for which `apply` threw. It carries the original message. */
-export class CommandError extends Error {
+export class CommandError extends NodeError {
 	override readonly name = 'CommandError';
+
+	constructor(message: string) {
+		super('COMMAND_FAILED', 'applied', message);
+	}
 }
 
 /** A node's current view of its cluster. */
 export type NodeStatus = {
 	readonly address: string;
-	/** The address of the leader; undefined while there is none. */
+	/** The address of the leader; undefined unless it is working and this node reaches a majority. */
 	readonly leader: string | undefined;
 	/** True if a majority of the voters has been heard from within the last second. */
 	readonly hasQuorum: boolean;
-	/**
-	 * `isVoting`: the member counts toward the majority. `isLeaving`: it was removed, but its vote is still
-	 * needed.
-	 */
+	/** `isVoting`: the member counts toward the majority. `isLeaving`: it was removed, but is still needed. */
 	readonly members: ReadonlyArray<{
 		readonly address: string;
 		readonly isVoting: boolean;
@@ -23,29 +59,38 @@ export type NodeStatus = {
 	readonly slot: number;
 };
 
-/** A running node. */
+export type CallOptions = {
+	/** Ends the wait with the code `ABORTED`. A command that has already left the node may still be applied. */
+	readonly signal?: AbortSignal | undefined;
+};
+
+export type SubmitOptions = CallOptions & {
+	/**
+	 * An idempotency key of up to 200 characters. A retry with the same id, on any node, gets the first result
+	 * instead of being applied again. The cluster remembers the last 100,000 ids, or 16 MiB of ids and results.
+	 */
+	readonly id?: string | undefined;
+};
+
+/** A running node. Its methods reject with a `NodeError`, or with a TypeError for invalid arguments. */
 export type Node<Command, Result> = {
 	/**
-	 * Submits a command, and resolves with the result of `apply` once this node has applied it. The command is
-	 * applied exactly once, despite retries and failures of other nodes. Waits for as long as there is no
-	 * quorum.
-	 *
-	 * Rejects with a CommandError if `apply` throws, and with a TypeError or RangeError if the command is not
-	 * JSON-serializable or too large. Any other error means that the node has stopped or was removed, in which
-	 * case the command is applied at most once.
+	 * Submits a command, and resolves with the result of `apply` once this node has applied it. The commands of
+	 * one node are applied in the order of the calls, each exactly once, despite failures of other nodes.
+	 * Without a quorum it waits until `signal` aborts.
 	 */
-	submit(command: Command): Promise<Result>;
+	submit(command: Command, options?: SubmitOptions): Promise<Result>;
 	/**
 	 * Linearizable read: calls `query` once the state includes every command that any node acknowledged before
-	 * this call, and resolves with its result. Rejects after five seconds with the reason, such as `no quorum`
-	 * or `slot 7 is a hole`.
+	 * this call, and resolves with its result. Waits until `signal` aborts. Without a signal it rejects after
+	 * five seconds with the reason, such as `no quorum` or `slot 7 is a hole`.
 	 */
-	read<Value>(query: () => Value): Promise<Value>;
+	read<Value>(query: () => Value, options?: CallOptions): Promise<Value>;
 	/**
-	 * Removes the member with this address, which loses its vote as soon as that is safe. Rejects with a
-	 * CommandError if there is no such member, or if it is the last one.
+	 * Marks the member with this address as leaving. It stops by itself once the others have taken over.
+	 * Rejects with a CommandError if there is no such member, or if it is the last one.
 	 */
-	remove(address: string): Promise<void>;
+	remove(address: string, options?: CallOptions): Promise<void>;
 	status(): NodeStatus;
 	/** Stops the node, and resolves once its files and connections are closed. The node remains a member. */
 	stop(): Promise<void>;

@@ -19,6 +19,7 @@ export {
 } from './disk/disk.ts';
 export {bootId} from './disk/lease.ts';
 export {createPrivateDirectory, ensureDataDirectory} from './disk/private-files.ts';
+export {isReleasedError, releaseMarkerPath} from './disk/release-marker.ts';
 export {checkReplicaIdentity, type ReplicaIdentity, readReplicaIdentity} from './disk/replica-identity.ts';
 export {createPrivateFile, systemDisk} from './disk/system-disk.ts';
 export {type Cancel, type Clock, type Environment, type Host, randomId} from './environment.ts';
@@ -30,7 +31,9 @@ export {journalPaths} from './journal/open-journal.ts';
 export {type RecoveredJournal, readJournal, readRunningJournal} from './journal/recovery.ts';
 
 export type {HandshakeError} from './peers/handshake.ts';
+export {TransferSource} from './peers/transfer-source.ts';
 export type {StepObserver} from './replica/driver.ts';
+export {releases} from './replica/hand-over.ts';
 export {chainStart, nextHash} from './replica/hash-chain.ts';
 export {RecentHashes} from './replica/recent-hashes.ts';
 export type {LockedDirectory, Protocol, ReplicaSetup} from './replica/replica-setup.ts';

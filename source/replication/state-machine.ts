@@ -31,8 +31,11 @@ export type StateMachine<Command, Transfer> = {
 
 	/** Polled while the replica is active. `journalBytes` have been written since the last checkpoint. */
 	isCheckpointDue(journalBytes: number): boolean;
-	/** Captures the state at `appliedSlot`. Only one checkpoint is in progress at a time. */
-	checkpoint(): Checkpoint;
+	/**
+	 * Captures the state at `appliedSlot`. Only one checkpoint is in progress at a time. Returns undefined if
+	 * that is impossible for now; the journal is then kept.
+	 */
+	checkpoint(): Checkpoint | undefined;
 
 	/**
 	 * Starts or resumes a state transfer, because the peer has truncated slots that this replica needs. Called
@@ -50,6 +53,8 @@ export type StateMachine<Command, Transfer> = {
  * A captured state. The library calls `persist`, truncates the journal, and then calls `release` (rule R8).
  */
 export type Checkpoint = {
+	/** Log to keep in memory besides `Settings.retainBytes`, for a peer that is downloading an older state. */
+	readonly extraRetainBytes?: number;
 	/** Makes the state durable. Resolves with the point at which the next journal starts. */
 	persist(): Promise<LogPoint>;
 	/** The journal now starts at `start`, so data that only the older journal needed may be deleted. */
@@ -58,9 +63,9 @@ export type Checkpoint = {
 
 /** The replicas of the cluster. The library connects to them, and moves the voters toward `wantedVoters`. */
 export type Membership = {
-	/** All members, including this replica and those that are leaving. */
+	/** All members, including this replica. A leaving member stays until a slot `releases` it. */
 	readonly peers: readonly PeerAddress[];
-	/** The lowest id that has never been used. An unknown peer is admitted only if its id is at least this. */
+	/** The lowest id that the log has never used. A lower id that is not in `peers` has been released. */
 	readonly nextId: ReplicaId;
 	/** The members that should have a vote. Other voters lose theirs as soon as the rest can do without. */
 	readonly wantedVoters: readonly ReplicaId[];

@@ -146,8 +146,16 @@ test('sends requests to the leader until they are delivered, and the oldest one 
 	]);
 	core.tick(6);
 	const repeated = core.takeOutput().messages.filter(({message}) => message.type === 'request');
-	expect(repeated).toContainEqual({to: 'all', message: {type: 'request', requests: [request(1)]}});
-	expect(repeated).toContainEqual({to: 0, message: {type: 'request', requests: [request(2)]}});
+	expect(repeated).toContainEqual({
+		to: 'all',
+		message: {type: 'request', requests: [request(1)]},
+		isRepeat: true,
+	});
+	expect(repeated).toContainEqual({
+		to: 0,
+		message: {type: 'request', requests: [request(2)]},
+		isRepeat: true,
+	});
 });
 
 test('sends pending requests to a new leader', () => {

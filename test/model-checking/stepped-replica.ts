@@ -284,6 +284,7 @@ export class SteppedReplica implements Observations {
 				apply: decisions => machine.apply(decisions.filter(({slot}) => slot > machine.appliedSlot)),
 				isObsolete: request => machine.isObsolete(request),
 				reject: () => {},
+				filterMessages: messages => messages,
 				fetchState: peer => machine.fetchState(peer),
 				onPeerMessage(from, message) {
 					if (!isLibraryMessage(message)) machine.onTransfer(from, message);

@@ -610,7 +610,7 @@ const replicaMutants: readonly Mutant[] = [
 			'test chat/log/chat-machine',
 			'const start = await checkpoint.persist();',
 			'const entries = compact(appliedSlot, configuration);\n\t\tconst start = await checkpoint.persist();',
-			'entries: compact(appliedSlot, configuration)}',
+			'entries: compact(appliedSlot, configuration, checkpoint.extraRetainBytes)}',
 			'entries}',
 		],
 		[
@@ -627,6 +627,53 @@ const replicaMutants: readonly Mutant[] = [
 		'test chat/log/chat-machine',
 		'decisions.filter(({slot}) => slot > machine.appliedSlot)',
 		'decisions',
+	]),
+	...mutantsOf(
+		'source/replication/replica/hand-over.ts',
+		[
+			'a leaver is released by the slot that ends its epoch',
+			['simulation nodeMoves', 'simulation chatMoves'],
+			'!hasVote(ending, leaver) && ',
+		],
+		[
+			'a leaver gets slots beyond its epoch',
+			'simulation nodeMoves',
+			'const isDeparted = this.departed.includes(to);',
+			'const isDeparted = false;',
+		],
+	),
+	...mutantsOf('source/chat/state/replica-list.ts', [
+		'the stored list of replicas drops a leaver before the hand-over is confirmed',
+		'simulation chatMoves',
+		'releases(ending, next, id)',
+		'releases(next, next, id)',
+	]),
+	...mutantsOf('source/replication/peers/peer-transport.ts', [
+		'a replica that replays old members refuses the present ones',
+		'simulation nodeMoves',
+		'if (this.isReleased(peer.id)) this.#removePeer(peer);',
+		'if (members.nextId > 0 && !members.peers.some(({id}) => id === peer.id)) this.#removePeer(peer);',
+		'if (hello.id === options.id) return',
+		'if (hello.id === options.id || (!this.#peers.has(hello.id) && !this.isReleased(hello.id))) return',
+	]),
+	...mutantsOf('source/replication/peers/flow-control.ts', [
+		'a replica that is behind asks every peer for the log at every heartbeat',
+		'simulation node',
+		'if (isLogRequest(message) && !this.#logSource.takeTurn(to, message.fromSlot)) continue;',
+	]),
+	{
+		name: 'a request to join stays valid after other nodes have joined',
+		caughtBy: ['simulation node'],
+		edits: [
+			['source/node/node-state.ts', 'if (nextId !== this.nextId) return undefined;', ''],
+			['source/node/running-node.ts', 'known || join.nextId < nextId', 'known'],
+		],
+	},
+	...mutantsOf('source/node/node-session.ts', [
+		'the commands of a node are applied in the order of the log',
+		'simulation node',
+		'this.#early.set(request.sequence, request.change);',
+		'this.#early.set(request.sequence, null);\n\t\tapply(request.sequence, request.change);',
 	]),
 	...mutantsOf('source/chat/log/chat-files.ts', [
 		'a journal begins where the chat log is not durable',

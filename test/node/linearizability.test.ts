@@ -1,4 +1,4 @@
-import {type ChildProcess, fork} from 'node:child_process';
+import {type ChildProcess, spawn} from 'node:child_process';
 import {once} from 'node:events';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
@@ -10,54 +10,72 @@ import {checkHistories, type Read} from '../../source/load/history-checker.ts';
 import type {Operation} from '../../source/load/operation-log.ts';
 import type {NodeStatus} from '../../source/node/index.ts';
 import {onCleanup} from '../support/cleanup.ts';
+import {createNamespaces} from '../support/namespaces.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {testWithTools} from '../support/tools.ts';
 
 const program = fileURLToPath(new URL('log-node.ts', import.meta.url));
 const directory = temporaryDirectory();
-const nodes: LogNode[] = [];
-onCleanup(() => Promise.all(nodes.map(node => node.kill())));
+/** The pause before a call that has failed is repeated. */
+const retryMs = 20;
 
-type Lines = {readonly length: number; readonly lines: string; readonly status: NodeStatus};
+type Reply = {id: number; answer?: unknown; error?: string; isStarted?: true; stopped?: string};
 
 /** A process that can be killed and started again. */
 class LogNode {
 	readonly address: string;
-	readonly #options: object;
+	/** The code or the message of the error with which the node has stopped itself. */
+	stopped: string | undefined;
+	readonly #command: readonly string[];
 	#child: ChildProcess | undefined;
+	#isStarted = false;
 	#lastId = 0;
-	readonly #waiting = new Map<number, {resolve(answer: unknown): void; reject(error: Error): void}>();
+	readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
 
-	constructor(port: number, first: string | undefined) {
-		this.address = `127.0.0.1:${port}`;
-		const entry = first === undefined ? {found: true} : {join: [first]};
-		this.#options = {directory: join(directory, `${port}`), address: this.address, ...entry};
+	/** `prefix` runs the process on another machine. */
+	constructor(address: string, options: object, prefix: readonly string[] = []) {
+		const all = {directory: join(directory, address), address, secret: 'of the test', ...options};
+		this.address = address;
+		this.#command = [...prefix, process.execPath, program, JSON.stringify(all)];
+		onCleanup(() => this.kill());
 	}
 
-	async start(): Promise<void> {
-		const child = fork(program, [JSON.stringify(this.#options)], {execArgv: []});
+	/** Resolves when the node has started, or its process has ended. */
+	start(): Promise<void> {
+		const [file, ...args] = this.#command;
+		const child = spawn(file!, args, {stdio: ['ignore', 'inherit', 'inherit', 'ipc']});
 		this.#child = child;
-		const started = Promise.withResolvers<void>();
-		child.on('message', ({line, id, answer}: {line?: string; id: number; answer: unknown}) => {
-			if (line === 'started') started.resolve();
-			this.#waiting.get(id)?.resolve(answer);
-			this.#waiting.delete(id);
+		return new Promise(resolve => {
+			child.on('message', ({id, answer, error, isStarted, stopped}: Reply) => {
+				this.stopped ??= stopped;
+				this.#isStarted ||= isStarted === true;
+				if (isStarted) resolve();
+				if (error === undefined) this.#waiting.get(id)?.resolve(answer);
+				else this.#waiting.get(id)?.reject(new Error(error));
+				this.#waiting.delete(id);
+			});
+			child.on('close', () => {
+				this.#child = undefined;
+				this.#isStarted = false;
+				for (const {reject} of this.#waiting.values()) reject(new Error('the process has ended'));
+				this.#waiting.clear();
+				resolve();
+			});
 		});
-		child.on('exit', () => {
-			started.reject(new Error('the node has ended'));
-			for (const {reject} of this.#waiting.values()) reject(new Error('killed'));
-			this.#waiting.clear();
-		});
-		await started.promise;
 	}
 
-	/** Rejects if the process ends before it answers. */
-	ask<Answer>(request: object): Promise<Answer> {
-		return new Promise<unknown>((resolve, reject) => {
-			const id = ++this.#lastId;
-			if (!this.#child?.connected) return reject(new Error('not running'));
-			this.#waiting.set(id, {resolve, reject});
-			this.#child.send({id, ...request}, () => {});
-		}) as Promise<Answer>;
+	/** Resolves with undefined if the call fails, or if the process ends before it answers. */
+	async ask<Answer>(request: object): Promise<Answer | undefined> {
+		if (!this.#isStarted) return undefined;
+		const id = ++this.#lastId;
+		const call = Promise.withResolvers<unknown>();
+		this.#waiting.set(id, call);
+		this.#child!.send({id, ...request}, () => {});
+		return (await call.promise.catch(() => undefined)) as Answer | undefined;
+	}
+
+	status(): Promise<NodeStatus | undefined> {
+		return this.ask({read: 'status'});
 	}
 
 	signal(signal: NodeJS.Signals): void {
@@ -65,100 +83,177 @@ class LogNode {
 	}
 
 	async kill(): Promise<void> {
-		if (!this.#child || this.#child.exitCode !== null || this.#child.signalCode !== null) return;
-		const exit = once(this.#child, 'exit');
+		if (!this.#child) return;
+		const closed = once(this.#child, 'close');
 		this.#child.kill('SIGKILL');
-		await exit;
+		await closed;
 	}
 }
 
+/** Repeats a call until it returns a truthy value. The timeout of the test ends it. */
+async function until<Value>(find: () => Value | Promise<Value>): Promise<NonNullable<Value>> {
+	for (;;) {
+		const value = await find();
+		if (value) return value;
+		await sleep(retryMs);
+	}
+}
+
+/** Four writers and one reader per node. A write that has no answer is retried on the next node, with its id. */
+class Load {
+	readonly #nodes: readonly LogNode[];
+	readonly #histories: Operation[][] = [];
+	readonly #reads: Read[] = [];
+	readonly #work: readonly Promise<void>[];
+	#isOver = false;
+
+	constructor(nodes: readonly LogNode[], textLength: number) {
+		this.#nodes = nodes;
+		this.#work = [
+			...['a', 'b', 'c', 'd'].map(name => this.#write(name, textLength)),
+			...nodes.map(node => this.#read(node)),
+		];
+		onCleanup(() => {
+			this.#isOver = true;
+		});
+	}
+
+	get writes(): number {
+		return this.#histories.reduce((sum, {length}) => sum + length, 0);
+	}
+
+	async untilMoreReads(): Promise<void> {
+		const before = this.#reads.length;
+		await until(() => this.#reads.length >= before + 50);
+	}
+
+	async untilMoreWrites(count = 50): Promise<void> {
+		const before = this.writes;
+		await until(() => this.writes >= before + count);
+	}
+
+	/** Ends the load, and checks its history against the logs of these nodes. */
+	async check(nodes: readonly LogNode[]): Promise<void> {
+		this.#isOver = true;
+		await Promise.all(this.#work);
+		const logs = await Promise.all(
+			nodes.map(async (node, replica) => {
+				await until(() => node.ask({read: 'fresh'}));
+				return {replica, bytes: Buffer.from((await node.ask<string>({read: 'lines'}))!)};
+			}),
+		);
+		const report = checkHistories(this.#histories, logs, this.#reads);
+		expect(report.violations).toEqual([]);
+		expect(report.acknowledged).toBeGreaterThanOrEqual(200);
+		expect(report.logLength).toBe(this.writes);
+	}
+
+	async #write(client: string, textLength: number): Promise<void> {
+		const history: Operation[] = [];
+		this.#histories.push(history);
+		let turn = this.#histories.length;
+		for (let sequence = 1; !this.#isOver; sequence++) {
+			const append = {client, sequence, text: `${client}/${sequence}`.padEnd(textLength, '.')};
+			const start = monotonicMs();
+			const answer = await until(() =>
+				this.#nodes[turn++ % this.#nodes.length]!.ask<{position: number; slot: number}>({append}),
+			);
+			history.push({...append, ...answer, start, end: monotonicMs(), status: 'ok'});
+		}
+	}
+
+	async #read(node: LogNode): Promise<void> {
+		while (!this.#isOver) {
+			const start = monotonicMs();
+			const length = await node.ask<number>({read: 'fresh'});
+			if (length === undefined) await sleep(retryMs);
+			else this.#reads.push({reader: node.address, start, end: monotonicMs(), length, isFresh: true});
+		}
+	}
+}
+
+/** Waits until each of these nodes sees exactly them as members, all with a vote. */
+async function untilMembers(nodes: readonly LogNode[]): Promise<void> {
+	const isExpected = ({address, isVoting}: NodeStatus['members'][number]) =>
+		isVoting && nodes.some(node => node.address === address);
+	for (const node of nodes)
+		await until(async () => {
+			const members = (await node.status())?.members;
+			return members?.length === nodes.length && members.every(isExpected);
+		});
+}
+
+/** Waits until one of these nodes says that it leads. */
+const leaderOf = (nodes: readonly LogNode[]): Promise<LogNode> =>
+	until(async () => {
+		const statuses = await Promise.all(nodes.map(node => node.status()));
+		return nodes.find(({address}, index) => statuses[index]?.leader === address);
+	});
+
 test('reads and writes are linearizable while leaders are killed and frozen', async () => {
-	const ports = await freePorts(3);
-	nodes.push(
-		...ports.map((port, index) => new LogNode(port, index === 0 ? undefined : `127.0.0.1:${ports[0]}`)),
+	const addresses = (await freePorts(3)).map(port => `127.0.0.1:${port}`);
+	const nodes = addresses.map(
+		(address, index) => new LogNode(address, index === 0 ? {found: true} : {join: addresses}),
 	);
 	await Promise.all(nodes.map(node => node.start()));
-	const statusOf = async (node: LogNode) => (await node.ask<Lines>({read: 'lines'})).status;
-	const haveVotes = async () =>
-		(await statusOf(nodes[0]!)).members.filter(({isVoting}) => isVoting).length === 3;
-	while (!(await haveVotes())) await sleep(20);
-
-	let isOver = false;
-	const histories: Operation[][] = [];
-	const reads: Read[] = [];
-	const write = async (name: string) => {
-		for (let life = 0; !isOver; life++) {
-			const client = `${name}-${life}`;
-			const history: Operation[] = [];
-			histories.push(history);
-			// A writer whose answer was lost continues under a new client id.
-			for (let sequence = 1; !isOver && history.at(-1)?.status !== 'unknown'; sequence++) {
-				const command = {client, sequence, text: `${client}/${sequence}`};
-				const start = monotonicMs();
-				const node = nodes[(sequence + life) % 3]!;
-				const answer = await node
-					.ask<{position: number; slot: number}>({append: command})
-					.catch(() => undefined);
-				history.push(
-					answer
-						? {...command, ...answer, start, end: monotonicMs(), status: 'ok'}
-						: {...command, start, end: null, position: null, slot: null, status: 'unknown'},
-				);
-				if (!answer) await sleep(20);
-			}
-		}
-	};
-	const read = async (reader: string, node: LogNode) => {
-		while (!isOver) {
-			const start = monotonicMs();
-			const length = await node.ask<number>({read: 'fresh'}).catch(() => undefined);
-			if (length === undefined) await sleep(20);
-			else reads.push({reader, start, end: monotonicMs(), length, isFresh: true});
-		}
-	};
-	const work = [
-		...['a', 'b', 'c', 'd'].map(write),
-		...nodes.map((node, index) => read(`reader ${index}`, node)),
-	];
-
-	const leader = async () => {
-		for (;;) {
-			const statuses = await Promise.all(nodes.map(statusOf));
-			const found = nodes.find(({address}) => statuses.every(status => status.leader === address));
-			if (found) return found;
-			await sleep(20);
-		}
-	};
-	const grow = async (lengthOf: () => number) => {
-		const before = lengthOf();
-		while (lengthOf() < before + 50) await sleep(10);
-	};
-	const growReads = () => grow(() => reads.length);
-	// Not while a node is frozen, as in the end all writers wait for it.
-	const growWrites = () => grow(() => histories.flat().filter(({status}) => status === 'ok').length);
+	await untilMembers(nodes);
+	const load = new Load(nodes, 0);
 	for (const fault of ['kill', 'freeze', 'kill'] as const) {
-		await Promise.all([growReads(), growWrites()]);
-		const victim = await leader();
+		await Promise.all([load.untilMoreReads(), load.untilMoreWrites()]);
+		const victim = await leaderOf(nodes);
 		if (fault === 'kill') await victim.kill();
 		else victim.signal('SIGSTOP');
-		await growReads();
+		// Only reads are certain to go on: in the end, all writers wait for a frozen node.
+		await load.untilMoreReads();
 		if (fault === 'kill') await victim.start();
 		else victim.signal('SIGCONT');
 	}
 
-	await Promise.all([growReads(), growWrites()]);
-	isOver = true;
-	await Promise.all(work);
-	const length = await nodes[0]!.ask<number>({read: 'fresh'});
-	const logs = await Promise.all(
-		nodes.map(async (node, replica) => {
-			await node.ask({read: 'fresh'});
-			const {lines} = await node.ask<Lines>({read: 'lines'});
-			return {replica, bytes: Buffer.from(lines)};
-		}),
-	);
-	const report = checkHistories(histories, logs, reads);
-	expect(report.violations).toEqual([]);
-	expect(report.acknowledged).toBeGreaterThanOrEqual(200);
-	expect(report.logLength).toBeGreaterThanOrEqual(length);
+	await Promise.all([load.untilMoreReads(), load.untilMoreWrites()]);
+	await load.check(nodes);
 }, 300_000);
+
+const machines = createNamespaces(['n0', 'n1', 'n2', 'n3', 'n4', 'n5']);
+
+testWithTools(['ip'], machines ? undefined : 'this user must not create network namespaces')(
+	'three nodes move to three others over links of 20 Mbit/s, under load and with kills, and stay linearizable',
+	async () => {
+		const addresses = machines!.addresses.map(host => `${host}:7000`);
+		const nodes = addresses.map((address, machine) => {
+			const entry = machine === 0 ? {found: true} : {join: addresses};
+			machines!.limitRate(machine, '20mbit');
+			return new LogNode(address, {...entry, snapshotBytes: 1_000_000}, machines!.commandPrefix(machine));
+		});
+		const [old, next] = [nodes.slice(0, 3), nodes.slice(3)];
+		const restart = async (victims: readonly LogNode[]) => {
+			await Promise.all(victims.map(node => node.kill()));
+			await Promise.all(victims.map(node => node.start()));
+		};
+		await Promise.all(old.map(node => node.start()));
+		await untilMembers(old);
+		const load = new Load(nodes, 3000);
+		// About 3 MB, so that the new nodes need a second or more to catch up.
+		await load.untilMoreWrites(1000);
+
+		await Promise.all(next.map(node => node.start()));
+		for (const {address} of old) {
+			const isRemoved = async (node: LogNode) =>
+				(await node.status())?.members.every(member => member.address !== address || member.isLeaving);
+			await until(async () => (await old[2]!.ask({remove: address})) || (await isRemoved(old[2]!)));
+		}
+
+		await restart([...new Set([await leaderOf(nodes), next[0]!])]);
+		await load.untilMoreWrites();
+		await restart(nodes);
+		await untilMembers(next);
+		await until(() => old.every(({stopped}) => stopped !== undefined));
+		await restart([await leaderOf(next)]);
+		await load.untilMoreWrites();
+		await load.check(next);
+		expect(nodes.map(({stopped}) => stopped)).toEqual([
+			...old.map(() => 'REMOVED'),
+			...next.map(() => undefined),
+		]);
+	},
+	300_000,
+);

@@ -1,17 +1,20 @@
 import {encodeLogLine} from '../../source/chat/state/log-lines.ts';
-import {startNode} from '../../source/node/index.ts';
+import {type NodeError, startNode} from '../../source/node/index.ts';
 
 /**
- * A node whose state is a log of messages, in a process of its own, so that the log can be compared with what its clients saw. It
- * gets its options as JSON, and requests from its parent.
+ * A node in a process of its own. Its state is a log of messages, which can be compared with what its clients
+ * saw. It gets its options as JSON, and requests from its parent.
  */
 type Command = {readonly client: string; readonly sequence: number; readonly text: string};
 type State = {readonly length: number; readonly lines: string};
+type Request = {id: number; append?: Command; remove?: string; read?: 'fresh' | 'lines' | 'status'};
 
 let state: State = {length: 0, lines: ''};
+const exitWith = (error: NodeError) =>
+	process.send!({stopped: error.code ?? error.message}, () => process.exit());
 const node = await startNode<Command, {position: number; slot: number}, State>({
-	...JSON.parse(process.argv[2]!),
 	snapshotBytes: 50_000,
+	...JSON.parse(process.argv[2]!),
 	apply(command, {slot, time}) {
 		const position = state.length + 1;
 		const line = encodeLogLine({position, slot, ...command, nick: 'a', at: time});
@@ -22,19 +25,22 @@ const node = await startNode<Command, {position: number; slot: number}, State>({
 	restore(snapshot) {
 		state = snapshot;
 	},
-	log: line => process.send!({line}),
-});
+	log() {},
+	onStop: exitWith,
+}).catch(error => new Promise<never>(() => exitWith(error)));
+
+async function answer({append, remove, read}: Request): Promise<unknown> {
+	if (append) return node.submit(append, {id: `${append.client}/${append.sequence}`});
+	if (remove) return node.remove(remove).then(() => true);
+	if (read === 'fresh') return node.read(() => state.length);
+	return read === 'lines' ? state.lines : node.status();
+}
 
 process.on('disconnect', () => process.exit());
-process.on(
-	'message',
-	async ({id, append, read}: {id: number; append?: Command; read?: 'fresh' | 'lines'}) => {
-		const answer = append
-			? await node.submit(append)
-			: read === 'fresh'
-				? await node.read(() => state.length).catch(() => undefined)
-				: {...state, status: node.status()};
-		process.send!({id, answer});
-	},
+process.on('message', (request: Request) =>
+	answer(request).then(
+		result => process.send!({id: request.id, answer: result}),
+		(error: Error) => process.send!({id: request.id, error: error.message}),
+	),
 );
-process.send!({line: 'started'});
+process.send!({isStarted: true});

@@ -1,17 +1,23 @@
-import {expect, test} from '@jest/globals';
-import {NodeState, type Outcome} from '../../source/node/node-state.ts';
+import {describe, expect, test} from '@jest/globals';
+import {NodeState} from '../../source/node/node-state.ts';
+import {resultOf} from '../../source/node/outcome.ts';
 import type {Change, NodeRequest} from '../../source/node/requests.ts';
+import {serialize} from '../../source/node/serialization.ts';
+import type {NodeError} from '../../source/node/types.ts';
 
 const storageIds = ['0a', '0b', '0c'].map(text => text.repeat(16));
-const voters = [{id: 0, storageId: storageIds[0]!}];
+const commandOf = (data: unknown) => serialize(data, 'the command');
+const add = commandOf('add');
+const fail = commandOf('fail');
 
-/** A state machine that counts what it applies. */
+/** A state machine that counts what it applies. A command that is a number returns a string of that length. */
 function createCounter(error = 'as asked') {
 	let count = 0;
 	return new NodeState({
 		apply(command) {
 			if (command === 'fail') throw new Error(error);
-			return ++count;
+			count++;
+			return typeof command === 'number' ? 'x'.repeat(command) : count;
 		},
 		snapshot: () => count,
 		restore(state) {
@@ -20,93 +26,173 @@ function createCounter(error = 'as asked') {
 	});
 }
 
-const request = (
+function request(
 	sequence: number,
-	change: Change = '"add"',
+	change: Change = add,
 	{run = 1, answered = 0, node = 0} = {},
-): NodeRequest => ({
-	...{node, run, sequence, answered, change},
+): NodeRequest {
+	return {node, run, sequence, answered, change};
+}
+
+const join = (address: string, storage: number, nextId: number): Change => ({
+	join: {address, storageId: storageIds[storage]!, nextId},
 });
 
-/** Applies the requests in the next slot. Returns the outcomes of those that had an effect. */
-function applyTo(state: NodeState, ...requests: readonly NodeRequest[]): readonly Outcome[] {
-	const outcomes: Outcome[] = [];
-	state.apply(state.appliedSlot + 1, {at: 0, requests}, (_, outcome) => outcomes.push(outcome));
-	return outcomes;
+/** Applies the requests in the next slot. Returns the result or the error code of each that took effect. */
+function applyTo(state: NodeState, ...requests: readonly NodeRequest[]): readonly unknown[] {
+	const results: unknown[] = [];
+	state.apply(state.appliedSlot + 1, {at: 0, requests}, (_, outcome) => {
+		try {
+			results.push(resultOf(outcome));
+		} catch (error) {
+			results.push((error as NodeError).code);
+		}
+	});
+	return results;
+}
+
+function changeVoters(state: NodeState, id: number, requests: readonly NodeRequest[] = []): void {
+	const next = {epoch: state.configuration.epoch + 1, voters: [{id, storageId: storageIds[id]!}]};
+	state.apply(state.appliedSlot + 1, {at: 0, requests, next});
 }
 
 function found(state = createCounter()): NodeState {
-	const join = request(1, {join: {address: 'a:1', storageId: storageIds[0]!}}, {run: 0});
-	state.apply(1, {at: 0, requests: [join], next: {epoch: 0, voters}}, () => {});
+	changeVoters(state, 0, [request(1, join('a:1', 0, 0), {run: 0})]);
 	return state;
 }
 
-test('applies each request once, also after its state was taken over from a snapshot', () => {
-	const state = found();
-	expect(applyTo(state, request(1), request(1))).toEqual([{result: '1'}]);
+function copyOf(state: NodeState): NodeState {
 	const copy = createCounter();
 	copy.restore(state.encode());
-	expect(copy.isObsolete(request(1))).toBe(true);
-	expect(applyTo(copy, request(1), request(2))).toEqual([{result: '2'}]);
-	expect(copy.outcomesFor(0, 1)).toEqual(new Map([1, 2].map(each => [each, {result: `${each}`}])));
+	return copy;
+}
+
+describe('NodeState', () => {
+	test('applies each request once, also after a snapshot', () => {
+		const state = found();
+		expect(applyTo(state, request(1), request(1))).toEqual([1]);
+		const copy = copyOf(state);
+		expect(copy.isObsolete(request(1))).toBe(true);
+		expect(applyTo(copy, request(1), request(2))).toEqual([2]);
+		expect([...copy.outcomesFor(0, 1).values()].map(resultOf)).toEqual([1, 2]);
+	});
+
+	test('applies the requests of a node in their order, whatever the order in the log', () => {
+		const state = found();
+		expect(applyTo(state, request(3, commandOf(3)), request(2, commandOf(2)))).toEqual([]);
+		const copy = copyOf(state);
+		expect(copy.isObsolete(request(3))).toBe(true);
+		expect(applyTo(copy, request(1, commandOf(1)))).toEqual(['x', 'xx', 'xxx']);
+	});
+
+	test('refuses a `restore` that returns a promise', () => {
+		const state = new NodeState({apply() {}, snapshot: () => 0, restore: () => Promise.resolve()});
+		expect(() => state.restore(found().encode())).toThrow('`restore` cannot be async');
+	});
+
+	test('forgets outcomes that their node has received, but never applies their requests again', () => {
+		const state = found();
+		applyTo(state, request(1), request(2), request(3, add, {answered: 2}));
+		expect([...state.outcomesFor(0, 1).keys()]).toEqual([3]);
+		expect(applyTo(state, request(1), request(2))).toEqual([]);
+	});
+
+	test('starts new sequence numbers with a new run, and ignores the run before', () => {
+		const state = found();
+		applyTo(state, request(1));
+		expect(applyTo(state, request(1, add, {run: 2}))).toEqual([2]);
+		expect(applyTo(state, request(2))).toEqual([]);
+	});
+
+	test('hashes whether a command has failed, but not the message', () => {
+		const hashAfter = (state: NodeState, command: string) => {
+			applyTo(state, request(1, command));
+			return state.hashAt(2);
+		};
+		const failed = hashAfter(found(), fail);
+		expect(hashAfter(found(createCounter('in other words')), fail)).toBe(failed);
+		expect(hashAfter(found(), add)).not.toBe(failed);
+	});
 });
 
-test('refuses a `restore` that returns a promise', () => {
-	const state = new NodeState({apply() {}, snapshot: () => 0, restore: () => Promise.resolve()});
-	expect(() => state.restore(found().encode())).toThrow('`restore` cannot be async');
+describe('members', () => {
+	const idsOf = ({members}: NodeState) =>
+		members.map(({id, isLeaving}) => (isLeaving ? `${id} leaving` : id));
+
+	test('a leaving member stays until the voters after it have ended an epoch', () => {
+		const state = found();
+		expect(applyTo(state, request(1, join('b:1', 1, 1)), request(2, {remove: 'a:1'}))).toEqual([
+			1,
+			undefined,
+		]);
+		changeVoters(state, 1);
+		expect(idsOf(state)).toEqual(['0 leaving', 1]);
+		changeVoters(state, 1);
+		expect(idsOf(state)).toEqual([1]);
+		expect(applyTo(state, request(3))).toEqual([]);
+	});
+
+	test('a member that is removed while the leader gives it a vote stays', () => {
+		const state = found();
+		applyTo(state, request(1, join('b:1', 1, 1)), request(2, {remove: 'b:1'}));
+		changeVoters(state, 1);
+		expect(idsOf(state)).toEqual([0, '1 leaving']);
+	});
+
+	test('a repeated request to join gets the same id, and an outdated one has no effect', () => {
+		const state = found();
+		expect(applyTo(state, request(1, join('b:1', 1, 1)), request(2, join('b:1', 1, 1)))).toEqual([1, 1]);
+		expect(applyTo(state, request(3, join('b:1', 2, 1)))).toEqual([undefined]);
+		expect(idsOf(state)).toEqual([0, 1]);
+		// The same storage, asking now, has replaced the one at its address.
+		applyTo(state, request(4, join('b:1', 2, 2)));
+		expect(idsOf(state)).toEqual([0, '1 leaving', 2]);
+	});
+
+	test('neither an unknown member nor the last one can be removed', () => {
+		expect(applyTo(found(), request(1, {remove: 'c:1'}), request(2, {remove: 'a:1'}))).toEqual([
+			'COMMAND_FAILED',
+			'COMMAND_FAILED',
+		]);
+	});
 });
 
-test('forgets outcomes that their node has, but never applies their requests again', () => {
-	const state = found();
-	applyTo(state, request(1), request(2), request(3, '"add"', {answered: 2}));
-	expect([...state.outcomesFor(0, 1).keys()]).toEqual([3]);
-	expect(applyTo(state, request(1), request(2))).toEqual([]);
-});
+describe('commands with an id', () => {
+	/** Returns a function that applies one command with an id, as a new request. */
+	function submitterOf(state: NodeState, run = 1) {
+		let sequence = 0;
+		return (id: string, command = add) =>
+			applyTo(state, request(++sequence, {command, id}, {run, answered: sequence - 1}))[0];
+	}
 
-test('a new run begins with new numbers, and ends the one before', () => {
-	const state = found();
-	applyTo(state, request(1));
-	expect(applyTo(state, request(1, '"add"', {run: 2}))).toEqual([{result: '2'}]);
-	expect(applyTo(state, request(2))).toEqual([]);
-});
+	test('a retry gets the first outcome, also after a snapshot, and another command a conflict', () => {
+		const state = found();
+		const submit = submitterOf(state);
+		expect([submit('a'), submit('b', fail), submit('c')]).toEqual([1, 'COMMAND_FAILED', 2]);
+		const retry = submitterOf(copyOf(state), 2);
+		expect([retry('a'), retry('b', fail), retry('a', fail), retry('d')]).toEqual([
+			1,
+			'COMMAND_FAILED',
+			'ID_CONFLICT',
+			3,
+		]);
+	});
 
-test('a command that throws has the same outcome everywhere, and changes the hash', () => {
-	const [one, other] = [found(), found()];
-	expect(applyTo(one, request(1, '"fail"'))).toEqual([{error: 'as asked'}]);
-	applyTo(other, request(1));
-	expect(one.hashAt(2)).not.toBe(other.hashAt(2));
-	expect(one.hashAt(1)).toBe(other.hashAt(1));
-});
+	test('the last 100,000 ids are remembered', () => {
+		const state = found();
+		const requests = Array.from({length: 100_001}, (_, id) => request(id + 1, {command: add, id: `${id}`}));
+		state.apply(2, {at: 0, requests});
+		const retry = submitterOf(state, 2);
+		expect([retry('1'), retry('0')]).toEqual([2, 100_002]);
+	});
 
-test('a member that leaves stays one for as long as it has a vote, and can submit nothing', () => {
-	const state = found();
-	const join = (address: string, index: number) => ({join: {address, storageId: storageIds[index]!}});
-	expect(applyTo(state, request(1, join('b:1', 1)), request(2, join('b:1', 1)))).toEqual([
-		{result: '1'},
-		{result: '1'},
-	]);
-	// New storage at the address of the founder.
-	applyTo(state, request(3, join('a:1', 2)));
-	expect(state.members.map(({id, isLeaving = false}) => [id, isLeaving])).toEqual([
-		[0, true],
-		[1, false],
-		[2, false],
-	]);
-	expect(applyTo(state, request(4))).toEqual([]);
-	const next = {epoch: 1, voters: [{id: 1, storageId: storageIds[1]!}]};
-	state.apply(state.appliedSlot + 1, {at: 0, requests: [], next}, () => {});
-	expect(state.members.map(({id}) => id)).toEqual([1, 2]);
-	expect(applyTo(state, request(1, {remove: 'c:1'}, {node: 1}))).toEqual([
-		{error: 'no member has the address c:1'},
-	]);
-});
-
-test('nodes agree if a command fails on both with other words, and not if it fails on one', () => {
-	const hashAfter = (state: NodeState, command: string) => {
-		applyTo(state, request(1, command));
-		return state.hashAt(2);
-	};
-	const failed = hashAfter(found(), '"fail"');
-	expect(hashAfter(found(createCounter('in other words')), '"fail"')).toBe(failed);
-	expect(hashAfter(found(), '"add"')).not.toBe(failed);
+	test('at most 16 MiB are remembered, and no result above 1 MiB', () => {
+		const state = found();
+		const submit = submitterOf(state);
+		expect(submit('huge', commandOf(2_000_000))).toHaveLength(2_000_000);
+		expect(submit('huge', commandOf(2_000_000))).toBe('RESULT_LOST');
+		for (let id = 0; id < 40; id++) submit(`${id}`, commandOf(1_000_000));
+		expect(state.encode().length).toBeLessThan(18_000_000);
+		expect([submit('0'), submit('39')]).toEqual([42, 'ID_CONFLICT']);
+	});
 });

@@ -1,71 +1,16 @@
 import {existsSync, readdirSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {describe, expect, jest, test} from '@jest/globals';
 import {ownCertificate} from '../../source/chat/directory/certificate.ts';
 import {defaultOptions} from '../../source/consensus/index.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
-import {CommandError, type Node, type NodeOptions, startNode} from '../../source/node/index.ts';
+import {CommandError} from '../../source/node/index.ts';
 import {ReplicaDriver} from '../../source/replication/replica/driver.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
-
-type Command = {readonly key: string; readonly value: number};
-type Started = {
-	readonly node: Node<Command, number | null>;
-	readonly values: () => ReadonlyMap<string, number>;
-};
-
-let directory: string;
-beforeEach(() => {
-	directory = temporaryDirectory();
-});
-
-const addressOf = (port: number) => `127.0.0.1:${port}`;
-
-/** A map whose command returns the value before. */
-async function start(
-	port: number,
-	options: Partial<NodeOptions<Command, number | null, unknown>>,
-): Promise<Started> {
-	let values = new Map<string, number>();
-	const node = await startNode<Command, number | null, Array<[string, number]>>({
-		directory: join(directory, `${port}`),
-		address: addressOf(port),
-		apply({key, value}) {
-			if (value < 0) throw new RangeError(`${value} is negative`);
-			const before = values.get(key) ?? null;
-			values.set(key, value);
-			return before;
-		},
-		snapshot: () => [...values],
-		restore(state) {
-			values = new Map(state);
-		},
-		log: () => {},
-		snapshotBytes: 20_000,
-		...(options as object),
-	});
-	onCleanup(() => node.stop());
-	return {node, values: () => values};
-}
-
-async function startThree(options: object = {}) {
-	const ports = await freePorts(3);
-	const first = await start(ports[0]!, {found: true, ...options});
-	const others = await Promise.all(
-		ports.slice(1).map(port => start(port, {join: [addressOf(ports[0]!)], ...options})),
-	);
-	await untilVoting(first, ports);
-	return {ports, nodes: [first, ...others] as unknown as readonly [Started, Started, Started]};
-}
-
-async function untilVoting({node}: Started, ports: readonly number[]) {
-	const expected = ports.map(addressOf).sort().join();
-	const voters = () => node.status().members.flatMap(({address, isVoting}) => (isVoting ? [address] : []));
-	while (voters().sort().join() !== expected) await sleep(10);
-}
+import {addressOf, directory, start, startThree, untilVoting} from './fixtures.ts';
 
 describe('startNode', () => {
 	test('replicates a state, goes on without the leader, and brings it up to date by a snapshot', async () => {
@@ -96,14 +41,11 @@ describe('startNode', () => {
 		const {node} = await start(port!, {found: true});
 		await expect(node.submit({key: 'a', value: -1})).rejects.toThrow(new CommandError('-1 is negative'));
 		expect(await node.submit({key: 'a', value: 1})).toBeNull();
-		await expect(node.submit(undefined as never)).rejects.toThrow('JSON-serializable');
-		const tooLong = {key: 'a'.repeat(2_000_000), value: 1};
-		await expect(node.submit(tooLong)).rejects.toThrow('the limit is 1048576');
 	});
 
 	test('a command fails if a plain `apply` returns a promise', async () => {
 		const [port] = await freePorts(1);
-		const apply = ({value}: Command) => (value === 0 ? Promise.resolve(value) : value);
+		const apply = ({value}: {value: number}) => (value === 0 ? Promise.resolve(value) : value);
 		const {node} = await start(port!, {found: true, apply: apply as never});
 		const refused = node.submit({key: 'a', value: 0});
 		await expect(refused).rejects.toThrow(CommandError);
@@ -111,11 +53,9 @@ describe('startNode', () => {
 		expect(await node.submit({key: 'a', value: 1})).toBe(1);
 	});
 
-	test('what JSON or the journal would lose is refused, and the node starts again', async () => {
+	test('an address that the journal could not hold is refused, and the node starts again', async () => {
 		const [port] = await freePorts(1);
 		const {node} = await start(port!, {found: true});
-		await expect(node.submit({key: new Set(), value: 1} as never)).rejects.toThrow('not a Set');
-		await expect(node.submit(1n as never)).rejects.toThrow('BigInt');
 		for (const address of [2, [addressOf(port!)], node.status().members[0]])
 			await expect(node.remove(address as never)).rejects.toThrow('an address must be HOST:PORT');
 		await node.submit({key: 'a', value: 1});
@@ -124,17 +64,25 @@ describe('startNode', () => {
 		expect(await again.node.read(() => again.values().get('a'))).toBe(1);
 	});
 
-	test('a node stops before a snapshot would lose a Map, and keeps its log', async () => {
+	test('a snapshot that fails is reported, and neither stops the node nor prevents a start', async () => {
 		const [port] = await freePorts(1);
-		const stopped = Promise.withResolvers<Error>();
-		let state = {};
-		const {node} = await start(port!, {found: true, snapshot: () => state, onStop: stopped.resolve});
-		await node.submit({key: 'a', value: 1});
-		state = {users: [new Map()]};
-		await node.submit({key: 'b'.repeat(30_000), value: 2}).catch(() => {});
-		expect((await stopped.promise).message).toContain('`snapshot` must be JSON-serializable, not a Map');
-		const again = await start(port!, {});
-		expect(await again.node.read(() => again.values().get('a'))).toBe(1);
+		const lines: string[] = [];
+		let state: unknown = 0;
+		const options = {found: true, snapshot: () => state, log: (line: string) => lines.push(line)};
+		const breakSnapshots = async ({node}: Awaited<ReturnType<typeof start>>, value: number) => {
+			state = {users: [new (class User {})()]};
+			await node.submit({key: 'b'.repeat(30_000), value});
+			await waitUntil(() => lines.length === value, 'the warning');
+		};
+		const first = await start(port!, options);
+		await breakSnapshots(first, 1);
+		expect(lines[0]).toMatch(/^cannot take a snapshot: .*an instance of User.*the log is kept/);
+		await first.node.submit({key: 'a', value: 7});
+		await first.node.stop();
+		state = 0;
+		const again = await start(port!, options);
+		await breakSnapshots(again, 2);
+		expect(await again.node.submit({key: 'a', value: 8})).toBe(7);
 	});
 
 	test('a read without a quorum fails with that reason, and the next one succeeds when it is back', async () => {
@@ -230,14 +178,18 @@ describe('startNode', () => {
 		const [port] = await freePorts(1);
 		const {node} = await start(port!, {found: true});
 		const url = `http://${addressOf(port!)}`;
-		const body = JSON.stringify({address: 'a:1', storageId: '0'.repeat(32), proof: 'guessed'});
+		const body = JSON.stringify({
+			nonce: '1',
+			join: {address: 'a:1', storageId: '0'.repeat(32), nextId: 1},
+			proof: 'guessed',
+		});
 		const answers = [
 			fetch(`${url}/peers/?EIO=4&transport=polling`),
 			fetch(url),
 			fetch(`${url}/join`, {method: 'POST', body: '{'}),
 			fetch(`${url}/join`, {method: 'POST', body}),
 		];
-		expect((await Promise.all(answers)).map(({status}) => status)).toEqual([400, 404, 503, 403]);
+		expect((await Promise.all(answers)).map(({status}) => status)).toEqual([400, 404, 400, 403]);
 		expect(await node.submit({key: 'a', value: 1})).toBeNull();
 	});
 
@@ -301,7 +253,8 @@ describe('startNode refuses', () => {
 		[{bind: '0.0.0.0'}, '0.0.0.0 can be reached from other machines'],
 		[{address: '192.0.2.1:7000', secret: ''}, 'the same `secret`'],
 		[{apply: async () => 1}, '`apply` cannot be async'],
-		[{snapshot: () => new Map()}, 'not a Map'],
+		[{snapshot: () => ({run() {}})}, 'it holds a function at .run'],
+		[{queueBytes: 0}, '`queueBytes` must be a positive number'],
 		[{join: '127.0.0.1:7000'}, '`join` must be an array'],
 		[{join: ['http://127.0.0.1:7000']}, 'an address must be HOST:PORT'],
 	])('%j', async (options, reason) => {

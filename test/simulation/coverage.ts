@@ -67,7 +67,12 @@ export const coveragePoints = [
 	'an idle replica slept',
 	'a node fetched a snapshot',
 	'a node started from a snapshot',
-	'a removed node stopped',
+	'a released member stopped',
+	'a dead member was replaced',
+	'a majority was replaced at once',
+	'all members were replaced at once',
+	'a member caught up with a large backlog',
+	'a command was retried with its id',
 	'a request was refused during the founding',
 	'a proposal went to only one follower at first',
 ] as const;

@@ -1,6 +1,6 @@
 import type {Request} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {viewsBetween} from '../../source/consensus/views.ts';
+import {majorityOf, viewsBetween} from '../../source/consensus/views.ts';
 import type {CoreTracer} from '../../source/replication/replica/replica-setup.ts';
 import {unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
@@ -8,8 +8,7 @@ import {diskFaultChances} from './disk-faults.ts';
 import {FaultInjector, heal} from './fault-injector.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
 import {InvariantViolation} from './invariant-checker.ts';
-import {expectedFailures} from './node/expected-failures.ts';
-import {NodeSimulation} from './node/node-simulation.ts';
+import {MembershipSimulation} from './membership/membership-simulation.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {defaultSettings, type Settings, Simulation} from './simulation.ts';
 import type {Trace} from './trace.ts';
@@ -147,13 +146,18 @@ const profiles = {
 } as const satisfies Record<string, FaultProfile>;
 type ChatProfile = keyof typeof profiles;
 
-/** Runs of the generic node, each with the number of members that are replaced by new machines. */
-const nodeProfiles = {node: 0, nodeMoves: 2};
-type NodeProfile = keyof typeof nodeProfiles;
+/** Runs of a `MembershipSimulation`: its application, and whether machines are replaced. */
+const membershipProfiles = {
+	node: {application: 'node', hasMoves: false},
+	nodeMoves: {application: 'node', hasMoves: true},
+	chatMoves: {application: 'chat', hasMoves: true},
+} as const;
+type MembershipProfile = keyof typeof membershipProfiles;
 
-export type ProfileName = ChatProfile | NodeProfile;
-export const profileNames = Object.keys({...profiles, ...nodeProfiles}) as ProfileName[];
-export const isNodeProfile = (name: ProfileName): name is NodeProfile => name in nodeProfiles;
+export type ProfileName = ChatProfile | MembershipProfile;
+export const profileNames = Object.keys({...profiles, ...membershipProfiles}) as ProfileName[];
+export const isMembershipProfile = (name: ProfileName): name is MembershipProfile =>
+	name in membershipProfiles;
 
 /** Settings that differ from the defaults. */
 const variants = {
@@ -187,7 +191,6 @@ export type RunReport = {
 	readonly mix: ProfileName;
 	readonly variant: Variant;
 	readonly replicas: number;
-	/** Also true for a failure that is in the list of expected ones. */
 	readonly ok: boolean;
 	/** The first violation, with its invariant; null if there is none. */
 	readonly failure: string | null;
@@ -199,7 +202,7 @@ export type RunReport = {
 	readonly messages: number;
 	readonly slots: number;
 	readonly lines: number;
-	/** View changes during recovery, and afterwards. Runs of the node count neither these nor `messages`. */
+	/** View changes during recovery, and afterwards. Membership runs count neither these, `messages` nor `slots`. */
 	readonly views: {readonly healing: number; readonly later: number};
 	/** The longest wait for a result after recovery, in ticks. */
 	readonly slowest: number;
@@ -232,25 +235,32 @@ export function simulate(config: RunConfig): Promise<RunReport> {
 	const checkpointBytes = random.pick([Number.POSITIVE_INFINITY, 600, 2000, 5000]);
 	const hasOneFounder = random.chance(0.15);
 	const resolved = {...config, variant: config.variant ?? variant, replicas: config.replicas ?? replicas};
-	if (isNodeProfile(profile)) return simulateNodes({...resolved, profile});
+	if (isMembershipProfile(profile)) return simulateMembership({...resolved, profile}, random);
 	return new SimulationRun({...resolved, profile}, checkpointBytes, hasOneFounder).report();
 }
 
-async function simulateNodes(config: ResolvedRunConfig<NodeProfile>): Promise<RunReport> {
-	const {seed, profile, variant, replicas} = config;
+async function simulateMembership(
+	config: ResolvedRunConfig<MembershipProfile>,
+	random: Random,
+): Promise<RunReport> {
+	const {seed, profile, variant} = config;
+	const {application, hasMoves} = membershipProfiles[profile];
+	// A move may double the number of machines, whose messages grow with its square.
+	const members = hasMoves ? Math.min(config.replicas, 5) : config.replicas;
+	const moves = hasMoves ? [random.pick([1, majorityOf(members), members]), 1] : [];
 	const settings = {...defaultSettings, ...variants[variant]};
-	const simulation = new NodeSimulation(seed, {settings, members: replicas, moves: nodeProfiles[profile]});
-	const outcome = await observe(simulation, config, () => simulation.run(maxEvents(replicas)));
-	const {hosts, history, slowestTicks} = simulation;
+	const simulation = new MembershipSimulation(seed, {application, settings, members, moves});
+	const events = maxEvents(simulation.hosts.length);
+	const outcome = await observe(simulation, {...config, replicas: members}, () => simulation.run(events));
 	return {
 		...outcome,
-		core: hosts.flatMap(({id, isMember}) => (isMember ? [id] : [])),
+		core: simulation.members.map(({id}) => id),
 		wrong: [],
 		messages: 0,
-		slots: Math.max(...hosts.map(({node}) => node?.status().slot ?? 0)),
-		lines: history.commands.length,
+		slots: 0,
+		lines: simulation.history.commands.length,
 		views: {healing: 0, later: 0},
-		slowest: slowestTicks,
+		slowest: simulation.slowestTicks,
 	};
 }
 
@@ -267,14 +277,12 @@ async function observe(world: World, config: ResolvedRunConfig<ProfileName>, run
 			return `${text}; ${where}; again: npm run simulate -- --seed ${seed} --verbose`;
 		},
 	);
-	const expected = expectedFailures.find(({pattern}) => pattern.test(failure ?? ''));
-	if (expected) world.cover(`expected failure: ${expected.name}`);
 	return {
 		seed,
 		mix: profile,
 		variant,
 		replicas,
-		ok: failure === null || expected !== undefined,
+		ok: failure === null,
 		failure,
 		events: world.eventCount,
 		hash: world.trace.hash,

@@ -1,8 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {campaign} from './campaign.ts';
 import {coveragePoints} from './coverage.ts';
-import {expectedFailures} from './node/expected-failures.ts';
-import {isNodeProfile, profileNames, type RunReport, simulate} from './run.ts';
+import {profileNames, type RunReport, simulate} from './run.ts';
 import {simulateAll} from './worker-pool.ts';
 
 /** The seeds of this test. `npm run simulate` runs others. */
@@ -20,18 +19,14 @@ describe('simulate', () => {
 		const report = await campaign({seed, runs});
 		expect(report.mixes.flatMap(({failures}) => failures)).toEqual([]);
 		expect(report.mixes.map(({mix}) => mix)).toEqual(profileNames);
-		// A single node has no peers, and a cluster that runs into a known bug falls silent.
+		// A single node has no peers, so its only events are calls and faults.
 		for (const {mix, leastEvents} of report.mixes)
-			expect(leastEvents).toBeGreaterThanOrEqual(isNodeProfile(mix) ? 1 : 1000);
+			expect(leastEvents).toBeGreaterThanOrEqual(mix === 'node' ? 200 : 1000);
 		expect(report.missing).toEqual([]);
 		const rare = [...coveragePoints].filter(name => report.sights[name]! < minRunsCovered);
 		expect(rare).toEqual([]);
 		expect(report.ok).toBe(true);
 	}, 1_200_000);
-
-	test.each(expectedFailures)('still finds the known bug: $name', async ({example, pattern}) => {
-		expect((await simulate({...example, profile: 'nodeMoves'})).failure).toMatch(pattern);
-	});
 
 	test('lists what a small campaign did not cover', async () => {
 		const {ok, missing} = await campaign({seed, runs: 1});

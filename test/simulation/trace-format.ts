@@ -44,6 +44,8 @@ export function describeMessage(message: ChatPeerMessage): string {
 			return `log bytes ${message.fromByte} to ${message.fromByte + message.data.length} of ${message.logBytes}`;
 		case 'acceptedRequest':
 		case 'acceptedSlot':
+		case 'ping':
+		case 'pong':
 			return message.type;
 		case 'logHash':
 			return `log hash after slot ${message.slot}: ${message.hash.slice(0, 8)}`;

@@ -9,6 +9,8 @@ export type Namespaces = {
 	/** Prefix of a command that runs on a machine. */
 	commandPrefix(machine: number): readonly string[];
 	unplug(machine: number): void;
+	/** Limits both directions of a machine's link to a rate such as `20mbit`. */
+	limitRate(machine: number, rate: string): void;
 };
 
 const ip = (...args: string[]) => execFileSync('ip', args, {stdio: ['ignore', 'ignore', 'pipe']});
@@ -63,5 +65,10 @@ export function createNamespaces(hostNames: readonly string[]): Namespaces | und
 		addresses,
 		commandPrefix: machine => ['ip', 'netns', 'exec', `${prefix}n${machine}`],
 		unplug: machine => void ip('link', 'set', `${prefix}v${machine}`, 'down'),
+		limitRate(machine, rate) {
+			const filter = ['root', 'tbf', 'rate', rate, 'burst', '64kb', 'latency', '50ms'];
+			execFileSync('tc', ['qdisc', 'replace', 'dev', `${prefix}v${machine}`, ...filter]);
+			execFileSync('tc', ['-n', `${prefix}n${machine}`, 'qdisc', 'replace', 'dev', 'eth0', ...filter]);
+		},
 	};
 }

@@ -5,7 +5,7 @@ import {integer, path} from '../../cli/arguments/argument-types.ts';
 import {InputRecorder} from '../../source/chat/server/monitoring/input-recording.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {type CampaignReport, campaign, type ProfileReport} from '../simulation/campaign.ts';
-import {isNodeProfile, type RunReport, simulate} from '../simulation/run.ts';
+import {isMembershipProfile, type RunReport, simulate} from '../simulation/run.ts';
 import {exitWithUsageError, parseCommandLine} from './command-line.ts';
 
 const tool = {
@@ -98,7 +98,7 @@ function formatProfile(profile: ProfileReport): string[] {
 		`${runs} runs`,
 		`${failed} failed`,
 		`${Math.round(events / runs)} events and ${Math.round(slots / runs)} slots per run`,
-		...(isNodeProfile(profile.mix)
+		...(isMembershipProfile(profile.mix)
 			? []
 			: [`at most ${viewsToHeal} views to recover and ${viewsLater} later`]),
 		`slowest result ${slowestTicks.toFixed(1)} ticks`,

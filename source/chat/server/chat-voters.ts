@@ -19,8 +19,8 @@ type VotingReplica = Pick<
 };
 
 /**
- * What the chat concludes from its voters: whether a new cluster may take messages yet, what the operator has to
- * do, and when the log's version can be raised. The library's `VoterPolicy` changes the voters.
+ * Decides from the voters whether a new cluster may take messages yet, what the operator has to do, and when the
+ * log's version can be raised. The library's `VoterPolicy` changes the voters.
  */
 export class ChatVoters {
 	readonly #replica: VotingReplica;
@@ -97,9 +97,8 @@ export class ChatVoters {
 	get #notice(): string | undefined {
 		const {voters, proposer, leader, learner, options} = this.#replica.core;
 		const {missing} = this.#replica.voters;
-		const own = addressOf(this.#cluster, options.id);
-		if (!own) return 'is no replica of this cluster any more: it may be switched off';
-		if (own.isLeaving) return 'leaves the cluster: it has a vote until the others can do without';
+		if (addressOf(this.#cluster, options.id)?.isLeaving)
+			return 'is leaving the cluster: keep it running until it says that it may be switched off';
 		if (this.replicasToStart > 0) return this.refusalReason;
 		if (proposer.phase === 'leading' && missing.length > 0)
 			return `waits for ${namesOf(missing)}: a replica gets its vote once it answers and has caught up`;

@@ -1,4 +1,5 @@
 import type {Configuration, ReplicaId, Slot} from '../../consensus/index.ts';
+import {releases} from '../../replication/index.ts';
 import type {ChangeReplicas, Denial, ReplicaPlace} from './types.ts';
 
 /** The replicas of a cluster as plain data. */
@@ -24,15 +25,12 @@ export class ReplicaList {
 	}
 
 	/** Returns why it cannot be done. */
-	change(
-		{places: given, after}: ChangeReplicas,
-		slot: Slot,
-		voters: Configuration['voters'],
-	): Denial | undefined {
+	change({places, after}: ChangeReplicas, slot: Slot, voters: Configuration['voters']): Denial | undefined {
 		const known = this.state;
 		if (after !== known.slot) return 'replicasChanged';
-		const places = withoutDeparted(given, voters);
 		const ids = places.map(({id}) => id);
+		// A replica that is dropped from the list counts as released, which only a change of voters may decide.
+		if ([...known.places, ...voters].some(({id}) => !ids.includes(id))) return 'replicasChanged';
 		const isNew = (id: ReplicaId) => known.slot > 0 && !known.places.some(place => place.id === id);
 		if (new Set(ids).size < ids.length || ids.some(id => isNew(id) && id < known.nextId))
 			return 'replicasChanged';
@@ -43,12 +41,9 @@ export class ReplicaList {
 		return undefined;
 	}
 
-	/** To be called when others vote than before. */
-	onVoters(voters: Configuration['voters'], slot: Slot): void {
-		const places = withoutDeparted(this.state.places, voters);
+	/** Drops the leaving replicas that this change of voters releases (rule R13). */
+	onVoters(ending: Configuration, next: Configuration, slot: Slot): void {
+		const places = this.state.places.filter(({id, isLeaving}) => !isLeaving || !releases(ending, next, id));
 		if (places.length < this.state.places.length) this.state = {...this.state, slot, places};
 	}
 }
-
-const withoutDeparted = (places: readonly ReplicaPlace[], voters: Configuration['voters']) =>
-	places.filter(({id, isLeaving}) => !isLeaving || voters.some(voter => voter.id === id));

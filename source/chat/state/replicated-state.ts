@@ -234,8 +234,8 @@ export class ReplicatedState {
 		else if ('request' in line) this.#applySessionless(line.request, line.slot, line.at);
 		else if ('voters' in line) {
 			const {epoch, voters, slot} = line;
+			this.replicas.onVoters(this.configuration, {epoch, voters}, slot);
 			this.configuration = {epoch, voters};
-			this.replicas.onVoters(voters, slot);
 		} else if ('logVersion' in line) this.logVersion = {version: line.logVersion, slot: line.slot};
 		else if ('state' in line) {
 			this.#position = line.position;

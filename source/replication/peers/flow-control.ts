@@ -1,21 +1,34 @@
-import type {CommandFunctions, LogEntries, Message, ReplicaId, Value} from '../../consensus/index.ts';
+import type {
+	CommandFunctions,
+	LogEntries,
+	LogRequest,
+	Message,
+	ReplicaId,
+	Value,
+} from '../../consensus/index.ts';
 import {sizeOfValue} from '../../consensus/index.ts';
 import type {Page} from '../state-machine.ts';
 import type {Tagged} from '../wire/messages.ts';
 import {RateEstimator} from './rate-estimator.ts';
+import {TransferSource} from './transfer-source.ts';
 import type {Transport} from './transport.ts';
+
+/** The shortest silence after which the log is requested from another peer. */
+const sourceTimeoutMs = 500;
 
 /**
  * Limits the traffic to peers that are catching up, whether by log entries or by a state transfer.
  *
  * The core answers such a peer with a fixed amount of log, and repeats the answer at every heartbeat. Here
  * the answer is cut to the bandwidth of the connection, and dropped while the same entries are in flight. The
- * core tolerates both: messages may be lost, and a short answer is followed by another request.
+ * core tolerates both: messages may be lost, and a short answer is followed by another request. When this
+ * replica is the one that is behind, it asks only one peer at a time.
  */
 export class FlowControl<Command, Other extends Tagged> implements Transport<Message<Command> | Other> {
 	readonly #transport: Transport<Message<Command> | Other>;
 	readonly #commands: CommandFunctions<Command>;
 	readonly #now: () => number;
+	readonly #logSource: TransferSource;
 	readonly #logRates = new Map<ReplicaId, RateEstimator>();
 	readonly #stateRates = new Map<ReplicaId, RateEstimator>();
 
@@ -28,6 +41,7 @@ export class FlowControl<Command, Other extends Tagged> implements Transport<Mes
 		this.#transport = transport;
 		this.#commands = commands;
 		this.#now = now;
+		this.#logSource = new TransferSource(now, sourceTimeoutMs);
 	}
 
 	broadcast(messages: readonly (Message<Command> | Other)[]): void {
@@ -37,11 +51,18 @@ export class FlowControl<Command, Other extends Tagged> implements Transport<Mes
 	send(to: ReplicaId, messages: readonly (Message<Command> | Other)[]): void {
 		const outgoing: (Message<Command> | Other)[] = [];
 		for (const message of messages) {
+			if (isLogRequest(message) && !this.#logSource.takeTurn(to, message.fromSlot)) continue;
 			const trimmed = isLogEntries<Command>(message) ? this.#trimLogEntries(to, message) : message;
 			if (trimmed) outgoing.push(trimmed);
 		}
 
 		if (outgoing.length > 0) this.#transport.send(to, outgoing);
+	}
+
+	/** Observes a received message. Call it before passing the message to the core. */
+	onMessage(from: ReplicaId, message: Tagged): void {
+		if (!isLogEntries<Command>(message)) return;
+		this.#logSource.onPage(from, message.fromSlot + message.values.length <= message.deliveredSlot);
 	}
 
 	/** See `TransferChannel.pageBytes`. */
@@ -76,6 +97,8 @@ export class FlowControl<Command, Other extends Tagged> implements Transport<Mes
 
 const isLogEntries = <Command>(message: Tagged): message is LogEntries<Command> =>
 	message.type === 'logEntries';
+
+const isLogRequest = (message: Tagged): message is LogRequest => message.type === 'logRequest';
 
 function estimatorFor(estimators: Map<ReplicaId, RateEstimator>, peer: ReplicaId): RateEstimator {
 	const estimator = estimators.get(peer) ?? new RateEstimator();

@@ -53,7 +53,7 @@ export const decodePeerHello = (data: unknown): PeerHello | undefined =>
 		proof: isShortText,
 	});
 
-/** Decodes the data of a `welcome` or `storageLost` event. */
+/** Decodes the data of a `welcome`, `storageLost` or `released` event. */
 export const decodePeerWelcome = (data: unknown): PeerWelcome | undefined =>
 	decodeObject<PeerWelcome>(data, {...storageGuards, id: isCount, proof: isShortText});
 
@@ -130,10 +130,10 @@ export const idMismatch = (expected: ReplicaId, found: ReplicaId): HandshakeErro
 	replica: expected,
 });
 
-/** The id belongs to a former member, or to this replica itself. */
-export const unknownPeer = (id: ReplicaId): HandshakeError => ({
+/** The dialer has the id of this replica. */
+export const ownId = (id: ReplicaId): HandshakeError => ({
 	kind: 'id',
-	text: `says that it is replica ${id}, which is not a peer of this one: it has left the cluster, or the same id was started twice`,
+	text: `says that it is replica ${id}, and so is this one: the same id was started twice`,
 });
 
 const isShortText = (value: unknown): value is string => typeof value === 'string' && value.length <= 128;

@@ -4,7 +4,7 @@ import type {Cancel, Clock, Environment} from '../environment.ts';
 import {randomId} from '../environment.ts';
 import type {JournalLengths} from '../journal/journal-lengths.ts';
 import type {Guard} from '../state-machine.ts';
-import type {Handshake} from '../wire/authentication.ts';
+import type {Handshake, Prover} from '../wire/authentication.ts';
 import {isValidProof, proofOf} from '../wire/authentication.ts';
 import type {DialError, OutgoingConnection, PeerAddress} from '../wire/network.ts';
 import type {PacketCodec} from '../wire/packet-codec.ts';
@@ -49,6 +49,8 @@ export type ConnectionOptions<Message> = {
 	onReport(peer: ReplicaId, report: PeerReport): void;
 	/** The peer has proved that this replica runs on an older copy of its storage, so it must not vote. */
 	onStorageLost(peer: ReplicaId): void;
+	/** A peer has proved that the log has released this replica from the cluster. */
+	onReleased(): void;
 };
 
 /** The two ends of one connection, and the callbacks of its owner. */
@@ -173,6 +175,7 @@ export class PeerConnection<Message> {
 		} else if (event === 'challenge' && !handshake) this.#onChallenge(data);
 		else if (event === 'welcome' && handshake) this.#onWelcome(handshake, data);
 		else if (event === 'storageLost' && handshake) this.#onStorageLost(handshake, data);
+		else if (event === 'released' && handshake) this.#onReleased(handshake, data);
 		else if (event === 'refused')
 			this.#fail({kind: 'refused', text: `refuses this replica: it ${printable(data)}`});
 		else this.#fail(malformedMessage(data, this.#options.version));
@@ -262,8 +265,16 @@ export class PeerConnection<Message> {
 		if (isProven) this.#options.onStorageLost(this.#link.peer.id);
 	}
 
+	#onReleased(handshake: Handshake, data: unknown): void {
+		if (this.#verifyClaim('releaser', handshake, data) === undefined) this.#fail(invalidProof);
+		else {
+			this.#reconnect(maxReconnectMs);
+			this.#options.onReleased();
+		}
+	}
+
 	/** Returns the storage that the server names, if the server is the expected peer and its proof is valid. */
-	#verifyClaim(prover: 'server' | 'witness', handshake: Handshake, data: unknown): StorageClaim | undefined {
+	#verifyClaim(prover: Prover, handshake: Handshake, data: unknown): StorageClaim | undefined {
 		const welcome = decodePeerWelcome(data);
 		if (welcome?.id !== this.#link.peer.id) return undefined;
 		const {storageId, durableRecords, run, proof} = welcome;

@@ -2,7 +2,8 @@ import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Cancel} from '../environment.ts';
 import {randomId} from '../environment.ts';
-import type {Handshake} from '../wire/authentication.ts';
+import type {Membership} from '../state-machine.ts';
+import type {Handshake, Prover} from '../wire/authentication.ts';
 import {isValidProof, proofOf} from '../wire/authentication.ts';
 import type {ConnectionListener, IncomingConnection, PeerAddress} from '../wire/network.ts';
 import type {PeerChallenge, PeerHello, PeerReport, PeerWelcome, StorageClaim} from '../wire/peer-events.ts';
@@ -16,7 +17,7 @@ import {
 	invalidProof,
 	malformedMessage,
 	olderCopy,
-	unknownPeer,
+	ownId,
 } from './handshake.ts';
 import type {ConnectionOptions, Sender} from './peer-connection.ts';
 import {PeerConnection} from './peer-connection.ts';
@@ -26,8 +27,6 @@ import type {Transport} from './transport.ts';
 const handshakeTimeoutMs = 5000;
 /** A peer that is away for longer than this is reported. A restart takes less. */
 const absenceMs = 10_000;
-/** How long a replica that has left the cluster stays connected, so that it learns of its removal. */
-const farewellMs = 10_000;
 /** Number of unexpected events from an authenticated dialer at which its connection is closed. */
 const maxProtocolErrors = 3;
 
@@ -46,11 +45,9 @@ type Peer<Message> = {
 	readonly reportedProblems: Set<HandshakeError['kind']>;
 };
 
-type AuthenticatedPeer<Message> = {
-	readonly peer: Peer<Message>;
-	readonly hello: PeerHello;
-	readonly handshake: Handshake;
-};
+type AuthenticatedHello = {readonly hello: PeerHello; readonly handshake: Handshake};
+
+type Members = Pick<Membership, 'peers' | 'nextId'>;
 
 /** Events that an application exchanges between replicas without replicating them. */
 export type SideChannel = {
@@ -97,9 +94,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 	readonly #allTried = Promise.withResolvers<void>();
 	readonly #run: string;
 	readonly #ownAddress: PeerAddress;
-	#members: readonly PeerAddress[] = [];
-	/** The lowest id that has never been used, as far as this replica knows. */
-	#nextId: ReplicaId = 0;
+	#members: Members = {peers: [], nextId: 0};
 	#freeReserves = 0;
 	#isStarted = false;
 	#isClosed = false;
@@ -109,12 +104,17 @@ export class PeerTransport<Message> implements Transport<Message> {
 		this.#options = options;
 		this.#run = randomId(environment);
 		this.#ownAddress = peers.find(peer => peer.id === id)!;
-		this.setPeers(peers, Math.max(...peers.map(peer => peer.id + 1)));
+		this.introduce(peers);
 	}
 
 	/** Resolves when every peer has accepted or refused this replica, or could not be reached. */
 	get allTried(): Promise<void> {
 		return this.#allTried.promise;
+	}
+
+	/** The ids of all peers, whether or not they are connected. */
+	get ids(): readonly ReplicaId[] {
+		return [...this.#peers.keys()];
 	}
 
 	/** Returns the storage and the protocol version of a peer; undefined while it is not connected. */
@@ -139,21 +139,34 @@ export class PeerTransport<Message> implements Transport<Message> {
 		if (this.#untried.size === 0) this.#allTried.resolve();
 	}
 
-	/** Connects to new members, and disconnects from former ones after `farewellMs`. */
-	setPeers(members: readonly PeerAddress[], nextId: ReplicaId): void {
+	/**
+	 * Connects to the members that the log names, and disconnects from those that it has released. Peers that
+	 * the log does not know yet are kept: a replica that replays an old log needs them to get the rest.
+	 */
+	setMembers(members: Members): void {
 		this.#members = members;
-		this.#nextId = Math.max(this.#nextId, nextId);
-		for (const address of members) {
+		for (const address of members.peers) {
 			const known = this.#peers.get(address.id);
 			if (address.id === this.#options.id || known?.name === nameOf(address)) continue;
 			if (known) this.#removePeer(known);
 			this.#addPeer(address);
 		}
 
-		for (const peer of this.#peers.values()) {
-			const isMember = () => this.#members.some(({id}) => id === peer.id);
-			if (!isMember()) this.#schedule(() => isMember() || this.#removePeer(peer), farewellMs);
+		for (const peer of this.#peers.values()) if (this.isReleased(peer.id)) this.#removePeer(peer);
+	}
+
+	/** Connects to replicas that were named outside the log, unless the log knows better. */
+	introduce(addresses: readonly PeerAddress[]): void {
+		for (const address of addresses) {
+			const {id} = address;
+			if (id !== this.#options.id && !this.#peers.has(id) && !this.isReleased(id)) this.#addPeer(address);
 		}
+	}
+
+	/** Returns true if the log has released this replica. That is permanent, because ids are never reused. */
+	isReleased(id: ReplicaId): boolean {
+		const {peers, nextId} = this.#members;
+		return id < nextId && !peers.some(peer => peer.id === id);
 	}
 
 	/** Closes all connections, after which no callback is called. Resolves when the sockets are closed. */
@@ -242,8 +255,8 @@ export class PeerTransport<Message> implements Transport<Message> {
 	}
 
 	#removePeer(peer: Peer<Message>): void {
-		if (this.#peers.get(peer.id) !== peer) return;
 		this.#peers.delete(peer.id);
+		this.#markTried(peer);
 		peer.cancelAbsenceTimer?.();
 		peer.connection.close();
 		peer.receiver?.destroy();
@@ -278,13 +291,9 @@ export class PeerTransport<Message> implements Transport<Message> {
 				if ('kind' in result) {
 					onRefused?.(connection.remoteAddress, result);
 					connection.send('refused', result.text);
-					connection.close();
-					return;
-				}
-
-				peer = result.peer;
+				} else peer = this.#answerHello(result, connection);
 				cancelDeadline();
-				this.#answerHello(result, connection);
+				if (peer === undefined) connection.close();
 			},
 			onClose: () => {
 				cancelDeadline();
@@ -293,15 +302,14 @@ export class PeerTransport<Message> implements Transport<Message> {
 		};
 	}
 
-	/** Returns the peer that an untrusted hello authenticates, or the reason why it does not. */
-	#authenticate(data: unknown, nonce: string): AuthenticatedPeer<Message> | HandshakeError {
+	/** Returns an untrusted hello if it is authentic, and otherwise the reason why it is not. */
+	#authenticate(data: unknown, nonce: string): AuthenticatedHello | HandshakeError {
 		const options = this.#options;
 		const hello = decodePeerHello(data);
 		if (hello === undefined) return malformedMessage(data, options.version);
-		const known = this.#peers.get(hello.id);
 		const mismatch = identityMismatch(options, hello);
 		if (mismatch) return mismatch;
-		if (!known && hello.id < this.#nextId) return unknownPeer(hello.id);
+		if (hello.id === options.id) return ownId(hello.id);
 		const handshake: Handshake = {
 			...options.cluster,
 			version: hello.version,
@@ -313,29 +321,40 @@ export class PeerTransport<Message> implements Transport<Message> {
 		};
 		if (!isValidProof(hello.proof, options.secret, 'dialer', {...handshake, storage: hello}))
 			return invalidProof;
-		// An unknown peer has joined while this replica was down. It may be the only one left with the log.
-		const {id, host, port} = hello;
-		const peer = known ?? this.#addPeer({...this.#ownAddress, id, host, port});
-		return peer.connection.isConnectedToOtherRun(hello.run) ? duplicateReplica(id) : {peer, hello, handshake};
+		const isDuplicate = this.#peers.get(hello.id)?.connection.isConnectedToOtherRun(hello.run);
+		return isDuplicate ? duplicateReplica(hello.id) : {hello, handshake};
 	}
 
-	/** Admits a peer, or proves to it that its storage is an older copy. */
-	#answerHello({peer, hello, handshake}: AuthenticatedPeer<Message>, connection: IncomingConnection): void {
-		const {id, secret, journalLengths} = this.#options;
-		const {storageId, run} = hello;
-		const isCurrent = journalLengths.isCurrent(hello);
-		const storage = isCurrent
-			? this.#storage
-			: {storageId, durableRecords: journalLengths.of(storageId), run};
-		const proof = proofOf(secret, isCurrent ? 'server' : 'witness', {...handshake, storage});
-		connection.send(isCurrent ? 'welcome' : 'storageLost', {id, ...storage, proof} satisfies PeerWelcome);
-		if (isCurrent) {
-			this.#addReceiver(peer, connection);
-			return;
+	/**
+	 * Admits the dialer and returns it as a peer, or proves to it that it was released or that its storage is an
+	 * older copy.
+	 */
+	#answerHello(
+		{hello, handshake}: AuthenticatedHello,
+		connection: IncomingConnection,
+	): Peer<Message> | undefined {
+		const {id: self, secret, journalLengths} = this.#options;
+		const {id, host, port, storageId, run} = hello;
+		const answer = (event: string, prover: Prover, storage: StorageClaim) => {
+			const proof = proofOf(secret, prover, {...handshake, storage});
+			connection.send(event, {id: self, ...storage, proof} satisfies PeerWelcome);
+		};
+		if (this.isReleased(id)) {
+			answer('released', 'releaser', this.#storage);
+			return undefined;
 		}
 
-		this.#reportProblem(peer, olderCopy(peer.id));
-		connection.close();
+		// An unknown peer has joined while this replica was down. It may be the only one left with the log.
+		const peer = this.#peers.get(id) ?? this.#addPeer({...this.#ownAddress, id, host, port});
+		if (!journalLengths.isCurrent(hello)) {
+			answer('storageLost', 'witness', {storageId, durableRecords: journalLengths.of(storageId), run});
+			this.#reportProblem(peer, olderCopy(id));
+			return undefined;
+		}
+
+		answer('welcome', 'server', this.#storage);
+		this.#addReceiver(peer, connection);
+		return peer;
 	}
 
 	#addReceiver(peer: Peer<Message>, receiver: IncomingConnection): void {
@@ -352,14 +371,14 @@ export class PeerTransport<Message> implements Transport<Message> {
 
 	#removeReceiver(peer: Peer<Message>): void {
 		peer.receiver = undefined;
-		if (this.#isClosed) return;
+		if (this.#isClosed || this.#peers.get(peer.id) !== peer) return;
 		peer.connection.retryNow();
 		this.#reportIfDisconnected(peer);
 	}
 
 	#onConnectionChange(peer: Peer<Message>): void {
 		if (this.#isClosed) return;
-		if (this.#untried.delete(peer) && this.#untried.size === 0) this.#allTried.resolve();
+		this.#markTried(peer);
 		if (peer.connection.isConnected) this.#onConnected(peer);
 		else {
 			this.#expectConnection(peer);
@@ -367,6 +386,10 @@ export class PeerTransport<Message> implements Transport<Message> {
 		}
 
 		this.#reportIfDisconnected(peer);
+	}
+
+	#markTried(peer: Peer<Message>): void {
+		if (this.#untried.delete(peer) && this.#untried.size === 0) this.#allTried.resolve();
 	}
 
 	#onConnected(peer: Peer<Message>): void {

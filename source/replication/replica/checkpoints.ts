@@ -1,6 +1,6 @@
 import type {Configuration, JournalEntry, Slot} from '../../consensus/index.ts';
 import type {Journal} from '../journal/journal.ts';
-import type {StateMachine} from '../state-machine.ts';
+import type {Checkpoint, StateMachine} from '../state-machine.ts';
 import type {Lifecycle} from './lifecycle.ts';
 
 type CheckpointsOptions<Command> = {
@@ -10,7 +10,11 @@ type CheckpointsOptions<Command> = {
 	>;
 	readonly journal: Pick<Journal<Command>, 'bytesSinceRotation' | 'readyToRotate' | 'rotate'>;
 	/** Lets the core drop the slots up to `slot`, and returns the entries that it still needs. */
-	compact(slot: Slot, configuration: Configuration): readonly JournalEntry<Command>[];
+	compact(
+		slot: Slot,
+		configuration: Configuration,
+		extraRetainBytes?: number,
+	): readonly JournalEntry<Command>[];
 	readonly lifecycle: Pick<Lifecycle, 'isStopped' | 'fail'>;
 };
 
@@ -45,7 +49,10 @@ export class Checkpoints<Command> {
 		if (this.isRunning || lifecycle.isStopped) return;
 		if (!this.#isRequested && !machine.isCheckpointDue(journal.bytesSinceRotation)) return;
 		this.#isRequested = false;
-		this.#running = this.#take()
+		const {appliedSlot, configuration} = machine;
+		const checkpoint = machine.checkpoint();
+		if (!checkpoint) return;
+		this.#running = this.#take(checkpoint, appliedSlot, configuration)
 			.then(() => {
 				this.#running = undefined;
 				this.takeIfDue();
@@ -58,16 +65,14 @@ export class Checkpoints<Command> {
 		await this.#running;
 	}
 
-	async #take(): Promise<void> {
-		const {compact, journal, lifecycle, machine} = this.#options;
-		const {appliedSlot, configuration} = machine;
-		const checkpoint = machine.checkpoint();
+	async #take(checkpoint: Checkpoint, appliedSlot: Slot, configuration: Configuration): Promise<void> {
+		const {compact, journal, lifecycle} = this.#options;
 		const start = await checkpoint.persist();
 		// Votes would queue up behind a rotation that has to wait for its segment.
 		await journal.readyToRotate();
 		if (lifecycle.isStopped) return;
 		// The entries are collected last, so that they include the votes cast in the meantime.
-		await journal.rotate({start, entries: compact(appliedSlot, configuration)});
+		await journal.rotate({start, entries: compact(appliedSlot, configuration, checkpoint.extraRetainBytes)});
 		await checkpoint.release(start);
 	}
 }

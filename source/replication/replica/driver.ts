@@ -4,6 +4,7 @@ import type {
 	Input,
 	JournalEntry,
 	Message,
+	OutgoingMessage,
 	Output,
 	ProtocolEvent,
 	Replica,
@@ -30,6 +31,8 @@ export type DriverCallbacks<Command, Other> = {
 	fetchState(from: ReplicaId): void;
 	onPeerMessage(from: ReplicaId, message: Other): void;
 	onEvents(events: readonly ProtocolEvent[]): void;
+	/** Returns the messages of a step that are to be sent. The others count as lost. */
+	filterMessages(messages: readonly OutgoingMessage<Command>[]): readonly OutgoingMessage<Command>[];
 };
 
 /** Wraps each step of the core. It must call `step` exactly once and return its output. */
@@ -105,8 +108,12 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	 * Tells the core that the state is durable up to `slot`, after which `configuration` decides. Returns the
 	 * entries with which the next journal has to start.
 	 */
-	compact(slot: Slot, configuration: Configuration): readonly JournalEntry<Command>[] {
-		this.#handle({type: 'compact', slot, configuration});
+	compact(
+		slot: Slot,
+		configuration: Configuration,
+		extraRetainBytes?: number,
+	): readonly JournalEntry<Command>[] {
+		this.#handle({type: 'compact', slot, configuration, extraRetainBytes});
 		return this.replica.toEntries();
 	}
 
@@ -192,7 +199,7 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		const toSelf: Message<Command>[] = [];
 		const directed = new Map<ReplicaId, Message<Command>[]>();
 		for (const {messages} of outputs) {
-			for (const {to, message: original} of messages) {
+			for (const {to, message: original} of this.#callbacks.filterMessages(messages)) {
 				const message = original.type === 'request' ? this.#dropObsolete(original) : original;
 				if (!message) continue;
 				if (to === 'all') toAll.push(message);

@@ -1,14 +1,14 @@
 import type {Epoch, Replica, ReplicaId, Slot} from '../../consensus/index.ts';
 import type {Cancel, Clock} from '../environment.ts';
 import type {Transport} from '../peers/transport.ts';
+import type {StateMachine} from '../state-machine.ts';
 import type {AcceptedSlot, ReadMessage} from '../wire/messages.ts';
 
 type LinearizableReadsOptions<Command> = {
 	readonly core: Replica<Command>;
 	readonly clock: Pick<Clock, 'now' | 'defer'>;
 	readonly transport: Transport<ReadMessage>;
-	/** Returns the last slot that the state machine has applied. */
-	appliedSlot(): Slot;
+	readonly machine: Pick<StateMachine<never, never>, 'appliedSlot' | 'configuration'>;
 	/** Returns the storage with which a peer is connected; undefined if it is not. */
 	storageIdOf(peer: ReplicaId): string | undefined;
 };
@@ -78,9 +78,11 @@ export class LinearizableReads<Command> {
 	/** Completes the reads whose slot is applied. Call it whenever the state has changed. */
 	check(): void {
 		if (this.#rounds.length === 0) return;
-		const {appliedSlot, core} = this.#options;
+		const {core, machine} = this.#options;
 		const isOutdated = ({epoch}: Round) => epoch < core.voters.epoch;
-		const isApplied = ({slot}: Round) => slot !== undefined && slot <= appliedSlot();
+		// After a state transfer, the state may be in a later epoch before the core is.
+		const isApplied = ({epoch, slot}: Round) =>
+			slot !== undefined && slot <= machine.appliedSlot && epoch === machine.configuration.epoch;
 		const outdated = this.#rounds.filter(isOutdated);
 		const complete = this.#rounds.filter(round => !isOutdated(round) && isApplied(round));
 		this.#rounds = this.#rounds.filter(round => !isOutdated(round) && !isApplied(round));

@@ -7,6 +7,8 @@ import type {
 	Slot,
 } from '../../consensus/index.ts';
 import {Replica} from '../../consensus/index.ts';
+import {writeAtomically} from '../disk/disk.ts';
+import {releasedError, releaseMarkerPath} from '../disk/release-marker.ts';
 import type {Cancel} from '../environment.ts';
 import type {Journal} from '../journal/journal.ts';
 import type {JournalLengths} from '../journal/journal-lengths.ts';
@@ -15,9 +17,10 @@ import {NetworkFaults} from '../peers/fault-injection.ts';
 import {FlowControl} from '../peers/flow-control.ts';
 import {MessageBatching} from '../peers/message-batching.ts';
 import {PeerTransport} from '../peers/peer-transport.ts';
+import {RetransmissionLimiter} from '../peers/retransmission-limiter.ts';
 import {toCoreOptions} from '../settings.ts';
 import type {Guard, Membership, StateMachine, TransferChannel} from '../state-machine.ts';
-import type {LibraryMessage, LogHash, PeerMessage, Tagged} from '../wire/messages.ts';
+import type {LibraryMessage, LogHash, PeerMessage, Probe, Tagged} from '../wire/messages.ts';
 import {isLibraryMessage} from '../wire/messages.ts';
 import {createPacketCodec} from '../wire/packet-codec.ts';
 import type {PeerReport} from '../wire/peer-events.ts';
@@ -25,6 +28,7 @@ import {Checkpoints} from './checkpoints.ts';
 import {DivergenceDetector} from './divergence-detector.ts';
 import type {DriverCallbacks} from './driver.ts';
 import {ReplicaDriver} from './driver.ts';
+import {HandOver} from './hand-over.ts';
 import type {Lifecycle} from './lifecycle.ts';
 import {LinearizableReads} from './linearizable-reads.ts';
 import type {ReplicaSetup} from './replica-setup.ts';
@@ -86,6 +90,9 @@ export class RunningReplica<
 	readonly #lifecycle: Lifecycle;
 	readonly #journal: Journal<Command>;
 	readonly #batching: MessageBatching<PeerMessage<Command, Transfer>>;
+	readonly #handOver: HandOver<PeerMessage<Command, Transfer>>;
+	readonly #flowControl: FlowControl<Command, LibraryMessage | Transfer>;
+	readonly #retransmissions: RetransmissionLimiter<Command>;
 	readonly #driver: ReplicaDriver<Command, LibraryMessage | Transfer>;
 	readonly #checkpoints: Checkpoints<Command>;
 	readonly #reads: LinearizableReads<Command>;
@@ -96,6 +103,8 @@ export class RunningReplica<
 	/** Events of the recovery, held until observers could be added. Undefined once the loop runs. */
 	#earlyEvents: ProtocolEvent[] | undefined = [];
 	#membership: Membership | undefined;
+	/** The write of the release marker, once the cluster has released this replica. Never rejects. */
+	#releasing: Promise<void> | undefined;
 	#stopping: Promise<void> | undefined;
 
 	/** Applies the decisions in the journal before it returns. */
@@ -114,16 +123,23 @@ export class RunningReplica<
 		const core = new Replica(coreOptions, protocol.commands, entries, start);
 		this.core = core;
 
-		// Outgoing messages pass flow control, then batching, then injected faults, and then the transport.
+		// Outgoing messages pass flow control, batching, the hand-over, injected faults, and then the transport.
 		this.peers = this.#createTransport(lengths);
 		this.faults = new NetworkFaults({
 			random: environment.random,
 			receive: (from, messages) => this.#receive(from, messages),
 			disconnected: peer => this.#driver.onDisconnected(peer),
 		});
-		this.#batching = new MessageBatching(this.faults.wrap(this.peers), () => this.#twoPeers);
-		const flowControl = new FlowControl(this.#batching, protocol.commands, clock.now);
-		this.transfers = this.#createTransferChannel(flowControl);
+		this.#handOver = new HandOver(machine, this.faults.wrap(this.peers), () => this.peers.ids);
+		this.#batching = new MessageBatching(this.#handOver, () => this.#twoPeers);
+		this.#flowControl = new FlowControl(this.#batching, protocol.commands, clock.now);
+		this.#retransmissions = new RetransmissionLimiter({
+			self: id,
+			commands: protocol.commands,
+			peers: () => this.peers.ids,
+			send: (to, probe) => this.#batching.send(to, [probe]),
+		});
+		this.transfers = this.#createTransferChannel();
 
 		this.voters = new VoterPolicy({
 			core,
@@ -136,7 +152,7 @@ export class RunningReplica<
 		this.#reads = new LinearizableReads({
 			core,
 			clock: {now: clock.now, defer: run => clock.defer(this.guard(run))},
-			appliedSlot: () => machine.appliedSlot,
+			machine,
 			storageIdOf: peer => this.peers.senderOf(peer)?.storageId,
 			transport: this.#batching,
 		});
@@ -150,7 +166,7 @@ export class RunningReplica<
 			machine,
 			journal,
 			lifecycle,
-			compact: (slot, configuration) => this.#input(() => this.#driver.compact(slot, configuration)),
+			compact: (...point) => this.#input(() => this.#driver.compact(...point)),
 		});
 		this.#reportTimer = new ReportTimer({
 			now: clock.now,
@@ -175,7 +191,7 @@ export class RunningReplica<
 				append: (written, done) => journal.append(written, this.guard(done)),
 				defer: written => journal.defer(written),
 			},
-			flowControl,
+			this.#flowControl,
 			this.#createDriverCallbacks(),
 			setup.time ?? clock.time,
 			setup.traceCore?.(coreOptions, entries, start),
@@ -188,8 +204,9 @@ export class RunningReplica<
 	}
 
 	/**
-	 * Resolves with the error that has stopped the replica for good, such as a disk failure or a broken
-	 * invariant. Call `stop` then to close its files. Stays pending after a normal stop.
+	 * Resolves with the error that has stopped the replica for good, such as a disk failure, a broken
+	 * invariant or its release from the cluster. Call `stop` then to close its files. Stays pending after a
+	 * normal stop.
 	 */
 	get failure(): Promise<Error> {
 		return this.#lifecycle.failure;
@@ -297,18 +314,19 @@ export class RunningReplica<
 			}),
 			onDisconnected: this.guard(peer => this.faults.disconnected(peer)),
 			onStorageLost: peer => this.fail(olderCopyError(directory.path, identity.id, peer)),
+			onReleased: () => this.#release(),
 			onProblem: this.#setup.onPeerProblem,
 			onRefused: this.#setup.onRefused,
 			log: this.#setup.log,
 		});
 	}
 
-	#createTransferChannel(
-		flowControl: FlowControl<Command, LibraryMessage | Transfer>,
-	): TransferChannel<Transfer> {
+	#createTransferChannel(): TransferChannel<Transfer> {
+		const flowControl = this.#flowControl;
 		return {
 			send: (to, message) => flowControl.send(to, [message]),
-			pageBytes: (to, offset) => flowControl.pageBytes(to, offset),
+			pageBytes: (to, offset) =>
+				this.#handOver.departed.includes(to) ? 0 : flowControl.pageBytes(to, offset),
 			sendPage: (to, message, page) => flowControl.sendPage(to, message, page),
 			leader: () => this.core.leader,
 			onProgress: () => this.#driver.onFetchProgress(),
@@ -337,6 +355,7 @@ export class RunningReplica<
 			},
 			onPeerMessage: (from, message) => this.#onPeerMessage(from, message),
 			onEvents: events => this.#onEvents(events),
+			filterMessages: messages => this.#retransmissions.filter(messages),
 		};
 	}
 
@@ -354,6 +373,7 @@ export class RunningReplica<
 		for (const message of messages) if (isLogHash(message)) this.#divergence.onHash(from, message);
 		if (this.isStopped) return;
 		for (const message of messages) {
+			this.#flowControl.onMessage(from, message);
 			if (!isHeartbeat(message)) continue;
 			this.voters.onHeartbeat(from, message.deliveredSlot);
 			for (const observer of this.#observers) observer.onHeartbeat?.(from, message);
@@ -369,7 +389,8 @@ export class RunningReplica<
 		if (!isLibraryMessage(message)) {
 			this.machine.onTransfer(from, message);
 			this.#onStateChanged();
-		} else if (!isLogHash(message)) this.#reads.onMessage(from, message);
+		} else if (isProbe(message)) this.#retransmissions.onProbe(from, message);
+		else if (!isLogHash(message)) this.#reads.onMessage(from, message);
 	}
 
 	#onEvents(events: readonly ProtocolEvent[]): void {
@@ -387,8 +408,19 @@ export class RunningReplica<
 		const {membership} = this.machine;
 		if (membership === this.#membership) return;
 		this.#membership = membership;
-		this.peers.setPeers(membership.peers, membership.nextId);
+		this.peers.setMembers(membership);
 		for (const observer of this.#observers) observer.onMembership?.();
+		if (this.peers.isReleased(this.core.options.id)) this.#release();
+	}
+
+	/** Records the release durably, and only then stops with the error that reports it (rule R13). */
+	#release(): void {
+		if (this.isStopped) return;
+		const {directory, environment, identity} = this.#setup;
+		this.#releasing ??= writeAtomically(releaseMarkerPath(directory.path), '', environment.disk).then(
+			() => this.fail(releasedError(identity.id)),
+			this.#lifecycle.fail,
+		);
 	}
 
 	/** The two other replicas, if there are exactly three and each connected one has a vote. */
@@ -412,6 +444,7 @@ export class RunningReplica<
 	#onWake(): void {
 		this.#updateMembership();
 		for (const observer of this.#observers) observer.onWake?.();
+		if (this.#handOver.departed.length > 0) this.voters.confirmHandOver();
 		this.#reads.repeatIfDue();
 		if (this.core.learner.isBacklogFull && !this.#checkpoints.isRunning) this.#checkpoints.request();
 		else this.#checkpoints.takeIfDue();
@@ -427,7 +460,7 @@ export class RunningReplica<
 	async #close(): Promise<void> {
 		// The peers come first: closing them stops the listener, so that clients fail fast and go elsewhere.
 		await Promise.all([this.peers.close(), ...this.#observers.map(observer => observer.close?.())]);
-		await this.#checkpoints.close();
+		await Promise.all([this.#checkpoints.close(), this.#releasing]);
 		const results = await Promise.allSettled([this.machine.close()]);
 		results.push(...(await Promise.allSettled([this.#journal.close()])));
 		await this.#setup.directory.unlock();
@@ -436,4 +469,5 @@ export class RunningReplica<
 }
 
 const isLogHash = (message: Tagged): message is LogHash => message.type === 'logHash';
+const isProbe = (message: Tagged): message is Probe => message.type === 'ping' || message.type === 'pong';
 const isHeartbeat = (message: Tagged): message is Heartbeat => message.type === 'heartbeat';

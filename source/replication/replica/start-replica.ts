@@ -1,3 +1,4 @@
+import {releasedError, releaseMarkerPath} from '../disk/release-marker.ts';
 import {openJournal} from '../journal/open-journal.ts';
 import type {MachineContext, StateMachine, TransferChannel} from '../state-machine.ts';
 import type {Tagged} from '../wire/messages.ts';
@@ -10,7 +11,8 @@ import {RunningReplica} from './running-replica.ts';
  * applies the decisions since then, and listens for peers. The replica begins to take part on the next turn
  * of the event loop, so observers that are added as soon as the promise resolves miss nothing.
  *
- * Rejects if the storage is damaged or the network cannot listen. Everything is closed and unlocked then.
+ * Rejects if the storage is damaged or released, or if the network cannot listen. Everything is closed and
+ * unlocked then.
  */
 export async function startReplica<
 	Command,
@@ -26,6 +28,8 @@ export async function startReplica<
 	directory.lost.catch(fail);
 	let cleanups: Array<() => Promise<void>> = [directory.unlock];
 	try {
+		if (await environment.disk.exists(releaseMarkerPath(directory.path)))
+			throw releasedError(setup.identity.id);
 		const {journal, lengths, start, entries} = await openJournal({
 			host: environment,
 			directory: directory.path,

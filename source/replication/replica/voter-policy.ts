@@ -1,4 +1,4 @@
-import type {Configuration, Replica, ReplicaId, Slot} from '../../consensus/index.ts';
+import type {Configuration, Replica, ReplicaId, Slot, Voter} from '../../consensus/index.ts';
 import {majorityOf} from '../../consensus/index.ts';
 import type {Clock} from '../environment.ts';
 import type {Membership} from '../state-machine.ts';
@@ -35,6 +35,15 @@ export class VoterPolicy<Command> {
 		ReplicaId,
 		{readonly storageId: string; readonly deliveredSlot: Slot; readonly atMs: number}
 	>();
+	/**
+	 * For each member without a vote, the slot that the leader had delivered when its current round of catching up
+	 * began (Ongaro, Consensus: Bridging Theory and Practice, section 4.2.1). Counting slots is not enough, because
+	 * a few of them may hold megabytes.
+	 */
+	readonly #rounds = new Map<
+		ReplicaId,
+		{readonly slot: Slot; readonly atMs: number; readonly wasShort: boolean}
+	>();
 	#isPaused = false;
 
 	constructor(options: VoterPolicyOptions<Command>) {
@@ -43,11 +52,10 @@ export class VoterPolicy<Command> {
 
 	/** Peers with a recent heartbeat from the storage with which they are connected now. */
 	get heard(): LivePeers {
-		const {clock, electionTimeoutMs, storageIdOf} = this.#options;
-		const since = clock.now() - electionTimeoutMs;
+		const {storageIdOf} = this.#options;
 		return new Map(
 			[...this.#heartbeats].filter(
-				([id, {storageId, atMs}]) => atMs > since && storageIdOf(id) === storageId,
+				([id, {storageId, atMs}]) => this.#isRecent(atMs) && storageIdOf(id) === storageId,
 			),
 		);
 	}
@@ -67,6 +75,15 @@ export class VoterPolicy<Command> {
 		return this.active.length >= this.#options.core.voters.majority;
 	}
 
+	/**
+	 * The leader, as far as there is current evidence of one. The core's `leader` outlives that evidence on a
+	 * replica that is cut off, because a view ends only when a majority leaves it.
+	 */
+	get leader(): ReplicaId | null {
+		const {failureDetector, leader} = this.#options.core;
+		return this.hasQuorum && !failureDetector.isSuspecting ? leader : null;
+	}
+
 	/** Members that should vote, and have no vote with any storage. */
 	get missing(): readonly ReplicaId[] {
 		const {core, membership} = this.#options;
@@ -82,7 +99,21 @@ export class VoterPolicy<Command> {
 		const {clock, core, storageIdOf} = this.#options;
 		const storageId = storageIdOf(from);
 		if (storageId !== undefined) this.#heartbeats.set(from, {storageId, deliveredSlot, atMs: clock.now()});
-		if (core.proposer.phase === 'leading' && !this.#isPaused) this.#adjust();
+		if (core.proposer.phase !== 'leading' || this.#isPaused) return;
+		if (core.voters.has(from)) this.#rounds.delete(from);
+		else this.#trackRound(from, deliveredSlot);
+		this.#adjust();
+	}
+
+	/**
+	 * On the leader, proposes another epoch with the same voters. Deciding it confirms that they have taken
+	 * over, and so releases the members that have left (rule R13).
+	 */
+	confirmHandOver(): void {
+		const {core, changeVoters} = this.#options;
+		if (core.proposer.phase !== 'leading' || this.#isPaused) return;
+		const {epoch, voters} = core.voters.configuration;
+		changeVoters({epoch: epoch + 1, voters: inLeadingOrder(voters, core.options.id, this.heard)});
 	}
 
 	/** Forgets all heartbeats, because this replica has been isolated. */
@@ -116,6 +147,26 @@ export class VoterPolicy<Command> {
 		return {ok: false, reason: `${namesOf(ids)} gets a vote`};
 	}
 
+	#trackRound(peer: ReplicaId, deliveredSlot: Slot): void {
+		const {clock, core} = this.#options;
+		const round = this.#rounds.get(peer);
+		if (round && deliveredSlot < round.slot) return;
+		const slot = core.learner.deliveredSlot;
+		const wasShort = deliveredSlot >= slot || (round !== undefined && this.#isRecent(round.atMs));
+		this.#rounds.set(peer, {slot, atMs: clock.now(), wasShort});
+	}
+
+	/** Returns true if the peer's last round took less than an election timeout, and so does the current one. */
+	#keepsUp(peer: ReplicaId): boolean {
+		const round = this.#rounds.get(peer);
+		return round?.wasShort === true && this.#isRecent(round.atMs);
+	}
+
+	#isRecent(atMs: number): boolean {
+		const {clock, electionTimeoutMs} = this.#options;
+		return atMs > clock.now() - electionTimeoutMs;
+	}
+
 	#adjust(): void {
 		const {core, changeVoters, membership} = this.#options;
 		const {wantedVoters, allowsVoters} = membership();
@@ -124,7 +175,9 @@ export class VoterPolicy<Command> {
 		const leaving = ids.filter(id => !wantedVoters.includes(id));
 		if (missing.length + leaving.length === 0) return;
 		const {heard} = this;
-		const ready = missing.filter(id => typeof nextVoters(core, heard, [id]) === 'object');
+		const ready = missing.filter(
+			id => this.#keepsUp(id) && typeof nextVoters(core, heard, [id]) === 'object',
+		);
 		// In order of preference: the whole change; one newcomer fewer, for parity; keeping the leaving voters.
 		const change = [
 			{added: ready, removed: leaving},
@@ -164,17 +217,20 @@ export function nextVoters<Command>(
 	if (absent.length > 0) return `${namesOf(absent)} does not answer`;
 	const behind = added.filter(id => !isCaughtUp(id));
 	if (behind.length > 0) return `${namesOf(behind)} catches up`;
-	const rankOf = (id: ReplicaId) => (id === self ? 0 : alive.has(id) ? 1 : 2);
 	const kept = configuration.voters.filter(({id}) => ![...added, ...leaving].includes(id));
-	// The first voter leads the next epoch: the leader itself, or if it is leaving, a replica that is alive.
-	const voters = [...kept, ...added.map(id => ({id, storageId: alive.get(id)!.storageId}))].sort(
-		(one, other) => rankOf(one.id) - rankOf(other.id) || one.id - other.id,
-	);
+	const newcomers = added.map(id => ({id, storageId: alive.get(id)!.storageId}));
+	const voters = inLeadingOrder([...kept, ...newcomers], self, heard);
 	const ids = voters.map(({id}) => id);
 	const answering = ids.filter(id => added.includes(id) || (isVoter(id) && isCaughtUp(id)));
 	if (answering.length < majorityOf(ids.length))
 		return `only ${namesOf(answering)} would answer of ${namesOf(ids.toSorted((one, other) => one - other))}`;
 	return {epoch: configuration.epoch + 1, voters};
+}
+
+/** The first voter leads the next epoch: the leader itself, or if it is leaving, a replica that is alive. */
+function inLeadingOrder(voters: readonly Voter[], leader: ReplicaId, heard: LivePeers): readonly Voter[] {
+	const rankOf = (id: ReplicaId) => (id === leader ? 0 : heard.has(id) ? 1 : 2);
+	return voters.toSorted((one, other) => rankOf(one.id) - rankOf(other.id) || one.id - other.id);
 }
 
 const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');

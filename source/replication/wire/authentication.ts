@@ -30,9 +30,10 @@ export type Handshake = ClusterIdentity & {
 };
 
 /**
- * The party that gives a proof. A `witness` is a server attesting that the dialer once had a longer journal.
+ * The party that gives a proof. A `witness` is a server attesting that the dialer once had a longer journal,
+ * and a `releaser` one attesting that the dialer has left the cluster.
  */
-export type Prover = 'dialer' | 'server' | 'witness';
+export type Prover = 'dialer' | 'server' | 'witness' | 'releaser';
 
 /** Computes a proof as HMAC-SHA256 in hex. It covers the prover, so it cannot be reflected to its sender. */
 export function proofOf(secret: Buffer, prover: Prover, handshake: Handshake): string {

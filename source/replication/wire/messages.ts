@@ -8,7 +8,7 @@ export type Tagged = {readonly type: string};
  */
 export type PeerMessage<Command, Transfer> = Message<Command> | LibraryMessage | Transfer;
 
-export type LibraryMessage = LogHash | ReadMessage;
+export type LibraryMessage = LogHash | ReadMessage | Probe;
 
 /** The sender's hash after this slot, as 64 hex digits. See `DivergenceDetector`. */
 export type LogHash = {readonly type: 'logHash'; readonly slot: Slot; readonly hash: string};
@@ -25,5 +25,15 @@ export type AcceptedSlot = {
 	readonly slot: Slot;
 };
 
+/** A `ping` is answered with a `pong` of the same number. See `RetransmissionLimiter`. */
+export type Probe = {readonly type: 'ping' | 'pong'; readonly number: number};
+
+const libraryMessages: Readonly<Record<LibraryMessage['type'], true>> = {
+	logHash: true,
+	acceptedRequest: true,
+	acceptedSlot: true,
+	ping: true,
+	pong: true,
+};
 export const isLibraryMessage = (message: Tagged): message is LibraryMessage =>
-	message.type === 'logHash' || message.type === 'acceptedRequest' || message.type === 'acceptedSlot';
+	message.type in libraryMessages;

@@ -90,6 +90,9 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 				return [type, message.round];
 			case 'acceptedSlot':
 				return [type, message.round, message.epoch, message.slot];
+			case 'ping':
+			case 'pong':
+				return [type, message.number];
 			default:
 				return transfers.encode(sent as Transfer);
 		}
@@ -149,6 +152,9 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 			case 'acceptedSlot':
 				if (row.length !== 4 || !isCount(one) || !isCount(two) || !isCount(three)) return undefined;
 				return {type, round: one, epoch: two, slot: three};
+			case 'ping':
+			case 'pong':
+				return row.length === 2 && isCount(one) ? {type, number: one} : undefined;
 			default:
 				return transfers.decode(row);
 		}
@@ -193,6 +199,8 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 			case 'logHash':
 			case 'acceptedRequest':
 			case 'acceptedSlot':
+			case 'ping':
+			case 'pong':
 				return 0;
 			default:
 				return transfers.lengthOf(sent as Transfer);

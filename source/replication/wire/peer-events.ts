@@ -9,6 +9,7 @@ import type {ReplicaId} from '../../consensus/index.ts';
  *   welcome      server -> dialer   the server's storage and proof
  *   refused      server -> dialer   the reason, in one line; the connection is closed
  *   storageLost  server -> dialer   proof that the server knows a longer journal of the dialer's storage
+ *   released     server -> dialer   proof that the log has released the dialer from the cluster
  *   message      server -> dialer   a packet of messages; see packet-codec.ts
  *   peerReport   server -> dialer   after the welcome, at intervals, and when `freeReserves` changes
  *
@@ -35,7 +36,7 @@ export type PeerHello = PeerChallenge &
 		readonly proof: string;
 	};
 
-/** The data of `welcome` and of `storageLost`. */
+/** The data of `welcome`, `storageLost` and `released`. */
 export type PeerWelcome = StorageClaim & {readonly id: ReplicaId; readonly proof: string};
 
 /** What a replica tells its peers about its storage. */

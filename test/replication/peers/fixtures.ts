@@ -121,6 +121,7 @@ export class TestPeer {
 			onReport: (peer, {freeReserves}) => this.freeReservesByReplica.set(peer, freeReserves),
 			onDisconnected: peer => this.disconnected.push(peer),
 			onStorageLost: peer => this.storageLostFor.push(peer),
+			onReleased: () => this.logLines.push('released'),
 			onProblem: (peer, {text}) => this.logLines.push(`${peer} ${text}`),
 			onRefused: (address, {text}) => this.accessLog.add(address, `it ${text}`),
 			log: text => this.logLines.push(text),

@@ -13,7 +13,7 @@ const voters = {
 
 /** Replica 0, which has accepted and applied slot 3. */
 function createReads() {
-	const state = {applied: 3 as Slot, voters};
+	const state = {appliedSlot: 3 as Slot, configuration: voters.configuration, voters};
 	const sent: ReadMessage[] = [];
 	const clock = new ManualClock();
 	const core = {
@@ -26,7 +26,7 @@ function createReads() {
 	const reads = new LinearizableReads({
 		core: core as unknown as Replica<string>,
 		clock,
-		appliedSlot: () => state.applied,
+		machine: state,
 		storageIdOf,
 		transport: {broadcast: messages => sent.push(...messages), send: (_, messages) => sent.push(...messages)},
 	});
@@ -51,7 +51,7 @@ test('a read waits for a majority, and for the highest slot that one of it has a
 	expect(answered()).toBe(0);
 	answer(2, 5);
 	expect(answered()).toBe(0);
-	state.applied = 5;
+	state.appliedSlot = 5;
 	reads.check();
 	expect(answered()).toBe(1);
 });
@@ -60,11 +60,27 @@ test('a read asks the next voters if the epoch ends meanwhile', () => {
 	const {answer, answered, begin, reads, sent, state} = createReads();
 	begin();
 	state.voters = {...voters, epoch: 2};
+	state.configuration = {...voters.configuration, epoch: 2};
 	reads.check();
 	expect(sent).toHaveLength(2);
 	answer(1, 3, 1);
 	expect(answered()).toBe(0);
 	answer(1, 3);
+	expect(answered()).toBe(1);
+});
+
+test('a read does not finish in an epoch that a fetched state has ended before the core knows', () => {
+	const {answer, answered, begin, reads, state} = createReads();
+	begin();
+	answer(1, 5);
+	// The voters of epoch 2 may have acknowledged slots after this snapshot.
+	state.appliedSlot = 9;
+	state.configuration = {...voters.configuration, epoch: 2};
+	reads.check();
+	expect(answered()).toBe(0);
+	state.voters = {...voters, epoch: 2};
+	reads.check();
+	answer(1, 9);
 	expect(answered()).toBe(1);
 });
 

@@ -57,7 +57,10 @@ export const metrics: Readonly<
 		'Voters that this replica reaches, with itself.',
 		({activeVoters}) => activeVoters.length,
 	],
-	paxos_chat_leading: ['Whether this replica leads.', ({status}) => status.role === 'leader'],
+	paxos_chat_leading: [
+		'Whether this replica leads, and reaches a majority.',
+		({status, serviceState}) => status.role === 'leader' && serviceState.hasQuorum,
+	],
 	paxos_chat_views_total: [
 		'Views that this replica has entered since its start: each new leader begins one.',
 		({status}) => status.counts.viewsEntered,

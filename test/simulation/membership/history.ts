@@ -1,6 +1,9 @@
 import {InvariantViolation} from '../invariant-checker.ts';
 
-/** Checks the application of the node simulation: a list to which every command appends itself. */
+/** Returns a command without its padding. */
+export const titleOf = (command: string): string => command.replace(/\.+$/, '');
+
+/** Checks the history of an application whose state is a list, to which every command appends itself. */
 export class History {
 	/** The list that every node must have a prefix of. */
 	readonly commands: string[] = [];
@@ -16,20 +19,21 @@ export class History {
 	onStored(machine: number, index: number, command: string): void {
 		const known = this.commands[index];
 		if (known === command) return;
+		const found = `n${machine} has "${titleOf(command)}" at ${index}`;
 		if (known !== undefined)
-			throw new InvariantViolation(
-				'agreement',
-				`n${machine} has "${command}" at ${index}, another "${known}"`,
-			);
+			throw new InvariantViolation('agreement', `${found}, another "${titleOf(known)}"`);
 		if (!this.#submitted.delete(command))
-			throw new InvariantViolation('exactly once', `n${machine} has "${command}" once more, at ${index}`);
+			throw new InvariantViolation('exactly once', `${found}, which is a duplicate`);
 		this.commands.push(command);
 	}
 
 	/** `observedBefore`: `observedLength` at the time of the submission. */
 	onAcknowledged(command: string, index: unknown, observedBefore: number): void {
 		if (typeof index !== 'number' || this.commands[index] !== command)
-			throw new InvariantViolation('acknowledged commands are in the log', `"${command}" is not at ${index}`);
+			throw new InvariantViolation(
+				'acknowledged commands are in the log',
+				`"${titleOf(command)}" is not at ${index}`,
+			);
 		this.onRead(index + 1, observedBefore + 1);
 	}
 

@@ -7,6 +7,10 @@ type Listener = {readonly process: SimulatedProcess; answer(body: string): Promi
 /** Carries the requests to join over the simulated links. As with HTTP, a request may outlive its timeout. */
 export class JoinNetwork {
 	readonly #listeners = new Map<string, Listener>();
+	/** Every request to join that was sent. Calling one delivers it again. */
+	readonly recorded: Array<() => void> = [];
+	/** Called with the sender of each request to join. If it returns false, the request is only recorded. */
+	onJoin: (sender: string) => boolean = () => true;
 
 	channelOf(process: SimulatedProcess): JoinChannel {
 		const {host} = process.environment.network;
@@ -22,7 +26,7 @@ export class JoinNetwork {
 		const {promise, resolve, reject} = Promise.withResolvers<JoinResponse>();
 		const reply = (settle: () => void) => links.transmit(to, network.host, 0, () => process.dispatch(settle));
 		clock.schedule(() => reject(new Error('no answer')), timeoutMs);
-		links.transmit(network.host, to, body.length, () => {
+		const deliver = () => {
 			const listener = this.#listeners.get(to);
 			if (!listener?.process.isAlive) reply(() => reject(new Error('connection refused')));
 			else
@@ -30,7 +34,11 @@ export class JoinNetwork {
 					const response = await listener.answer(body);
 					reply(() => resolve(response));
 				});
-		});
+		};
+		const send = () => links.transmit(network.host, to, body.length, deliver);
+		const isJoin = 'join' in JSON.parse(body);
+		if (isJoin) this.recorded.push(send);
+		if (!isJoin || this.onJoin(network.host)) send();
 		return promise;
 	}
 }

@@ -1,0 +1,32 @@
+import type {Cancel} from '../replication/index.ts';
+
+/** Adding a listener to a signal takes time proportional to their number, and thousands of calls may share one. */
+const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>();
+
+/** Calls `run` when the signal aborts. Returns a function that cancels the call. */
+export function onAbort(signal: AbortSignal | undefined, run: () => void): Cancel {
+	if (!signal) return () => {};
+	const callbacks = callbacksOf.get(signal) ?? listenTo(signal);
+	callbacks.add(run);
+	return () => void callbacks.delete(run);
+}
+
+function listenTo(signal: AbortSignal): Set<() => void> {
+	const callbacks = new Set<() => void>();
+	callbacksOf.set(signal, callbacks);
+	signal.addEventListener('abort', () => {
+		for (const run of callbacks) run();
+	});
+	return callbacks;
+}
+
+/** Settles like `promise`, or rejects with the reason of the signal as soon as that aborts. */
+export function unlessAborted<Value>(
+	promise: Promise<Value>,
+	signal: AbortSignal | undefined,
+): Promise<Value> {
+	return new Promise((resolve, reject) => {
+		if (signal?.aborted) reject(signal.reason);
+		promise.then(resolve, reject).finally(onAbort(signal, () => reject(signal?.reason)));
+	});
+}

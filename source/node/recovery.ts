@@ -1,0 +1,100 @@
+import type {Logger} from '../common/logger.ts';
+import type {JournalEntry, Slot} from '../consensus/index.ts';
+import {defaultOptions, epochOf, Replica} from '../consensus/index.ts';
+import type {Host} from '../replication/index.ts';
+import {
+	createStorage,
+	journalPaths,
+	randomId,
+	readJournal,
+	readReplicaIdentity,
+} from '../replication/index.ts';
+import {lockNodeDirectory, storagePath} from './node-directory.ts';
+import {NodeState} from './node-state.ts';
+import type {NodeOptions} from './options.ts';
+import type {NodeRequest} from './requests.ts';
+import {nodeCodecs} from './requests.ts';
+import {SnapshotFiles} from './snapshot-files.ts';
+
+/** The options of `recoverCluster`: those with which the first node of the new cluster will start, and `from`. */
+export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Result, State> & {
+	/** The directory of a surviving node, which must not be running. Its data is only read. */
+	readonly from: string;
+};
+
+/** The extent of a recovery. */
+export type Recovery = {
+	/** The last slot that the survivor had. Commands that the old cluster acknowledged after it are missing. */
+	readonly slot: Slot;
+	/** When the last recovered slot was proposed, in Unix milliseconds; 0 if that is unknown. */
+	readonly time: number;
+	/** The number of recovered slots that the survivor had voted for without learning that they were decided. */
+	readonly unconfirmedSlots: number;
+	/** The addresses of the other members. One of them may have had later commands. */
+	readonly otherMembers: readonly string[];
+	/** The `generation` that `apply` gets in the new cluster. */
+	readonly generation: number;
+};
+
+type Application = RecoveryOptions<unknown, unknown, unknown>;
+
+/** Creates the directory of a new cluster from that of a survivor. See `recoverCluster`. */
+export async function recoverDirectory(application: Application, host: Host, log: Logger): Promise<Recovery> {
+	const {directory, from} = application;
+	const {disk} = host;
+	if (!(await disk.exists(storagePath(from))))
+		throw new Error(`${from} is not the directory of a node: check \`from\``);
+	if (await disk.exists(storagePath(directory)))
+		throw new Error(`${directory} already holds a log: choose an empty \`directory\` for the new cluster`);
+	const source = await lockNodeDirectory(disk, from, log);
+	const {state, ...found} = await replay(application, host, source.path).finally(source.unlock);
+
+	// The clock orders recoveries that know nothing of each other, such as two from the same directory.
+	const generation = Math.max(host.clock.time(), state.generation + 1);
+	const identity = {cluster: randomId(host), id: 0, storageId: randomId(host)};
+	state.refound({id: identity.id, address: application.address, storageId: identity.storageId}, generation);
+	const writeSnapshot = async (path: string) => ({
+		start: await new SnapshotFiles(host, path).write(state.appliedSlot, state.encode()),
+		entries: [],
+	});
+	const target = await lockNodeDirectory(disk, directory, log);
+	await createStorage(disk, nodeCodecs.values, target.path, identity, writeSnapshot).finally(target.unlock);
+
+	const recovery = {...found, slot: state.appliedSlot, time: state.time, generation};
+	log(describeRecovery(recovery));
+	return recovery;
+}
+
+/** Applies everything that a storage directory holds, including votes: their commands may be acknowledged. */
+async function replay(application: Application, host: Host, path: string) {
+	const {id, storageId} = await readReplicaIdentity(path, host.disk);
+	const entries: JournalEntry<NodeRequest>[] = [];
+	const {start} = await readJournal(host.disk, nodeCodecs.values, journalPaths(path).journal, entry =>
+		entries.push(entry),
+	);
+	const state = new NodeState(application);
+	const snapshot = await new SnapshotFiles(host, path, start).readLatest();
+	if (snapshot) state.restore(snapshot);
+	const core = new Replica({...defaultOptions, id, storageId}, nodeCodecs.commands, entries, {
+		slot: state.appliedSlot,
+		configuration: state.configuration,
+	});
+	for (const {slot, value} of core.step({type: 'tick', now: 0}).decisions) state.apply(slot, value);
+	const decidedSlot = state.appliedSlot;
+	if (decidedSlot === 0)
+		throw new Error(`${application.from} has not received any of the log: recover from another directory`);
+	for (;;) {
+		const vote = core.acceptor.accepted.get(state.appliedSlot + 1);
+		if (!vote || epochOf(vote.view) !== state.configuration.epoch) break;
+		state.apply(vote.slot, vote.value);
+	}
+
+	const otherMembers = state.members.flatMap(member => (member.id === id ? [] : [member.address]));
+	return {state, unconfirmedSlots: state.appliedSlot - decidedSlot, otherMembers};
+}
+
+function describeRecovery({slot, time, otherMembers}: Recovery): string {
+	const when = time === 0 ? '' : `, proposed at ${new Date(time).toISOString()}`;
+	const others = otherMembers.length === 0 ? '' : `; ${otherMembers.join(', ')} may have had some`;
+	return `recovered the log up to slot ${slot}${when}: commands that were acknowledged after it are missing${others}`;
+}

@@ -1,0 +1,48 @@
+import {isTypedArray} from 'node:util/types';
+import {parse, stringify} from 'devalue';
+import {messageOf} from '../common/errors.ts';
+
+/** devalue calls each reducer with every value. A truthy result is encoded in place of that value. */
+const reducers = {
+	// Otherwise a Buffer would come back as a Uint8Array.
+	Buffer: (value: unknown) => Buffer.isBuffer(value) && [value.toString('base64')],
+	// Otherwise the whole underlying memory would be sent, which may be a pool that holds unrelated data.
+	Copy: (value: unknown) =>
+		isTypedArray(value) && value.byteLength < value.buffer.byteLength && value.slice(),
+	Instance: refuseInstances,
+};
+
+const revivers = {
+	Buffer: ([base64]: readonly [string]) => Buffer.from(base64, 'base64'),
+	Copy: (copy: unknown) => copy,
+};
+
+/** devalue would encode an instance of a subclass of Map, for example, as a plain Map. */
+function refuseInstances(value: unknown): false {
+	if (typeof value !== 'object' || value === null) return false;
+	const name: string | undefined = Object.getPrototypeOf(value)?.constructor?.name;
+	if (name === undefined || name === 'Object') return false;
+	if (Object.prototype.toString.call(value) === `[object ${name}]`) return false;
+	throw new TypeError(`Cannot stringify an instance of ${name}`);
+}
+
+/**
+ * Encodes a command, a result or a state as text. Throws a TypeError for anything that `deserialize` would not
+ * restore, such as a function or an instance of a class. `what` names the data in the error message.
+ */
+export function serialize(data: unknown, what: string): string {
+	try {
+		return stringify(data, reducers);
+	} catch (error) {
+		const {path} = error as {readonly path?: string};
+		const problem = messageOf(error)
+			.replace('Cannot stringify', 'it holds')
+			.replace('arbitrary non-POJOs', 'an object that is not plain data');
+		throw new TypeError(`${what} cannot be serialized: ${problem}${path ? ` at ${path}` : ''}`, {
+			cause: error,
+		});
+	}
+}
+
+/** Decodes the result of `serialize`. Throws if the text is malformed. */
+export const deserialize = (text: string): unknown => parse(text, revivers);

@@ -1,0 +1,51 @@
+import type {ReplicaId} from '../../consensus/index.ts';
+
+/** A source that is silent for this long is given up, however slow its earlier pages were. */
+const maxTimeoutMs = 30_000;
+/** Limits how fast the timeout grows, because the last page may belong to a transfer that ended long ago. */
+const maxTimeoutGrowth = 4;
+
+/**
+ * Flow control on the receiving side of a transfer. Every peer offers the same data at every heartbeat, so
+ * asking each time would multiply the traffic. The first peer that delivers remains the only source, and is asked
+ * once for each page, until it has been silent for twice as long as its last page took.
+ */
+export class TransferSource {
+	readonly #now: () => number;
+	readonly #minTimeoutMs: number;
+	#source: {readonly peer: ReplicaId; readonly pageAtMs: number; readonly timeoutMs: number} | undefined;
+	/** The position of the page that was last requested from the source. */
+	#requested: number | undefined;
+
+	/** `now` returns monotonic time in milliseconds. */
+	constructor(now: () => number, minTimeoutMs: number) {
+		this.#now = now;
+		this.#minTimeoutMs = minTimeoutMs;
+	}
+
+	/** Returns whether the page at this position is to be requested from this peer now, and records that. */
+	takeTurn(peer: ReplicaId, position: number): boolean {
+		const active = this.#activePeer;
+		if (active === undefined) return true;
+		if (active !== peer || position === this.#requested) return false;
+		this.#requested = position;
+		return true;
+	}
+
+	/** Records a page from a peer. `hasMore`: further pages are needed. */
+	onPage(peer: ReplicaId, hasMore: boolean): void {
+		if ((this.#activePeer ?? peer) !== peer) return;
+		const now = this.#now();
+		const {pageAtMs = now, timeoutMs: lastTimeoutMs = 0} = this.#source ?? {};
+		const grownMs = Math.min(2 * (now - pageAtMs), maxTimeoutGrowth * lastTimeoutMs, maxTimeoutMs);
+		if (peer !== this.#activePeer) this.#requested = undefined;
+		this.#source = hasMore
+			? {peer, pageAtMs: now, timeoutMs: Math.max(grownMs, this.#minTimeoutMs)}
+			: undefined;
+	}
+
+	get #activePeer(): ReplicaId | undefined {
+		const source = this.#source;
+		return source && this.#now() - source.pageAtMs <= source.timeoutMs ? source.peer : undefined;
+	}
+}

@@ -1,0 +1,73 @@
+import type {Configuration, Message, ReplicaId} from '../../consensus/index.ts';
+import {epochOf} from '../../consensus/index.ts';
+import type {Transport} from '../peers/transport.ts';
+import type {Membership, StateMachine} from '../state-machine.ts';
+import type {Tagged} from '../wire/messages.ts';
+
+/**
+ * Rule R13: returns true if the slot that changes the voters from `ending` to `next` releases a leaving
+ * member. The state machine then drops it from its membership.
+ *
+ * The member must have a vote in neither epoch. A majority of `ending` has decided this slot, and each of
+ * them had the log up to the start of `ending` on disk before it voted. So nothing depends on earlier voters
+ * any more.
+ */
+export const releases = (ending: Configuration, next: Configuration, leaver: ReplicaId): boolean =>
+	!hasVote(ending, leaver) && !hasVote(next, leaver);
+
+const hasVote = ({voters}: Configuration, member: ReplicaId): boolean => voters.some(({id}) => id === member);
+
+type Machine = Pick<StateMachine<never, never>, 'configuration' | 'membership'>;
+
+/**
+ * Tracks the members that are leaving and no longer have a vote, and withholds later slots from them. They
+ * stay connected until they are released, so that the new voters can fetch the log from them.
+ */
+export class HandOver<Sent extends Tagged> implements Transport<Sent> {
+	readonly #machine: Machine;
+	readonly #transport: Transport<Sent>;
+	readonly #peers: () => readonly ReplicaId[];
+	#cache: (Machine & {readonly departed: readonly ReplicaId[]}) | undefined;
+
+	constructor(machine: Machine, transport: Transport<Sent>, peers: () => readonly ReplicaId[]) {
+		this.#machine = machine;
+		this.#transport = transport;
+		this.#peers = peers;
+	}
+
+	/** The members that are waiting for their release. */
+	get departed(): readonly ReplicaId[] {
+		const {configuration, membership} = this.#machine;
+		if (this.#cache?.configuration !== configuration || this.#cache.membership !== membership)
+			this.#cache = {configuration, membership, departed: departedMembers(membership, configuration)};
+		return this.#cache.departed;
+	}
+
+	broadcast(messages: readonly Sent[]): void {
+		if (this.departed.length === 0) this.#transport.broadcast(messages);
+		else for (const peer of this.#peers()) this.send(peer, messages);
+	}
+
+	send(to: ReplicaId, messages: readonly Sent[]): void {
+		const isDeparted = this.departed.includes(to);
+		this.#transport.send(to, isDeparted ? messages.filter(each => !this.#isWithheld(each)) : messages);
+	}
+
+	#isWithheld(sent: Tagged): boolean {
+		const message = sent as Message<unknown>;
+		switch (message.type) {
+			// The proposal that ended the member's epoch may have been delayed by batching.
+			case 'accept':
+				return epochOf(message.view) >= this.#machine.configuration.epoch;
+			case 'request':
+			case 'logEntries':
+			case 'compacted':
+				return true;
+			default:
+				return false;
+		}
+	}
+}
+
+const departedMembers = ({peers, wantedVoters}: Membership, configuration: Configuration) =>
+	peers.flatMap(({id}) => (wantedVoters.includes(id) || hasVote(configuration, id) ? [] : [id]));

@@ -1,0 +1,37 @@
+import {expect, test} from '@jest/globals';
+import {readKnownReplicas} from '../../../source/chat/directory/known-replicas.ts';
+import {TestDirectory, waitUntil} from '../test-process.ts';
+
+const directory = new TestDirectory();
+
+test('a chat starts again after all replicas were killed in the middle of `remove`', async () => {
+	await directory.writeConfig(1);
+	const start = async (id: number) => {
+		const replica = directory.start(['replica', `${id}`, '--faults']);
+		await replica.untilListening();
+		return replica;
+	};
+	// Replica 0 starts last, so that another one leads.
+	const leavers = await Promise.all([1, 2].map(start));
+	expect(await directory.run(['--nick', 'ann'], 'before\n')).toMatchObject({code: 0});
+	const successor = await start(0);
+	expect(await directory.run(['--nick', 'ann', '--via', '0'], 'seen by all\n')).toMatchObject({code: 0});
+
+	// Replicas 1 and 2 decide that they leave, and replica 0 does not hear it.
+	expect(await directory.run(['loss', '1', '0'])).toMatchObject({code: 0});
+	const removal = await directory.run(['remove', '1', '2', '--via', '1', '--timeout', '3']);
+	expect(removal).toMatchObject({code: 4, stdout: ''});
+	for (const replica of [...leavers, successor]) {
+		expect(replica.stderr).not.toContain('has left the cluster');
+		await replica.stop('SIGKILL');
+	}
+
+	const cluster = directory.start(['cluster']);
+	await cluster.waitForLog(/r0 r1 r2 running/);
+	expect(await directory.run(['--nick', 'ann'], 'after\n')).toMatchObject({code: 0});
+	for (const id of [1, 2])
+		await cluster.waitForLog(new RegExp(`replica ${id} has left the cluster: it may be switched off`));
+	const known = () => readKnownReplicas(`${directory.path}/data/replicas`)?.places.map(({id}) => id);
+	await waitUntil(() => known()?.join() === '0', 'the list without the leavers');
+	expect((await directory.run(['export'])).stdout).toMatch(/before.*seen by all.*after/s);
+}, 180_000);

@@ -1,0 +1,149 @@
+import {execFileSync} from 'node:child_process';
+import {existsSync, readFileSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {describe, expect, test} from '@jest/globals';
+import {freePorts} from '../../source/demo/harness/cluster-files.ts';
+import {type Node, type NodeOptions, recoverCluster, startNode} from '../../source/node/index.ts';
+import {waitUntil} from '../cli/test-process.ts';
+import {onCleanup} from '../support/cleanup.ts';
+import {addressOf, directory, start, startThree, untilVoting} from './fixtures.ts';
+
+const removed = expect.objectContaining({code: 'REMOVED'});
+
+describe('removing a node', () => {
+	test('the only node hands over to a new one, and stops only when that one has everything', async () => {
+		const [one, two] = (await freePorts(2)) as [number, number];
+		const stopped = Promise.withResolvers<Error>();
+		const old = await start(one, {found: true, onStop: stopped.resolve});
+		await old.node.submit({key: 'a', value: 7});
+		const successor = await start(two, {join: [addressOf(one)]});
+		await old.node.remove(addressOf(one));
+		expect(await stopped.promise).toEqual(removed);
+		await successor.node.stop();
+
+		// The release is on the old node's disk: no peer is there to tell it again.
+		await expect(start(one, {})).rejects.toEqual(removed);
+		const {node} = await start(two, {});
+		expect(await node.submit({key: 'a', value: 8})).toBe(7);
+		expect(node.status().members).toEqual([{address: addressOf(two), isVoting: true, isLeaving: false}]);
+	});
+
+	test('a node that was removed while it was down learns that when it returns', async () => {
+		const {ports, nodes} = await startThree();
+		const [port] = await freePorts(1);
+		const fourth = await start(port!, {join: [addressOf(ports[0]!)]});
+		await nodes[2].node.stop();
+		await fourth.node.remove(addressOf(ports[2]!));
+		await waitUntil(() => fourth.node.status().members.length === 3, 'the release of the dead node');
+		const submitted = start(ports[2]!, {onStop() {}}).then(({node}) => node.submit({key: 'a', value: 1}));
+		await expect(submitted).rejects.toEqual(removed);
+	});
+
+	test('a node that is leaving can still admit its successor', async () => {
+		const {ports, nodes} = await startThree({onStop() {}});
+		await untilVoting(nodes[1], ports);
+		await nodes[0].node.remove(addressOf(ports[0]!));
+		const [port] = await freePorts(1);
+		const fourth = await start(port!, {join: [addressOf(ports[0]!)]});
+		await untilVoting(fourth, [ports[1]!, ports[2]!, port!]);
+	});
+});
+
+describe('an older copy of a directory', () => {
+	test('is refused, and nobody is told to wipe a node unless a majority is left', async () => {
+		const {ports, nodes} = await startThree();
+		const path = join(directory, `${ports[2]}`);
+		await untilVoting(nodes[2], ports);
+		await nodes[2].node.stop();
+		execFileSync('cp', ['-a', path, `${path}.copy`]);
+		const newer = await start(ports[2]!, {});
+		for (let value = 0; value < 10; value++) await newer.node.submit({key: 'a', value});
+		await newer.node.stop();
+		// A peer learns the length of the journal in the handshake.
+		const latest = await start(ports[2]!, {});
+		await latest.node.submit({key: 'a', value: 10});
+		await latest.node.stop();
+
+		const stopped = Promise.withResolvers<Error>();
+		const lines: string[] = [];
+		const options = {
+			directory: `${path}.copy`,
+			onStop: stopped.resolve,
+			log: (line: string) => lines.push(line),
+		};
+		start(ports[2]!, options).catch(stopped.resolve);
+		expect((await stopped.promise).message).toMatch(
+			/is an older copy.*if a majority of the others is running, start it .* otherwise call `recoverCluster`/,
+		);
+		expect(lines.filter(line => line.includes('empty'))).toEqual([]);
+	});
+});
+
+describe('recoverCluster', () => {
+	type Locks = Pick<NodeOptions<unknown, bigint | null, unknown>, 'apply' | 'snapshot' | 'restore'>;
+
+	/** The recipe from the documentation. */
+	async function importLocks(): Promise<() => Locks> {
+		const [, code] = /```js\n(\/\/ locks\.mjs.*?)```/s.exec(readFileSync('docs/node.md', 'utf8'))!;
+		const path = join(directory, 'locks.mjs');
+		writeFileSync(path, code!);
+		return (await import(path)).createLocks;
+	}
+
+	test('keeps what the survivor had, never lowers a fencing token, and shuts the old majority out', async () => {
+		const createLocks = await importLocks();
+		const ports = await freePorts(3);
+		const lines: string[] = [];
+		const optionsOf = (index: number, name = `${index}`) => ({
+			...createLocks(),
+			directory: join(directory, name),
+			address: addressOf(ports[index]!),
+			log: (line: string) => lines.push(line),
+		});
+		const run = async (options: NodeOptions<unknown, bigint | null, unknown>) => {
+			const node = await startNode(options);
+			onCleanup(() => node.stop());
+			return node;
+		};
+		const lock = (node: Node<unknown, bigint | null>, name: string, owner: string, id?: string) =>
+			node.submit({name, owner, ms: Number.POSITIVE_INFINITY}, {id});
+		const first = await run({...optionsOf(0), found: true});
+		const second = await run({...optionsOf(1), join: [addressOf(ports[0]!)]});
+		const survivor = await run({...optionsOf(2), join: [addressOf(ports[0]!)]});
+		await untilVoting({node: survivor}, ports);
+		const kept = await lock(survivor, 'kept', 'alice', 'request 1');
+		expect(await lock(survivor, 'kept', 'bob')).toBeNull();
+		const from = join(directory, '2');
+		await expect(recoverCluster({...optionsOf(2, 'new'), from})).rejects.toThrow('is in use');
+		const {slot} = survivor.status();
+		await survivor.stop();
+		await lock(first, 'lost', 'alice');
+		const lastOldToken = await lock(first, 'lost', 'alice');
+		await Promise.all([first.stop(), second.stop()]);
+
+		const recovery = await recoverCluster({...optionsOf(2, 'new'), from});
+		expect(recovery).toMatchObject({slot, otherMembers: ports.slice(0, 2).map(addressOf)});
+		expect(lines.at(-1)).toMatch(/^recovered the log up to slot \d+, proposed at .* are missing/);
+		await expect(recoverCluster({...optionsOf(2, 'new'), from})).rejects.toThrow('already holds a log');
+		const recovered = await run(optionsOf(2, 'new'));
+		expect(await lock(recovered, 'kept', 'bob')).toBeNull();
+		expect(await lock(recovered, 'kept', 'alice', 'request 1')).toBe(kept);
+		expect(await lock(recovered, 'lost', 'bob')).toBeGreaterThan(lastOldToken!);
+
+		await Promise.all([run(optionsOf(0)), run(optionsOf(1))]);
+		await waitUntil(() => lines.some(line => line.includes('belongs to another cluster')), 'the refusal');
+		const [port] = await freePorts(1);
+		const newcomer = await run({
+			...optionsOf(0, 'newcomer'),
+			address: addressOf(port!),
+			join: [addressOf(ports[2]!)],
+		});
+		expect(await lock(newcomer, 'lost', 'alice')).toBeNull();
+	}, 60_000);
+
+	test('refuses a directory that is not that of a node, and creates nothing', async () => {
+		const options = {...(await importLocks())(), directory: join(directory, 'new'), address: addressOf(1)};
+		await expect(recoverCluster({...options, from: join(directory, 'typo')})).rejects.toThrow('check `from`');
+		expect([existsSync(join(directory, 'typo')), existsSync(options.directory)]).toEqual([false, false]);
+	});
+});

@@ -1,0 +1,86 @@
+import {readdirSync} from 'node:fs';
+import {describe, expect, test} from '@jest/globals';
+import type {SnapshotRequest} from '../../source/node/snapshot-fetcher.ts';
+import {SnapshotFetcher} from '../../source/node/snapshot-fetcher.ts';
+import {SnapshotFiles} from '../../source/node/snapshot-files.ts';
+import {systemDisk} from '../../source/replication/index.ts';
+import {ManualClock} from '../replication/manual-clock.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+
+const partBytes = 10;
+
+/** A fetcher, and two peers with snapshots of their own. */
+function createTransfer() {
+	const clock = new ManualClock();
+	const host = {clock, disk: systemDisk};
+	const directories = [temporaryDirectory(), temporaryDirectory()] as const;
+	const peers = directories.map(directory => new SnapshotFiles(host, directory));
+	const requests: Array<readonly [peer: number, SnapshotRequest]> = [];
+	const installed: string[] = [];
+	const lines: string[] = [];
+	const fetcher = new SnapshotFetcher({
+		transfers: {send: (to, message) => requests.push([to, message as SnapshotRequest]), onProgress() {}},
+		appliedSlot: () => 0,
+		onSnapshot: content => installed.push(content.toString()),
+		nameOf: peer => `n${peer}`,
+		now: () => clock.now(),
+		log: line => lines.push(line),
+	});
+	const takeSnapshot = async (peer: number, slot: number) =>
+		peers[peer]!.setLatest(await peers[peer]!.write(slot, Buffer.from(`${slot}`.repeat(5 * partBytes))));
+	/** Answers the oldest request after a second. */
+	const answer = async (damage = (data: string) => data) => {
+		const [peer, request] = requests.shift()!;
+		const part = (await peers[peer]!.readPart(peers[peer]!.locate(request)!, partBytes))!;
+		clock.advance(1000);
+		fetcher.onPart(peer, {...part, data: damage(part.data)});
+	};
+	return {answer, clock, directories, fetcher, installed, lines, requests, takeSnapshot};
+}
+
+describe('a snapshot transfer', () => {
+	test('ends although the sender takes a new snapshot after every part, and reports its progress', async () => {
+		const {answer, clock, directories, fetcher, installed, lines, takeSnapshot} = createTransfer();
+		await takeSnapshot(0, 1);
+		fetcher.requestFrom(0);
+		for (let slot = 2; slot <= 6; slot++) {
+			await answer();
+			await takeSnapshot(0, slot);
+		}
+
+		expect(installed).toEqual(['1'.repeat(50)]);
+		expect(lines).toEqual([80, 100].map(percent => `fetching a snapshot of 0.0 MB from n0: ${percent} %`));
+		clock.advance(61_000);
+		await takeSnapshot(0, 7);
+		expect(readdirSync(directories[0])).toEqual(['snapshot-7']);
+	});
+
+	test('uses one peer at a time, and resumes with a peer that was silent', async () => {
+		const {answer, clock, fetcher, requests, takeSnapshot} = createTransfer();
+		await Promise.all([takeSnapshot(0, 1), takeSnapshot(1, 2)]);
+		const askedAfterHeartbeats = (...peers: readonly number[]) => {
+			requests.length = 0;
+			for (const peer of peers) fetcher.requestFrom(peer);
+			return requests.map(([peer, {fromByte}]) => [peer, fromByte]);
+		};
+		fetcher.requestFrom(0);
+		await answer();
+		expect(askedAfterHeartbeats(0, 1)).toEqual([]);
+		clock.advance(4000);
+		expect(askedAfterHeartbeats(1)).toEqual([[1, 0]]);
+		await answer();
+		clock.advance(30_001);
+		expect(askedAfterHeartbeats(0)).toEqual([[0, partBytes]]);
+	});
+
+	test('turns to another peer if the snapshot of one is damaged', async () => {
+		const {answer, fetcher, installed, lines, requests, takeSnapshot} = createTransfer();
+		await Promise.all([takeSnapshot(0, 1), takeSnapshot(1, 2)]);
+		fetcher.requestFrom(0);
+		while (requests.length > 0) await answer(data => data.replace('1', '7'));
+		expect(lines.at(-1)).toContain('the snapshot of n0 is damaged');
+		for (const peer of [0, 1]) fetcher.requestFrom(peer);
+		while (requests.length > 0) await answer();
+		expect(installed).toEqual(['2'.repeat(50)]);
+	});
+});

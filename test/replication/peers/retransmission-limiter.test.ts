@@ -1,0 +1,70 @@
+import {describe, expect, test} from '@jest/globals';
+import type {Message, OutgoingMessage} from '../../../source/consensus/index.ts';
+import {RetransmissionLimiter} from '../../../source/replication/peers/retransmission-limiter.ts';
+import type {Probe} from '../../../source/replication/wire/messages.ts';
+
+const valueWith = (length: number) => ({at: 1, requests: ['x'.repeat(length)]});
+const accept = (slot: number, length = 10_000): Message<string> => ({
+	type: 'accept',
+	view: 0,
+	slot,
+	value: valueWith(length),
+});
+const repeat = (message: Message<string>): OutgoingMessage<string> => ({to: 'all', message, isRepeat: true});
+
+/** The limiter of replica 0, which has the peers 1 and 2. */
+function createLimiter() {
+	const pings = new Map<number, Probe>();
+	const limiter = new RetransmissionLimiter<string>({
+		self: 0,
+		commands: {keyOf: command => command, sizeOf: command => command.length},
+		peers: () => [1, 2],
+		send: (to, probe) => pings.set(to, probe),
+	});
+	return {
+		receiversOf: (outgoing: OutgoingMessage<string>) => limiter.filter([outgoing]).map(({to}) => to),
+		answer: (peer: number) => limiter.onProbe(peer, {...pings.get(peer)!, type: 'pong'}),
+	};
+}
+
+describe('RetransmissionLimiter', () => {
+	test('passes first copies, and small retransmissions', () => {
+		const {receiversOf} = createLimiter();
+		expect(receiversOf({to: 'all', message: accept(1)})).toEqual(['all']);
+		expect(receiversOf(repeat(accept(2, 100)))).toEqual(['all']);
+	});
+
+	test('repeats a large proposal once for each answered probe', () => {
+		const {answer, receiversOf} = createLimiter();
+		const again = () => receiversOf(repeat(accept(1)));
+		expect([again(), again()]).toEqual([[0], [0]]);
+		answer(2);
+		expect([again(), again()]).toEqual([[0, 2], [0]]);
+	});
+
+	test('does not take the answer about one proposal for a later one', () => {
+		const {answer, receiversOf} = createLimiter();
+		receiversOf(repeat(accept(1)));
+		answer(1);
+		expect(receiversOf(repeat(accept(2)))).toEqual([0]);
+	});
+
+	test('treats a page of a promise that was sent before as a retransmission', () => {
+		const {answer, receiversOf} = createLimiter();
+		const promise = (view: number) =>
+			receiversOf({
+				to: 1,
+				message: {
+					type: 'promise',
+					view,
+					fromSlot: 1,
+					untilSlot: null,
+					accepted: [{view: 0, slot: 1, value: valueWith(10_000)}],
+					unknownThrough: 0,
+				},
+			});
+		expect([promise(1), promise(1)]).toEqual([[1], []]);
+		answer(1);
+		expect([promise(1), promise(4)]).toEqual([[1], [1]]);
+	});
+});

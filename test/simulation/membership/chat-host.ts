@@ -1,0 +1,152 @@
+import {addressOf, type ClusterConfig, defaults, withReplicas} from '../../../source/chat/cluster.ts';
+import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
+import {type ChatReplica, startChatReplica} from '../../../source/chat/server/chat-replica.ts';
+import {noChange, type ReplicaListState} from '../../../source/chat/state/replica-list.ts';
+import {normalizeRequest} from '../../../source/chat/state/requests.ts';
+import type {RequestResult, SubmittedRequest} from '../../../source/chat/state/types.ts';
+import {releasedError} from '../../../source/replication/disk/release-marker.ts';
+import {isReleasedError, randomId} from '../../../source/replication/index.ts';
+import {hostOf} from '../faulty-links.ts';
+import {dataDirectory, initialFiles} from '../founding.ts';
+import type {Crash} from '../simulated-machine.ts';
+import {type HostStatus, MemberHost, type Move} from './member-host.ts';
+import type {MembershipSimulation} from './membership-simulation.ts';
+
+/** Interval at which a request is submitted again, until it has a result. */
+const pollMs = 50;
+
+/** The content of DATA/replicas: the latest list of replicas that any replica in that DATA has applied. */
+export type KnownReplicasFile = {list: ReplicaListState};
+
+export const createKnownReplicasFile = (): KnownReplicasFile => ({list: noChange});
+
+/** A machine that runs a replica of the chat, and takes the place of its clients and of the command line. */
+export class ChatHost extends MemberHost {
+	readonly largeCommandLength = 3000;
+	readonly hasRetries = false;
+	readonly learnsOfRelease: boolean;
+	readonly #known: KnownReplicasFile;
+	#chat: ChatReplica | undefined;
+
+	/** `shared`: the file of a DATA that all replicas use, as on one computer. By default each has its own. */
+	constructor(simulation: MembershipSimulation, id: number, shared?: KnownReplicasFile) {
+		const {founders} = simulation;
+		super(simulation, id, initialFiles(id, id < founders ? founders : 0));
+		this.#known = shared ?? createKnownReplicasFile();
+		// A replica that was down during the whole move may know only others that are gone.
+		this.learnsOfRelease = shared !== undefined;
+	}
+
+	get status(): HostStatus | undefined {
+		if (!this.#chat) return undefined;
+		const {state, replica} = this.#chat;
+		const members = replica.machine.membership.peers.length;
+		return {length: state.position, members, voters: state.configuration.voters.length};
+	}
+
+	/** Opens a session, and writes one message in it. */
+	async submit(text: string): Promise<unknown> {
+		const head = this.#newClient();
+		const {client, nick} = head;
+		const opener = {person: client, nameKey: nick, claimsName: false, isTrusted: true, invitation: null};
+		const opened = await this.#request(normalizeRequest({...head, type: 'openSession', opener}));
+		if (opened.status !== 'opened') throw new Error(`a session was not opened: ${opened.status}`);
+		const {session} = opened;
+		const result = await this.#request({type: 'message', client, session, sequence: 1, nick, text});
+		return result.status === 'ok' ? result.position - 1 : result.status;
+	}
+
+	read(): Promise<number> {
+		const {replica, state} = this.#chat!;
+		return new Promise(resolve => replica.read(() => resolve(state.position)));
+	}
+
+	/** As `paxos-chat replace OLD=HOST:PORT…` does: writes the new list, and then starts the new replicas. */
+	async move({newcomers, leavers}: Move): Promise<boolean> {
+		const {cluster, replicas} = this.#chat!.replica.machine.membership;
+		if (newcomers.every(({id}) => id < replicas.nextId)) {
+			for (const host of newcomers) if (#known in host) host.#remember(replicas);
+			for (const host of newcomers) if (host.role === 'off') host.install();
+			return true;
+		}
+
+		const leaving = [...cluster.replicas.filter(({isLeaving}) => isLeaving), ...leavers].map(({id}) => id);
+		const places = [...cluster.replicas, ...newcomers].map(({id}) => ({
+			id,
+			host: hostOf(id),
+			port: 1,
+			...(leaving.includes(id) && ({isLeaving: true} as const)),
+		}));
+		const head = this.#newClient();
+		const change = {type: 'changeReplicas', person: head.client, places, after: replicas.slot} as const;
+		await this.#request(normalizeRequest({...head, ...change}));
+		return false;
+	}
+
+	override crash(crash?: Crash): void {
+		this.#chat = undefined;
+		super.crash(crash);
+	}
+
+	protected async launch(log: (line: string) => void, onStop: (error: Error) => void): Promise<void> {
+		const {id, simulation} = this;
+		const process = this.process!;
+		const {environment} = process;
+		const cluster = withReplicas(this.#configuredCluster, this.#known.list);
+		// The command line starts no replica that the list has dropped.
+		if (!addressOf(cluster, id)) throw releasedError(id);
+		const directory = await openReplicaDirectory({dataDirectory, id, host: environment});
+		const chat = await startChatReplica(environment, directory, {
+			cluster,
+			id,
+			log,
+			listener: {
+				onApplied(_slot, _value, {messages}) {
+					for (const {position, text} of messages)
+						simulation.check(() => simulation.history.onStored(id, position - 1, text));
+				},
+			},
+		});
+		if (!process.isAlive) return;
+		const remember = () => this.#remember(chat.replica.machine.membership.replicas);
+		remember();
+		chat.replica.observe({onMembership: remember});
+		void chat.replica.failure.then(onStop);
+		this.#chat = chat;
+	}
+
+	protected isRelease(error: Error): boolean {
+		return isReleasedError(error);
+	}
+
+	/** The content of cluster.json, which names only the founders. */
+	get #configuredCluster(): ClusterConfig {
+		const {checkpointBytes, founders, ids, settings} = this.simulation;
+		const replicas = ids.slice(0, founders).map(id => ({id, host: hostOf(id), port: 1, bind: hostOf(id)}));
+		// Every command opens a session, which must not expire before its message.
+		const {sessions} = defaults;
+		return {...defaults, ...settings, sessions, checkpointBytes, f: (founders - 1) / 2, replicas, open: true};
+	}
+
+	#remember(list: ReplicaListState): void {
+		if (list.slot > this.#known.list.slot) this.#known.list = list;
+	}
+
+	#newClient() {
+		return {client: randomId(this.process!.environment), nonce: 'first', nick: 'ada'};
+	}
+
+	/** Never settles if the process ends. */
+	#request(request: SubmittedRequest): Promise<RequestResult> {
+		const chat = this.#chat!;
+		const {clock} = this.process!.environment;
+		return new Promise(resolve => {
+			const poll = chat.replica.guard(() => {
+				const [result] = chat.submit([request], chat.voters.refusalReason).results;
+				if (result) resolve(result);
+				else clock.schedule(poll, pollMs);
+			});
+			poll();
+		});
+	}
+}

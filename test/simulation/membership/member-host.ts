@@ -1,0 +1,83 @@
+import type {Image} from '../../../source/simulation/simulated-disk.ts';
+import {InvariantViolation} from '../invariant-checker.ts';
+import {type Crash, SimulatedMachine} from '../simulated-machine.ts';
+import type {MembershipSimulation} from './membership-simulation.ts';
+
+/** What a running application reports. */
+export type HostStatus = {
+	/** The number of commands in its list. */
+	readonly length: number;
+	readonly members: number;
+	readonly voters: number;
+};
+
+/** A change of members: the newcomers take the places of the leavers. */
+export type Move = {readonly newcomers: readonly MemberHost[]; readonly leavers: readonly MemberHost[]};
+
+/** A machine of a `MembershipSimulation`. A subclass runs one application on it, with its real start-up. */
+export abstract class MemberHost extends SimulatedMachine {
+	/** The operator's intention for this machine. One that is `off` is never started. */
+	role: 'off' | 'member' | 'leaver' = 'off';
+	protected readonly simulation: MembershipSimulation;
+
+	constructor(simulation: MembershipSimulation, id: number, files?: Image) {
+		super(simulation, id, files);
+		this.simulation = simulation;
+	}
+
+	/** Undefined until the start has finished. */
+	abstract get status(): HostStatus | undefined;
+	/** The length of a large command, in characters. */
+	abstract readonly largeCommandLength: number;
+	/** True if the application recognizes a retry on another machine, and keeps the order of one machine's calls. */
+	abstract readonly hasRetries: boolean;
+	/** True if this machine can always find out that it was released. */
+	abstract readonly learnsOfRelease: boolean;
+
+	/** Resolves with the index of the command in the list. */
+	abstract submit(command: string): Promise<unknown>;
+	/** Resolves with the length of the list, as a linearizable read. */
+	abstract read(): Promise<number>;
+	/** Makes one attempt at a move, as an operator would on this machine. Resolves with whether it is in the log. */
+	abstract move(move: Move): Promise<boolean>;
+	/** Starts the application in the current process. */
+	protected abstract launch(log: (line: string) => void, onStop: (error: Error) => void): Promise<void>;
+	/** Returns true if the error says that the machine may be switched off. */
+	protected abstract isRelease(error: Error): boolean;
+
+	/** Adds this machine to those that the operator runs. */
+	install(): void {
+		if (this.role === 'off') this.role = 'member';
+		this.start();
+	}
+
+	start(): void {
+		if (this.process || this.role === 'off') return;
+		const {trace} = this.simulation;
+		const process = this.spawn();
+		const log = (line: string) => trace.add('replica', () => `n${this.id} ${line}`);
+		const onStop = (error: Error) => process.dispatch(() => this.#onStop(error));
+		this.slowDownSyncs();
+		log('starts');
+		this.launch(log, onStop).catch(onStop);
+	}
+
+	override crash(crash?: Crash): void {
+		if (this.process) this.simulation.trace.add('replica', () => `n${this.id} crashes`);
+		super.crash(crash);
+	}
+
+	switchOff(): void {
+		this.crash();
+		this.role = 'off';
+	}
+
+	#onStop(error: Error): void {
+		const {simulation} = this;
+		simulation.trace.add('replica', () => `n${this.id} stops: ${error.message}`);
+		if (this.role !== 'leaver' || !this.isRelease(error))
+			simulation.fail(new InvariantViolation('no false alarm', `n${this.id} stops: ${error.message}`));
+		simulation.cover('a released member stopped');
+		this.switchOff();
+	}
+}

@@ -1,0 +1,116 @@
+import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
+import type {MemberHost} from './member-host.ts';
+import type {MembershipSimulation} from './membership-simulation.ts';
+
+/** Probability of a sudden fault per event. */
+const faultChance = 0.004;
+/** Probability that a change of voters, or a request to join, is hit by a fault that aims at it. */
+const aimedChance = 0.3;
+
+/** Injects the sudden faults of a `MembershipSimulation`. All of them are temporary, and end with the healing. */
+export class MembershipFaults {
+	readonly #simulation: MembershipSimulation;
+	/** The epochs whose first slot has been seen on the wire. */
+	readonly #seenEpochs = new Set<string>();
+
+	constructor(simulation: MembershipSimulation) {
+		this.#simulation = simulation;
+		simulation.joinNetwork.onJoin = sender => this.#onJoin(simulation.hosts[Number(sender)]!);
+	}
+
+	/** See `World.advance`. */
+	onEvent(): boolean {
+		const {hosts, joinNetwork, random} = this.#simulation;
+		if (!random.chance(faultChance)) return false;
+		const host = random.pick(hosts.filter(({role}) => role !== 'off'));
+		this.#injectOneOf({
+			crash: () => this.#crash(host),
+			'crash in a write': () => this.#crash(hosts.find(({isWriting}) => isWriting)),
+			'crash in a compaction': () => this.#crashAfterSnapshot(host),
+			blackout: () => this.#crashAll(),
+			pause: () => {
+				host.pause();
+				this.#later(() => host.unpause());
+			},
+			cut: () => this.#isolate(host),
+			'narrow link': () => {
+				this.#simulation.narrowLinksTo(host, 50);
+				this.#later(() => this.#simulation.links.bandwidths.clear());
+			},
+			reset: () => host.resetConnections(),
+			'repeated join': () => joinNetwork.recorded.length > 0 && random.pick(joinNetwork.recorded)(),
+		});
+		return true;
+	}
+
+	/** Aims faults at the moment at which one set of voters hands over to the next. */
+	onPacket(packet: string): void {
+		const {eventQueue, hosts, isHealed, random} = this.#simulation;
+		const [, epoch] = /"next\\":\{\\"epoch\\":(\d+)/.exec(packet) ?? [];
+		if (isHealed || epoch === undefined || this.#seenEpochs.has(epoch)) return;
+		this.#seenEpochs.add(epoch);
+		if (!random.chance(aimedChance)) return;
+		const staying = hosts.filter(({role}) => role === 'member');
+		this.#injectOneOf({
+			'blackout in a hand-over': () =>
+				eventQueue.schedule(
+					random.below(4 * unitsPerTick),
+					() => this.#simulation.isHealed || this.#crashAll(),
+				),
+			'successors cut off in a hand-over': () => {
+				for (const host of staying) this.#isolate(host);
+				this.#later(() => this.#crashAll());
+			},
+		});
+	}
+
+	#injectOneOf(faults: Readonly<Record<string, () => unknown>>): void {
+		const simulation = this.#simulation;
+		const [name, inject] = simulation.random.pick(Object.entries(faults));
+		simulation.trace.add('replica', () => `fault: ${name}`);
+		inject();
+		simulation.eventCount++;
+		simulation.cover(`fault: ${name}`);
+	}
+
+	/** Lets a request to join outlive its sender. Returns whether it is delivered now. */
+	#onJoin(sender: MemberHost): boolean {
+		const {eventQueue, isHealed, joinNetwork, random} = this.#simulation;
+		if (isHealed || !random.chance(aimedChance)) return true;
+		this.#simulation.cover('fault: late join');
+		eventQueue.schedule(0, () => this.#crash(sender));
+		eventQueue.schedule(random.between(100, 2000), joinNetwork.recorded.at(-1)!);
+		return false;
+	}
+
+	#later(run: () => void): void {
+		const {eventQueue, random} = this.#simulation;
+		eventQueue.schedule(random.between(20, 600), () => this.#simulation.isHealed || run());
+	}
+
+	#crash(host: MemberHost | undefined): void {
+		const {random, isHealed} = this.#simulation;
+		if (!host?.process || isHealed) return;
+		host.crash({isNoticed: random.chance(0.5), isPowerCut: random.chance(0.5)});
+		this.#later(() => host.start());
+	}
+
+	#crashAll(): void {
+		for (const host of this.#simulation.hosts) this.#crash(host);
+	}
+
+	#isolate({id}: MemberHost): void {
+		const {links} = this.#simulation;
+		links.isolate(id);
+		this.#later(() => links.rejoin(id));
+	}
+
+	/** Crashes a machine soon after it has synced its next snapshot, while it replaces the older one. */
+	#crashAfterSnapshot(host: MemberHost): void {
+		const {eventQueue, random} = this.#simulation;
+		host.disk.onSynced = path => {
+			if (path.includes('snapshot'))
+				eventQueue.schedule(random.below(3 * unitsPerTick), () => this.#crash(host));
+		};
+	}
+}

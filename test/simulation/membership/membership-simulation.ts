@@ -1,0 +1,302 @@
+import {majorityOf} from '../../../source/consensus/index.ts';
+import type {Settings as LibrarySettings} from '../../../source/replication/settings.ts';
+import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
+import {type FaultProfile, noFaults} from '../fault-kinds.ts';
+import {InvariantViolation} from '../invariant-checker.ts';
+import {type Settings, toLibrarySettings} from '../simulation.ts';
+import {World} from '../world.ts';
+import {CatchUpTraffic} from './catch-up-traffic.ts';
+import {ChatHost, createKnownReplicasFile} from './chat-host.ts';
+import {History, titleOf} from './history.ts';
+import {JoinNetwork} from './join-channel.ts';
+import type {MemberHost, Move} from './member-host.ts';
+import {MembershipFaults} from './membership-faults.ts';
+import {NodeHost} from './node-host.ts';
+
+const faults: FaultProfile = {
+	...noFaults,
+	loss: 0.03,
+	duplicate: 0.03,
+	late: 0.03,
+	writeDelay: [0, 10],
+	drift: 0.1,
+};
+/** The time within which a healed cluster must serve: timeouts may have grown, and a join is retried slowly. */
+const healingUnits = 12_000;
+/** The number of large commands that one member misses before the healing. */
+const backlogCommands = 24;
+/** The bandwidth, in bytes per unit of time, over which that member has to catch up: 20 KB a second. */
+const backlogBandwidth = 100;
+
+export type MembershipOptions = {
+	readonly application: 'node' | 'chat';
+	readonly settings: Settings;
+	/** The number of members, before and after each move. */
+	readonly members: number;
+	/** For each move, the number of members that new machines replace. */
+	readonly moves: readonly number[];
+};
+
+/** A call of `submit` that has not returned. */
+type Call = {readonly host: MemberHost; readonly process: unknown; readonly observedLength: number};
+
+/**
+ * A cluster whose members are replaced under faults, from one seed. Afterwards it checks liveness, as
+ * TigerBeetle's simulator does: the network is healed, every machine that was not released is started, and
+ * within a bound every request must be answered, every move be complete and every state be equal.
+ */
+export class MembershipSimulation extends World {
+	readonly history = new History();
+	readonly joinNetwork = new JoinNetwork();
+	readonly settings: LibrarySettings;
+	readonly checkpointBytes: number;
+	readonly founders: number;
+	readonly hosts: readonly MemberHost[];
+	isHealed = false;
+	/** The longest wait for a result after the healing, in ticks. */
+	slowestTicks = 0;
+	readonly #options: MembershipOptions;
+	readonly #faults: MembershipFaults;
+	readonly #traffic = new CatchUpTraffic();
+	/** By command, in the order of submission. */
+	readonly #calls = new Map<string, Call>();
+	/** The moves that are not in the log yet, each with the number of its first newcomer and their count. */
+	readonly #pendingMoves: Array<{readonly firstId: number; readonly count: number; move?: Move}> = [];
+	#commandCount = 0;
+	/** All founders have decided a command together, so that one of them may be lost for good. */
+	#isRedundant = false;
+
+	constructor(seed: number, options: MembershipOptions) {
+		const {application, members, moves, settings} = options;
+		super(
+			seed,
+			moves.reduce((sum, count) => sum + count, members),
+			faults,
+		);
+		const {random} = this;
+		this.#options = options;
+		// A replica that is behind catches up either from the log of its peers or from a snapshot.
+		this.settings = toLibrarySettings({...settings, retainBytes: random.pick([settings.retainBytes, 1e6])});
+		this.checkpointBytes = random.pick([600, 2000, 5000]);
+		this.founders = members;
+		const sharedFile = random.chance(0.5) ? createKnownReplicasFile() : undefined;
+		this.hosts = this.ids.map(id =>
+			application === 'node' ? new NodeHost(this, id) : new ChatHost(this, id, sharedFile),
+		);
+		this.#faults = new MembershipFaults(this);
+		this.links.onArrival = (from, to, packet) => {
+			this.#faults.onPacket(packet);
+			this.#traffic.onPacket(from, to, packet);
+		};
+	}
+
+	get members(): readonly MemberHost[] {
+		return this.hosts.filter(({role}) => role === 'member');
+	}
+
+	/** Runs a phase with faults until `events` have happened, heals everything, and requires progress. */
+	async run(events: number): Promise<void> {
+		const {members, moves} = this.#options;
+		for (const host of this.hosts.slice(0, members)) host.install();
+		for (let client = 0; client < 3; client++) this.#callForever();
+		this.#operateForever();
+		const phaseEvents = events / (moves.length + 1);
+		await this.#injectFaults(phaseEvents);
+		let firstId = members;
+		for (const count of moves) {
+			this.#pendingMoves.push({firstId, count});
+			firstId += count;
+			await this.#injectFaults(phaseEvents);
+		}
+
+		const laggard = this.random.chance(0.5) ? await this.#buildBacklog() : undefined;
+		this.#heal();
+		if (laggard) this.narrowLinksTo(laggard, backlogBandwidth);
+		await this.#requireProgress();
+	}
+
+	/** Runs a check in a place where a process would catch its exception. */
+	check(run: () => void): void {
+		try {
+			run();
+		} catch (error) {
+			this.fail(error as Error);
+		}
+	}
+
+	/** Limits the links to a machine to this many bytes per unit of time. */
+	narrowLinksTo({id}: MemberHost, bandwidth: number): void {
+		for (const peer of this.ids) this.links.bandwidths.set(`${peer}>${id}`, bandwidth);
+	}
+
+	async #injectFaults(events: number): Promise<void> {
+		const lastEvent = this.eventCount + events;
+		// A cluster that has died produces no events.
+		const end = this.eventQueue.now + 30 * events;
+		while (this.eventCount < lastEvent && this.eventQueue.now < end) await this.advance(100, this.#faults);
+	}
+
+	/** The operator makes one move after the other, and repeats each until it is in the log. */
+	#operateForever(): void {
+		this.eventQueue.schedule(100, () => this.#operateForever());
+		const [pending] = this.#pendingMoves;
+		if (!pending) return;
+		pending.move ??= this.#planMove(pending.firstId, pending.count);
+		const {move} = pending;
+		const onAttempt = (isDone: boolean) =>
+			isDone && this.#pendingMoves[0] === pending && this.#pendingMoves.shift();
+		this.#onAnyHost(host => host.move(move).then(onAttempt, error => this.#onCallFailed(host, error)));
+	}
+
+	#planMove(firstId: number, count: number): Move {
+		const {founders, random} = this;
+		const candidates = [...this.members];
+		const leavers = Array.from(
+			{length: count},
+			() => candidates.splice(random.below(candidates.length), 1)[0]!,
+		);
+		const isFirst = firstId === founders;
+		for (const host of leavers) host.role = 'leaver';
+		this.trace.add('replica', () => `the operator replaces ${leavers.map(({id}) => `n${id}`).join(' ')}`);
+		if (count === founders) this.cover('all members were replaced at once');
+		else if (count >= majorityOf(founders)) this.cover('a majority was replaced at once');
+		else if (isFirst && this.#isRedundant && random.chance(0.5)) {
+			this.cover('a dead member was replaced');
+			leavers[0]!.switchOff();
+		}
+
+		return {newcomers: this.hosts.slice(firstId, firstId + count), leavers};
+	}
+
+	/** Makes a call in the process of a random machine, unless that has not started. */
+	#onAnyHost(call: (host: MemberHost) => void): void {
+		const host = this.random.pick(this.hosts.filter(({role}) => role !== 'off'));
+		host?.process?.dispatch(() => host.status && call(host));
+	}
+
+	#callForever(): void {
+		if (this.isHealed) return;
+		const {random} = this;
+		this.#onAnyHost(host => {
+			if (random.chance(0.3)) this.#read(host);
+			else if (!this.#retry(host)) this.#submit(host, this.#newCommand(host, random.chance(0.03)));
+		});
+		this.eventQueue.schedule(1 + random.below(150), () => this.#callForever());
+	}
+
+	#newCommand({largeCommandLength}: MemberHost, isLarge = false): string {
+		const command = `command ${++this.#commandCount}`.padEnd(isLarge ? largeCommandLength : 0, '.');
+		this.history.onSubmitted(command);
+		return command;
+	}
+
+	/** Repeats a command whose process has crashed. Returns false if there is none. */
+	#retry(host: MemberHost): boolean {
+		const [command, call] = [...this.#calls].find(([, each]) => each.host.process !== each.process) ?? [];
+		if (!host.hasRetries || command === undefined) return false;
+		this.cover('a command was retried with its id');
+		this.#calls.delete(command);
+		this.#submit(host, command, call!.observedLength);
+		return true;
+	}
+
+	#submit(host: MemberHost, command: string, observedLength = this.history.observedLength): void {
+		const {founders, history} = this;
+		const haveAllVotes = host.status?.voters === founders;
+		const earlier = [...this.#calls.values()].filter(({process}) => process === host.process);
+		this.eventCount++;
+		this.#calls.set(command, {host, process: host.process, observedLength});
+		const onResult = (index: unknown) => {
+			history.onAcknowledged(command, index, observedLength);
+			this.#isRedundant ||= haveAllVotes;
+			if (host.hasRetries && [...this.#calls.values()].some(call => earlier.includes(call)))
+				throw new InvariantViolation(
+					'order',
+					`"${titleOf(command)}" overtook an earlier call on n${host.id}`,
+				);
+		};
+		const end = (check: () => void) => {
+			this.#calls.delete(command);
+			this.check(check);
+		};
+		host.submit(command).then(
+			index => end(() => onResult(index)),
+			error => end(() => this.#onCallFailed(host, error)),
+		);
+	}
+
+	#onCallFailed(host: MemberHost, error: Error): void {
+		if (host.role === 'member') this.fail(error);
+	}
+
+	#read(host: MemberHost): void {
+		const {history} = this;
+		const {observedLength} = history;
+		host.read().then(
+			length => this.check(() => history.onRead(length, observedLength)),
+			() => this.cover('a read timed out'),
+		);
+	}
+
+	/** Cuts one member off while the others decide large commands. Returns that member. */
+	async #buildBacklog(): Promise<MemberHost | undefined> {
+		const {links, members, random} = this;
+		const [laggard, writer] = random.chance(0.5) ? members : members.toReversed();
+		if (!laggard || !writer) return undefined;
+		this.#endFaults();
+		links.isolate(laggard.id);
+		await this.advance(200);
+		const lastLength = this.history.commands.length + backlogCommands;
+		for (let count = 0; count < backlogCommands; count++)
+			if (writer.status) this.#submit(writer, this.#newCommand(writer, true));
+		const end = this.eventQueue.now + healingUnits / 10;
+		while (this.history.commands.length < lastLength && this.eventQueue.now < end) await this.advance(20);
+		return laggard;
+	}
+
+	#endFaults(): void {
+		this.isHealed = true;
+		this.faults = noFaults;
+		this.links.heal();
+		for (const host of this.hosts) host.repair();
+		for (const host of this.hosts) host.start();
+	}
+
+	#heal(): void {
+		this.#endFaults();
+		this.#traffic.startCounting();
+		this.trace.add('replica', () => 'healed');
+	}
+
+	async #requireProgress(): Promise<void> {
+		const {founders, history, hosts} = this;
+		await this.#waitUntilNone(
+			'cannot be replaced',
+			() => this.#pendingMoves[0] && hosts[this.#pendingMoves[0].firstId],
+		);
+		const {members} = this;
+		await this.#waitUntilNone('does not start', () => members.find(({status}) => !status));
+		const startedAt = this.eventQueue.now;
+		for (const host of members) this.#submit(host, this.#newCommand(host));
+		const isWaiting = ({host, process}: Call) => host.role === 'member' && host.process === process;
+		await this.#waitUntilNone('has no result', () => [...this.#calls.values()].find(isWaiting)?.host);
+		this.slowestTicks = (this.eventQueue.now - startedAt) / unitsPerTick;
+		await this.#waitUntilNone('does not see the hand-over end', () =>
+			members.find(({status}) => status?.members !== founders || status.voters !== founders),
+		);
+		await this.#waitUntilNone('is not released', () =>
+			hosts.find(({role, learnsOfRelease}) => role === 'leaver' && learnsOfRelease),
+		);
+		await this.#waitUntilNone('does not catch up', () =>
+			members.find(({status}) => status?.length !== history.commands.length),
+		);
+		if (this.#traffic.check(hosts.length - 1) > 50_000) this.cover('a member caught up with a large backlog');
+	}
+
+	async #waitUntilNone(problem: string, find: () => MemberHost | undefined): Promise<void> {
+		const end = this.eventQueue.now + healingUnits;
+		while (find() && this.eventQueue.now < end) await this.advance(20);
+		const host = find();
+		if (host) throw new InvariantViolation('liveness', `n${host.id} ${problem} after the healing`);
+	}
+}
