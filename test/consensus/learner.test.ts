@@ -109,3 +109,15 @@ test('stops the replica when two values are decided for one slot', () => {
 		'agreement',
 	);
 });
+
+test('keeps more of the log for a replica that is behind if the checkpoint asks for that', () => {
+	const core = new CoreHarness(1);
+	core.receive(0, {type: 'logEntries', fromSlot: 1, values: [one], deliveredSlot: 1});
+	core.step({
+		type: 'compact',
+		slot: 1,
+		configuration: core.replica.voters.configuration,
+		extraRetainBytes: 1,
+	});
+	expect(core.receive(2, {type: 'logRequest', fromSlot: 1}).takeMessages('logEntries')).toHaveLength(1);
+});

@@ -170,7 +170,14 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		policy.onHeartbeat(1, 500);
 		expect(changes.refusalReason).toBe('too few replicas have a vote: waiting for r1 r2');
 		expect(proposed).toEqual([]);
-		policy.onHeartbeat(1, 990);
+		// The first round took too long, and in the second the replica is still a few slots behind.
+		now = 5000;
+		core.learner.deliveredSlot = 1010;
+		policy.onHeartbeat(1, 1000);
+		policy.onHeartbeat(1, 1005);
+		expect(proposed).toEqual([]);
+		core.learner.deliveredSlot = 1020;
+		policy.onHeartbeat(1, 1010);
 		expect(proposed).toEqual([{epoch: 4, voters: votersOf('0a 1a')}]);
 		core = coreOf('0a 1a');
 		expect([changes.refusalReason, changes.hasQuorum, policy.active]).toEqual([undefined, true, [0, 1]]);

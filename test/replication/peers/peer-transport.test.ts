@@ -287,19 +287,40 @@ describe('PeerTransport: refused handshakes', () => {
 		expect(zero.connectedPeers).toEqual([]);
 	});
 
-	test('meets a replica that came while it was away, but none that has left', async () => {
+	test('admits a replica that its log does not know yet, and tells a released one so', async () => {
 		const [one, two, three] = [await listen(1), await listen(2), await listen(3)];
-		two.open(addressesOf([{id: 0, port: 1}, two]));
+		two.open(addressesOf([two]));
+		two.transport.setMembers({peers: addressesOf([{id: 0, port: 1}, two]), nextId: 3});
 		three.open(addressesOf([two, three]));
 		await until(() => two.connectedPeers.includes(3) && three.connectedPeers.includes(2));
 		one.open(addressesOf([one, two]));
 		await until(() => one.logLines.length > 0);
-		expect(one.logLines[0]).toMatch(/replica 1, which is not a peer/);
+		expect(one.logLines[0]).toBe('released');
 		expect(two.connectedPeers).toEqual([3]);
 	});
 
+	test('keeps the present members while it replays a log that names only former ones', async () => {
+		const [zero, one, two] = await connectPeers(3);
+		two.transport.setMembers({peers: addressesOf([zero]), nextId: 1});
+		expect(two.connectedPeers).toEqual([0, 1]);
+		two.transport.setMembers({peers: addressesOf([one, two]), nextId: 3});
+		expect(two.connectedPeers).toEqual([1]);
+	});
+
+	test('does not believe a release without its proof', async () => {
+		const server = await rawServer(socket =>
+			answerHello(socket, (send, dialed) => {
+				const storage = storageClaimOf(1);
+				send('released', {id: 1, ...storage, proof: proofOf(secret, 'server', {...dialed, storage})});
+			}),
+		);
+		const zero = await openAlone(server.port);
+		await until(() => zero.logLines.length > 0);
+		expect(zero.logLines).toEqual([expect.stringMatching(/cannot prove that it knows the secret/)]);
+	});
+
 	const invalidHellos: ReadonlyArray<[string, (hello: ReturnType<typeof helloTo>) => unknown, RegExp]> = [
-		['its own id', hello => ({...hello, id: 0}), /replica 0, which is not a peer/],
+		['its own id', hello => ({...hello, id: 0}), /the same id was started twice/],
 		['an id that does not exist', hello => ({...hello, id: 3}), /cannot prove/],
 		['an id that it does not prove', hello => ({...hello, id: 2}), /cannot prove/],
 		[

@@ -42,7 +42,7 @@ describe('a replica', () => {
 		await Promise.all([cluster.stop(1), cluster.stop(2)]);
 		await untilHealthIs([503, 'no quorum: r0 reaches 1 of 3 voters, with itself\n']);
 		const [, after] = await ask('/metrics');
-		for (const line of ['healthy 0', 'has_quorum 0', 'voters 3', 'voters_reached 1'])
+		for (const line of ['healthy 0', 'has_quorum 0', 'leading 0', 'voters 3', 'voters_reached 1'])
 			expect(after).toContain(`\npaxos_chat_${line}\n`);
 	});
 
