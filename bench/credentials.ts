@@ -5,5 +5,5 @@ import {readSecret} from '../dist/source/chat/directory/cluster-secret.js';
 /** Credentials with the secret of a BenchCluster, because the writing rate of others is limited. */
 export const readCredentials = async (configPath: string): Promise<Credentials> => ({
 	...newCredentials(),
-	secret: await readSecret(join(dirname(configPath), 'data')),
+	secret: await readSecret({data: join(dirname(configPath), 'data')}),
 });

@@ -61,5 +61,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            The certificate of the replica at {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. Put a new one
-            into cluster.json on all machines, restart the replicas, and send the file to everybody who has joined.
+            The certificate of the replica at {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. The chat will
+            continue, but Prometheus will not read it. Renew it with the same key in cluster.json, and restart the replicas.

@@ -59,7 +59,7 @@ describe.each(documents)('%s', path => {
 		expect(text).not.toMatch(
 			/(?:^|[\s`"'(=])\/(?:home|root|tmp|Users|work|mnt|usr|var)\/(?!lib\/paxos-chat)/m,
 		);
-		expect(text).not.toMatch(/\bregistry\b|npmjs|https?:\/\//);
+		expect(text).not.toMatch(/\bregistry\b|npmjs|https?:\/\/(?!localhost:)/);
 	});
 
 	test('has readable lines', () => {

@@ -5,4 +5,5 @@
 export const systemDisk = undefined;
 export const systemHost = undefined;
 export const createPrivateFile = undefined;
+export const readMountedFile = undefined;
 export const createSystemEnvironment = undefined;

@@ -32,6 +32,9 @@ export const replicaId = (max: number): ArgumentType<number> => ({
 	parse: text => integer(0, max).parse(text.replace(/^r/, '')),
 });
 
+/** Ids are not reused, so they can exceed the size of a cluster. */
+export const anyReplicaId = replicaId(1000);
+
 const decimalPattern = /^(?:\d{1,15}(?:\.\d{0,15})?|\.\d{1,15})$/;
 
 export const seconds: ArgumentType<number> = {

@@ -215,18 +215,28 @@ export const commands = {
 	},
 	secret: {
 		group: 'Operate',
-		description: 'found a cluster that spans several machines',
+		description: 'create the secret of a cluster on several machines',
 		arguments: '',
 		flags: ['metrics'],
 		examples: [
 			['paxos-chat secret', 'run once, then copy DATA/secret and cluster.json to the other machines'],
+			['paxos-chat secret --secret-file secret', 'for containers; start all replicas, then run `found`'],
 			['paxos-chat secret --metrics', 'print the token for a remote Prometheus'],
 		],
 		notes: [
-			'Creates DATA/secret, and writes a certificate into cluster.json. The replica on this machine is the',
-			'first leader.',
+			'Creates DATA/secret, writes a certificate into cluster.json, and founds the cluster with replica 0,',
+			'or the one that --id names, on this machine. With --secret-file it founds nothing.',
 		],
 		run: async (_, flags) => (await import('../commands/secret.ts')).secret(flags),
+	},
+	found: {
+		group: 'Operate',
+		description: 'found a cluster whose replicas all run empty',
+		arguments: '',
+		flags: [],
+		examples: [['paxos-chat found', 'run once, after the first start of replicas that use --secret-file']],
+		notes: ['Requires the secret, and an answer from every replica. Fails if any of them has a log.'],
+		run: async (_, flags) => (await import('../commands/found.ts')).foundRunningCluster(flags),
 	},
 	cluster: {
 		group: 'Operate',
@@ -235,6 +245,7 @@ export const commands = {
 		flags: ['noFaults', 'replicas'],
 		examples: [
 			['paxos-chat cluster', 'until Ctrl+C'],
+			['paxos-chat cluster 1', 'on the machine of replica 1; the id is needed only at its first start'],
 			['paxos-chat cluster --no-faults', 'the same, but refuse kill, skip, loss and isolate'],
 		],
 		notes: ['If some of them are already running, it starts the others and exits.'],
@@ -243,7 +254,7 @@ export const commands = {
 	replica: {
 		group: 'Operate',
 		description: 'run one replica in the foreground',
-		arguments: 'ID',
+		arguments: '[ID]',
 		flags: ['skip', 'loss', 'faults', 'trace'],
 		examples: [
 			['paxos-chat replica 0', 'replica 0 of cluster.json'],
@@ -273,7 +284,7 @@ export const commands = {
 		group: 'Operate',
 		description: 'add replicas to a running cluster',
 		arguments: 'HOST:PORT…',
-		flags: [],
+		flags: ['force'],
 		examples: [
 			['paxos-chat add dog.example.org:7100 eel.example.org:7100', 'grow from three replicas to five'],
 		],
@@ -295,7 +306,7 @@ export const commands = {
 		group: 'Operate',
 		description: 'give replicas a new machine or new storage',
 		arguments: 'ID[=HOST:PORT]…',
-		flags: [],
+		flags: ['force'],
 		examples: [
 			['paxos-chat replace 2=dog.example.org:7100', 'move replica 2 to another machine, where it becomes r3'],
 			[
@@ -314,6 +325,15 @@ export const commands = {
 				? (await import('../commands/machines.ts')).move(args, flags)
 				: (await import('../commands/replace.ts')).replace(args, flags),
 	},
+	cancel: {
+		group: 'Operate',
+		description: 'take back an unfinished add or replace',
+		arguments: '',
+		flags: [],
+		examples: [['paxos-chat cancel', 'for example after a typo in an address']],
+		notes: ['Requires DATA/secret. Replicas that have no vote yet are dropped, and leaving ones stay.'],
+		run: async (_, flags) => (await import('../commands/machines.ts')).cancel(flags),
+	},
 	verify: {
 		group: 'Operate',
 		description: 'check the journals and chat logs in DATA',
@@ -331,7 +351,7 @@ export const commands = {
 			['paxos-chat backup monday', '`paxos-chat restore monday --data new` starts a cluster from the copy'],
 		],
 		notes: [
-			'DIRECTORY must not exist yet. The copy includes the members. Exits with 4 if no majority confirms',
+			'DIRECTORY must be empty or missing. The copy includes the members. Exits with 4 if no majority confirms',
 			'that it is complete.',
 		],
 		run: async (args, flags) => (await import('../commands/backup.ts')).backup(args, flags),
@@ -340,15 +360,15 @@ export const commands = {
 		group: 'Operate',
 		description: 'create a new cluster from a backup',
 		arguments: 'SOURCE',
-		flags: ['last'],
+		flags: ['last', 'asConfigured'],
 		examples: [
 			['paxos-chat restore monday', 'from a backup, or from the DATA of another cluster'],
 			['paxos-chat restore data.old --last 1000', 'keep only the latest 1000 messages'],
 			['paxos-chat restore chat.log --data new', 'from a single file: messages, rooms and topics only'],
 		],
 		notes: [
-			'DATA must not exist yet, and SOURCE is not changed. Reports what is missing, and exits with 6 if the',
-			'cause is damage.',
+			'DATA must be empty or missing, and SOURCE is not changed. Reports what is missing, and exits with 6',
+			'if the cause is damage. On several machines, run it on one: the others fetch the log from there.',
 		],
 		run: async (args, flags) => (await import('../commands/restore.ts')).restore(args, flags),
 	},

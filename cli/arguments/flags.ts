@@ -2,6 +2,7 @@ import {builtInConfig, usualConfig} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {
 	type ArgumentType,
+	anyReplicaId,
 	integer,
 	listenAddress,
 	nick,
@@ -9,7 +10,6 @@ import {
 	parseValue,
 	path,
 	probability,
-	replicaId,
 	seconds,
 } from './argument-types.ts';
 
@@ -42,8 +42,10 @@ export const flagTable = {
 		'cluster configuration (cluster.json, else the cluster you joined, else three local replicas)',
 	),
 	data: valueFlag('DATA', path, 'directory for the secret, journals and logs (data)'),
+	secretFile: valueFlag('FILE', path, 'the cluster secret, if it is kept outside DATA (DATA/secret)'),
+	id: valueFlag('ID', anyReplicaId, 'the replica of this machine (the one that has storage in DATA)'),
 	nick: valueFlag('NAME', nick, 'your nick in the chat ($USER)'),
-	via: valueFlag('ID', replicaId(100), 'the replica to connect to first'),
+	via: valueFlag('ID', anyReplicaId, 'the replica to connect to first'),
 	timeout: valueFlag(
 		'SECONDS',
 		seconds,
@@ -80,6 +82,8 @@ export const flagTable = {
 		integer(0, 1_000_000_000),
 		'restore only the last N messages, with all members, names, rooms and topics',
 	),
+	asConfigured: booleanFlag('use the replicas of cluster.json instead of those in the backup'),
+	force: booleanFlag('add an address even though its machine does not answer'),
 	once: booleanFlag('print one report and exit'),
 	skip: repeatedFlag(
 		'SLOT',
@@ -124,6 +128,8 @@ export type Flags = {readonly [Name in FlagName]: FlagValue<(typeof flagTable)[N
 export const commonFlags: readonly FlagName[] = [
 	'config',
 	'data',
+	'secretFile',
+	'id',
 	'nick',
 	'via',
 	'timeout',
@@ -134,6 +140,14 @@ export const commonFlags: readonly FlagName[] = [
 	'help',
 	'version',
 ];
+
+/** The environment variables that stand in for flags, so that every machine can use the same command line. */
+export const flagVariables: Readonly<Partial<Record<FlagName, string>>> = {
+	config: 'PAXOS_CHAT_CONFIG',
+	data: 'PAXOS_CHAT_DATA',
+	secretFile: 'PAXOS_CHAT_SECRET_FILE',
+	id: 'PAXOS_CHAT_ID',
+};
 
 /** `readOnly` -> `--read-only` */
 export const spellingOf = (name: FlagName): string =>
@@ -148,7 +162,10 @@ export const flagsBySpelling = new Map(flagNames.map(name => [spellingOf(name), 
 /** The texts given behind each flag, '' where the value is missing. A flag that was not given has no entry. */
 export type FlagTexts = Readonly<Partial<Record<FlagName, readonly string[]>>>;
 
-/** Parses the values of all flags. Throws a UserError that names the flag with the wrong value. */
+/**
+ * Parses the values of all flags. A flag takes precedence over its variable, and an empty variable counts as unset.
+ * Throws a UserError that names the flag or variable with the wrong value.
+ */
 export function parseFlags(given: FlagTexts): Flags {
 	const entries = flagNames.map(name => {
 		const flag = flagTable[name];
@@ -156,6 +173,9 @@ export function parseFlags(given: FlagTexts): Flags {
 		if (flag.type === 'switch') return [name, texts.length > 0] as const;
 		const spelling = spellingOf(name);
 		const {valueName, valueType} = flag as ValueFlag<unknown>;
+		const variable = flagVariables[name];
+		if (texts.length === 0 && variable && process.env[variable])
+			return [name, parseValue(variable, valueType, process.env[variable])] as const;
 		if (texts.includes(''))
 			throw new UserError(`${spelling}: ${valueName} is missing: must be ${valueType.expected}`, 2);
 		if (flag.type === 'value' && texts.length > 1) throw new UserError(`${spelling}: is given twice`, 2);

@@ -1,6 +1,6 @@
 import type {Command} from './command.ts';
 import {type CommandName, commands} from './command-table.ts';
-import {commonFlags, type FlagName, flagTable, spellingOf} from './flags.ts';
+import {commonFlags, type FlagName, flagTable, flagVariables, spellingOf} from './flags.ts';
 
 /** The overview: every command on one line. It has to fit on 60 lines, so details belong in `helpOf`. */
 export function mainHelp(): string {
@@ -61,7 +61,8 @@ const flagRows = (names: readonly FlagName[]): readonly string[] =>
 		names.map(name => {
 			const flag = flagTable[name];
 			const spelling = name === 'help' ? '-h, --help' : spellingOf(name);
-			return ['valueName' in flag ? `${spelling} ${flag.valueName}` : spelling, flag.description];
+			const variable = flagVariables[name] ? `; also $${flagVariables[name]}` : '';
+			return ['valueName' in flag ? `${spelling} ${flag.valueName}` : spelling, flag.description + variable];
 		}),
 	);
 

@@ -40,7 +40,7 @@ function sized(cluster: ClusterConfig, {replicas: count, config, data}: Flags): 
 	if (cluster.invitation || !cluster.replicas.every(({host}) => isLoopback(host)))
 		throw new UserError(`--replicas is for this machine alone, and ${config} names others`, 2);
 	const path = knownReplicasPath(data);
-	const existing = existsSync(secretPath(data))
+	const existing = existsSync(secretPath({data}))
 		? (readKnownReplicas(path)?.places ?? cluster.replicas)
 		: undefined;
 	if (existing && existing.length !== Number(count))
@@ -145,20 +145,23 @@ export function nickOf(flags: Flags, {invitation}: Pick<ClusterConfig, 'invitati
 export const timeoutMsOf = (flags: Flags, defaultSeconds = 30): number =>
 	(flags.timeout ?? defaultSeconds) * 1000;
 
-export type ClusterSelection = Pick<Flags, 'config' | 'data'>;
+export type ClusterSelection = Pick<Flags, 'config' | 'data'> & Partial<Pick<Flags, 'secretFile'>>;
 
 /** The flags that select the same cluster in another command, quoted for a shell. Defaults are left out. */
-export function clusterFlags({config, data}: ClusterSelection): string {
+export function clusterFlags({config, data, secretFile}: ClusterSelection): string {
 	const parts = [
 		config !== usualConfig() && `--config ${shellQuote(config)}`,
 		data !== 'data' && `--data ${shellQuote(data)}`,
 	];
-	return parts.flatMap(flag => (flag ? [` ${flag}`] : [])).join('');
+	return parts.flatMap(flag => (flag ? [` ${flag}`] : [])).join('') + secretFileFlag(secretFile);
 }
 
 /** The same with defaults, for a command that is to be typed elsewhere. */
-export const fullClusterFlags = ({config, data}: ClusterSelection): string =>
-	` --config ${shellQuote(config)} --data ${shellQuote(data)}`;
+export const fullClusterFlags = ({config, data, secretFile}: ClusterSelection): string =>
+	` --config ${shellQuote(config)} --data ${shellQuote(data)}${secretFileFlag(secretFile)}`;
+
+const secretFileFlag = (path: string | undefined): string =>
+	path === undefined ? '' : ` --secret-file ${shellQuote(path)}`;
 
 /** What to type to begin a new cluster with the chat in `source`. */
 export const restoreCommand = (source: string, flags: ClusterSelection): string =>

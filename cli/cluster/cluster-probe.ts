@@ -47,9 +47,15 @@ export async function dataAdvice(cluster: ClusterConfig): Promise<string> {
 		: `the replicas run with --data ${shellQuote(directory)}`;
 }
 
-function clusterAt(address: ReplicaAddress): Promise<Challenge | undefined> {
+async function clusterAt(address: ReplicaAddress): Promise<Challenge | undefined> {
+	const challenge = await challengeAt(address);
+	return challenge?.id === address.id ? challenge : undefined;
+}
+
+/** Resolves with the challenge of the replica that listens at this address, whichever it is. */
+export function challengeAt(address: ReplicaAddress): Promise<Challenge | undefined> {
 	return new Promise(resolve => {
-		const connection = new ReplicaConnection({
+		const connection: ReplicaConnection = new ReplicaConnection({
 			address,
 			connectTimeoutMs,
 			hello: challenge => helloOf('monitor', newCredentials(), challenge, address.certificate),
@@ -57,10 +63,7 @@ function clusterAt(address: ReplicaAddress): Promise<Challenge | undefined> {
 			validateReplica: () => 'recognized',
 			onWelcome: () => {},
 			onServerEvent: () => {},
-			onClosed() {
-				const {challenge} = connection;
-				resolve(challenge?.id === address.id ? challenge : undefined);
-			},
+			onClosed: () => resolve(connection.challenge ?? undefined),
 		});
 	});
 }

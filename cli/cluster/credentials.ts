@@ -8,13 +8,13 @@ import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {dataAdvice} from './cluster-probe.ts';
 
-/** Returns DATA/secret, unless it is unreadable or would make a client distrust the chat that was joined. */
+/** Returns the cluster secret, unless it is unreadable or would make a client distrust the chat that was joined. */
 export async function optionalSecret(
 	{invitation, replicas}: ClusterConfig,
-	{data}: Flags,
+	flags: Flags,
 ): Promise<ClusterSecret | undefined> {
-	const secret = await readSecret(data).catch(() => undefined);
-	// With a certificate the id says nothing: a restored cluster has a new one, and keeps its invitations.
+	const secret = await readSecret(flags).catch(() => undefined);
+	// An encrypted cluster is identified by its certificate: a restore changes its id, and keeps its invitations.
 	if (!secret || !invitation || replicas[0]!.certificate !== undefined) return secret;
 	return invitation.cluster === clusterIdOf(secret) ? secret : undefined;
 }
@@ -23,10 +23,11 @@ export async function optionalSecret(
 export const credentialsOf = async (cluster: ClusterConfig, flags: Flags): Promise<Credentials> =>
 	readCredentials(cluster, await optionalSecret(cluster, flags));
 
-/** Reads DATA/secret for a command that only its owners may use. */
-export async function requireSecret({data, config}: Flags, what: string): Promise<ClusterSecret> {
-	const secret = await readSecret(data);
+/** Reads the cluster secret for a command that only its owners may use. */
+export async function requireSecret(flags: Flags, what: string): Promise<ClusterSecret> {
+	const secret = await readSecret(flags);
 	if (secret !== undefined) return secret;
-	const advice = await dataAdvice(readConfig(config));
-	throw new UserError(`${what}: there is no ${secretPath(data)}; ${advice}`, 2);
+	const advice =
+		flags.secretFile === undefined ? await dataAdvice(readConfig(flags.config)) : 'check the path';
+	throw new UserError(`${what}: there is no ${secretPath(flags)}; ${advice}`, 2);
 }

@@ -1,21 +1,10 @@
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
-import {isLocal} from '../../source/common/local-address.ts';
 import type {Logger} from '../../source/common/logger.ts';
 import {majorityOf, type ReplicaId} from '../../source/consensus/index.ts';
 import {waitForLock} from '../../source/replication/index.ts';
 import type {Supervisor} from '../../source/supervisor/supervisor.ts';
-
-/** The replicas that run on this machine. Those of a cluster that was joined belong to others, wherever they run. */
-export async function localReplicaIds({
-	replicas,
-	invitation,
-}: Pick<ClusterConfig, 'replicas' | 'invitation'>): Promise<readonly ReplicaId[]> {
-	if (invitation !== undefined) return [];
-	const areLocal = await Promise.all(replicas.map(({host}) => isLocal(host)));
-	return replicas.flatMap(({id}, index) => (areLocal[index] ? [id] : []));
-}
 
 export type StartOptions = {
 	readonly supervisor: Supervisor;

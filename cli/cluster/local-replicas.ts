@@ -1,13 +1,13 @@
-import {closeSync, existsSync} from 'node:fs';
+import {closeSync} from 'node:fs';
 import {join} from 'node:path';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {type ClusterSecret, readSecret} from '../../source/chat/directory/cluster-secret.ts';
 import {ensureFounded} from '../../source/chat/directory/founding.ts';
-import {markerPath, replicaPath} from '../../source/chat/directory/paths.ts';
+import {hasStorage, localReplicaIds} from '../../source/chat/directory/local-storage.ts';
 import {isAlive, ownerOf, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {isLocal} from '../../source/common/local-address.ts';
+import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {openRegularSync} from '../../source/common/regular-file.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
@@ -18,7 +18,7 @@ import {log} from '../output.ts';
 import {quiesceTimeoutMs, untilShutdown} from '../shutdown.ts';
 import {clusterFlags, fullClusterFlags, loadCluster, shellQuote} from './cluster-flags.ts';
 import {dataAdvice, findRunningClusters, type RunningClusters, refuseOtherCluster} from './cluster-probe.ts';
-import {localReplicaIds, startReplicas} from './local-cluster.ts';
+import {startReplicas} from './local-cluster.ts';
 
 /**
  * The replicas of this machine. Those that are started here stop with this process, unless they are to be left
@@ -70,11 +70,11 @@ export class LocalReplicas {
 	 */
 	async start(logLine: (line: string) => void): Promise<readonly ReplicaId[]> {
 		const {data, readOnly} = this.#flags;
-		const ids = await localReplicaIds(this.#cluster);
+		const ids = localReplicaIds(this.#cluster, this.#flags);
 		if (ids.length < this.#cluster.replicas.length) return [];
 		this.wereRunning = (await runningReplicas(data)).length > 0;
 		if (this.wereRunning) return [];
-		const secret = await readSecret(data).catch(() => undefined);
+		const secret = await readSecret(this.#flags).catch(() => undefined);
 		const doAnswer = async () => {
 			const running = await findRunningClusters(this.#cluster);
 			if (secret) refuseOtherCluster(running, secret, data);
@@ -87,7 +87,7 @@ export class LocalReplicas {
 		await ensureDataDirectory(data);
 		closeSync(openRegularSync(this.#logPath, 'overwrite'));
 		// If this fails, the replicas say why.
-		this.newSecret = await ensureFounded(data, this.#cluster).catch(() => undefined);
+		this.newSecret = await ensureFounded(this.#flags, this.#cluster).catch(() => undefined);
 		try {
 			const started = await this.#launch(ids, logLine);
 			if (started.length === 0) logLine('another process has started the replicas: using those');
@@ -104,7 +104,7 @@ export class LocalReplicas {
 		const [[id, data] = []] = running;
 		if (data === undefined) return 'joined the chat that runs on this machine';
 		// Only if it is really that of these replicas: whoever listens there may have named any directory.
-		const secret = await readSecret(data).catch(() => undefined);
+		const secret = await readSecret({data}).catch(() => undefined);
 		if (secret && clusterIdOf(secret) === id) {
 			this.newSecret = secret;
 			this.#flags = {...this.#flags, data};
@@ -117,18 +117,15 @@ export class LocalReplicas {
 	/** Starts a replica again, whoever has started it before. Resolves with its process id. */
 	async restart(id: ReplicaId, owner?: number | null): Promise<number> {
 		const {data} = this.#flags;
+		if (hasStorage(data, id)) return this.startNew(id, owner);
 		// Machines may have come since the start.
 		const {host} = addressOf(loadCluster(this.#flags, true), id)!;
-		if (!(await isLocal(host)))
+		if (!isLoopback(host))
 			throw new UserError(
 				`r${id} lives on ${host}: type there: ${programName} restart ${id}${fullClusterFlags(this.#flags)}`,
 			);
 		// A replica with new storage in a wrong directory would not be the one that is missing.
-		if (![replicaPath(data, id), markerPath(data, id)].some(existsSync)) {
-			const advice = await dataAdvice(this.#cluster);
-			throw new UserError(`r${id} has no storage in ${data}; ${advice}`);
-		}
-		return this.startNew(id, owner);
+		throw new UserError(`r${id} has no storage in ${data}; ${await dataAdvice(this.#cluster)}`);
 	}
 
 	/** Starts those that are down together, and restarts the others one after the other, so that the chat goes on. */
@@ -210,10 +207,11 @@ export class LocalReplicas {
 	}
 
 	#newSupervisor(): Supervisor {
-		const {config: configPath, data: dataDirectory, noFaults} = this.#flags;
+		const {config: configPath, data: dataDirectory, secretFile, noFaults} = this.#flags;
 		return new Supervisor({
 			configPath,
 			dataDirectory,
+			secretFile,
 			output: {path: this.#logPath},
 			extraArguments: noFaults ? [] : ['--faults'],
 			onExit: () => this.#onChange(),

@@ -1,8 +1,7 @@
 import {execFile} from 'node:child_process';
 import {hostname} from 'node:os';
 import {setTimeout as sleep} from 'node:timers/promises';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
@@ -11,22 +10,32 @@ import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {withMonitor} from './cluster-access.ts';
-import {localReplicaIds} from './local-cluster.ts';
 
 const pollMs = 500;
 
-/** On a new machine of a cluster: waits until the log names a replica here. */
-export async function untilAdded(config: ClusterConfig, flags: Flags): Promise<ClusterConfig> {
-	if (config.invitation || !(await readSecret(flags.data)))
-		throw new UserError(
-			`${flags.config}: no replica belongs to this machine; run this on the machine of a replica, select another file with --config, or, on a new machine of the cluster, put a copy of its secret into ${secretPath(flags.data)} first`,
-			2,
-		);
-	const {port = 7100} = config.replicas[0] ?? {};
-	log(`waits to be added; type on a machine of the cluster: ${programName} add ${hostname()}:${port}`);
+/** Waits until the log lists these replicas, and resolves with the cluster. Rejects with a UserError if one has left. */
+export function untilAdded(
+	config: ClusterConfig,
+	ids: readonly ReplicaId[],
+	flags: Flags,
+): Promise<ClusterConfig> {
 	return withMonitor(config, flags, async monitor => {
-		while (!shutdownSignal.aborted && (await localReplicaIds(monitor.cluster)).length === 0)
-			await sleep(pollMs, undefined, {signal: shutdownSignal}).catch(() => {});
+		const findMissing = () => ids.find(id => !addressOf(monitor.cluster, id));
+		await monitor.once();
+		if (findMissing() !== undefined)
+			log(
+				`waits to be added; type on a machine of the cluster: ${programName} add ${hostname()}:${config.replicas[0]!.port}`,
+			);
+		for (let id = findMissing(); id !== undefined; id = findMissing()) {
+			const {nextId} = monitor.known;
+			if (id < nextId)
+				throw new UserError(
+					`r${id} has left the cluster, and ids are not reused: the next new replica is r${nextId}`,
+					2,
+				);
+			await sleep(pollMs);
+		}
+
 		writeKnownReplicas(knownReplicasPath(flags.data), monitor.known);
 		return monitor.cluster;
 	});

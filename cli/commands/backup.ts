@@ -1,4 +1,4 @@
-import {type RestoredChat, restoreBackup} from '../../source/chat/backup/restore.ts';
+import {type FoundChat, restoreBackup} from '../../source/chat/backup/restore.ts';
 import {confirmedLength, type MonitorReport} from '../../source/chat/client/monitor-report.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {readSecret} from '../../source/chat/directory/cluster-secret.ts';
@@ -10,7 +10,6 @@ import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, restoreCommand} from '../cluster/cluster-flags.ts';
 import {findRunningClusters} from '../cluster/cluster-probe.ts';
-import {localReplicaIds} from '../cluster/local-cluster.ts';
 import {log, print} from '../output.ts';
 
 /**
@@ -22,17 +21,17 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 	const cluster = loadCluster(flags);
 	const report = await askReplicas(cluster, flags);
 	const lengths = new Map(report?.replicas.map(({id, messages}) => [id, messages ?? 0]));
-	const [id = cluster.replicas[0]!.id] = await localReplicaIds(cluster);
 	const {messages, absentReplicas} = await restoreBackup({
 		source: flags.data,
 		dataDirectory: directory,
-		cluster: {...cluster, replicas: cluster.replicas.filter(replica => replica.id === id)},
+		cluster,
+		secretFile: flags.secretFile,
+		isBackup: true,
 		log,
 		check: found => requireWholeChat(found, lengths, cluster, flags),
 	});
 	print(`${directory} has the chat of ${flags.data} up to message ${messages}\n`);
-	print(`to begin a new cluster with it: ${restoreCommand(directory, flags)}
-`);
+	print(`to begin a new cluster with it: ${restoreCommand(directory, flags)}\n`);
 	// The journals of a majority in DATA prove the same as the answers of a majority.
 	if (absentReplicas.length === 0 || (report && confirmedLength(report) !== null)) return 0;
 	throw new UserError(
@@ -43,7 +42,7 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 
 /** The state of the replicas, or undefined if none of this cluster runs: another one may use the same addresses. */
 async function askReplicas(cluster: ClusterConfig, flags: Flags): Promise<MonitorReport | undefined> {
-	const secret = await readSecret(flags.data);
+	const secret = await readSecret(flags);
 	const running = await findRunningClusters(cluster);
 	if (!secret || !running.has(clusterIdOf(secret))) return undefined;
 	return withMonitor(cluster, flags, async monitor => {
@@ -56,7 +55,7 @@ async function askReplicas(cluster: ClusterConfig, flags: Flags): Promise<Monito
 
 /** Throws a UserError if something is lost, or if a replica has more messages. */
 function requireWholeChat(
-	{messages, gaps}: RestoredChat,
+	{messages, gaps}: FoundChat,
 	lengths: ReadonlyMap<ReplicaId, number>,
 	{replicas}: ClusterConfig,
 	flags: Flags,

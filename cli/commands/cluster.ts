@@ -9,8 +9,9 @@ import {ensureDataDirectory} from '../../source/replication/index.ts';
 import {stoppedSignal} from '../../source/supervisor/stop-replicas.ts';
 import {Supervisor} from '../../source/supervisor/supervisor.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {clusterFlags, loadCluster, parseReplicaId} from '../cluster/cluster-flags.ts';
-import {localReplicaIds, startReplicas} from '../cluster/local-cluster.ts';
+import {clusterFlags} from '../cluster/cluster-flags.ts';
+import {startReplicas} from '../cluster/local-cluster.ts';
+import {findOwnReplicas} from '../cluster/own-replicas.ts';
 import {log, serviceLog} from '../output.ts';
 import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown} from '../shutdown.ts';
 
@@ -20,11 +21,7 @@ import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown}
  */
 export async function cluster(idTexts: readonly string[], flags: Flags): Promise<number> {
 	runAsService();
-	const listed = loadCluster(flags);
-	const isNew = (await localReplicaIds(listed)).length === 0;
-	const config = isNew ? await (await import('../cluster/new-machine.ts')).untilAdded(listed, flags) : listed;
-	const localIds = await localReplicaIds(config);
-	const ids = idTexts.length === 0 ? localIds : idTexts.map(text => parseReplicaId(config, 'ID', text));
+	const {cluster: config, ids} = await findOwnReplicas('cluster', idTexts, flags);
 	if ((await runningReplicas(flags.data)).length > 0) return joinOthers(config, ids, flags);
 	const ports = await Promise.allSettled(ids.map(id => tryToListen(id, config)));
 	if (ports.some(({status}) => status === 'rejected')) await refuseOtherCluster(config, ids, flags);
@@ -33,6 +30,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	const supervisor = new Supervisor({
 		configPath: flags.config,
 		dataDirectory: flags.data,
+		secretFile: flags.secretFile,
 		extraArguments: flags.noFaults ? [] : ['--faults'],
 		output: 'inherit',
 		onExit: async (id, how) => {
@@ -63,7 +61,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	const started = await Promise.race([starting, shutdown.then(() => [])]);
 	if (!shutdownSignal.aborted) serviceLog(`${namesOf(started)} running: Ctrl+C stops them`);
 	if (process.env.NOTIFY_SOCKET !== undefined)
-		void import('../cluster/new-machine.ts').then(({tellSystemd}) => tellSystemd(config, localIds, flags));
+		void import('../cluster/new-machine.ts').then(({tellSystemd}) => tellSystemd(config, ids, flags));
 	// Others may have restarted all replicas: Node would exit when no child is left.
 	const waiting = setInterval(() => {}, 60_000);
 	const code = await Promise.race([shutdown, stopped.promise]);
@@ -76,14 +74,14 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 async function refuseOtherCluster(
 	config: ClusterConfig,
 	ids: readonly ReplicaId[],
-	{data}: Flags,
+	flags: Flags,
 ): Promise<void> {
 	// The client takes memory, which this process would keep.
 	const probe = await import('../cluster/cluster-probe.ts');
 	const running = await probe.findRunningClusters({
 		replicas: config.replicas.filter(({id}) => ids.includes(id)),
 	});
-	probe.refuseOtherCluster(running, await readSecret(data), data);
+	probe.refuseOtherCluster(running, await readSecret(flags), flags.data);
 }
 
 /** Starts the replicas that are down. They belong to the process that has started the others. */

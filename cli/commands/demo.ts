@@ -3,7 +3,7 @@ import {suggestion} from '../../source/common/suggestion.ts';
 import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner.ts';
 import {scenarios} from '../../source/demo/index.ts';
 import {type TourStop, tour} from '../../source/demo/tour.ts';
-import type {Flags} from '../arguments/flags.ts';
+import {type Flags, flagVariables} from '../arguments/flags.ts';
 import {isTerminal, log, print} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import type {Paragraph} from '../tui/demo-frame.ts';
@@ -19,6 +19,8 @@ const sigintCode = 130;
 export async function demo(args: readonly string[], flags: Flags): Promise<number> {
 	if (flags.watch && !isTerminal())
 		throw new UserError('--watch needs a terminal: without it, progress is logged', 2);
+	// The scenarios have clusters of their own, so their processes must not inherit the selection of another one.
+	for (const variable of Object.values(flagVariables)) delete process.env[variable];
 	const selected = args.length === 0 ? tour : args.map(parseScenario);
 	const quit = new AbortController();
 	const {signal} = quit;

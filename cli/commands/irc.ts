@@ -5,6 +5,7 @@ import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {ownCertificate} from '../../source/chat/directory/certificate.ts';
 import type {DevicesFile} from '../../source/chat/irc/devices.ts';
 import {IrcGateway} from '../../source/chat/irc/irc-gateway.ts';
+import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {createPrivateDirectory} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -22,6 +23,7 @@ export async function irc(flags: Flags): Promise<number> {
 	const cluster = loadCluster(flags);
 	// From other machines anybody could listen, and write in the name of others.
 	const certificate = isLoopback(host) ? undefined : await ownCertificate();
+	const denial = Promise.withResolvers<string>();
 	const gateway = new IrcGateway({
 		cluster,
 		credentials: await credentialsOf(cluster, flags),
@@ -29,6 +31,7 @@ export async function irc(flags: Flags): Promise<number> {
 		certificate,
 		devicesFile: await devicesFileOf(cluster, port),
 		onReplicas: known => rememberReplicas(cluster, known),
+		onDenied: denial.resolve,
 		log: serviceLog,
 	});
 	try {
@@ -44,7 +47,9 @@ export async function irc(flags: Flags): Promise<number> {
 				serviceLog(`no replica answers, so that nobody can log in; ${startAdvice(cluster, flags)}`, 'warn');
 		});
 		runAsService();
-		return await untilShutdown();
+		const end = await Promise.race([untilShutdown(), denial.promise]);
+		if (typeof end === 'string') throw new UserError(end);
+		return end;
 	} catch (error) {
 		throw toListenError(error, {host, port});
 	} finally {

@@ -1,20 +1,22 @@
 import type {Monitor} from '../../source/chat/client/monitor.ts';
 import {addressOf, type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
 import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
-import {tryToListen} from '../../source/chat/server/listen.ts';
+import {cancelChange, withLeaving} from '../../source/chat/state/replica-list.ts';
 import type {ReplicaPlace} from '../../source/chat/state/types.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {isLocal, isLoopback} from '../../source/common/local-address.ts';
+import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {hostAndPort, parseValue} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {changeMembers, requireAnswer, waitOut, withMonitor} from '../cluster/cluster-access.ts';
-import {loadCluster, monitorAdvice, nickOf, parseReplicaId} from '../cluster/cluster-flags.ts';
+import {clusterFlags, loadCluster, monitorAdvice, nickOf, parseReplicaId} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
+import {checkNewAddress, leadsHere} from '../cluster/new-address.ts';
 import {log, print} from '../output.ts';
 
 /** Which replicas leave, and the addresses of machines that become replicas. */
@@ -43,61 +45,123 @@ async function run(change: MachineChange, flags: Flags): Promise<number> {
  * Writes the new list of replicas into the log, and waits until those vote that are to vote. Resolves with what is done.
  * Rejects with a UserError if the change is refused, or if nothing happens for `--timeout`.
  */
-export async function changeMachines(
-	{leaving: idTexts, addresses}: MachineChange,
+export function changeMachines(
+	change: MachineChange,
 	flags: Flags,
 	report: (line: string) => void,
 ): Promise<string> {
+	return withWorkingCluster(flags, async monitor => {
+		const leaving = change.leaving.map(id => parseReplicaId(monitor.cluster, 'ID', id));
+		const wanted = newPlaces(monitor.cluster, monitor.known, change.addresses);
+		const added =
+			findStartedChange(monitor, leaving, wanted) ??
+			(await startChange(monitor, leaving, wanted, flags, report));
+		for (const place of added) await startNew(monitor, place, flags, report);
+		await untilVoting(monitor, flags, added, leaving, report);
+		return [
+			...(added.length > 0 ? [`${namesOf(added.map(({id}) => id))}: now with a vote`] : []),
+			...(leaving.length > 0 ? [describeReleased(leaving)] : []),
+		].join('; ');
+	});
+}
+
+/** `paxos-chat cancel`: makes the current voters the wanted replicas again. This is a change in the log like any other. */
+export function cancel(flags: Flags): Promise<number> {
+	return withWorkingCluster(flags, async monitor => {
+		const places = cancelChange(monitor.known, monitor.leader?.voters ?? []);
+		if (!places)
+			throw new UserError('no added replica is waiting for its vote, so there is nothing to cancel');
+		const kept = places.filter(({isLeaving}) => !isLeaving).map(({id}) => id);
+		const dropped = places.filter(({isLeaving}) => isLeaving).map(({id}) => id);
+		await decide(monitor, places, flags);
+		await untilVoting(monitor, flags, [], dropped, log);
+		print(`the replicas are ${namesOf(kept)}; ${describeReleased(dropped)}\n`);
+		return 0;
+	});
+}
+
+/** Refuses to change a cluster without a majority: the change would wait, and happen when nobody expects it any more. */
+async function withWorkingCluster<Result>(
+	flags: Flags,
+	use: (monitor: Monitor) => Promise<Result>,
+): Promise<Result> {
 	const listed = loadCluster(flags, true);
 	await requireSecret(flags, 'this');
 	return withMonitor(listed, flags, async monitor => {
 		const {state, why} = await monitor.once();
 		requireAnswer(monitor, flags);
-		// Otherwise it would wait, and happen when nobody thinks of it any more.
 		if (state === 'unavailable') throw new UserError(`${why}; nothing was changed`, 4);
-		const {cluster, known} = monitor;
-		const leaving = idTexts.map(id => parseReplicaId(cluster, 'ID', id));
-		const added = newPlaces(cluster, known, addresses);
-		const kept = cluster.replicas.filter(({id, isLeaving}) => !isLeaving && !leaving.includes(id));
-		refuseLossOfMajority(monitor, kept.length, added.length, leaving);
-		const places = [
-			...cluster.replicas.map(({id, host, port, isLeaving}) => ({
-				id,
-				host,
-				port,
-				...((isLeaving || leaving.includes(id)) && ({isLeaving: true} as const)),
-			})),
-			...added,
-		];
-		await refuseUsedAddresses(withReplicas(cluster, {places}), added);
-		const change = {type: 'changeReplicas', places, after: known.slot} as const;
-		await changeMembers(cluster, flags, nickOf(flags, cluster), change);
-		for (const place of added) await startNew(cluster, place, flags, report);
-		await untilVoting(monitor, flags, added, leaving, report);
-		return [
-			...(added.length > 0 ? [`${namesOf(added.map(({id}) => id))}: now with a vote`] : []),
-			...(leaving.length > 0
-				? [`${namesOf(leaving)}: not in the cluster any more, may be switched off`]
-				: []),
-		].join('; ');
+		return use(monitor);
 	});
 }
 
-/** On this machine it is started at once. */
+/** Returns the addresses that the log has. Those in this machine's cluster.json may work only from here. */
+const placesOf = ({known, cluster}: Monitor): readonly ReplicaPlace[] =>
+	known.places.length > 0 ? known.places : cluster.replicas.map(place => withLeaving(place, false));
+
+function decide({cluster, known}: Monitor, places: readonly ReplicaPlace[], flags: Flags): Promise<void> {
+	return changeMembers(cluster, flags, nickOf(flags, cluster), {
+		type: 'changeReplicas',
+		places,
+		after: known.slot,
+	});
+}
+
+/** If the log has this change already and it is unfinished, returns its new replicas. So a command can be repeated. */
+function findStartedChange(
+	monitor: Monitor,
+	leaving: readonly ReplicaId[],
+	wanted: readonly ReplicaPlace[],
+): readonly ReplicaPlace[] | undefined {
+	const places = placesOf(monitor);
+	const addresses = wanted.map(formatAddress);
+	const added = places.filter(place => !place.isLeaving && addresses.includes(formatAddress(place)));
+	const areLeaving = leaving.every(id => places.some(place => place.id === id && place.isLeaving));
+	const isUnfinished = leaving.length > 0 || added.some(({id}) => !monitor.leader?.voters.includes(id));
+	return added.length === wanted.length && areLeaving && isUnfinished ? added : undefined;
+}
+
+/** Checks the change, and writes it into the log. Resolves with the new replicas. */
+async function startChange(
+	monitor: Monitor,
+	leaving: readonly ReplicaId[],
+	added: readonly ReplicaPlace[],
+	flags: Flags,
+	report: (line: string) => void,
+): Promise<readonly ReplicaPlace[]> {
+	const {cluster} = monitor;
+	const before = placesOf(monitor).map(place =>
+		withLeaving(place, place.isLeaving || leaving.includes(place.id)),
+	);
+	refuseLossOfMajority(monitor, before.filter(({isLeaving}) => !isLeaving).length, added.length, leaving);
+	const places = [...before, ...added];
+	const next = withReplicas(cluster, {places});
+	for (const {id} of added) await checkNewAddress(addressOf(next, id)!, cluster, flags.force, report);
+	await decide(monitor, places, flags);
+	return added;
+}
+
+/** Starts a new replica if it belongs to this machine, and otherwise says how to start it. */
 async function startNew(
-	cluster: ClusterConfig,
-	{id, host}: ReplicaPlace,
+	monitor: Monitor,
+	place: ReplicaPlace,
 	flags: Flags,
 	report: (line: string) => void,
 ): Promise<void> {
-	if (!(await isLocal(host))) {
+	const {id, host} = place;
+	const seen = monitor.store.replica(id);
+	if (seen?.status && seen.state !== 'down') return;
+	if (!(await leadsHere(place))) {
 		report(
-			`r${id} is to run on ${host}: put copies of ${secretPath(flags.data)} and ${flags.config} there, and type: ${programName} cluster`,
+			`r${id} is to run on ${host}: put copies of ${secretPath(flags)} and ${flags.config} there, and type: ${programName} cluster ${id}`,
 		);
 		return;
 	}
 
-	await new LocalReplicas(cluster, {...flags, leaveRunning: true}).startNew(id);
+	// The new process reads its address from DATA, where no replica may be running that would write it.
+	await waitOut(flags, () => (addressOf(monitor.cluster, id) ? undefined : 'the new list has not arrived'));
+	writeKnownReplicas(knownReplicasPath(flags.data), monitor.known);
+	await new LocalReplicas(monitor.cluster, {...flags, leaveRunning: true}).startNew(id);
 }
 
 function newPlaces(
@@ -115,16 +179,6 @@ function newPlaces(
 			);
 		return {id: firstId + index, host, port};
 	});
-}
-
-/** What the log says cannot be taken back. Other machines cannot be asked. */
-async function refuseUsedAddresses(cluster: ClusterConfig, added: readonly ReplicaPlace[]): Promise<void> {
-	for (const place of added) {
-		if (!(await isLocal(place.host))) continue;
-		await tryToListen(place.id, cluster).catch(() => {
-			throw new UserError(`${formatAddress(place)}: this address is in use; choose another port`);
-		});
-	}
 }
 
 /** Replicas that leave are missed if others are down. */
@@ -171,11 +225,15 @@ async function untilVoting(
 		return progress.join(', ') || 'waiting for the others to decide without them';
 	};
 	const obstacle = await waitOut(flags, findObstacle, {report, intervalMs: 100});
-	if (obstacle !== undefined)
-		throw new UserError(
-			`${obstacle}: this goes on without this command, and is done when they run; ${monitorAdvice(flags)}`,
-			4,
-		);
+	if (obstacle === undefined) return;
+	const wayBack = added.length > 0 ? `, or take it back: ${programName} cancel${clusterFlags(flags)}` : '';
+	throw new UserError(
+		`${obstacle}: this goes on without this command, and is done when they run; ${monitorAdvice(flags)}${wayBack}`,
+		4,
+	);
 }
+
+const describeReleased = (ids: readonly ReplicaId[]): string =>
+	`${namesOf(ids)}: not in the cluster any more, may be switched off`;
 
 const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');

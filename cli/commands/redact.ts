@@ -1,6 +1,10 @@
+import {readdir} from 'node:fs/promises';
+import {join} from 'node:path';
+import type {Monitor} from '../../source/chat/client/monitor.ts';
+import {addressOf} from '../../source/chat/cluster.ts';
 import {integer, parseValue} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {changeMembers} from '../cluster/cluster-access.ts';
+import {changeMembers, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, print} from '../output.ts';
@@ -10,8 +14,26 @@ export async function redact([text = '']: readonly string[], flags: Flags): Prom
 	const position = parseValue('POSITION', integer(1, Number.MAX_SAFE_INTEGER), text.replace(/^#/, ''));
 	const cluster = loadCluster(flags);
 	await requireSecret(flags, 'redact');
-	await changeMembers(cluster, flags, nickOf(flags, cluster), {type: 'redact', position});
+	const leftovers = await withMonitor(cluster, flags, async monitor => {
+		await changeMembers(cluster, flags, nickOf(flags, cluster), {type: 'redact', position});
+		await monitor.once();
+		return findLeftovers(monitor, flags.data);
+	});
 	print(`the text of #${position} is not in this chat any more\n`);
+	if (leftovers.length > 0)
+		log(`these are not updated, and may still have it; delete them: ${leftovers.join(', ')}`);
 	log('somebody may have read or copied it: change a password in any case');
 	return 0;
+}
+
+/** Names the storage that no replica uses any more: that of replicas that have left, and what `replace` has set aside. */
+async function findLeftovers({cluster, known}: Monitor, data: string): Promise<readonly string[]> {
+	const names = await readdir(data).catch((): string[] => []);
+	const formerIds = Array.from({length: known.nextId}, (_, id) => id).filter(id => !addressOf(cluster, id));
+	return [
+		...formerIds.map(id =>
+			names.includes(`replica-${id}`) ? join(data, `replica-${id}`) : `replica-${id} where r${id} ran`,
+		),
+		...names.filter(name => /^replica-\d+\.lost-\d+$/.test(name)).map(name => join(data, name)),
+	];
 }

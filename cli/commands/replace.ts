@@ -1,5 +1,6 @@
 import type {Monitor} from '../../source/chat/client/monitor.ts';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
+import {localReplicaIds} from '../../source/chat/directory/local-storage.ts';
 import {replaceStorage} from '../../source/chat/directory/replica-directory.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
@@ -7,7 +8,6 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {waitOut, withMonitor} from '../cluster/cluster-access.ts';
 import {fullClusterFlags, loadCluster, parseReplicaId, restoreCommand} from '../cluster/cluster-flags.ts';
-import {localReplicaIds} from '../cluster/local-cluster.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, print} from '../output.ts';
 import {openAdminClient} from './faults.ts';
@@ -61,16 +61,18 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 
 /** Creates new storage for those that belong to this machine and do not run, and has them started. */
 async function renewStorage(cluster: ClusterConfig, ids: readonly ReplicaId[], flags: Flags): Promise<void> {
-	const {data: dataDirectory} = flags;
-	const localIds = await localReplicaIds(cluster);
+	const {data: dataDirectory, secretFile} = flags;
+	const localIds = localReplicaIds(cluster, flags);
 	for (const id of ids) {
 		if (!localIds.includes(id)) {
 			const {host} = addressOf(cluster, id)!;
-			log(`if r${id} does not run, type on ${host}: ${programName} replace ${id}${fullClusterFlags(flags)}`);
+			log(
+				`if r${id} does not run, type on ${host}: ${programName} replace ${id} --id ${id}${fullClusterFlags(flags)}`,
+			);
 			continue;
 		}
 
-		const storage = await replaceStorage({dataDirectory, id});
+		const storage = await replaceStorage({dataDirectory, secretFile, id});
 		if (storage === 'inUse') continue;
 		const kept = storage.setAside === undefined ? '' : `; the old files are in ${storage.setAside}`;
 		log(`r${id} has new storage${kept}`);

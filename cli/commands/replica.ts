@@ -5,20 +5,21 @@ import {findUnreachable} from '../../source/chat/server/listen.ts';
 import {InputRecorder} from '../../source/chat/server/monitoring/input-recording.ts';
 import {startServer} from '../../source/chat/server/server.ts';
 import type {Logger} from '../../source/common/logger.ts';
+import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {isReleasedError} from '../../source/replication/index.ts';
 import {untilOwnerEnds} from '../../source/supervisor/owner.ts';
 import type {ReplicaMessage} from '../../source/supervisor/replica-process.ts';
 import {refuseRequestsSignal} from '../../source/supervisor/stop-replicas.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {loadCluster, parseReplicaId} from '../cluster/cluster-flags.ts';
+import {findOwnReplicas} from '../cluster/own-replicas.ts';
 import {serviceLog} from '../output.ts';
 import {onSignal, runAsService, untilShutdown} from '../shutdown.ts';
 
-export async function replica([idText = '']: readonly string[], flags: Flags): Promise<number> {
-	const cluster = loadCluster(flags);
+export async function replica(idTexts: readonly string[], flags: Flags): Promise<number> {
 	runAsService();
-	const id: ReplicaId = parseReplicaId(cluster, 'ID', idText);
+	const {cluster, ids} = await findOwnReplicas('replica', idTexts, flags);
+	const id = ids[0]!;
 	// The replicas of a machine may share a terminal or a file.
 	const log: Logger = (line, level) => serviceLog(`r${id} ${line}`, level);
 	const recorder = flags.trace === undefined ? undefined : new InputRecorder(flags.trace, log);
@@ -44,6 +45,7 @@ async function runReplica(
 		cluster,
 		id,
 		dataDirectory: flags.data,
+		secretFile: flags.secretFile,
 		skipSlots: flags.skip,
 		loss: flags.loss ?? 0,
 		hasFaultInjection: flags.faults,
@@ -52,7 +54,7 @@ async function runReplica(
 		recorder,
 	});
 	const {bind, port} = addressOf(cluster, id)!;
-	log(`listens on ${bind}:${port}${flags.faults ? ', accepts fault commands' : ''}`);
+	log(`listens on ${formatAddress({host: bind, port})}${flags.faults ? ', accepts fault commands' : ''}`);
 	void findUnreachable(id, cluster).then(problem => problem && log(problem, 'warn'));
 	onSignal(refuseRequestsSignal, () => server.quiesce());
 	void Promise.race([server.isAccepted, sleep(peerTimeoutMs, true)]).then(isAccepted =>

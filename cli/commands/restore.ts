@@ -1,23 +1,31 @@
-import {existsSync} from 'node:fs';
-import {join} from 'node:path';
-import * as storage from '../../source/chat/backup/restore.ts';
-import {serverKeyPath} from '../../source/chat/directory/certificate.ts';
+import {type RestoredChat, restoreBackup} from '../../source/chat/backup/restore.ts';
+import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
+import {findServerKey} from '../../source/chat/directory/certificate.ts';
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {knownReplicasPath} from '../../source/chat/directory/known-replicas.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {storageLostCode} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
+import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {clusterFlags, loadCluster} from '../cluster/cluster-flags.ts';
-import {localReplicaIds} from '../cluster/local-cluster.ts';
 import {log, print} from '../output.ts';
 
 /** `paxos-chat restore SOURCE`: begins a new cluster in DATA with the chat of a backup. */
 export async function restore([source = '']: readonly string[], flags: Flags): Promise<number> {
 	const cluster = loadCluster(flags);
-	const localReplicas = await localReplicaIds(cluster);
-	const {data, last} = flags;
-	const restored = await storage.restoreBackup({source, dataDirectory: data, cluster, last, log});
-	const {messages, gaps, isDamaged, absentReplicas} = restored;
+	const {data, secretFile, id, last, asConfigured} = flags;
+	const restored = await restoreBackup({
+		source,
+		dataDirectory: data,
+		cluster,
+		secretFile,
+		id,
+		last,
+		asConfigured,
+		log,
+	});
+	const {messages, gaps, isDamaged, absentReplicas, members} = restored;
 	const what = last === undefined ? 'chat' : `last ${countOf(Math.min(last, messages), 'message')}`;
 	print(`${data} is a new cluster with the ${what} of ${source}, up to message ${messages}\n`);
 	for (const gap of gaps) log(`not everything was restored: ${gap}`);
@@ -28,16 +36,50 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 		);
 	}
 
-	const secrets = [secretPath(data), serverKeyPath(data)].filter(existsSync).join(' and ');
-	for (const {id, host} of cluster.replicas) {
-		if (localReplicas.includes(id)) continue;
-		print(
-			`r${id} lives on ${host}: before it starts, move ${join(data, `replica-${id}`)} to its --data there, with a copy of ${secrets}\n`,
+	print(
+		`whatever was revoked or redacted after ${source} was written is back: repeat \`revoke\` and \`redact\`\n`,
+	);
+	if (members.length > 0) print(`members: ${members.join(', ')}\n`);
+	for (const step of await nextSteps(restored, cluster, flags)) print(`${step}\n`);
+	return isDamaged ? storageLostCode : 0;
+}
+
+async function nextSteps(
+	{replicas, areReplicasLogged, founders}: RestoredChat,
+	cluster: ClusterConfig,
+	flags: Flags,
+): Promise<readonly string[]> {
+	const {data, secretFile} = flags;
+	const steps: string[] = [];
+	if (areReplicasLogged) {
+		const list = replicas.map(
+			place => `r${place.id} at ${formatAddress(addressOf(cluster, place.id) ?? place)}`,
+		);
+		steps.push(
+			`replicas, as in the backup: ${list.join(', ')} (--as-configured uses those of ${flags.config})`,
 		);
 	}
 
-	print(
-		`to start it: ${programName}${localReplicas.length < cluster.replicas.length ? ' cluster' : ''}${clusterFlags(flags)}\n`,
-	);
-	return isDamaged ? storageLostCode : 0;
+	const {certificate} = cluster.replicas[0]!;
+	if (certificate !== undefined && !(await findServerKey(certificate, {data})))
+		steps.push(
+			`the backup lacks the key of the certificate: delete "certificate" from ${flags.config}, type ${programName} secret${clusterFlags({...flags, secretFile: undefined})}, and invite everybody again`,
+		);
+	if (secretFile !== undefined)
+		steps.push(
+			`the cluster has a new secret: before any replica starts, replace ${secretFile} with ${secretPath({data})}`,
+		);
+	const others = replicas.filter(({id}) => !founders.includes(id));
+	const files = [secretPath({data}), ...(areReplicasLogged ? [knownReplicasPath(data)] : [])].join(' and ');
+	for (const place of others) {
+		const {id, host} = addressOf(cluster, place.id) ?? place;
+		steps.push(
+			secretFile === undefined
+				? `on ${host}: move the old DATA away, copy ${files} there, and type: ${programName} cluster ${id}`
+				: `on ${host}: start r${id} with an empty DATA`,
+		);
+	}
+
+	if (others.length === 0) return [...steps, `to start it: ${programName}${clusterFlags(flags)}`];
+	return [...steps, `to start r${founders[0]} here: ${programName} cluster${clusterFlags(flags)}`];
 }

@@ -1,12 +1,15 @@
+import type {AdminClient} from '../../source/chat/client/admin-client.ts';
 import type {Monitor} from '../../source/chat/client/monitor.ts';
+import {localReplicaIds} from '../../source/chat/directory/local-storage.ts';
 import {UserError} from '../../source/common/errors.ts';
+import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {LogVersion} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {waitOut, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, monitorAdvice} from '../cluster/cluster-flags.ts';
-import {localReplicaIds} from '../cluster/local-cluster.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, print} from '../output.ts';
+import {openAdminClient} from './faults.ts';
 
 /**
  * `paxos-chat roll`: restarts the replicas of this machine one after the other, the leader last, and waits until each votes
@@ -17,12 +20,15 @@ export async function roll(flags: Flags): Promise<number> {
 		const {replicas} = await monitor.once();
 		const startSlot = Math.max(...replicas.map(({executed}) => executed ?? 0));
 		const local = new LocalReplicas(monitor.cluster, {...flags, leaveRunning: true});
-		const waiting = new Set(await localReplicaIds(monitor.cluster));
-		if (waiting.size === 0) throw new UserError('no replica belongs to this machine', 2);
+		const waiting = new Set(localReplicaIds(monitor.cluster, flags));
+		if (waiting.size === 0)
+			throw new UserError(`no replica has storage in ${flags.data}; is it the right --data?`, 2);
+		const admin = await openAdminClient(monitor.cluster, flags, 'roll');
 		while (waiting.size > 0) {
 			await untilAllVote(monitor, flags);
 			const leader = monitor.leader?.id;
 			const id = [...waiting].find(each => each !== leader) ?? leader!;
+			await reserveRestart(id, admin, monitor, flags);
 			waiting.delete(id);
 			log(`restarts r${id}`);
 			await local.restart(id);
@@ -39,15 +45,30 @@ export async function roll(flags: Flags): Promise<number> {
 	});
 }
 
-/** With one more down, the others must still be able to decide. */
-async function untilAllVote(monitor: Monitor, flags: Flags): Promise<void> {
-	const obstacle = await waitOut(flags, () => {
+/** Waits until the leader permits the restart. It gives that permission to one replica at a time. */
+function reserveRestart(id: ReplicaId, admin: AdminClient, monitor: Monitor, flags: Flags): Promise<void> {
+	return waitOrGiveUp(flags, async () => {
+		if (!monitor.leader) return 'nobody leads';
+		const outcome = await admin.execute(monitor.leader.id, {kind: 'reserveRestart', id});
+		return outcome.ok ? undefined : outcome.reason;
+	});
+}
+
+/** Waits until all voters are up. A replica that was added and has no vote yet is not needed for a majority. */
+function untilAllVote(monitor: Monitor, flags: Flags): Promise<void> {
+	return waitOrGiveUp(flags, () => {
+		const {leader} = monitor;
 		const missing = monitor.store
 			.getSnapshot()
-			.replicas.filter(({state, status}) => state !== 'up' || status?.role === 'nonVoting')
+			.replicas.filter(({id}) => !leader || leader.voters.includes(id))
+			.filter(({state, status}) => state !== 'up' || status?.role === 'nonVoting')
 			.map(({id, description}) => `r${id} (${description || 'does not vote'})`);
-		return missing.join(', ') || (monitor.leader ? undefined : 'nobody leads');
+		return missing.join(', ') || (leader ? undefined : 'nobody leads');
 	});
+}
+
+async function waitOrGiveUp(flags: Flags, findObstacle: Parameters<typeof waitOut>[1]): Promise<void> {
+	const obstacle = await waitOut(flags, findObstacle, {intervalMs: 100});
 	if (obstacle !== undefined)
 		throw new UserError(`${obstacle}: restarts no other replica meanwhile; ${monitorAdvice(flags)}`, 4);
 }

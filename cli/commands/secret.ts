@@ -1,45 +1,64 @@
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {MissingCertificate, readConfig} from '../../source/chat/config.ts';
 import {ensureCertificate} from '../../source/chat/directory/certificate.ts';
-import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {
+	newSecret,
+	readSecret,
+	secretPath,
+	writeSecretFile,
+} from '../../source/chat/directory/cluster-secret.ts';
 import {found} from '../../source/chat/directory/founding.ts';
 import {metricsTokenOf} from '../../source/chat/protocol/authentication.ts';
 import {UserError} from '../../source/common/errors.ts';
+import {programName} from '../../source/common/program-name.ts';
+import {toUserError} from '../../source/common/system-errors.ts';
+import {systemHost} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
-import {localReplicaIds} from '../cluster/local-cluster.ts';
 import {print} from '../output.ts';
 
 /**
- * `paxos-chat secret`: founds a cluster with DATA/secret, which it never prints, and one replica of this machine. The others
- * get their votes when they start, with whatever directory. An existing secret is kept. If the cluster encrypts its
- * connections, writes a certificate that belongs to the secret into cluster.json. With `--metrics`, only prints a token that is
- * made from the secret.
+ * `paxos-chat secret`: creates the secret, which it never prints, and keeps an existing one. If the cluster encrypts its
+ * connections, it also writes a certificate into cluster.json. With `--metrics` it only prints a token that is derived
+ * from the secret.
  */
 export async function secret(flags: Flags): Promise<number> {
-	const {data, config, metrics} = flags;
+	const {config, metrics} = flags;
 	if (metrics) {
 		print(`${metricsTokenOf(await requireSecret(flags, '--metrics'))}\n`);
 		return 0;
 	}
 
-	const path = secretPath(data);
-	if (await readSecret(data)) print(`${path}: exists already, and is unchanged\n`);
-	else {
-		const cluster = readReplicas(config);
-		const ids = await localReplicaIds(cluster);
-		if (ids.length === 0)
-			throw new UserError(
-				`${config}: no replica belongs to this machine; run this on the machine of a replica, or select another file with --config`,
-				2,
-			);
-		await found(data, ids.slice(0, 1));
-		print(`${path}: created; copy it to the other machines of the cluster\n`);
-	}
-
-	if (await ensureCertificate(config, data, (await readSecret(data))!))
+	const isNewCluster = (await readSecret(flags)) === undefined;
+	if (isNewCluster) await createSecret(flags);
+	else print(`${secretPath(flags)}: exists already, and is unchanged\n`);
+	if (await ensureCertificate(config, flags, isNewCluster))
 		print(`${config}: has a new certificate; copy it to the other machines of the cluster\n`);
 	return 0;
+}
+
+/** A secret in DATA comes with the storage of the first voter. One elsewhere leaves the founding to `found`. */
+async function createSecret(flags: Flags): Promise<void> {
+	const {config, data, secretFile} = flags;
+	const cluster = readReplicas(config);
+	if (cluster.invitation)
+		throw new UserError(
+			`${config}: no replica belongs to this machine, because you have joined this chat; select another file with --config`,
+			2,
+		);
+	if (secretFile !== undefined) {
+		await writeSecretFile(flags, {secret: newSecret(systemHost)}).catch((error: unknown) => {
+			throw toUserError(secretFile, error);
+		});
+		print(`${secretFile}: created; start all replicas with it, then type once: ${programName} found\n`);
+		return;
+	}
+
+	const founder = addressOf(cluster, flags.id ?? 0);
+	if (!founder) throw new UserError(`--id: ${config} has no replica ${flags.id}`, 2);
+	await found(data, [founder.id]);
+	print(`${secretPath(flags)}: created; copy it to the other machines of the cluster\n`);
+	print(`${data}: has the storage of r${founder.id}, which is to run on ${founder.host}\n`);
 }
 
 /** The certificate is made from the secret, so it may still be missing. */

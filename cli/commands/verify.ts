@@ -10,7 +10,7 @@ import {formatTable} from './helpers/table.ts';
 
 /** `paxos-chat verify`: checks the files in DATA without changing them. Works while replicas run. */
 export async function verify(flags: Flags): Promise<number> {
-	const result = await verifyData(flags.data, loadCluster(flags).sessions);
+	const result = await verifyData(flags.data, loadCluster(flags).sessions, flags.secretFile);
 	print(flags.json ? `${JSON.stringify(result)}\n` : formatVerification(result));
 	if (result.diverged) return 5;
 	return result.ok ? 0 : 1;

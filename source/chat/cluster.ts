@@ -84,7 +84,17 @@ export const mapKeys = <Key extends string, Result>(keys: object, map: (name: Ke
 
 export const defaults = {...constants, ...mapKeys<Tunable, number>(tunables, name => tunables[name][0])};
 
-/** The cluster with the replicas that its log names, if they were ever changed. Certificate and settings are the same. */
+/** As `bind`, all addresses of the machine: IPv6 if it has that, and IPv4. */
+export const allAddresses = '::';
+
+/** Returns where a replica listens unless `bind` says so. A name may not resolve yet, so it is never looked up. */
+export const defaultBind = (host: string): string => (literalHostPattern.test(host) ? host : allAddresses);
+const literalHostPattern = /^localhost$|^[\d.]+$|:/;
+
+/**
+ * Returns the cluster with the replicas that its log names, if they were ever changed. A replica that cluster.json lists
+ * keeps the address given there, which may be the only one that works from here, such as a forwarded port.
+ */
 export function withReplicas(cluster: ClusterConfig, {places}: Pick<KnownReplicas, 'places'>): ClusterConfig {
 	if (places.length === 0) return cluster;
 	const {listed = cluster.replicas} = cluster;
@@ -93,16 +103,9 @@ export function withReplicas(cluster: ClusterConfig, {places}: Pick<KnownReplica
 	// A machine that came later listens like the others.
 	const isWildcard = listed.every(({bind}) => wildcardAddresses.has(bind));
 	const replicas = places.map(({id, host, port, isLeaving}) => {
-		const known = listed.find(each => each.host === host && each.port === port);
-		const bind = known?.bind ?? (isWildcard && first ? first.bind : host);
-		return {
-			id,
-			host,
-			port,
-			bind,
-			...(isLeaving && {isLeaving}),
-			...(certificate !== undefined && {certificate}),
-		};
+		const bind = isWildcard && first ? first.bind : defaultBind(host);
+		const learned = {id, host, port, bind, ...(certificate !== undefined && {certificate})};
+		return {...(addressOf({replicas: listed}, id) ?? learned), ...(isLeaving && {isLeaving})};
 	});
 	const f = (replicas.filter(({isLeaving}) => !isLeaving).length - 1) / 2;
 	return {...cluster, f, replicas, listed};

@@ -12,6 +12,7 @@ import {
 	type ClusterConfig,
 	type Constants,
 	constants,
+	defaultBind,
 	mapKeys,
 	type ReplicaAddress,
 	type Tunable,
@@ -80,7 +81,7 @@ export function parseConfig(
 			id,
 			host,
 			port,
-			bind: bind ?? host,
+			bind: bind ?? defaultBind(host),
 			...(isEncrypted && certificate !== undefined && {certificate}),
 		}))
 		.sort((one, other) => one.id - other.id);

@@ -18,10 +18,10 @@ export {
 	writeAtomically,
 } from './disk/disk.ts';
 export {bootId} from './disk/lease.ts';
-export {createPrivateDirectory, ensureDataDirectory} from './disk/private-files.ts';
+export {createPrivateDirectory, ensureDataDirectory, lostAndFound} from './disk/private-files.ts';
 export {isReleasedError, releaseMarkerPath} from './disk/release-marker.ts';
 export {checkReplicaIdentity, type ReplicaIdentity, readReplicaIdentity} from './disk/replica-identity.ts';
-export {createPrivateFile, systemDisk} from './disk/system-disk.ts';
+export {createPrivateFile, readMountedFile, systemDisk} from './disk/system-disk.ts';
 export {type Cancel, type Clock, type Environment, type Host, randomId} from './environment.ts';
 export {createStorage} from './journal/create-storage.ts';
 export {decodeEntry} from './journal/entry-codec.ts';

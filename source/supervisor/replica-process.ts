@@ -22,6 +22,7 @@ export type ReplicaProcessOptions = {
 	readonly id: ReplicaId;
 	readonly configPath: string;
 	readonly dataDirectory: string;
+	readonly secretFile?: string | undefined;
 	/** Additional arguments for `paxos-chat replica ID`. */
 	readonly extraArguments?: readonly string[] | undefined;
 	readonly environment?: Readonly<Record<string, string>> | undefined;
@@ -52,6 +53,7 @@ export class ReplicaProcess {
 		id,
 		configPath,
 		dataDirectory,
+		secretFile,
 		extraArguments = [],
 		environment,
 		output,
@@ -59,6 +61,7 @@ export class ReplicaProcess {
 		script = cliScript,
 	}: ReplicaProcessOptions) {
 		const paths = ['--config', resolve(configPath), '--data', resolve(dataDirectory)];
+		if (secretFile !== undefined) paths.push('--secret-file', resolve(secretFile));
 		const args = [...heapFlags, script, 'replica', String(id), ...paths, ...extraArguments];
 		const file = typeof output === 'object' ? openRegularSync(output.path, 'append') : undefined;
 		const target = file ?? (output === 'inherit' ? 'inherit' : 'pipe');

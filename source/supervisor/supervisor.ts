@@ -8,6 +8,7 @@ import {killReplica, stopReplicas} from './stop-replicas.ts';
 export type SupervisorOptions = {
 	readonly configPath: string;
 	readonly dataDirectory: string;
+	readonly secretFile?: string | undefined;
 	/** Additional arguments for `paxos-chat replica ID`. */
 	readonly extraArguments?: readonly string[];
 	readonly output: Exclude<ReplicaOutput, (line: string) => void> | ((id: ReplicaId, line: string) => void);

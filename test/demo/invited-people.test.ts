@@ -54,7 +54,7 @@ testWithTools(['ip'], network ? undefined : 'this user must not create network n
 		const invitations = new Map<string, string>();
 		let logs = '';
 		for (const [machine = '', line = ''] of commands) {
-			if (line === 'paxos-chat cluster') {
+			if (line.startsWith('paxos-chat cluster')) {
 				let log = '';
 				start(machine, line).stderr.on('data', chunk => {
 					log += String(chunk);

@@ -507,12 +507,14 @@ const consensusMutants: readonly Mutant[] = [
 		[
 			'late requests go to the leader only',
 			'script chain-partition',
-			"if (late.length > 0) this.#output.broadcast({type: 'request', requests: late.slice(0, 1)});",
+			"if (late.length > 0) this.#output.repeat('all', {type: 'request', requests: late.slice(0, 1)});",
 			'',
-			'this.forward(late.slice(1));',
-			'this.forward(late);',
+			'late.length > 1 &&',
+			'late.length > 0 &&',
+			'late.slice(1)',
+			'late',
 		],
-		['requests are not repeated', 'script requests-lost', 'this.forward(late.slice(1));'],
+		['requests are not repeated', 'script requests-lost', 'late.length > 1 &&', 'false &&'],
 		[
 			'a new leader does not receive pending requests',
 			'script request-to-crashed-leader',
@@ -893,12 +895,12 @@ const storageMutants: readonly Mutant[] = [
 		[
 			'a command is applied again when its node repeats it',
 			'test node/node-state applies each request once',
-			' || session.outcomes.has(sequence);',
+			' || session.has(sequence);',
 			';',
 		],
 		[
 			'a new run of a node repeats numbers',
-			'test node/node-state a new run begins with new numbers',
+			'test node/node-state starts new sequence numbers with a new run',
 			'if (known?.run === run) return known;',
 			'if (known) return known;',
 		],
@@ -986,7 +988,7 @@ const networkMutants: readonly Mutant[] = [
 		[
 			'two processes have the id of one replica',
 			'test replication/peers/peer-transport is refused while the first one answers',
-			'peer.connection.isConnectedToOtherRun(hello.run)',
+			'this.#peers.get(hello.id)?.connection.isConnectedToOtherRun(hello.run)',
 			'false',
 		],
 		[

@@ -69,6 +69,8 @@ export const coveragePoints = [
 	'a node started from a snapshot',
 	'a released member stopped',
 	'a dead member was replaced',
+	'a change of members was cancelled',
+	'a running cluster was founded',
 	'a majority was replaced at once',
 	'all members were replaced at once',
 	'a member caught up with a large backlog',

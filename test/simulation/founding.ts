@@ -32,6 +32,6 @@ const clusters = await Promise.all(
 /** The files on a machine before its first start: the secret, and its storage if it is one of the founders. */
 export function initialFiles(id: ReplicaId, founders: number): Image {
 	const isOwn = (path: string) =>
-		path === secretPath(dataDirectory) || path.startsWith(`${replicaPath(dataDirectory, id)}/`);
+		path === secretPath({data: dataDirectory}) || path.startsWith(`${replicaPath(dataDirectory, id)}/`);
 	return new Map([...clusters[founders]!].filter(([path]) => isOwn(path)));
 }

@@ -9,6 +9,13 @@ export type Namespaces = {
 	/** Prefix of a command that runs on a machine. */
 	commandPrefix(machine: number): readonly string[];
 	unplug(machine: number): void;
+	plugIn(machine: number): void;
+	/** Replaces the host names that a machine knows, also for its running processes. */
+	setHosts(machine: number, hosts: Readonly<Record<string, string>>): void;
+	/** Gives a machine another address on the network, with this last byte, and returns it. */
+	renumber(machine: number, lastByte: number): string;
+	/** Returns another address that leads to a machine, but is on none of its interfaces, as with 1:1 NAT. */
+	addPublicAddress(machine: number): string;
 	/** Limits both directions of a machine's link to a rate such as `20mbit`. */
 	limitRate(machine: number, rate: string): void;
 };
@@ -18,10 +25,17 @@ const ip = (...args: string[]) => execFileSync('ip', args, {stdio: ['ignore', 'i
 /** Creates a network namespace for each host name, and a bridge. Undefined if this user must not do that. */
 export function createNamespaces(hostNames: readonly string[]): Namespaces | undefined {
 	const prefix = `px${process.pid.toString(36)}`;
-	const addresses = hostNames.map((_, machine) => `10.213.${process.pid % 250}.${machine + 1}`);
+	const addressWith = (lastByte: number) => `10.213.${process.pid % 250}.${lastByte}`;
+	const addresses = hostNames.map((_, machine) => addressWith(machine + 1));
 	const machines = hostNames.map((_, machine) => machine);
 	/** `ip netns exec` puts the files of this directory over those of /etc. */
 	const settingsOf = (machine: number) => join('/etc/netns', `${prefix}n${machine}`);
+	const setHosts: Namespaces['setHosts'] = (machine, hosts) => {
+		const lines = Object.entries({localhost: '127.0.0.1', ...hosts}).map(
+			([name, address]) => `${address} ${name}\n`,
+		);
+		writeFileSync(join(settingsOf(machine), 'hosts'), lines.join(''));
+	};
 	const remove = () => {
 		for (const command of [
 			...machines.map(machine => ['link', 'del', `${prefix}v${machine}`]),
@@ -49,11 +63,7 @@ export function createNamespaces(hostNames: readonly string[]): Namespaces | und
 			ip('-n', name, 'link', 'set', 'eth0', 'up');
 			ip('-n', name, 'link', 'set', 'lo', 'up');
 			mkdirSync(settingsOf(machine), {recursive: true});
-			const hosts = [
-				'127.0.0.1 localhost',
-				...machines.map(other => `${addresses[other]} ${hostNames[other]}`),
-			];
-			writeFileSync(join(settingsOf(machine), 'hosts'), `${hosts.join('\n')}\n`);
+			setHosts(machine, Object.fromEntries(hostNames.map((name, other) => [name, addresses[other]!])));
 		}
 	} catch {
 		remove();
@@ -65,6 +75,18 @@ export function createNamespaces(hostNames: readonly string[]): Namespaces | und
 		addresses,
 		commandPrefix: machine => ['ip', 'netns', 'exec', `${prefix}n${machine}`],
 		unplug: machine => void ip('link', 'set', `${prefix}v${machine}`, 'down'),
+		plugIn: machine => void ip('link', 'set', `${prefix}v${machine}`, 'up'),
+		setHosts,
+		renumber(machine, lastByte) {
+			ip('-n', `${prefix}n${machine}`, '-4', 'addr', 'flush', 'dev', 'eth0');
+			ip('-n', `${prefix}n${machine}`, 'addr', 'add', `${addressWith(lastByte)}/24`, 'dev', 'eth0');
+			return addressWith(lastByte);
+		},
+		addPublicAddress(machine) {
+			const address = addressWith(machine + 101);
+			ip('-n', `${prefix}n${machine}`, 'route', 'replace', 'local', address, 'dev', 'lo');
+			return address;
+		},
 		limitRate(machine, rate) {
 			const filter = ['root', 'tbf', 'rate', rate, 'burst', '64kb', 'latency', '50ms'];
 			execFileSync('tc', ['qdisc', 'replace', 'dev', `${prefix}v${machine}`, ...filter]);

@@ -206,7 +206,7 @@ export class App {
 		const enableFaults = async () =>
 			screen.updateInfo({faultsDisabledReason: await this.#openAdminClient().catch(messageOf)});
 		// The screen may show a running cluster before the search for replicas has ended.
-		if (existsSync(secretPath(replicas.flags.data))) await enableFaults();
+		if (existsSync(secretPath(replicas.flags))) await enableFaults();
 		if (initialView === 'chat') {
 			await opened;
 			started = await replicas.start(line => {
@@ -226,9 +226,9 @@ export class App {
 	/** Resolves with the reason why fault commands are not available, or null. */
 	async #openAdminClient(): Promise<string | null> {
 		const monitor = this.#monitor;
-		const {data} = this.#options.replicas.flags;
-		const secret = await readSecret(data);
-		if (secret === undefined) return `no ${secretPath(data)}: ${await dataAdvice(monitor.cluster)}`;
+		const {flags} = this.#options.replicas;
+		const secret = await readSecret(flags);
+		if (secret === undefined) return `no ${secretPath(flags)}: ${await dataAdvice(monitor.cluster)}`;
 		this.#adminClient = new AdminClient({
 			get cluster() {
 				return monitor.cluster;

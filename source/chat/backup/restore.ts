@@ -1,29 +1,28 @@
-import {constants, existsSync} from 'node:fs';
-import {copyFile, readdir, rename, rm, rmdir} from 'node:fs/promises';
-import {basename, dirname, join, resolve} from 'node:path';
+import {constants} from 'node:fs';
+import {copyFile, rename} from 'node:fs/promises';
+import {join, resolve} from 'node:path';
 import {UserError} from '../../common/errors.ts';
+import {isLoopback} from '../../common/local-address.ts';
 import {openRegular} from '../../common/regular-file.ts';
-import {codeOf, toUserError} from '../../common/system-errors.ts';
-import {noVoters} from '../../consensus/index.ts';
-import {
-	ensureDataDirectory,
-	lockName,
-	nextHash,
-	systemDisk,
-	systemHost,
-	waitForLock,
-} from '../../replication/index.ts';
+import {formatAddress} from '../../common/sockets/address.ts';
+import {toUserError} from '../../common/system-errors.ts';
+import {noVoters, type ReplicaId} from '../../consensus/index.ts';
+import {nextHash, systemDisk, systemHost} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import {keepServerKey} from '../directory/certificate.ts';
+import {findServerKey} from '../directory/certificate.ts';
 import {createCluster} from '../directory/create-cluster.ts';
+import {knownReplicasPath, writeKnownReplicas} from '../directory/known-replicas.ts';
 import {replicaPath, replicaPaths} from '../directory/paths.ts';
 import {addMark} from '../log/chat-log.ts';
 import {type StateCache, writeStateCache} from '../log/state-cache.ts';
 import {encodeLogLine} from '../state/log-lines.ts';
-import {noChange} from '../state/replica-list.ts';
+import {noChange, type ReplicaListState} from '../state/replica-list.ts';
 import {endedSession, ReplicatedState} from '../state/replicated-state.ts';
+import type {ReplicaPlace} from '../state/types.ts';
 import {type CopiedChat, copyChat} from './copy-chat.ts';
 import {keepLast} from './keep-last.ts';
+import {readMemberNames} from './member-names.ts';
+import {fillNewDirectory} from './new-directory.ts';
 
 /** Takes about a second. */
 const longCopyBytes = 100_000_000;
@@ -34,66 +33,96 @@ export type RestoreOptions = {
 	/** The DATA of the new cluster. Must not exist, or be empty. */
 	readonly dataDirectory: string;
 	readonly cluster: Pick<ClusterConfig, 'replicas' | 'sessions'>;
+	/** A secret of the source that is kept outside it. The new cluster takes over the key of the certificate. */
+	readonly secretFile?: string | undefined;
+	/** A backup stores the log only once, and keeps the list of replicas whatever `cluster` says. */
+	readonly isBackup?: boolean;
+	/** Use the replicas of `cluster`, even if the log names others. */
+	readonly asConfigured?: boolean;
+	/** The replica that gets the log if the cluster spans several machines. Default: the first one. */
+	readonly id?: ReplicaId | undefined;
 	/** How many messages to keep; undefined: all. */
 	readonly last?: number | undefined;
 	readonly log: (line: string) => void;
 	/** Throws an error if the new cluster is not to be created with what was found. */
-	readonly check?: (found: RestoredChat) => void;
+	readonly check?: (found: FoundChat) => void;
 };
 
 /** `messages`: the position of the last one. */
-export type RestoredChat = Omit<CopiedChat, keyof StateCache> & {readonly messages: number};
+export type FoundChat = Omit<CopiedChat, keyof StateCache> & {readonly messages: number};
+
+export type RestoredChat = FoundChat & {
+	readonly replicas: readonly ReplicaPlace[];
+	/** True if `replicas` come from the log, and not from cluster.json. */
+	readonly areReplicasLogged: boolean;
+	/** The replicas whose storage was created. The others get the log and their votes when they start. */
+	readonly founders: readonly ReplicaId[];
+	/** The nicks of the members; not read for a backup. */
+	readonly members: readonly string[];
+};
 
 /**
- * Creates a new cluster from the chat of another one, keeping everything but sessions and read marks. All its
- * replicas have the same chat.log, which ends with the state, and no votes. It gets a new secret, so that
- * replicas of the two clusters refuse each other. The directory is renamed into place once everything is durable,
- * so a crash leaves either the whole cluster or nothing.
+ * Creates a new cluster from the chat of another one, keeping everything but sessions and read marks. Its chat.log ends
+ * with the state. It gets a new secret, so that replicas of the two clusters refuse each other. From there on it is
+ * like a cluster that was just founded: on one machine all replicas vote, and on several, one admits the others.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredChat> {
-	const {dataDirectory, source, last = Number.POSITIVE_INFINITY, log, check} = options;
-	const {sessions} = options.cluster;
-	const target = resolve(dataDirectory);
-	const unfinished = join(dirname(target), `.${basename(target)}.unfinished`);
+	const {dataDirectory, source} = options;
+	const inUse = () => directoryUsed(dataDirectory, source);
 	try {
-		await refuseUsedDirectory(dataDirectory, source);
-		await ensureDataDirectory(unfinished);
-		const unlock = await waitForLock(unfinished);
-		if (!unlock) throw new UserError(`${dataDirectory} is being restored by another process`);
-		try {
-			for (const name of await readdir(unfinished))
-				if (name !== lockName) await rm(join(unfinished, name), {recursive: true});
-			const to = join(unfinished, 'chat.log');
-			const {state, marks, ...rest} = await copyChat({source, to, sessions, log});
-			const restored = {...rest, messages: state.end.position};
-			check?.(restored);
-			if (last < state.end.position && state.end.bytes > longCopyBytes) log('leaves out older messages');
-			const {end} = state;
-			const kept = last < end.position ? await keepLast(last, to, end, sessions) : {end, marks};
-			const copy = {state: {...state, end: kept.end}, marks: kept.marks};
-			await createReplicas(unfinished, to, await appendState(to, copy, sessions), options);
-			await systemDisk.syncDirectory(unfinished);
-			await rename(unfinished, target);
-			await systemDisk.syncDirectory(dirname(target));
-			return restored;
-		} catch (error) {
-			await rm(unfinished, {recursive: true, force: true});
-			throw error;
-		} finally {
-			await unlock();
-		}
+		return await fillNewDirectory(dataDirectory, inUse, unfinished => restoreInto(unfinished, options));
 	} catch (error) {
-		if (['ENOTEMPTY', 'EEXIST'].includes(codeOf(error) ?? '')) throw directoryUsed(dataDirectory, source);
 		throw toUserError(source, error);
 	}
 }
 
-async function refuseUsedDirectory(dataDirectory: string, source: string): Promise<void> {
-	if (!existsSync(dataDirectory)) return;
-	// Fails if it is not empty.
-	await rmdir(dataDirectory).catch(() => {
-		throw directoryUsed(dataDirectory, source);
-	});
+async function restoreInto(data: string, options: RestoreOptions): Promise<RestoredChat> {
+	const {source, cluster, last = Number.POSITIVE_INFINITY, log} = options;
+	const {sessions} = cluster;
+	const to = join(data, 'chat.log');
+	const {state, marks, ...rest} = await copyChat({source, to, sessions, log});
+	const {end} = state;
+	const found = {...rest, messages: end.position};
+	options.check?.(found);
+	const list = chooseReplicaList(state.replicas, end.slot + 1, options);
+	const replicas = list.slot > 0 ? list.places : cluster.replicas;
+	const founders = chooseFounders(replicas, options);
+	const members = options.isBackup ? [] : await readMemberNames(to, state.members);
+	if (last < end.position && end.bytes > longCopyBytes) log('leaves out older messages');
+	const kept = last < end.position ? await keepLast(last, to, end, sessions) : {end, marks};
+	const copy = {state: {...state, replicas: list, end: kept.end}, marks: kept.marks};
+	await createReplicas(data, founders, to, await appendState(to, copy, sessions), options);
+	if (list.slot > 0) writeKnownReplicas(knownReplicasPath(data), list);
+	return {...found, replicas, areReplicasLogged: list.slot > 0, founders, members};
+}
+
+/**
+ * Returns the replicas that the log names, unless it names none or cluster.json is to count. It also counts if the chat
+ * evidently moves to or from a single machine: no address is shared, and one of the lists has loopback addresses.
+ */
+function chooseReplicaList(
+	logged: ReplicaListState,
+	restoredAt: number,
+	{cluster, isBackup, asConfigured}: RestoreOptions,
+): ReplicaListState {
+	const places = logged.places.filter(({isLeaving}) => !isLeaving);
+	const configured = cluster.replicas.map(formatAddress);
+	const isShared = places.some(place => configured.includes(formatAddress(place)));
+	const isMoving = !isShared && [...places, ...cluster.replicas].some(({host}) => isLoopback(host));
+	if (places.length === 0 || asConfigured || (isMoving && !isBackup)) return {...noChange, restoredAt};
+	return {slot: restoredAt, places, nextId: logged.nextId, restoredAt};
+}
+
+function chooseFounders(
+	replicas: readonly ReplicaPlace[],
+	{id, isBackup}: RestoreOptions,
+): readonly ReplicaId[] {
+	const ids = replicas.map(replica => replica.id);
+	if (!isBackup && replicas.every(({host}) => isLoopback(host))) return ids;
+	if (id === undefined || isBackup) return ids.slice(0, 1);
+	if (!ids.includes(id))
+		throw new UserError(`--id: the restored cluster has no replica ${id}, only ${ids.join(', ')}`, 2);
+	return [id];
 }
 
 function directoryUsed(dataDirectory: string, source: string): UserError {
@@ -119,7 +148,6 @@ async function appendState(path: string, {state, marks}: StateCache, sessions: n
 		// A client that waits for a result cannot know whether its message is among those that were copied.
 		evictedThrough: end.slot,
 		configuration: noVoters,
-		replicas: noChange,
 		// They follow from the messages, if there are any.
 		rooms: end.bytes > 0 ? [] : content.rooms,
 	};
@@ -142,17 +170,22 @@ async function appendState(path: string, {state, marks}: StateCache, sessions: n
 	return {state: chat.state(), marks: nextMarks};
 }
 
-/** Creates the secret and the storage of all replicas. The last one gets the log itself, and the others have copies of it. */
+/** Creates the secret and the storage of these replicas. The last one gets the log itself, and the others have copies of it. */
 async function createReplicas(
 	data: string,
+	ids: readonly ReplicaId[],
 	copied: string,
 	snapshot: StateCache,
-	{source, cluster, log}: RestoreOptions,
+	{source, secretFile, cluster, log}: RestoreOptions,
 ): Promise<void> {
-	const ids = cluster.replicas.map(({id}) => id);
 	const start = snapshot.state.end;
-	await createCluster(systemHost, data, ids, start);
-	await keepServerKey(cluster.replicas[0]!, source, data);
+	const {certificate} = cluster.replicas[0]!;
+	// With the old key, everybody who has joined can connect to the new cluster.
+	const privateKey =
+		certificate &&
+		((await findServerKey(certificate, {data: source})) ??
+			(await findServerKey(certificate, {data: source, secretFile})));
+	await createCluster(systemHost, data, ids, {start, privateKey});
 	for (const id of ids) {
 		const path = replicaPath(data, id);
 		const paths = replicaPaths(path);

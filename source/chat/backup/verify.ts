@@ -22,7 +22,7 @@ import {
 } from '../../replication/index.ts';
 import {explainError} from '../advice.ts';
 import {defaults} from '../cluster.ts';
-import {readSecret, secretPath} from '../directory/cluster-secret.ts';
+import {readSecret, type SecretLocation, secretPath} from '../directory/cluster-secret.ts';
 import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
 import {linesOf, readSlots, walkFile, walkPath} from '../log/log-file.ts';
 import {readRedactions} from '../log/redactions.ts';
@@ -81,13 +81,14 @@ export type ReplicaVerification = {
 export async function verifyStorage(
 	data: string,
 	sessions: number = defaults.sessions,
+	secretFile?: string,
 ): Promise<Verification> {
 	// One may have lost its directory, and left the empty file beside it.
 	const ids = await replicaIds(systemDisk, data, '.used').catch((error: unknown) => {
 		throw toUserError(data, error);
 	});
 	const found = ids.filter(id => existsSync(replicaPath(data, id)));
-	const {clusterId, problems} = await readClusterFiles(data, ids.length > 0);
+	const {clusterId, problems} = await readClusterFiles({data, secretFile}, ids.length > 0);
 	for (const id of ids.filter(id => !found.includes(id)))
 		problems.push(`${replicaPath(data, id)} is gone, and with it the storage of replica ${id}`);
 	if (found.length === 0 && problems.length === 0)
@@ -105,13 +106,13 @@ export async function verifyStorage(
 	return {ok, diverged: divergence !== null, divergence, problems, replicas};
 }
 
-async function readClusterFiles(data: string, hasReplicas: boolean) {
+async function readClusterFiles(location: SecretLocation, hasReplicas: boolean) {
 	const problems: string[] = [];
-	const clusterId = await collectProblem(problems, data, async () => {
-		const secret = await readSecret(data);
+	const clusterId = await collectProblem(problems, location.data, async () => {
+		const secret = await readSecret(location);
 		if (!secret && hasReplicas)
 			problems.push(
-				`${secretPath(data)} is missing, and no replica starts without it: copy it again from another machine of the cluster`,
+				`${secretPath(location)} is missing, and no replica starts without it: copy it again from another machine of the cluster`,
 			);
 		return secret && clusterIdOf(secret);
 	});

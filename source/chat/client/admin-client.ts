@@ -1,7 +1,12 @@
 import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {addressOf, type ClusterConfig} from '../cluster.ts';
-import type {CommandResult, FaultCommand, ReplaceCommand} from '../protocol/events.ts';
+import {
+	type CommandResult,
+	type FaultCommand,
+	isOperatorCommand,
+	type OperatorCommand,
+} from '../protocol/events.ts';
 import {connectTimeoutAfter, ReplicaConnection} from './connection.ts';
 import {administratorHandshake} from './credentials.ts';
 
@@ -33,7 +38,7 @@ export class AdminClient {
 	}
 
 	/** Never rejects: errors are part of the result. */
-	execute(id: ReplicaId, command: FaultCommand | ReplaceCommand): Promise<AdminCommandResult> {
+	execute(id: ReplicaId, command: FaultCommand | OperatorCommand): Promise<AdminCommandResult> {
 		const {cluster, secret, nick, timeoutMs = 10_000} = this.#options;
 		const address = addressOf(cluster, id);
 		if (address === undefined) {
@@ -56,7 +61,7 @@ export class AdminClient {
 				...administratorHandshake(secret, address.certificate),
 				onWelcome: ({hasFaultInjection}) => {
 					isReached = true;
-					if (hasFaultInjection || command.kind === 'replace')
+					if (hasFaultInjection || isOperatorCommand(command))
 						connection.emit('faultCommand', {...command, by: nick()});
 					else end({ok: false, reason: `replica ${id} accepts no fault commands: start it with --faults`});
 				},

@@ -1,3 +1,4 @@
+import {pinOf} from '../../common/sockets/key-pin.ts';
 import type {Handshake} from '../../replication/index.ts';
 import {isValidProof, proofOf} from '../../replication/index.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
@@ -19,14 +20,14 @@ export type Credentials = {
 /** A new identity without rights. */
 export const newCredentials = (): Credentials => ({identity: createIdentity()});
 
-/** What a signature or proof covers of a challenge. `certificate`: of the address of the replica in cluster.json. */
+/** Returns the fields of a challenge that signatures and proofs cover. `certificate` is the one in cluster.json. */
 const signedPartOf = ({version, cluster, rules, id, nonce}: Challenge, certificate?: string) => ({
 	version,
 	cluster,
 	rules,
 	server: id,
 	serverNonce: nonce,
-	certificate,
+	certificate: certificate && pinOf(certificate),
 });
 
 /** Shows who somebody is to the replica that sent this challenge. */

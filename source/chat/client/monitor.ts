@@ -166,7 +166,8 @@ export class Monitor {
 
 	/** Machines have come or gone, as a replica says: perhaps one that is behind. */
 	#setReplicas(known: KnownReplicas): void {
-		if (known.slot <= this.known.slot) return;
+		// The first list always counts, because the one that this monitor began with may predate a restore.
+		if (known.slot <= this.known.slot && this.known.places.length > 0) return;
 		this.known = known;
 		this.#cluster = withReplicas(this.#cluster, known);
 		const {replicas} = this.#cluster;

@@ -25,6 +25,9 @@ const minRoundPauseMs = 50;
 const maxRoundPauseMs = 2000;
 /** After a connection that lasted less than this, the other replicas are tried first. */
 const shortLivedMs = 1000;
+/** Positions and sessions of the old cluster mean nothing in the new one, so a client cannot simply continue. */
+const clusterReplaced =
+	'the chat was restored from a backup, or replaced by another one: start this program again';
 
 /**
  * Keeps a connection to one replica of the cluster. Replicas are tried in order
@@ -162,19 +165,23 @@ export class ReplicaSelector {
 			connectTimeoutMs: connectTimeoutAfter(this.#failedRounds),
 			secret: this.#options.credentials.secret,
 			hello: challenge => helloOf('client', this.#options.credentials, challenge, address.certificate),
-			validateReplica: ({cluster}) =>
-				this.#clusterId === null || this.#clusterId === cluster ? undefined : 'it belongs to another cluster',
+			validateReplica: () => (this.#isOtherCluster(connection) ? 'it belongs to another cluster' : undefined),
 			onWelcome: welcome => this.#onWelcome(connection, welcome),
 			// Only the current connection is open: each other one is closed at its welcome, or when the next takes its place.
 			onServerEvent: this.#options.onServerEvent,
 			onClosed: (reason, isDenied) => {
 				if (isDenied) this.#denials.set(connection.id, reason);
+				else if (this.#isOtherCluster(connection)) this.#denials.set(connection.id, clusterReplaced);
 				else this.#denials.delete(connection.id);
 				this.#onClosed(connection, reason);
 			},
 		});
 		this.#candidate = connection;
 		this.#options.onChange();
+	}
+
+	#isOtherCluster({challenge}: ReplicaConnection): boolean {
+		return this.#clusterId !== null && challenge !== null && challenge.cluster !== this.#clusterId;
 	}
 
 	#onWelcome(connection: ReplicaConnection, welcome: Welcome): void {
@@ -234,12 +241,20 @@ export class ReplicaSelector {
 	}
 
 	#addressOf(id: ReplicaId): ReplicaAddress | undefined {
-		return addressOf(this.#options.cluster(), id);
+		return addressOf({replicas: this.#candidates}, id);
+	}
+
+	/** The replicas to try. While none answers, that includes those of cluster.json: a restore may have revived them. */
+	get #candidates(): readonly ReplicaAddress[] {
+		const cluster = this.#options.cluster();
+		const {replicas, listed = []} = cluster;
+		if (this.connection !== null || !this.hasTriedAll) return replicas;
+		return [...replicas, ...listed.filter(({id}) => !addressOf(cluster, id))];
 	}
 
 	/** All replicas in order of id, from this one on, or from the next one if it has left. */
 	#allFrom(first: ReplicaId): ReplicaId[] {
-		const ids = this.#options.cluster().replicas.map(({id}) => id);
+		const ids = this.#candidates.map(({id}) => id).sort((one, other) => one - other);
 		return [...ids.filter(id => id >= first), ...ids.filter(id => id < first)];
 	}
 

@@ -11,25 +11,25 @@ import {existsSync} from 'node:fs';
 import {readFile, writeFile} from 'node:fs/promises';
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
-import {programName} from '../../common/program-name.ts';
 import {userDirectory} from '../../common/user-directory.ts';
 import {createPrivateDirectory, createPrivateFile, readKey, systemDisk} from '../../replication/index.ts';
 import type {ReplicaAddress} from '../cluster.ts';
 import {MissingCertificate, readConfig} from '../config.ts';
-import {type ClusterSecret, readSecret, secretPath} from './cluster-secret.ts';
+import {readSecretFile, type SecretFile, type SecretLocation, secretPath} from './cluster-secret.ts';
 
 /** The key and the certificate of a server, in PEM. */
 export type ServerCertificate = {readonly key: string; readonly cert: string};
 
-export const serverKeyPath = (data: string): string => join(data, 'key.pem');
+/** Returns the private key of all replicas of a cluster: the one in the secret file, or else one derived from it. */
+function serverKey({secret, privateKey: pem}: SecretFile, location: SecretLocation): KeyObject {
+	try {
+		return pem === undefined ? deriveKey(secret) : createPrivateKey(pem);
+	} catch {
+		throw new UserError(`the private key in ${secretPath(location)} is damaged: copy that file again`, 2);
+	}
+}
 
-/**
- * The private key of all replicas of a cluster: DATA/key.pem, or else one that is derived from the secret, so that
- * there is nothing more to copy.
- */
-async function serverKey(data: string, secret: ClusterSecret): Promise<KeyObject> {
-	const own = await readKey(serverKeyPath(data), systemDisk);
-	if (own !== undefined) return createPrivateKey(own);
+function deriveKey(secret: Buffer): KeyObject {
 	const ecdh = createECDH('prime256v1');
 	const privateKey = Buffer.from(hkdfSync('sha256', secret, '', 'paxos-chat certificate', 32));
 	ecdh.setPrivateKey(privateKey);
@@ -41,58 +41,53 @@ async function serverKey(data: string, secret: ClusterSecret): Promise<KeyObject
 }
 
 /**
- * What a replica needs to encrypt; undefined if its cluster does not. Rejects with a UserError if the certificate
- * belongs to another secret.
+ * Resolves with the key and the certificate of a replica; undefined if its cluster does not encrypt. Rejects with a
+ * UserError if the certificate belongs to another secret.
  */
 export async function serverCertificate(
 	{certificate}: Pick<ReplicaAddress, 'certificate'>,
-	data: string,
-	secret: ClusterSecret,
+	location: SecretLocation,
 ): Promise<ServerCertificate | undefined> {
 	if (certificate === undefined) return undefined;
-	const key = await serverKey(data, secret);
-	if (!new X509Certificate(certificate).checkPrivateKey(key))
-		throw new UserError(
-			`the certificate in cluster.json does not belong to the secret in ${data}: run \`${programName} secret\` here, and copy cluster.json to the other machines`,
-			2,
-		);
-	return {key: key.export({type: 'pkcs8', format: 'pem'}).toString(), cert: certificate};
+	const key = await findServerKey(certificate, location);
+	if (key === undefined) throw foreignCertificate(location);
+	return {key, cert: certificate};
 }
 
-/**
- * Gives a new cluster the private key of the one in `from`, if that has the certificate in cluster.json. So everybody who
- * has joined can connect to the new one.
- */
-export async function keepServerKey(
-	{certificate}: Pick<ReplicaAddress, 'certificate'>,
-	from: string,
-	to: string,
-): Promise<void> {
-	if (certificate === undefined || !existsSync(secretPath(from))) return;
-	const key = await serverKey(from, (await readSecret(from))!);
-	if (new X509Certificate(certificate).checkPrivateKey(key))
-		await createPrivateFile(serverKeyPath(to), key.export({type: 'pkcs8', format: 'pem'}).toString());
+/** Resolves with the private key of this certificate, in PEM; undefined unless the secret file has or yields it. */
+export async function findServerKey(
+	certificate: string,
+	location: SecretLocation,
+): Promise<string | undefined> {
+	const file = await readSecretFile(location);
+	const key = file && serverKey(file, location);
+	if (!key || !new X509Certificate(certificate).checkPrivateKey(key)) return undefined;
+	return key.export({type: 'pkcs8', format: 'pem'}).toString();
 }
 
+/** A new certificate would shut out every other replica and every member, so the advice is to copy the files. */
+const foreignCertificate = (location: SecretLocation): UserError =>
+	new UserError(
+		`the certificate in cluster.json does not belong to the secret in ${secretPath(location)}: copy both files again from a machine on which a replica runs`,
+		2,
+	);
+
 /**
- * Writes a certificate for the secret into cluster.json, if the cluster needs one and has none that fits. Resolves
- * with whether the file has changed.
+ * Writes a certificate for the secret into cluster.json, if the cluster needs one. Resolves with whether the file has
+ * changed. A certificate of another secret is replaced only if `isNewCluster`; otherwise this rejects with a UserError.
  */
 export async function ensureCertificate(
 	configPath: string,
-	data: string,
-	secret: ClusterSecret,
+	location: SecretLocation,
+	isNewCluster = false,
 ): Promise<boolean> {
-	const key = await serverKey(data, secret);
+	const key = serverKey((await readSecretFile(location))!, location);
 	try {
 		const {replicas, invitation} = readConfig(configPath);
 		const {certificate} = replicas[0]!;
-		if (
-			invitation !== undefined ||
-			certificate === undefined ||
-			new X509Certificate(certificate).checkPrivateKey(key)
-		)
-			return false;
+		if (invitation !== undefined || certificate === undefined) return false;
+		if (new X509Certificate(certificate).checkPrivateKey(key)) return false;
+		if (!isNewCluster) throw foreignCertificate(location);
 	} catch (error) {
 		if (!(error instanceof MissingCertificate)) throw error;
 	}

@@ -1,28 +1,51 @@
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
-import type {Host} from '../../replication/index.ts';
-import {readKey, systemDisk, writeAtomically} from '../../replication/index.ts';
+import type {Disk, Host} from '../../replication/index.ts';
+import {readKey, readMountedFile, systemDisk, writeAtomically} from '../../replication/index.ts';
 
 /** The key by which replicas and administrators authenticate each other. Never shown, logged or sent. */
 export type ClusterSecret = Buffer;
 
+/** Where the secret is kept: in `secretFile` if that is set, and otherwise in DATA. */
+export type SecretLocation = {readonly data: string; readonly secretFile?: string | undefined};
+
+/**
+ * The content of the secret file: one line of hex digits, optionally followed by the private key of the cluster's
+ * certificate in PEM. Without one, that key is derived from the secret.
+ */
+export type SecretFile = {readonly secret: ClusterSecret; readonly privateKey?: string | undefined};
+
 const secretBytes = 32;
 
-export const secretPath = (data: string): string => join(data, 'secret');
+export const secretPath = ({data, secretFile}: SecretLocation): string => secretFile ?? join(data, 'secret');
 export const newSecret = ({randomBytes}: Host): ClusterSecret => randomBytes(secretBytes);
 
-/** Undefined if there is none. Rejects with a UserError if other users can read it, or if it is malformed. */
-export async function readSecret(data: string, disk = systemDisk): Promise<ClusterSecret | undefined> {
-	const path = secretPath(data);
-	const text = (await readKey(path, disk))?.trim();
+/**
+ * Resolves with undefined if there is no file. Rejects with a UserError if it is malformed, or if it is in DATA and
+ * other users can read it. A `secretFile` may be a link and have any mode, because a platform mounts it.
+ */
+export async function readSecretFile(
+	location: SecretLocation,
+	disk: Disk = systemDisk,
+): Promise<SecretFile | undefined> {
+	const path = secretPath(location);
+	const text = location.secretFile === undefined ? await readKey(path, disk) : await readMountedFile(path);
 	if (text === undefined) return undefined;
-	if (!/^[0-9a-f]{64}$/.test(text))
+	const [, hex, privateKey] = /^([0-9a-f]{64})(?:\s+(-----BEGIN .*-----))?$/s.exec(text.trim()) ?? [];
+	if (hex === undefined)
 		throw new UserError(
 			`${path} holds no secret (64 hex digits): copy it again from another machine of the cluster`,
 			2,
 		);
-	return Buffer.from(text, 'hex');
+	return {secret: Buffer.from(hex, 'hex'), privateKey};
 }
 
-export const writeSecret = (data: string, secret: ClusterSecret, disk = systemDisk): Promise<void> =>
-	writeAtomically(secretPath(data), `${secret.toString('hex')}\n`, disk);
+/** Like `readSecretFile`, but resolves with the secret alone. */
+export const readSecret = async (location: SecretLocation, disk?: Disk): Promise<ClusterSecret | undefined> =>
+	(await readSecretFile(location, disk))?.secret;
+
+export const writeSecretFile = (
+	location: SecretLocation,
+	{secret, privateKey = ''}: SecretFile,
+	disk: Disk = systemDisk,
+): Promise<void> => writeAtomically(secretPath(location), `${secret.toString('hex')}\n${privateKey}`, disk);

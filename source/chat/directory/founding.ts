@@ -1,38 +1,45 @@
 import {readdir, rename, rm} from 'node:fs/promises';
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
-import {isLocal} from '../../common/local-address.ts';
+import {isLoopback} from '../../common/local-address.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {
 	createPrivateDirectory,
 	ensureDataDirectory,
+	lockName,
 	systemDisk,
 	systemHost,
 	withLock,
 } from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import {type ClusterSecret, readSecret, secretPath} from './cluster-secret.ts';
+import {type ClusterSecret, readSecret, type SecretLocation, secretPath} from './cluster-secret.ts';
 import {createCluster} from './create-cluster.ts';
 
 type Cluster = Pick<ClusterConfig, 'replicas'>;
 
-/** Reads the secret. If there is none, and all replicas run on this machine, founds the cluster with all of them. */
-export async function ensureFounded(data: string, cluster: Cluster): Promise<ClusterSecret> {
-	const existing = await readSecret(data);
+/**
+ * Reads the secret. If there is none in DATA, and all replicas have loopback addresses, founds the cluster with all of
+ * them: no other machine can have started it before. Any other cluster is founded only by an explicit command.
+ */
+export async function ensureFounded(location: SecretLocation, cluster: Cluster): Promise<ClusterSecret> {
+	const {data, secretFile} = location;
+	const existing = await readSecret(location);
 	if (existing) return existing;
-	for (const {host} of cluster.replicas) {
-		if (!(await isLocal(host)))
-			throw new UserError(
-				`no secret: run \`paxos-chat secret\` on one machine and copy ${secretPath(data)} to the others`,
-				2,
-			);
-	}
-
+	if (secretFile !== undefined)
+		throw new UserError(
+			`there is no ${secretFile}: check the path, or create it with \`paxos-chat secret\``,
+			2,
+		);
+	if (!cluster.replicas.every(({host}) => isLoopback(host)))
+		throw new UserError(
+			`no secret: run \`paxos-chat secret\` on one machine and copy ${secretPath(location)} to the others`,
+			2,
+		);
 	const voters = cluster.replicas.map(({id}) => id);
 	await found(data, voters);
-	const created = await readSecret(data);
+	const created = await readSecret({data});
 	if (!created)
-		throw new UserError(`${secretPath(data)} was removed while it was being created; start again`);
+		throw new UserError(`${secretPath({data})} was removed while it was being created; start again`);
 	return created;
 }
 
@@ -44,12 +51,12 @@ export async function ensureFounded(data: string, cluster: Cluster): Promise<Clu
 export async function found(data: string, voters: readonly ReplicaId[]): Promise<boolean> {
 	await ensureDataDirectory(data);
 	return withLock(data, async () => {
-		if (await readSecret(data)) return false;
+		if (await readSecret({data})) return false;
 		const unfinished = join(data, 'founding');
-		if (!(await readSecret(unfinished))) {
+		if (!(await readSecret({data: unfinished}))) {
 			if ((await readdir(data)).some(name => /^replica-\d/.test(name)))
 				throw new UserError(
-					`${secretPath(data)} is gone, but replicas here were started with it: put it back, from another machine of the cluster or a backup; if there is no copy, start a new cluster with another --data`,
+					`${secretPath({data})} is gone, but replicas here were started with it: put it back, from another machine of the cluster or a backup; if there is no copy, start a new cluster with another --data`,
 					2,
 				);
 			await rm(unfinished, {recursive: true, force: true});
@@ -57,16 +64,20 @@ export async function found(data: string, voters: readonly ReplicaId[]): Promise
 			await createCluster(systemHost, unfinished, voters);
 		}
 
-		const names = await readdir(unfinished);
-		for (const name of names
-			.sort()
-			.reverse()
-			.filter(each => each !== 'secret'))
-			await rename(join(unfinished, name), join(data, name));
-		await systemDisk.syncDirectory(data);
-		await rename(secretPath(unfinished), secretPath(data));
-		await systemDisk.syncDirectory(data);
-		await rm(unfinished, {recursive: true});
+		await moveClusterInto(data, unfinished);
 		return true;
 	});
+}
+
+/**
+ * Moves a complete cluster from `unfinished` into DATA, and removes that directory. The secret goes last, because no
+ * replica starts without it. So after a crash this can be called again.
+ */
+export async function moveClusterInto(data: string, unfinished: string): Promise<void> {
+	const names = (await readdir(unfinished)).filter(name => name !== 'secret' && name !== lockName);
+	for (const name of names.sort().reverse()) await rename(join(unfinished, name), join(data, name));
+	await systemDisk.syncDirectory(data);
+	await rename(secretPath({data: unfinished}), secretPath({data}));
+	await systemDisk.syncDirectory(data);
+	await rm(unfinished, {recursive: true});
 }

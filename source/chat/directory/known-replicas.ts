@@ -14,7 +14,8 @@ export const knownReplicasPath = (data: string): string => join(data, 'replicas'
 export function writeKnownReplicas(path: string, replicas: KnownReplicas): void {
 	const newPath = `${path}.${process.pid}`;
 	try {
-		if (replicas.slot > 0 && replicas.slot < (readKnownReplicas(path)?.slot ?? 0)) return;
+		const known = replicas.slot > 0 ? readKnownReplicas(path) : undefined;
+		if (known && known.cluster === replicas.cluster && replicas.slot < known.slot) return;
 		mkdirSync(dirname(path), {recursive: true, mode: 0o700});
 		const fd = openRegularSync(newPath, 'overwrite');
 		try {

@@ -30,6 +30,8 @@ export type ReplicaDirectory = {
 
 type ReplicaDirectoryOptions = {
 	readonly dataDirectory: string;
+	/** See `SecretLocation`. */
+	readonly secretFile?: string | undefined;
 	readonly id: ReplicaId;
 	readonly log?: Logger;
 	/** Default: the real disk and randomness. */
@@ -65,7 +67,9 @@ export async function openReplicaDirectory(
 			checkReplicaIdentity(path, identity, expected);
 			const paths = replicaPaths(path);
 			if (!(await disk.exists(paths.journal))) throw storageLostError(`${paths.journal} is gone`);
-			if (!(await disk.exists(marker))) await writeAtomically(marker, '', disk);
+			// An earlier start may have ended before the names in DATA were durable.
+			if (await disk.exists(marker)) await disk.syncDirectory(dataDirectory);
+			else await writeAtomically(marker, '', disk);
 			await options.onLocked?.(path);
 			return {secret, clusterId: expected.cluster, storageId: identity.storageId, path, ...paths, unlock};
 		} catch (error) {
@@ -124,11 +128,12 @@ export async function replaceStorage(
 
 type ExpectedIdentity = Omit<ReplicaIdentity, 'storageId'>;
 
-async function readExpectedIdentity(disk: Disk, {dataDirectory, id}: ReplicaDirectoryOptions) {
-	const secret = await readSecret(dataDirectory, disk);
+async function readExpectedIdentity(disk: Disk, {dataDirectory, secretFile, id}: ReplicaDirectoryOptions) {
+	const location = {data: dataDirectory, secretFile};
+	const secret = await readSecret(location, disk);
 	if (!secret)
 		throw new UserError(
-			`there is no ${secretPath(dataDirectory)}: name the directory of the replicas with --data, or put the secret of the cluster there first`,
+			`there is no ${secretPath(location)}: name the directory of the replicas with --data, or put the secret of the cluster there first`,
 			2,
 		);
 	const expected: ExpectedIdentity = {cluster: clusterIdOf(secret), id};

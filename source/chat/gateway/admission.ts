@@ -1,3 +1,4 @@
+import {pinOf} from '../../common/sockets/key-pin.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {ClusterIdentity, Handshake} from '../../replication/index.ts';
 import {isValidProof, proofOf} from '../../replication/index.ts';
@@ -59,26 +60,31 @@ export type AdmissionOptions = {
 	readonly certificate?: string | undefined;
 	/** Why somebody may not read a chat that is not open. */
 	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
+	/** Returns false if the cluster may have decided something that this replica lacks. */
+	readonly isUpToDate: () => boolean;
 	readonly chat: () => {readonly members: Members};
 };
 
 /** Decides who may connect, and says in requests whose session they open and who may read a private message. */
 export class Admission {
 	readonly #options: AdmissionOptions;
+	/** The public key of this replica's certificate, which signatures and proofs cover. */
+	readonly #pin: string | undefined;
 
 	constructor(options: AdmissionOptions) {
 		this.#options = options;
+		this.#pin = options.certificate && pinOf(options.certificate);
 	}
 
 	/** Returns who has sent this hello after the challenge, or why the connection is refused. */
 	identify(hello: GatewayHello | OtherHello, challenge: Challenged): Visitor | string {
-		const {certificate, id, identity, secret} = this.#options;
+		const {id, identity, secret} = this.#options;
 		const {nonce: serverNonce, version} = challenge;
 		if (hello.version !== version)
 			return `replica ${id} uses protocol ${version}, not ${hello.version}: update the older one`;
 		if (!('proof' in hello)) return `replicas connect to ${paths.peers}`;
 		const isAdministrator = hello.role === 'administrator';
-		const signed = {...identity, version, server: id, serverNonce, certificate};
+		const signed = {...identity, version, server: id, serverNonce, certificate: this.#pin};
 		const handshake: Handshake = {
 			...signed,
 			role: isAdministrator ? hello.role : 'client',
@@ -96,7 +102,12 @@ export class Admission {
 		if (!visitor) return 'invalid signature';
 		const {proof, role} = hello;
 		const known = {...visitor, role, isTrusted: proof !== null};
-		return this.refusalOf(known) ?? known;
+		const refusal = this.refusalOf(known);
+		// A replica that is behind may simply not have the invitation yet. A denial would make the client give up.
+		const isUnknown = refusal === 'invitationUnknown' || refusal === 'notMember';
+		if (isUnknown && !this.#options.isUpToDate())
+			return `replica ${id} is catching up, and cannot check invitations yet`;
+		return refusal ?? known;
 	}
 
 	/** Adds another person to a connection, or returns why the connection is refused. */
@@ -125,8 +136,8 @@ export class Admission {
 	}
 
 	#verify(signed: SignedPerson, {nonce: serverNonce, version}: Challenged): Visitor | undefined {
-		const {certificate, id, identity} = this.#options;
-		const hello = {...identity, version, server: id, serverNonce, certificate};
+		const {id, identity} = this.#options;
+		const hello = {...identity, version, server: id, serverNonce, certificate: this.#pin};
 		return isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined;
 	}
 

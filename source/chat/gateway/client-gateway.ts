@@ -33,7 +33,7 @@ import type {
 	ServiceState,
 	Status,
 } from '../protocol/events.ts';
-import {paths} from '../protocol/events.ts';
+import {isOperatorCommand, paths} from '../protocol/events.ts';
 import {newNonce} from '../protocol/nonce.ts';
 import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
 import {decodePeopleReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
@@ -70,6 +70,8 @@ export type GatewayHandlers = LogHandlers & {
 	readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
 	/** See AdmissionOptions. */
 	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
+	/** See `AdmissionOptions.isUpToDate`. */
+	readonly isUpToDate: () => boolean;
 	/** Part of the replicated state. */
 	readonly chat: () => Pick<ReplicatedState, 'members' | 'redacted' | 'rooms'>;
 	readonly serviceState: () => ServiceState;
@@ -425,13 +427,13 @@ export class ClientGateway {
 		}
 	}
 
-	#validateCommand(connection: ClientConnection, {kind}: AdminRequest): string | undefined {
+	#validateCommand(connection: ClientConnection, command: AdminRequest): string | undefined {
 		if (connection.role !== 'administrator') {
 			this.#countProtocolError(connection, 'a fault command without the role of an administrator');
 			return 'only administrators may send fault commands: prove the cluster secret first';
 		}
 
-		if (!this.#options.hasFaultInjection && kind !== 'replace')
+		if (!this.#options.hasFaultInjection && !isOperatorCommand(command))
 			return `replica ${this.#options.id} accepts no fault commands: start it with --faults`;
 		if (connection.isExecutingCommand) return 'the previous fault command is still running: try again later';
 		return undefined;

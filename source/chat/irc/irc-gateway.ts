@@ -37,6 +37,8 @@ export type IrcGatewayOptions = {
 	readonly devicesFile?: DevicesFile;
 	/** See ClientOptions. */
 	readonly onReplicas?: ClientOptions['onReplicas'];
+	/** Called when the replicas refuse the gateway, for example because the chat was restored from a backup. */
+	readonly onDenied?: (reason: string) => void;
 	/** See ClientOptions. */
 	readonly readTimeoutMs?: number;
 	readonly linesPerSecond?: number;
@@ -111,11 +113,12 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			onMismatch: reason => this.#notifyAll(reason, log),
 			onPeopleDenied: people => this.#disconnect(people),
 			...(options.onReplicas && {onReplicas: options.onReplicas}),
-			onConnectionStatus: ({state, description}) => {
+			onConnectionStatus: ({state, description, isDenied}) => {
 				if (state !== 'connecting') this.#reportedPosition = this.#client.store.lastPosition;
 				if (wasOnline && state !== 'connecting') this.#notifyAll(description, log);
 				else if (state === 'online') log(description);
 				wasOnline ||= state === 'online';
+				if (isDenied) options.onDenied?.(description);
 			},
 		});
 		this.#client.subscribeToLoads();

@@ -71,6 +71,8 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	readonly #options: ChatMachineOptions<Storage>;
 	readonly #fetcher: LogFetcher;
 	#members: ChatMembers;
+	/** The `restoredAt` of the peers from which this replica has fetched the log. */
+	#restoredAt: Slot = 0;
 	/** The length of the chat log at the last checkpoint. */
 	#checkpointBytes: number;
 	/** The number of redacted messages at the last checkpoint but one, and at the last one. */
@@ -91,7 +93,12 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 			apply: (slots, redacted) => this.#applyFetched(slots, redacted),
 			read: (fromByte, maxBytes, done) =>
 				storage.read(fromByte, maxBytes, ({bytes, hash = null, ...rest}) =>
-					done({data: bytes.toString('latin1'), hash, ...rest}),
+					done({
+						data: bytes.toString('latin1'),
+						hash,
+						restoredAt: this.membership.replicas.restoredAt ?? 0,
+						...rest,
+					}),
 				),
 		});
 	}
@@ -110,7 +117,8 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 
 	get membership(): ChatMembers {
 		const {state: replicas} = this.state.replicas;
-		if (replicas !== this.#members.replicas) this.#members = membersOf(this.#options.cluster, replicas);
+		if (replicas !== this.#members.replicas && !this.#isBeforeRestore)
+			this.#members = membersOf(this.#options.cluster, replicas);
 		return this.#members;
 	}
 
@@ -147,7 +155,8 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		return Math.max(journalBytes, logBytes) > this.#options.cluster.checkpointBytes;
 	}
 
-	checkpoint(): Checkpoint {
+	checkpoint(): Checkpoint | undefined {
+		if (this.#isBeforeRestore) return undefined;
 		const state = this.state.state();
 		this.#checkpointBytes = state.end.bytes;
 		this.#checkpointRedactions = [this.#checkpointRedactions[1], state.redacted.length];
@@ -159,12 +168,23 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	}
 
 	onTransfer(from: ReplicaId, message: LogTransfer): void {
-		if (message.type === 'logBytes') this.#fetcher.onBytes(from, message);
-		else this.#fetcher.onRequest(from, message);
+		if (message.type === 'logBytesRequest') this.#fetcher.onRequest(from, message);
+		else {
+			this.#restoredAt = Math.max(this.#restoredAt, message.restoredAt);
+			this.#fetcher.onBytes(from, message);
+		}
 	}
 
 	close(): Promise<void> {
 		return this.storage.close();
+	}
+
+	/**
+	 * True while this replica replays the part of a restored log that another cluster has decided. The members and
+	 * epochs of that cluster must reach neither the transport nor the core: it may have released this replica's id.
+	 */
+	get #isBeforeRestore(): boolean {
+		return this.state.appliedSlot < this.#restoredAt;
 	}
 
 	#applyFetched(slots: readonly FetchedSlot[], redacted: readonly RedactedSlot[]): void {

@@ -436,6 +436,8 @@ export const decodeFaultCommand: (value: unknown) => AdminRequest | undefined = 
 		v.object({by: nick, kind: v.literal('skip'), slot: v.nullable(positiveInteger)}),
 		v.object({by: nick, kind: v.literal('loss'), probability}),
 		v.object({by: nick, kind: v.literal('replace'), ids: replicaIdsSchema}),
+		v.object({by: nick, kind: v.literal('reserveRestart'), id}),
+		v.object({by: nick, kind: v.literal('found')}),
 	]),
 );
 
@@ -471,7 +473,9 @@ export const decodeEvents: (value: unknown) => readonly ReplicaEvent[] | undefin
 	readonly CompleteEvent[]
 >(v.pipe(v.array(replicaEvent), v.maxLength(maxListLength)));
 
-export const decodeReplicas: (value: unknown) => KnownReplicas | undefined = createDecoder(replicasSchema);
+export const decodeReplicas: (value: unknown) => KnownReplicas | undefined = createDecoder(
+	v.object({...replicasSchema.entries, cluster: v.exactOptional(identity.cluster)}),
+);
 export const decodeRooms: (value: unknown) => readonly Room[] | undefined = createDecoder(
 	v.pipe(
 		v.array(

@@ -274,11 +274,19 @@ export type FaultCommand =
 	/** Null: the next free slot of the leader. */
 	| {readonly kind: 'skip'; readonly slot: Slot | null}
 	| {readonly kind: 'loss'; readonly probability: number};
-/** Gives votes to these replicas, with the storage that they use now. Not done as long as the result says so. */
-export type ReplaceCommand = {readonly kind: 'replace'; readonly ids: readonly ReplicaId[]};
+/** Commands from administrators that every replica accepts. Each is repeated until its result is `ok`. */
+export type OperatorCommand =
+	/** To the leader: gives votes to these replicas, with the storage that they use now. */
+	| {readonly kind: 'replace'; readonly ids: readonly ReplicaId[]}
+	/** To the leader: asks for the permission to restart this replica, which one replica gets at a time. */
+	| {readonly kind: 'reserveRestart'; readonly id: ReplicaId}
+	/** To the first replica: founds the cluster, provided that all replicas answer and none has a log. */
+	| {readonly kind: 'found'};
+export const isOperatorCommand = (command: FaultCommand | OperatorCommand): command is OperatorCommand =>
+	command.kind === 'replace' || command.kind === 'reserveRestart' || command.kind === 'found';
 /** `by`: the nick of the administrator, for the monitors. */
 export type FaultRequest = FaultCommand & {readonly by: string};
-export type AdminRequest = FaultRequest | (ReplaceCommand & {readonly by: string});
+export type AdminRequest = FaultRequest | (OperatorCommand & {readonly by: string});
 export type CommandResult =
 	| {readonly ok: true; readonly slot?: Slot}
 	/** `slot`: the next free slot, if a skip was refused. `absent`: replicas that need new storage, if they do not run. */
@@ -289,8 +297,8 @@ export type CommandResult =
 			readonly absent?: readonly ReplicaId[];
 	  };
 
-/** What the log says about the replicas, if they were ever changed. */
-export type KnownReplicas = ReplicaListState;
+/** The replicas according to the log. Slots can be compared only within one `cluster`: a restore begins another. */
+export type KnownReplicas = ReplicaListState & {readonly cluster?: string};
 
 /** Messages whose texts were removed, and who has done it. */
 export type Redactions = ReadonlyArray<readonly [position: number, by: string]>;

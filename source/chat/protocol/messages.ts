@@ -1,3 +1,4 @@
+import type {Slot} from '../../consensus/index.ts';
 import type {PeerMessage} from '../../replication/index.ts';
 import type {RedactedSlot} from '../state/redaction.ts';
 import type {Request} from '../state/types.ts';
@@ -15,6 +16,8 @@ export type LogBytes = {
 	readonly hash: string | null;
 	/** The length of the sender's log. */
 	readonly logBytes: number;
+	/** See `ReplicaListState.restoredAt`; 0 if the sender's cluster was not restored. */
+	readonly restoredAt: Slot;
 	/** The slots among them, or begun there, that have lost texts. */
 	readonly redacted?: readonly RedactedSlot[];
 };

@@ -8,19 +8,21 @@ import {chatValues} from './value-codec.ts';
 
 function encodeTransfer(message: LogTransfer): readonly unknown[] {
 	if (message.type === 'logBytesRequest') return [message.type, message.fromByte];
-	const {type, fromByte, data, hash, logBytes, redacted} = message;
-	return redacted ? [type, fromByte, data, hash, logBytes, redacted] : [type, fromByte, data, hash, logBytes];
+	const {type, fromByte, data, hash, logBytes, restoredAt, redacted} = message;
+	const row = [type, fromByte, data, hash, logBytes, restoredAt];
+	return redacted ? [...row, redacted] : row;
 }
 
 function decodeTransfer(row: readonly unknown[]): LogTransfer | undefined {
-	const [type, fromByte, data, hash, logBytes, redactedRows] = row;
+	const [type, fromByte, data, hash, logBytes, restoredAt, redactedRows] = row;
 	if (!isCount(fromByte)) return undefined;
 	if (type === 'logBytesRequest') return row.length === 2 ? {type, fromByte} : undefined;
 	if (type !== 'logBytes' || typeof data !== 'string' || !isCount(logBytes)) return undefined;
-	if (hash !== null && !isHash(hash)) return undefined;
-	if (row.length === 5) return {type, fromByte, data, hash, logBytes};
-	const redacted = row.length === 6 ? decodeList(redactedRows, decodeRedactedSlot) : undefined;
-	return redacted?.length ? {type, fromByte, data, hash, logBytes, redacted} : undefined;
+	if ((hash !== null && !isHash(hash)) || !isCount(restoredAt)) return undefined;
+	const part = {type, fromByte, data, hash, logBytes, restoredAt} as const;
+	if (row.length === 6) return part;
+	const redacted = row.length === 7 ? decodeList(redactedRows, decodeRedactedSlot) : undefined;
+	return redacted?.length ? {...part, redacted} : undefined;
 }
 
 const transfers: TransferCodec<LogTransfer> = {

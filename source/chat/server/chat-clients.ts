@@ -9,6 +9,7 @@ import type {PlainAnswer} from '../gateway/http-server.ts';
 import {RequestIntake} from '../gateway/request-intake.ts';
 import {clientLimitReasons} from '../protocol/event-text.ts';
 import type {AdminRequest, CommandResult, PeopleReadMarks} from '../protocol/events.ts';
+import {isOperatorCommand} from '../protocol/events.ts';
 import type {ChatReplica} from './chat-replica.ts';
 import {localDirectory} from './listen.ts';
 import {executeFaultCommand} from './monitoring/fault-commands.ts';
@@ -57,7 +58,6 @@ export class ChatClients {
 		this.#gateway = this.#createGateway();
 		this.#gateway.readMarks.add(parts.readMarks);
 		chat.replica.peers.sideChannel = this.#gateway.peerEvents;
-		if (cluster.listed) this.#gateway.publisher.sendReplicas(foundedWith(cluster));
 		this.#publishReplicas();
 		this.#subscribe();
 		this.#status.start();
@@ -100,8 +100,12 @@ export class ChatClients {
 	}
 
 	#publishReplicas(): void {
-		const {replicas} = this.#parts.chat.replica.machine.membership;
-		if (replicas.slot > 0) this.#gateway.publisher.sendReplicas(replicas);
+		const {chat, directory} = this.#parts;
+		const {cluster, replicas} = chat.replica.machine.membership;
+		// Clients of a restored cluster may remember the replicas of the one before.
+		if (replicas.slot === 0 && !cluster.listed && replicas.restoredAt === undefined) return;
+		const known = replicas.slot > 0 ? replicas : foundedWith(cluster);
+		this.#gateway.publisher.sendReplicas({...known, cluster: directory.clusterId});
 	}
 
 	#createIntake(): RequestIntake {
@@ -155,6 +159,7 @@ export class ChatClients {
 				confirm: done => replica.read(() => done(state.appliedSlot)),
 				executeCommand: command => this.#execute(command),
 				readDenial: (person, invitation) => state.members.readDenial(person, invitation, clusterClock.now()),
+				isUpToDate: () => chat.voters.isUpToDate,
 				sendToPeers: (event, data) => replica.peers.sendEvent(event, data),
 				saveReadMarks: marks => saveReadMarks(directory.readMarks, marks),
 				chat: () => state,
@@ -188,8 +193,8 @@ export class ChatClients {
 	}
 
 	#execute(command: AdminRequest): Promise<CommandResult> {
-		const {replica} = this.#parts.chat;
-		if (command.kind === 'replace') return Promise.resolve(replica.voters.replace(command.ids));
+		const {commands, replica} = this.#parts.chat;
+		if (isOperatorCommand(command)) return Promise.resolve(commands.execute(command));
 		return executeFaultCommand(command, replica, event => this.#status.report([event]));
 	}
 }

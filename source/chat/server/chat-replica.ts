@@ -20,6 +20,7 @@ import type {Request, RequestResult} from '../state/types.ts';
 import {ChatVoters} from './chat-voters.ts';
 import {ClusterClock} from './cluster-clock.ts';
 import {DiskSpace} from './disk-space.ts';
+import {OperatorCommands} from './operator-commands.ts';
 import {stateDiverged} from './server-errors.ts';
 
 /** How to run one replica of the chat. */
@@ -126,6 +127,7 @@ export class ChatReplica {
 	readonly replica: RunningChat;
 	readonly state: ReplicatedState;
 	readonly voters: ChatVoters;
+	readonly commands: OperatorCommands;
 	readonly clusterClock: ClusterClock;
 	readonly diskSpace: DiskSpace;
 	/** Receives the events of the protocol, of the clock and of the disk. */
@@ -144,6 +146,7 @@ export class ChatReplica {
 		this.replica = replica;
 		this.state = replica.machine.state;
 		this.voters = new ChatVoters(replica, log);
+		this.commands = new OperatorCommands(replica, environment.clock);
 		this.clusterClock = clusterClock;
 		const diskSpace = new DiskSpace({
 			id: core.options.id,

@@ -1,4 +1,5 @@
 import type {Logger} from '../../common/logger.ts';
+import {programName} from '../../common/program-name.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {RunningReplica} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
@@ -35,6 +36,13 @@ export class ChatVoters {
 
 	get hasQuorum(): boolean {
 		return this.#isFounded && this.#replica.voters.hasQuorum;
+	}
+
+	/** True if this replica reaches a majority, and none of the peers that it hears has reported a later slot. */
+	get isUpToDate(): boolean {
+		const {core, voters} = this.#replica;
+		const isAhead = [...voters.heard.values()].some(peer => peer.deliveredSlot > core.learner.deliveredSlot);
+		return voters.hasQuorum && !isAhead;
 	}
 
 	/** Why requests are refused: every message must reach f+1 disks, even while the cluster is being founded. */
@@ -77,7 +85,8 @@ export class ChatVoters {
 	get #isFounded(): boolean {
 		const {core, machine} = this.#replica;
 		const {ids, majority} = core.voters;
-		return ids.length > 0 && (machine.membership.replicas.slot > 0 || majority > this.#cluster.f);
+		const {slot, restoredAt = 0} = machine.membership.replicas;
+		return ids.length > 0 && (slot > restoredAt || majority > this.#cluster.f);
 	}
 
 	/** On the leader, raises the version once all voters are alive and speak a later one than the log has. */
@@ -103,7 +112,7 @@ export class ChatVoters {
 		if (proposer.phase === 'leading' && missing.length > 0)
 			return `waits for ${namesOf(missing)}: a replica gets its vote once it answers and has caught up`;
 		if (voters.ids.length === 0)
-			return 'has no vote yet, and has met no replica that has one: start the one with which the cluster was founded, or, if its storage is lost, a new cluster with another --data';
+			return `has no vote yet, and has met no replica that has one: start those that have the log, or, if this is a new cluster and all its replicas run, type: ${programName} found`;
 		const leaderSlot = this.#replica.voters.lastSlotOf(leader ?? options.id);
 		if (leaderSlot === undefined || learner.deliveredSlot < leaderSlot) return undefined;
 		return voters.isVoting || !voters.has(options.id)

@@ -4,10 +4,10 @@ import {existsSync} from 'node:fs';
 import {createServer, type Server} from 'node:net';
 import {resolve} from 'node:path';
 import {toError, UserError} from '../../common/errors.ts';
-import {isLocal, isLoopback} from '../../common/local-address.ts';
+import {isLoopback} from '../../common/local-address.ts';
 import {codeOf} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {addressOf, type ClusterConfig} from '../cluster.ts';
+import {addressOf, allAddresses, type ClusterConfig} from '../cluster.ts';
 import {replicaPath} from '../directory/paths.ts';
 import type {ServerOptions} from './server-options.ts';
 
@@ -30,7 +30,8 @@ export async function tryBeforeFirstStart(
 /** Rejects with a UserError if another program has the port, or if this machine does not have the address. */
 export async function listen(server: Server, id: ReplicaId, {replicas}: ClusterConfig): Promise<void> {
 	const {bind, port} = addressOf({replicas}, id)!;
-	server.listen(port, bind);
+	// Without a host, Node falls back to IPv4 on a machine that has no IPv6.
+	server.listen(port, bind === allAddresses ? undefined : bind);
 	await once(server, 'listening').catch(error => {
 		throw listenError(error, id, bind, port);
 	});
@@ -44,8 +45,7 @@ export async function findUnreachable(id: ReplicaId, {replicas}: ClusterConfig):
 	const {bind, host} = addressOf({replicas}, id)!;
 	const {address} = await lookup(bind).catch(() => ({address: bind}));
 	if (!isLoopback(address)) return undefined;
-	const areLocal = await Promise.all(replicas.map(replica => isLocal(replica.host)));
-	if (areLocal.every(Boolean)) return undefined;
+	if (replicas.every(replica => replica.host === host || isLoopback(replica.host))) return undefined;
 	const where = address === bind ? address : `${bind} (${address} on this machine)`;
 	const addresses = isLoopback(host) ? 'an address of this machine as "host", and ' : '';
 	return `other machines cannot reach r${id} at ${where}: in cluster.json, give r${id} ${addresses}"bind": "0.0.0.0"`;
@@ -59,7 +59,9 @@ function listenError(error: unknown, id: ReplicaId, bind: string, port: number):
 			`${where}: another program uses the port; stop it and restart r${id}, or change cluster.json`,
 		);
 	if (code === 'EADDRNOTAVAIL')
-		return new UserError(`${where}: this machine does not have that address; start r${id} where it belongs`);
+		return new UserError(
+			`${where}: this machine does not have that address; start r${id} where it belongs, or, behind NAT, give it "bind": "0.0.0.0" in cluster.json`,
+		);
 	return new UserError(`${where}: ${toError(error).message}`);
 }
 

@@ -10,6 +10,8 @@ export type ServerOptions = {
 	readonly id: ReplicaId;
 	/** The directory DATA. */
 	readonly dataDirectory: string;
+	/** See `SecretLocation`. */
+	readonly secretFile?: string | undefined;
 	/** Slots that this replica skips if it is the leader when their turn comes. */
 	readonly skipSlots: readonly Slot[];
 	/** Share of the messages of other replicas that is dropped, from 0 to 1. */

@@ -4,11 +4,12 @@ import {AccessLog} from '../../common/access-log.ts';
 import {UserError} from '../../common/errors.ts';
 import {isSystemError, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import {createSystemEnvironment} from '../../replication/index.ts';
+import {createSystemEnvironment, ensureDataDirectory} from '../../replication/index.ts';
 import {addressOf} from '../cluster.ts';
 import {serverCertificate} from '../directory/certificate.ts';
 import {ensureFounded} from '../directory/founding.ts';
 import {knownReplicasPath, writeKnownReplicas} from '../directory/known-replicas.ts';
+import {refuseForeignData} from '../directory/local-storage.ts';
 import {writeProcessFile} from '../directory/process-file.ts';
 import {loadReadMarks} from '../directory/read-marks-file.ts';
 import {openReplicaDirectory} from '../directory/replica-directory.ts';
@@ -35,13 +36,15 @@ export type Server = {
 
 /** Recovers the storage, then accepts connections. Rejects with a UserError if the replica must not start. */
 export async function startServer(options: ServerOptions): Promise<Server> {
-	const {cluster, id, dataDirectory, log, recorder} = options;
+	const {cluster, id, dataDirectory, secretFile, log, recorder} = options;
 	const address = addressOf(cluster, id);
 	if (!address) throw new UserError(`there is no replica ${id} in this cluster`, 2);
 	const connectionLimits = chooseConnectionLimits(cluster, log);
+	const location = {data: dataDirectory, secretFile};
+	refuseForeignData(cluster, dataDirectory, id);
 	await tryBeforeFirstStart(id, cluster, dataDirectory);
-	const secret = await ensureFounded(dataDirectory, cluster);
-	const certificate = await serverCertificate(address, dataDirectory, secret);
+	await ensureFounded(location, cluster);
+	const certificate = await serverCertificate(address, location);
 
 	// Peers and clients share one port. It opens only after the recovery, so `clients` exists when these are called.
 	let clients: ChatClients | undefined;
@@ -56,7 +59,15 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	});
 	const environment = {...system, disk: options.disk ?? system.disk};
 
-	const directory = await openReplicaDirectory({dataDirectory, id, log, onLocked: writeProcessFile});
+	// With a secret elsewhere, nothing may have created DATA yet.
+	if (secretFile !== undefined) await ensureDataDirectory(dataDirectory);
+	const directory = await openReplicaDirectory({
+		dataDirectory,
+		secretFile,
+		id,
+		log,
+		onLocked: writeProcessFile,
+	});
 	const readMarks = await loadReadMarks(directory.readMarks).catch(async (error: unknown) => {
 		await directory.unlock();
 		throw error;
@@ -75,7 +86,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	clients = new ChatClients(options, {chat, directory, httpServer, places, accessLog, readMarks});
 	// For example, too many open files. The client tries again.
 	httpServer.on('error', error => log(`cannot take a connection: ${error.message}`, 'warn'));
-	rememberMembers(replica, dataDirectory);
+	rememberMembers(replica, dataDirectory, directory.clusterId);
 	void replica.failure.then(error =>
 		options.onFatal(isSystemError(error) ? toUserError(directory.path, error) : error),
 	);
@@ -95,10 +106,10 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 }
 
 /** Writes the replicas that the log names into DATA, so that commands on this machine find them. */
-function rememberMembers(replica: RunningChat, dataDirectory: string): void {
+function rememberMembers(replica: RunningChat, dataDirectory: string, cluster: string): void {
 	const write = () => {
 		const {replicas} = replica.machine.membership;
-		if (replicas.slot > 0) writeKnownReplicas(knownReplicasPath(dataDirectory), replicas);
+		if (replicas.slot > 0) writeKnownReplicas(knownReplicasPath(dataDirectory), {...replicas, cluster});
 	};
 	write();
 	replica.observe({onMembership: write});

@@ -9,9 +9,27 @@ export type ReplicaListState = {
 	readonly places: readonly ReplicaPlace[];
 	/** Lower ids are or were in use. An id never belongs to two machines. */
 	readonly nextId: ReplicaId;
+	/** The slot at which `restore` began this cluster. The replicas and voters before it belong to another one. */
+	readonly restoredAt?: Slot;
 };
 
 export const noChange: ReplicaListState = {slot: 0, places: [], nextId: 0};
+
+/** Returns the id and the address of a replica, with or without the mark that it leaves. */
+export const withLeaving = ({id, host, port}: ReplicaPlace, isLeaving: boolean): ReplicaPlace =>
+	isLeaving ? {id, host, port, isLeaving} : {id, host, port};
+
+/** Returns the list in which the current voters stay and all others leave; undefined unless a newcomer waits for its vote. */
+export function cancelChange(
+	{slot, places, restoredAt = 0}: ReplicaListState,
+	voters: readonly ReplicaId[],
+): readonly ReplicaPlace[] | undefined {
+	const isWaiting = places.some(({id, isLeaving}) => !isLeaving && !voters.includes(id));
+	if (slot <= restoredAt || voters.length === 0 || !isWaiting) return undefined;
+	// If only some of the newcomers have a vote, the newest voter may have to go too, because the number must be odd.
+	const newest = voters.length % 2 === 0 ? Math.max(...voters) : undefined;
+	return places.map(place => withLeaving(place, !voters.includes(place.id) || place.id === newest));
+}
 
 /**
  * Part of the replicated state: which replicas there are, once machines have come or gone. The leader gives votes to them, and
@@ -37,7 +55,7 @@ export class ReplicaList {
 		if (new Set(places.map(({host, port}) => `${host}:${port}`)).size < places.length) return 'addressUsed';
 		// With one more than an odd number, no more of them may fail.
 		if (places.filter(({isLeaving}) => !isLeaving).length % 2 === 0) return 'replicasEven';
-		this.state = {slot, places, nextId: Math.max(known.nextId, ...ids.map(id => id + 1))};
+		this.state = {...known, slot, places, nextId: Math.max(known.nextId, ...ids.map(id => id + 1))};
 		return undefined;
 	}
 

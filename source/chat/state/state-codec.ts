@@ -70,6 +70,7 @@ export const replicasSchema = v.object({
 	slot: count,
 	places: placesSchema,
 	nextId: count,
+	restoredAt: v.exactOptional(count),
 });
 
 const stateSchema = v.object({

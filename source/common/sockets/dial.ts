@@ -1,11 +1,13 @@
 import {Agent as HttpAgent} from 'node:http';
 import {Agent as HttpsAgent} from 'node:https';
+import type {TLSSocket} from 'node:tls';
 import {io, type ManagerOptions, type Socket, type SocketOptions} from 'socket.io-client';
 import {type Address, formatAddress, noAnswer, notEncrypted, otherCertificate} from './address.ts';
+import {pinOf} from './key-pin.ts';
 import {parser} from './packet-parser.ts';
 
 export type DialAddress = Address & {
-	/** In PEM. The connection is encrypted, and refused if the server has another certificate. */
+	/** In PEM. The connection is encrypted, and refused if the server has another key. */
 	readonly certificate?: string;
 };
 
@@ -25,8 +27,12 @@ export function dial(
 ): Socket {
 	const agent = certificate === undefined ? new HttpAgent() : new HttpsAgent();
 	const {createConnection} = agent;
-	agent.createConnection = (...given) =>
-		createConnection.apply(agent, given)?.once('connect', () => onReached?.());
+	agent.createConnection = (...given) => {
+		const socket = createConnection.apply(agent, given)?.once('connect', () => onReached?.());
+		if (certificate !== undefined)
+			socket?.once('secureConnect', () => verifyServer(socket as TLSSocket, certificate));
+		return socket;
+	};
 	const options = {
 		path,
 		query,
@@ -40,10 +46,24 @@ export function dial(
 		maxPayload: maxFrameBytes,
 		// An unfinished closing handshake must not keep this process alive.
 		autoUnref: true,
-		// The certificate alone says who the server is, whatever its name or address.
-		...(certificate !== undefined && {ca: [certificate], checkServerIdentity: () => undefined}),
+		// `verifyServer` decides who the server is, whatever its name or address.
+		...(certificate !== undefined && {
+			ca: [certificate],
+			checkServerIdentity: () => undefined,
+			rejectUnauthorized: false,
+		}),
 	} as unknown as Partial<ManagerOptions & SocketOptions>;
 	return io(`${certificate === undefined ? 'ws' : 'wss'}://${formatAddress(address)}`, options);
+}
+
+/**
+ * Closes the connection, before anything is read from it, unless the server has the key of the expected certificate or a
+ * certificate that this one has signed. The key is pinned so that expiry and renewal lock nobody out.
+ */
+function verifyServer(socket: TLSSocket, expected: string): void {
+	const presented = socket.getPeerX509Certificate()?.toString();
+	if (socket.authorized || (presented !== undefined && pinOf(presented) === pinOf(expected))) return;
+	socket.destroy(Object.assign(new Error(otherCertificate), {code: socket.authorizationError}));
 }
 
 /** The system's error behind a `connect_error`. socket.io wraps it in an event, and that in another error. */

@@ -43,7 +43,7 @@ export class ClusterFiles {
 		const cluster = parseConfig(configText(replicas), path, true);
 		const data = join(directory, 'data');
 		await ensureDataDirectory(data);
-		const secret = await ensureFounded(data, cluster);
+		const secret = await ensureFounded({data}, cluster);
 		const {proxies} = options;
 		await proxies?.open(cluster.replicas);
 		const files = new ClusterFiles(options, directory, cluster, secret);

@@ -1,20 +1,25 @@
 import {existsSync} from 'node:fs';
-import {chmod, lstat, mkdir, readdir} from 'node:fs/promises';
+import {chmod, lstat, mkdir, readdir, realpath} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {StorageError, UserError} from '../../common/errors.ts';
 import {withRegularFile} from '../../common/regular-file.ts';
 import {codeOf, unlessMissing} from '../../common/system-errors.ts';
 
 const otherUsersMask = 0o077;
+const worldMask = 0o007;
+
+/** The directory that an empty ext4 volume has. */
+export const lostAndFound = 'lost+found';
 
 /**
  * Reads a file; undefined if it does not exist. Rejects with a SpecialFileError unless it is a regular file.
+ * Access by the file's group is tolerated, because Kubernetes grants that at every mount (`fsGroup`).
  */
 export const readPrivateFile = (path: string): Promise<{text: string; isPrivate: boolean} | undefined> =>
 	unlessMissing(
 		withRegularFile(path, 'read', async file => {
 			const {mode} = await file.stat();
-			return {text: await file.readFile('utf8'), isPrivate: (mode & otherUsersMask) === 0};
+			return {text: await file.readFile('utf8'), isPrivate: (mode & worldMask) === 0};
 		}),
 	);
 
@@ -48,7 +53,8 @@ export async function createPrivateDirectory(path: string): Promise<void> {
  */
 export async function ensureDataDirectory(data: string): Promise<void> {
 	try {
-		if (await isPrivateDirectory(data)) return;
+		// The user has named this path, so a link is followed, such as the one that systemd makes for DynamicUser.
+		if (await isPrivateDirectory((await unlessMissing(realpath(data))) ?? data)) return;
 		await createPrivateDirectory(data);
 		await isPrivateDirectory(data);
 	} catch (error) {
@@ -63,9 +69,12 @@ const notWritableCodes: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EROFS
 
 /** Sets the mode to 0700, but only if the directory is empty or holds our files: the path may be a typo. */
 async function restrictAccess(path: string): Promise<void> {
-	const names = await readdir(path);
-	const isOurs = names.length === 0 || names.includes('secret') || names.includes('meta');
+	const names = (await readdir(path)).filter(name => name !== lostAndFound);
+	const isOurs = names.length === 0 || names.some(name => /^(?:secret|meta|replica-\d+)$/.test(name));
 	if (!isOurs) throw new StorageError('notPrivate', `${path} is open to other users`);
+	const {mode, uid} = await lstat(path);
+	// The root of a mounted volume belongs to the platform, which admits this user through the group.
+	if (uid !== process.getuid?.() && (mode & worldMask) === 0) return;
 	await chmod(path, 0o700);
 	if (((await lstat(path)).mode & otherUsersMask) !== 0)
 		throw new StorageError(

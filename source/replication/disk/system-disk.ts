@@ -1,10 +1,11 @@
 import {randomBytes} from 'node:crypto';
 import {close, constants, existsSync, fdatasync, fsync, write, writeSync} from 'node:fs';
-import {link, mkdir, open, readdir, rename, rm, statfs, unlink} from 'node:fs/promises';
+import {link, mkdir, open, readdir, readFile, rename, rm, statfs, unlink} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {promisify} from 'node:util';
+import {UserError} from '../../common/errors.ts';
 import {openRegular, openRegularDescriptor, withRegularFile} from '../../common/regular-file.ts';
-import {codeOf, retryWhenOutOfFiles} from '../../common/system-errors.ts';
+import {codeOf, retryWhenOutOfFiles, unlessMissing} from '../../common/system-errors.ts';
 import {lockDirectory, withLock} from './directory-lock.ts';
 import type {Disk, FileOperations, FileReader, LogFileSystem} from './disk.ts';
 import {writeDurably} from './disk.ts';
@@ -107,6 +108,12 @@ async function syncDirectory(path: string): Promise<void> {
 		await handle.close();
 	}
 }
+
+/** Reads a file that a platform may have mounted, as a link and with any mode; undefined if it does not exist. */
+export const readMountedFile = (path: string): Promise<string | undefined> =>
+	unlessMissing(readFile(path, 'utf8')).catch((error: Error) => {
+		throw new UserError(`${path} cannot be read: ${error.message}; check its path, owner and mode`, 2);
+	});
 
 /**
  * Creates a file with mode 0600 unless it exists, and resolves with whether it did. If several processes

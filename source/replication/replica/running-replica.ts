@@ -243,6 +243,19 @@ export class RunningReplica<
 		this.guard(() => this.#driver.changeVoters(next))();
 	}
 
+	/**
+	 * Founds a cluster whose only voter is this replica, with these commands in its first slot. The caller must make
+	 * sure that no other replica has a log or founds one. Like every decision, the slot is durable before the replica
+	 * sends anything in the new epoch.
+	 */
+	found(requests: readonly Command[]): void {
+		const {id, storageId} = this.core.options;
+		const first = {at: 0, requests, next: {epoch: 0, voters: [{id, storageId}]}};
+		this.guard(() =>
+			this.#driver.receive(id, [{type: 'logEntries', fromSlot: 1, values: [first], deliveredSlot: 1}]),
+		)();
+	}
+
 	/** Fault injection: the leader leaves this slot empty. */
 	skip(slot: Slot): void {
 		this.guard(() => this.#driver.skip(slot))();

@@ -21,7 +21,13 @@ describe('restore of a backup written by version 0.2.0', () => {
 		const logged: string[] = [];
 		const cluster = {...defaults, replicas};
 		const restored = await restoreBackup({source, dataDirectory, cluster, log: line => logged.push(line)});
-		expect(restored).toEqual({messages: 4, gaps: [], isDamaged: false, absentReplicas: []});
+		expect(restored).toMatchObject({
+			messages: 4,
+			gaps: [],
+			isDamaged: false,
+			absentReplicas: [],
+			members: ['alice', 'bob'],
+		});
 		expect(logged).toEqual([]);
 		expect((await verifyStorage(dataDirectory)).ok).toBe(true);
 

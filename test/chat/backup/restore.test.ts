@@ -1,12 +1,15 @@
 import {execFile} from 'node:child_process';
 import {
 	appendFileSync,
+	chownSync,
 	cpSync,
 	mkdirSync,
 	readdirSync,
 	readFileSync,
 	renameSync,
 	rmSync,
+	statSync,
+	symlinkSync,
 	writeFileSync,
 } from 'node:fs';
 import {join} from 'node:path';
@@ -32,6 +35,7 @@ import type {
 import {systemDisk, systemHost} from '../../../source/replication/index.ts';
 import {Journal} from '../../../source/replication/journal/journal.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
+import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {createSampleReplica, openJournalLengths, replicas, startStorage} from '../log/sample-replica.ts';
 
@@ -71,15 +75,15 @@ const whole = {gaps: [], isDamaged: false, absentReplicas: []};
 test('all replicas of the new cluster have the longest log, and the same state', async () => {
 	const {chat} = await createSampleReplica(source, 0, 30, [12]);
 	await createSampleReplica(source, 1, 25);
-	expect(await restoreFrom(source)).toEqual({...whole, messages: chat.position});
+	expect(await restoreFrom(source)).toMatchObject({...whole, messages: chat.position});
 	expect(await verifyStorage(target)).toMatchObject({ok: true, replicas: [{id: 0}, {id: 1}, {id: 2}]});
 	expect(copyOf(target)).toBe(logOf(source, 0));
 	for (const id of [1, 2]) expect(logOf(target, id)).toBe(logOf(target, 0));
 	await expectSnapshot(target);
-	expect(await readSecret(target)).not.toEqual(await readSecret(source));
+	expect(await readSecret({data: target})).not.toEqual(await readSecret({data: source}));
 	// It can be copied again.
 	const next = join(parent, 'next');
-	expect(await restoreFrom(target, next)).toEqual({...whole, messages: chat.position});
+	expect(await restoreFrom(target, next)).toMatchObject({...whole, messages: chat.position});
 	expect(copyOf(next).startsWith(logOf(target, 0))).toBe(true);
 	expect((await start(0, next)).state().sessions).toEqual((await start(0)).state().sessions);
 	expect(logged).toEqual([]);
@@ -148,7 +152,7 @@ test.each([[[]], [[2, 4]]])(
 	async snapshotSlots => {
 		const {chat} = await createSampleReplica(source, 0, 5, snapshotSlots, false, {decide});
 		await createSampleReplica(source, 1, 5, [], false, {decide});
-		expect(await restoreFrom(source)).toEqual({...whole, messages: 3});
+		expect(await restoreFrom(source)).toMatchObject({...whole, messages: 3});
 		const {members, rooms} = (await start(2)).state();
 		expect({members, rooms}).toEqual({members: chat.members.state(), rooms: chat.rooms.state()});
 		expect(members.members).toEqual([[hash('alice'), 3, 'alice']]);
@@ -167,7 +171,10 @@ test('keeps the last messages only, and everything else that was known', async (
 		[9, ['hi', 'on call: eve', 'bye, eve']],
 	] as const) {
 		const dataDirectory = join(parent, `last-${last}`);
-		expect(await restoreBackup({...options, source, dataDirectory, last})).toEqual({...whole, messages: 3});
+		expect(await restoreBackup({...options, source, dataDirectory, last})).toMatchObject({
+			...whole,
+			messages: 3,
+		});
 		expect((await verifyStorage(dataDirectory)).ok).toBe(true);
 		await expectSnapshot(dataDirectory);
 		const written = [...logOf(dataDirectory, 1).matchAll(/"text":"([^"]*)"/g)].map(([, text]) => text);
@@ -245,7 +252,7 @@ test('has what a majority has accepted, although no replica knows yet that it wa
 		const some = join(parent, `some-${ids.join('-')}`);
 		for (const id of ids)
 			cpSync(join(source, `replica-${id}`), join(some, `replica-${id}`), {recursive: true});
-		expect(await restoreFrom(some, `${some}-new`)).toEqual({...whole, messages: 16, absentReplicas});
+		expect(await restoreFrom(some, `${some}-new`)).toMatchObject({...whole, messages: 16, absentReplicas});
 		expect(laterTexts(`${some}-new`)).toEqual(['eleven', 'twelve']);
 	}
 });
@@ -260,7 +267,7 @@ test('copies a log that is further than its journal, and completes a slot that w
 	const {logText} = chat.apply(11, messages(15, 'eleven'));
 	const [firstLine] = chat.apply(12, twelve).logText.split('\n');
 	appendFileSync(chatLog, `${logText}${firstLine}\n`);
-	expect(await restoreFrom(source)).toEqual({...whole, messages: 17, absentReplicas: [1, 2]});
+	expect(await restoreFrom(source)).toMatchObject({...whole, messages: 17, absentReplicas: [1, 2]});
 	expect(laterTexts(target)).toEqual(['eleven', 'twelve', 'and more']);
 });
 
@@ -270,7 +277,7 @@ test('an older copy counts as absent, and the source has one cluster', async () 
 	const lengths = await openJournalLengths(path);
 	lengths.update({storageId, durableRecords: 100});
 	await lengths.save();
-	expect(await restoreFrom(source)).toEqual({...whole, messages: 10, absentReplicas: [0, 2]});
+	expect(await restoreFrom(source)).toMatchObject({...whole, messages: 10, absentReplicas: [0, 2]});
 	lengths.updateOwn({number: 100, checksum: 0}, true);
 	await lengths.save();
 	const gaps = ['journals are damaged, so the last messages may be missing'];
@@ -292,7 +299,11 @@ test('messages of a damaged chat.log come from another one, or from the journal'
 		writeFileSync(path(id), log.fill(0, at, at + 90));
 	};
 	const expectWhole = async (name: string, absentReplicas: readonly number[] = []) => {
-		expect(await restoreFrom(source, join(parent, name))).toEqual({...whole, messages: 44, absentReplicas});
+		expect(await restoreFrom(source, join(parent, name))).toMatchObject({
+			...whole,
+			messages: 44,
+			absentReplicas,
+		});
 		expect(copyOf(join(parent, name))).toBe(text);
 	};
 	// One letter: only the hash chain shows it.
@@ -325,7 +336,7 @@ test('says what is lost if nothing replaces it, and the caller can refuse that',
 	expect(readdirSync(parent)).toEqual(['old']);
 	const damaged = {isDamaged: true, absentReplicas: [1, 2]};
 	const gaps = [expect.stringContaining(`${path} is damaged at byte`)];
-	expect(await restoreFrom(source)).toEqual({
+	expect(await restoreFrom(source)).toMatchObject({
 		...damaged,
 		messages: 5,
 		gaps: [...gaps, 'at least 23 messages after message 5 are lost'],
@@ -333,9 +344,9 @@ test('says what is lost if nothing replaces it, and the caller can refuse that',
 	// Nobody knows which letter it is, so everything is kept.
 	writeFileSync(path, text.replace('message 3 ', 'massage 3 '));
 	gaps[0] = expect.stringContaining('its hash is another one');
-	expect(await restoreFrom(source, join(parent, 'letter'))).toEqual({...damaged, messages: 44, gaps});
+	expect(await restoreFrom(source, join(parent, 'letter'))).toMatchObject({...damaged, messages: 44, gaps});
 	rmSync(join(source, 'replica-0/snapshot'));
-	expect(await restoreFrom(source, join(parent, 'replayed'))).toEqual({...damaged, messages: 44, gaps});
+	expect(await restoreFrom(source, join(parent, 'replayed'))).toMatchObject({...damaged, messages: 44, gaps});
 });
 
 test('a chat.log alone is enough, up to its unfinished end', async () => {
@@ -343,7 +354,7 @@ test('a chat.log alone is enough, up to its unfinished end', async () => {
 	const text = logOf(source, 0);
 	const path = join(parent, 'chat.log');
 	writeFileSync(path, `${text}{"position":`);
-	expect(await restoreFrom(path)).toEqual({...whole, messages: 3});
+	expect(await restoreFrom(path)).toMatchObject({...whole, messages: 3});
 	expect(copyOf(target)).toBe(text);
 	const {members, rooms} = (await start(2)).state();
 	expect({members, rooms}).toEqual({members: chat.members.state(), rooms: chat.rooms.state()});
@@ -366,19 +377,20 @@ test('has the certificate that everybody knows who has joined', async () => {
 	await createSampleReplica(source, 0, 5);
 	const config = join(parent, 'cluster.json');
 	writeFileSync(config, JSON.stringify({f: 1, replicas, tls: true}));
-	await ensureCertificate(config, source, (await readSecret(source))!);
+	await ensureCertificate(config, {data: source});
 	const encrypted = readConfig(config);
 	await restoreBackup({source, dataDirectory: target, cluster: encrypted, log: () => {}});
 	const [address] = encrypted.replicas;
-	expect(await serverCertificate(address!, target, (await readSecret(target))!)).toEqual(
-		await serverCertificate(address!, source, (await readSecret(source))!),
+	expect(await serverCertificate(address!, {data: target})).toEqual(
+		await serverCertificate(address!, {data: source}),
 	);
 });
 
 test('a crash on the way leaves no cluster, and a used directory is refused', async () => {
 	await createSampleReplica(source, 0, 5);
-	const unfinished = join(parent, '.new.unfinished');
-	mkdirSync(join(unfinished, 'replica-0'), {recursive: true, mode: 0o700});
+	const unfinished = join(target, '.unfinished');
+	for (const path of [join(unfinished, 'replica-0'), join(target, 'replica-2')])
+		mkdirSync(path, {recursive: true, mode: 0o700});
 	writeFileSync(join(unfinished, 'secret'), 'half');
 	await restoreFrom(source);
 	expect(readdirSync(parent).sort()).toEqual(['new', 'old']);
@@ -387,6 +399,29 @@ test('a crash on the way leaves no cluster, and a used directory is refused', as
 	await expect(restoreFrom(source, source)).rejects.toThrow('rename it, and restore from the new name');
 	await expect(restoreFrom(join(parent, 'nowhere'), join(parent, 'other'))).rejects.toThrow('no such file');
 	expect(readdirSync(parent).sort()).toEqual(['new', 'old']);
+});
+
+testOnMountedDisk('restores into an empty volume, and gives the files to its owner', async () => {
+	await createSampleReplica(source, 0, 5);
+	const volume = await MountedDisk.mount(target, 10_000);
+	try {
+		mkdirSync(join(target, 'lost+found'));
+		chownSync(target, 1234, 1234);
+		await restoreFrom(source);
+		expect(readdirSync(target)).toEqual(expect.arrayContaining(['lost+found', 'replica-0', 'secret']));
+		const files = readdirSync(target, {recursive: true, encoding: 'utf8'});
+		expect(files.filter(name => statSync(join(target, name)).uid !== 1234)).toEqual(['lost+found']);
+	} finally {
+		await volume.unmount();
+	}
+});
+
+test('restores through a link to an empty directory', async () => {
+	await createSampleReplica(source, 0, 5);
+	mkdirSync(join(parent, 'private'), {mode: 0o700});
+	symlinkSync('private', target);
+	await restoreFrom(source);
+	expect(await verifyStorage(join(parent, 'private'))).toMatchObject({ok: true, replicas: [{}, {}, {}]});
 });
 
 test('a replica that loses its part of the restored log has no vote', async () => {

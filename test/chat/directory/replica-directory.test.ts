@@ -14,7 +14,6 @@ import {
 	utimesSync,
 	writeFileSync,
 } from 'node:fs';
-import {networkInterfaces} from 'node:os';
 import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
@@ -25,7 +24,6 @@ import {openReplicaDirectory, replaceStorage} from '../../../source/chat/directo
 import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
 import {UserError} from '../../../source/common/errors.ts';
-import {isLocal} from '../../../source/common/local-address.ts';
 import {encodeChecksummed} from '../../../source/replication/disk/checksummed-json.ts';
 import {lockName} from '../../../source/replication/disk/directory-lock.ts';
 import {systemDisk} from '../../../source/replication/index.ts';
@@ -290,12 +288,12 @@ describe('replaceStorage', () => {
 });
 
 describe('the data directory', () => {
-	test('is refused if it is a symbolic link or holds one', async () => {
+	test('may be a symbolic link, but is refused if it holds one', async () => {
 		await openAndUnlock();
 		const real = join(parent, 'real');
 		renameSync(dataDirectory, real);
 		symlinkSync(real, dataDirectory);
-		expect(await refusal(() => open(), 2)).toContain('is a symbolic link');
+		await openAndUnlock();
 		unlinkSync(dataDirectory);
 		renameSync(real, dataDirectory);
 		for (const name of ['secret', 'replica-0', 'replica-0/meta']) {
@@ -353,13 +351,13 @@ describe('founding a cluster', () => {
 	});
 
 	test('begins with the first start if all replicas are on this machine', async () => {
-		const secret = await ensureFounded(dataDirectory, clusterOn(3));
-		expect(await ensureFounded(dataDirectory, clusterOn(3))).toEqual(secret);
+		const secret = await ensureFounded({data: dataDirectory}, clusterOn(3));
+		expect(await ensureFounded({data: dataDirectory}, clusterOn(3))).toEqual(secret);
 		expect(await votersOf(1)).toMatchObject([{voters: [{id: 0}, {id: 1}, {id: 2}]}]);
 		const elsewhere = [...clusterOn(2).replicas, {id: 2, host: '192.0.2.7', port: 7100, bind: '192.0.2.7'}];
-		expect(await refusal(() => ensureFounded(join(parent, 'other'), {replicas: elsewhere}), 2)).toMatch(
-			/^no secret: run `paxos-chat secret` on one machine and copy .*\/secret to the others$/,
-		);
+		expect(
+			await refusal(() => ensureFounded({data: join(parent, 'other')}, {replicas: elsewhere}), 2),
+		).toMatch(/^no secret: run `paxos-chat secret` on one machine and copy .*\/secret to the others$/);
 		expect(existsSync(join(parent, 'other'))).toBe(false);
 	});
 
@@ -386,9 +384,11 @@ describe('founding a cluster', () => {
 });
 
 describe('the cluster secret', () => {
-	test('is refused if other users can read it', async () => {
+	test('is refused if users outside its group can access it', async () => {
 		await ensureSecret(dataDirectory);
-		for (const mode of [0o640, 0o604, 0o660]) {
+		chmodSync(join(dataDirectory, 'secret'), 0o660);
+		await openAndUnlock();
+		for (const mode of [0o644, 0o604, 0o602]) {
 			chmodSync(join(dataDirectory, 'secret'), mode);
 			expect(await refusal(() => open(), 2)).toContain('chmod 600');
 		}
@@ -403,14 +403,4 @@ describe('the cluster secret', () => {
 			if (text.length > 1) expect(message).not.toContain(text.trim());
 		}
 	});
-});
-
-test('isLocal recognizes the addresses of this machine', async () => {
-	const own = Object.values(networkInterfaces()).flatMap(
-		addresses => addresses?.map(({address}) => address) ?? [],
-	);
-	for (const host of ['127.0.0.1', '127.9.9.9', '::1', 'localhost', '::ffff:127.0.0.1', ...own])
-		expect([host, await isLocal(host)]).toEqual([host, true]);
-	for (const host of ['192.0.2.1', '2001:db8::1', '128.0.0.1', 'no-such-host.invalid'])
-		expect([host, await isLocal(host)]).toEqual([host, false]);
 });

@@ -1,4 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
+import {generate} from 'selfsigned';
 import {
 	type Credentials,
 	helloOf,
@@ -39,13 +40,30 @@ describe('the hello of a client', () => {
 	});
 
 	test('cannot be passed on by a server with another certificate', async () => {
-		const {port} = await startGateway({certificate: 'own'});
+		const createCertificate = async () => (await generate([], {keyType: 'ec'})).cert;
+		const [own, other] = [await createCertificate(), await createCertificate()];
+		const {port} = await startGateway({certificate: own});
 		const refusalFor = (certificate: string, credentials: Credentials) =>
 			refusalOf(port, challenge => helloOf('client', credentials, challenge, certificate));
-		expect(await refusalFor('other', newCredentials())).toBe('invalid signature');
-		expect(await refusalFor('other', {...newCredentials(), secret})).toContain('invalid proof');
-		await expect(refusalFor('own', {...newCredentials(), secret})).rejects.toThrow('the hello was accepted');
+		expect(await refusalFor(other, newCredentials())).toBe('invalid signature');
+		expect(await refusalFor(other, {...newCredentials(), secret})).toContain('invalid proof');
+		await expect(refusalFor(own, {...newCredentials(), secret})).rejects.toThrow('the hello was accepted');
 	});
+
+	test.each([
+		[true, 'invitationUnknown'],
+		[false, 'replica 1 is catching up, and cannot check invitations yet'],
+	])(
+		'with an unknown invitation is denied only by a replica that is up to date (%s)',
+		async (isUpToDate, reason) => {
+			const {port} = await startGateway({
+				isOpen: false,
+				handlers: {readDenial: () => 'invitationUnknown', isUpToDate: () => isUpToDate},
+			});
+			const credentials = {...newCredentials(), invitation: newWord()};
+			expect(await refusalOf(port, challenge => helloOf('client', credentials, challenge))).toBe(reason);
+		},
+	);
 
 	test('proves nothing with the secret of another cluster', async () => {
 		const {port} = await startGateway();

@@ -115,6 +115,7 @@ export async function startGateway({connections = 1000, handlers, ...options}: G
 			hash: slot => ({slot, hash: null, appliedSlot: log.messages.length, position: 0}),
 			confirm: () => () => {},
 			readDenial: () => undefined,
+			isUpToDate: () => true,
 			sendToPeers: () => {},
 			saveReadMarks: async () => {},
 			chat: () => new ReplicatedState({sessions: 1}),

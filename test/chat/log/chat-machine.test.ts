@@ -73,7 +73,7 @@ class TestReplica {
 		const data = applyLog(ahead, slot).slice(fromByte);
 		const {hash, bytes: logBytes} = ahead.end;
 		this.lone.receive(0, {type: 'compacted', compactedThrough: slot});
-		this.lone.receive(0, {type: 'logBytes', fromByte, data, hash, logBytes});
+		this.lone.receive(0, {type: 'logBytes', fromByte, data, hash, logBytes, restoredAt: 0});
 		return this;
 	}
 

@@ -121,7 +121,7 @@ class TestNetwork {
 					({bytes}) => bytes <= fromByte + maxBytes && (bytes > fromByte || bytes === log.length),
 				);
 				const data = log.slice(fromByte, mark?.bytes ?? fromByte + maxBytes);
-				done({data, hash: mark?.hash ?? null, logBytes: log.length});
+				done({data, hash: mark?.hash ?? null, logBytes: log.length, restoredAt: 0});
 			},
 			transfers: {
 				send: (to, message) => flowControl.send(to, [message]),
@@ -203,7 +203,12 @@ describe('parts that are lost, late or repeated', () => {
 		const {log, chat} = network.behind;
 		const part = {fromByte: log.length, data: 'rubbish\n', hash: chat.hash, logBytes: 10_000};
 		expect(network.run(1000)).toBe(true);
-		network.behind.fetcher.onBytes(1, {type: 'logBytes', ...part, fromByte: network.behind.log.length});
+		network.behind.fetcher.onBytes(1, {
+			type: 'logBytes',
+			...part,
+			restoredAt: 0,
+			fromByte: network.behind.log.length,
+		});
 		expect(network.mismatches).toEqual([]);
 	});
 

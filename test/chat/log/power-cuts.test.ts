@@ -411,7 +411,7 @@ class ReplicaWithPeers {
 		transfers.onMismatch = () => this.#replica.fail(new Error('the log of the peer is another one'));
 		const takeCheckpoint = machine.checkpoint.bind(machine);
 		machine.checkpoint = () => {
-			const {persist, release} = takeCheckpoint();
+			const {persist, release} = takeCheckpoint()!;
 			return {persist, release: start => release(start).then(() => this.#onCompacted(start.slot))};
 		};
 	}
@@ -500,6 +500,7 @@ class ReplicaWithPeers {
 			data,
 			hash: isWhole ? hash : null,
 			logBytes: log.length,
+			restoredAt: 0,
 			redacted: [...slots.values()].filter(({texts}) =>
 				texts.some(([start, end]) => end > fromByte && start < fromByte + data.length),
 			),

@@ -1,5 +1,5 @@
 import {cpSync, existsSync, rmSync} from 'node:fs';
-import {newSecret, readSecret, writeSecret} from '../../../source/chat/directory/cluster-secret.ts';
+import {newSecret, readSecret, writeSecretFile} from '../../../source/chat/directory/cluster-secret.ts';
 import {replicaPath, replicaPaths} from '../../../source/chat/directory/paths.ts';
 import {writeProcessFile} from '../../../source/chat/directory/process-file.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
@@ -48,7 +48,8 @@ export function sampleValue(slot: number): ChatValue {
 /** With a secret alone, each replica begins with an empty log. */
 export async function ensureSecret(dataDirectory: string): Promise<void> {
 	await ensureDataDirectory(dataDirectory);
-	if (!(await readSecret(dataDirectory))) await writeSecret(dataDirectory, newSecret(systemHost));
+	if (!(await readSecret({data: dataDirectory})))
+		await writeSecretFile({data: dataDirectory}, {secret: newSecret(systemHost)});
 }
 
 /** The real disk with timers that never fire, so that the journal writes nothing of its own accord. */
@@ -89,7 +90,7 @@ export async function createSampleReplica(
 	{sessions = 100, decide = sampleValue} = {},
 ) {
 	await ensureSecret(dataDirectory);
-	const identity = {cluster: clusterIdOf((await readSecret(dataDirectory))!), id};
+	const identity = {cluster: clusterIdOf((await readSecret({data: dataDirectory}))!), id};
 	const path = replicaPath(dataDirectory, id);
 	if (!existsSync(path))
 		await createStorage(systemDisk, chatValues, path, {...identity, storageId: storageIdOf(id)});

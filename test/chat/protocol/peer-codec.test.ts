@@ -78,8 +78,8 @@ const messages: readonly ChatPeerMessage[] = [
 	{type: 'logEntries', fromSlot: 12, values: [], deliveredSlot: 20},
 	{type: 'compacted', compactedThrough: 1},
 	{type: 'logBytesRequest', fromByte: 0},
-	{type: 'logBytes', fromByte: 7, data: '{"position":8\u00c3', hash: null, logBytes: 1000},
-	{type: 'logBytes', fromByte: 0, data: '', hash: 'ab'.repeat(32), logBytes: 0},
+	{type: 'logBytes', fromByte: 7, data: '{"position":8\u00c3', hash: null, logBytes: 1000, restoredAt: 0},
+	{type: 'logBytes', fromByte: 0, data: '', hash: 'ab'.repeat(32), logBytes: 0, restoredAt: 12},
 	{type: 'logHash', slot: 9, hash: 'ab'.repeat(32)},
 ];
 
@@ -93,7 +93,14 @@ describe('encodePacket and decodePacket', () => {
 
 	test('preserve what is known of slots that have lost texts', () => {
 		const slot = {slot: 3, texts: [[15, 17]], hash: 'ab'.repeat(32), redactedHash: 'cd'.repeat(32)} as const;
-		const part = {type: 'logBytes', fromByte: 7, data: '"text":"  "', hash: null, logBytes: 99} as const;
+		const part = {
+			type: 'logBytes',
+			fromByte: 7,
+			data: '"text":"  "',
+			hash: null,
+			logBytes: 99,
+			restoredAt: 0,
+		} as const;
 		const packet = encodePacket([{...part, redacted: [slot]}]) as unknown[][];
 		expect(decodePacket(viaJson(packet))).toEqual([{...part, redacted: [slot]}]);
 		for (const wrong of [[], [{...slot, texts: [[15]]}], [{...slot, hash: 'ab'}], [{...slot, slot: -1}], 1])

@@ -1,5 +1,5 @@
 import {once} from 'node:events';
-import {readFileSync, writeFileSync} from 'node:fs';
+import {appendFileSync, readFileSync, writeFileSync} from 'node:fs';
 import {createServer as createHttpServer, type IncomingMessage} from 'node:http';
 import {get} from 'node:https';
 import {type AddressInfo, connect, createServer} from 'node:net';
@@ -11,7 +11,7 @@ import {Client} from '../../../source/chat/client/client.ts';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
 import {readConfig} from '../../../source/chat/config.ts';
 import {ensureCertificate} from '../../../source/chat/directory/certificate.ts';
-import {newSecret, readSecret, writeSecret} from '../../../source/chat/directory/cluster-secret.ts';
+import {newSecret, writeSecretFile} from '../../../source/chat/directory/cluster-secret.ts';
 import {ensureDataDirectory} from '../../../source/replication/disk/private-files.ts';
 import {systemHost} from '../../../source/replication/index.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
@@ -33,10 +33,9 @@ async function encryptedConfig(dataOf: number): Promise<ClusterConfig> {
 	const addresses = replicas.map(({id, host, port}) => ({id, host, port}));
 	writeFileSync(path, JSON.stringify({f, tls: true, replicas: addresses}));
 	expect(() => readConfig(path)).toThrow(/certificate: is missing.*paxos-chat secret/);
-	const secret = (await readSecret(data))!;
-	expect(await ensureCertificate(path, data, secret)).toBe(true);
+	expect(await ensureCertificate(path, {data})).toBe(true);
 	const text = readFileSync(path, 'utf8');
-	expect(await ensureCertificate(path, data, secret)).toBe(false);
+	expect(await ensureCertificate(path, {data})).toBe(false);
 	expect(readFileSync(path, 'utf8')).toBe(text);
 	return readConfig(path);
 }
@@ -71,10 +70,9 @@ test('nothing that is said can be read on the wire', async () => {
 
 test('a client refuses replicas with another certificate, and says why', async () => {
 	const other = await InProcessCluster.create(0);
-	const secret = (await readSecret(other.dataDirectory(0)))!;
 	const path = join(other.path, 'cluster.json');
 	writeFileSync(path, JSON.stringify({f: 0, tls: true, replicas: [{id: 0, host: 'localhost', port: 1}]}));
-	await ensureCertificate(path, other.dataDirectory(0), secret);
+	await ensureCertificate(path, {data: other.dataDirectory(0)});
 	const {certificate} = readConfig(path).replicas[0]!;
 	const client = clientOf({
 		...encrypted,
@@ -84,31 +82,35 @@ test('a client refuses replicas with another certificate, and says why', async (
 });
 
 test.each([
-	['is not valid yet, as the clock of this machine is wrong: it shows 20', '2100-01-01', '2200-01-01'],
-	['has expired, or the clock of this machine is wrong: it shows 20', '1970-01-01', '2001-01-01'],
-])('clients and replicas say that a certificate %s', async (reason, notBefore, notAfter) => {
-	const dated = await InProcessCluster.create(1);
-	const {private: key, cert: certificate} = await generate([{name: 'commonName', value: 'own'}], {
-		keyType: 'ec',
-		notBeforeDate: new Date(notBefore),
-		notAfterDate: new Date(notAfter),
-	});
-	const config = {
-		...dated.config,
-		replicas: dated.config.replicas.map(address => ({...address, certificate})),
-	};
-	for (const id of [0, 1]) {
-		writeFileSync(join(dated.dataDirectory(id), 'key.pem'), key, {mode: 0o600});
-		await dated.start(id, {cluster: config});
-	}
+	['is not valid yet', '2100-01-01', '2200-01-01'],
+	['has expired', '1970-01-01', '2001-01-01'],
+])(
+	'an own certificate works if it %s, and can be renewed with the same key',
+	async (_, notBefore, notAfter) => {
+		const dated = await InProcessCluster.create(1);
+		const subject = [{name: 'commonName', value: 'own'}];
+		const dates = {notBeforeDate: new Date(notBefore), notAfterDate: new Date(notAfter)};
+		const old = await generate(subject, {keyType: 'ec', ...dates});
+		const renewed = await generate(subject, {
+			keyType: 'ec',
+			keyPair: {privateKey: old.private, publicKey: old.public},
+		});
+		const configWith = (certificate: string) => ({
+			...dated.config,
+			replicas: dated.config.replicas.map(address => ({...address, certificate})),
+		});
+		for (const [id, {cert}] of [old, renewed].entries()) {
+			appendFileSync(join(dated.dataDirectory(id), 'secret'), old.private);
+			await dated.start(id, {cluster: configWith(cert)});
+		}
 
-	const client = clientOf(config);
-	const texts = () => [client.store.getSnapshot().connection.description, dated.logText(0), dated.logText(1)];
-	await until(
-		() => texts().every(text => text.includes(reason)),
-		() => texts().join('\n'),
-	);
-});
+		for (const via of [0, 1]) {
+			const replicas = configWith(old.cert).replicas.filter(({id}) => id === via);
+			const client = dated.connect({cluster: {...dated.config, replicas}});
+			expect(await client.session(`member${via}`).submit('hello')).toMatchObject({status: 'ok'});
+		}
+	},
+);
 
 test('a client without the certificate gets no answer', async () => {
 	const client = clientOf(cluster.config);
@@ -144,7 +146,7 @@ test('a client says nothing to a server that does not encrypt', async () => {
 test('a replica does not start with a certificate that belongs to another secret', async () => {
 	const {path: data} = await InProcessCluster.create(0);
 	await ensureDataDirectory(join(data, 'other'));
-	await writeSecret(join(data, 'other'), newSecret(systemHost));
+	await writeSecretFile({data: join(data, 'other')}, {secret: newSecret(systemHost)});
 	await cluster.stop(2);
 	const start = cluster.start(2, {cluster: encrypted, dataDirectory: join(data, 'other')});
 	await expect(start).rejects.toThrow(/does not belong to the secret/);

@@ -7,7 +7,7 @@ import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 test('somebody who writes nothing is present at all replicas, also while one of them is killed', async () => {
 	const cluster = await InProcessCluster.create(1);
 	const replicas = await cluster.spawnAll();
-	const secret = await readSecret(cluster.dataDirectory(0));
+	const secret = await readSecret({data: cluster.dataDirectory(0)});
 	const connect = (via: ReplicaId, nick: string, away: string | null = null) => {
 		const credentials = {...newCredentials(), secret};
 		const client = cluster.connect({credentials, via, subscribeFrom: 'now'});

@@ -61,7 +61,7 @@ export class InProcessCluster {
 	/** Founds the cluster in the directory of replica 0, and moves the storage of the others to theirs. */
 	async found(): Promise<void> {
 		const data = this.dataDirectory(0);
-		await ensureFounded(data, this.config);
+		await ensureFounded({data}, this.config);
 		for (const {id} of this.config.replicas) {
 			if (id === 0) continue;
 			await this.shareSecret(id);
@@ -73,7 +73,7 @@ export class InProcessCluster {
 
 	/** The credentials of somebody new who knows the cluster secret. */
 	async operator(): Promise<Credentials> {
-		return {...newCredentials(), secret: await readSecret(this.dataDirectory(0))};
+		return {...newCredentials(), secret: await readSecret({data: this.dataDirectory(0)})};
 	}
 
 	/** Copies the secret of replica 0 to a new data directory. */
@@ -163,7 +163,7 @@ export class InProcessCluster {
 
 	/** `paxos-chat replace`: lets the log give a vote to the storage that this replica uses now. */
 	async giveVote(id: ReplicaId): Promise<void> {
-		const secret = (await readSecret(this.dataDirectory(id)))!;
+		const secret = (await readSecret({data: this.dataDirectory(id)}))!;
 		const client = new AdminClient({cluster: this.config, secret, nick: () => 'admin', timeoutMs: 1000});
 		const end = performance.now() + 15_000;
 		for (;;) {
@@ -191,7 +191,7 @@ export class InProcessCluster {
 	): Promise<LoadResult> {
 		const load = startLoad({
 			cluster: this.config,
-			credentials: {...newCredentials(), secret: await readSecret(this.dataDirectory(0))},
+			credentials: {...newCredentials(), secret: await readSecret({data: this.dataDirectory(0)})},
 			messages,
 			clients: 20,
 			// A few large messages fill a journal as well as many small ones.

@@ -126,7 +126,7 @@ describe('parseArguments refuses with exit code 2', () => {
 		['--color', '--color: WHEN is missing: must be auto, always or never'],
 		['--json=yes --batch 1', '--json: takes no value'],
 		['--no-json', 'unknown flag --no-json; see npx paxos-chat --help'],
-		['--via x', '--via: must be the id of a replica, from 0 to 100, is "x"'],
+		['--via x', '--via: must be the id of a replica, from 0 to 1000, is "x"'],
 		['replica 0 --loss 1.5', '--loss: must be from 0 to 1, or from 0% to 100%, is "1.5"'],
 		['replica 0 --loss 101%', '--loss: must be from 0 to 1, or from 0% to 100%, is "101%"'],
 		['replica 0 --skip 0', '--skip: must be a whole number from 1 to 9007199254740990, is "0"'],

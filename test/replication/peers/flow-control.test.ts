@@ -95,6 +95,7 @@ test('does not repeat a page of a state transfer that is in flight, but sends th
 		data: 'x'.repeat(bytes),
 		hash: null,
 		logBytes: 1e6,
+		restoredAt: 0,
 	};
 	flowControl.sendPage(1, part, {offset: 0, bytes, hasMore: true});
 	expect(sent).toEqual([[1, part]]);

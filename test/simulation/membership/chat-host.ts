@@ -1,9 +1,9 @@
 import {addressOf, type ClusterConfig, defaults, withReplicas} from '../../../source/chat/cluster.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {type ChatReplica, startChatReplica} from '../../../source/chat/server/chat-replica.ts';
-import {noChange, type ReplicaListState} from '../../../source/chat/state/replica-list.ts';
+import {cancelChange, noChange, type ReplicaListState} from '../../../source/chat/state/replica-list.ts';
 import {normalizeRequest} from '../../../source/chat/state/requests.ts';
-import type {RequestResult, SubmittedRequest} from '../../../source/chat/state/types.ts';
+import type {ReplicaPlace, RequestResult, SubmittedRequest} from '../../../source/chat/state/types.ts';
 import {releasedError} from '../../../source/replication/disk/release-marker.ts';
 import {isReleasedError, randomId} from '../../../source/replication/index.ts';
 import {hostOf} from '../faulty-links.ts';
@@ -31,7 +31,7 @@ export class ChatHost extends MemberHost {
 	/** `shared`: the file of a DATA that all replicas use, as on one computer. By default each has its own. */
 	constructor(simulation: MembershipSimulation, id: number, shared?: KnownReplicasFile) {
 		const {founders} = simulation;
-		super(simulation, id, initialFiles(id, id < founders ? founders : 0));
+		super(simulation, id, initialFiles(id, id < founders && !simulation.startsEmpty ? founders : 0));
 		this.#known = shared ?? createKnownReplicasFile();
 		// A replica that was down during the whole move may know only others that are gone.
 		this.learnsOfRelease = shared !== undefined;
@@ -61,10 +61,17 @@ export class ChatHost extends MemberHost {
 		return new Promise(resolve => replica.read(() => resolve(state.position)));
 	}
 
+	/** Executes `paxos-chat found`, which must succeed at most once durably, wherever and whenever it is typed. */
+	found(): void {
+		if (this.#chat!.commands.execute({kind: 'found'}).ok)
+			this.simulation.cover('a running cluster was founded');
+	}
+
 	/** As `paxos-chat replace OLD=HOST:PORT…` does: writes the new list, and then starts the new replicas. */
-	async move({newcomers, leavers}: Move): Promise<boolean> {
+	async move({newcomers, leavers, isCancelled}: Move): Promise<boolean> {
 		const {cluster, replicas} = this.#chat!.replica.machine.membership;
 		if (newcomers.every(({id}) => id < replicas.nextId)) {
+			if (isCancelled) return this.#cancel();
 			for (const host of newcomers) if (#known in host) host.#remember(replicas);
 			for (const host of newcomers) if (host.role === 'off') host.install();
 			return true;
@@ -77,10 +84,24 @@ export class ChatHost extends MemberHost {
 			port: 1,
 			...(leaving.includes(id) && ({isLeaving: true} as const)),
 		}));
-		const head = this.#newClient();
-		const change = {type: 'changeReplicas', person: head.client, places, after: replicas.slot} as const;
-		await this.#request(normalizeRequest({...head, ...change}));
+		await this.#changeReplicas(places, replicas.slot);
 		return false;
+	}
+
+	/** As `paxos-chat cancel` does. Resolves with true if there is nothing left to cancel. */
+	async #cancel(): Promise<boolean> {
+		const {replica} = this.#chat!;
+		const {replicas} = replica.machine.membership;
+		const places = cancelChange(replicas, replica.core.voters.ids);
+		if (places) await this.#changeReplicas(places, replicas.slot);
+		return places === undefined;
+	}
+
+	async #changeReplicas(places: readonly ReplicaPlace[], after: number): Promise<void> {
+		const head = this.#newClient();
+		await this.#request(
+			normalizeRequest({...head, type: 'changeReplicas', person: head.client, places, after}),
+		);
 	}
 
 	override crash(crash?: Crash): void {

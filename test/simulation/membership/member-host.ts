@@ -12,7 +12,12 @@ export type HostStatus = {
 };
 
 /** A change of members: the newcomers take the places of the leavers. */
-export type Move = {readonly newcomers: readonly MemberHost[]; readonly leavers: readonly MemberHost[]};
+export type Move = {
+	readonly newcomers: readonly MemberHost[];
+	readonly leavers: readonly MemberHost[];
+	/** The newcomers are never started, as after a typo, and the operator takes the change back. */
+	readonly isCancelled?: boolean;
+};
 
 /** A machine of a `MembershipSimulation`. A subclass runs one application on it, with its real start-up. */
 export abstract class MemberHost extends SimulatedMachine {

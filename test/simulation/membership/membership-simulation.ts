@@ -51,6 +51,8 @@ export class MembershipSimulation extends World {
 	readonly settings: LibrarySettings;
 	readonly checkpointBytes: number;
 	readonly founders: number;
+	/** The chat's first replicas all start with empty storage, and the operator repeats `found` throughout the run. */
+	readonly startsEmpty: boolean;
 	readonly hosts: readonly MemberHost[];
 	isHealed = false;
 	/** The longest wait for a result after the healing, in ticks. */
@@ -79,6 +81,7 @@ export class MembershipSimulation extends World {
 		this.settings = toLibrarySettings({...settings, retainBytes: random.pick([settings.retainBytes, 1e6])});
 		this.checkpointBytes = random.pick([600, 2000, 5000]);
 		this.founders = members;
+		this.startsEmpty = application === 'chat' && random.chance(0.3);
 		const sharedFile = random.chance(0.5) ? createKnownReplicasFile() : undefined;
 		this.hosts = this.ids.map(id =>
 			application === 'node' ? new NodeHost(this, id) : new ChatHost(this, id, sharedFile),
@@ -139,6 +142,7 @@ export class MembershipSimulation extends World {
 	/** The operator makes one move after the other, and repeats each until it is in the log. */
 	#operateForever(): void {
 		this.eventQueue.schedule(100, () => this.#operateForever());
+		if (this.startsEmpty) this.#onAnyHost(host => host instanceof ChatHost && host.found());
 		const [pending] = this.#pendingMoves;
 		if (!pending) return;
 		pending.move ??= this.#planMove(pending.firstId, pending.count);
@@ -155,6 +159,16 @@ export class MembershipSimulation extends World {
 			{length: count},
 			() => candidates.splice(random.below(candidates.length), 1)[0]!,
 		);
+		const newcomers = this.hosts.slice(firstId, firstId + count);
+		// `cancel` would also take back an earlier move that is unfinished.
+		const isSettled = this.members.every(
+			({status}) => status?.members === founders && status.voters === founders,
+		);
+		if (this.#options.application === 'chat' && isSettled && random.chance(0.3)) {
+			this.cover('a change of members was cancelled');
+			return {newcomers, leavers, isCancelled: true};
+		}
+
 		const isFirst = firstId === founders;
 		for (const host of leavers) host.role = 'leaver';
 		this.trace.add('replica', () => `the operator replaces ${leavers.map(({id}) => `n${id}`).join(' ')}`);
@@ -165,7 +179,7 @@ export class MembershipSimulation extends World {
 			leavers[0]!.switchOff();
 		}
 
-		return {newcomers: this.hosts.slice(firstId, firstId + count), leavers};
+		return {newcomers, leavers};
 	}
 
 	/** Makes a call in the process of a random machine, unless that has not started. */

@@ -106,17 +106,31 @@ function mayWatch({headers, socket}: IncomingMessage, secret: Buffer): boolean {
 	return isLoopback(socket.remoteAddress ?? '') && isLoopback(name) && !origin && site === 'none';
 }
 
-/** Answers `/healthz` and `/metrics`. */
+/**
+ * Answers the probes and `/metrics`. `/livez` says only that the process responds, because a restart would not bring a
+ * quorum back. `/readyz` and `/healthz` give their status to anyone, as platforms send no token, and the reason only to
+ * those who may read the metrics.
+ */
 export function answerWatcher(
 	request: IncomingMessage,
 	secret: Buffer,
 	watched: () => Watched,
 ): PlainAnswer | undefined {
-	const {url} = request;
-	if (url !== '/healthz' && url !== '/metrics') return undefined;
-	if (!mayWatch(request, secret))
-		return {status: 401, text: 'needs the token that `paxos-chat secret --metrics` prints\n'};
-	if (url === '/metrics') return {status: 200, text: formatMetrics(watched())};
-	const problem = problemOf(watched());
-	return problem === undefined ? {status: 200, text: 'ok\n'} : {status: 503, text: `${problem}\n`};
+	const ok = {status: 200, text: 'ok\n'};
+	switch (request.url?.split('?', 1)[0]) {
+		case '/livez':
+			return ok;
+		case '/readyz':
+		case '/healthz': {
+			const problem = problemOf(watched());
+			if (problem === undefined) return ok;
+			return {status: 503, text: `${mayWatch(request, secret) ? problem : 'not ready'}\n`};
+		}
+		case '/metrics':
+			return mayWatch(request, secret)
+				? {status: 200, text: formatMetrics(watched())}
+				: {status: 401, text: 'needs the token that `paxos-chat secret --metrics` prints\n'};
+		default:
+			return undefined;
+	}
 }

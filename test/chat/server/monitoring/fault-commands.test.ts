@@ -15,7 +15,7 @@ beforeAll(async () => {
 	for (const id of [0, 1, 2]) await cluster.start(id, {hasFaultInjection: true});
 	await cluster.untilLogHasVersion();
 	client = cluster.connect();
-	const secret = await readSecret(cluster.dataDirectory(0));
+	const secret = await readSecret({data: cluster.dataDirectory(0)});
 	administrator = closeAfterTest(
 		new AdminClient({cluster: cluster.config, secret: secret!, nick: () => 'ann'}),
 	);

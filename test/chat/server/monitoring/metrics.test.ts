@@ -72,8 +72,8 @@ const healthy: Watched = {
 	certificate: undefined,
 };
 
-function answer(remoteAddress: string, headers: object, watched = healthy) {
-	const request = {url: '/healthz', headers: {host: 'localhost:7100', ...headers}, socket: {remoteAddress}};
+function answer(remoteAddress: string, headers: object, watched = healthy, url = '/healthz') {
+	const request = {url, headers: {host: 'localhost:7100', ...headers}, socket: {remoteAddress}};
 	return answerWatcher(request as unknown as IncomingMessage, secret, () => watched);
 }
 
@@ -96,7 +96,19 @@ test.each([
 	['an image in such a page', '127.0.0.1', {'sec-fetch-site': 'cross-site'}, 401],
 	['a browser in which somebody has typed the address', '127.0.0.1', {'sec-fetch-site': 'none'}, 200],
 ])('%s gets the right answer', (_, address, headers, status) => {
-	expect(answer(address, headers)?.status).toBe(status);
+	expect(answer(address, headers, {...healthy, refusalReason: 'r0 is about to stop'})).toEqual({
+		status: 503,
+		text: status === 200 ? 'r0 is about to stop\n' : 'not ready\n',
+	});
+	if (status === 401) expect(answer(address, headers, healthy, '/metrics')?.status).toBe(401);
+});
+
+test('probes need no token, may have a query, and only readiness depends on the quorum', () => {
+	const alone = {...healthy, serviceState: {...healthy.serviceState, hasQuorum: false}};
+	const statusOf = (url: string, watched: Watched) => answer('192.0.2.1', {}, watched, url)?.status;
+	const urls = ['/livez', '/readyz', '/healthz?x=1'];
+	expect(urls.map(url => statusOf(url, healthy))).toEqual([200, 200, 200]);
+	expect(urls.map(url => statusOf(url, alone))).toEqual([200, 503, 503]);
 });
 
 test.each<[string, Partial<Watched>]>([

@@ -1,0 +1,70 @@
+import {randomUUID} from 'node:crypto';
+import {once} from 'node:events';
+import {connect, createServer} from 'node:net';
+import {text} from 'node:stream/consumers';
+import type {ClusterConfig, ReplicaAddress} from '../../source/chat/cluster.ts';
+import {UserError} from '../../source/common/errors.ts';
+import {isLoopback} from '../../source/common/local-address.ts';
+import {formatAddress} from '../../source/common/sockets/address.ts';
+import {codeOf} from '../../source/common/system-errors.ts';
+import {challengeAt} from './cluster-probe.ts';
+
+const timeoutMs = 3000;
+
+/**
+ * Throws a UserError if a new replica could not work at this address. A closed port is fine, because the replica does not
+ * run yet. With `force`, a machine that does not answer is only reported.
+ */
+export async function checkNewAddress(
+	address: ReplicaAddress,
+	{replicas}: ClusterConfig,
+	force: boolean,
+	report: (line: string) => void,
+): Promise<void> {
+	const name = formatAddress(address);
+	if (isLoopback(address.host) && !replicas.every(({host}) => isLoopback(host)))
+		throw new UserError(
+			`${name}: other machines cannot reach a loopback address; use the name of the machine`,
+			2,
+		);
+	const socket = connect(address.port, address.host);
+	const code = await once(socket, 'connect', {signal: AbortSignal.timeout(timeoutMs)}).then(
+		() => 'connected',
+		codeOf,
+	);
+	socket.destroy();
+	if (code === 'ECONNREFUSED') return;
+	if (code === 'connected') {
+		const id = (await challengeAt(address))?.id;
+		const user = id === undefined ? 'this address is in use' : `this address is in use by r${id}`;
+		throw new UserError(`${name}: ${user}; choose another one`);
+	}
+
+	const problem =
+		code === 'ENOTFOUND' || code === 'EAI_AGAIN'
+			? 'the name does not resolve'
+			: 'the machine does not answer';
+	if (!force)
+		throw new UserError(
+			`${name}: ${problem}; nothing was changed: correct it, or repeat the command with --force`,
+		);
+	report(`${name}: ${problem}; it is added anyway`);
+}
+
+/**
+ * Resolves with true if connections to this address arrive on this machine. It listens on the port for a moment and calls
+ * itself, because the list of interfaces proves nothing behind NAT or in a container.
+ */
+export async function leadsHere({host, port}: Pick<ReplicaAddress, 'host' | 'port'>): Promise<boolean> {
+	if (isLoopback(host)) return true;
+	const token = randomUUID();
+	const server = createServer(socket => socket.on('error', () => {}).end(token));
+	try {
+		await once(server.listen(port), 'listening');
+		return (await text(connect({host, port, signal: AbortSignal.timeout(timeoutMs)}))) === token;
+	} catch {
+		return false;
+	} finally {
+		server.close();
+	}
+}

@@ -1,0 +1,57 @@
+import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
+import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {hasStorage, localReplicaIds} from '../../source/chat/directory/local-storage.ts';
+import {UserError} from '../../source/common/errors.ts';
+import {isLoopback} from '../../source/common/local-address.ts';
+import {programName} from '../../source/common/program-name.ts';
+import type {ReplicaId} from '../../source/consensus/index.ts';
+import {anyReplicaId, parseValue} from '../arguments/argument-types.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {clusterFlags, loadCluster, parseReplicaId} from './cluster-flags.ts';
+
+/**
+ * Resolves with the cluster, and with the replicas that `command` is to run here: those named by its arguments, else by
+ * --id, else by the storage in DATA. On a new machine it first waits until the log lists them.
+ */
+export async function findOwnReplicas(
+	command: 'cluster' | 'replica',
+	idTexts: readonly string[],
+	flags: Flags,
+): Promise<{readonly cluster: ClusterConfig; readonly ids: readonly ReplicaId[]}> {
+	let cluster = loadCluster(flags);
+	if (cluster.invitation)
+		throw new UserError(
+			`${flags.config}: no replica belongs to this machine, because you have joined this chat; select another file with --config`,
+			2,
+		);
+	const texts = idTexts.length === 0 && flags.id !== undefined ? [String(flags.id)] : idTexts;
+	if (texts.length === 0) {
+		const ids = localReplicaIds(cluster, flags);
+		if (ids.length === 0 || (command === 'replica' && ids.length > 1))
+			throw unknownId(command, cluster, flags);
+		return {cluster, ids};
+	}
+
+	if (!cluster.replicas.every(({host}) => isLoopback(host))) {
+		const isNew = (id: ReplicaId) => !addressOf(cluster, id) && !hasStorage(flags.data, id);
+		const newIds = texts.map(text => parseValue('ID', anyReplicaId, text)).filter(isNew);
+		if (newIds.length > 0 && !(await readSecret(flags)))
+			throw new UserError(
+				`${flags.config} has no replica ${newIds[0]}: check the id, or, on a new machine of the cluster, copy its secret to ${secretPath(flags)} first`,
+				2,
+			);
+		// The monitor takes memory, which a replica would keep, so it is loaded only on a new machine.
+		if (newIds.length > 0)
+			cluster = await (await import('./new-machine.ts')).untilAdded(cluster, newIds, flags);
+	}
+
+	return {cluster, ids: texts.map(text => parseReplicaId(cluster, 'ID', text))};
+}
+
+function unknownId(command: string, {replicas}: ClusterConfig, flags: Flags): UserError {
+	const choices = replicas.map(({id, host, port}) => `${id} for ${host}:${port}`).join(', ');
+	return new UserError(
+		`${flags.data} does not say which replica this is: type ${programName} ${command} ID${clusterFlags(flags)}, or set PAXOS_CHAT_ID (${choices}, or the id that \`add\` has printed)`,
+		2,
+	);
+}

@@ -1,0 +1,33 @@
+import {UserError} from '../../source/common/errors.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {waitOut, withMonitor} from '../cluster/cluster-access.ts';
+import {loadCluster, monitorAdvice} from '../cluster/cluster-flags.ts';
+import {log, print} from '../output.ts';
+import {errorFromOutcome, openAdminClient} from './faults.ts';
+
+const pollMs = 500;
+
+/** `paxos-chat found`: founds a cluster whose replicas all run with empty storage, and waits until they vote. */
+export async function foundRunningCluster(flags: Flags): Promise<number> {
+	const cluster = loadCluster(flags);
+	const client = await openAdminClient(cluster, flags, 'found');
+	const ids = cluster.replicas.map(({id}) => id);
+	const ask = async () => {
+		const outcome = await client.execute(ids[0]!, {kind: 'found'});
+		if (outcome.ok) return undefined;
+		if (outcome.isReached && outcome.absent === undefined) throw errorFromOutcome(outcome);
+		return outcome.reason;
+	};
+	const unreachable = await waitOut(flags, ask, {report: log, intervalMs: pollMs});
+	if (unreachable !== undefined)
+		throw new UserError(`${unreachable}; nothing was founded: start all replicas, and try again`, 3);
+	const obstacle = await withMonitor(cluster, flags, monitor =>
+		waitOut(flags, () =>
+			monitor.leader?.voters.length === ids.length ? undefined : 'not all replicas vote yet',
+		),
+	);
+	if (obstacle !== undefined)
+		throw new UserError(`the cluster is founded, but ${obstacle}; ${monitorAdvice(flags)}`, 4);
+	print(`the cluster is founded, and ${ids.map(id => `r${id}`).join(' ')} vote\n`);
+	return 0;
+}

@@ -1,0 +1,19 @@
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources: [paxos-chat.yaml]
+
+# Set this to the image that you have built from examples/docker/Dockerfile.
+images:
+  - name: paxos-chat
+    newName: paxos-chat
+    newTag: 0.2.0
+
+# `paxos-chat secret --secret-file secret` creates the file, and adds a certificate to cluster.json.
+secretGenerator:
+  - name: paxos-chat
+    files: [secret]
+configMapGenerator:
+  - name: paxos-chat
+    files: [cluster.json]
+generatorOptions:
+  disableNameSuffixHash: true

@@ -1,0 +1,223 @@
+import {cpSync, mkdirSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {beforeEach, expect, jest} from '@jest/globals';
+import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
+import {onCleanup} from '../support/cleanup.ts';
+import {createNamespaces} from '../support/namespaces.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {testWithTools} from '../support/tools.ts';
+import {TestProcess, waitUntil} from './test-process.ts';
+
+jest.setTimeout(180_000);
+
+const names = ['ant', 'bee', 'cat', 'dog', 'eel', 'bob', 'eve'] as const;
+type Machine = (typeof names)[number];
+const founders = ['ant', 'bee', 'cat'] as const;
+const network = createNamespaces(names);
+const test = testWithTools(['ip'], network ? undefined : 'this user must not create network namespaces');
+
+let root: string;
+const pathOn = (machine: Machine, path = '') => join(root, machine, path);
+
+function publishNames(addresses: readonly string[]): void {
+	const hosts = Object.fromEntries(names.map((name, machine) => [name, addresses[machine]!]));
+	for (const machine of names.keys()) network!.setHosts(machine, hosts);
+}
+
+beforeEach(() => {
+	if (!network) return;
+	root = temporaryDirectory();
+	for (const machine of names) mkdirSync(pathOn(machine));
+	onCleanup(() => Promise.all(names.map(machine => stopReplicas(pathOn(machine, 'data'), 0))));
+	publishNames(network.addresses);
+});
+
+function start(machine: Machine, line: string): TestProcess {
+	const home = pathOn(machine);
+	const program = new TestProcess(line.split(' ').filter(Boolean), {
+		cwd: home,
+		prefix: network!.commandPrefix(names.indexOf(machine)),
+		environment: {USER: machine, XDG_CONFIG_HOME: home, XDG_DATA_HOME: home, XDG_STATE_HOME: home},
+	});
+	onCleanup(() => program.stop('SIGKILL'));
+	return program;
+}
+
+function run(machine: Machine, line: string, input = '') {
+	const program = start(machine, line);
+	program.process.stdin!.on('error', () => {}).end(input);
+	return program.exited;
+}
+
+async function succeed(machine: Machine, line: string, input = ''): Promise<string> {
+	const result = await run(machine, line, input);
+	expect({line, ...result}).toMatchObject({line, code: 0, stderr: result.code === 0 ? result.stderr : ''});
+	return result.stdout;
+}
+
+const failure = (text: string) => ({
+	code: expect.any(Number),
+	stdout: '',
+	stderr: expect.stringContaining(text),
+});
+
+function copyFromAnt(machine: Machine, paths = ['cluster.json', 'data/secret']): void {
+	mkdirSync(pathOn(machine, 'data'), {recursive: true, mode: 0o700});
+	for (const path of paths) cpSync(pathOn('ant', path), pathOn(machine, path));
+}
+
+const untilHealthy = () =>
+	waitUntil(async () => (await run('ant', 'monitor --once')).code === 0, 'a healthy cluster', 60_000);
+
+async function createSecret(): Promise<void> {
+	const replicas = founders.map((host, id) => ({id, host, port: 7100, bind: '0.0.0.0'}));
+	writeFileSync(pathOn('ant', 'cluster.json'), JSON.stringify({f: 1, replicas}));
+	await succeed('ant', 'secret');
+	for (const machine of ['bee', 'cat'] as const) copyFromAnt(machine);
+}
+
+async function startCluster(): Promise<void> {
+	await createSecret();
+	for (const [id, machine] of founders.entries()) start(machine, `cluster ${id}`);
+	await untilHealthy();
+}
+
+async function invite(machine: Machine): Promise<void> {
+	await succeed(machine, 'join', await succeed('ant', `invite ${machine}`));
+	await succeed(machine, '', `hello from ${machine}\n`);
+}
+
+/** Moves a replica to a new machine, on which `cluster` waits until it is added. */
+async function move(id: number, machine: Machine, newId: number): Promise<void> {
+	copyFromAnt(machine);
+	await start(machine, `cluster ${newId}`).waitForLog(/waits to be added/);
+	await succeed('ant', `replace ${id}=${machine}:7100`);
+}
+
+test('behind NAT, an id or the storage says which replica a machine runs', async () => {
+	publishNames(names.map((_, machine) => network!.addPublicAddress(machine)));
+	await createSecret();
+	expect(await run('bee', 'cluster')).toMatchObject({
+		code: 2,
+		stderr: expect.stringMatching(/paxos-chat cluster ID.* 1 for bee:7100/),
+	});
+	start('ant', 'cluster');
+	start('bee', 'cluster 1');
+	start('cat', 'cluster --id 2');
+	await untilHealthy();
+	await succeed('bee', 'stop');
+	expect(await run('bee', 'replica 2')).toMatchObject(
+		failure('holds the storage of replica 1, not of replica 2'),
+	);
+	start('bee', 'cluster');
+	await untilHealthy();
+	await succeed('cat', 'restart 2');
+	await succeed('ant', 'roll');
+	await succeed('bee', 'backup monday');
+});
+
+test('a wrong address is refused, and a forced one can be cancelled', async () => {
+	await startCluster();
+	const {addresses} = network!;
+	expect(await run('ant', 'replace 2=dgo:7100 --timeout 2')).toMatchObject(
+		failure('does not resolve; nothing was changed'),
+	);
+	expect(await run('ant', `replace 2=${addresses[1]}:7100`)).toMatchObject(failure('is in use by r1'));
+	expect(await run('ant', 'replace 2=localhost:7105')).toMatchObject(
+		failure('cannot reach a loopback address'),
+	);
+	expect(await run('ant', 'cancel')).toMatchObject(failure('nothing to cancel'));
+
+	expect(await run('ant', 'replace 2=dgo:7100 --force --timeout 2')).toMatchObject(
+		failure('paxos-chat cancel'),
+	);
+	await succeed('ant', 'roll');
+	expect(await succeed('ant', 'cancel')).toMatch(
+		/^the replicas are r0 r1 r2; r3: not in the cluster any more/,
+	);
+	await untilHealthy();
+	copyFromAnt('dog');
+	expect(await run('dog', 'cluster 3')).toMatchObject(failure('the next new replica is r4'));
+	await move(2, 'dog', 4);
+	await untilHealthy();
+});
+
+test('replace starts the replica if it is typed on the new machine, and can be repeated', async () => {
+	await startCluster();
+	expect(await run('ant', 'replace 2=dog:7100 --timeout 2')).toMatchObject(failure('paxos-chat cluster 3'));
+	copyFromAnt('dog');
+	expect(await succeed('dog', 'replace 2=dog:7100')).toMatch(/^r3: now with a vote; r2: not in the cluster/);
+	copyFromAnt('eel');
+	expect(await succeed('eel', 'replace 1=eel:7100')).toMatch(/^r4: now with a vote/);
+	await succeed('ant', '', 'the password is tiger\n');
+	expect((await run('bee', 'redact 1')).stderr).toContain(
+		'delete them: data/replica-1, replica-2 where r2 ran',
+	);
+});
+
+test('a member keeps the addresses that work for him after a change of machines', async () => {
+	await startCluster();
+	await invite('bob');
+	const path = pathOn('bob', 'paxos-chat/cluster.json');
+	writeFileSync(path, readFileSync(path, 'utf8').replace(/"(ant|bee|cat)"/g, '"tunnel-$1"'));
+	const tunnels = founders.map((name, machine) => [`tunnel-${name}`, network!.addresses[machine]!]);
+	network!.setHosts(names.indexOf('bob'), Object.fromEntries(tunnels));
+	await move(2, 'dog', 3);
+	// The first run learns the new list, and the second one starts with it.
+	for (const text of ['two\n', 'three\n']) await succeed('bob', '--timeout 10', text);
+});
+
+test('roll on all machines at once restarts one replica at a time', async () => {
+	await startCluster();
+	const outages = await Promise.all(
+		founders.map(async machine => {
+			const roll = start(machine, 'roll');
+			await roll.waitForLog(/restarts r\d/, 90_000);
+			const from = Date.now();
+			expect(await roll.exited).toMatchObject({code: 0});
+			const [time = ''] =
+				/\S+(?= INFO +r\d listens on)/.exec(readFileSync(pathOn(machine, 'data/replicas.log'), 'utf8')) ?? [];
+			return {from, until: Date.parse(time)};
+		}),
+	);
+	const [first, second, third] = outages.toSorted((one, other) => one.from - other.from);
+	expect(second!.from).toBeGreaterThanOrEqual(first!.until);
+	expect(third!.from).toBeGreaterThanOrEqual(second!.until);
+});
+
+test('a restored cluster has the replicas and members of the backup, and takes new machines', async () => {
+	await startCluster();
+	await invite('bob');
+	await invite('eve');
+	await move(2, 'dog', 3);
+	await succeed('ant', 'backup monday');
+	await succeed('ant', 'revoke eve');
+	const listeners = [start('bob', '--json'), start('bob', 'irc')];
+	await waitUntil(() => listeners[0]!.stdout !== '', 'the first event');
+	await listeners[1]!.waitForLog(/online/);
+	for (const machine of ['ant', 'bee', 'dog'] as const) await succeed(machine, 'stop');
+	for (const machine of names) rmSync(pathOn(machine, 'data'), {recursive: true, force: true});
+
+	const advice = await succeed('ant', 'restore monday');
+	expect(advice).toMatch(/revoked or redacted after monday was written is back.*\nmembers: bob, eve\n/);
+	expect(advice).toContain('r0 at ant:7100, r1 at bee:7100, r3 at dog:7100');
+	const steps = [...advice.matchAll(/^on (\w+): .* copy (.+) there, and type: .*paxos-chat (.+)$/gm)];
+	expect(steps.map(([, machine]) => machine)).toEqual(['bee', 'dog']);
+	for (const [, machine, files, line] of steps) {
+		copyFromAnt(machine as Machine, files!.split(' and '));
+		start(machine as Machine, line!);
+	}
+
+	start('ant', /here: .*paxos-chat (.+)/.exec(advice)![1]!);
+	await untilHealthy();
+	for (const listener of listeners)
+		expect(await listener.exited).toMatchObject({
+			code: 1,
+			stderr: expect.stringContaining('restored from a backup'),
+		});
+	await succeed('bob', '', 'back again\n');
+	await succeed('bob', 'monitor --once');
+	await move(1, 'eel', 4);
+	await untilHealthy();
+	expect(await succeed('bob', 'export')).toMatch(/hello from bob.*hello from eve.*back again/s);
+});
