@@ -8,16 +8,23 @@ export function onAbort(signal: AbortSignal | undefined, run: () => void): Cance
 	if (!signal) return () => {};
 	const callbacks = callbacksOf.get(signal) ?? listenTo(signal);
 	callbacks.add(run);
-	return () => void callbacks.delete(run);
+	return () => {
+		if (!callbacks.delete(run) || callbacks.size > 0) return;
+		// Node keeps a signal from `AbortSignal.any` alive as long as it has a listener.
+		signal.removeEventListener('abort', runCallbacks);
+		callbacksOf.delete(signal);
+	};
 }
 
 function listenTo(signal: AbortSignal): Set<() => void> {
 	const callbacks = new Set<() => void>();
 	callbacksOf.set(signal, callbacks);
-	signal.addEventListener('abort', () => {
-		for (const run of callbacks) run();
-	});
+	signal.addEventListener('abort', runCallbacks);
 	return callbacks;
+}
+
+function runCallbacks(this: AbortSignal): void {
+	for (const run of callbacksOf.get(this) ?? []) run();
 }
 
 /** Settles like `promise`, or rejects with the reason of the signal as soon as that aborts. */
