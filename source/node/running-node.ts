@@ -21,7 +21,7 @@ import {parseAddress} from './options.ts';
 import {PendingRequests} from './pending-requests.ts';
 import type {Change, Join, Member, NodeRequest} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
-import {serialize} from './serialization.ts';
+import {deserialize, serialize} from './serialization.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 import type {CallOptions, Node, NodeStatus, SubmitOptions} from './types.ts';
 import {NodeError} from './types.ts';
@@ -298,6 +298,8 @@ function serializeCommand(command: unknown): string {
 	let text: string;
 	try {
 		text = serialize(command, 'the command');
+		// A command in the log that cannot be decoded would stop every node.
+		deserialize(text);
 	} catch (error) {
 		throw new NodeError('NOT_SERIALIZABLE', 'not applied', messageOf(error), {cause: error});
 	}

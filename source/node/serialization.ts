@@ -1,21 +1,26 @@
-import {isTypedArray} from 'node:util/types';
 import {parse, stringify} from 'devalue';
 import {messageOf} from '../common/errors.ts';
+import {limitDepth} from './depth-limit.ts';
 
 /** devalue calls each reducer with every value. A truthy result is encoded in place of that value. */
 const reducers = {
 	// Otherwise a Buffer would come back as a Uint8Array.
 	Buffer: (value: unknown) => Buffer.isBuffer(value) && [value.toString('base64')],
-	// Otherwise the whole underlying memory would be sent, which may be a pool that holds unrelated data.
-	Copy: (value: unknown) =>
-		isTypedArray(value) && value.byteLength < value.buffer.byteLength && value.slice(),
 	Instance: refuseInstances,
 };
 
 const revivers = {
 	Buffer: ([base64]: readonly [string]) => Buffer.from(base64, 'base64'),
-	Copy: (copy: unknown) => copy,
 };
+
+/**
+ * Describes a typed array or a DataView as if it had its own memory. Otherwise devalue would encode the whole
+ * underlying buffer, which may be a pool that holds unrelated data.
+ */
+function viewInfo({buffer, byteOffset, byteLength}: ArrayBufferView) {
+	const copy = new Uint8Array(buffer, byteOffset, byteLength).slice();
+	return {buffer: copy.buffer, byteOffset: 0, byteLength, bufferByteLength: byteLength};
+}
 
 /** devalue would encode an instance of a subclass of Map, for example, as a plain Map. */
 function refuseInstances(value: unknown): false {
@@ -28,11 +33,13 @@ function refuseInstances(value: unknown): false {
 
 /**
  * Encodes a command, a result or a state as text. Throws a TypeError for anything that `deserialize` would not
- * restore, such as a function or an instance of a class. `what` names the data in the error message.
+ * restore, such as a function, an instance of a class, or data that is nested too deeply. `what` names the data
+ * in the error message.
  */
 export function serialize(data: unknown, what: string): string {
+	const {enter, operations} = limitDepth();
 	try {
-		return stringify(data, reducers);
+		return stringify(data, {Depth: enter, ...reducers}, {operations: {...operations, viewInfo}});
 	} catch (error) {
 		const {path} = error as {readonly path?: string};
 		const problem = messageOf(error)
