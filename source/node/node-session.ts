@@ -1,6 +1,9 @@
 import type {Outcome} from './outcome.ts';
 import type {Change, NodeRequest} from './requests.ts';
 
+/** The total size of the results that a session keeps. They are part of every snapshot. */
+const maxResultBytes = 4_194_304;
+
 /** A session in a snapshot. */
 export type SessionContent = {
 	readonly run: number;
@@ -21,10 +24,12 @@ export class NodeSession {
 	#applied: number;
 	/** The requests that are decided, and wait for an earlier one. */
 	readonly #early: Map<number, Change>;
+	#resultBytes = 0;
 
 	constructor({run, applied = 0, early, outcomes}: Pick<SessionContent, 'run'> & Partial<SessionContent>) {
 		this.run = run;
 		this.outcomes = new Map(outcomes);
+		for (const outcome of this.outcomes.values()) this.#resultBytes += resultBytesOf(outcome);
 		this.#applied = applied;
 		this.#early = new Map(early);
 	}
@@ -40,16 +45,31 @@ export class NodeSession {
 
 	/** Adds a new request, and calls `apply` for every request that no longer waits for an earlier one. */
 	add(request: NodeRequest, apply: (sequence: number, change: Change) => Outcome): void {
-		for (const sequence of this.outcomes.keys()) {
+		for (const [sequence, outcome] of this.outcomes) {
 			if (sequence > request.answered) break;
 			this.outcomes.delete(sequence);
+			this.#resultBytes -= resultBytesOf(outcome);
 		}
 
 		this.#early.set(request.sequence, request.change);
 		while (this.#early.has(this.#applied + 1)) {
 			const sequence = ++this.#applied;
-			this.outcomes.set(sequence, apply(sequence, this.#early.get(sequence)!));
+			this.#keep(sequence, apply(sequence, this.#early.get(sequence)!));
 			this.#early.delete(sequence);
 		}
 	}
+
+	/** Keeps an outcome in case its node skips the request by restoring a snapshot. */
+	#keep(sequence: number, outcome: Outcome): void {
+		const fits = this.#resultBytes + resultBytesOf(outcome) <= maxResultBytes;
+		this.outcomes.set(sequence, fits ? outcome : resultNotKept);
+		if (fits) this.#resultBytes += resultBytesOf(outcome);
+	}
 }
+
+const resultNotKept: Outcome = {
+	code: 'RESULT_LOST',
+	message: 'the command was applied while this node was behind, and its result was too large to keep',
+};
+
+const resultBytesOf = (outcome: Outcome): number => ('result' in outcome ? outcome.size : 0);

@@ -1,9 +1,8 @@
-import {messageOf} from '../common/errors.ts';
 import {type Configuration, noVoters, type ReplicaId, type Slot, type Value} from '../consensus/index.ts';
 import {chainStart, nextHash, RecentHashes, releases} from '../replication/index.ts';
 import {NodeSession, type SessionContent} from './node-session.ts';
 import {type ApplyContext, assertSynchronous, type NodeOptions} from './options.ts';
-import {maxMessageLength, type Outcome} from './outcome.ts';
+import {type Outcome, outcomeOf} from './outcome.ts';
 import type {Change, Join, Member, NodeRequest} from './requests.ts';
 import {type RetryEntry, RetryWindow} from './retry-window.ts';
 import {deserialize, serialize} from './serialization.ts';
@@ -77,7 +76,7 @@ export class NodeState {
 			this.#sessionOf(request).add(request, (sequence, change) => {
 				const outcome = this.#applyChange(change, {slot, time: at, generation: this.generation});
 				// Error messages are not hashed, because they may differ, for example between versions of Node.
-				results.push('result' in outcome ? outcome.result : outcome.code);
+				results.push('result' in outcome ? outcome.digest : outcome.code);
 				onOutcome?.({node, run, sequence}, outcome);
 				return outcome;
 			});
@@ -165,8 +164,11 @@ export class NodeState {
 	}
 
 	#applyChange(change: Change, context: ApplyContext): Outcome {
-		const applyCommand = (command: string) =>
-			outcomeOf(() => assertSynchronous('apply', this.#application.apply(deserialize(command), context)));
+		const applyCommand = (text: string) => {
+			// A failure to decode is no outcome, and stops this node: the others may have applied the command.
+			const command = deserialize(text);
+			return outcomeOf(() => assertSynchronous('apply', this.#application.apply(command, context)));
+		};
 		if (change === null) return outcomeOf(() => undefined);
 		if (typeof change === 'string') return applyCommand(change);
 		if ('command' in change) return this.#retries.applyOnce(change, () => applyCommand(change.command));
@@ -210,18 +212,5 @@ export class NodeState {
 		for (const {id} of released) this.#sessions.delete(id);
 		this.members = this.members.filter(member => !released.includes(member));
 		this.configuration = next;
-	}
-}
-
-/** Runs a step of the state machine, and captures its result or its exception. */
-function outcomeOf(run: () => unknown): Outcome {
-	let hasReturned = false;
-	try {
-		const result = run();
-		hasReturned = true;
-		return {result: serialize(result, 'the result of `apply`')};
-	} catch (error) {
-		const code = hasReturned ? 'RESULT_LOST' : 'COMMAND_FAILED';
-		return {code, message: messageOf(error).slice(0, maxMessageLength)};
 	}
 }

@@ -1,13 +1,44 @@
-import {deserialize} from './serialization.ts';
+import {messageOf} from '../common/errors.ts';
+import {type Fingerprint, fingerprintOf} from './fingerprint.ts';
+import {deserialize, serialize} from './serialization.ts';
 import {CommandError, NodeError} from './types.ts';
 
-/** The outcome of a request, identical on all nodes: its serialized result, or why there is none. */
+/**
+ * The outcome of a request: its serialized result, or why there is none. The fingerprint and the code are identical
+ * on all nodes. The texts may differ, so nothing in the replicated state may depend on them.
+ */
 export type Outcome =
-	| {readonly result: string}
+	| ({readonly result: string} & Fingerprint)
 	| {readonly code: 'COMMAND_FAILED' | 'RESULT_LOST' | 'ID_CONFLICT'; readonly message: string};
 
 /** Longer error messages are truncated, because outcomes are part of the replicated state. */
 export const maxMessageLength = 1000;
+
+/** Stands for every result with a cycle. Such results are neither compared nor kept. */
+const cyclic: Fingerprint = {digest: 'cyclic', size: Number.MAX_SAFE_INTEGER};
+
+/** Runs a step of the state machine, and captures its result or its exception. */
+export function outcomeOf(run: () => unknown): Outcome {
+	let hasReturned = false;
+	try {
+		const value = run();
+		hasReturned = true;
+		const result = serialize(value, 'the result of `apply`');
+		const {digest, size} = fingerprintOf(result) ?? cyclic;
+		return {result, digest, size};
+	} catch (error) {
+		return {code: hasReturned ? 'RESULT_LOST' : 'COMMAND_FAILED', message: describeThrown(error)};
+	}
+}
+
+/** Never throws, although `apply` may throw any value: the log would stop every node again at each start. */
+function describeThrown(error: unknown): string {
+	try {
+		return String(messageOf(error)).slice(0, maxMessageLength);
+	} catch {
+		return '`apply` has thrown a value that cannot be converted to a string';
+	}
+}
 
 /** Returns the result of an outcome, or throws its error. */
 export function resultOf(outcome: Outcome): unknown {

@@ -1,4 +1,5 @@
 import {hash} from 'node:crypto';
+import {fingerprintOf} from './fingerprint.ts';
 import type {Outcome} from './outcome.ts';
 import {maxMessageLength} from './outcome.ts';
 import type {IdentifiedCommand} from './requests.ts';
@@ -7,7 +8,7 @@ import type {IdentifiedCommand} from './requests.ts';
 const maxEntries = 100_000;
 const maxBytes = 16_777_216;
 /** A larger result would evict too many other ids, so only the first call gets it. */
-const maxResultLength = 1_048_576;
+const maxResultSize = 1_048_576;
 
 /** An id, the hash of its command, and the outcome. */
 export type RetryEntry = readonly [id: string, commandHash: string, outcome: Outcome];
@@ -37,7 +38,8 @@ export class RetryWindow {
 
 	/** Returns the outcome that this id has had before. If the id is new, calls `apply` to get one. */
 	applyOnce({command, id}: IdentifiedCommand, apply: () => Outcome): Outcome {
-		const commandHash = hash('sha256', command, 'base64');
+		// A command with a cycle has no fingerprint, so its retry has to share objects in the same way.
+		const commandHash = hash('sha256', fingerprintOf(command)?.digest ?? `cyclic ${command}`, 'base64');
 		const known = this.#entries.get(id);
 		if (known) {
 			const [, knownHash, outcome] = known;
@@ -46,7 +48,7 @@ export class RetryWindow {
 		}
 
 		const outcome = apply();
-		const isTooLarge = 'result' in outcome && outcome.result.length > maxResultLength;
+		const isTooLarge = 'result' in outcome && outcome.size > maxResultSize;
 		this.#add([id, commandHash, isTooLarge ? resultNotKept : outcome]);
 		return outcome;
 	}
@@ -70,4 +72,4 @@ const resultNotKept: Outcome = {
 
 /** An error counts with a fixed size, because its message may differ between versions of Node. */
 const sizeOf = ([id, commandHash, outcome]: RetryEntry): number =>
-	id.length + commandHash.length + ('result' in outcome ? outcome.result.length : maxMessageLength);
+	id.length + commandHash.length + ('result' in outcome ? outcome.size : maxMessageLength);

@@ -13,7 +13,7 @@ export type NodeErrorCode =
 	| 'ID_CONFLICT'
 	/** `apply` has thrown, or the cluster has refused to remove a member. */
 	| 'COMMAND_FAILED'
-	/** `apply` has returned, but its result cannot be serialized, or was too large to keep for a retry. */
+	/** `apply` has returned, but its result cannot be serialized, or was too large to keep. */
 	| 'RESULT_LOST'
 	| 'READ_TIMEOUT';
 

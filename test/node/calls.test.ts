@@ -55,6 +55,8 @@ describe('values', () => {
 		['a promise', Promise.resolve()],
 		['an error', new Error('thrown')],
 		['a symbol', Symbol('name')],
+		['a list of 501 links', Array.from({length: 501}).reduce(next => ({next}), null)],
+		['an object that cannot be decoded', {[Symbol.toStringTag]: 'URL'}],
 	])('%s is refused as a command, and reported as a result', async (_name, value) => {
 		let applied = 0;
 		const node = await startOne({apply: () => [++applied, value]});

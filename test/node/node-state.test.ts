@@ -61,6 +61,10 @@ function found(state = createCounter()): NodeState {
 	return state;
 }
 
+/** Returns a founded state whose application has no state of its own. */
+const foundWith = (apply: (command: unknown) => unknown) =>
+	found(new NodeState({apply, snapshot: () => 0, restore() {}}));
+
 function copyOf(state: NodeState): NodeState {
 	const copy = createCounter();
 	copy.restore(state.encode());
@@ -97,6 +101,36 @@ describe('NodeState', () => {
 		expect(applyTo(state, request(1), request(2))).toEqual([]);
 	});
 
+	test('keeps at most 4 MiB of results for a node, and still reports each one in full', () => {
+		const state = found();
+		const large = commandOf(1_000_000);
+		for (let sequence = 1; sequence <= 6; sequence++)
+			expect(applyTo(state, request(sequence, large))[0]).toHaveLength(1_000_000);
+		expect(state.encode().length).toBeLessThan(4_200_000);
+		for (const each of [copyOf(state), state]) {
+			applyTo(each, request(7, large, {answered: 1}), request(8, large));
+			const lost = [...each.outcomesFor(0, 1)].filter(([, outcome]) => 'code' in outcome);
+			expect(lost.map(([sequence]) => sequence)).toEqual([5, 6, 8]);
+			expect(lost[0]![1]).toMatchObject({code: 'RESULT_LOST'});
+		}
+	});
+
+	test('throws if it cannot decode a command, because other nodes may have applied it', () => {
+		expect(() => applyTo(found(), request(1, '[["Unknown"]]'))).toThrow('Unknown type');
+	});
+
+	test.each([
+		['an object without a string form', {toString: 1}],
+		['an error whose message is a number', Object.assign(new Error(), {message: 1})],
+		['an error whose message is an array', Object.assign(new Error(), {message: [1n]})],
+	])('fails only the command if `apply` throws %s', (_name, thrown) => {
+		const state = foundWith(() => {
+			throw thrown;
+		});
+		expect(applyTo(state, request(1))).toEqual(['COMMAND_FAILED']);
+		expect(copyOf(state).outcomesFor(0, 1).get(1)).toMatchObject({message: expect.any(String)});
+	});
+
 	test('starts new sequence numbers with a new run, and ignores the run before', () => {
 		const state = found();
 		applyTo(state, request(1));
@@ -112,6 +146,37 @@ describe('NodeState', () => {
 		const failed = hashAfter(found(), fail);
 		expect(hashAfter(found(createCounter('in other words')), fail)).toBe(failed);
 		expect(hashAfter(found(), add)).not.toBe(failed);
+	});
+});
+
+describe('the hash of a result', () => {
+	function hashOf(result: unknown) {
+		const state = foundWith(() => result);
+		expect(applyTo(state, request(1))).not.toContain('RESULT_LOST');
+		return state.hashAt(2);
+	}
+
+	test('ignores which objects are shared, also in a cycle', () => {
+		const guest = {role: 'guest'};
+		expect(hashOf([guest, guest])).toBe(hashOf([guest, {...guest}]));
+		const ring: unknown[] = [];
+		ring.push(ring);
+		expect(hashOf([ring, ring])).toBe(hashOf([ring, [ring]]));
+	});
+
+	test('visits a shared object once', () => {
+		const double = (depth: number, leaf: number): unknown =>
+			depth === 0 ? leaf : new Array(2).fill(double(depth - 1, leaf));
+		expect(hashOf(double(200, 1))).not.toBe(hashOf(double(200, 2)));
+	});
+
+	test('differs for different values', () => {
+		const primitives = [0, -0, 0n, '0', null, undefined, 'a', 'a'.repeat(100), 'a'.repeat(101)];
+		const arrays = [[], [undefined], new Array(1), new Array(2), ['a', 1], [['a'], 1], [['a', 1]]];
+		const collections = [{}, Object.create(null), {a: 1}, {b: 1}, new Map([['a', 1]]), new Set(['a', 1])];
+		const others = [new Date(0), new Date(1), Buffer.of(1), Uint8Array.of(1), Uint8Array.of(2), /a/];
+		const values = [...primitives, ...arrays, ...collections, ...others];
+		expect(new Set(values.map(value => hashOf([value]))).size).toBe(values.length);
 	});
 });
 
@@ -176,6 +241,33 @@ describe('commands with an id', () => {
 			'ID_CONFLICT',
 			3,
 		]);
+	});
+
+	test('a retry may share its objects differently', () => {
+		const submit = submitterOf(found());
+		const tag = {name: 'a'};
+		expect(submit('a', commandOf([tag, tag]))).toBe(1);
+		expect(submit('a', commandOf([tag, {...tag}]))).toBe(1);
+		expect(submit('a', commandOf([tag, {name: 'b'}]))).toBe('ID_CONFLICT');
+	});
+
+	test('commands with cycles are told apart', () => {
+		const submit = submitterOf(found());
+		const ringOf = (name: string) => {
+			const ring: unknown[] = [name];
+			ring.push(ring);
+			return commandOf(ring);
+		};
+		expect(['a', 'a', 'b'].map(name => submit('id', ringOf(name)))).toEqual([1, 1, 'ID_CONFLICT']);
+	});
+
+	test('whether a result is kept does not depend on which of its objects are shared', () => {
+		const bytes = Buffer.alloc(500_000);
+		for (const second of [bytes, Buffer.from(bytes)]) {
+			const submit = submitterOf(foundWith(() => [bytes, second]));
+			submit('a');
+			expect(submit('a') === 'RESULT_LOST').toBe(true);
+		}
 	});
 
 	test('the last 100,000 ids are remembered', () => {
