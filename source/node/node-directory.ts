@@ -2,8 +2,11 @@ import {join} from 'node:path';
 import {UserError} from '../common/errors.ts';
 import type {Logger} from '../common/logger.ts';
 import type {Disk, Host, LockedDirectory, ReplicaIdentity} from '../replication/index.ts';
-import {createStorage, logStart, randomId} from '../replication/index.ts';
+import {createStorage, randomId} from '../replication/index.ts';
+import {NodeState} from './node-state.ts';
+import type {NodeOptions} from './options.ts';
 import {nodeCodecs} from './requests.ts';
+import {SnapshotFiles} from './snapshot-files.ts';
 
 /** Returns the subdirectory of the application's directory that holds the journal and the snapshots. */
 export const storagePath = (directory: string): string => join(directory, 'node');
@@ -41,15 +44,33 @@ export async function lockNodeDirectory(
 /**
  * Creates the storage of a new cluster. Its first slot makes this node the only member and the only voter.
  */
-export async function foundCluster(host: Host, path: string, address: string): Promise<ReplicaIdentity> {
+export async function foundCluster(
+	host: Host,
+	path: string,
+	application: NodeOptions<unknown, unknown, unknown>,
+): Promise<ReplicaIdentity> {
 	const identity = {cluster: randomId(host), id: 0, storageId: randomId(host)};
 	const {id, storageId} = identity;
-	const change = {join: {address, storageId, nextId: id}};
+	const change = {join: {address: application.address, storageId, nextId: id}};
 	const founder = {node: id, run: 0, sequence: 1, answered: 0, change};
-	const value = {at: 0, requests: [founder], next: {epoch: 0, voters: [{id, storageId}]}};
-	await createStorage(host.disk, nodeCodecs.values, path, identity, {
-		start: logStart,
-		entries: [{type: 'decided', slot: 1, value}],
-	});
+	const state = new NodeState(application);
+	state.apply(1, {at: 0, requests: [founder], next: {epoch: 0, voters: [{id, storageId}]}});
+	await createFounderStorage(host, path, identity, state);
 	return identity;
+}
+
+/**
+ * Creates storage whose log starts after a snapshot of `state`. So every node of the cluster calls `restore`
+ * before it calls `apply`, and it does not matter what the application's variables held before.
+ */
+export function createFounderStorage(
+	host: Host,
+	path: string,
+	identity: ReplicaIdentity,
+	state: NodeState,
+): Promise<void> {
+	return createStorage(host.disk, nodeCodecs.values, path, identity, async directory => ({
+		start: await new SnapshotFiles(host, directory).write(state.appliedSlot, state.encode()),
+		entries: [],
+	}));
 }

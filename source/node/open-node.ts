@@ -67,8 +67,7 @@ async function loadOrCreateIdentity(
 ): Promise<{readonly identity: ReplicaIdentity; readonly seeds: readonly Member[]}> {
 	const {disk} = environment;
 	if (await disk.exists(path)) return {identity: await readReplicaIdentity(path, disk), seeds: []};
-	if (application.found)
-		return {identity: await foundCluster(environment, path, application.address), seeds: []};
+	if (application.found) return {identity: await foundCluster(environment, path, application), seeds: []};
 	const storageId = randomId(environment);
 	const {cluster, id, members} = await joinCluster(application, client, storageId);
 	const identity = {cluster, id, storageId};

@@ -61,7 +61,10 @@ export type NodeOptions<Command, Result, State> = {
 	apply(command: Command, context: ApplyContext): Result;
 	/** Returns the whole state, of up to 500 MB when serialized. The log is then truncated up to this point. */
 	snapshot(): State;
-	/** Replaces the whole state with a result of `snapshot`, which may come from another node. */
+	/**
+	 * Replaces the whole state with a result of `snapshot`, which may come from another node. After every start it
+	 * is called before `apply`.
+	 */
 	restore(state: State): void;
 	/**
 	 * The number of journal bytes after which a snapshot is taken. A large state raises it, up to 32 MiB.

@@ -2,14 +2,8 @@ import type {Logger} from '../common/logger.ts';
 import type {JournalEntry, Slot} from '../consensus/index.ts';
 import {defaultOptions, epochOf, Replica} from '../consensus/index.ts';
 import type {Host} from '../replication/index.ts';
-import {
-	createStorage,
-	journalPaths,
-	randomId,
-	readJournal,
-	readReplicaIdentity,
-} from '../replication/index.ts';
-import {lockNodeDirectory, storagePath} from './node-directory.ts';
+import {journalPaths, randomId, readJournal, readReplicaIdentity} from '../replication/index.ts';
+import {createFounderStorage, lockNodeDirectory, storagePath} from './node-directory.ts';
 import {NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import type {NodeRequest} from './requests.ts';
@@ -53,12 +47,8 @@ export async function recoverDirectory(application: Application, host: Host, log
 	const generation = Math.max(host.clock.time(), state.generation + 1);
 	const identity = {cluster: randomId(host), id: 0, storageId: randomId(host)};
 	state.refound({id: identity.id, address: application.address, storageId: identity.storageId}, generation);
-	const writeSnapshot = async (path: string) => ({
-		start: await new SnapshotFiles(host, path).write(state.appliedSlot, state.encode()),
-		entries: [],
-	});
 	const target = await lockNodeDirectory(disk, directory, log);
-	await createStorage(disk, nodeCodecs.values, target.path, identity, writeSnapshot).finally(target.unlock);
+	await createFounderStorage(host, target.path, identity, state).finally(target.unlock);
 
 	const recovery = {...found, slot: state.appliedSlot, time: state.time, generation};
 	log(describeRecovery(recovery));

@@ -79,6 +79,38 @@ describe('an older copy of a directory', () => {
 	});
 });
 
+/** Returns an application whose state is a sum, which outlives the nodes that it is passed to. */
+function createSum(sum = 0) {
+	return {
+		apply: ({value}: {value: number}) => (sum += value),
+		snapshot: () => sum,
+		restore(state: unknown) {
+			sum = state as number;
+		},
+	};
+}
+
+describe('variables that already hold a state', () => {
+	test('are replaced by a restart, a recovery and a join', async () => {
+		const [one, two] = (await freePorts(2)) as [number, number];
+		const sum = createSum();
+		const first = await start(one, {...sum, found: true});
+		await first.node.submit({key: 'a', value: 10});
+		const joined = await start(two, {...createSum(99), join: [addressOf(one)]});
+		expect(await joined.node.submit({key: 'a', value: 0})).toBe(10);
+		await Promise.all([first.node.stop(), joined.node.stop()]);
+
+		const again = await start(one, sum);
+		expect(await again.node.submit({key: 'a', value: 0})).toBe(10);
+		await again.node.stop();
+
+		const options = {...sum, directory: join(directory, 'new'), address: addressOf(one), log() {}};
+		await recoverCluster({...options, from: join(directory, `${one}`)});
+		const recovered = await start(one, options);
+		expect(await recovered.node.submit({key: 'a', value: 0})).toBe(10);
+	});
+});
+
 describe('recoverCluster', () => {
 	type Locks = Pick<NodeOptions<unknown, bigint | null, unknown>, 'apply' | 'snapshot' | 'restore'>;
 

@@ -27,7 +27,8 @@ describe('startNode', () => {
 			await Promise.all([second, third].map(({node}) => node.submit({key: `b${value % 7}`, value})));
 		// The log is shortened: there is a snapshot, and the journal has far less than all commands.
 		const files = () => readdirSync(join(directory, `${ports[1]}`, 'node'));
-		const snapshots = () => files().filter(name => /^snapshot-\d+$/.test(name));
+		// The founder's first snapshot does not count. It stays for a minute after a joining node has downloaded it.
+		const snapshots = () => files().filter(name => /^snapshot-\d+$/.test(name) && name !== 'snapshot-1');
 		// For a moment there are two: the older one is removed after the newer one is written.
 		await waitUntil(() => snapshots().length === 1, 'exactly one snapshot');
 
@@ -67,7 +68,7 @@ describe('startNode', () => {
 	test('a snapshot that fails is reported, and neither stops the node nor prevents a start', async () => {
 		const [port] = await freePorts(1);
 		const lines: string[] = [];
-		let state: unknown = 0;
+		let state: unknown = [];
 		const options = {found: true, snapshot: () => state, log: (line: string) => lines.push(line)};
 		const breakSnapshots = async ({node}: Awaited<ReturnType<typeof start>>, value: number) => {
 			state = {users: [new (class User {})()]};
@@ -79,7 +80,7 @@ describe('startNode', () => {
 		expect(lines[0]).toMatch(/^cannot take a snapshot: .*an instance of User.*the log is kept/);
 		await first.node.submit({key: 'a', value: 7});
 		await first.node.stop();
-		state = 0;
+		state = [];
 		const again = await start(port!, options);
 		await breakSnapshots(again, 2);
 		expect(await again.node.submit({key: 'a', value: 8})).toBe(7);

@@ -90,7 +90,9 @@ export class NodeHost extends MemberHost {
 			},
 			snapshot: () => this.#list,
 			restore: state => {
-				simulation.cover(this.#node ? 'a node fetched a snapshot' : 'a node started from a snapshot');
+				// Every node restores the founder's empty state, which is not worth counting.
+				if ((state as string[]).length > 0)
+					simulation.cover(this.#node ? 'a node fetched a snapshot' : 'a node started from a snapshot');
 				this.#list = [];
 				for (const command of state as string[]) store(command);
 			},
