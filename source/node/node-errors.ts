@@ -25,6 +25,14 @@ export function toNodeError(error: unknown): Error {
 	return new NodeError('REMOVED', 'not applied', `this node was removed from its cluster: ${advice}`);
 }
 
+/** Like `toNodeError`, for a failure to lock the directory `from` of `recoverCluster`. */
+export function toSourceError(error: unknown): Error {
+	if (!(error instanceof StorageError)) return toError(error);
+	const copy = 'copy it to a private directory on a local disk, and pass that as `from`';
+	const advice = error.kind === 'notPrivate' ? `chmod 700 it, or ${copy}` : copy;
+	return new Error(`${error.message}: ${advice}`, {cause: error});
+}
+
 /** Creates the error for a call that `signal` has ended. */
 export const abortedError = ({reason}: AbortSignal, outcome: CommandOutcome): NodeError =>
 	new NodeError('ABORTED', outcome, `the call was aborted: ${messageOf(reason)}`, {cause: reason});

@@ -4,6 +4,7 @@ import {defaultOptions, epochOf, Replica} from '../consensus/index.ts';
 import type {Host} from '../replication/index.ts';
 import {journalPaths, randomId, readJournal, readReplicaIdentity} from '../replication/index.ts';
 import {createFounderStorage, lockNodeDirectory, storagePath} from './node-directory.ts';
+import {toSourceError} from './node-errors.ts';
 import {NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import type {NodeRequest} from './requests.ts';
@@ -12,17 +13,20 @@ import {SnapshotFiles} from './snapshot-files.ts';
 
 /** The options of `recoverCluster`: those with which the first node of the new cluster will start, and `from`. */
 export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Result, State> & {
-	/** The directory of a surviving node, which must not be running. Its data is only read. */
+	/** The directory of a surviving node, which must not be running. It is locked, but its log is not changed. */
 	readonly from: string;
 };
 
 /** The extent of a recovery. */
 export type Recovery = {
-	/** The last slot that the survivor had. Commands that the old cluster acknowledged after it are missing. */
+	/** The last slot that the survivor knew to be decided. Commands that were acknowledged after it may be lost. */
 	readonly slot: Slot;
-	/** When the last recovered slot was proposed, in Unix milliseconds; 0 if that is unknown. */
+	/** When `slot` was proposed, in Unix milliseconds; 0 if that is unknown. */
 	readonly time: number;
-	/** The number of recovered slots that the survivor had voted for without learning that they were decided. */
+	/**
+	 * The number of slots after `slot` that were recovered from the survivor's votes. The old cluster may have
+	 * decided and acknowledged other commands in them.
+	 */
 	readonly unconfirmedSlots: number;
 	/** The addresses of the other members. One of them may have had later commands. */
 	readonly otherMembers: readonly string[];
@@ -40,7 +44,9 @@ export async function recoverDirectory(application: Application, host: Host, log
 		throw new Error(`${from} is not the directory of a node: check \`from\``);
 	if (await disk.exists(storagePath(directory)))
 		throw new Error(`${directory} already holds a log: choose an empty \`directory\` for the new cluster`);
-	const source = await lockNodeDirectory(disk, from, log);
+	const source = await lockNodeDirectory(disk, from, log).catch((error: unknown) => {
+		throw toSourceError(error);
+	});
 	const {state, ...found} = await replay(application, host, source.path).finally(source.unlock);
 
 	// The clock orders recoveries that know nothing of each other, such as two from the same directory.
@@ -50,7 +56,7 @@ export async function recoverDirectory(application: Application, host: Host, log
 	const target = await lockNodeDirectory(disk, directory, log);
 	await createFounderStorage(host, target.path, identity, state).finally(target.unlock);
 
-	const recovery = {...found, slot: state.appliedSlot, time: state.time, generation};
+	const recovery = {...found, generation};
 	log(describeRecovery(recovery));
 	return recovery;
 }
@@ -70,8 +76,8 @@ async function replay(application: Application, host: Host, path: string) {
 		configuration: state.configuration,
 	});
 	for (const {slot, value} of core.step({type: 'tick', now: 0}).decisions) state.apply(slot, value);
-	const decidedSlot = state.appliedSlot;
-	if (decidedSlot === 0)
+	const {appliedSlot: slot, time} = state;
+	if (slot === 0)
 		throw new Error(`${application.from} has not received any of the log: recover from another directory`);
 	for (;;) {
 		const vote = core.acceptor.accepted.get(state.appliedSlot + 1);
@@ -80,11 +86,15 @@ async function replay(application: Application, host: Host, path: string) {
 	}
 
 	const otherMembers = state.members.flatMap(member => (member.id === id ? [] : [member.address]));
-	return {state, unconfirmedSlots: state.appliedSlot - decidedSlot, otherMembers};
+	return {state, slot, time, unconfirmedSlots: state.appliedSlot - slot, otherMembers};
 }
 
-function describeRecovery({slot, time, otherMembers}: Recovery): string {
+function describeRecovery({slot, time, unconfirmedSlots, otherMembers}: Recovery): string {
 	const when = time === 0 ? '' : `, proposed at ${new Date(time).toISOString()}`;
 	const others = otherMembers.length === 0 ? '' : `; ${otherMembers.join(', ')} may have had some`;
-	return `recovered the log up to slot ${slot}${when}: commands that were acknowledged after it are missing${others}`;
+	const votes =
+		unconfirmedSlots === 0
+			? ''
+			: `; unconfirmed votes up to slot ${slot + unconfirmedSlots} were applied, and may have replaced acknowledged commands`;
+	return `recovered the log up to slot ${slot}${when}: commands that were acknowledged after it may be missing${others}${votes}`;
 }

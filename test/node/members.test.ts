@@ -1,9 +1,12 @@
 import {execFileSync} from 'node:child_process';
-import {existsSync, readFileSync, writeFileSync} from 'node:fs';
+import {chmodSync, existsSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {type Node, type NodeOptions, recoverCluster, startNode} from '../../source/node/index.ts';
+import {storagePath} from '../../source/node/node-directory.ts';
+import {nodeCodecs} from '../../source/node/requests.ts';
+import {createStorage, logStart, systemHost} from '../../source/replication/index.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {addressOf, directory, start, startThree, untilVoting} from './fixtures.ts';
@@ -155,7 +158,7 @@ describe('recoverCluster', () => {
 
 		const recovery = await recoverCluster({...optionsOf(2, 'new'), from});
 		expect(recovery).toMatchObject({slot, otherMembers: ports.slice(0, 2).map(addressOf)});
-		expect(lines.at(-1)).toMatch(/^recovered the log up to slot \d+, proposed at .* are missing/);
+		expect(lines.at(-1)).toMatch(/^recovered the log up to slot \d+, proposed at .* may be missing/);
 		await expect(recoverCluster({...optionsOf(2, 'new'), from})).rejects.toThrow('already holds a log');
 		const recovered = await run(optionsOf(2, 'new'));
 		expect(await lock(recovered, 'kept', 'bob')).toBeNull();
@@ -172,6 +175,35 @@ describe('recoverCluster', () => {
 		});
 		expect(await lock(newcomer, 'lost', 'alice')).toBeNull();
 	}, 60_000);
+
+	test('reports the last decided slot, because a mere vote may have lost to another command', async () => {
+		const identity = {cluster: '0c'.repeat(16), id: 0, storageId: '0a'.repeat(16)};
+		const voters = ['0a', '0b', '0d'].map((text, id) => ({id, storageId: text.repeat(16)}));
+		const from = join(directory, 'survivor');
+		await systemHost.disk.ensurePrivateDirectory(from);
+		await createStorage(systemHost.disk, nodeCodecs.values, storagePath(from), identity, {
+			start: logStart,
+			entries: [
+				{type: 'decided', slot: 1, value: {at: 1000, requests: [], next: {epoch: 0, voters}}},
+				{type: 'accepted', view: 0, slot: 2, value: {at: 2000, requests: []}},
+			],
+		});
+
+		const lines: string[] = [];
+		const options = {...createSum(), directory: join(directory, 'new'), address: addressOf(1)};
+		const recovery = await recoverCluster({...options, from, log: line => lines.push(line)});
+		expect(recovery).toMatchObject({slot: 1, time: 1000, unconfirmedSlots: 1});
+		expect(lines.at(-1)).toContain('may have replaced acknowledged commands');
+	});
+
+	test('names `from` if other users can access that directory', async () => {
+		const [port] = await freePorts(1);
+		await (await start(port!, {found: true})).node.stop();
+		const from = join(directory, `${port}`);
+		chmodSync(from, 0o755);
+		const options = {...createSum(), directory: join(directory, 'new'), address: addressOf(port!)};
+		await expect(recoverCluster({...options, from})).rejects.toThrow(/chmod 700 it.*`from`/);
+	});
 
 	test('refuses a directory that is not that of a node, and creates nothing', async () => {
 		const options = {...(await importLocks())(), directory: join(directory, 'new'), address: addressOf(1)};
