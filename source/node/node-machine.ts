@@ -58,6 +58,8 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	#fetched: {readonly slot: Slot; readonly content: Buffer} | undefined;
 	/** The last snapshot that could not be taken. */
 	#failed: {readonly slot: Slot; readonly retryAtMs: number} | undefined;
+	/** The leaving members for which the log already says why they keep their votes. */
+	readonly #reportedLeavers = new Set<ReplicaId>();
 
 	/** Restores the snapshot at which the journal starts. Rejects if it is missing or damaged. */
 	static async open(
@@ -114,6 +116,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		}
 
 		this.#fetcher.dropObsolete();
+		this.#reportNeededLeavers();
 		onChange();
 	}
 
@@ -186,6 +189,21 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 				`cannot take a snapshot: ${messageOf(error)}; the log is kept, but commands wait once it has 64 MiB: shrink or repair the state, or change \`snapshot\``,
 			);
 			return undefined;
+		}
+	}
+
+	/** Logs once for each leaving voter if it has to stay because only two voters would remain. */
+	#reportNeededLeavers(): void {
+		const {members, configuration} = this.state;
+		const {wantedVoters} = this.membership;
+		const hasVote = (id: ReplicaId) => configuration.voters.some(voter => voter.id === id);
+		if (wantedVoters.length !== 2 || !wantedVoters.every(hasVote)) return;
+		for (const {id, address, isLeaving} of members) {
+			if (!isLeaving || !hasVote(id) || this.#reportedLeavers.has(id)) continue;
+			this.#reportedLeavers.add(id);
+			this.#options.log(
+				`${address} was removed, but keeps its vote, because two voters would tolerate no failure: keep it running until another node has joined, or remove one more`,
+			);
 		}
 	}
 

@@ -42,6 +42,35 @@ describe('removing a node', () => {
 		await expect(submitted).rejects.toEqual(removed);
 	});
 
+	test('three machines are replaced one by one, each released before the next is removed', async () => {
+		const {ports} = await startThree({onStop() {}});
+		const newPorts = await freePorts(3);
+		const successors = [];
+		for (const port of newPorts) successors.push(await start(port, {join: ports.map(addressOf)}));
+		const {node} = successors[0]!;
+		const countVoters = () => node.status().members.filter(({isVoting}) => isVoting).length;
+		await waitUntil(() => countVoters() === 5, 'five voters');
+		for (const [value, port] of ports.entries()) {
+			await node.remove(addressOf(port));
+			await waitUntil(() => node.status().members.length === 5 - value, `the release of node ${value}`);
+			expect(countVoters()).toBeGreaterThanOrEqual(3);
+			for (const successor of successors) await successor.node.submit({key: 'a', value});
+		}
+
+		await untilVoting({node}, newPorts);
+	}, 60_000);
+
+	test('one of three keeps its vote, and each node says why once', async () => {
+		const lines: string[] = [];
+		const {ports, nodes} = await startThree({log: (line: string) => lines.push(line)});
+		await nodes[0].node.remove(addressOf(ports[2]!));
+		for (const {node} of nodes.slice(0, 2)) await node.submit({key: 'a', value: 1});
+		await nodes[2].node.read(() => {});
+		const reason = `${addressOf(ports[2]!)} was removed, but keeps its vote`;
+		expect(lines.filter(line => line.startsWith(reason))).toHaveLength(3);
+		await untilVoting(nodes[0], ports);
+	});
+
 	test('a node that is leaving can still admit its successor', async () => {
 		const {ports, nodes} = await startThree({onStop() {}});
 		await untilVoting(nodes[1], ports);

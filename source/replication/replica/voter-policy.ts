@@ -178,16 +178,29 @@ export class VoterPolicy<Command> {
 		const ready = missing.filter(
 			id => this.#keepsUp(id) && typeof nextVoters(core, heard, [id]) === 'object',
 		);
-		// In order of preference: the whole change; one newcomer fewer, for parity; keeping the leaving voters.
+		// In order of preference: the whole change; for parity, one newcomer fewer, or one staying voter fewer;
+		// keeping the leaving voters.
 		const change = [
 			{added: ready, removed: leaving},
 			{added: ready.slice(0, -1), removed: leaving},
+			{added: [], removed: [...leaving, ...this.#spareVoter(leaving)]},
 			{added: ready, removed: []},
 		].find(({added, removed}) =>
 			allowsVoters(ids.length + added.length - removed.length, removed.length > 0),
 		);
 		const next = change && nextVoters(core, heard, change.added, change.removed);
 		if (typeof next === 'object') changeVoters(next);
+	}
+
+	/**
+	 * Returns the staying voter that can best give up its vote along with the leaving ones, preferably one that is
+	 * down. Returns none if nobody is leaving, or if the remaining voters could not tolerate a failure.
+	 */
+	#spareVoter(leaving: readonly ReplicaId[]): readonly ReplicaId[] {
+		const {options, voters} = this.#options.core;
+		const staying = voters.configuration.voters.filter(({id}) => !leaving.includes(id));
+		if (leaving.length === 0 || staying.length <= 3) return [];
+		return [inLeadingOrder(staying, options.id, this.heard).at(-1)!.id];
 	}
 }
 
