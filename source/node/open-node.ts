@@ -66,7 +66,12 @@ async function loadOrCreateIdentity(
 	client: JoinClient,
 ): Promise<{readonly identity: ReplicaIdentity; readonly seeds: readonly Member[]}> {
 	const {disk} = environment;
-	if (await disk.exists(path)) return {identity: await readReplicaIdentity(path, disk), seeds: []};
+	if (await disk.exists(path)) {
+		// The process that created the storage may have died before its name was durable.
+		await disk.syncDirectory(application.directory);
+		return {identity: await readReplicaIdentity(path, disk), seeds: []};
+	}
+
 	if (application.found) return {identity: await foundCluster(environment, path, application), seeds: []};
 	const storageId = randomId(environment);
 	const {cluster, id, members} = await joinCluster(application, client, storageId);

@@ -60,6 +60,8 @@ const regressions: [seed: number, profile: ProfileName, variant: Variant, replic
 	[218, 'lossy', 'pages', 3],
 	// Simulator: a full disk reported a second error after its replica had stopped.
 	[807, 'crashes', 'tight', 5],
+	// A node died before the name of its new storage was durable, ran with it again, and lost it in a power cut.
+	[15, 'nodeMoves', 'slowTimeouts', 3],
 ];
 
 test.each(regressions)('simulate passes seed %i', async (seed, profile, variant, replicas) => {
