@@ -57,7 +57,7 @@ const values = createValueCodec<NodeRequest>({
 		const change = decodeChange(data);
 		return change === undefined ? undefined : ({node, run, sequence, answered, change} as NodeRequest);
 	},
-	// The first slot holds both the founder's join request and the first voters.
+	// Older journals begin with a slot that holds both the founder's join request and the first voters.
 	mayAccompanyVoterChange: () => true,
 });
 
