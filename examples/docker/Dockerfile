@@ -9,7 +9,7 @@ COPY cli cli
 COPY source source
 COPY web web
 RUN npm ci \
-	&& npm ci --omit=dev --ignore-scripts \
+	&& npm ci --omit=dev --omit=optional --ignore-scripts \
 	&& mkdir /out \
 	&& cp -a --parents package.json cluster.json LICENSE cli/bin.js dist node_modules /out
 
