@@ -27,7 +27,9 @@ describe('an invitation', () => {
 		expect(line).toMatch(/^[\w-]{100,700}$/);
 		const decoded = decodeInvitation(line);
 		expect(decoded.invitation).toEqual(invitation);
-		expect(decoded.cluster.replicas).toEqual(cluster.replicas.map(replica => ({...replica, bind: replica.host.includes(':') ? replica.host : '::'})));
+		expect(decoded.cluster.replicas).toEqual(
+			cluster.replicas.map(replica => ({...replica, bind: replica.host.includes(':') ? replica.host : '::'})),
+		);
 		expect(parseConfig(decoded.text, 'cluster.json')).toEqual(decoded.cluster);
 	});
 
