@@ -3,12 +3,12 @@ import {userInfo} from 'node:os';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import {type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {
 	knownReplicasPath,
 	readKnownReplicas,
 	writeKnownReplicas,
 } from '../../source/chat/directory/known-replicas.ts';
+import {hasStorage} from '../../source/chat/directory/local-storage.ts';
 import {replicaPath} from '../../source/chat/directory/paths.ts';
 import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
 import {validateNick} from '../../source/chat/protocol/nick-validation.ts';
@@ -40,9 +40,8 @@ function sized(cluster: ClusterConfig, {replicas: count, config, data}: Flags): 
 	if (cluster.invitation || !cluster.replicas.every(({host}) => isLoopback(host)))
 		throw new UserError(`--replicas is for this machine alone, and ${config} names others`, 2);
 	const path = knownReplicasPath(data);
-	const existing = existsSync(secretPath({data}))
-		? (readKnownReplicas(path)?.places ?? cluster.replicas)
-		: undefined;
+	const known = readKnownReplicas(path)?.places ?? cluster.replicas;
+	const existing = known.some(({id}) => hasStorage(data, id)) ? known : undefined;
 	if (existing && existing.length !== Number(count))
 		throw new UserError(
 			`the cluster in ${data} has ${existing.length} replicas: \`${programName} add\` and \`remove\` change that, and another --data begins a new one`,

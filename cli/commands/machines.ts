@@ -3,7 +3,7 @@ import {addressOf, type ClusterConfig, withReplicas} from '../../source/chat/clu
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
 import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
-import {cancelChange, withLeaving} from '../../source/chat/state/replica-list.ts';
+import {cancelChange, isChangePending, withLeaving} from '../../source/chat/state/replica-list.ts';
 import type {ReplicaPlace} from '../../source/chat/state/types.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
@@ -68,9 +68,19 @@ export function changeMachines(
 /** `paxos-chat cancel`: makes the current voters the wanted replicas again. This is a change in the log like any other. */
 export function cancel(flags: Flags): Promise<number> {
 	return withWorkingCluster(flags, async monitor => {
-		const places = cancelChange(monitor.known, monitor.leader?.voters ?? []);
-		if (!places)
+		const {known, leader, cluster} = monitor;
+		const voters = leader?.voters ?? [];
+		if (!isChangePending(known, voters))
 			throw new UserError('no added replica is waiting for its vote, so there is nothing to cancel');
+		const places = cancelChange(
+			known,
+			voters,
+			(cluster.listed ?? []).map(({id}) => id),
+		);
+		if (!places)
+			throw new UserError(
+				`only ${namesOf(voters)} vote, so cancelling would shrink the cluster: correct the address with \`replace ID=HOST:PORT\`, or use \`remove\``,
+			);
 		const kept = places.filter(({isLeaving}) => !isLeaving).map(({id}) => id);
 		const dropped = places.filter(({isLeaving}) => isLeaving).map(({id}) => id);
 		await decide(monitor, places, flags);

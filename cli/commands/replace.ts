@@ -1,6 +1,6 @@
 import type {Monitor} from '../../source/chat/client/monitor.ts';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
-import {localReplicaIds} from '../../source/chat/directory/local-storage.ts';
+import {localReplicaIds, refuseForeignData} from '../../source/chat/directory/local-storage.ts';
 import {replaceStorage} from '../../source/chat/directory/replica-directory.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
@@ -72,6 +72,7 @@ async function renewStorage(cluster: ClusterConfig, ids: readonly ReplicaId[], f
 			continue;
 		}
 
+		refuseForeignData(cluster, dataDirectory, id);
 		const storage = await replaceStorage({dataDirectory, secretFile, id});
 		if (storage === 'inUse') continue;
 		const kept = storage.setAside === undefined ? '' : `; the old files are in ${storage.setAside}`;

@@ -60,14 +60,14 @@ async function nextSteps(
 		);
 	}
 
-	const {certificate} = cluster.replicas[0]!;
-	if (certificate !== undefined && !(await findServerKey(certificate, {data})))
-		steps.push(
-			`the backup lacks the key of the certificate: delete "certificate" from ${flags.config}, type ${programName} secret${clusterFlags({...flags, secretFile: undefined})}, and invite everybody again`,
-		);
 	if (secretFile !== undefined)
 		steps.push(
 			`the cluster has a new secret: before any replica starts, replace ${secretFile} with ${secretPath({data})}`,
+		);
+	const {certificate} = cluster.replicas[0]!;
+	if (certificate !== undefined && !(await findServerKey(certificate, {data})))
+		steps.push(
+			`the backup lacks the key of the certificate: delete "certificate" from ${flags.config}, type ${programName} secret${clusterFlags(flags)}, and invite everybody again`,
 		);
 	const others = replicas.filter(({id}) => !founders.includes(id));
 	const files = [secretPath({data}), ...(areReplicasLogged ? [knownReplicasPath(data)] : [])].join(' and ');

@@ -8,11 +8,12 @@ import {
 	writeSecretFile,
 } from '../../source/chat/directory/cluster-secret.ts';
 import {found} from '../../source/chat/directory/founding.ts';
+import {replicaIds} from '../../source/chat/directory/paths.ts';
 import {metricsTokenOf} from '../../source/chat/protocol/authentication.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {toUserError} from '../../source/common/system-errors.ts';
-import {systemHost} from '../../source/replication/index.ts';
+import {systemDisk, systemHost} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {print} from '../output.ts';
@@ -47,6 +48,11 @@ async function createSecret(flags: Flags): Promise<void> {
 			2,
 		);
 	if (secretFile !== undefined) {
+		if ((await replicaIds(systemDisk, data)).length > 0)
+			throw new UserError(
+				`there is no ${secretFile}, but ${data} holds a replica that has a secret: put that file back, or choose another --data for a new cluster`,
+				2,
+			);
 		await writeSecretFile(flags, {secret: newSecret(systemHost)}).catch((error: unknown) => {
 			throw toUserError(secretFile, error);
 		});

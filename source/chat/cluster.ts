@@ -113,7 +113,7 @@ export function withReplicas(cluster: ClusterConfig, {places}: Pick<KnownReplica
 
 /** For clients whose cluster.json names others: the first slot of the log says who votes, and not where. */
 export const foundedWith = ({replicas}: ClusterConfig): KnownReplicas => ({
-	slot: 1,
+	slot: 0,
 	places: replicas.map(({id, host, port}) => ({id, host, port})),
 	nextId: 1 + Math.max(...replicas.map(({id}) => id)),
 });

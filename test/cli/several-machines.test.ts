@@ -185,6 +185,30 @@ test('roll on all machines at once restarts one replica at a time', async () => 
 	expect(third!.from).toBeGreaterThanOrEqual(second!.until);
 });
 
+test('a cluster that never changed can be restored from its log alone, and then take a new machine', async () => {
+	await startCluster();
+	await succeed('ant', '', 'one\n');
+	for (const machine of founders) await succeed(machine, 'stop');
+	cpSync(pathOn('ant', 'data/replica-0/chat.log'), pathOn('ant', 'chat.log'));
+	for (const machine of founders) rmSync(pathOn(machine, 'data'), {recursive: true});
+	expect(await succeed('ant', 'restore chat.log')).toContain('delete "certificate" from cluster.json');
+	const {certificate: _, ...config} = JSON.parse(readFileSync(pathOn('ant', 'cluster.json'), 'utf8'));
+	writeFileSync(pathOn('ant', 'cluster.json'), JSON.stringify(config));
+	await succeed('ant', 'secret');
+
+	// The third machine is gone for good, so only two replicas vote.
+	copyFromAnt('bee');
+	start('ant', 'cluster');
+	start('bee', 'cluster 1');
+	await succeed('ant', '', 'two\n');
+	expect(await run('ant', 'roll --timeout 1')).toMatchObject(failure('both are needed'));
+	expect(await run('ant', 'replace 2 --id 2')).toMatchObject(failure('holds the storage of replica 0'));
+	expect(await run('ant', 'replace 2=dog:7010 --timeout 1')).toMatchObject({code: 4});
+	expect(await run('ant', 'cancel')).toMatchObject(failure('cancelling would shrink the cluster'));
+	await move(3, 'dog', 4);
+	await untilHealthy();
+});
+
 test('a restored cluster has the replicas and members of the backup, and takes new machines', async () => {
 	await startCluster();
 	await invite('bob');

@@ -12,9 +12,7 @@ import {
 	waitForLock,
 } from '../../replication/index.ts';
 import {secretPath} from '../directory/cluster-secret.ts';
-import {moveClusterInto} from '../directory/founding.ts';
-
-const unfinishedName = '.unfinished';
+import {moveClusterInto, restoringName} from '../directory/founding.ts';
 
 /**
  * Fills an empty or missing DATA with the cluster that `create` writes into the directory that it is given. DATA itself is
@@ -37,7 +35,7 @@ export async function fillNewDirectory<Result>(
 		const leftovers = await findLeftovers(data);
 		if (!leftovers) throw inUse();
 		for (const name of leftovers) await rm(join(data, name), {recursive: true});
-		const unfinished = join(data, unfinishedName);
+		const unfinished = join(data, restoringName);
 		await createPrivateDirectory(unfinished);
 		const result = await create(unfinished).catch(async (error: unknown) => {
 			await rm(didExist ? unfinished : data, {recursive: true, force: true});
@@ -58,9 +56,9 @@ async function findLeftovers(data: string): Promise<readonly string[] | undefine
 		if (codeOf(error) !== 'ENOTDIR') throw error;
 	});
 	const names = all?.filter(name => name !== lostAndFound && name !== lockName);
-	const wasMoving = existsSync(secretPath({data: join(data, unfinishedName)}));
+	const wasMoving = existsSync(secretPath({data: join(data, restoringName)}));
 	const isLeftover = (name: string) =>
-		name === unfinishedName || (wasMoving && /^replica(?:s|-\d+)$/.test(name));
+		name === restoringName || (wasMoving && /^replica(?:s|-\d+)$/.test(name));
 	return names?.every(isLeftover) ? names.sort().reverse() : undefined;
 }
 

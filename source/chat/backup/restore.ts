@@ -1,4 +1,4 @@
-import {constants} from 'node:fs';
+import {constants, existsSync} from 'node:fs';
 import {copyFile, rename} from 'node:fs/promises';
 import {join, resolve} from 'node:path';
 import {UserError} from '../../common/errors.ts';
@@ -10,13 +10,14 @@ import {noVoters, type ReplicaId} from '../../consensus/index.ts';
 import {nextHash, systemDisk, systemHost} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {findServerKey} from '../directory/certificate.ts';
+import {secretPath} from '../directory/cluster-secret.ts';
 import {createCluster} from '../directory/create-cluster.ts';
-import {knownReplicasPath, writeKnownReplicas} from '../directory/known-replicas.ts';
+import {knownReplicasPath, readKnownReplicas, writeKnownReplicas} from '../directory/known-replicas.ts';
 import {replicaPath, replicaPaths} from '../directory/paths.ts';
 import {addMark} from '../log/chat-log.ts';
 import {type StateCache, writeStateCache} from '../log/state-cache.ts';
 import {encodeLogLine} from '../state/log-lines.ts';
-import {noChange, type ReplicaListState} from '../state/replica-list.ts';
+import {cancelChange, isChangePending, noChange, type ReplicaListState} from '../state/replica-list.ts';
 import {endedSession, ReplicatedState} from '../state/replicated-state.ts';
 import type {ReplicaPlace} from '../state/types.ts';
 import {type CopiedChat, copyChat} from './copy-chat.ts';
@@ -84,15 +85,16 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const {end} = state;
 	const found = {...rest, messages: end.position};
 	options.check?.(found);
-	const list = chooseReplicaList(state.replicas, end.slot + 1, options);
-	const replicas = list.slot > 0 ? list.places : cluster.replicas;
+	const list = chooseReplicaList(state, end.slot + 1, options);
+	const stored = list.slot > 0 ? list : findSizedList(options);
+	const replicas = stored?.places ?? cluster.replicas;
 	const founders = chooseFounders(replicas, options);
 	const members = options.isBackup ? [] : await readMemberNames(to, state.members);
 	if (last < end.position && end.bytes > longCopyBytes) log('leaves out older messages');
 	const kept = last < end.position ? await keepLast(last, to, end, sessions) : {end, marks};
 	const copy = {state: {...state, replicas: list, end: kept.end}, marks: kept.marks};
 	await createReplicas(data, founders, to, await appendState(to, copy, sessions), options);
-	if (list.slot > 0) writeKnownReplicas(knownReplicasPath(data), list);
+	if (stored) writeKnownReplicas(knownReplicasPath(data), stored);
 	return {...found, replicas, areReplicasLogged: list.slot > 0, founders, members};
 }
 
@@ -101,16 +103,26 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
  * evidently moves to or from a single machine: no address is shared, and one of the lists has loopback addresses.
  */
 function chooseReplicaList(
-	logged: ReplicaListState,
+	{replicas: logged, configuration}: StateCache['state'],
 	restoredAt: number,
 	{cluster, isBackup, asConfigured}: RestoreOptions,
 ): ReplicaListState {
-	const places = logged.places.filter(({isLeaving}) => !isLeaving);
+	const voters = configuration.voters.map(({id}) => id);
+	// An unfinished change is dropped, because its new machines may not exist.
+	const cancelled = isChangePending(logged, voters) ? cancelChange(logged, voters, []) : undefined;
+	const places = (cancelled ?? logged.places).filter(({isLeaving}) => !isLeaving);
 	const configured = cluster.replicas.map(formatAddress);
 	const isShared = places.some(place => configured.includes(formatAddress(place)));
 	const isMoving = !isShared && [...places, ...cluster.replicas].some(({host}) => isLoopback(host));
 	if (places.length === 0 || asConfigured || (isMoving && !isBackup)) return {...noChange, restoredAt};
 	return {slot: restoredAt, places, nextId: logged.nextId, restoredAt};
+}
+
+/** Returns the replicas that `--replicas N` has stored in the source, if they begin with the first one in cluster.json. */
+function findSizedList({source, cluster, asConfigured}: RestoreOptions): ReplicaListState | undefined {
+	const list = asConfigured ? undefined : readKnownReplicas(knownReplicasPath(source));
+	const [first] = list?.slot === 0 ? list.places : [];
+	return first && formatAddress(first) === formatAddress(cluster.replicas[0]!) ? list : undefined;
 }
 
 function chooseFounders(
@@ -181,10 +193,11 @@ async function createReplicas(
 	const start = snapshot.state.end;
 	const {certificate} = cluster.replicas[0]!;
 	// With the old key, everybody who has joined can connect to the new cluster.
-	const privateKey =
-		certificate &&
-		((await findServerKey(certificate, {data: source})) ??
-			(await findServerKey(certificate, {data: source, secretFile})));
+	const secretFiles = [secretPath({data: source}), secretFile ?? ''].filter(existsSync);
+	const keys = certificate
+		? secretFiles.map(path => findServerKey(certificate, {data, secretFile: path}))
+		: [];
+	const privateKey = (await Promise.all(keys)).find(key => key !== undefined);
 	await createCluster(systemHost, data, ids, {start, privateKey});
 	for (const id of ids) {
 		const path = replicaPath(data, id);

@@ -1,3 +1,4 @@
+import {existsSync} from 'node:fs';
 import {readdir, rename, rm} from 'node:fs/promises';
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
@@ -15,6 +16,9 @@ import type {ClusterConfig} from '../cluster.ts';
 import {type ClusterSecret, readSecret, type SecretLocation, secretPath} from './cluster-secret.ts';
 import {createCluster} from './create-cluster.ts';
 
+/** The directory in DATA in which `restore` builds its cluster. */
+export const restoringName = '.unfinished';
+
 type Cluster = Pick<ClusterConfig, 'replicas'>;
 
 /**
@@ -25,9 +29,11 @@ export async function ensureFounded(location: SecretLocation, cluster: Cluster):
 	const {data, secretFile} = location;
 	const existing = await readSecret(location);
 	if (existing) return existing;
+	if (existsSync(join(data, restoringName)))
+		throw new UserError(`a restore into ${data} has not finished: run it again, or delete ${data}`, 2);
 	if (secretFile !== undefined)
 		throw new UserError(
-			`there is no ${secretFile}: check the path, or create it with \`paxos-chat secret\``,
+			`there is no ${secretFile}: check the path, or, for a new cluster, create it with \`paxos-chat secret\``,
 			2,
 		);
 	if (!cluster.replicas.every(({host}) => isLoopback(host)))

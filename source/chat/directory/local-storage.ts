@@ -31,7 +31,10 @@ export function localReplicaIds(
 export function refuseForeignData(cluster: Cluster, data: string, id: ReplicaId): void {
 	const {host} = addressOf(cluster, id)!;
 	if (isLoopback(host) || hasStorage(data, id)) return;
-	const owner = cluster.replicas.find(other => other.host !== host && hasStorage(data, other.id));
+	// A replica that is leaving may be this machine under its former name.
+	const owner = cluster.replicas.find(
+		other => other.host !== host && !other.isLeaving && hasStorage(data, other.id),
+	);
 	if (owner)
 		throw new UserError(
 			`${data} holds the storage of replica ${owner.id}, not of replica ${id}: start replica ${owner.id} here, or choose another --data`,

@@ -111,7 +111,8 @@ export class ChatVoters {
 		if (this.replicasToStart > 0) return this.refusalReason;
 		if (proposer.phase === 'leading' && missing.length > 0)
 			return `waits for ${namesOf(missing)}: a replica gets its vote once it answers and has caught up`;
-		if (voters.ids.length === 0)
+		const knowsOfLog = [...this.#replica.voters.heard.values()].some(peer => peer.deliveredSlot > 0);
+		if (voters.ids.length === 0 && !knowsOfLog)
 			return `has no vote yet, and has met no replica that has one: start those that have the log, or, if this is a new cluster and all its replicas run, type: ${programName} found`;
 		const leaderSlot = this.#replica.voters.lastSlotOf(leader ?? options.id);
 		if (leaderSlot === undefined || learner.deliveredSlot < leaderSlot) return undefined;

@@ -47,6 +47,7 @@ export class OperatorCommands {
 		const {active} = voters;
 		const absent = core.voters.ids.filter(voter => !active.includes(voter));
 		if (absent.length > 0) return {ok: false, reason: `${namesOf(absent)} does not vote`};
+		if (active.length === 2) return {ok: false, reason: `only ${namesOf(active)} vote, and both are needed`};
 		const now = this.#clock.now();
 		const held = this.#reservation;
 		if (held && held.id !== id && now < held.untilMs && peers.senderOf(held.id)?.run === held.run)

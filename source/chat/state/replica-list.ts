@@ -19,15 +19,26 @@ export const noChange: ReplicaListState = {slot: 0, places: [], nextId: 0};
 export const withLeaving = ({id, host, port}: ReplicaPlace, isLeaving: boolean): ReplicaPlace =>
 	isLeaving ? {id, host, port, isLeaving} : {id, host, port};
 
-/** Returns the list in which the current voters stay and all others leave; undefined unless a newcomer waits for its vote. */
-export function cancelChange(
+/** Returns true if a replica was added to the list and has no vote yet. */
+export const isChangePending = (
 	{slot, places, restoredAt = 0}: ReplicaListState,
 	voters: readonly ReplicaId[],
+): boolean =>
+	slot > restoredAt &&
+	voters.length > 0 &&
+	places.some(({id, isLeaving}) => !isLeaving && !voters.includes(id));
+
+/**
+ * Returns the list in which the current voters stay and all others leave. If their number is even, the newest one has to
+ * leave too. Returns undefined if that one may be no newcomer: it is one of the `founders`, or the second of only two.
+ */
+export function cancelChange(
+	{places}: ReplicaListState,
+	voters: readonly ReplicaId[],
+	founders: readonly ReplicaId[],
 ): readonly ReplicaPlace[] | undefined {
-	const isWaiting = places.some(({id, isLeaving}) => !isLeaving && !voters.includes(id));
-	if (slot <= restoredAt || voters.length === 0 || !isWaiting) return undefined;
-	// If only some of the newcomers have a vote, the newest voter may have to go too, because the number must be odd.
 	const newest = voters.length % 2 === 0 ? Math.max(...voters) : undefined;
+	if (newest !== undefined && (voters.length === 2 || founders.includes(newest))) return undefined;
 	return places.map(place => withLeaving(place, !voters.includes(place.id) || place.id === newest));
 }
 

@@ -1,7 +1,12 @@
 import {addressOf, type ClusterConfig, defaults, withReplicas} from '../../../source/chat/cluster.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {type ChatReplica, startChatReplica} from '../../../source/chat/server/chat-replica.ts';
-import {cancelChange, noChange, type ReplicaListState} from '../../../source/chat/state/replica-list.ts';
+import {
+	cancelChange,
+	isChangePending,
+	noChange,
+	type ReplicaListState,
+} from '../../../source/chat/state/replica-list.ts';
 import {normalizeRequest} from '../../../source/chat/state/requests.ts';
 import type {ReplicaPlace, RequestResult, SubmittedRequest} from '../../../source/chat/state/types.ts';
 import {releasedError} from '../../../source/replication/disk/release-marker.ts';
@@ -92,9 +97,11 @@ export class ChatHost extends MemberHost {
 	async #cancel(): Promise<boolean> {
 		const {replica} = this.#chat!;
 		const {replicas} = replica.machine.membership;
-		const places = cancelChange(replicas, replica.core.voters.ids);
+		const voters = replica.core.voters.ids;
+		if (!isChangePending(replicas, voters)) return true;
+		const places = cancelChange(replicas, voters, []);
 		if (places) await this.#changeReplicas(places, replicas.slot);
-		return places === undefined;
+		return false;
 	}
 
 	async #changeReplicas(places: readonly ReplicaPlace[], after: number): Promise<void> {
