@@ -48,9 +48,9 @@ async function createSecret(flags: Flags): Promise<void> {
 			2,
 		);
 	if (secretFile !== undefined) {
-		if ((await replicaIds(systemDisk, data)).length > 0)
+		if (cluster.replicas[0]!.certificate !== undefined || (await replicaIds(systemDisk, data)).length > 0)
 			throw new UserError(
-				`there is no ${secretFile}, but ${data} holds a replica that has a secret: put that file back, or choose another --data for a new cluster`,
+				`there is no ${secretFile}, but this cluster has had a secret: put that file back, or, for a new cluster, use an empty --data and a ${config} without "certificate"`,
 				2,
 			);
 		await writeSecretFile(flags, {secret: newSecret(systemHost)}).catch((error: unknown) => {

@@ -57,8 +57,10 @@ async function findLeftovers(data: string): Promise<readonly string[] | undefine
 	});
 	const names = all?.filter(name => name !== lostAndFound && name !== lockName);
 	const wasMoving = existsSync(secretPath({data: join(data, restoringName)}));
+	// A start that was refused meanwhile has left its lock and its log.
 	const isLeftover = (name: string) =>
-		name === restoringName || (wasMoving && /^replica(?:s|-\d+)$/.test(name));
+		[restoringName, 'starting', 'replicas.log'].includes(name) ||
+		(wasMoving && /^replica(?:s|-\d+)$/.test(name));
 	return names?.every(isLeftover) ? names.sort().reverse() : undefined;
 }
 
