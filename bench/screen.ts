@@ -126,7 +126,7 @@ async function measureEchoMs(screen: TestTerminal): Promise<readonly number[]> {
 /** Time until the previous page is on the screen, in a chat of thousands of messages without load. */
 async function measurePageUpMs(screen: TestTerminal): Promise<readonly number[]> {
 	const times: number[] = [];
-	const below = (text: string) => Number(/-MORE\((\d+)/.exec(text)?.[1] ?? 0);
+	const below = (text: string) => Number(/↓ (\d+)\+? more/.exec(text)?.[1] ?? 0);
 	for (let count = 0; count < pageCount; count++) {
 		const before = below(screen.text);
 		const start = performance.now();

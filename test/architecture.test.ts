@@ -93,7 +93,7 @@ describe('imports', () => {
 		]);
 		expect(places(/^(?:ink|react)(?:\/|$)/)).toEqual(['cli/tui']);
 		expect(users(/^meow$/)).toEqual(['cli/arguments/parse-arguments.ts']);
-		expect(places(/^valibot$/)).toEqual(['source/chat', 'source/load']);
+		expect(places(/^valibot$/)).toEqual(['source/chat', 'source/load', 'cli/tui']);
 	});
 
 	test('of the consensus core are its own files only', () => {
@@ -212,10 +212,14 @@ describe('processes', () => {
 describe('the screen', () => {
 	/** These connect it with files, clients, the supervisor and the terminal. */
 	const outer = [
-		'cli/tui/components/app.tsx',
+		'cli/tui/application.ts',
 		'cli/tui/conversation-file.ts',
 		'cli/tui/demo-screen.ts',
-		'cli/tui/components/frame-view.tsx',
+		'cli/tui/components/render-screen.tsx',
+		'cli/tui/components/app.tsx',
+		'cli/tui/components/text-row.tsx',
+		'cli/tui/components/panes.tsx',
+		'cli/tui/settings-file.ts',
 		'cli/tui/history-search.ts',
 		'cli/tui/input-history-file.ts',
 		'cli/tui/open-tui.ts',

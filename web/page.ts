@@ -78,6 +78,7 @@ export class Page {
 			info: {
 				...info,
 				replicaCount: 0,
+				isMember: false,
 				hasChat: true,
 				isAscii: false,
 				ownsReplicas: false,
@@ -87,8 +88,8 @@ export class Page {
 			size: () => this.terminal.size,
 		});
 		this.screen = screen;
-		screen.subscribe(() => this.terminal.draw(screen.getFrame()));
-		this.terminal.draw(screen.getFrame());
+		screen.subscribe(() => this.terminal.draw(screen.getContent()));
+		this.terminal.draw(screen.getContent());
 	}
 
 	/** Effects of a screen that a browser has instead of a terminal. */

@@ -1,4 +1,4 @@
-import type {Frame} from '../cli/tui/frame.ts';
+import type {ScreenContent} from '../cli/tui/screen-content.ts';
 import type {UiEvent} from '../cli/tui/state.ts';
 import {graphemesOf, type Row, widthOf} from '../cli/tui/text-rows.ts';
 import {type Tone, themes} from '../cli/tui/theme.ts';
@@ -27,8 +27,6 @@ export class Terminal {
 	/** Gets the text, also from input methods and from the keyboards of phones. */
 	readonly #input = find<HTMLTextAreaElement>('#terminal textarea');
 	readonly #dispatch: (event: UiEvent) => void;
-	#rows: readonly Row[] = [];
-	#theme = '';
 
 	constructor(dispatch: (event: UiEvent) => void) {
 		this.#dispatch = dispatch;
@@ -71,16 +69,39 @@ export class Terminal {
 		};
 	}
 
-	draw({rows, cursor, theme}: Frame): void {
-		const screen = this.#screen;
-		while (screen.childElementCount > rows.length) screen.lastElementChild!.remove();
-		while (screen.childElementCount < rows.length) screen.append(document.createElement('div'));
-		for (const [index, row] of rows.entries())
-			if (row !== this.#rows[index] || theme !== this.#theme)
-				screen.children[index]!.replaceChildren(...row.flatMap(({text, tone}) => spansOf(text, tone, theme)));
+	/** Arranges the same panes as `<App>` does in a terminal. */
+	draw({columns, rows, theme, header, banner, panes, isStacked, hints, cursor}: ScreenContent): void {
+		const box = (className: string, ...children: ReadonlyArray<HTMLElement | null | undefined>) =>
+			createElement('div', {className}, ...children.flatMap(child => child ?? []));
+		const line = (row: Row) =>
+			createElement('div', {}, ...row.flatMap(({text, tone}) => spansOf(text, tone, theme)));
+		const pane = (name: keyof typeof panes) => {
+			const shown = panes[name];
+			if (!shown) return undefined;
+			const element = box(
+				`pane ${name} ${shown.borderTone}`,
+				box('labels', line(shown.title), line(shown.status)),
+				...shown.rows.map(line),
+				box('labels', line(shown.footer), line(shown.footerRight)),
+			);
+			element.style.width = `${shown.width}ch`;
+			return element;
+		};
+		const conversation = box('row', box('column', pane('rooms'), pane('people')), pane('chat'));
+		const cluster = box('column', pane('monitor'), pane('load'), pane('log'), pane('events'));
+		const screen = box(
+			'column',
+			header && box('spread', line(header.left), line(header.right)),
+			...banner.map(line),
+			isStacked ? box('column grow', cluster, conversation) : box('row grow', conversation, cluster),
+			box('anchor', pane('completions'), pane('input')),
+			hints && line(hints),
+			pane('dialog'),
+		);
+		screen.style.width = `${columns}ch`;
+		screen.style.height = `calc(${rows} * var(--line))`;
+		patchChildren(this.#screen, [screen]);
 		this.#element.dataset.theme = theme;
-		this.#rows = rows;
-		this.#theme = theme;
 		// Not `hidden`, as `fit` measures the font with it.
 		this.#cursor.style.opacity = cursor === null ? '0' : '';
 		const place = `translate(${cursor?.x ?? 0}ch, calc(${cursor?.y ?? 0} * var(--line)))`;
@@ -105,12 +126,28 @@ export class Terminal {
 	}
 }
 
-function spansOf(text: string, tone: Tone, theme: Frame['theme']): readonly Node[] {
+/** Makes the children of `parent` equal to these. It keeps the rows that have not changed, and with them a selection. */
+function patchChildren(parent: Element, wanted: readonly Element[]): void {
+	while (parent.childElementCount > wanted.length) parent.lastElementChild!.remove();
+	for (const [index, element] of wanted.entries()) {
+		const current = parent.children[index];
+		if (!current) parent.append(element);
+		else if (element.className !== '' && current.cloneNode().isEqualNode(element.cloneNode()))
+			patchChildren(current, [...element.children]);
+		else if (!current.isEqualNode(element)) current.replaceWith(element);
+	}
+}
+
+function spansOf(text: string, tone: Tone, theme: ScreenContent['theme']): readonly Node[] {
 	if (text === '') return [];
-	const {color, ...style} = themes[theme][tone];
+	const {color, backgroundColor, ...style} = themes[theme][tone];
 	const span = createElement('span', {className: Object.keys(style).join(' ')});
 	// The style sheet has a bright colour only where it differs.
-	if (color) span.style.color = `var(--${color}, var(--${color.replace('Bright', '')}))`;
+	if (backgroundColor) span.classList.add('selected');
+	else if (color)
+		span.style.color = color.startsWith('#')
+			? color
+			: `var(--${color}, var(--${color.replace('Bright', '')}))`;
 	for (const [part, isCommon] of text.matchAll(partPattern)) {
 		if (isCommon) span.append(part);
 		else

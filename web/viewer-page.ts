@@ -1,6 +1,6 @@
-import {drawDemo} from '../cli/tui/demo-frame.ts';
-import {drawFrame} from '../cli/tui/frame.ts';
+import {drawDemo} from '../cli/tui/demo-content.ts';
 import {irregularSlots} from '../cli/tui/panes/log-grid.ts';
+import {drawScreen} from '../cli/tui/screen-content.ts';
 import type {Effect, UiEvent} from '../cli/tui/state.ts';
 import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/chat/client/recording.ts';
 import type {MessageRange} from '../source/chat/protocol/events.ts';
@@ -70,7 +70,7 @@ function openScreen(): void {
 		draw: (state, input) =>
 			cluster.demo
 				? drawDemo({...cluster.demo, secondsLeft: null, isHeld: !isPlaying}, state, input)
-				: drawFrame(state, input),
+				: drawScreen(state, input),
 	});
 }
 

@@ -3,6 +3,7 @@ import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {Monitor} from '../../source/chat/client/monitor.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import type {MemberChange} from '../../source/chat/state/types.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -19,8 +20,19 @@ export async function withMonitor<Result>(
 	return use(monitor).finally(() => monitor.close());
 }
 
-/** Throws a UserError if all replicas are down. */
-export function requireAnswer({store, cluster}: Monitor, flags: Flags): void {
+/** Throws a UserError if the replicas run, but refuse this user. */
+export function requireAccess({refusal}: Monitor, flags: Flags): void {
+	if (!refusal) return;
+	const advice = `${secretPath(flags)} is the secret of another cluster; name their directory with --data`;
+	throw new UserError(
+		`the replicas are running, but ${refusal.isOtherSecret ? advice : `refuse you: ${refusal.reason}`}`,
+	);
+}
+
+/** Throws a UserError if all replicas are down, or refuse this user. */
+export function requireAnswer(monitor: Monitor, flags: Flags): void {
+	const {store, cluster} = monitor;
+	requireAccess(monitor, flags);
 	if (store.getSnapshot().replicas.every(({state}) => state === 'down'))
 		throw clusterError('no replica can be reached', false, cluster, flags);
 }

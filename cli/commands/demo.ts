@@ -6,7 +6,7 @@ import {type TourStop, tour} from '../../source/demo/tour.ts';
 import {type Flags, flagVariables} from '../arguments/flags.ts';
 import {isTerminal, log, print} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
-import type {Paragraph} from '../tui/demo-frame.ts';
+import type {Paragraph} from '../tui/demo-content.ts';
 import {openDemoScreen} from '../tui/open-tui.ts';
 
 /** On the screen Ctrl+C is a key and not a signal, but has the same exit code. */

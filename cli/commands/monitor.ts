@@ -5,7 +5,7 @@ import {isCutOff} from '../../source/chat/protocol/events.ts';
 import type {ExitCode} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
+import {requireAccess, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';
 import {exitWithoutReader, isTerminal, print} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
@@ -21,6 +21,7 @@ export async function monitor(flags: Flags): Promise<number> {
 
 async function printOnce(client: Monitor, flags: Flags): Promise<number> {
 	const report = await client.once();
+	requireAccess(client, flags);
 	print(flags.json ? `${JSON.stringify(report)}\n` : formatReport(report));
 	if (report.agreement === 'diverged') return 5;
 	requireAnswer(client, flags);
@@ -41,6 +42,7 @@ async function printRepeatedly(client: Monitor, flags: Flags): Promise<number> {
 	let last = '';
 	while (!shutdownSignal.aborted) {
 		const report = await client.once();
+		requireAccess(client, flags);
 		const text = flags.json ? `${JSON.stringify(report)}\n` : `${formatReport(report)}\n`;
 		if (flags.json || text !== last) print(text);
 		last = text;

@@ -55,7 +55,10 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 			`${obstacle}. If a majority has lost its storage, begin a new cluster with the messages of this one: ${restoreCommand(flags.data, flags)}`,
 			4,
 		);
-	print(`${names} ${hadVote ? 'has a vote already, and runs with it' : 'has a vote with its new storage'}\n`);
+	const subject = ids.length === 1 ? names : `each of ${names}`;
+	print(
+		`${subject} ${hadVote ? 'has a vote already, and runs with it' : 'has a vote with its new storage'}\n`,
+	);
 	return 0;
 }
 

@@ -1,5 +1,5 @@
 /** A line of input: its text, or why it is invalid. */
-export type InputLine = {readonly number: number} & ({readonly text: string} | {readonly problem: string});
+export type ReadLine = {readonly number: number} & ({readonly text: string} | {readonly problem: string});
 
 const newline = 0x0a;
 const carriageReturn = 0x0d;
@@ -11,7 +11,7 @@ const carriageReturn = 0x0d;
 export async function* readLines(
 	stream: AsyncIterable<string | Uint8Array>,
 	maxBytes: number,
-): AsyncGenerator<InputLine> {
+): AsyncGenerator<ReadLine> {
 	let number = 0;
 	let parts: Buffer[] = [];
 	let bytes = 0;
@@ -20,7 +20,7 @@ export async function* readLines(
 		// One byte more than the limit, for a carriage return at the end.
 		if (bytes <= maxBytes + 1) parts.push(part);
 	};
-	const finish = (): InputLine => {
+	const finish = (): ReadLine => {
 		const line = decodeLine(++number, parts, bytes, maxBytes);
 		parts = [];
 		bytes = 0;
@@ -44,7 +44,7 @@ export async function* readLines(
 	if (bytes > 0) yield finish();
 }
 
-function decodeLine(number: number, parts: readonly Buffer[], bytes: number, maxBytes: number): InputLine {
+function decodeLine(number: number, parts: readonly Buffer[], bytes: number, maxBytes: number): ReadLine {
 	const line = Buffer.concat(parts);
 	const hasReturn = bytes === line.length && line.at(-1) === carriageReturn;
 	const length = hasReturn ? bytes - 1 : bytes;

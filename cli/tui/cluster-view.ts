@@ -8,6 +8,8 @@ export type SessionInfo = {
 	readonly replicaCount: number;
 	/** Client id of this screen's session, to recognise own messages. */
 	readonly client: string;
+	/** The user has no cluster secret, and runs no replicas: the screen leaves out what only an operator needs. */
+	readonly isMember: boolean;
 	/** The chat is subscribed: not with --batch. */
 	readonly hasChat: boolean;
 	readonly isReadOnly: boolean;
@@ -50,7 +52,8 @@ export function stateOf({state, reachedBy, isConnected}: MonitoredReplica): Repl
 export function describeProblem(replica: MonitoredReplica): string {
 	const {killedBy, description, reachedBy} = replica;
 	if (stateOf(replica) === 'unseen') return `${description}; connected to ${replicaNames(reachedBy)}`;
-	return killedBy === null ? description : `killed by ${killedBy}`;
+	if (killedBy !== null) return `killed by ${killedBy}`;
+	return stateOf(replica) === 'down' && description === 'refused' ? 'is not running' : description;
 }
 
 export const isUp = ({state, status}: MonitoredReplica): boolean => state !== 'down' && status !== null;

@@ -2,7 +2,15 @@ import {searchable} from '../../source/common/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {type Line, withText} from './line-editor.ts';
 import {choice, nickChoices} from './slash-commands/arguments.ts';
-import {commandOf, distanceToName, nameOf, slashArgumentsOf, slashNames, usageOf} from './slash-commands.ts';
+import {
+	commandOf,
+	distanceToName,
+	isOffered,
+	nameOf,
+	slashArgumentsOf,
+	slashNames,
+	usageOf,
+} from './slash-commands.ts';
 import type {Completion, Completions, UiState} from './state.ts';
 
 /** Completions of the word at the cursor: a command, an argument or a mention. Null if there are none. */
@@ -41,7 +49,7 @@ export function completionsFor(state: UiState, input: ScreenInput): Completions 
 /** Commands that begin like this, as in the list of all commands. */
 const commandsFor = (word: string, {info}: ScreenInput): readonly Completion[] =>
 	slashNames
-		.filter(name => distanceToName(word, name) < 3 && !(info.isReadOnly && commandOf(name).isWrite))
+		.filter(name => distanceToName(word, name) < 3 && isOffered(name, info))
 		.toSorted((one, other) => distanceToName(word, one) - distanceToName(word, other))
 		.map(name => ({
 			text: `/${name}${slashArgumentsOf(name).length > 0 ? ' ' : ''}`,

@@ -3,8 +3,8 @@ import type {MonitorStore} from '../../source/chat/client/monitor-store.ts';
 import {Recorder} from '../../source/chat/client/recorder.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import type {Caption, Presenter} from '../../source/demo/harness/presenter.ts';
-import {type DemoContent, drawDemo, type Paragraph} from './demo-frame.ts';
-import type {Frame} from './frame.ts';
+import {type DemoContent, drawDemo, type Paragraph} from './demo-content.ts';
+import type {ScreenContent} from './screen-content.ts';
 import {type Screen, ScreenController} from './screen-controller.ts';
 import {initialUiState, type UiEvent, type UiState} from './state.ts';
 import type {Key} from './terminal/key-names.ts';
@@ -71,6 +71,7 @@ export class DemoScreen implements Presenter, Screen {
 			info: {
 				replicaCount: replicas.length,
 				client: '',
+				isMember: false,
 				hasChat: false,
 				isReadOnly: true,
 				isAscii,
@@ -94,7 +95,7 @@ export class DemoScreen implements Presenter, Screen {
 			phase,
 			paragraphs: [
 				{label: 'NOW', tone: 'warn', text: `${replicas.length} replicas start, each with an empty log.`},
-				{label: 'LOOK', tone: 'accent', text: 'Each row is a replica. One of them becomes LEADER.'},
+				{label: 'LOOK', tone: 'accent', text: 'Each row is a replica. One of them becomes the leader.'},
 			],
 		});
 	}
@@ -130,7 +131,7 @@ export class DemoScreen implements Presenter, Screen {
 		return this.#controller!.state;
 	}
 
-	readonly getFrame = (): Frame => this.#controller!.getFrame();
+	readonly getContent = (): ScreenContent => this.#controller!.getContent();
 
 	readonly subscribe = (listener: () => void): (() => void) => {
 		this.#listeners.add(listener);

@@ -1,5 +1,3 @@
-import type {Row} from './text-rows.ts';
-
 /** Symbols for states and frames. The screen also shows a word for each state. */
 export const glyphs = {
 	up: '●',
@@ -19,7 +17,7 @@ export const glyphs = {
 	gutter: '┊',
 	more: '…',
 	ok: '✓',
-	applied: '█',
+	applied: '■',
 	decidedSlot: '▓',
 	accepted: '▒',
 	nothing: '·',
@@ -27,7 +25,6 @@ export const glyphs = {
 	noOp: '∅',
 	unknown: '░',
 	compacted: '⌂',
-	tick: '┴',
 	cursor: '^',
 	mark: '▲',
 	bars: '▁▂▃▄▅▆▇█',
@@ -38,21 +35,16 @@ export const glyphs = {
 /** Each symbol that this program draws, and what stands for it where there is only ASCII. */
 const substitutes = new Map(
 	(
-		'●* ◐~ ✗x ◌/ …. ↑^ ↓v ←< →> ↻r ✓+ ▸> ─- ┄- ┊: │| ╭+ ╮+ ╰+ ╯+ ═= ║# ╔# ╗# ╚# ╝# ' +
-		'█# ▓= ▒a ░? ·. ○o ∅n ⌂^ ┴+ ▲^ ▁_ ▂. ▃- ▄= ▅+ ▆* ▇% ⏎/ ␦? \ufffd?'
+		'●* ◐~ ✗x ◌/ …. ↑^ ↓v ←< →> ↻r ✓+ ▸> ─- ┄- ┊: ' +
+		'■# █# ▓= ▒a ░? ·. ○o ∅n ⌂^ ▲^ ▁_ ▂. ▃- ▄= ▅+ ▆* ▇% ⏎/ ␦? \ufffd?'
 	)
 		.split(' ')
 		.map(([symbol = '', ascii = '']) => [symbol, ascii]),
 );
 
-/** The same rows for a terminal that shows only ASCII. Other characters, such as letters of any language, stay. */
-export const toAscii = (rows: readonly Row[]): readonly Row[] =>
-	rows.map(row =>
-		row.map(({text, tone}) => ({
-			tone,
-			text: text
-				// Control characters are shown as these.
-				.replace(/[\u2400-\u241f]/g, '?')
-				.replace(/[^ -~]/g, character => substitutes.get(character) ?? character),
-		})),
-	);
+/** Replaces the program's symbols for a terminal that shows only ASCII. Other characters, such as letters, stay. */
+export const toAscii = (text: string): string =>
+	text
+		// Control characters are shown as these pictures.
+		.replace(/[\u2400-\u241f]/g, '?')
+		.replace(/[^ -~]/g, character => substitutes.get(character) ?? character);

@@ -1,50 +1,119 @@
 import type {ScreenInput} from './cluster-view.ts';
-import {type InputBox, inputBox, popupRows} from './panes/input.ts';
+import {type InputBox, inputBox} from './panes/input.ts';
+import {innerSize, type Size} from './panes/pane.ts';
 import {type ScreenView, shownView, showsChat} from './screen-size.ts';
 import type {Place} from './slash-commands/command.ts';
 import type {UiState} from './state.ts';
-import type {Row} from './text-rows.ts';
 
-type Size = {readonly width: number; readonly height: number};
+export type ClusterPaneName = 'monitor' | 'load' | 'log' | 'events';
 
-/** Sizes of the parts of the screen. The reducer uses them to scroll by pages. */
-export type Geometry = {
-	readonly view: ScreenView;
+/** The outer size of each pane that is shown. */
+export type PaneSizes = Readonly<Partial<Record<ClusterPaneName | 'rooms' | 'people' | 'chat', Size>>>;
+
+/** Where everything is on the screen. Ink, the browser and scrolling all take their sizes from here. */
+export type Layout = {
+	readonly sizes: PaneSizes;
+	/** The cluster's panes are above the chat, and not beside it. */
+	readonly isStacked: boolean;
+	/** The wrapped input line; null on screens without one. */
 	readonly input: InputBox | null;
-	/** Size of the chat without its border, and without the list beside it; null if it is not visible. */
-	readonly chat: Size | null;
-	/** Width of the list of conversations beside the chat; 0: it is above the chat, or there is none. */
-	readonly listWidth: number;
-	readonly popup: readonly Row[];
 };
 
-/** Width of the chat in the split view. */
-const chatPercent = 55;
-const listColumns = 22;
-/** Columns that the chat and the list beside it need together. */
-const minWidthWithList = 100;
+const borderRows = 2;
+const maxInputRows = 6;
+const roomListWidth = 22;
+/** The smallest window in which the cluster's panes fit beside the chat. */
+const sideBySide = {columns: 110, rows: 28};
+const clusterPercent = 45;
+const minClusterWidth = 52;
 
-/** Above the chat: the header, the replicas and a separator; or the header and the frame, of which one row is below. */
-const headerRows = 3;
-
-export function geometry(state: UiState, input: ScreenInput): Geometry {
-	const {columns, rows} = input;
+export function layoutOf(state: UiState, input: ScreenInput): Layout {
+	const {columns: width, rows, info} = input;
 	const view = shownView(state.view, input);
-	const isFramed = view === 'split';
-	const isChat = showsChat(view);
-	const inputArea = isChat ? inputBox(state, input, columns - (isFramed ? 2 : 0)) : null;
-	const inputRows = inputArea === null ? 0 : inputArea.rows.length + (isFramed ? 2 : 1);
-	const popup = state.popup === null ? [] : popupRows(state.popup, columns, rows - inputRows - 7);
-	const chatWidth = isFramed ? Math.floor((columns * chatPercent) / 100) - 2 : columns;
-	const listWidth = state.conversations.length > 1 && chatWidth >= minWidthWithList ? listColumns : 0;
-	const height = rows - headerRows - inputRows - 1 - (isFramed ? 0 : popup.length);
+	// The header, the hints, and the warning about logs that differ.
+	const height = rows - 2 - (input.monitor.agreement.state === 'diverged' ? 1 : 0);
+	if (!showsChat(view))
+		return {sizes: clusterSizes(view, {width, height}, info.replicaCount), isStacked: true, input: null};
+	const line = inputBox(state, input, width - 2, Math.max(1, Math.min(maxInputRows, height - 6)));
+	const body = {width, height: height - line.rows.length - borderRows};
+	if (view === 'chat') return {sizes: chatSizes(body, width >= 76), isStacked: true, input: line};
+	const isStacked = width < sideBySide.columns || rows < sideBySide.rows;
+	return {sizes: splitSizes(body, isStacked, state, info.replicaCount), isStacked, input: line};
+}
+
+/** Returns the space for messages; null on screens without the chat. */
+export function messageArea(state: UiState, input: ScreenInput): Size | null {
+	const {chat} = layoutOf(state, input).sizes;
+	return chat ? {width: innerSize(chat).width - 2, height: Math.max(1, innerSize(chat).height)} : null;
+}
+
+function chatSizes({width, height}: Size, hasRoomList: boolean): PaneSizes {
+	if (!hasRoomList || height < 8) return {chat: {width, height}};
+	const roomsHeight = Math.floor(height / 2);
 	return {
-		view,
-		input: inputArea,
-		chat: isChat ? {width: chatWidth - listWidth, height: Math.max(1, height)} : null,
-		listWidth,
-		popup,
+		rooms: {width: roomListWidth, height: roomsHeight},
+		people: {width: roomListWidth, height: height - roomsHeight},
+		chat: {width: width - roomListWidth, height},
 	};
+}
+
+function splitSizes(
+	{width, height}: Size,
+	isStacked: boolean,
+	state: UiState,
+	replicaCount: number,
+): PaneSizes {
+	const hasRoomList = (chatWidth: number) => state.conversations.length > 1 && chatWidth >= 90;
+	if (isStacked) {
+		// The table, its heading, and one row of warnings.
+		const monitor = {width, height: Math.min(replicaCount + 2 + borderRows, Math.floor(height / 2))};
+		return {monitor, ...chatSizes({width, height: height - monitor.height}, hasRoomList(width))};
+	}
+
+	const clusterWidth = Math.max(minClusterWidth, Math.floor((width * clusterPercent) / 100));
+	return {
+		...chatSizes({width: width - clusterWidth, height}, hasRoomList(width - clusterWidth)),
+		...overviewSizes({width: clusterWidth, height}, replicaCount, false),
+	};
+}
+
+function clusterSizes(
+	view: Exclude<ScreenView, 'chat' | 'split'>,
+	size: Size,
+	replicaCount: number,
+): PaneSizes {
+	const {width, height} = size;
+	if (view === 'monitor') return overviewSizes(size, replicaCount, true);
+	const monitorHeight = replicaCount + 2 + borderRows;
+	// These screens show the replicas as well if their own pane keeps enough rows.
+	const ownHeight = {log: replicaCount + 15, events: 16, batch: 22}[view];
+	const hasMonitor = height - monitorHeight >= ownHeight;
+	const rest = height - (hasMonitor ? monitorHeight : 0);
+	const monitor = hasMonitor ? {monitor: {width, height: monitorHeight}} : {};
+	const eventsHeight =
+		view === 'batch' ? (rest < 14 ? 0 : Math.floor(rest / 4)) : view === 'log' ? rest - ownHeight : 0;
+	const hasEvents = eventsHeight >= 4;
+	return {
+		...monitor,
+		...(hasEvents && {events: {width, height: eventsHeight}}),
+		[view === 'batch' ? 'load' : view]: {width, height: rest - (hasEvents ? eventsHeight : 0)},
+	};
+}
+
+/** Shares a column between the replicas, the log and the events, in this order of need. */
+export function overviewSizes({width, height}: Size, replicaCount: number, wantsDetails: boolean): PaneSizes {
+	// The table has a heading, and below it the throughput and warnings. Many replicas scroll.
+	const wanted = replicaCount + borderRows + (height >= 2 * replicaCount + 18 ? 4 : 3);
+	const monitorHeight = Math.min(wanted, Math.max(10, Math.floor(height / 2)));
+	const rest = height - monitorHeight;
+	if (rest < 3) return {monitor: {width, height}};
+	const monitor = {width, height: monitorHeight};
+	const logHeight = replicaCount + borderRows + (wantsDetails && rest >= replicaCount + 14 ? 6 : 3);
+	if (rest >= logHeight + 3)
+		return {monitor, log: {width, height: logHeight}, events: {width, height: rest - logHeight}};
+	return rest >= logHeight - 2
+		? {monitor, log: {width, height: rest}}
+		: {monitor, events: {width, height: rest}};
 }
 
 /** Where the keys are looked up now, the most specific place first. */

@@ -3,6 +3,7 @@ import {placesOf} from './layout.ts';
 import {showsChat} from './screen-size.ts';
 import type {Place} from './slash-commands/command.ts';
 import {
+	commandGroups,
 	commandOf,
 	distanceToName,
 	nameOf,
@@ -18,6 +19,8 @@ import {type Binding, plainBindings} from './update/keys.ts';
 
 /** An entry of the list of commands: a command, or a key that writes, edits or moves. */
 export type MenuEntry = {
+	/** The heading under which it is listed; null in the results of a filter. */
+	readonly group: string | null;
 	/** How it is typed; the keys if it is no command. */
 	readonly usage: string;
 	/** The keys of a command that act where the list was opened. */
@@ -37,18 +40,23 @@ export type MenuEntry = {
 export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
 	const places = placesOf({...state, overlay: null, popup: null});
 	const labelOf = (keys: readonly string[]) => keys.map(key => formatKey(key)).join('  ');
-	const commands = slashNames.map((name): MenuEntry => {
+	const entryOf = (group: string, name: SlashName): MenuEntry => {
 		const {keys = {}, description} = commandOf(name);
 		const here = Object.entries(keys).flatMap(([place, each]) =>
 			places.includes(place as Place) ? each : [],
 		);
 		const refusal = refusalOfCommand(name, {state, input, numbers: {}, texts: {}});
-		return {usage: usageOf(name), keys: labelOf(here), description, refusal, run: {name, given: ''}};
-	});
+		return {group, usage: usageOf(name), keys: labelOf(here), description, refusal, run: {name, given: ''}};
+	};
+	const isListed = (name: SlashName) => !(input.info.isMember && commandOf(name).needsSecret);
+	const commands = commandGroups.flatMap(([group, names]) =>
+		names.filter(isListed).map(name => entryOf(group, name)),
+	);
 	const keys = plainBindings
 		.filter(({place}) => places.includes(place))
 		.map(
 			(binding): MenuEntry => ({
+				group: 'Keys',
 				usage: labelOf(binding.keys),
 				keys: '',
 				description: binding.description,
@@ -61,7 +69,7 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 	if (given !== undefined && named !== undefined && slashArgumentsOf(named).length > 0)
 		return commands.flatMap(entry =>
 			'name' in entry.run && entry.run.name === named
-				? [{...entry, refusal: null, run: {...entry.run, given}}]
+				? [{...entry, group: null, refusal: null, run: {...entry.run, given}}]
 				: [],
 		);
 	const words = filter
@@ -69,18 +77,28 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 		.split(/\s+/)
 		.filter(word => word !== '');
 	if (words.length > 0)
-		return [...commands, ...keys]
+		return [...commands.toSorted((one, other) => orderOf(one) - orderOf(other)), ...keys]
 			.map(entry => ({entry, distance: Math.max(...words.map(word => distanceOf(entry, word)))}))
 			.filter(({distance}) => distance < Number.POSITIVE_INFINITY)
 			.sort((one, other) => one.distance - other.distance)
-			.map(({entry}) => entry);
+			.map(({entry}) => ({...entry, group: null}));
 	const rankOf = (entry: MenuEntry) => {
 		if (!('name' in entry.run)) return 1;
 		if (input.info.isReadOnly && commandOf(entry.run.name).isWrite) return 3;
 		return showsChat(state.view) || entry.keys !== '' ? 0 : 2;
 	};
-	return [...commands, ...keys].sort((one, other) => rankOf(one) - rankOf(other));
+	const groupOf = (entry: MenuEntry) => {
+		if (rankOf(entry) === 3) return 'Not with --read-only';
+		return rankOf(entry) === 0 && !showsChat(state.view) ? 'On this screen' : entry.group;
+	};
+	const isHotkey = (entry: MenuEntry) => groupOf(entry) === 'On this screen';
+	return [...commands, ...keys]
+		.sort((one, other) => rankOf(one) - rankOf(other) || (isHotkey(one) ? orderOf(one) - orderOf(other) : 0))
+		.map(entry => ({...entry, group: groupOf(entry)}));
 }
+
+/** Among equal matches, the commands come in the order in which they are completed. */
+const orderOf = ({run}: MenuEntry): number => ('name' in run ? slashNames.indexOf(run.name) : 0);
 
 /** Whether the filter has a part of the name of a command, and not only of its description. */
 export const isNamed = (filter: string, name: SlashName): boolean =>

@@ -4,7 +4,7 @@ import {credentialsOf} from '../cluster/credentials.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {createRecording} from '../commands/helpers/recording-file.ts';
 import {log} from '../output.ts';
-import type {TuiOptions} from './components/app.tsx';
+import type {TuiOptions} from './application.ts';
 import type {DemoScreen, DemoScreenOptions} from './demo-screen.ts';
 import {withLeanInk} from './terminal/lean-ink.ts';
 import {TerminalInput} from './terminal/terminal-input.ts';
@@ -28,7 +28,7 @@ export async function openTui(
 	options: Pick<TuiOptions, 'initialView' | 'load'>,
 ): Promise<number> {
 	const input = new TerminalInput(process.stdin);
-	const {App} = await withLeanInk(() => import('./components/app.tsx'));
+	const {Application} = await withLeanInk(() => import('./application.ts'));
 	const replicas = new LocalReplicas(cluster, flags);
 	const stored = await credentialsOf(cluster, flags);
 	const credentials = {
@@ -38,7 +38,7 @@ export async function openTui(
 			return stored.secret ?? replicas.newSecret;
 		},
 	};
-	const app = new App({input, cluster, credentials, replicas, ...displayOf(flags), ...options});
+	const app = new Application({input, cluster, credentials, replicas, ...displayOf(flags), ...options});
 	return app.run().finally(async () => {
 		if (replicas.stopAtEnd) log('stopping the replicas');
 		await replicas.end();

@@ -1,9 +1,8 @@
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import type {MonitorSnapshot} from '../../source/chat/client/monitor-store.ts';
 import {beforeStart, type ScreenInput, type SessionInfo} from './cluster-view.ts';
-import {drawFrame, type Frame} from './frame.ts';
+import {drawScreen, type ScreenContent} from './screen-content.ts';
 import {type Effect, refreshHz, type UiEvent, type UiState} from './state.ts';
-import {type Row, textOf} from './text-rows.ts';
 import {update} from './update/update.ts';
 
 /** After so many seconds without a change only the clock is left to change: the screen is drawn every few seconds. */
@@ -27,14 +26,14 @@ export type ScreenControllerOptions = {
 	/** Receives exceptions, after which the screen cannot continue. Without it they are thrown. */
 	readonly onError?: (error: unknown) => void;
 	readonly now?: () => number;
-	/** `drawFrame` by default. */
-	readonly draw?: (state: UiState, input: ScreenInput) => Frame;
+	/** `drawScreen` by default. */
+	readonly draw?: (state: UiState, input: ScreenInput) => ScreenContent;
 };
 
 /** What a terminal shows, and sends its events to. */
 export type Screen = Pick<
 	ScreenController,
-	'state' | 'getFrame' | 'subscribe' | 'dispatch' | 'refresh' | 'onTypedAheadRead'
+	'state' | 'getContent' | 'subscribe' | 'dispatch' | 'refresh' | 'onTypedAheadRead'
 >;
 
 /**
@@ -44,7 +43,7 @@ export type Screen = Pick<
 export class ScreenController {
 	readonly #options: ScreenControllerOptions;
 	readonly #now: () => number;
-	readonly #draw: (state: UiState, input: ScreenInput) => Frame;
+	readonly #draw: (state: UiState, input: ScreenInput) => ScreenContent;
 	readonly #listeners = new Set<() => void>();
 	readonly #unsubscribers: ReadonlyArray<() => void>;
 	readonly #secondsTimer: NodeJS.Timeout;
@@ -53,7 +52,7 @@ export class ScreenController {
 	#refreshTimer: NodeJS.Timeout | undefined;
 	#refreshedAt = Number.NEGATIVE_INFINITY;
 	#state: UiState;
-	#frame: Frame;
+	#content: ScreenContent;
 	#info: SessionInfo;
 	#pending: ClientSnapshot['pending'] = [];
 	/** No message of the chat has arrived. */
@@ -65,8 +64,8 @@ export class ScreenController {
 		this.#now = options.now ?? Date.now;
 		this.#info = options.info;
 		this.#state = options.initialState;
-		this.#draw = options.draw ?? drawFrame;
-		this.#frame = this.#draw(this.#state, this.input);
+		this.#draw = options.draw ?? drawScreen;
+		this.#content = this.#draw(this.#state, this.input);
 		this.#unsubscribers = [
 			options.client.subscribe(this.#onClientChange),
 			options.monitor.subscribe(this.#scheduleRefresh),
@@ -83,7 +82,7 @@ export class ScreenController {
 		return this.#state;
 	}
 
-	readonly getFrame = (): Frame => this.#frame;
+	readonly getContent = (): ScreenContent => this.#content;
 
 	/** Calls `listener` whenever the frame has changed. Returns the function that unsubscribes. */
 	readonly subscribe = (listener: () => void): (() => void) => {
@@ -129,15 +128,10 @@ export class ScreenController {
 	}
 
 	#redraw(): void {
-		const frame = this.#draw(this.#state, this.input);
-		if (isSameFrame(frame, this.#frame)) return;
+		const content = reuseUnchanged(this.#draw(this.#state, this.input), this.#content);
+		if (content === this.#content) return;
 		this.#quietSeconds = 0;
-		// Unchanged rows stay the same objects, so that React does not render them again.
-		const rows = frame.rows.map((row, index) => {
-			const before = this.#frame.rows[index];
-			return before !== undefined && isSameRow(row, before) ? before : row;
-		});
-		this.#frame = {...frame, rows};
+		this.#content = content;
 		for (const listener of this.#listeners) listener();
 	}
 
@@ -188,19 +182,18 @@ export class ScreenController {
 	}
 }
 
-function isSameFrame(one: Frame, other: Frame): boolean {
-	return (
-		one.columns === other.columns &&
-		one.theme === other.theme &&
-		one.rows.length === other.rows.length &&
-		one.cursor?.x === other.cursor?.x &&
-		one.cursor?.y === other.cursor?.y &&
-		one.rows.every((row, index) => isSameRow(row, other.rows[index]!))
+/** Returns `next` with the objects of `previous` wherever they are equal, so that React skips those panes and rows. */
+function reuseUnchanged<Value>(next: Value, previous: unknown): Value {
+	if (next === previous || !isObject(next) || !isObject(previous)) return next;
+	const entries = Object.entries(next).map(
+		([key, value]) => [key, reuseUnchanged(value, previous[key])] as const,
 	);
+	const isSame =
+		entries.length === Object.keys(previous).length &&
+		entries.every(([key, value]) => key in previous && value === previous[key]);
+	if (isSame) return previous as Value;
+	return (Array.isArray(next) ? entries.map(([, value]) => value) : Object.fromEntries(entries)) as Value;
 }
 
-const isSameRow = (one: Row, other: Row): boolean =>
-	one.length === other.length &&
-	one.every((span, index) => span.text === other[index]!.text && span.tone === other[index]!.tone);
-
-export const frameText = ({rows}: Frame): string => rows.map(row => textOf(row).trimEnd()).join('\n');
+const isObject = (value: unknown): value is Record<string, unknown> =>
+	typeof value === 'object' && value !== null;

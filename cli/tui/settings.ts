@@ -1,7 +1,7 @@
 import type {UiState} from './state.ts';
 import {type ThemeName, themeNames} from './theme.ts';
 
-/** A setting of this screen. It is not stored. */
+/** A setting that `/set` changes. `SettingsFile` saves the theme and the notices. */
 export type Setting = {
 	readonly description: string;
 	readonly values: readonly string[];

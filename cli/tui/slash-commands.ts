@@ -1,4 +1,5 @@
 import {suggestion} from '../../source/common/suggestion.ts';
+import type {ScreenInput, SessionInfo} from './cluster-view.ts';
 import {choice, replicaNumber} from './slash-commands/arguments.ts';
 import {chatCommands} from './slash-commands/chat.ts';
 import type {
@@ -15,7 +16,7 @@ import {machineCommands} from './slash-commands/machines.ts';
 import {loadCommands, requestCommands} from './slash-commands/requests.ts';
 import {roomCommands} from './slash-commands/rooms.ts';
 import {paneCommands, searchCommands, viewCommands} from './slash-commands/views.ts';
-import type {Completion, UpdateResult} from './state.ts';
+import type {Completion, UiState, UpdateResult} from './state.ts';
 import {openMenu} from './update/display.ts';
 import {showNotice, withEffects} from './update/results.ts';
 
@@ -70,8 +71,32 @@ export const slashArgumentsOf = (name: SlashName): readonly SlashArgument[] =>
 	commandOf(name).arguments ?? [];
 export const exampleOf = (name: SlashName): string => commandOf(name).example ?? `/${name}`;
 
-function commandChoices(): readonly Completion[] {
-	return slashNames.map(name => choice(name, commandOf(name).description));
+/** The groups of the help, in its order. */
+const groups = {
+	Chat: {...chatCommands, ...requestCommands},
+	Rooms: roomCommands,
+	Search: searchCommands,
+	Screens: {...viewCommands, ...paneCommands},
+	'Faults and load': {...faultCommands, ...networkCommands, ...loadCommands},
+	Machines: machineCommands,
+	General: {...helpCommands, ...displayCommands},
+};
+
+/** Each group of the help, with the names of its commands. */
+export const commandGroups = Object.entries(groups).map(
+	([group, commands]) => [group, Object.keys(commands) as readonly SlashName[]] as const,
+);
+
+/** Returns false for a command that this user cannot use at all. */
+export function isOffered(name: SlashName, {isMember, isReadOnly}: SessionInfo): boolean {
+	const {needsSecret, isWrite} = commandOf(name);
+	return !(needsSecret && isMember) && !(isWrite && isReadOnly);
+}
+
+function commandChoices(_: UiState, {info}: ScreenInput): readonly Completion[] {
+	return slashNames
+		.filter(name => isOffered(name, info))
+		.map(name => choice(name, commandOf(name).description));
 }
 
 /** The command with this name or alias, with or without a slash. */
@@ -105,7 +130,8 @@ const describeCommand = (name: SlashName): string =>
 
 /** Why a command cannot be done now; null if it can. */
 export function refusalOfCommand(name: SlashName, context: CommandContext): string | null {
-	const {isWrite, refusal} = commandOf(name);
+	const {isWrite, needsSecret, refusal} = commandOf(name);
+	if (needsSecret && context.input.info.isMember) return 'only those who run the replicas can do that';
 	return isWrite && context.input.info.isReadOnly
 		? 'read-only: leave --read-only out'
 		: (refusal?.(context) ?? null);

@@ -14,10 +14,7 @@ import type {HistorySearch} from './message-search.ts';
 import type {ScreenView} from './screen-size.ts';
 import type {Key} from './terminal/key-names.ts';
 import type {Mention} from './terminal/notification.ts';
-import type {ThemeName} from './theme.ts';
-
-/** Views without an input line. */
-export type Pane = 'monitor' | 'log' | 'events' | 'batch';
+import type {NickTones, ThemeName} from './theme.ts';
 
 /** A line in the chat that only this screen shows. */
 export type Notice = {
@@ -47,7 +44,7 @@ export type LocalEvent = {
 /** A scroll position: the window ends in the message at `position`, without its last `hiddenRows` rows. */
 export type Anchor = {readonly position: number; readonly hiddenRows: number};
 
-export type Dialog = Confirmation & {
+export type DialogState = Confirmation & {
 	readonly type: 'dialog';
 	readonly selectedButton: 'cancel' | 'confirm' | 'alternative';
 	/** Another way to confirm, with the last button. */
@@ -56,7 +53,7 @@ export type Dialog = Confirmation & {
 };
 
 /** The fault that a dialog asks about, if it is injected into replicas: they can be changed in the dialog. */
-export const faultIn = ({onConfirm}: Dialog) =>
+export const faultIn = ({onConfirm}: DialogState) =>
 	onConfirm.type === 'fault' && onConfirm.fault.kind !== 'skip' ? onConfirm.fault : null;
 
 /** What can stand in the place of a word of the input line. */
@@ -73,7 +70,7 @@ export type Completions = {
 };
 
 export type Overlay =
-	| Dialog
+	| DialogState
 	| {readonly type: 'menu'; readonly query: string; readonly index: number}
 	| {
 			readonly type: 'search';
@@ -201,6 +198,7 @@ export type UiState = {
 	readonly paused: {readonly monitor: MonitorSnapshot; readonly at: number} | null;
 	readonly load: LoadState | null;
 	readonly theme: ThemeName;
+	readonly nickTones: NickTones;
 	readonly toast: {readonly text: string; readonly isError: boolean; readonly expiresAt: number} | null;
 	/** Until this time another Ctrl+C quits. */
 	readonly quitArmedUntil: number;
@@ -337,6 +335,7 @@ export const initialUiState = ({
 	lastUse: null,
 	readMarks: null,
 	ownNicks: [given.nick],
+	nickTones: new Map(),
 	away: null,
 	people: null,
 	chatView: given.view === 'chat' ? 'chat' : 'split',

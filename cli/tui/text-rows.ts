@@ -10,11 +10,10 @@ export const widthOf = (text: string): number =>
 export const rowWidth = (row: Row): number => row.reduce((sum, {text}) => sum + widthOf(text), 0);
 export const span = (text: string, tone: Tone = 'plain'): Span => ({text, tone});
 export const textOf = (row: Row): string => row.map(({text}) => text).join('');
-export const fill = (width: number, tone: Tone = 'plain', character = ' '): Span =>
-	span(character.repeat(Math.max(0, width)), tone);
+export const fill = (width: number): Span => span(' '.repeat(Math.max(0, width)));
 
 /** Matches texts whose characters are all one column wide: ASCII, and the symbols of frames and states. */
-const singleWidthPattern = /^[ -~─│╭╮╰╯═║╔╗╚╝┴┄┊█▓▒░▁▂▃▄▅▆▇·○∅⌂●◐✗✓↑↻▸▲…]*$/;
+const singleWidthPattern = /^[ -~─│╭╮╰╯┄┊■█▓▒░▁▂▃▄▅▆▇·○∅⌂●◐✗✓↑↻▸▲…]*$/;
 export const hasKnownWidth = (text: string): boolean => singleWidthPattern.test(text);
 const segmenter = new Intl.Segmenter(undefined, {granularity: 'grapheme'});
 export const graphemesOf = (text: string): readonly string[] =>
@@ -31,6 +30,20 @@ function joinedLetters(text: string): number {
 		0,
 	);
 }
+
+/**
+ * Takes up a column in Ink's layout, and is removed before the text reaches the terminal. Untrusted text never contains
+ * it, because private-use characters are replaced there.
+ */
+export const filler = '\ue000';
+
+/** Adds fillers, so that Ink gives a text as many columns as `widthOf` does, and draws borders in the right place. */
+export const withFillers = (text: string): string =>
+	joinedLetters(text) === 0
+		? text
+		: graphemesOf(text)
+				.map(cluster => cluster + filler.repeat(joinedLetters(cluster)))
+				.join('');
 
 /** Cuts a text to a width; a cut text ends with `more`. */
 export function truncate(text: string, width: number, more = '…'): string {
@@ -50,9 +63,7 @@ export function truncate(text: string, width: number, more = '…'): string {
 /** Cuts or pads a row to exactly `width` columns. */
 export function fitWidth(row: Row, width: number): Row {
 	const {row: cut, used} = sliceRow(row, 0, width);
-	return used === width
-		? cut
-		: [...cut, fill(width - used, cut.at(-1)?.tone === 'inverse' ? 'inverse' : 'plain')];
+	return used === width ? cut : [...cut, fill(width - used)];
 }
 
 /** Cuts or pads a block to exactly `height` rows. */
@@ -60,15 +71,11 @@ export const fitHeight = (rows: readonly Row[], height: number): readonly Row[] 
 	Array.from({length: height}, (_, index) => rows[index] ?? []);
 
 /** Puts two rows at the left and right end of `width` columns. If they do not fit, the left one is cut. */
-export function justify(left: Row, right: Row, width: number, gap: Span = span(' ')): Row {
+export function justify(left: Row, right: Row, width: number): Row {
 	const rightWidth = Math.min(rowWidth(right), width);
 	const leftWidth = Math.min(rowWidth(left), Math.max(0, width - rightWidth - 1));
 	const between = width - leftWidth - rightWidth;
-	return [
-		...sliceRow(left, 0, leftWidth).row,
-		fill(between, gap.tone, gap.text),
-		...sliceRow(right, 0, rightWidth).row,
-	];
+	return [...sliceRow(left, 0, leftWidth).row, fill(between), ...sliceRow(right, 0, rightWidth).row];
 }
 
 /** The columns from `from` (inclusive) to `to` (exclusive). Half of a wide character becomes a space. */
@@ -102,29 +109,11 @@ export function sliceRow(row: Row, from: number, to: number): {readonly row: Row
 	return {row: spans, used};
 }
 
-/** Draws `top` over `base`, with its upper left corner at column `x` and row `y`. */
-export function overlayRows(
-	base: readonly Row[],
-	top: readonly Row[],
-	x: number,
-	y: number,
-	columns: number,
-): readonly Row[] {
-	return base.map((row, index) => {
-		const over = top[index - y];
-		if (over === undefined) return row;
-		const width = Math.min(rowWidth(over), columns - x);
-		return [
-			...fitWidth(sliceRow(row, 0, x).row, x),
-			...fitWidth(over, width),
-			...sliceRow(row, x + width, columns).row,
-		];
-	});
-}
-
-/** Joins two blocks side by side. The rows of `left` must have the same width. */
-export const joinColumns = (left: readonly Row[], right: readonly Row[]): readonly Row[] =>
-	left.map((row, index) => [...row, ...(right[index] ?? [])]);
+/** Returns a row as a bar of this width. A problem stays visible in it. */
+export const selectedRow = (row: Row, width: number): Row =>
+	fitWidth(row, width).map(({text, tone}) =>
+		span(text, tone === 'bad' || tone === 'alarm' ? 'alarm' : 'selected'),
+	);
 
 /** Wraps a line between words; words longer than `width` are split. Returns at least one line. */
 export function wrapText(text: string, width: number): readonly string[] {
@@ -161,43 +150,4 @@ export function wrapText(text: string, width: number): readonly string[] {
 
 	if (line !== '' || lines.length === 0) push();
 	return lines;
-}
-
-/** A horizontal line with a label near each end. */
-export function separator(
-	width: number,
-	left: Row = [],
-	right: Row = [],
-	line: Span = span('─', 'dim'),
-): Row {
-	const label: Row = left.length === 0 ? [] : [line, line, span(' '), ...left, span(' ')];
-	const end: Row = right.length === 0 ? [] : [span(' '), ...right, span(' '), line, line];
-	return justify(label, end, width, line);
-}
-
-/** Draws a frame around rows, exactly `width` by `height`. The frame of the focused pane has double lines. */
-export function drawBox(
-	frame: {
-		readonly title: Row;
-		readonly right?: Row;
-		readonly foot?: Row;
-		readonly footRight?: Row;
-		readonly isFocused?: boolean;
-		readonly tone?: Tone;
-	},
-	rows: readonly Row[],
-	width: number,
-	height: number,
-): readonly Row[] {
-	const tone = frame.tone ?? (frame.isFocused ? 'accent' : 'dim');
-	const [topLeft, topRight, bottomLeft, bottomRight, line, side] = Array.from(
-		frame.isFocused ? '╔╗╚╝═║' : '╭╮╰╯─│',
-		character => span(character, tone),
-	);
-	const border = (left?: Row, right?: Row) => sliceRow(separator(width, left, right, line), 1, width - 1).row;
-	return [
-		[topLeft!, ...border(frame.title, frame.right), topRight!],
-		...fitHeight(rows, height - 2).map(row => [side!, ...fitWidth(row, width - 2), side!]),
-		[bottomLeft!, ...border(frame.foot, frame.footRight), bottomRight!],
-	];
 }

@@ -12,10 +12,14 @@ export type Tone =
 	| 'bad'
 	| 'alarm'
 	| 'inverse'
-	| `nick${0 | 1 | 2 | 3 | 4 | 5}`;
+	| 'selected'
+	| (typeof nickTones)[number];
+
+const nickTones = ['nick0', 'nick1', 'nick2', 'nick3', 'nick4', 'nick5', 'nick6'] as const;
 
 type TextStyle = {
 	readonly color?: string;
+	readonly backgroundColor?: string;
 	readonly bold?: boolean;
 	readonly dimColor?: boolean;
 	readonly inverse?: boolean;
@@ -25,7 +29,7 @@ export type Theme = Readonly<Record<Tone, TextStyle>>;
 export const themeNames = ['dark', 'light', 'contrast', 'mono'] as const;
 export type ThemeName = (typeof themeNames)[number];
 
-/** Uses only the sixteen colours of the terminal, because users adjust these to be readable. */
+/** Uses the sixteen colours of the terminal, which users adjust to be readable. Only nicks need more hues than these. */
 const dark: Theme = {
 	plain: {},
 	bold: {bold: true},
@@ -36,12 +40,14 @@ const dark: Theme = {
 	bad: {color: 'red', bold: true},
 	alarm: {color: 'red', bold: true, inverse: true},
 	inverse: {inverse: true},
-	nick0: {color: 'cyan'},
-	nick1: {color: 'magenta'},
-	nick2: {color: 'blueBright'},
-	nick3: {color: 'cyanBright'},
-	nick4: {color: 'magentaBright'},
-	nick5: {color: 'blueBright', bold: true},
+	selected: {color: 'whiteBright', backgroundColor: 'blue', bold: true},
+	nick0: {color: '#5fafff'},
+	nick1: {color: '#ff87d7'},
+	nick2: {color: '#5fd7af'},
+	nick3: {color: '#ffaf5f'},
+	nick4: {color: '#af87ff'},
+	nick5: {color: '#d7d787'},
+	nick6: {color: '#d7afaf'},
 };
 
 /** Avoids yellow and bright colours, which are hard to read on white. */
@@ -49,12 +55,13 @@ const light: Theme = {
 	...dark,
 	accent: {color: 'blue', bold: true},
 	warn: {color: 'magenta', bold: true},
-	nick0: {color: 'blue'},
-	nick1: {color: 'cyan'},
-	nick2: {color: 'blue', underline: true},
-	nick3: {color: 'cyan', bold: true},
-	nick4: {color: 'cyan', underline: true},
-	nick5: {color: 'blue', bold: true},
+	nick0: {color: '#005fd7'},
+	nick1: {color: '#d70087'},
+	nick2: {color: '#008787'},
+	nick3: {color: '#af5f00'},
+	nick4: {color: '#8700d7'},
+	nick5: {color: '#5f8700'},
+	nick6: {color: '#875f5f'},
 };
 
 const contrast: Theme = {
@@ -70,15 +77,34 @@ const contrast: Theme = {
 const mono = Object.fromEntries(
 	Object.entries(dark).map(([tone, {color, ...look}]) => [
 		tone,
-		tone === 'alarm' ? {inverse: true, bold: true} : look,
+		tone === 'alarm' || tone === 'selected' ? {inverse: true, bold: tone === 'alarm'} : look,
 	]),
 ) as Theme;
 
 export const themes: Readonly<Record<ThemeName, Theme>> = {dark, light, contrast, mono};
 
-/** Colour of a nick, the same on every screen. */
-export function nickTone(nick: string): Tone {
+/** The colours of the nicks that are on the screen. */
+export type NickTones = ReadonlyMap<string, Tone>;
+
+/** Returns the colour of a nick. Without an assignment it follows from the letters, as on every other screen. */
+export function nickTone(nick: string, assigned?: NickTones): Tone {
 	let hash = 0;
 	for (const character of nick) hash = (hash * 31 + character.codePointAt(0)!) >>> 0;
-	return `nick${(hash % 6) as 0}`;
+	return assigned?.get(nick) ?? nickTones[hash % nickTones.length]!;
+}
+
+/** Gives these nicks different colours, as long as there are enough. A nick keeps the colour that it has. */
+export function assignNickTones(before: NickTones, nicks: readonly string[]): NickTones {
+	if (nicks.every(nick => before.has(nick))) return before;
+	const present = new Set(nicks);
+	const assigned = new Map([...before].filter(([nick]) => present.has(nick)));
+	const used = new Set(assigned.values());
+	for (const nick of present) {
+		if (assigned.has(nick)) continue;
+		const tone = [nickTone(nick), ...nickTones].find(each => !used.has(each)) ?? nickTone(nick);
+		assigned.set(nick, tone);
+		used.add(tone);
+	}
+
+	return assigned;
 }

@@ -59,7 +59,7 @@ export function keyReference(): string {
 			'The keys `R` and `H` always ask. Typed, `/heal` does not, and `/restart` only if it would kill a replica.\n',
 		`| command | keys | description | example |\n|---|---|---|---|\n${commands.join('\n')}\n`,
 		'## Settings\n',
-		'`/set` lists all settings, `/set NAME VALUE` changes one until you quit. Only `bell` is saved, for each room.\n',
+		'`/set` lists all settings, `/set NAME VALUE` changes one. All but `mouse` are saved, and so is the choice of `/chat` or `/split`.\n',
 		`| setting | description | values |\n|---|---|---|\n${settings.join('\n')}\n`,
 		'## Keys that write, edit and move\n',
 		...keys.filter(text => text !== ''),

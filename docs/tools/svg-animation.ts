@@ -2,18 +2,30 @@ import type {TestTerminal} from '../../test/support/terminal.ts';
 
 const cellWidth = 8.4;
 const rowHeight = 16;
-const foreground = '#d0d7de';
-const background = '#161b22';
-/** The screen uses no other colours than the sixteen of the terminal. */
-const palette = [
-	...['#484f58', '#ff7b72', '#3fb950', '#d29922', '#58a6ff', '#bc8cff', '#39c5cf', '#b1bac4'],
-	...['#6e7681', '#ffa198', '#56d364', '#e3b341', '#79c0ff', '#d2a8ff', '#56d4dd', '#ffffff'],
-];
-const css = `
+/** The sixteen colours of a dark and of a light terminal. */
+const palettes = {
+	dark: {
+		foreground: '#d0d7de',
+		background: '#161b22',
+		normal: '#484f58 #ff7b72 #3fb950 #d29922 #1f5fc4 #bc8cff #39c5cf #b1bac4',
+		bright: '#6e7681 #ffa198 #56d364 #e3b341 #79c0ff #d2a8ff #56d4dd #ffffff',
+	},
+	light: {
+		foreground: '#1f2328',
+		background: '#ffffff',
+		normal: '#24292f #cf222e #116329 #4d2d00 #0969da #8250df #1b7c83 #6e7781',
+		bright: '#57606a #a40e26 #1a7f37 #633c01 #218bff #a475f9 #3192aa #ffffff',
+	},
+};
+
+function cssOf({foreground, background, normal, bright}: (typeof palettes)['dark']): string {
+	const colors = `${normal} ${bright}`.split(' ').map((color, index) => `.c${index}{fill:${color}}`);
+	return `
 svg{fill:${foreground};font:14px ui-monospace,Menlo,Consolas,'DejaVu Sans Mono',monospace}
-${palette.map((color, index) => `.c${index}{fill:${color}}`).join('')}
-.bold{font-weight:bold}.dim{opacity:.6}.underline{text-decoration:underline}text.inverse{fill:${background}}
+${colors.join('')}
+.bold{font-weight:bold}.dim{opacity:.6}.underline{text-decoration:underline}svg text.inverse{fill:${background}}
 `;
+}
 
 /** Frames of a terminal as one animated SVG. They lie side by side, and are moved past the window one by one. */
 export class SvgAnimation {
@@ -31,7 +43,8 @@ export class SvgAnimation {
 		this.#frames.push({seconds, rowIds});
 	}
 
-	toSvg(columns: number, rows: number): string {
+	toSvg(columns: number, rows: number, theme: keyof typeof palettes = 'dark'): string {
+		const {background} = palettes[theme];
 		const width = Math.ceil((columns + 2) * cellWidth);
 		const height = (rows + 1) * rowHeight;
 		const totalSeconds = this.#frames.reduce((sum, {seconds}) => sum + seconds, 0);
@@ -47,7 +60,7 @@ export class SvgAnimation {
 		}
 
 		return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}">
-<style>${css}#frames{animation:play ${round(totalSeconds)}s step-end infinite}@keyframes play{${steps.join('')}}</style>
+<style>${cssOf(palettes[theme])}#frames{animation:play ${round(totalSeconds)}s step-end infinite}@keyframes play{${steps.join('')}}</style>
 <defs>${[...this.#rows].map(([row, id]) => `<g id="${id}">${row}</g>\n`).join('')}</defs>
 <rect width="100%" height="100%" rx="8" fill="${background}"/>
 <g id="frames">${frames.join('')}</g>
@@ -64,14 +77,16 @@ function drawRow(terminal: TestTerminal, text: string, y: number): string {
 		.map((start, index) => {
 			const run = text.slice(start, starts[index + 1]);
 			const style = styles[start]!;
-			const draw = (name: string, from: number, {length}: string, rest: string) =>
-				`<${name} class="${style}" x="${round(from * cellWidth)}" ${rest}="${round(length * cellWidth)}"`;
-			const box = `${draw('rect', start, run, `height="${rowHeight}" width`)}/>`;
+			const cell = terminal.cell(start, y);
+			const fill = cell.isFgRGB() ? ` fill="#${cell.getFgColor().toString(16).padStart(6, '0')}"` : '';
+			const draw = (name: string, from: number, {length}: string, rest: string, classes = style) =>
+				`<${name} class="${classes}"${fill} x="${round(from * cellWidth)}" ${rest}="${round(length * cellWidth)}"`;
+			const box = `${draw('rect', start, run, `height="${rowHeight}" width`, cell.isBgDefault() ? style : `c${cell.getBgColor()}`)}/>`;
 			const pieces = Array.from(run.matchAll(/\S+(?: \S+)*/g), ({0: piece, index: offset}) => {
 				const escaped = piece.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
 				return `${draw('text', start + offset, piece, 'y="13" textLength')}>${escaped}</text>`;
 			});
-			return (style.includes('inverse') ? box : '') + pieces.join('');
+			return (cell.isInverse() || !cell.isBgDefault() ? box : '') + pieces.join('');
 		})
 		.join('');
 }
@@ -82,6 +97,7 @@ function styleOf(terminal: TestTerminal, x: number, y: number): string {
 	const cell = terminal.cell(x, y);
 	const styles = [
 		cell.isFgDefault() ? '' : `c${cell.getFgColor()}`,
+		cell.isBgDefault() ? '' : 'bar',
 		cell.isBold() ? 'bold' : '',
 		cell.isDim() ? 'dim' : '',
 		cell.isUnderline() ? 'underline' : '',

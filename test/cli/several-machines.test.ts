@@ -155,9 +155,16 @@ test('replace starts the replica if it is typed on the new machine, and can be r
 	);
 });
 
-test('a member keeps the addresses that work for him after a change of machines', async () => {
+test('a stranger is told of a refusal, and a member keeps the addresses that work for him after a change', async () => {
 	await startCluster();
 	await invite('bob');
+	cpSync(pathOn('ant', 'cluster.json'), pathOn('eve', 'cluster.json'));
+	expect(await run('eve', 'monitor --once')).toMatchObject(
+		failure('the replicas are running, but refuse you'),
+	);
+	mkdirSync(pathOn('eve', 'data'), {mode: 0o700});
+	writeFileSync(pathOn('eve', 'data/secret'), '0'.repeat(64), {mode: 0o600});
+	expect(await run('eve', 'monitor --once')).toMatchObject(failure('name their directory with --data'));
 	const path = pathOn('bob', 'paxos-chat/cluster.json');
 	writeFileSync(path, readFileSync(path, 'utf8').replace(/"(ant|bee|cat)"/g, '"tunnel-$1"'));
 	const tunnels = founders.map((name, machine) => [`tunnel-${name}`, network!.addresses[machine]!]);

@@ -73,7 +73,7 @@ testWithTools(['ip'], machines ? undefined : 'this user must not create network 
 		await waitUntil(() => readOperations(history).filter(isLater).length > 10, 'new answers');
 
 		copySecret(spareMachine);
-		const spare = start(spareMachine, ['cluster']);
+		const spare = start(spareMachine, ['cluster', '3']);
 		await spare.waitForLog(/waits to be added/);
 		expect(await run(1, ['replace', `0=${addresses[spareMachine]}:7100`])).toMatchObject({
 			code: 0,

@@ -113,7 +113,8 @@ export class TestTerminal {
 		const {active} = this.#terminal.buffer;
 		return Array.from(
 			{length: this.#terminal.rows},
-			(_, index) => active.getLine(active.baseY + index)?.translateToString(true) ?? '',
+			(_, index) =>
+				active.getLine(active.baseY + index)?.translateToString(true, 0, this.#terminal.cols) ?? '',
 		);
 	}
 

@@ -1,393 +1,48 @@
-import {existsSync} from 'node:fs';
-import {setTimeout as sleep} from 'node:timers/promises';
-import {AdminClient} from '../../../source/chat/client/admin-client.ts';
-import {Client} from '../../../source/chat/client/client.ts';
-import type {Credentials} from '../../../source/chat/client/credentials.ts';
-import {readParts} from '../../../source/chat/client/log-reads.ts';
-import {Monitor} from '../../../source/chat/client/monitor.ts';
-import type {Session} from '../../../source/chat/client/session.ts';
-import type {ClusterConfig} from '../../../source/chat/cluster.ts';
-import {readSecret, secretPath} from '../../../source/chat/directory/cluster-secret.ts';
-import {mainRoom} from '../../../source/chat/state/rooms.ts';
-import {messageOf, UserError} from '../../../source/common/errors.ts';
-import {isLoopback} from '../../../source/common/local-address.ts';
-import {safeLine} from '../../../source/common/safe-text.ts';
-import type {ReplicaId} from '../../../source/consensus/index.ts';
-import {startLoad} from '../../../source/load/load-generator.ts';
-import type {RunningLoad} from '../../../source/load/running-load.ts';
-import {builtInNotice, nickOf, rememberReplicas, startAdvice} from '../../cluster/cluster-flags.ts';
-import {dataAdvice} from '../../cluster/cluster-probe.ts';
-import type {LocalReplicas} from '../../cluster/local-replicas.ts';
-import {log} from '../../output.ts';
-import {shutdownSignal} from '../../shutdown.ts';
-import {replicaOf, undecidedMessages} from '../cluster-view.ts';
-import {ConversationFile} from '../conversation-file.ts';
-import {partOf} from '../conversations.ts';
-import {searchHistory} from '../history-search.ts';
-import {InputHistory} from '../input-history-file.ts';
-import type {HistorySearch} from '../message-search.ts';
-import {ScreenController} from '../screen-controller.ts';
-import {openInEditor, presentDemo, saveFile} from '../side-actions.ts';
-import {type Effect, initialUiState, outcome, startedLoad, type UiEvent, type UiState} from '../state.ts';
-import type {TerminalInput} from '../terminal/terminal-input.ts';
-import {TerminalSession, terminalSize} from '../terminal/terminal-session.tsx';
-import {conversationsAfterLeaving} from '../update/conversations.ts';
-import {readMarksOf} from '../update/read-marks.ts';
-import {isUserAction, UserActions} from '../user-actions.ts';
+import {Box} from 'ink';
+import {useMemo} from 'react';
+import type {ScreenContent} from '../screen-content.ts';
+import {themes} from '../theme.ts';
+import {
+	ChatPane,
+	Dialog,
+	EventsPane,
+	Header,
+	InputLine,
+	LoadPane,
+	LogPane,
+	MonitorPane,
+	RoomList,
+} from './panes.tsx';
+import {Look, TextRow} from './text-row.tsx';
 
-export type TuiOptions = {
-	/** What was typed since the start of the program. */
-	readonly input: TerminalInput;
-	readonly cluster: ClusterConfig;
-	readonly credentials: Credentials;
-	/** They have the flags, too. */
-	readonly replicas: LocalReplicas;
-	readonly isAscii: boolean;
-	/** False: bold and dim text only. */
-	readonly hasColor: boolean;
-	/** The chat starts the replicas after its first frame, if none answers. */
-	readonly initialView: 'chat' | 'monitor' | 'batch';
-	/** The load to show. The screen closes when it ends, and does not subscribe to the chat. */
-	readonly load?: RunningLoad;
-};
-
-/** Messages loaded at the start; older ones are loaded when the user scrolls back. */
-const initialMessageCount = 500;
-const missedPageMessages = 500;
-/** How long the screen waits for its own replicas to be online before it shows problems. */
-const onlineTimeoutMs = 10_000;
-const onlinePollMs = 20;
-/** A load from the chat gives up if nothing is acknowledged for this time. */
-const loadTimeoutMs = 120_000;
-const saveIntervalMs = 10_000;
-
-const isHistoryUnused = ({conversation, conversations}: UiState): boolean =>
-	conversation === mainRoom &&
-	conversations.every(({name, anchor}) => name === conversation || anchor === null);
-
-/** Gives up after `onlineTimeoutMs`. */
-async function waitAtStart(isDone: () => boolean): Promise<void> {
-	const deadline = performance.now() + onlineTimeoutMs;
-	while (!isDone() && performance.now() < deadline) await sleep(onlinePollMs);
-}
-
-/** The full screen on a real cluster: connects it with the terminal, the client, the monitor and the files. */
-export class App {
-	readonly #options: TuiOptions;
-	readonly #client: Client;
-	readonly #monitor: Monitor;
-	readonly #inputHistory = new InputHistory();
-	readonly #conversationFile: ConversationFile;
-	readonly #exit = Promise.withResolvers<void>();
-	readonly #session: Session;
-	readonly #actions: UserActions;
-	/** These two exist when `run` has read the input history. */
-	#screen: ScreenController | null = null;
-	#terminal: TerminalSession | null = null;
-	/** For fault commands; null without the cluster secret. */
-	#adminClient: AdminClient | null = null;
-	#search: AbortController | null = null;
-
-	constructor(options: TuiOptions) {
-		const {cluster, credentials, replicas} = options;
-		const {via} = replicas.flags;
-		const nick = nickOf(replicas.flags, cluster);
-		this.#options = options;
-		this.#conversationFile = new ConversationFile(cluster, nick);
-		this.#client = new Client({
-			cluster,
-			credentials,
-			...(via !== undefined && {via}),
-			onConnectionStatus: ({state, description, isDenied}) => {
-				if (state === 'online') void replicas.checkOwner().catch(this.#reportError);
-				if (isDenied && !this.#client.wasReached) this.#exit.reject(new UserError(description));
-			},
-			subscribeFrom: options.initialView === 'batch' ? null : {last: initialMessageCount},
-			onMismatch: this.#notify,
-			onReplicas: known => rememberReplicas(cluster, known),
-		});
-		this.#session = this.#client.session(nick, {
-			onRenamed: (nick, takenNick) => this.#screen?.dispatch({type: 'renamed', nick, takenNick}),
-		});
-		this.#monitor = new Monitor({cluster, credentials});
-		this.#actions = new UserActions({
-			client: this.#client,
-			session: this.#session,
-			dispatch: event => this.#screen?.dispatch(event),
-			faults: {
-				monitor: this.#monitor.store,
-				restartAll: (ids, onStarted) => replicas.restartAll(ids, onStarted),
-				send: async (id, command) =>
-					this.#adminClient?.execute(id, command) ?? {
-						ok: false,
-						reason: 'no cluster secret: fault commands are not available',
-					},
-			},
-			startLoad: load =>
-				startLoad({...load, cluster, credentials, messageBytes: 100, timeoutMs: loadTimeoutMs}),
-		});
-	}
-
-	/** Opens the screen. Resolves with the exit code when the user quits, or on shutdown. */
-	async run(): Promise<number> {
-		const {cluster, replicas, isAscii, hasColor, initialView, load} = this.#options;
-		const {readOnly: isReadOnly, isBuiltIn} = replicas.flags;
-		// Typed into the chat, a command for a shell would be a message.
-		const canRestart = initialView === 'chat' && !isReadOnly && this.#isOneMachine;
-		const screen = new ScreenController({
-			client: this.#client.store,
-			monitor: this.#monitor.store,
-			info: {
-				replicaCount: cluster.replicas.length,
-				client: this.#session.client,
-				hasChat: initialView !== 'batch',
-				isReadOnly,
-				isAscii,
-				ownsReplicas: false,
-				faultsDisabledReason: 'still starting: try again in a moment',
-				startupStatus: initialView === 'chat' ? 'looking' : null,
-				startAdvice: canRestart ? '/restart starts them again' : startAdvice(cluster, replicas.flags),
-			},
-			initialState: {
-				...initialUiState({
-					...this.#conversationFile.read(),
-					nick: this.#session.nick,
-					view: initialView === 'chat' ? 'split' : initialView,
-					theme: hasColor ? 'dark' : 'mono',
-					inputHistory: await this.#inputHistory.read(),
-				}),
-				...(load === undefined ? {} : {load: startedLoad(load)}),
-			},
-			size: terminalSize,
-			// Whatever fails beside the chat is reported there, and ends neither the screen nor the replicas.
-			runEffect: effect => void this.#perform(effect).catch(this.#reportError),
-			readTypedAhead: () => this.#terminal?.readTypedAhead(),
-			onError: error => this.#exit.reject(error),
-		});
-		this.#screen = screen;
-		if (isBuiltIn) this.#notify(builtInNotice);
-		const quit = () => this.#exit.resolve();
-		shutdownSignal.addEventListener('abort', quit, {once: true});
-		if (shutdownSignal.aborted) quit();
-		// The first message gets the next slot then.
-		if (initialView === 'chat' && !isReadOnly) {
-			void this.#session.open();
-			this.#tellPresence(screen);
-		}
-
-		const saveTimer = setInterval(() => {
-			this.#tellReadMarks(screen);
-			// The machine may lose its power.
-			this.#saveConversations();
-		}, saveIntervalMs);
-		const terminal = new TerminalSession(screen, this.#options.input);
-		this.#terminal = terminal;
-		if (load !== undefined) void this.#actions.showLoad(load).then(quit, error => this.#exit.reject(error));
-		try {
-			const opened = terminal.open();
-			const started = this.#startReplicas(screen, opened);
-			await Promise.race([this.#exit.promise, terminal.ended, started.then(() => this.#exit.promise)]);
-		} finally {
-			clearInterval(saveTimer);
-			shutdownSignal.removeEventListener('abort', quit);
-			await this.#close(screen);
-		}
-
-		return screen.state.sawDivergence ? 5 : 0;
-	}
-
-	/** Starts replicas if none answers. Rejects if that fails, which closes the screen. */
-	async #startReplicas(screen: ScreenController, opened: Promise<void>): Promise<void> {
-		const {replicas, initialView} = this.#options;
-		replicas.onChange(() => screen.updateInfo({ownsReplicas: replicas.stopAtEnd}));
-		let started: readonly ReplicaId[] = [];
-		// Also if another process was faster.
-		let isStarting = false;
-		const enableFaults = async () =>
-			screen.updateInfo({faultsDisabledReason: await this.#openAdminClient().catch(messageOf)});
-		// The screen may show a running cluster before the search for replicas has ended.
-		if (existsSync(secretPath(replicas.flags))) await enableFaults();
-		if (initialView === 'chat') {
-			await opened;
-			started = await replicas.start(line => {
-				isStarting = true;
-				screen.updateInfo({startupStatus: 'starting'});
-				this.#notify(line);
-			});
-		}
-
-		// The secret of a new cluster exists only now.
-		if (!this.#adminClient) await enableFaults();
-		if (isStarting) await this.#untilOnline(started);
-		else if (replicas.wereRunning) await this.#untilConnected();
-		screen.updateInfo({startupStatus: null});
-	}
-
-	/** Resolves with the reason why fault commands are not available, or null. */
-	async #openAdminClient(): Promise<string | null> {
-		const monitor = this.#monitor;
-		const {flags} = this.#options.replicas;
-		const secret = await readSecret(flags);
-		if (secret === undefined) return `no ${secretPath(flags)}: ${await dataAdvice(monitor.cluster)}`;
-		this.#adminClient = new AdminClient({
-			get cluster() {
-				return monitor.cluster;
-			},
-			secret,
-			nick: () => this.#session.nick,
-		});
-		return null;
-	}
-
-	/** Waits until this client and the monitor are connected to the replicas that were just started. */
-	async #untilOnline(started: readonly ReplicaId[]): Promise<void> {
-		for (const id of started) this.#monitor.dial(id);
-		await waitAtStart(() => {
-			// Snapshots, not stores: the screen shows snapshots, which lag behind.
-			const {replicas} = this.#monitor.store.getSnapshot();
-			const {connection} = this.#client.store.getSnapshot();
-			return (
-				connection.state === 'online' && started.every(id => replicaOf({replicas}, id)?.lastSeenAt !== null)
-			);
-		});
-	}
-
-	/** Waits for any replica, also one without a quorum: then the screen has something true to say. */
-	#untilConnected(): Promise<void> {
-		const {store} = this.#client;
-		return waitAtStart(() => !['connecting', 'offline'].includes(store.getSnapshot().connection.state));
-	}
-
-	async #close(screen: ScreenController): Promise<void> {
-		this.#actions.stopLoad();
-		this.#search?.abort();
-		screen.close();
-		this.#saveConversations();
-		const {sawDivergence} = screen.state;
-		// Drafts are available in the history of the next start.
-		for (const {line} of conversationsAfterLeaving(screen.state, screen.input))
-			if (line.text !== '') this.#inputHistory.add(line.text);
-		await this.#terminal?.close();
-		this.#tellReadMarks(screen);
-		for (const {text} of undecidedMessages(this.#client.store.getSnapshot()))
-			log(`not acknowledged when you quit: ${safeLine(text)}`);
-		if (sawDivergence) log(this.#monitor.store.agreement.description);
-		this.#client.close('quit before it was acknowledged: it may or may not be in the chat');
-		this.#monitor.close();
-		this.#adminClient?.close();
-		await this.#inputHistory.close();
-	}
-
-	/** For other devices of this user. If all replicas are on this machine, there are none. */
-	#tellReadMarks({state, input}: ScreenController): void {
-		if (!this.#isOneMachine) this.#client.setReadMarks(readMarksOf(state, input));
-	}
-
-	get #isOneMachine(): boolean {
-		return this.#options.cluster.replicas.every(({host}) => isLoopback(host));
-	}
-
-	readonly #notify = (line: string): void => this.#screen?.dispatch({type: 'notice', text: safeLine(line)});
-	readonly #reportError = (error: unknown): void => this.#screen?.dispatch(outcome(false, messageOf(error)));
-
-	async #perform(effect: Effect): Promise<void> {
-		const {store} = this.#client;
-		const {replicas} = this.#options;
-		const screen = this.#screen!;
-		// A user who only watches the replicas is listed as present from the first message on.
-		if (effect.type === 'say') this.#tellPresence(screen);
-		if (isUserAction(effect)) return this.#actions.perform(effect);
-		switch (effect.type) {
-			case 'presence':
-				this.#tellPresence(screen);
-				return this.#saveConversations();
-			case 'machines': {
-				const {changeMachines} = await import('../../commands/machines.ts');
-				return this.#notify(await changeMachines(effect.change, replicas.flags, this.#notify));
-			}
-			case 'redact': {
-				const failure = await this.#client.changeMembers(effect, this.#session.nick);
-				if (failure) throw new Error(failure.reason);
-				return screen.dispatch({
-					type: 'toast',
-					text: `the text of #${effect.position} is not in this chat any more`,
-				});
-			}
-			case 'loadHistory':
-				return store.loadHistory(effect.position, effect.by, partOf(screen.state));
-			case 'readMissed':
-				return this.#readMissed(effect);
-			case 'lookUp': {
-				const found = await store.read({slot: effect.slot, after: 0, by: 1, limit: 1});
-				return screen.dispatch({type: 'slotFound', found});
-			}
-			case 'search':
-				return this.#searchHistory(effect.search);
-			case 'stopSearch':
-				return this.#search?.abort();
-			case 'atEnd':
-				this.#search?.abort();
-				// Other rooms would have to load theirs again, and would lose their place.
-				if (isHistoryUnused(screen.state)) store.releaseHistory();
-				return;
-			case 'forget':
-				return store.forget(effect.key);
-			case 'saveInput':
-				return this.#inputHistory.add(effect.text);
-			case 'edit':
-				return this.#lendTerminal(() => openInEditor(effect.text));
-			case 'demo':
-				return this.#lendTerminal(() => presentDemo(effect.scenario, this.#options));
-			case 'save':
-				return screen.dispatch(await saveFile(effect.path, effect.text));
-			case 'quit':
-				if (effect.leavesReplicas) replicas.leaveRunning();
-				return this.#exit.resolve();
-			default:
-				return this.#terminal?.runEffect(effect);
-		}
-	}
-
-	#tellPresence({state: {away, nick, conversations}}: ScreenController): void {
-		if (this.#options.replicas.flags.readOnly) return;
-		const rooms = conversations.map(({name}) => name).filter(name => name.startsWith('#'));
-		this.#client.setPresence([{nick, rooms, away}]);
-	}
-
-	#saveConversations(): void {
-		if (this.#options.initialView === 'batch') return;
-		const {state, input} = this.#screen!;
-		this.#conversationFile.write({...state, conversations: conversationsAfterLeaving(state, input)});
-	}
-
-	/** Reads what came while this screen was closed. */
-	async #readMissed({after, through}: Effect & {type: 'readMissed'}): Promise<void> {
-		const wanted = {after, before: through + 1, by: 1, limit: missedPageMessages, text: ''} as const;
-		for await (const {end, messages} of readParts(this.#client.store.read, wanted))
-			this.#screen!.dispatch({type: 'missed', messages, position: end, isLast: end >= through});
-	}
-
-	async #searchHistory(search: HistorySearch): Promise<void> {
-		this.#search?.abort();
-		const controller = new AbortController();
-		this.#search = controller;
-		const {signal} = controller;
-		const position = await searchHistory(
-			this.#client.store,
-			search,
-			signal,
-			reached => this.#screen?.dispatch({type: 'searched', reached}),
-			partOf(this.#screen!.state),
-		);
-		if (!signal.aborted) this.#screen?.dispatch({type: 'found', position});
-	}
-
-	/** Lets another program use the terminal. The chat stays connected. */
-	async #lendTerminal(runProgram: () => Promise<UiEvent>): Promise<void> {
-		let event: UiEvent | null = null;
-		await this.#terminal?.suspendWhile(async () => {
-			event = await runProgram();
-		});
-		if (event !== null) this.#screen?.dispatch(event);
-	}
+/** The whole screen. No box sets `overflow`: the content fits exactly, and clipping is a third of Ink's work. */
+export function App({content}: {readonly content: ScreenContent}) {
+	const {columns, rows, theme, isAscii, header, banner, panes, isStacked, hints} = content;
+	const look = useMemo(() => ({theme: themes[theme], isAscii}), [theme, isAscii]);
+	return (
+		<Look value={look}>
+			<Box flexDirection="column" width={columns} height={rows}>
+				{header && <Header {...header} />}
+				{banner.map((row, index) => (
+					// biome-ignore lint/suspicious/noArrayIndexKey: rows are identified by their index
+					<TextRow key={index} row={row} />
+				))}
+				<Box flexDirection={isStacked ? 'column-reverse' : 'row'} flexGrow={1}>
+					<Box>
+						<RoomList rooms={panes.rooms} people={panes.people} />
+						<ChatPane content={panes.chat} />
+					</Box>
+					<Box flexDirection="column">
+						<MonitorPane content={panes.monitor} />
+						<LoadPane content={panes.load} />
+						<LogPane content={panes.log} />
+						<EventsPane content={panes.events} />
+					</Box>
+				</Box>
+				<InputLine input={panes.input} completions={panes.completions} />
+				{hints && <TextRow row={hints} />}
+				<Dialog content={panes.dialog} columns={columns} rows={rows} />
+			</Box>
+		</Look>
+	);
 }

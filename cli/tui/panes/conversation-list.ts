@@ -4,24 +4,22 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import type {Conversation, UiState} from '../state.ts';
-import {fitHeight, fitWidth, type Row, rowWidth, span, truncate} from '../text-rows.ts';
+import {type Row, rowWidth, selectedRow, span, truncate} from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
 import {windowOf} from './lists.ts';
+import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
 import {participantsText, peopleIn} from './participants.ts';
 
 const minCaptionWidth = 15;
 
-/** The open conversations if there are several, and the caption of the shown one. Empty if there is neither. */
-export function conversationBar(state: UiState, input: ScreenInput, width: number, hasList: boolean): Row {
-	const list = !hasList || state.conversations.length === 1 ? [] : listSpans(state, input, width);
+/** Returns the title of the chat: its name, or all open conversations if `listsAll`, and then its caption. */
+export function conversationBar(state: UiState, input: ScreenInput, width: number, listsAll: boolean): Row {
+	const isList = listsAll && state.conversations.length > 1;
+	const list = isList ? listSpans(state, input, width) : [span(state.conversation, 'bold')];
 	const caption = captionOf(state, input);
-	const left = width - rowWidth(list) - (list.length === 0 ? 0 : 2);
+	const left = width - rowWidth(list) - 2;
 	if (caption === '' || left < minCaptionWidth) return list;
-	return [
-		...list,
-		...(list.length === 0 ? [] : [span('  ')]),
-		span(truncate(safeLine(caption), left), 'dim'),
-	];
+	return [...list, span('  '), span(truncate(safeLine(caption), left), 'dim')];
 }
 
 /** The topic of a room, or whether the other one of a private conversation is here, if that is known. */
@@ -32,28 +30,30 @@ function captionOf({conversation}: UiState, {client}: ScreenInput): string {
 	return topic ? `topic: ${topic}` : '';
 }
 
-/** The open conversations, and below them who is in the shown one. */
-export function conversationColumn(
-	state: UiState,
-	input: ScreenInput,
-	width: number,
-	height: number,
-): readonly Row[] {
+export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneContent {
+	const {width, height} = innerSize(size);
 	const shownIndex = state.conversations.findIndex(({name}) => name === state.conversation);
-	const rows = state.conversations.map((each): Row => conversationSpans(each, state, input));
-	const list = windowOf(rows, shownIndex, Math.max(3, height - 6));
-	const present = peopleIn(state.conversation, input.client);
-	const people = (present ?? []).map(
+	const rows = state.conversations.map((each, index) =>
+		index === shownIndex
+			? selectedRow([span(`${glyphs.selected} ${each.name}`)], width)
+			: [span('  '), ...conversationSpans(each, state, input)],
+	);
+	return createPane(size, windowOf(rows, shownIndex, height), {title: [span('Rooms', 'bold')]});
+}
+
+/** Returns who is in the shown conversation. */
+export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): PaneContent {
+	const people = peopleIn(state.conversation, client);
+	const rows = people?.map(
 		({nick, away}): Row => [
-			span(safeNick(nick), nickTone(nick)),
+			span(`  ${safeNick(nick)}`, nickTone(nick, state.nickTones)),
 			span(away === null ? '' : ' (away)', 'dim'),
 		],
-	);
-	const count = people.length === 0 ? 'nobody is here' : `${people.length} here`;
-	const heading: Row = [span(present === null ? '' : count, 'dim')];
-	const all = [...list, [], heading, ...windowOf(people, 0, height - list.length - 2)];
-	const edge = span(' │ ', 'dim');
-	return fitHeight(all, height).map(row => fitWidth([edge, ...row], width));
+	) ?? [[span('  not known', 'dim')]];
+	return createPane(size, windowOf(rows, 0, innerSize(size).height), {
+		title: [span('People', 'bold')],
+		status: people ? [span(String(people.length), 'dim')] : [],
+	});
 }
 
 /** The shown conversation stays visible, then those with unread messages. */

@@ -1,28 +1,30 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
 import type {MenuEntry} from '../menu.ts';
-import {type Dialog, faultIn, type Overlay} from '../state.ts';
+import {type DialogState, faultIn, type Overlay, type UiState} from '../state.ts';
 import {
-	drawBox,
 	fill,
 	fitWidth,
 	justify,
 	type Row,
 	rowWidth,
+	selectedRow,
 	span,
 	truncate,
 	widthOf,
 	wrapText,
 } from '../text-rows.ts';
+import {createPane, type PaneContent} from './pane.ts';
+import {detailRows} from './replicas.ts';
 
-export function dialogRows(dialog: Dialog, input: ScreenInput): readonly Row[] {
+export function confirmationPane(dialog: DialogState, input: ScreenInput): PaneContent {
 	const {columns, monitor} = input;
 	const longest = Math.max(widthOf(dialog.title) + 4, ...dialog.lines.map(widthOf), 46);
 	const inner = Math.min(longest, columns - 6, 72);
 	const text = dialog.lines.flatMap(line => wrapText(line, inner)).map((line): Row => [span(` ${line}`)]);
 	const button = (label: string, isChosen: boolean): Row => [
 		span(isChosen ? ` ${glyphs.selected}` : '  ', 'bold'),
-		span(`[ ${label} ]`, isChosen ? 'inverse' : 'plain'),
+		span(`[ ${label} ]`, isChosen ? 'selected' : 'plain'),
 	];
 	const fault = faultIn(dialog);
 	const lastId = Math.min(9, Math.max(...monitor.replicas.map(({id}) => id)));
@@ -42,56 +44,60 @@ export function dialogRows(dialog: Dialog, input: ScreenInput): readonly Row[] {
 	];
 	const tone = dialog.stopsService ? 'bad' : 'warn';
 	const title: Row = [span(truncate(dialog.title, inner - 2), tone)];
-	return drawBox({title, isFocused: true, tone}, rows, inner + 4, rows.length + 2);
+	// In a low window the text gives way, and the buttons stay.
+	const hiddenRows = Math.max(0, rows.length + 2 - input.rows);
+	const shown = rows.toSpliced(Math.max(0, text.length - hiddenRows), hiddenRows);
+	return createPane({width: inner + 4, height: shown.length + 2}, shown, {title}, tone);
 }
 
-/** The list of commands and keys: a filter, and the entries that match it. */
-export function menuRows(
+/** Returns everything that the selected replica reports. */
+export function detailPane(state: UiState, input: ScreenInput): PaneContent {
+	const rows = detailRows(state, input);
+	const width = Math.min(input.columns, Math.max(50, ...rows.map(rowWidth)) + 3);
+	const labels = {title: [span(`r${state.selectedReplica}`, 'bold')], footer: [span('Esc closes', 'dim')]};
+	return createPane({width, height: Math.min(input.rows - 2, rows.length + 2)}, rows, labels, 'accent');
+}
+
+/** Returns the list of commands and keys: a filter, and the entries that match it, under their headings. */
+export function menuPane(
 	menu: Overlay & {type: 'menu'},
 	entries: readonly MenuEntry[],
-	/** Number of entries without the filter: the box keeps its size while the user types. */
-	totalCount: number,
-	columns: number,
-	height: number,
-): readonly Row[] {
-	const width = Math.min(columns, 90);
-	const inner = Math.max(1, height - 3);
-	const from = Math.max(0, Math.min(menu.index - Math.floor(inner / 2), entries.length - inner));
-	const usageWidth = Math.min(30, Math.floor(width / 2) - 4);
-	const rows = entries.slice(from, from + inner).flatMap((entry, index): readonly Row[] => {
-		const isChosen = from + index === menu.index;
-		const tone = entry.refusal === null ? (isChosen ? 'bold' : 'plain') : 'dim';
-		const keys: Row = entry.keys === '' ? [] : [span(`${entry.keys} `, 'accent')];
-		const description = (entry.refusal === null ? '' : `(${entry.refusal})  `) + entry.description;
-		const descriptionWidth = width - usageWidth - rowWidth(keys) - 6;
-		// The chosen entry is shown whole.
-		const [first = '', ...rest] = isChosen
-			? wrapText(description, descriptionWidth)
-			: [truncate(description, descriptionWidth)];
-		const usage = span(truncate(entry.usage, usageWidth), entry.refusal === null ? 'accent' : 'dim');
-		const head = justify(
-			[
-				span(`${isChosen ? glyphs.selected : ' '} `, 'accent'),
-				...fitWidth([usage], usageWidth),
-				span(` ${first}`, tone),
-			],
-			keys,
-			width - 2,
-		);
-		return [head, ...rest.map((text): Row => [fill(usageWidth + 3), span(text, tone)])];
+	{columns, rows}: ScreenInput,
+): PaneContent {
+	const size = {width: Math.min(columns, 90), height: rows - 2};
+	const blocks = entries.map((entry, index): readonly Row[] => {
+		const isFirstOfGroup = entry.group !== null && entry.group !== entries[index - 1]?.group;
+		const heading = isFirstOfGroup ? [[span(` ${entry.group}`, 'bold')]] : [];
+		return [...heading, ...entryRows(entry, index === menu.index, size.width - 2)];
 	});
-	// The last entries may be chosen: then the first row gives way.
-	const hiddenRows = menu.index - from > inner / 2 ? Math.max(0, rows.length - inner) : 0;
+	const all = blocks.flat();
+	const height = Math.max(1, size.height - 3);
+	const selectedEnd = blocks.slice(0, menu.index + 1).flat().length;
+	const from = Math.max(0, Math.min(selectedEnd - Math.ceil(height / 2), all.length - height));
 	const filter: Row = [span(' > ', 'dim'), span(menu.query, 'bold'), span(' ', 'inverse')];
-	return drawBox(
-		{
-			title: [span('Commands and keys', 'bold')],
-			right: [span(`${entries.length === 0 ? 0 : menu.index + 1} of ${entries.length}`, 'dim')],
-			foot: [span('Enter runs the line   Esc closes', 'dim')],
-			isFocused: true,
-		},
-		[filter, ...rows.slice(hiddenRows)],
-		width,
-		Math.min(height, totalCount + 3),
-	);
+	const labels = {
+		title: [span('Commands and keys', 'bold')],
+		status: [span(`${entries.length === 0 ? 0 : menu.index + 1} of ${entries.length}`, 'dim')],
+		footer: [span('Enter runs the line   Esc closes', 'dim')],
+	};
+	return createPane(size, [filter, ...all.slice(from)], labels, 'accent');
+}
+
+/** The selected entry is wrapped, and all others are cut. */
+function entryRows(entry: MenuEntry, isSelected: boolean, width: number): readonly Row[] {
+	const usageWidth = Math.min(24, Math.floor(width / 2) - 3);
+	const isPossible = entry.refusal === null;
+	const keys: Row = entry.keys === '' ? [] : [span(`${entry.keys} `, 'accent')];
+	const description = (isPossible ? '' : `(${entry.refusal})  `) + entry.description;
+	const descriptionWidth = width - usageWidth - rowWidth(keys) - 4;
+	const [first = '', ...rest] = isSelected
+		? wrapText(description, descriptionWidth)
+		: [truncate(description, descriptionWidth)];
+	const left = [
+		span(`${isSelected ? glyphs.selected : ' '} `),
+		...fitWidth([span(truncate(entry.usage, usageWidth), isPossible ? 'accent' : 'dim')], usageWidth),
+		span(` ${first}`, isPossible ? 'plain' : 'dim'),
+	];
+	const rows = [justify(left, keys, width), ...rest.map((text): Row => [fill(usageWidth + 3), span(text)])];
+	return isSelected ? rows.map(row => selectedRow(row, width)) : rows;
 }

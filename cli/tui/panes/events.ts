@@ -1,7 +1,7 @@
 import {formatTime, formatTimeMs, type ScreenInput} from '../cluster-view.ts';
 import {eventsOf, type FeedEvent, sourceLabel} from '../event-feed.ts';
 import type {UiState} from '../state.ts';
-import {fill, type Row, span, truncate, wrapText} from '../text-rows.ts';
+import {fill, type Row, span, textOf, truncate, wrapText} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {firstRows} from './lists.ts';
 
@@ -18,7 +18,6 @@ const kindTones: Readonly<Record<string, Tone>> = {
 	back: 'good',
 };
 const maxEventRows = 4;
-const minTextWidth = 16;
 /** Fits `election v999`. */
 const topicWidth = 13;
 
@@ -68,20 +67,21 @@ function rowsOf(
 	const maxNamed = width < 100 ? 2 : 4;
 	const column = isNarrow ? 5 : Math.max(6, Math.min(replicaCount - 1, maxNamed) * 3 - 1);
 	const names = sourceLabel(replicas, replicaCount, maxNamed).padEnd(column);
-	const topic = truncate(fullTopic, topicWidth, '.').padEnd(topicWidth);
+	const topic = truncate(fullTopic, topicWidth, '.').padEnd(isNarrow ? 0 : topicWidth);
 	const time = isNarrow ? formatTime(at) : formatTimeMs(at);
 	const head: Row = [
 		span(` ${time} `, 'dim'),
 		span(`${names} `, isOwn ? 'accent' : 'bold'),
-		span(`${topic} `, kindTones[kind] ?? (isOwn ? 'accent' : 'plain')),
+		span(`${topic} `, kindTones[kind] ?? (isOwn ? 'accent' : 'dim')),
 	];
 	const used = time.length + names.length + topic.length + 4;
-	// In a narrow pane the text starts below the head.
-	const isBelow = width - used < minTextWidth;
-	const indent = isBelow ? 2 : used;
-	const lines = wrapText(text, Math.max(8, width - indent - 1));
-	const below = (row: string): Row => [fill(indent), span(row)];
-	const [first = '', ...rest] = lines;
-	const rows = isBelow ? [head, ...lines.map(below)] : [[...head, span(first)], ...rest.map(below)];
-	return firstRows(rows, maxEventRows + (isBelow ? 1 : 0), width);
+	// In a narrow pane the text continues below the names, so that it can use the whole width.
+	const indent = isNarrow ? time.length + 2 : used;
+	const lead = textOf(head).slice(indent);
+	const [first = '', ...rest] = wrapText(lead + text, Math.max(lead.length + 1, width - indent - 1));
+	const rows = [
+		[...head, span(first.slice(lead.length))],
+		...rest.map((line): Row => [fill(indent), span(line)]),
+	];
+	return firstRows(rows, maxEventRows, width);
 }

@@ -6,7 +6,6 @@ import {
 	formatDuration,
 	formatTime,
 	hasQuorum,
-	lastAppliedSlot,
 	replicaOf,
 	requestedSkipText,
 	type ScreenInput,
@@ -16,22 +15,20 @@ import {
 import {glyphs} from '../glyphs.ts';
 import {showsChat} from '../screen-size.ts';
 import type {LoadState, UiState} from '../state.ts';
-import {justify, type Row, rowWidth, span, truncate} from '../text-rows.ts';
-import type {Tone} from '../theme.ts';
+import {type Row, rowWidth, sliceRow, span, truncate} from '../text-rows.ts';
+import {nickTone, type Tone} from '../theme.ts';
 
 /** True until enough replicas have answered to know the state of the cluster. */
 const isStarting = ({client, monitor, info}: ScreenInput): boolean =>
 	client.connection.state !== 'online' && (info.startupStatus !== null || hasQuorum(monitor) === null);
 
-function connectionSpans(input: ScreenInput, isShort: boolean): Row {
-	const {client, monitor, info, now, columns} = input;
+function connectionSpans(input: ScreenInput, isQuiet: boolean): Row {
+	const {client, monitor, info, now} = input;
 	const {connection} = client;
 	const age = now - connection.sinceMs;
 	const ageText = age >= 1000 ? ` ${formatDuration(age)}` : '';
-	const {roundTripMs} = connection;
-	const ms = roundTripMs === null || columns < 60 ? '' : ` ${Math.max(1, Math.round(roundTripMs))}ms`;
 	const via =
-		connection.replica === null ? '' : isShort ? ` r${connection.replica}` : ` via r${connection.replica}`;
+		isQuiet || connection.replica === null || input.columns < 60 ? '' : ` via r${connection.replica}`;
 	if (isStarting(input)) return [span(`${glyphs.electing} ${waitingText(info)}`)];
 	switch (connection.state) {
 		case 'online': {
@@ -39,7 +36,7 @@ function connectionSpans(input: ScreenInput, isShort: boolean): Row {
 			const isSilent = replica !== undefined && ['down', 'silent'].includes(stateOf(replica));
 			// The monitor notices this before the client does.
 			if (isSilent || hasQuorum(monitor) === false) return [span('! waiting', 'warn')];
-			return [span(`${glyphs.up}${isShort ? '' : ' online'}${via}${ms}`, 'good')];
+			return [span(glyphs.up, 'good'), span(` online${via}`, 'dim')];
 		}
 		case 'connecting':
 			return [span(`${glyphs.electing} connecting${ageText}`, 'warn')];
@@ -63,57 +60,81 @@ function loadSpans(load: LoadState | null): Row {
 	return [span(`  load ${Math.floor((load.metrics.acknowledged / load.messages) * 100)}%`, 'accent')];
 }
 
-/** Parts of the header that are left out if it is too long, the first one first. */
-const dropOrder = ['time', 'quorumOk', 'applied', 'product', 'load', 'view', 'up', 'leader', 'nick'];
+/** The first row: the tabs at the left, and the state of the cluster and the nick at the right. */
+export type HeaderContent = {readonly left: Row; readonly right: Row};
 
-/** The first row: view, connection, leader, quorum, nick and time. */
-export function header(state: UiState, input: ScreenInput, width: number): Row {
-	const {client, monitor, info, now} = input;
-	const {id, view} = currentLeader(monitor);
-	const isWide = width >= 110;
-	const isNarrow = width < 80;
-	const quorum = hasQuorum(monitor);
-	const title = showsChat(state.view)
-		? truncate(state.conversation, isNarrow ? 12 : 18)
-		: state.view === 'batch'
-			? 'load'
-			: state.view;
-	const applied = lastAppliedSlot(monitor);
-	const up = `${availableVoters(monitor).length}/${info.replicaCount}`;
-	const leader = id === null ? '?' : `r${id}`;
-	const left = new Map<string, Row>([
-		['product', isNarrow ? [] : [span(' paxos-chat ', 'bold')]],
-		['title', [span(` ${title}${isNarrow ? ' ' : '  '}`, 'bold')]],
-		['connection', connectionSpans(input, !isWide)],
-		['view', view === null ? [] : [span(isNarrow ? `  v${viewName(view)}` : `  view ${viewName(view)}`)]],
-		[
-			'leader',
-			view === null || quorum === false
-				? []
-				: [span(isNarrow ? ` L=${leader}` : `  leader ${leader}`, 'accent')],
-		],
-		['up', quorum === null ? [] : [span(isNarrow ? `  ${up}` : `  up ${up}`)]],
-		['quorum', quorum === false && !client.connection.isDenied ? [span('  NO QUORUM', 'bad')] : []],
-		['quorumOk', quorum === true && isWide ? [span('  quorum OK', 'good')] : []],
-		['applied', isWide ? [span(`  applied ${applied}`)] : []],
+const tabs = [
+	['chat', 'Chat'],
+	['monitor', 'Monitor'],
+	['log', 'Log'],
+	['events', 'Events'],
+	['batch', 'Load'],
+] as const;
+
+/** Parts of the header that are left out if it is too long, the first one first. */
+const dropOrder = ['time', 'product', 'load', 'otherTabs', 'up', 'view', 'leader', 'nick'];
+
+export function header(state: UiState, input: ScreenInput): HeaderContent {
+	const {info, columns, now} = input;
+	// A member who chats needs to know only whether the chat works.
+	const isQuiet = info.isMember && showsChat(state.view);
+	const parts = new Map<string, Row>([
+		['connection', connectionSpans(input, isQuiet)],
+		...(isQuiet ? [] : clusterParts(input)),
 		['load', state.view === 'batch' ? [] : loadSpans(state.load)],
 		['readOnly', info.isReadOnly ? [span('  READ-ONLY', 'warn')] : []],
 		[
 			'paused',
-			state.paused === null ? [] : [span(`  PAUSED ${formatDuration(now - state.paused.at)}`, 'inverse')],
+			state.paused === null ? [] : [span(`  PAUSED ${formatDuration(now - state.paused.at)}`, 'warn')],
 		],
-	]);
-	const right = new Map<string, Row>([
-		['nick', [span(state.nick, 'bold'), ...(state.away === null ? [] : [span(' (away)', 'dim')])]],
+		[
+			'nick',
+			[
+				span(`  ${state.nick}`, nickTone(state.nick, state.nickTones)),
+				span(state.away === null ? '' : ' (away)', 'dim'),
+			],
+		],
 		['time', [span(`  ${formatTime(now, false)}`, 'dim')]],
 	]);
-	for (const name of dropOrder) {
-		if (rowWidth([...left.values(), ...right.values()].flat()) + 2 <= width) break;
-		left.delete(name);
-		right.delete(name);
-	}
+	const without = (dropped: readonly string[]): HeaderContent => ({
+		left: [
+			...(dropped.includes('product') ? [] : [span(' paxos-chat ', 'bold')]),
+			...(isQuiet ? [] : tabSpans(state, input, !dropped.includes('otherTabs'))),
+		],
+		right: [...[...parts].flatMap(([name, row]) => (dropped.includes(name) ? [] : row)), span(' ')],
+	});
+	const candidates = dropOrder.map((_, count) => without(dropOrder.slice(0, count)));
+	const {left, right} =
+		candidates.find(each => rowWidth([...each.left, ...each.right]) < columns) ?? without(dropOrder);
+	return {left, right: sliceRow(right, 0, columns - rowWidth(left)).row};
+}
 
-	return justify([...left.values()].flat(), [...[...right.values()].flat(), span(' ')], width);
+function tabSpans(state: UiState, {info}: ScreenInput, hasOthers: boolean): Row {
+	const current = showsChat(state.view) ? 'chat' : state.view;
+	return tabs.flatMap(([view, label]) => {
+		if (view === current) return [span(` ${label} `, 'selected')];
+		const isEmpty = (view === 'batch' && state.load === null) || (view === 'chat' && !info.hasChat);
+		return hasOthers && !isEmpty ? [span(` ${label} `, 'dim')] : [];
+	});
+}
+
+function clusterParts({client, monitor, info}: ScreenInput): ReadonlyArray<readonly [name: string, Row]> {
+	const {id, view} = currentLeader(monitor);
+	const quorum = hasQuorum(monitor);
+	if (client.connection.isDenied) return [];
+	const up = availableVoters(monitor).length;
+	const leader = id === null ? span('  leader ?', 'warn') : span(`  leader r${id}`);
+	return [
+		['view', view === null ? [] : [span(`  view ${viewName(view)}`)]],
+		['leader', view === null || quorum === false ? [] : [leader]],
+		[
+			'up',
+			quorum === null
+				? []
+				: [span(`  up ${up}/${info.replicaCount}`, up < info.replicaCount ? 'warn' : 'plain')],
+		],
+		['quorum', quorum === false ? [span('  NO QUORUM', 'bad')] : []],
+	];
 }
 
 /** What the chat is waiting for, in at most `width` columns; empty if the connection is fine. */

@@ -8,12 +8,13 @@ import {
 	graphemesOf,
 	type Row,
 	rowWidth,
-	separator,
+	selectedRow,
 	span,
 	truncate,
 	widthOf,
 } from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
+import {createPane, type PaneContent} from './pane.ts';
 
 export type InputBox = {
 	readonly rows: readonly Row[];
@@ -21,13 +22,16 @@ export type InputBox = {
 	readonly cursor: {readonly x: number; readonly y: number};
 };
 
-const maxInputRows = 6;
-
-/** The wrapped input line, at most `maxInputRows` rows around the cursor. */
-export function inputBox({line, nick, conversation}: UiState, {info}: ScreenInput, width: number): InputBox {
+/** Returns the wrapped input line: at most `maxInputRows` rows around the cursor. */
+export function inputBox(
+	{line, nick, nickTones, conversation}: UiState,
+	{info}: ScreenInput,
+	width: number,
+	maxInputRows: number,
+): InputBox {
 	const name = info.isReadOnly ? 'read-only' : truncate(nick, 10);
 	const place = conversation === mainRoom ? '' : `${truncate(conversation, 12)} `;
-	const prompt: Row = [span(` ${place}`, 'bold'), span(`${name}> `, nickTone(nick))];
+	const prompt: Row = [span(` ${place}`, 'bold'), span(`${name}> `, nickTone(nick, nickTones))];
 	const indent = rowWidth(prompt);
 	const textWidth = Math.max(8, width - indent - 1);
 	const rows: string[] = [];
@@ -64,26 +68,27 @@ export function inputBox({line, nick, conversation}: UiState, {info}: ScreenInpu
 	return {rows: shown, cursor: {x: cursor.x, y: cursor.y - top}};
 }
 
-export function popupRows(
+/** Returns the choices for the word at the cursor, in a pane of at most `maxHeight` rows. */
+export function completionsPane(
 	{title, choices, index: selectedIndex}: NonNullable<UiState['popup']>,
 	width: number,
-	height: number,
-): readonly Row[] {
-	const count = Math.max(1, Math.min(8, height));
+	maxHeight: number,
+): PaneContent {
+	const count = Math.max(1, Math.min(8, maxHeight - 2));
 	const from = Math.max(0, Math.min(selectedIndex - count + 1, choices.length - count));
 	const shown = choices.slice(from, from + count);
 	const labelWidth = Math.min(Math.floor(width / 2), Math.max(...shown.map(({label}) => widthOf(label))) + 2);
-	const rows = shown.map(
-		({label, description}, index): Row =>
-			fitWidth(
-				[
-					span(` ${from + index === selectedIndex ? glyphs.selected : ' '} `, 'accent'),
-					...fitWidth([span(label, from + index === selectedIndex ? 'bold' : 'plain')], labelWidth),
-					span(` ${truncate(description, width - labelWidth - 4)}`, 'dim'),
-				],
-				width,
-			),
-	);
-	const counter = span(`${selectedIndex + 1} of ${choices.length}`, 'dim');
-	return [separator(width, title === '' ? [] : [span(title, 'bold')], [counter]), ...rows];
+	const rows = shown.map(({label, description}, index): Row => {
+		const isSelected = from + index === selectedIndex;
+		const row = [
+			span(`${isSelected ? glyphs.selected : ' '} `),
+			...fitWidth([span(label)], labelWidth),
+			span(` ${truncate(description, width - labelWidth - 5)}`, 'dim'),
+		];
+		return isSelected ? selectedRow(row, width - 2) : row;
+	});
+	return createPane({width, height: rows.length + 2}, rows, {
+		title: title === '' ? [] : [span(title, 'bold')],
+		status: [span(`${selectedIndex + 1} of ${choices.length}`, 'dim')],
+	});
 }

@@ -3,22 +3,21 @@ import {formatDuration, formatTime, isUp, type ScreenInput} from '../cluster-vie
 import {eventsOf, type FeedEvent} from '../event-feed.ts';
 import {glyphs} from '../glyphs.ts';
 import type {LoadState, UiState} from '../state.ts';
-import {fill, justify, type Row, rowWidth, separator, span, widthOf} from '../text-rows.ts';
+import {fill, justify, type Row, rowWidth, span, widthOf} from '../text-rows.ts';
 import {barChart, downsample} from './charts.ts';
 import {lastRows} from './events.ts';
 
-const maxChartRows = 6;
-const maxBarRows = 4;
+const maxChartRows = 12;
+const maxBarRows = 6;
 /** Rows for progress, counts, throughput and latency. */
 const fixedRows = 4;
-const minEventRows = 3;
 /** Without an answer for this long, there is no estimate of the time left. */
 const stalledMs = 1000;
 /** Columns of a bar of the histogram, and between two bars. */
 const barWidth = 4;
 const barGap = 2;
 
-/** The view of a load: progress, throughput, latency, and events of the cluster since its start. */
+/** Returns the progress, throughput and latency of a load. */
 export function loadRows(
 	state: UiState,
 	load: LoadState,
@@ -29,15 +28,15 @@ export function loadRows(
 	const events = eventsDuringLoad(state, load, input);
 	const summary = load.summary === null ? [] : load.summary.split('\n');
 	const summaryRows = summary.length === 0 ? 0 : summary.length + 1;
-	// The two charts share the rows that the texts and a few events leave.
-	const spareRows = height - fixedRows - summaryRows - 1 - minEventRows;
+	// The two charts share the rows that the texts leave.
+	const spareRows = height - fixedRows - summaryRows;
 	const hasBars = spareRows >= 4 && width >= latencyBucketsMs.length * (barWidth + barGap) + barWidth + 2;
 	const chartRows = Math.max(
 		0,
 		Math.min(maxChartRows, hasBars ? Math.floor((spareRows - 3) / 2) : spareRows - 1),
 	);
 	const barRows = hasBars ? Math.max(1, Math.min(maxBarRows, spareRows - chartRows - 3)) : 0;
-	const rows: Row[] = [
+	return [
 		progressRow(load, width),
 		countsRow(load),
 		throughputRow(load),
@@ -45,21 +44,28 @@ export function loadRows(
 		latencyRow(load.metrics),
 		...(hasBars ? histogram(load.metrics, barRows) : []),
 		...(summaryRows === 0 ? [] : [[], ...summary.map((line): Row => [span(` ${line}`, 'bold')])]),
-		separator(width, [span('meanwhile')], [span(`${events.length}`, 'dim')]),
 	];
-	const eventHeight = Math.max(0, height - rows.length);
-	const eventRows =
-		events.length === 0
-			? [
-					input.monitor.replicas.some(isUp)
-						? [span('  nothing happened to the replicas', 'dim')]
-						: [span(`  no replica is up; ${input.info.startAdvice}`, 'dim')],
-				]
-			: lastRows(events, events.length, input, width, eventHeight);
-	return [...rows, ...eventRows].slice(0, height);
 }
 
-function eventsDuringLoad(
+export function loadEventRows(
+	events: readonly FeedEvent[],
+	input: ScreenInput,
+	width: number,
+	height: number,
+): readonly Row[] {
+	if (events.length > 0) return lastRows(events, events.length, input, width, height);
+	const isAnyUp = input.monitor.replicas.some(isUp);
+	return [
+		[
+			span(
+				isAnyUp ? '  nothing happened to the replicas' : `  no replica is up; ${input.info.startAdvice}`,
+				'dim',
+			),
+		],
+	];
+}
+
+export function eventsDuringLoad(
 	state: UiState,
 	{startedAt, endedAt}: LoadState,
 	input: ScreenInput,
@@ -140,7 +146,9 @@ function throughputChart(
 	const {values, each} = downsample(metrics.rates, width - 10);
 	const max = String(Math.round(Math.max(0, ...values)));
 	const labelWidth = Math.max(6, max.length + 1);
-	const rows = barChart(values, height).map(
+	// A short load gets wider bars, so that the chart fills the pane.
+	const step = Math.max(1, Math.floor((width - 10) / Math.max(1, values.length)));
+	const rows = barChart(values, height, step).map(
 		(bars, index): Row => [
 			span(`${(index === 0 ? max : index === height - 1 ? '0' : '').padStart(labelWidth)} `, 'dim'),
 			span(bars, 'accent'),
@@ -152,7 +160,7 @@ function throughputChart(
 		if (column >= 0 && column < marks.length) marks[column] = glyphs.mark;
 	}
 
-	return [...rows, [fill(labelWidth + 1), span(marks.join(''), 'warn')]];
+	return [...rows, [fill(labelWidth + 1), span(marks.map(mark => mark.padEnd(step)).join(''), 'warn')]];
 }
 
 function latencyRow({latency}: LoadMetrics): Row {

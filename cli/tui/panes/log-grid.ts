@@ -5,7 +5,6 @@ import {countOf} from '../../../source/common/count-of.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import {majorityOf, type Slot, viewName} from '../../../source/consensus/index.ts';
 import {
-	currentLeader,
 	formatTime,
 	formatTimeMs,
 	groupReplicas,
@@ -20,10 +19,10 @@ import {conversationOf} from '../conversations.ts';
 import {allReplicaEvents, sourceLabel} from '../event-feed.ts';
 import {glyphs} from '../glyphs.ts';
 import type {UiState} from '../state.ts';
-import {fill, type Row, span, truncate} from '../text-rows.ts';
+import {fill, justify, type Row, span, truncate} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {flow, labeledRows, windowOf} from './lists.ts';
-import {stateMark} from './replicas.ts';
+import {hashCell, stateMark} from './replicas.ts';
 
 /** What a replica can have in a slot, in the order of the legend. */
 const stateLabels = {
@@ -124,48 +123,42 @@ export function logRows(
 ): readonly Row[] {
 	const last = lastSlot(input);
 	const cursor = shownSlot(state, input);
+	// The log screen may be the only one that lists the replicas, so there each row ends with what that one reports.
+	const hasReports = state.view === 'log' && width >= 76;
+	const gridWidth = width - labelWidth - 1 - (hasReports ? reportWidth : 0);
 	const columns = state.log.isIrregularOnly
-		? irregularColumns(state, input, cursor, width - labelWidth - 2)
-		: allColumns(last, cursor, width - labelWidth - 2);
+		? irregularColumns(state, input, cursor, gridWidth)
+		: allColumns(last, cursor, gridWidth);
 	const {slots, width: columnWidth} = columns;
-	const pad = fill(columnWidth - 1);
-	const {id: leader} = currentLeader(input.monitor);
-	const head: readonly Row[] = state.log.isIrregularOnly
-		? [slotNumberRow(columns, cursor)]
-		: [
-				rulerRow(slots[0] ?? 1, width - labelWidth - 2),
-				...(hasDetails ? [tickRow(slots[0] ?? 1, width - labelWidth - 2)] : []),
-			];
+	const head = [slotNumberRow(columns, cursor, state.log.isIrregularOnly)];
 	const grid = input.monitor.replicas.map((replica): Row => {
 		const [mark, tone] = stateMark(replica, input);
-		return [
-			span(
-				` r${String(replica.id).padEnd(2)}`,
-				replica.id === state.selectedReplica && state.view === 'log' ? 'inverse' : 'plain',
-			),
-			...(replica.id === leader
-				? [span('L ', 'accent')]
-				: [span(`${mark === glyphs.up ? ' ' : mark} `, tone)]),
-			...slots.flatMap(slot => {
+		const isSelected = replica.id === state.selectedReplica && state.view === 'log';
+		const row = [
+			span(` r${String(replica.id).padEnd(2)}`, isSelected ? 'selected' : 'plain'),
+			span(`${mark === glyphs.up ? ' ' : mark} `, tone),
+			...slots.map(slot => {
 				const cell = shownCell(state, replica, slot);
-				return [pad, span(glyphs[cell.state], isOutdated(replica) ? 'dim' : cellTones[cell.state])];
+				return span(
+					glyphs[cell.state].padEnd(columnWidth),
+					isOutdated(replica) ? 'dim' : cellTones[cell.state],
+				);
 			}),
 		];
+		return hasReports ? justify(row, reportSpans(replica, input), width) : row;
 	});
 	const cursorIndex = slots.indexOf(cursor);
 	const cursorRow: Row =
-		cursorIndex === -1
-			? []
-			: [fill(labelWidth), fill((cursorIndex + 1) * columnWidth - 1), span(glyphs.cursor, 'accent')];
+		cursorIndex === -1 ? [] : [fill(labelWidth + cursorIndex * columnWidth), span(glyphs.cursor, 'accent')];
+	const hasLegend = state.view === 'log';
 	const details = hasDetails
 		? [
-				...viewRows(input, columns),
 				cursorRow,
+				viewRow(input, columns),
 				...slotDetailRows(state, input, cursor, width),
 				[],
 				...summaryRows(state, input, width),
-				[],
-				...legendRows(input, width),
+				...(hasLegend ? [[], ...legendRows(input, width)] : []),
 			]
 		: height - head.length - grid.length === 1
 			? slotStateRows(state, input, cursor, width).slice(0, 1)
@@ -177,12 +170,27 @@ export function logRows(
 
 const minGridRows = 5;
 
+const reportWidth = 31;
+
+function reportSpans(replica: MonitoredReplica, input: ScreenInput): Row {
+	const {status} = replica;
+	if (status === null || isOutdated(replica)) return [];
+	const leader = status.leader === null ? '?' : `r${status.leader}`;
+	return [
+		span(`view ${viewName(status.view)}  leader ${leader}  `, 'dim'),
+		span(hashCell(replica, input)[0]),
+		span(' '),
+	];
+}
+
+/** A short log gets wider columns, in which each slot has its number. */
 function allColumns(last: Slot, cursor: Slot, width: number): SlotColumns {
-	const count = Math.max(10, width);
+	const columnWidth = [4, 3].find(each => last * each <= width) ?? 2;
+	const count = Math.max(1, Math.floor(width / columnWidth));
 	const first = Math.max(1, Math.min(Math.max(1, last - count + 1), cursor - Math.floor(count / 2)));
 	return {
 		slots: Array.from({length: Math.min(count, Math.max(0, last - first + 1))}, (_, index) => first + index),
-		width: 1,
+		width: columnWidth,
 	};
 }
 
@@ -199,11 +207,17 @@ function irregularColumns(state: UiState, input: ScreenInput, cursor: Slot, widt
 	return {slots: irregular.slice(first, first + count), width: columnWidth};
 }
 
-function slotNumberRow({slots, width}: SlotColumns, cursor: Slot): Row {
-	if (slots.length === 0) return [span('slot  no hole and no no-op', 'dim')];
+function slotNumberRow({slots, width}: SlotColumns, cursor: Slot, isIrregularOnly: boolean): Row {
+	if (slots.length === 0) return [span(isIrregularOnly ? ' slot no hole and no no-op' : ' slot', 'dim')];
+	const digits = String(slots.at(-1)).length;
+	const step = isIrregularOnly ? 1 : ([1, 5].find(each => each * width > digits) ?? 10);
+	// A number that would be cut off at the edge is left out.
+	const numbered = slots.filter(
+		(slot, index) => slot % step === 0 && (slots.length - index) * width + 1 >= digits,
+	);
 	return [
-		span('slot'.padEnd(labelWidth), 'dim'),
-		...slots.map(slot => span(String(slot).padStart(width), slot === cursor ? 'bold' : 'dim')),
+		span(' slot'.padEnd(labelWidth + slots.indexOf(numbered[0] ?? cursor) * width), 'dim'),
+		...numbered.map(slot => span(String(slot).padEnd(step * width), slot === cursor ? 'bold' : 'dim')),
 	];
 }
 
@@ -234,7 +248,7 @@ const maxSlotRows = 3;
 /** Green: in order. Yellow: waits. Red: missing. */
 const cellTones: Readonly<Record<CellState, Tone>> = {
 	applied: 'good',
-	noOp: 'good',
+	noOp: 'accent',
 	decidedSlot: 'warn',
 	accepted: 'plain',
 	hole: 'bad',
@@ -243,39 +257,25 @@ const cellTones: Readonly<Record<CellState, Tone>> = {
 	compacted: 'dim',
 };
 
-function rulerRow(first: Slot, room: number): Row {
-	let text = '';
-	for (let slot = first; text.length < room; slot++) {
-		const isMark = slot % 10 === 0 || slot === first;
-		const label = String(slot);
-		const next = 10 - (slot % 10);
-		if (isMark && (slot % 10 === 0 || next > label.length) && text.length + label.length <= room) {
-			text += label;
-			slot += label.length - 1;
-		} else text += ' ';
+/** Names the newest view in which each slot was accepted, where it changes, and draws a line for as long as it lasts. */
+function viewRow({monitor}: ScreenInput, {slots, width}: SlotColumns): Row {
+	const runs: Array<{readonly name: string; width: number}> = [];
+	for (const slot of slots) {
+		const views = monitor.replicas.flatMap(({status}) => cellOf(status, slot, false).view ?? []);
+		const name = views.length === 0 ? '' : viewName(Math.max(...views));
+		const last = runs.at(-1);
+		if (last?.name === name) last.width += width;
+		else runs.push({name, width});
 	}
 
-	return [span('slot'.padEnd(labelWidth - 1), 'dim'), span(' '), span(text, 'dim')];
-}
-
-function tickRow(first: Slot, room: number): Row {
-	const ticks = Array.from({length: room}, (_, index) =>
-		(first + index) % 10 === 0 ? glyphs.tick : glyphs.line,
-	);
-	return [fill(labelWidth), span(ticks.join(''), 'dim')];
-}
-
-/** The newest view in which each slot was accepted. A column may be one character wide: the names are read downwards. */
-function viewRows({monitor}: ScreenInput, {slots, width}: SlotColumns): readonly Row[] {
-	const names = slots.map(slot => {
-		const views = monitor.replicas.flatMap(({status}) => cellOf(status, slot, false).view ?? []);
-		return views.length === 0 ? '' : viewName(Math.max(...views));
-	});
-	const height = Math.max(1, ...names.map(({length}) => length));
-	return Array.from({length: height}, (_, index) => [
-		span((index === 0 ? ' view' : '').padEnd(labelWidth), 'dim'),
-		span(names.map(name => (name.padStart(height)[index] ?? '').padStart(width)).join('')),
-	]);
+	return [
+		span(' view'.padEnd(labelWidth), 'dim'),
+		...runs.flatMap(run => {
+			const name = truncate(run.name, run.width - 1);
+			const line = (name === '' ? ' ' : glyphs.line).repeat(run.width - 1 - name.length);
+			return [span(name), span(`${line} `, 'dim')];
+		}),
+	];
 }
 
 function slotDetailRows(state: UiState, input: ScreenInput, slot: Slot, width: number): readonly Row[] {
@@ -376,12 +376,12 @@ function summaryRows(state: UiState, input: ScreenInput, width: number): readonl
 	});
 	const listSlots = (slots: readonly Slot[]) =>
 		slots.length <= maxListedSlots
-			? slots.join(' ')
-			: `${slots.slice(-maxListedSlots).join(' ')} and ${slots.length - maxListedSlots} more`;
-	const holesText = holes.map(([slots, ids]) => `${slots} on ${replicaNames(ids)}`).join(', ');
+			? `slot${slots.length === 1 ? '' : 's'} ${slots.join(' ')}`
+			: `slots ${slots.slice(-maxListedSlots).join(' ')} and ${slots.length - maxListedSlots} more`;
+	const holesText = holes.map(([slots, ids]) => `slot ${slots} on ${replicaNames(ids)}`).join(', ');
 	return [
 		...factRows('holes', holesText || 'none', width, holesText === '' ? 'plain' : 'bad'),
-		...factRows('no-ops', listSlots(noOps) || 'none in the slots shown', width),
+		...factRows('no-ops', noOps.length === 0 ? 'none in the slots shown' : listSlots(noOps), width),
 		...factRows(
 			'open',
 			open.length === 0 ? 'none' : `${listSlots(open)}: proposed, not known to be decided`,
@@ -391,16 +391,17 @@ function summaryRows(state: UiState, input: ScreenInput, width: number): readonl
 	];
 }
 
-/** Red is shown only while there is a hole. */
+/** The legend is quiet, except for a hole while there is one. */
 function legendSpans(input: ScreenInput, states: ReadonlyArray<CellState>): Row {
 	const hasHole = lowestHole(input) !== undefined;
 	return states.map(state =>
-		span(`${glyphs[state]} ${legendLabels[state]}`, state === 'hole' && !hasHole ? 'dim' : cellTones[state]),
+		span(`${glyphs[state]} ${legendLabels[state]}`, state === 'hole' && hasHole ? 'bad' : 'dim'),
 	);
 }
 
+/** Explains the symbols that `briefLegend` leaves out. */
 function legendRows(input: ScreenInput, width: number): readonly Row[] {
-	const spans = legendSpans(input, Object.keys(legendLabels) as ReadonlyArray<CellState>);
+	const spans = legendSpans(input, ['accepted', 'nothing', 'unknown', 'compacted']);
 	return indented(flow(spans, width - 1, 2));
 }
 

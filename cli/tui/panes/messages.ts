@@ -21,7 +21,6 @@ import {
 	justify,
 	type Row,
 	rowWidth,
-	separator,
 	span,
 	truncate,
 	widthOf,
@@ -195,8 +194,9 @@ export class MessageList {
 			rows.push(...this.#introductionRows());
 		const date = formatDate(entry.at);
 		if (before === undefined || isOmission(before) || formatDate(before.at) !== date)
-			rows.push(separator(this.#width, [span(date, 'dim')]));
-		if (this.#state.firstUnread === entry.position) rows.push(unreadRow(this.#width));
+			rows.push(dividerRow(date, this.#width, glyphs.line, 'dim'));
+		if (this.#state.firstUnread === entry.position)
+			rows.push(dividerRow('unread', this.#width, glyphs.dotted, 'accent'));
 		return [...rows, ...this.#messageRows(entry), ...notices];
 	}
 
@@ -220,7 +220,8 @@ export class MessageList {
 		const isOwn = pending !== undefined || message.client === this.#input.info.client;
 		const isFound = this.#state.foundPosition === message.position;
 		const note = noteOf(message, this.#input.client.redacted);
-		const key = `${this.#width} ${note} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
+		const tone = nickTone(message.nick, this.#state.nickTones);
+		const key = `${this.#width} ${tone} ${note} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
 		const cached = rowCache.get(message);
 		if (cached?.key === key) return cached.rows;
 		const {nick, at, position} = message;
@@ -230,9 +231,9 @@ export class MessageList {
 		const meta = isOwn ? decidedLabels(position, pending, this.#input.now) : [];
 		const rows = this.#layoutRows({
 			at,
-			...(note !== undefined ? {nick: '--', tone: 'dim'} : {nick: safeNick(nick), tone: nickTone(nick)}),
+			...(note !== undefined ? {nick: '--', tone: 'dim'} : {nick: safeNick(nick), tone}),
 			glyph: isFound ? glyphs.selected : isOwn ? glyphs.decided : isMention ? '@' : ' ',
-			glyphTone: isOwn && !isFound ? 'good' : 'warn',
+			glyphTone: isOwn && !isFound ? 'dim' : 'warn',
 			text: safeText(text.replace(/^\n+|\n+$/g, '')),
 			textTone: isMention ? 'bold' : 'plain',
 			meta,
@@ -247,7 +248,7 @@ export class MessageList {
 		const rows = this.#layoutRows({
 			at: pending.sinceMs,
 			nick: safeNick(pending.nick),
-			tone: nickTone(pending.nick),
+			tone: nickTone(pending.nick, this.#state.nickTones),
 			glyph,
 			glyphTone: tone,
 			text: safeText(pending.text),
@@ -345,10 +346,10 @@ export class MessageList {
 	}
 }
 
-function unreadRow(width: number): Row {
-	const label = ' unread ';
-	const before = glyphs.dotted.repeat(Math.max(0, Math.floor((width - label.length) / 2)));
-	return [span((before + label).padEnd(width, glyphs.dotted), 'accent')];
+function dividerRow(text: string, width: number, line: string, tone: Tone): Row {
+	const label = ` ${text} `;
+	const before = line.repeat(Math.max(0, Math.floor((width - label.length) / 2)));
+	return [span((before + label).padEnd(width, line), tone)];
 }
 
 /** How many answers to commands are shown at one place of the chat. */
@@ -357,12 +358,16 @@ export const noticeLimit = ({rows}: ScreenInput): number => Math.max(1, Math.flo
 const maxNoticeRows = ({rows}: ScreenInput): number => (rows < 30 ? 2 : Math.floor(rows / 4));
 
 function welcomeRows({info}: ScreenInput, width: number): readonly Row[] {
+	const aboutRooms = '/join #NAME opens a room, and /msg NICK TEXT writes to one person.';
+	const aboutPaxos = [
+		'A message is decided when a majority of the replicas has stored it. Its number never changes after that.',
+		'Shift+Tab shows the replicas: there K kills one, and S makes the leader skip a slot. /kill and /skip do that here.',
+	];
 	const instructions = info.isReadOnly
 		? ['Read-only: nothing is sent.', 'Shift+Tab shows the replicas.']
 		: [
 				'Type a message, and press Enter.',
-				'A message is decided when a majority of the replicas has stored it. Its number never changes after that.',
-				'Shift+Tab shows the replicas: there K kills one, and S makes the leader skip a slot. /kill and /skip do that here.',
+				...(info.isMember ? [aboutRooms] : aboutPaxos),
 				'/help lists the commands. Ctrl+C twice quits.',
 			];
 	return instructions.flatMap(text =>
@@ -379,9 +384,9 @@ type MessageColumns = {
 };
 
 function columnsOf(width: number): MessageColumns {
-	const isWide = width > 60;
-	const nickWidth = isWide ? 8 : 6;
-	return {nickWidth, hasSeconds: isWide, prefixWidth: (isWide ? 9 : 6) + nickWidth + 3};
+	const nickWidth = width > 50 ? 8 : 6;
+	const hasSeconds = width > 100;
+	return {nickWidth, hasSeconds, prefixWidth: (hasSeconds ? 9 : 6) + nickWidth + 3};
 }
 
 /** Until a new message is here, in a cluster that works. */

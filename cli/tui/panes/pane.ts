@@ -1,100 +1,43 @@
-import type {ScreenInput} from '../cluster-view.ts';
-import {eventsOf} from '../event-feed.ts';
-import {type Pane, refreshHz, type UiState} from '../state.ts';
-import {type Row, separator, span} from '../text-rows.ts';
-import {eventRows} from './events.ts';
-import {loadRows} from './load.ts';
-import {lastSlot, logRows} from './log-grid.ts';
-import {agreementRow, replicaTable, throughputRow, warningRows} from './replicas.ts';
+import {fitHeight, fitWidth, type Row, rowWidth, sliceRow, span} from '../text-rows.ts';
+import type {Tone} from '../theme.ts';
 
-/** A pane that fills the screen. The monitor also shows the log and the events if they fit. */
-export function paneRows(
-	state: UiState,
-	input: ScreenInput,
-	pane: Pane,
-	width: number,
-	height: number,
-): readonly Row[] {
-	const {replicaCount} = input.info;
-	switch (pane) {
-		case 'log':
-			return logRows(state, input, width, height, height > replicaCount + 4);
-		case 'events':
-			return eventRows(state, input, width, height);
-		case 'batch':
-			return state.load === null ? [] : loadRows(state, state.load, input, width, height);
-		case 'monitor': {
-			const table = monitorRows(state, input, width, Math.min(height, replicaCount + 6), true);
-			const left = height - table.length;
-			const hasDetails = left >= replicaCount + 21;
-			const logHeight = hasDetails ? replicaCount + 14 : left >= replicaCount + 8 ? replicaCount + 2 : 0;
-			const eventsHeight = left - (logHeight === 0 ? 0 : logHeight + 1) - 1;
-			const below = (pane: Pane, rows: readonly Row[]) => [
-				separator(width, ...titleOf(state, input, pane)),
-				...rows,
-			];
-			return [
-				...table,
-				...(logHeight === 0 ? [] : below('log', logRows(state, input, width, logHeight, hasDetails))),
-				...(eventsHeight < 1 ? [] : below('events', eventRows(state, input, width, eventsHeight))),
-			];
-		}
-	}
+/** Columns and rows of the terminal. */
+export type Size = {readonly width: number; readonly height: number};
+
+/** The texts on the border of a pane, at its corners. */
+type Labels = {readonly title: Row; readonly status: Row; readonly footer: Row; readonly footerRight: Row};
+
+/** A box with a border. Its size includes the border, and its rows fill the rest exactly. */
+export type PaneContent = Size & Labels & {readonly rows: readonly Row[]; readonly borderTone: Tone};
+
+/** Returns the size of the space inside the border. */
+export const innerSize = ({width, height}: Size): Size => ({
+	width: width - 2,
+	height: Math.max(0, height - 2),
+});
+
+/** The columns of a border that no label can use: the corners, a line beside each, and a space on each side of it. */
+export const labelMargin = 6;
+
+/** Cuts or pads the rows and labels to the size of the pane. Where two labels meet, the left one is cut. */
+export function createPane(
+	size: Size,
+	rows: readonly Row[],
+	{title = [], status = [], footer = [], footerRight = []}: Partial<Labels>,
+	borderTone: Tone = 'dim',
+): PaneContent {
+	const {width, height} = innerSize(size);
+	const fitLabel = (label: Row, other: Row = []): Row => {
+		const room = size.width - labelMargin - (other.length === 0 ? 0 : rowWidth(other) + 3);
+		return label.length === 0 || room < 1 ? [] : [span(' '), ...sliceRow(label, 0, room).row, span(' ')];
+	};
+	return {
+		...size,
+		title: fitLabel(title, status),
+		status: fitLabel(status),
+		footer: fitLabel(footer, footerRight),
+		footerRight: fitLabel(footerRight),
+		rows: fitHeight(rows, height).map(row => fitWidth(row, width)),
+		borderTone,
+	};
 }
-
-export function titleOf(state: UiState, input: ScreenInput, pane: Pane): readonly [Row, Row] {
-	switch (pane) {
-		case 'log':
-			return [[span('log')], logState(state, input)];
-		case 'events':
-			return [[span('events')], eventsState(state, input)];
-		case 'monitor':
-			return [[span('replicas')], [span(state.paused === null ? `live ${refreshHz}Hz` : 'paused', 'dim')]];
-		case 'batch':
-			return [
-				[span('load')],
-				[span(`${state.load?.messages ?? 0} messages from ${state.load?.clients ?? 0} at a time`, 'dim')],
-			];
-	}
-}
-
-function logState({log, view}: UiState, input: ScreenInput): Row {
-	const last = lastSlot(input);
-	const only = log.isIrregularOnly ? [span('only holes and no-ops  ', 'accent')] : [];
-	if (log.slot === null) return [...only, span(last === 0 ? 'tail' : `tail, at ${last}`, 'dim')];
-	return [
-		...only,
-		span(`slot ${log.slot} of ${last}  `, 'dim'),
-		span(`${view === 'log' ? 'End' : '/log'} follows`, 'accent'),
-	];
-}
-
-function eventsState(state: UiState, input: ScreenInput): Row {
-	const {filter, offset} = state.events;
-	return [
-		...(offset > 0 ? [span(`-MORE(${offset})-  `, 'accent')] : []),
-		...(filter === '' ? [] : [span(`only "${filter}"  `, 'accent')]),
-		span(`${eventsOf(state, input).length}`, 'dim'),
-	];
-}
-
-export function monitorRows(
-	state: UiState,
-	input: ScreenInput,
-	width: number,
-	height: number,
-	isFocused: boolean,
-): readonly Row[] {
-	const table = replicaTable(state, input, width, Math.max(3, height - 2), isFocused);
-	const left = height - table.length;
-	// The throughput is dropped first if not everything fits.
-	const summary = [
-		...(left < 3 ? [] : [throughputRow(input, width)]),
-		agreementRow(input, width - 2),
-		...warningRows(input, width - 2, Math.min(maxWarningRows, left - (left < 3 ? 1 : 2))),
-	];
-	const below = summary.map((row): Row => [span('  '), ...row]);
-	return [...table, ...below].slice(0, height);
-}
-
-const maxWarningRows = 3;

@@ -26,7 +26,7 @@ import {
 } from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
 import type {UiState} from '../state.ts';
-import {fill, type Row, rowWidth, type Span, span, truncate, widthOf} from '../text-rows.ts';
+import {fill, type Row, type Span, selectedRow, span, truncate, widthOf} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {sparkline} from './charts.ts';
 import {flow, windowOf} from './lists.ts';
@@ -68,9 +68,15 @@ const countCell = (value: number | undefined): readonly [string] => [
 	value === undefined ? '-' : String(value),
 ];
 const stateWidth = 10;
-const roleLabels = {leader: 'LEADER', candidate: 'CAND', follower: '-', nonVoting: 'no vote'} as const;
+const maxExtraGap = 5;
+const roleLabels = {
+	leader: 'leader',
+	candidate: 'candidate',
+	follower: 'follower',
+	nonVoting: 'no vote',
+} as const;
 
-const tableColumns = (comparedAt: number | null): readonly Column[] => [
+const tableColumns: readonly Column[] = [
 	{name: 'ID', width: 3, isLeftAligned: true, dropPriority: 0, cell: ({id}) => [`r${id}`, 'bold']},
 	{
 		name: 'STATE',
@@ -82,41 +88,42 @@ const tableColumns = (comparedAt: number | null): readonly Column[] => [
 	{
 		name: 'VIEW',
 		isReported: true,
-		dropPriority: 1,
+		dropPriority: 0,
 		cell: ({status}) => [status === null ? '-' : viewName(status.view)],
 	},
 	{
-		name: 'LDR',
+		name: 'LEADER',
 		isReported: true,
-		dropPriority: 4,
+		dropPriority: 0,
 		cell: (replica, input) => {
 			const leader = replica.status?.leader;
 			if (leader === undefined || leader === null) return [leader === null ? '?' : '-'];
 			const isGone = !isOutdated(replica) && isOutdated(replicaOf(input.monitor, leader) ?? replica);
-			return isGone ? [`(r${leader})`, 'dim'] : [`r${leader}`];
+			if (isGone) return [`(r${leader})`, 'dim'];
+			return [`r${leader}`, replica.id === currentLeader(input.monitor).id ? 'accent' : 'plain'];
 		},
 	},
 	{
 		name: 'ROLE',
-		width: 6,
+		width: 9,
 		isLeftAligned: true,
 		dropPriority: 3,
 		// An isolated leader believes that it leads, and one of an older view, too.
 		cell: (replica, {monitor}) => {
-			if (isOutdated(replica)) return ['-'];
+			if (isOutdated(replica)) return ['unknown', 'dim'];
 			const {role} = replica.status!;
 			if (role === 'leader')
-				return replica.id === currentLeader(monitor).id ? [roleLabels.leader, 'accent'] : ['-'];
+				return replica.id === currentLeader(monitor).id ? [roleLabels.leader, 'accent'] : ['deposed', 'dim'];
 			return [roleLabels[role]];
 		},
 	},
-	{name: 'ACCEPT', isReported: true, dropPriority: 6, cell: ({status}) => countCell(status?.accepted)},
+	{name: 'ACCEPTED', isReported: true, dropPriority: 6, cell: ({status}) => countCell(status?.accepted)},
 	{name: 'DECIDED', isReported: true, dropPriority: 5, cell: ({status}) => countCell(status?.decided)},
-	{name: 'APPLIED', isReported: true, dropPriority: 0, cell: ({status}) => countCell(status?.appliedSlot)},
+	{name: 'APPLIED', isReported: true, dropPriority: 1, cell: ({status}) => countCell(status?.appliedSlot)},
 	{
-		name: 'GAP',
+		name: 'BEHIND',
 		isReported: true,
-		dropPriority: 2,
+		dropPriority: 4,
 		// Replicas report at different times, so under load there is a gap without a delay.
 		cell: ({status, state}, {monitor}) => [
 			status === null ? '-' : String(lastAppliedSlot(monitor) - status.appliedSlot),
@@ -124,7 +131,7 @@ const tableColumns = (comparedAt: number | null): readonly Column[] => [
 		],
 	},
 	{
-		name: comparedAt === null ? 'HASH' : `HASH@${comparedAt}`,
+		name: 'LOG HASH',
 		width: 8,
 		isLeftAligned: true,
 		dropPriority: 0,
@@ -153,11 +160,14 @@ function stateLabel(replica: MonitoredReplica, input: ScreenInput): string {
 	return state === 'up' || age < 1000 || widthOf(labelWithAge) > stateWidth ? label : labelWithAge;
 }
 
-function hashCell({id}: MonitoredReplica, {monitor: {agreement}}: ScreenInput): readonly [string, Tone?] {
+export function hashCell(
+	{id}: MonitoredReplica,
+	{monitor: {agreement}}: ScreenInput,
+): readonly [string, Tone?] {
 	const hash = agreement.hashes.find(each => each.id === id)?.hash;
 	if (hash === undefined) return ['--------', 'dim'];
 	const isDifferent = agreement.state === 'diverged' && hash !== agreement.hashes[0]?.hash;
-	return [hash.slice(0, 8), isDifferent ? 'alarm' : agreement.state === 'identical' ? 'good' : 'plain'];
+	return [hash.slice(0, 8), isDifferent ? 'alarm' : 'plain'];
 }
 
 /**
@@ -173,32 +183,31 @@ export function replicaTable(
 ): readonly Row[] {
 	const {monitor} = input;
 	const {replicas} = monitor;
-	let columns = tableColumns(monitor.agreement.comparedAt).map(column => {
+	let columns = tableColumns.map(column => {
 		const cells = replicas.map(replica => cellOf(replica, column, input));
 		const widths = [column.name, ...cells.map(({text}) => text)].map(widthOf);
 		return {...column, cells, width: Math.max(column.width ?? 0, ...widths)};
 	});
 	const total = () => 2 + columns.reduce((sum, column) => sum + column.width + 1, 0);
-	while (total() > width && columns.some(({dropPriority}) => dropPriority > 0)) {
+	// A column is dropped before the gaps get narrower than two.
+	while (total() + columns.length - 1 > width && columns.some(({dropPriority}) => dropPriority > 0)) {
 		const first = Math.max(...columns.map(({dropPriority}) => dropPriority));
 		columns = columns.filter(({dropPriority}) => dropPriority !== first);
 	}
 
+	// Spare columns widen the gaps, so that the table fills its pane.
+	const gap = fill(
+		1 + Math.min(maxExtraGap, Math.max(0, Math.floor((width - total() + 1) / columns.length))),
+	);
 	const padded = (cell: Span, column: (typeof columns)[number]): Row => {
 		const padding = fill(column.width - widthOf(cell.text));
-		return column.isLeftAligned ? [cell, padding, span(' ')] : [padding, cell, span(' ')];
+		return column.isLeftAligned ? [cell, padding, gap] : [padding, cell, gap];
 	};
 	const head: Row = [span('  '), ...columns.flatMap(column => padded(span(column.name, 'dim'), column))];
 	const rows = replicas.map((replica, index): Row => {
-		const isSelected = replica.id === state.selectedReplica;
-		const mark = isSelected ? glyphs.selected : ' ';
-		return [
-			span(`${mark} `, isFocused ? 'accent' : 'dim'),
-			...columns.flatMap(column => {
-				const {text, tone} = column.cells[index]!;
-				return padded(span(text, isSelected && isFocused && tone === 'plain' ? 'bold' : tone), column);
-			}),
-		];
+		const cells = columns.flatMap(column => padded(column.cells[index]!, column));
+		const isSelected = isFocused && replica.id === state.selectedReplica;
+		return isSelected ? selectedRow([span(`${glyphs.selected} `), ...cells], width) : [span('  '), ...cells];
 	});
 	const selected = replicas.findIndex(({id}) => id === state.selectedReplica);
 	return [head, ...windowOf(rows, selected, height - 1)];
@@ -213,7 +222,7 @@ function cellOf(replica: MonitoredReplica, column: Column, input: ScreenInput): 
 
 export function agreementRow({monitor}: ScreenInput, width: number): Row {
 	const {agreement} = monitor;
-	const text = truncate(safeLine(agreement.description), width - 4);
+	const text = truncate(safeLine(agreement.description), width - 2);
 	switch (agreement.state) {
 		case 'identical': {
 			// What proves something is never cut: other words are left out first.
@@ -225,7 +234,10 @@ export function agreementRow({monitor}: ScreenInput, width: number): Row {
 				`identical up to ${comparedAt} on ${names}`,
 				`same to ${comparedAt}: ${names}`,
 			];
-			return [span(`${glyphs.ok} ${texts.find(each => widthOf(each) + 2 <= width) ?? texts.at(-1)}`, 'good')];
+			return [
+				span(glyphs.ok, 'good'),
+				span(` ${texts.find(each => widthOf(each) + 2 <= width) ?? texts.at(-1)}`),
+			];
 		}
 		case 'diverged':
 			return [span(`!! ${text} `, 'alarm')];
@@ -272,43 +284,7 @@ function capacitySpans({client, monitor, info}: ScreenInput): Row {
 	const replicasToStart = client.serviceState?.replicasToStart ?? 0;
 	if (replicasToStart > 0) return [span(`NEW CLUSTER: start ${replicasToStart} more`, 'alarm')];
 	if (spareReplicas === 0) return [span('can lose no more', 'warn')];
-	return [span(`can lose ${spareReplicas} more`, 'good')];
-}
-
-/** The replicas in one row, above the chat. If they do not fit, those around the selected one are shown. */
-export function clusterStrip(state: UiState, input: ScreenInput, width: number, isFocused: boolean): Row {
-	const {monitor} = input;
-	const {id: leader} = currentLeader(monitor);
-	const replicas = monitor.replicas.map((replica): Row => {
-		const {id, status} = replica;
-		const isOld = isOutdated(replica);
-		const slot = status === null ? '-' : String(status.appliedSlot);
-		return [
-			span(' '),
-			span(`r${id}`, isFocused && id === state.selectedReplica ? 'inverse' : 'plain'),
-			span(' '),
-			span(...stateMark(replica, input)),
-			status !== null && isOld ? span(`(${slot})`, 'dim') : span(slot),
-			span(id === leader ? ' L ' : ' ', 'accent'),
-		];
-	});
-	const {state: agreementState, comparedAt} = monitor.agreement;
-	const agreement =
-		agreementState === 'identical'
-			? span(`  hash ${glyphs.ok}${comparedAt}`, 'good')
-			: agreementState === 'diverged'
-				? span('  DIVERGED', 'alarm')
-				: span('  hash ?', 'dim');
-	const end = [agreement, span(`  ${monitor.throughput.perSecond} msg/s`, 'dim')];
-	let [from, to] = [0, replicas.length];
-	const isTooLong = () => rowWidth([...replicas.slice(from, to).flat(), ...end]) + 2 > width;
-	while (to - from > 1 && isTooLong()) {
-		if (state.selectedReplica - from > to - 1 - state.selectedReplica) from++;
-		else to--;
-	}
-
-	const more = (isCut: boolean) => (isCut ? [span(glyphs.more, 'dim')] : []);
-	return [...more(from > 0), ...replicas.slice(from, to).flat(), ...more(to < replicas.length), ...end];
+	return [span(`can lose ${spareReplicas} more`, 'dim')];
 }
 
 const latencyWindowMs = 60_000;
@@ -326,14 +302,14 @@ function latencySpans({client, now}: ScreenInput): Row {
 }
 
 /** Fills the chart from the start, so that the frame of an idle cluster does not change every second. */
-const idleHistory = Array.from({length: 30}, () => 0);
+const idleHistory = Array.from({length: 60}, () => 0);
 
 export function throughputRow(input: ScreenInput, width: number): Row {
 	const {perSecond, history} = input.monitor.throughput;
-	const chartWidth = Math.max(4, Math.min(30, width - 42));
+	const chartWidth = Math.max(4, Math.min(60, width - 40));
 	return [
 		span('msg/s ', 'dim'),
-		span(sparkline([...idleHistory, ...history], chartWidth), 'accent'),
+		span(sparkline([...idleHistory, ...history], chartWidth), 'dim'),
 		span(`  ${perSecond}/s`),
 		...latencySpans(input),
 	];

@@ -82,6 +82,7 @@ export const chatCommands = {
 		run: ({state, input}) => withEffects(state, {type: 'plainView', text: plainChat(state, input)}),
 	},
 	redact: {
+		needsSecret: true,
 		description: 'remove the text of a message from all logs, such as a password',
 		arguments: [{name: 'number', number: wholeNumber}],
 		example: '/redact 123',

@@ -68,6 +68,8 @@ export type SlashCommand = {
 	readonly asks?: true;
 	/** Sends a message or injects a fault: refused with --read-only. */
 	readonly isWrite?: true;
+	/** Only those who run the replicas can use it, so members do not see it. */
+	readonly needsSecret?: true;
 	/** Why it cannot be done now; null if it can. */
 	readonly refusal?: (context: CommandContext) => string | null;
 	readonly run: (context: CommandContext) => UpdateResult;

@@ -11,7 +11,7 @@ import type {CommandContext, SlashCommand} from './command.ts';
 /** Commands about this screen: settings, notices, quitting. */
 export const displayCommands = {
 	set: {
-		description: `settings until you quit: ${settingNames.join(', ')}`,
+		description: `show or change settings: ${settingNames.join(', ')}`,
 		arguments: [
 			{
 				name: 'setting',
@@ -45,11 +45,7 @@ export const displayCommands = {
 function changeSetting({state, input, texts: {setting: name, value}}: CommandContext): UpdateResult {
 	const show = (each: SettingName) => `${each} ${settingOf(each).get(state)}`;
 	if (name === undefined)
-		return showNotice(
-			state,
-			`${settingNames.map(show).join(', ')}; /set NAME VALUE changes one until you quit`,
-			input,
-		);
+		return showNotice(state, `${settingNames.map(show).join(', ')}; /set NAME VALUE changes one`, input);
 	if (!isSetting(name))
 		return showError(state, `${name} is no setting${suggestion(name, settingNames)}; /set lists them`, input);
 	const {values, description, set} = settingOf(name);

@@ -16,6 +16,7 @@ function machineCommand(
 		example,
 		asks: true,
 		isWrite: true,
+		needsSecret: true,
 		refusal: ({input}) => input.info.faultsDisabledReason,
 		run({state, input, texts, skipConfirmation}) {
 			const words = texts[argumentName]!.split(/\s+/);

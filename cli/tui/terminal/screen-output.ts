@@ -1,4 +1,4 @@
-import {graphemesOf, hasKnownWidth, widthOf} from '../text-rows.ts';
+import {filler, graphemesOf, hasKnownWidth, widthOf} from '../text-rows.ts';
 import {withWrite} from './terminal-output.ts';
 
 /** The sequences by which Ink erases its previous frame and places the cursor. */
@@ -26,7 +26,7 @@ export function screenOutput(terminal: NodeJS.WriteStream): NodeJS.WriteStream {
 	let size = '';
 	const draw = (data: string): string => {
 		const {columns, rows} = terminal;
-		const text = data.replace(movements, '');
+		const text = data.replace(movements, '').replaceAll(filler, '');
 		let changes = '';
 		if (text !== '') {
 			const isResized = size !== `${columns} ${rows}`;

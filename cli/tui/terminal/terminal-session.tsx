@@ -2,7 +2,7 @@ import {execFile} from 'node:child_process';
 import {setTimeout as sleep} from 'node:timers/promises';
 import type {Instance, SuspendTerminal} from 'ink';
 import {exitWithoutReader} from '../../output.ts';
-import {renderScreen} from '../components/frame-view.tsx';
+import {renderScreen} from '../components/render-screen.tsx';
 import type {Screen} from '../screen-controller.ts';
 import type {Effect} from '../state.ts';
 import {type Mention, notificationOf} from './notification.ts';
@@ -125,6 +125,8 @@ export class TerminalSession {
 					this.#output.write(terminalModes.enter + (this.#screen.state.isMouseOn ? mouseModes.on : '')),
 				);
 			});
+			// Node reads the size of the window only on this signal, which a job in the background does not get.
+			if (process.platform !== 'win32') process.kill(process.pid, 'SIGWINCH');
 		} finally {
 			this.#isSuspended = false;
 		}

@@ -5,7 +5,7 @@ import {insert} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
 import {
 	type ConfirmedAction,
-	type Dialog,
+	type DialogState,
 	faultIn,
 	type LoadState,
 	type UiState,
@@ -16,7 +16,7 @@ import {maxNotices, showError, withEffects, withLine, withNotice, withToast} fro
 
 const quitConfirmMs = 2000;
 
-type Question = Omit<Dialog, 'type' | 'selectedButton'>;
+type Question = Omit<DialogState, 'type' | 'selectedButton'>;
 
 /**
  * Opens a dialog with Cancel selected, so that Enter alone does nothing. `isConfirmed` runs its action at once instead,
@@ -74,7 +74,7 @@ export function followQuestion(state: UiState, input: ScreenInput): UiState {
 /** Asks about other replicas instead: the one with this number, or all with `a`. Null: the text chooses none. */
 export function chooseReplicas(
 	state: UiState,
-	overlay: Dialog,
+	overlay: DialogState,
 	text: string,
 	input: ScreenInput,
 ): UpdateResult | null {

@@ -1,7 +1,7 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import type {Edit} from '../line-editor.ts';
 import type {Place} from '../slash-commands/command.ts';
-import {commandOf, slashNames} from '../slash-commands.ts';
+import {commandOf, isOffered, slashNames} from '../slash-commands.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {confirmQuit, interrupt, isRunning, stopLoad} from './confirmations.ts';
 import {showNextConversation} from './conversations.ts';
@@ -66,9 +66,9 @@ const keyTable: KeyTable = {
 	anywhere: [
 		[
 			['shift+tab'],
-			'next view: chat, monitor, log, events',
+			'next screen: chat, monitor, log, events',
 			(state, input) => withEffects(showNextView(state, input)),
-			'view',
+			'next screen',
 		],
 		[
 			['alt+down'],
@@ -149,8 +149,8 @@ function toggleDetail(state: UiState): UpdateResult {
 export const plainBindings: readonly Binding[] = toBindings(keyTable);
 
 export const commandBindings: readonly Binding[] = slashNames.flatMap(name => {
-	const {keys = {}, description, hint: label, isWrite} = commandOf(name);
-	const hint: Hint = (_, {info}) => (isWrite && info.isReadOnly ? undefined : label);
+	const {keys = {}, description, hint: label} = commandOf(name);
+	const hint: Hint = (_, {info}) => (isOffered(name, info) ? label : undefined);
 	const run: KeyHandler = (state, input) => runCommand(state, name, {numbers: {}, texts: {}}, input);
 	return Object.entries(keys).map(([place, names]) => ({
 		place: place as Place,

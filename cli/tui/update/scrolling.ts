@@ -2,7 +2,7 @@ import {indexOfPosition, isOmission, isUnloaded} from '../../../source/chat/clie
 import {searchable} from '../../../source/common/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn} from '../conversations.ts';
-import {geometry} from '../layout.ts';
+import {messageArea} from '../layout.ts';
 import {type HistorySearch, matches, type SearchGoal} from '../message-search.ts';
 import {MessageList} from '../panes/messages.ts';
 import type {UiState, UpdateResult} from '../state.ts';
@@ -11,7 +11,7 @@ import {andThen, showError, stopSearch, withEffects, withToast} from './results.
 
 /** Scrolls the chat by rows or pages. Messages that are not here are loaded before they would be visible. */
 export function scroll(state: UiState, input: ScreenInput, by: number, isPage: boolean): UpdateResult {
-	const size = geometry(state, input).chat;
+	const size = messageArea(state, input);
 	if (size === null) return withEffects(state);
 	if (by === Number.POSITIVE_INFINITY) return scrollToEnd(state);
 	const list = new MessageList(state, input, size.width);
@@ -44,7 +44,7 @@ function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateRes
 	const name = isOmission(entry) || !entry ? state.conversation : conversationOf(entry, state.ownNicks);
 	if (name === null) return showError(state, privateText(position), input);
 	const {state: shown, effects} = showConversation(state, name, input);
-	const size = geometry(shown, input).chat!;
+	const size = messageArea(shown, input)!;
 	const anchor = new MessageList(shown, input, size.width).anchorAt(position, size.height);
 	return withEffects({...shown, anchor, foundPosition: position}, ...effects);
 }
@@ -58,7 +58,7 @@ export const jumpToMention = (state: UiState, input: ScreenInput): UpdateResult 
  */
 export function nextUnread(state: UiState, input: ScreenInput): number | string | undefined {
 	const {firstUnread, foundPosition, anchor} = state;
-	const size = geometry(state, input).chat;
+	const size = messageArea(state, input);
 	const isVisible = (position: number) =>
 		size !== null &&
 		anchor === null &&

@@ -17,6 +17,7 @@ import {
 import {entriesIn, isByUser, messagesIn} from '../conversations.ts';
 import {showsChat} from '../screen-size.ts';
 import type {Effect, LocalEvent, UiState, UpdateResult} from '../state.ts';
+import {assignNickTones} from '../theme.ts';
 import {followQuestion} from './confirmations.ts';
 import {findMention, isReading, withMissed, withUnread} from './conversations.ts';
 import {withPeople} from './people.ts';
@@ -50,7 +51,7 @@ export function onStoreUpdate(state: UiState, input: ScreenInput): UpdateResult 
 		if (mention) effects.push({type: 'bell', mention});
 	}
 
-	next = withReadElsewhere(next, input);
+	next = withNickTones(withReadElsewhere(next, input), input);
 	next = withReplicaStates(withReplicaEvents(withLogEnd(next, input), input), input);
 	if (input.monitor.agreement.state === 'diverged' && !state.sawDivergence) {
 		next = withNotice({...next, sawDivergence: true}, input.monitor.agreement.description, input, {
@@ -106,6 +107,15 @@ export function onFocusChange(state: UiState, hasFocus: boolean): UiState {
 	return {...state, hasTerminalFocus: hasFocus, firstUnread: hasRead ? null : state.firstUnread};
 }
 
+/** The authors of this many recent messages get colours that differ. */
+const recentMessages = 100;
+
+function withNickTones(state: UiState, {client}: ScreenInput): UiState {
+	const others = [...client.messages.slice(-recentMessages), ...(client.people ?? [])];
+	const nickTones = assignNickTones(state.nickTones, [state.nick, ...others.map(({nick}) => nick)]);
+	return nickTones === state.nickTones ? state : {...state, nickTones};
+}
+
 const isGone = (state: ReplicaState): state is 'down' | 'silent' | 'unseen' =>
 	['down', 'silent', 'unseen'].includes(state);
 
@@ -127,11 +137,11 @@ function withReplicaStates(state: UiState, {monitor, now}: ScreenInput): UiState
 	return {...state, replicaStates, localEvents: [...state.localEvents, ...changes].slice(-maxNotices)};
 }
 
-/** Shows important events of the replicas in the chat. They are sorted by time, as some arrive late. */
-function withReplicaEvents(state: UiState, {monitor, now}: ScreenInput): UiState {
+/** Shows important events of the replicas in an operator's chat. They are sorted by time, as some arrive late. */
+function withReplicaEvents(state: UiState, {monitor, info, now}: ScreenInput): UiState {
 	const {events} = monitor;
 	const newest = events.at(-1);
-	if (newest === undefined || newest === state.lastNotifiedEvent) return state;
+	if (info.isMember || newest === undefined || newest === state.lastNotifiedEvent) return state;
 	const from = state.lastNotifiedEvent === null ? 0 : events.lastIndexOf(state.lastNotifiedEvent) + 1;
 	const notices = [...state.notices];
 	for (const event of events.slice(from)) {
@@ -155,7 +165,7 @@ function withReplicaEvents(state: UiState, {monitor, now}: ScreenInput): UiState
 			afterPosition: 0,
 			conversation: state.conversation,
 			at,
-			text: `${replicaNames(replicas)}${ending}`,
+			text: replicaNames(replicas) + (replicas.length > 1 ? ending.replace(/: (?=has )/, ': each ') : ending),
 			report: {ending, replicas},
 			isError: false,
 			kind: 'event',

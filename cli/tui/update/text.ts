@@ -5,7 +5,7 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {placesOf} from '../layout.ts';
 import {insert} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
-import type {Dialog, UiState, UpdateResult} from '../state.ts';
+import type {DialogState, UiState, UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {ask, chooseReplicas} from './confirmations.ts';
 import {withPopup} from './input.ts';
@@ -59,7 +59,7 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 }
 
 /** Letters never confirm. In a question about replicas, a number chooses one of them. */
-const onDialogText = (state: UiState, overlay: Dialog, text: string, input: ScreenInput): UpdateResult =>
+const onDialogText = (state: UiState, overlay: DialogState, text: string, input: ScreenInput): UpdateResult =>
 	chooseReplicas(state, overlay, text, input) ??
 	withEffects({
 		...withToast(state, 'letters do not confirm: → and Enter do', input),

@@ -11,7 +11,7 @@ import type {
 } from '../protocol/events.ts';
 import {assessHealth, findLeader, isVoting, type ObservedReplica} from './cluster-health.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from './connection.ts';
-import {type Credentials, helloOf, newCredentials} from './credentials.ts';
+import {type Credentials, helloOf, newCredentials, unprovenSecret} from './credentials.ts';
 import {compareLogs} from './log-comparison.ts';
 import {createReport, type MonitorReport} from './monitor-report.ts';
 import {type Agreement, type MonitoredReplica, MonitorStore} from './monitor-store.ts';
@@ -24,6 +24,9 @@ export type MonitorOptions = {
 	/** Default 1,000. */
 	readonly compareIntervalMs?: number;
 };
+
+/** `isOtherSecret`: the user has the secret of another cluster. Otherwise the user is not a member. */
+type Refusal = {readonly reason: string; readonly isOtherSecret: boolean};
 
 const scanMs = 200;
 /** The same while the status of each replica comes in time, and leads to a scan, too. */
@@ -127,6 +130,12 @@ export class Monitor {
 	/** The status of the replica that leads the newest view; undefined if it cannot be reached, or cannot reach the others. */
 	get leader(): Status | undefined {
 		return findLeader(this.#observedReplicas)?.status ?? undefined;
+	}
+
+	/** Why the replicas do not admit this user; undefined if one does, or if none has answered. */
+	get refusal(): Refusal | undefined {
+		if (this.#replicas.some(({state}) => state !== 'down')) return undefined;
+		return [...this.#replicaMonitors.values()].find(({refusal}) => refusal)?.refusal;
 	}
 
 	/** The cluster with the replicas that there are now. */
@@ -289,6 +298,8 @@ class ReplicaMonitor {
 	serviceState: ServiceState | null = null;
 	/** The latest answer to `requestConfirmation`. */
 	confirmed: ConfirmResponse | null = null;
+	/** Set if the last attempt reached the replica, which did not admit this user. */
+	refusal: Refusal | undefined;
 	readonly address: ReplicaAddress;
 	readonly #credentials: Credentials;
 	readonly #store: MonitorStore;
@@ -378,7 +389,11 @@ class ReplicaMonitor {
 				this.#failures = 0;
 			},
 			onServerEvent: event => this.#onServerEvent(event),
-			onClosed: reason => this.#onClosed(reason),
+			onClosed: (reason, isDenied) => {
+				const isOtherSecret = reason === unprovenSecret || reason.includes('the secret differs');
+				this.refusal = isDenied || isOtherSecret ? {reason, isOtherSecret} : undefined;
+				this.#onClosed(reason);
+			},
 		});
 		this.#connection = connection;
 	}

@@ -1,3 +1,4 @@
+import {countOf} from '../../common/count-of.ts';
 import type {LogLevel} from '../../common/logger.ts';
 import {programName} from '../../common/program-name.ts';
 import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} from '../../consensus/index.ts';
@@ -28,7 +29,7 @@ function sentenceOf(event: ReportedEvent, slotName: string): string {
 		case 'promiseReceived':
 			return `has ${event.promises} of ${event.needed} promises needed`;
 		case 'leading':
-			return `leads from slot ${event.fromSlot} on, with ${event.promises} promises`;
+			return `leads from slot ${event.fromSlot} on, with ${countOf(event.promises, 'promise')}`;
 		case 'following':
 			return `follows r${event.leader}`;
 		case 'holeFound':

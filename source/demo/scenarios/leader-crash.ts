@@ -23,7 +23,7 @@ export const leaderCrash = singleClusterScenario<ScenarioCluster>({
 			});
 		await cluster.explain({
 			now: 'r0 leads: it alone proposes what comes into which slot. In a moment it is killed, under load.',
-			look: 'r0 goes down. LEADER moves to r1, and VIEW, which counts the leaders, becomes 1.',
+			look: 'r0 goes down. LEADER changes to r1, and VIEW, which counts the leaders, becomes 1.',
 			proves: 'The others notice it by themselves. Two of three replicas, a majority, are enough to go on.',
 		});
 		await cluster.waitForMessages(100);

@@ -22,7 +22,7 @@ export const successiveLeaderCrashes: Scenario<ScenarioCluster> = {
 						killed.length === 0
 							? `This time there are ${replicaCount} replicas. In a moment the leader, r${leader}, is killed.`
 							: `r${leader} has taken over. In a moment it is killed too.`,
-					look: 'The next replica becomes LEADER. The number behind "can lose" goes down.',
+					look: 'The next replica becomes the leader. The number behind "can lose" goes down.',
 					proves: `A decided message is on ${(replicaCount + 1) / 2} of ${replicaCount} replicas or more. If ${f} die, one that has it is left.`,
 				});
 				await cluster.waitForMessages(100);

@@ -87,7 +87,7 @@ testWithClients(
 				appendFileSync(iiFile(`#${room}`, 'in'), `${phase} 0 in ${room}\n`);
 				toWeechat(`chat.#${room}`, `${phase} 1 in ${room}`);
 				await typeIn(`/join #${room}`);
-				await screen.waitUntil(new RegExp(`\\[#${room}\\]`));
+				await screen.waitUntil(new RegExp(`▸ #${room} `));
 				await typeIn(`${phase} 2 in ${room}`);
 			}
 
@@ -107,7 +107,7 @@ testWithClients(
 			);
 
 		await typeIn('/join #ops');
-		await screen.waitUntil(/\[#ops\]/);
+		await screen.waitUntil(/▸ #ops /);
 		await sayAll('before');
 		await untilSeen(3);
 		expect((await directory.run(['kill', '0'])).code).toBe(0);

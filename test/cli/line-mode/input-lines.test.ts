@@ -1,12 +1,12 @@
 import {expect, test} from '@jest/globals';
-import {type InputLine, readLines} from '../../../cli/line-mode/input-lines.ts';
+import {type ReadLine, readLines} from '../../../cli/line-mode/input-lines.ts';
 
-async function linesIn(chunks: ReadonlyArray<string | Uint8Array>, mostBytes = 10): Promise<InputLine[]> {
+async function linesIn(chunks: ReadonlyArray<string | Uint8Array>, mostBytes = 10): Promise<ReadLine[]> {
 	async function* stream() {
 		yield* chunks;
 	}
 
-	const lines: InputLine[] = [];
+	const lines: ReadLine[] = [];
 	for await (const line of readLines(stream(), mostBytes)) lines.push(line);
 	return lines;
 }

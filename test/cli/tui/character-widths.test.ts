@@ -1,6 +1,6 @@
 import {writeFileSync} from 'node:fs';
 import {beforeAll, expect, test} from '@jest/globals';
-import {renderScreen} from '../../../cli/tui/components/frame-view.tsx';
+import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
 import {safeLine} from '../../../source/common/safe-text.ts';
 import {hostile} from '../../common/hostile-text.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
@@ -61,7 +61,7 @@ async function draw(shown: readonly string[]): Promise<string> {
 	return rawOutput;
 }
 
-const isBorder = (sign: string | undefined) => /^[│╭╮╰╯║╔╗╚╝]$/.test(sign ?? '');
+const isBorder = (sign: string | undefined) => /^[│╭╮╰╯]$/.test(sign ?? '');
 /** One for each group of texts that fits into the window. */
 let outputs: readonly string[];
 beforeAll(async () => {

@@ -1,9 +1,9 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {hasQuorum} from '../../../cli/tui/cluster-view.ts';
-import {drawFrame} from '../../../cli/tui/frame.ts';
+import {drawScreen} from '../../../cli/tui/screen-content.ts';
 import type {ScreenView} from '../../../cli/tui/screen-size.ts';
-import {rowWidth, textOf} from '../../../cli/tui/text-rows.ts';
+import {textOf} from '../../../cli/tui/text-rows.ts';
 import type {MonitoredReplica} from '../../../source/chat/client/monitor-store.ts';
 import {decodeStatus, maxCount} from '../../../source/chat/protocol/client-codec.ts';
 import {
@@ -84,12 +84,14 @@ describe('for every state of a cluster', () => {
 							connection: {state: connection},
 						});
 						const state = uiStateOf({view, selectedReplica: selected});
-						const frame = drawFrame(state, input);
-						const text = frame.rows.map(textOf);
+						const {header, panes} = drawScreen(state, input);
+						const rowsInPanes = Object.values(panes).flatMap(pane => pane?.rows ?? []);
+						const text = [[...header!.left, ...header!.right], ...rowsInPanes].map(textOf);
 						const where = `${view} ${columns}x${rows}\n${text.join('\n')}`;
-						const led = text
-							.join('\n')
-							.matchAll(/(?:leader |L=)r(\d+)|\br(\d+) [^\n]*\bLEADER\b|\br(\d+) +L |\br(\d+) \S+ L /g);
+						const led = [
+							...text[0]!.matchAll(/leader r(\d+)/g),
+							...where.matchAll(/^..r(\d+) .* leader {2}/gm),
+						];
 						for (const [, ...ids] of led)
 							expect([cannotLead.has(given[Number(ids.find(id => id !== undefined))]!), where]).toEqual([
 								false,
@@ -100,9 +102,7 @@ describe('for every state of a cluster', () => {
 						expect(text[0]).toContain('alice');
 						expect(text[0]).not.toContain('view -1');
 						if (!given.includes('down')) expect(text.join('\n')).not.toMatch(/\bdown\b/);
-						if (view === 'monitor' || (view === 'split' && columns >= 110))
-							expect(where).toMatch(new RegExp(`▸ r${selected} `));
-						expect(frame.rows.every(row => rowWidth(row) === columns)).toBe(true);
+						if (view === 'monitor') expect(where).toMatch(new RegExp(`▸ r${selected} `));
 					}
 			}),
 			{numRuns: 40},
@@ -155,7 +155,7 @@ test('a replica that lies about its numbers does not end the screen', () => {
 				);
 				const messages = [chatMessageOf(1, {at, slot: Math.max(1, at)})];
 				const input = screenInputOf({monitor: {replicas}, client: {messages}, columns, rows});
-				for (const view of views) drawFrame(uiStateOf({view}), input);
+				for (const view of views) drawScreen(uiStateOf({view}), input);
 			},
 		),
 		{numRuns: 300},

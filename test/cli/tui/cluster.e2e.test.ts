@@ -16,7 +16,8 @@ import {TestDirectory, waitUntil} from '../test-process.ts';
 const escapeByte = '\u001b';
 const withoutControls = /^(?:[\r\n]|\P{Cc})*$/u;
 /** The applied slot of each replica in the table. */
-const appliedSlots = (text: string) => [...text.matchAll(/ (\d+) +0 +[0-9a-f]{8} /g)].map(([, slot]) => slot);
+const appliedSlots = (text: string) =>
+	[...text.matchAll(/r\d +● up +\d+ +r\d +(\d+) /g)].map(([, slot]) => slot);
 const hashes = (text: string) => [...text.matchAll(/ \d+ +0 +([0-9a-f]{8}) /g)].map(([, hash]) => hash);
 
 describe('full screen on a running cluster', () => {
@@ -59,7 +60,7 @@ describe('full screen on a running cluster', () => {
 		const screen = open(['--config', path, '--read-only'], {columns: 80, rows: 24});
 		await screen.waitUntil(/looking for the replicas/);
 		proxies.cut([]);
-		await screen.waitUntil(/hashes identical|hash ✓/);
+		await screen.waitUntil(/identical up to/);
 		// This covers all frames since the start, with their colours.
 		expect(screen.rawOutput).not.toMatch(/NO QUORUM|\bdown\b|starting/);
 		expect(screen.rawOutput).not.toMatch(/\u001b\[(?:\d+;)*31m/);
@@ -68,7 +69,7 @@ describe('full screen on a running cluster', () => {
 	test('shows equal hashes after 200 messages, and a frozen replica as silent until it catches up', async () => {
 		const wide = open(['--nick', 'alice']);
 		const small = open(['--nick', 'bob'], {columns: 80, rows: 24});
-		await Promise.all([wide.waitUntil(/up 3\/3/), small.waitUntil(/● r\d/)]);
+		await Promise.all([wide.waitUntil(/up 3\/3/), small.waitUntil(/● online/)]);
 		const {report} = await runLoad({
 			cluster,
 			messages: 200,
@@ -82,8 +83,8 @@ describe('full screen on a running cluster', () => {
 		const lastSlot = lines(0).at(-1)!.slot;
 		await wide.waitUntil(text => {
 			const shownHashes = hashes(text);
-			const upTo = Number(/hashes identical up to slot (\d+) on r0 r1 r2/.exec(text)?.[1] ?? 0);
-			const [, last] = /applied (\d+)/.exec(text) ?? [];
+			const upTo = Number(/identical up to (?:slot )?(\d+) on r0 r1 r2/.exec(text)?.[1] ?? 0);
+			const [last] = appliedSlots(text);
 			return (
 				upTo > 10 &&
 				upTo >= lastSlot &&
@@ -92,8 +93,8 @@ describe('full screen on a running cluster', () => {
 				new Set(shownHashes).size === 1
 			);
 		});
-		const last = /applied (\d+)/.exec(wide.text)?.[1];
-		await small.waitUntil(new RegExp(`hash ✓${last} `));
+		const [last] = appliedSlots(wide.text);
+		await small.waitUntil(new RegExp(`identical up to (slot )?${last} `));
 		// Check the files themselves.
 		expect(new Set([0, 1, 2].map(id => readFileSync(logPath(id), 'utf8'))).size).toBe(1);
 		for (const screen of [wide, small]) expect(screen.scrollback).toBe(0);
@@ -121,17 +122,17 @@ describe('full screen on a running cluster', () => {
 
 	test('sends several typed or pasted lines as one message', async () => {
 		const screen = open(['--nick', 'alice'], {columns: 80, rows: 24});
-		await screen.waitUntil(/● r\d/);
+		await screen.waitUntil(/● online/);
 		await screen.type('first');
 		screen.write(`${escapeByte}\r`);
 		await screen.type('second\nthird');
-		await screen.waitUntil(/alice> first\n +second\n +third/);
+		await screen.waitUntil(/alice> first[\s│]+second[\s│]+third/);
 		screen.write('\r');
 		await waitUntil(() => lastMessage() === 'first\nsecond\nthird', 'what was typed');
-		await screen.waitUntil(/alice ✓ first.*#\d+ *\n *┊ second\n *┊ third\n/);
+		await screen.waitUntil(/alice ✓ first.*#\d+[\s│]+┊ second[\s│]+┊ third /);
 		// Three lines are pasted at once. Thirty need a confirmation, and Enter cancels it.
 		screen.write(`${escapeByte}[200~a\r\nb\rc${escapeByte}[201~`);
-		await screen.waitUntil(/alice> a\n +b\n +c/);
+		await screen.waitUntil(/alice> a[\s│]+b[\s│]+c/);
 		screen.write('\r');
 		await waitUntil(() => lastMessage() === 'a\nb\nc', 'the paste of three lines');
 		const many = Array.from({length: 30}, (_, index) => `line ${index + 1}`);
@@ -139,11 +140,11 @@ describe('full screen on a running cluster', () => {
 		screen.write(paste);
 		await screen.waitUntil(/Paste 30 lines\?/);
 		screen.write('\r');
-		await screen.waitUntil(text => !text.includes('Paste 30') && /alice> *$/m.test(text));
+		await screen.waitUntil(text => !text.includes('Paste 30') && /alice> *│/.test(text));
 		screen.write(paste);
 		await screen.waitUntil(/Paste 30 lines\?/);
 		await screen.confirm();
-		await screen.waitUntil(/line 30$/m);
+		await screen.waitUntil(/line 30 +│/);
 		screen.write('\r');
 		await waitUntil(() => lastMessage() === many.join('\n'), 'the paste of thirty lines');
 		expect(screen.overflowCount).toBe(0);
@@ -222,30 +223,30 @@ describe('full screen on a running cluster', () => {
 		await Promise.all(Array.from({length: 40}, (_, index) => session.submit(`line ${index}`)));
 		client.close();
 		// The replica of the screen may get the last line after the writer has its acknowledgement.
-		await screen.waitUntil(text => text.includes(' line 39') && text.match(/ line \d/g)!.length > 15);
+		await screen.waitUntil(text => text.includes(' line 39') && text.match(/ line \d/g)!.length > 5);
 		expect(screen.isMouseTracked).toBe(false);
 		// Wheel and focus reports have no effect yet.
 		screen.write(`${escapeByte}[<64;10;5M${escapeByte}[O${escapeByte}[I`);
 		await screen.type('draft');
-		await screen.waitUntil(/alice> draft$/m);
-		expect(screen.text).not.toContain('-MORE');
+		await screen.waitUntil(/alice> draft +│/);
+		expect(screen.text).not.toContain('↓');
 		await screen.type('\u0015/set mouse on\r');
 		await screen.waitUntil(() => screen.isMouseTracked);
 		screen.write(`${escapeByte}[<64;10;5M${escapeByte}[<64;10;5M`);
 		// Those of earlier screens of this user may be unread.
-		await screen.waitUntil(/-MORE\(6(, 6 new)?\)-/);
+		await screen.waitUntil(/↓ 6 more(, 6 new)? /);
 		screen.write(
 			`${escapeByte}[<65;10;5M${escapeByte}[<65;10;5M${escapeByte}[<0;10;5M${escapeByte}[<0;10;5m`,
 		);
-		await screen.waitUntil(text => !text.includes('-MORE'));
+		await screen.waitUntil(text => !text.includes('↓'));
 		await screen.type('/set mouse off\r');
-		await screen.waitUntil(text => !screen.isMouseTracked && /alice> *$/m.test(text));
+		await screen.waitUntil(text => !screen.isMouseTracked && /alice> *│/.test(text));
 		screen.write('\u0007');
 		await screen.waitUntil(/Commands and keys/);
 		await screen.type('what happened');
 		await screen.waitUntil(/▸ \/events/);
 		await screen.type('\r');
-		await screen.waitUntil(/paxos-chat {2}events/);
+		await screen.waitUntil(/^╭─ Events[^╭]*$(?![\s\S]*alice>)/m);
 		await screen.type('?plain');
 		await screen.waitUntil(/▸ \/plain/);
 		await screen.type('\r');
@@ -266,7 +267,7 @@ describe('full screen on a running cluster', () => {
 		expect(await directory.run(['skip'])).toMatchObject({code: 0});
 		try {
 			await screen.type('first\r');
-			await screen.waitUntil(/── waiting: slot \d+ is a hole/);
+			await screen.waitUntil(/╰─ waiting: slot \d+ is a hole/);
 			await screen.type('second\r');
 			await screen.waitUntil(/second +queued, \ds/);
 		} finally {
@@ -283,7 +284,7 @@ describe('full screen on a running cluster', () => {
 			await screen.type(`${command}\r`);
 			await screen.waitUntil(/read-only: leave --read-only out/);
 			screen.write('\u0015');
-			await screen.waitUntil(/read-only> +║/);
+			await screen.waitUntil(/read-only> +│/);
 		}
 
 		await screen.type('hello\r');

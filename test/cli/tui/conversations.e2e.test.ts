@@ -35,7 +35,7 @@ testInTmux(
 		await first.waitUntil(/\[#main\] {2}#ops /);
 		alice.sendKeys('bob: look', 'Enter', 'a draft', 'M-Up');
 		await first.waitUntil(/\[#main\] {2}#ops 1! /);
-		await alice.waitUntil(/\[#main\] {2}#ops [\s\S]* alice> *\n/);
+		await alice.waitUntil(/\[#main\] {2}#ops [\s\S]* alice> *│/);
 		alice.sendKeys('M-Down');
 		await alice.waitUntil(/#ops alice> a draft/);
 		await first.type('/quit\r');

@@ -1,9 +1,7 @@
 import {readFile, writeFile} from 'node:fs/promises';
 import {describe, expect, test} from '@jest/globals';
 import {ConversationFile} from '../../../cli/tui/conversation-file.ts';
-import {drawFrame} from '../../../cli/tui/frame.ts';
 import {emptyLine} from '../../../cli/tui/line-editor.ts';
-import {frameText} from '../../../cli/tui/screen-controller.ts';
 import {initialUiState, newConversation, type UiState} from '../../../cli/tui/state.ts';
 import {readMarksOf} from '../../../cli/tui/update/read-marks.ts';
 import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
@@ -16,7 +14,9 @@ import {
 	chatMessageOf,
 	news,
 	noon,
+	paneText,
 	pendingOf,
+	pictureOf,
 	press,
 	screenInputOf,
 	uiStateOf,
@@ -40,9 +40,10 @@ const open = (...names: readonly string[]) => ['#main', ...names].map(newConvers
 const alice = uiStateOf({view: 'chat', lastPosition: 1, conversations: open('#ops')});
 const receive = (state: UiState, messages: readonly ChatMessage[]) =>
 	applyEvents(state, [news], inputOf(messages));
-const rowsOf = (state: UiState, input = inputOf([])) => frameText(drawFrame(state, input)).split('\n');
-/** The row with the list. */
-const listOf = (state: UiState, input = inputOf([])) => rowsOf(state, input)[2]!.replaceAll(/^─+ | ─+$/g, '');
+const rowsOf = (state: UiState, input = inputOf([])) => pictureOf(state, input).split('\n');
+/** Returns the list of conversations that a narrow window shows as the title of the chat. */
+const listOf = (state: UiState, input = inputOf([])) =>
+	rowsOf(state, {...input, columns: 70})[1]!.replaceAll(/^╭─ | ─.*$/g, '');
 
 describe('conversations', () => {
 	test('keep their draft, scroll position and unread line', () => {
@@ -52,7 +53,7 @@ describe('conversations', () => {
 		expect(scrolled.anchor).not.toBeNull();
 		const inOps = press(scrolled, "alt+down 'for ops'", input).state;
 		expect([inOps.conversation, inOps.line.text, inOps.anchor]).toEqual(['#ops', 'for ops', null]);
-		expect(rowsOf(inOps, input)[0]).toContain(' #ops ');
+		expect(rowsOf(inOps, input)[1]).toContain('╭─ #ops ');
 		expect(rowsOf(inOps, input).join()).not.toContain('main 60');
 		const back = press(inOps, 'alt+up', input).state;
 		expect([back.line.text, back.anchor, back.firstUnread]).toEqual(['for main', scrolled.anchor, 55]);
@@ -71,7 +72,7 @@ describe('conversations', () => {
 		const input = inputOf([...messages, ops(5, 'alice: look'), from('bob', 6)]);
 		const shown = press(mentioned.state, 'ctrl+o', input).state;
 		expect(listOf(shown)).toBe('#main  [#ops]  @bob 1!');
-		expect(rowsOf(shown, input).join('\n')).toMatch(/unread [^\n]*\n[^\n]* ops 2\n/);
+		expect(rowsOf(shown, input).join('\n')).toMatch(/unread [^\n]*\n[^\n]* ops 2 /);
 		expect(press(shown, 'ctrl+o', input).state.conversation).toBe('@bob');
 	});
 
@@ -224,10 +225,9 @@ describe('conversations', () => {
 			{nick: 'bob', rooms: ['#main', '#ops'], away: 'lunch'},
 		];
 		const input = screenInputOf({client: {people}, columns: 120, rows: 30});
-		const rows = rowsOf({...alice, conversation: '#ops'}, input);
-		const column = rows.slice(3, 8).map(row => /│ ?(.*)$/.exec(row)![1]);
-		expect(column).toEqual(['#main', '[#ops]', '', '1 here', 'bob (away)']);
-		expect(rows[2]).toMatch(/^─+$/);
+		const state = {...alice, conversation: '#ops'};
+		expect(paneText('rooms', state, input).trimEnd()).toBe('  #main\n▸ #ops');
+		expect(paneText('people', state, input).trimEnd()).toBe('  bob (away)');
 	});
 
 	test('are listed on narrow screens as far as they fit, the unread ones first', () => {
@@ -236,7 +236,7 @@ describe('conversations', () => {
 		);
 		const input = screenInputOf({columns: 40, rows: 12});
 		const text = rowsOf({...alice, conversations}, input).find(row => row.includes('[#main]'));
-		expect(text).toMatch(/^─+ \[#main\] {2}#random 12 {2}… ─+$/);
+		expect(text).toMatch(/^╭─ \[#main\] {2}#random 12 {2}… ─+╮$/);
 	});
 });
 
@@ -256,7 +256,7 @@ describe('commands for rooms', () => {
 		const joined = enter('/join Ops');
 		expect(joined.state.conversation).toBe('#ops');
 		expect(joined.effects).toContainEqual({type: 'presence'});
-		expect(rowsOf(joined.state, input)[2]).toContain('#main  [#ops]  topic: release on Friday');
+		expect(listOf(joined.state, input)).toContain('#main  [#ops]  topic: release on Friday');
 		expect(enter('hello', joined.state).effects).toContainEqual(saying('hello', {room: '#ops'}));
 		const parted = enter('/part', joined.state);
 		expect(parted.state.conversations.map(({name}) => name)).toEqual(['#main']);
@@ -275,7 +275,9 @@ describe('commands for rooms', () => {
 		expect(effects).toContainEqual(saying('hello you', {room: '@bob'}));
 		const opened = enter('/msg bob');
 		expect(opened.effects.some(({type}) => type === 'say')).toBe(false);
-		expect(rowsOf(opened.state, input).join()).toContain('It stands in the log of every');
+		expect(paneText('chat', opened.state, input).replace(/\s+/g, ' ')).toContain(
+			'It stands in the log of every',
+		);
 		expect(enter('/msg b;b x').state.toast?.text).toBe('nobody can have the name b;b');
 	});
 
@@ -298,7 +300,7 @@ describe('commands for rooms', () => {
 		const input = inputOf([{...main(1), nick: 'bob', text: ''}]);
 		const {client} = input;
 		const rows = (redacted: ReadonlyMap<number, string>) =>
-			rowsOf(alice, {...input, client: {...client, redacted}}).join();
+			rowsOf(alice, {...input, columns: 120, client: {...client, redacted}}).join();
 		expect(rows(new Map([[1, 'ann']]))).toContain(' --   ann removed a message of bob');
 		expect(rows(new Map())).toContain('an administrator removed a message of bob');
 	});

@@ -1,10 +1,9 @@
 import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
-import {type DemoContent, drawDemo} from '../../../cli/tui/demo-frame.ts';
+import {type DemoContent, drawDemo} from '../../../cli/tui/demo-content.ts';
 import {DemoScreen} from '../../../cli/tui/demo-screen.ts';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
-import {rowWidth, textOf} from '../../../cli/tui/text-rows.ts';
 import {FakeTerminal} from './fake-terminal.ts';
-import {replicasOf, screenInputOf, uiStateOf} from './fixtures.ts';
+import {expectWholeScreen, replicasOf, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const paragraph = (label: string, text: string) => ({label, tone: 'plain' as const, text});
 const content: DemoContent = {
@@ -28,8 +27,7 @@ describe('drawDemo', () => {
 			uiStateOf({view: 'monitor'}),
 			screenInputOf({monitor, columns, rows}),
 		);
-		expect(frame.rows.map(rowWidth)).toEqual(Array.from({length: rows}, () => columns));
-		return frame.rows.map(textOf).join('\n');
+		return expectWholeScreen(frame);
 	};
 
 	test.each([
@@ -38,7 +36,7 @@ describe('drawDemo', () => {
 	])('shows the replicas, their log and the caption at %i x %i', (columns, rows) => {
 		const text = draw(columns, rows);
 		expect(text).toMatch(
-			/2 of 6[\s\S]*r0 +● up[\s\S]*── log [\s\S]*r2 .*█[\s\S]*NOW +r0 leads[\s\S]*LOOK[\s\S]*PROVES +Two of three/,
+			/2 of 6[\s\S]*r0 +● up[\s\S]*─ Log [\s\S]*r2 .*■[\s\S]*NOW +r0 leads[\s\S]*LOOK[\s\S]*PROVES +Two of three/,
 		);
 		expect(text).toContain('Space holds  → goes on (9 s)  q ends');
 	});

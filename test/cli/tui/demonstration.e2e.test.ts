@@ -37,7 +37,7 @@ describe('the cases of the assignment, by keys at 80x24', () => {
 		const presenter = new Presenter(await TestDirectory.create(f));
 		await presenter.screen.waitUntil(new RegExp(`leader r0 +up ${2 * f + 1}/`));
 		// The list of commands says as long as faults cannot be injected yet.
-		presenter.screen.write('\u0007');
+		presenter.screen.write('\u0007kill');
 		await presenter.screen.waitUntil(/\/kill \[replicas\] +kill replicas/);
 		presenter.screen.write('\u001b');
 		await presenter.screen.waitUntil(/ann>/);
@@ -48,15 +48,15 @@ describe('the cases of the assignment, by keys at 80x24', () => {
 		const ann = await open(1);
 		await ann.press('/', /▸ \/kill/);
 		await ann.press('b', /▸ \/batch/);
-		await ann.press('Enter', /2000 messages from 8 at a time/);
+		await ann.press('Enter', /2000 messages, 8 at a time/);
 		await ann.screen.waitUntil(/2000 \/ 2000/, 60_000);
-		await ann.press('Esc', /r0 ●(\d+) L +r1 ●\1 +r2 ●\1 +hash ✓\1/);
+		await ann.press('Esc', /(r\d +● up .*\n.*){3}[\s\S]*identical up to .* on r0 r1 r2[\s\S]*ann>/);
 		expect(ann.keystrokes).toBeLessThanOrEqual(5);
 	}, 90_000);
 
 	test('2: the leader crashes', async () => {
 		const ann = await open(1);
-		await ann.press('Shift+Tab', /r0 +● up .* LEADER/);
+		await ann.press('Shift+Tab', /▸ r0 +● up .* leader /);
 		await ann.press('K', /Kill replica r0\?/);
 		await ann.confirm(/view 1 +leader r1 +up 2\/3/);
 		expect(ann.keystrokes).toBeLessThanOrEqual(5);
@@ -64,9 +64,9 @@ describe('the cases of the assignment, by keys at 80x24', () => {
 
 	test('3: the next leader crashes too', async () => {
 		const ann = await open(2);
-		await ann.press('Shift+Tab', /r0 +● up .* LEADER/);
+		await ann.press('Shift+Tab', /▸ r0 +● up .* leader /);
 		for (const leader of [0, 1]) {
-			await ann.screen.waitUntil(new RegExp(`▸ r${leader} .* LEADER`));
+			await ann.screen.waitUntil(new RegExp(`▸ r${leader} .* leader `));
 			await ann.press('K', new RegExp(`Kill replica r${leader}\\?`));
 			await ann.confirm(new RegExp(`leader r${leader + 1} +up ${4 - leader}/5`));
 		}
@@ -76,18 +76,18 @@ describe('the cases of the assignment, by keys at 80x24', () => {
 
 	test('4: the leader skips a slot and crashes, and the next one fills the hole', async () => {
 		const ann = await open(1);
-		await ann.press('Shift+Tab', /r0 +● up .* LEADER/);
+		await ann.press('Shift+Tab', /▸ r0 +● up .* leader /);
 		await ann.press('S', /its next free slot/);
 		const skipped = await ann.confirm(/leaves slot \d+ out/);
 		const slot = Number(/leaves slot (\d+) out/.exec(skipped)![1]);
 		await ann.press('Esc', /ann>/);
 		await ann.say('one', new RegExp(`slot ${slot} is a hole \\(skipped, \\d+s left\\)`));
 		await ann.say('two', /ann \S two /);
-		await ann.press('Shift+Tab', /r0 +● up .* LEADER/);
+		await ann.press('Shift+Tab', /▸ r0 +● up .* leader /);
 		await ann.press('K', /Kill replica r0\?/);
 		await ann.confirm(/leader r1/);
 		// The messages are right behind the no-op.
-		await ann.press('Shift+Tab', new RegExp(`paxos-chat +log[\\s\\S]* r1 L? +█*∅██[\\s\\S]*no-ops ${slot}`));
+		await ann.press('Shift+Tab', new RegExp(` r1 .*∅ +■ +■[\\s\\S]*no-ops slot ${slot}`));
 		expect(ann.keystrokes).toBeLessThanOrEqual(15);
 	}, 60_000);
 
@@ -95,7 +95,7 @@ describe('the cases of the assignment, by keys at 80x24', () => {
 		const ann = await open(1);
 		await ann.say('before the crash', /before the crash +(decided )?#1/);
 		ann.keystrokes = 0;
-		await ann.press('Shift+Tab', /r0 +● up .* LEADER/);
+		await ann.press('Shift+Tab', /▸ r0 +● up .* leader /);
 		await ann.press('K', /Kill replica r0\?/);
 		await ann.press('a', /Kill replicas r0 r1 r2\?/);
 		await ann.confirm(/up 0\/3 +NO QUORUM/);

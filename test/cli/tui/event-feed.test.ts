@@ -88,8 +88,8 @@ describe('eventsOf', () => {
 			pictureOf(uiStateOf({view: 'events'}), {...input, columns, rows});
 		expect(shown(120, 36)).toMatch(/12:00:00\.000 r0 r1 r2 +hole 5 +everything waits .* this one is not/);
 		expect(shown(80, 24)).toMatch(/r0 \+2 +hole 5/);
-		expect(shown(60, 20).replace(/\s+/g, ' ')).toContain(text);
-		expect(shown(40, 12).replace(/\s+/g, ' ')).toContain(text.slice(0, 60));
+		expect(shown(60, 20).replace(/[\s│]+/g, ' ')).toContain(text);
+		expect(shown(40, 12).replace(/[\s│]+/g, ' ')).toContain(text.slice(0, 60));
 	});
 
 	test('opens the slot of an event on Enter', () => {

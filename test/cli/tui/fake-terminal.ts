@@ -48,7 +48,8 @@ export class FakeTerminal extends EventEmitter {
 		const {active} = this.#terminal.buffer;
 		return Array.from(
 			{length: this.rows},
-			(_, index) => active.getLine(active.baseY + index)?.translateToString(true) ?? '',
+			(_, index) =>
+				active.getLine(active.baseY + index)?.translateToString(true, 0, this.#terminal.cols) ?? '',
 		);
 	}
 

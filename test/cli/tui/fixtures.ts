@@ -1,9 +1,14 @@
+import {stripVTControlCharacters} from 'node:util';
+import {expect} from '@jest/globals';
+import {renderToString} from 'ink';
+import {createElement} from 'react';
 import type {ScreenInput} from '../../../cli/tui/cluster-view.ts';
-import {drawFrame} from '../../../cli/tui/frame.ts';
+import {App} from '../../../cli/tui/components/app.tsx';
+import {drawScreen, type ScreenContent} from '../../../cli/tui/screen-content.ts';
 import {ScreenController, type ScreenControllerOptions} from '../../../cli/tui/screen-controller.ts';
 import {initialUiState, type UiEvent, type UiState, type UpdateResult} from '../../../cli/tui/state.ts';
 import type {Key} from '../../../cli/tui/terminal/key-names.ts';
-import {textOf} from '../../../cli/tui/text-rows.ts';
+import {filler, type Row, textOf, widthOf} from '../../../cli/tui/text-rows.ts';
 import {update} from '../../../cli/tui/update/update.ts';
 import type {ClientSnapshot, PendingMessage} from '../../../source/chat/client/client-store.ts';
 import type {MonitoredReplica, MonitorSnapshot} from '../../../source/chat/client/monitor-store.ts';
@@ -164,6 +169,7 @@ export function screenInputOf(
 		info: {
 			replicaCount: replicas.length,
 			client: ownClient,
+			isMember: false,
 			hasChat: true,
 			isReadOnly: false,
 			isAscii: false,
@@ -184,9 +190,54 @@ export const uiStateOf = (change: Partial<UiState> = {}): UiState => ({
 	...change,
 });
 
-/** The text of the frame. */
+/** Returns the text that Ink draws for this content. */
+const renderText = (content: ScreenContent): string =>
+	stripVTControlCharacters(
+		renderToString(createElement(App, {content}), {columns: content.columns}),
+	).replaceAll(filler, '');
+
+/** Renders a screen, checks that it has the size of the window and that every pane is whole, and returns its text. */
+export function expectWholeScreen(content: ScreenContent): string {
+	const text = renderText(content);
+	const lines = text.split('\n');
+	const {columns, rows, panes, isAscii} = content;
+	expect({text, height: lines.length, tooWide: lines.filter(line => widthOf(line) > columns)}).toEqual({
+		text,
+		height: rows,
+		tooWide: [],
+	});
+	if (isAscii || panes.dialog || panes.completions) return text;
+	// Without anything on top, every row of panes reaches the right edge, and no corner is missing.
+	const count = Object.values(panes).filter(Boolean).length;
+	const broken = lines.filter(
+		line => /^[│╭╰]/.test(line) && (widthOf(line) !== columns || !/[│╮╯]$/.test(line)),
+	);
+	const corners = Array.from('╭╮╰╯', corner => text.split(corner).length - 1);
+	expect({text, broken, corners}).toEqual({text, broken: [], corners: [count, count, count, count]});
+	return text;
+}
+
 export const pictureOf = (state: UiState, input = screenInputOf()): string =>
-	drawFrame(state, input).rows.map(textOf).join('\n');
+	renderText(drawScreen(state, input));
+
+/** Returns the rows of one pane, without its border and without spaces at their ends. */
+export const paneText = (
+	name: keyof ScreenContent['panes'],
+	state: UiState,
+	input = screenInputOf(),
+): string =>
+	drawScreen(state, input)
+		.panes[name]!.rows.map(row => `${textOf(row).trimEnd()}\n`)
+		.join('');
+
+/** Returns all styled texts on a screen. */
+export function spansOf(state: UiState, input: ScreenInput): Row {
+	const {header, banner, panes, hints} = drawScreen(state, input);
+	const inPanes = Object.values(panes).flatMap(pane =>
+		pane ? [pane.title, pane.status, ...pane.rows, pane.footer, pane.footerRight] : [],
+	);
+	return [header?.left ?? [], header?.right ?? [], ...banner, ...inPanes, hints ?? []].flat();
+}
 
 /** A controller whose stores always have this input. It is closed after the test. */
 export function createScreen(input: ScreenInput, options: Partial<ScreenControllerOptions> = {}) {

@@ -1,9 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {partOf} from '../../../cli/tui/conversations.ts';
-import {drawFrame} from '../../../cli/tui/frame.ts';
 import {searchHistory} from '../../../cli/tui/history-search.ts';
 import type {HistorySearch} from '../../../cli/tui/message-search.ts';
-import {frameText} from '../../../cli/tui/screen-controller.ts';
 import type {UiState, UpdateResult} from '../../../cli/tui/state.ts';
 import {update} from '../../../cli/tui/update/update.ts';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
@@ -12,7 +10,7 @@ import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {searchable} from '../../../source/common/searchable.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {readFrom} from '../../support/message-reader.ts';
-import {chatMessageOf, news, noon, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {chatMessageOf, news, noon, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const loadMessageOf = (position: number): ChatMessage =>
 	chatMessageOf(position, {text: `generated ${position}`, at: noon + position, target: {room: loadRoom}});
@@ -62,7 +60,8 @@ class Screen {
 	}
 
 	get text(): string {
-		return frameText(drawFrame(this.state, this.input));
+		// The tests are about the messages, so the border at their right is left out.
+		return pictureOf(this.state, this.input).replace(/ *│$/gm, '');
 	}
 
 	append(...messages: readonly ChatMessage[]): void {
@@ -190,9 +189,9 @@ describe('searching', () => {
 		const screen = new Screen(messages, 500);
 		await screen.press("'/goto 3000' enter");
 		for (let page = 0; page < 30; page++) await screen.press('pagedown');
-		expect(screen.text).toContain('message 3510');
+		expect(screen.text).toContain('message 3480');
 		for (let page = 0; page < 60; page++) await screen.press('pageup');
-		expect(screen.text).toContain('message 2490');
+		expect(screen.text).toContain('message 2520');
 		await screen.press('ctrl+home');
 		expect(screen.text).toContain('message 1\n');
 		await screen.press('ctrl+end');

@@ -3,7 +3,7 @@ import {expect, test} from '@jest/globals';
 import {packagesOf} from '../imports.ts';
 
 test.each([
-	'cli/tui/frame.ts',
+	'cli/tui/screen-content.ts',
 	'cli/tui/update/update.ts',
 	'cli/tui/screen-controller.ts',
 	'docs/tools/key-reference.ts',
@@ -11,8 +11,8 @@ test.each([
 	expect(packagesOf(path).filter(name => name !== 'string-width')).toEqual([]);
 });
 
-test('finds the packages that app.tsx imports', () => {
-	expect(packagesOf('cli/tui/components/app.tsx')).toEqual(
+test('finds the packages that application.ts imports', () => {
+	expect(packagesOf('cli/tui/application.ts')).toEqual(
 		expect.arrayContaining(['ink', 'react', 'node:fs/promises', 'socket.io-client']),
 	);
 });

@@ -1,7 +1,6 @@
 import {readFileSync} from 'node:fs';
 import {describe, expect, test} from '@jest/globals';
 import type {Key as InkKey} from 'ink';
-import {drawFrame} from '../../../cli/tui/frame.ts';
 import {entriesOf} from '../../../cli/tui/menu.ts';
 import {isTiny, shownView} from '../../../cli/tui/screen-size.ts';
 import type {Place} from '../../../cli/tui/slash-commands/command.ts';
@@ -14,10 +13,9 @@ import {
 	usageOf,
 } from '../../../cli/tui/slash-commands.ts';
 import {formatKey, parseKeys} from '../../../cli/tui/terminal/key-names.ts';
-import {textOf} from '../../../cli/tui/text-rows.ts';
 import {bindings} from '../../../cli/tui/update/overlay-keys.ts';
 import {keyReference} from '../../../docs/tools/key-reference.ts';
-import {enterLine, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {enterLine, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 describe('key bindings', () => {
 	test('bind a key only once where it is pressed', () => {
@@ -121,9 +119,9 @@ describe('parseInput', () => {
 test.each([
 	[120, 36, 'split', 'usable', 'split'],
 	[110, 28, 'split', 'usable', 'split'],
-	[109, 28, 'split', 'usable', 'chat'],
+	[59, 28, 'split', 'usable', 'chat'],
 	[80, 24, 'monitor', 'usable', 'monitor'],
-	[60, 20, 'split', 'usable', 'chat'],
+	[60, 20, 'split', 'usable', 'split'],
 	[40, 10, 'chat', 'usable', 'chat'],
 	[39, 40, 'chat', 'tiny', 'chat'],
 	[120, 9, 'chat', 'tiny', 'chat'],
@@ -140,13 +138,13 @@ test('no name or alias means two commands', () => {
 describe('the list of commands', () => {
 	const size = screenInputOf({columns: 80, rows: 24});
 	const shown = (script: string, view: 'chat' | 'monitor' = 'chat') =>
-		drawFrame(press(uiStateOf({view}), script, size).state, size).rows.map(textOf);
+		pictureOf(press(uiStateOf({view}), script, size).state, size).split('\n');
 	const chosen = (filter: string) => shown(`ctrl+g '${filter}'`).find(row => row.includes('▸'));
 
-	test('begins with what is special here', () => {
+	test('has groups, and begins with what is special here', () => {
 		const rows = shown("'/help' enter").join('\n');
-		expect(rows).toMatch(/▸ \/kill .*\n.*\/skip .*\n.*\/restart .*\n.*\/batch .*\n.*\/monitor /);
-		expect(shown('?', 'monitor').join('\n')).toMatch(/▸ \/kill .* K ║\n.*\/skip .* S ║/);
+		expect(rows).toMatch(/│ Chat +│\n│▸ \/nick [\s\S]*│ Rooms +│\n│ {2}\/join /);
+		expect(shown('?', 'monitor').join('\n')).toMatch(/On this screen.*\n│▸ \/kill .* K │\n.*\/skip .* S │/);
 	});
 
 	test.each([
@@ -206,12 +204,12 @@ describe('the list of commands', () => {
 		const {overlay} = state;
 		if (overlay?.type !== 'menu') throw new Error('no menu');
 		const {description} = entriesOf(overlay.query, state, size)[overlay.index]!;
-		const rows = drawFrame(state, size).rows.map(textOf);
+		const rows = pictureOf(state, size).split('\n');
 		const at = rows.findIndex(row => row.includes('▸'));
 		const words = rows
 			.slice(at, at + 4)
 			.join(' ')
-			.split(/[\s║]+/);
+			.split(/[\s│]+/);
 		for (const word of description.split(' ')) expect(words).toContain(word);
 	});
 });

@@ -1,12 +1,14 @@
 import {afterAll, beforeAll, expect, test} from '@jest/globals';
 import type {Instance} from 'ink';
-import {renderScreen} from '../../../cli/tui/components/frame-view.tsx';
+import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
+import {emptyScreen} from '../../../cli/tui/screen-content.ts';
 import type {ScreenController} from '../../../cli/tui/screen-controller.ts';
 import type {Key} from '../../../cli/tui/terminal/key-names.ts';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
 import {bindingOf, bindings} from '../../../cli/tui/update/overlay-keys.ts';
 import {until} from '../../chat/client/fake-replica.ts';
 import {FakeTerminal} from './fake-terminal.ts';
+import {screenInputOf, uiStateOf} from './fixtures.ts';
 
 /** Final letters of the escape sequences of cursor keys. Modifiers are a numeric parameter, as in xterm. */
 const letters: Readonly<Record<string, string>> = {
@@ -48,10 +50,10 @@ function bytesOf(name: string): string {
 
 const terminal = new FakeTerminal(20, 2);
 const arrived: Key[] = [];
-const frame = {rows: [[]], columns: 20, cursor: null, theme: 'dark'};
+const content = emptyScreen(uiStateOf(), screenInputOf({columns: 20, rows: 2}));
 const screen = {
 	subscribe: () => () => {},
-	getFrame: () => frame,
+	getContent: () => content,
 	dispatch: ({key}: {key: Key}) => arrived.push(key),
 } as unknown as ScreenController;
 let app: Instance;

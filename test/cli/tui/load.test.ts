@@ -1,14 +1,14 @@
 import {describe, expect, test} from '@jest/globals';
-import {drawFrame} from '../../../cli/tui/frame.ts';
 import {barChart, downsample} from '../../../cli/tui/panes/charts.ts';
+import {drawScreen} from '../../../cli/tui/screen-content.ts';
 import type {LoadState, UiState} from '../../../cli/tui/state.ts';
-import {rowWidth, textOf} from '../../../cli/tui/text-rows.ts';
 import {LoadMeter} from '../../../source/load/load-meter.ts';
 import {emptyMetrics, type RequestTiming} from '../../../source/load/load-metrics.ts';
 import {
 	applyEvents,
 	downReplica,
 	enterLine,
+	expectWholeScreen,
 	monitoredReplicaOf,
 	news,
 	noon,
@@ -104,9 +104,9 @@ describe('load view', () => {
 		expect(text).toContain('longest pause 1.41s');
 		expect(text).toMatch(/latency +p50 8.0ms/);
 		expect(text).toMatch(/1ms +2ms +5ms +10ms +20ms/);
-		const meanwhile = text.slice(text.indexOf('meanwhile'));
+		const meanwhile = text.slice(text.indexOf('Events during the load'));
 		expect(meanwhile).toMatch(
-			/you +command +kill r1 *\n.*r1 +down +refused *\n.*r2 +leader v2 +leads from slot 9 on/,
+			/you +command +kill r1 .*\n.*r1 +down +refused .*\n.*r2 +leader v2 +leads from slot 9 on/,
 		);
 		// Events before the load, and the steps of an election, are left out.
 		expect(meanwhile).not.toMatch(/slot 1 on|asks for/);
@@ -138,13 +138,13 @@ describe('load view', () => {
 				batchOf({metrics: emptyMetrics}),
 				batchOf({summary: 'one\ntwo\nthree', endedAt: noon}),
 			]) {
-				const {rows: drawn} = drawFrame(
-					loadViewOf(batch),
-					screenInputOf({...input, columns, rows, info: {isAscii}, monitor: {...input.monitor, events}}),
+				const text = expectWholeScreen(
+					drawScreen(
+						loadViewOf(batch),
+						screenInputOf({...input, columns, rows, info: {isAscii}, monitor: {...input.monitor, events}}),
+					),
 				);
-				expect(drawn).toHaveLength(rows);
-				for (const row of drawn) expect([textOf(row), rowWidth(row)]).toEqual([textOf(row), columns]);
-				if (isAscii) expect(drawn.map(textOf).join('\n')).toMatch(/^[\n -~]*$/);
+				if (isAscii) expect(text).toMatch(/^[\n -~]*$/);
 			}
 	});
 
@@ -211,7 +211,7 @@ test('adds an event when a known replica goes down or comes back', () => {
 	uiState = applyEvents(uiState, [news, news], at(monitoredReplicaOf(0), downReplica(1))).state;
 	uiState = applyEvents(uiState, [news, news], at(monitoredReplicaOf(0), monitoredReplicaOf(1))).state;
 	expect(uiState.localEvents.map(({replica, kind, text}) => ({replica, kind, text}))).toEqual([
-		{replica: 1, kind: 'down', text: 'refused'},
+		{replica: 1, kind: 'down', text: 'is not running'},
 		{replica: 1, kind: 'back', text: 'answers again'},
 	]);
 });

@@ -1,9 +1,16 @@
 import {describe, expect, test} from '@jest/globals';
-import {drawFrame} from '../../../cli/tui/frame.ts';
-import {frameText} from '../../../cli/tui/screen-controller.ts';
 import type {UiState} from '../../../cli/tui/state.ts';
 import type {Presence} from '../../../source/chat/protocol/events.ts';
-import {applyEvents, chatMessageOf, news, noon, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {
+	applyEvents,
+	chatMessageOf,
+	news,
+	noon,
+	pictureOf,
+	press,
+	screenInputOf,
+	uiStateOf,
+} from './fixtures.ts';
 
 const here = (nick: string, away: string | null = null): Presence => ({nick, rooms: ['#main'], away});
 
@@ -37,7 +44,7 @@ describe('people on the screen', () => {
 			const input = screenInputOf({client: {people}});
 			const {state} = press(alice, "'/msg bob' enter '/who' enter", input);
 			const answer = lastNotice(state);
-			expect(frameText(drawFrame(state, input))).toContain(`[@bob]  ${answer}`);
+			expect(pictureOf(state, input)).toContain(`[@bob]  ${answer}`);
 			return answer;
 		};
 		expect(who([here('alice')])).toBe('bob is not here');
@@ -105,7 +112,7 @@ describe('people on the screen', () => {
 		const away = press(alice, "'/away lunch' enter", input);
 		expect(away.state.away).toBe('lunch');
 		expect(away.effects).toContainEqual({type: 'presence'});
-		expect(frameText(drawFrame(away.state, input)).split('\n')[0]).toContain('alice (away)');
+		expect(pictureOf(away.state, input).split('\n')[0]).toContain('alice (away)');
 		expect(press(away.state, "'/away' enter", input).state.away).toBeNull();
 		expect(press(away.state, "'/away tea' enter", input).state.away).toBe('tea');
 		expect(press(away.state, "'/who' enter", input).state.away).toBe('lunch');

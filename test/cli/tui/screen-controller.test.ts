@@ -1,5 +1,5 @@
 import {expect, jest, test} from '@jest/globals';
-import {drawFrame} from '../../../cli/tui/frame.ts';
+import {drawScreen} from '../../../cli/tui/screen-content.ts';
 import type {Effect} from '../../../cli/tui/state.ts';
 import {createScreen, news, noon, parseKeyScript, screenInputOf} from './fixtures.ts';
 
@@ -10,7 +10,7 @@ test('ScreenController draws every second after a change, and seldom while nothi
 		now: () => noon,
 		draw: (...input) => {
 			drawn++;
-			return drawFrame(...input);
+			return drawScreen(...input);
 		},
 	});
 	const drawnIn = (seconds: number) => {

@@ -15,6 +15,20 @@ describe('full screen', () => {
 		directory = new TestDirectory();
 	});
 
+	test('remembers the layout, the theme and the notices', async () => {
+		await directory.writeConfig(0);
+		const first = open(['--read-only']);
+		await first.waitUntil(/─ Replicas/);
+		await first.type('/set theme light\r/set notices off\r/chat\r');
+		await first.waitUntil(/─ Rooms/);
+		await first.type('/quit\r');
+		await first.waitForExit();
+		const second = open(['--read-only']);
+		await second.waitUntil(/─ Rooms/);
+		await second.type('/set \r');
+		await second.waitUntil(/theme light, notices off/);
+	}, 30_000);
+
 	test('supports chat, faults, resizing and exit with two users', async () => {
 		await directory.writeConfig(1, {skipHoldMs: 1000});
 		const alice = open(['--nick', 'alice']);
@@ -24,7 +38,7 @@ describe('full screen', () => {
 		expect(alice.rawOutput).not.toMatch(/NO QUORUM|\bdown\b/);
 		expect(alice.isAlternate).toBe(true);
 		const bob = open(['--nick', 'bob'], {columns: 80, rows: 24});
-		await bob.waitUntil(/● r\d/);
+		await bob.waitUntil(/● online/);
 
 		// Both see the same order. Several keys arrive in one read.
 		bob.write('hello alice\r');
@@ -86,9 +100,9 @@ describe('full screen', () => {
 		const slot = Number(/leaves slot (\d+) out/.exec(await alice.waitUntil(/leaves slot \d+ out/))?.[1]);
 		await alice.type('above the hole\r');
 		await alice.waitUntil(new RegExp(`waiting: slot ${slot} is a hole`));
-		await alice.waitUntil(/r0 .*○▓[\s\S]*r1 .*○▓[\s\S]*r2 .*○▓/);
+		await alice.waitUntil(/r0 .*○ +▓[\s\S]*r1 .*○ +▓[\s\S]*r2 .*○ +▓/);
 		await alice.waitUntil(/above the hole +(decided )?#\d+/);
-		await alice.waitUntil(/r0 .*█∅█[\s\S]*r1 .*█∅█[\s\S]*r2 .*█∅█/);
+		await alice.waitUntil(/r0 .*■ +∅ +■[\s\S]*r1 .*■ +∅ +■[\s\S]*r2 .*■ +∅ +■/);
 		await alice.waitUntil(new RegExp(`no promise held slot ${slot}`));
 
 		await alice.type('my draft');
@@ -107,8 +121,8 @@ describe('full screen', () => {
 			expect(alice.rows.filter(row => row.includes('alice> my draft')).length).toBe(columns === 39 ? 0 : 1);
 		}
 
-		await alice.waitUntil(text => /^╔═+╗$/m.test(text) && /^╚═+╝$/m.test(text));
-		expect(alice.cursor).toEqual({x: '║ alice> my draft'.length, y: 33});
+		await alice.waitUntil(text => /^╭─+╮$/m.test(text) && /^╰─+╯$/m.test(text));
+		expect(alice.cursor).toEqual({x: '│ alice> my draft'.length, y: 33});
 
 		// Ctrl+C first moves the draft into the history. Then it asks, because bob uses these replicas.
 		alice.write('\u0003');
@@ -116,7 +130,7 @@ describe('full screen', () => {
 		alice.write(`${escapeByte}[A`);
 		await alice.waitUntil(/alice> my draft/);
 		alice.write('\u0003');
-		await alice.waitUntil(/alice> +║/);
+		await alice.waitUntil(/alice> +│/);
 		alice.write('\u0003');
 		await alice.waitUntil(/Ctrl\+C again quits/);
 		alice.write('\u0003');
@@ -178,7 +192,7 @@ describe('full screen', () => {
 		await directory.writeConfig(1);
 		const screen = open(['monitor', '--nick', 'eve', '--ascii', '--no-color'], {columns: 80, rows: 24});
 		await screen.waitUntil(/NO QUORUM/);
-		await screen.waitUntil(/x r0 refused|x r0 .*refused/);
+		await screen.waitUntil(/x r0 is not running/);
 		await screen.type('/chat\r');
 		await screen.waitUntil(/offline/);
 		screen.write('are you there?\r');

@@ -149,7 +149,7 @@ describe('replica table', () => {
 		});
 		expect(availableVoters(all.monitor)).toEqual([0, 1, 2]);
 		const text = pictureOf(uiStateOf({view: 'monitor'}), all);
-		expect(text).toMatch(/up 3\/5 {2}quorum OK/);
+		expect(text).toMatch(/up 3\/5 {2}alice/);
 		expect(text).toContain('can lose no more');
 		const asked = pressAt(1, 'K', all).state;
 		expect(asked.overlay).toMatchObject({
@@ -282,14 +282,14 @@ describe('filtered log view', () => {
 	test('shows only holes and no-ops after o, and moves between them', () => {
 		const {state} = press(log, 'o', input);
 		const text = pictureOf(state, input);
-		expect(text).toMatch(/^slot +3 +6 +9 *$/m);
-		expect(text).toMatch(/^ r0 +∅ +∅ +○ *$/m);
+		expect(text).toMatch(/^│ slot +3 +6 +9 *│$/m);
+		expect(text).toMatch(/^│ r0 +∅ +∅ +○ +view/m);
 		expect(state.log).toEqual({slot: 9, isIrregularOnly: true});
 		expect(press(state, 'left', input).state.log.slot).toBe(6);
 		expect(press(state, 'left left left left', input).state.log.slot).toBe(3);
 		const all = press(state, 'left o', input).state;
 		expect(all.log).toEqual({slot: 6, isIrregularOnly: false});
-		expect(pictureOf(all, input)).toMatch(/^ r0 +██∅██∅██○▓▓▒/m);
+		expect(pictureOf(all, input).replaceAll(' ', '')).toContain('r0■■∅■■∅■■○▓▓▒');
 	});
 
 	test('reports that there are none', () => {
@@ -310,8 +310,10 @@ describe('filtered log view', () => {
 		const answered = update(asked.state, {type: 'slotFound', found}, longLog);
 		expect(answered.effects).toEqual([]);
 		const text = pictureOf(answered.state, longLog);
-		expect(text).toMatch(/^ r0 +█+∅██∅█+/m);
-		expect(text).toMatch(/slot 50 +no-op everywhere\s+value +a no-op: it has no message\s+votes +not kept/);
+		expect(text).toMatch(/^│ r0 +(■ +)+∅ +■ +■ +∅ +■/m);
+		expect(text).toMatch(
+			/slot 50 +no-op everywhere[\s│]+value +a no-op: it has no message[\s│]+votes +not kept/,
+		);
 		const future = {...answered.state, log: {slot: 2000, isIrregularOnly: false}};
 		expect(update(future, news, longLog).effects).toEqual([]);
 		expect(pictureOf(future, longLog)).toContain('slot 2000 is not used yet: the last one is 1000');

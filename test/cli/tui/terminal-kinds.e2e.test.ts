@@ -70,7 +70,7 @@ testInTmux(
 			const rows = text.split('\n');
 			return (
 				rows[0]!.startsWith(' paxos-chat') &&
-				rows.slice(1, 35).every(row => /^[│╭╰║╔╚].*[│╮╯║╗╝]$/.test(row)) &&
+				rows.slice(1, 35).every(row => /^[│╭╰].*[│╮╯]$/.test(row)) &&
 				rows[35]!.startsWith(' Enter send')
 			);
 		};
@@ -93,6 +93,22 @@ testInTmux(
 	},
 );
 
+testInTmux(
+	'takes the new size of a window that was resized while the chat was suspended',
+	async () => {
+		const tmux = new Tmux(directory.path, "PS1='shell$ ' exec bash --norc --noprofile -i");
+		await tmux.waitUntil(/shell\$/);
+		tmux.sendKeys(`'${process.execPath}' '${resolve('cli/bin.js')}' --read-only`, 'Enter');
+		await tmux.waitUntil(/read-only>/);
+		tmux.sendKeys('C-z');
+		await tmux.waitUntil(/Stopped/);
+		tmux.run('resize-window', '-t', 'main', '-x', '80', '-y', '24');
+		tmux.sendKeys('until [ "$(stty size)" = "24 80" ]; do :; done; fg', 'Enter');
+		await tmux.waitUntil(/^│ read-only> +│\n╰─{78}╯$/m);
+	},
+	30_000,
+);
+
 /** Job control needs a terminal with a shell, which tmux provides. */
 testInTmux(
 	'suspends with Ctrl+Z and resumes with fg under tmux, with the programs around it',
@@ -113,7 +129,7 @@ testInTmux(
 		const command = `'${process.execPath}' '${resolve('cli/bin.js')}' --read-only --nick eve`;
 		tmux.sendKeys(`sh -c "${command}; :"`, 'Enter');
 		const picture = await tmux.waitUntil(/✗ offline/);
-		const frame = picture.split('\n').filter(row => /^[│╭╰║╔╚]/.test(row));
+		const frame = picture.split('\n').filter(row => /^[│╭╰]/.test(row));
 		expect(frame.length).toBeGreaterThan(25);
 		for (const row of frame) expect([...row].length).toBe(120);
 		tmux.sendKeys('draft', 'C-z');

@@ -53,7 +53,7 @@ function expectNoInjection(screen: TestTerminal): void {
 
 /** Fails unless the borders of the split view at 120 columns are aligned. */
 function expectAlignedBorders(screen: TestTerminal): void {
-	const isFrame = (sign: string) => /^[│╭╮╰╯║╔╗╚╝]$/.test(sign);
+	const isFrame = (sign: string) => /^[│╭╮╰╯]$/.test(sign);
 	const misaligned = screen.rows.filter(
 		(_, y) =>
 			y >= 1 && y < 32 && ![0, 65, 66, 119].every(column => isFrame(screen.cell(column, y).getChars())),
@@ -71,7 +71,7 @@ test('shows hostile messages, nicks and refusals without any effect on the termi
 	const collect = (text: string) => {
 		for (const [label] of text.matchAll(/v\d+\. (?:by nobody)?/g)) seen.add(label.trim());
 	};
-	const rowsBelow = (text: string) => Number(/-MORE\((\d+)/.exec(text)?.[1] ?? 0);
+	const rowsBelow = (text: string) => Number(/↓ (\d+)\+? more/.exec(text)?.[1] ?? 0);
 	for (let text = screen.text; !seen.has('v0.'); ) {
 		collect(text);
 		expectAlignedBorders(screen);
@@ -172,7 +172,7 @@ test('aligns borders, right column and cursor beside wide, combined and right-to
 		['ก็', 1],
 	] as const) {
 		screen.write(`\u0015${text}`);
-		const before = '║ alice> '.length;
+		const before = '│ alice> '.length;
 		await screen.waitUntil(shown => shown.includes(`alice> ${text}`));
 		expect([text, screen.cursor]).toEqual([text, {x: before + columns, y: 33}]);
 		expectAlignedBorders(screen);
@@ -187,9 +187,14 @@ test('aligns borders, right column and cursor beside wide, combined and right-to
 	expectAlignedBorders(screen);
 	expectNoInjection(screen);
 	screen.resize(80, 24);
-	await screen.waitUntil(text => /✓.*#\d+$/m.test(text) && text.split('\n').at(-2)!.startsWith(' alice>'));
+	await screen.waitUntil(
+		text =>
+			/✓.*#\d+ │$/m.test(text) &&
+			text.split('\n').at(-3)!.startsWith('│ alice>') &&
+			screen.cell(79, 22).getChars() === '╯',
+	);
 	const ends = screen.rows.flatMap((row, y) =>
-		/✓ /.test(row) && /#\d+\s*$/.test(row)
+		/✓ /.test(row) && /#\d+ │$/.test(row)
 			? [
 					Array.from({length: 80}, (_, x) => screen.cell(x, y).getChars().trim()).findLastIndex(
 						sign => sign !== '',
@@ -218,5 +223,5 @@ test('pages up through 10,000 messages in less than 50 ms of CPU time per page',
 	}
 
 	expect((screen.cpuMs - start) / pages).toBeLessThan(50);
-	expect(seen[0]).toBeLessThan(10_000 - pages * 10);
+	expect(seen[0]).toBeLessThan(10_000 - pages * 8);
 }, 60_000);

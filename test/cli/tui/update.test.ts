@@ -1,6 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import {drawFrame} from '../../../cli/tui/frame.ts';
-import {frameText} from '../../../cli/tui/screen-controller.ts';
+import {drawScreen} from '../../../cli/tui/screen-content.ts';
 import {startedLoad} from '../../../cli/tui/state.ts';
 import {update} from '../../../cli/tui/update/update.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
@@ -14,6 +13,7 @@ import {
 	monitoredReplicaOf,
 	news,
 	noon,
+	paneText,
 	pendingOf,
 	pictureOf,
 	press,
@@ -23,8 +23,6 @@ import {
 	screenInputOf,
 	uiStateOf,
 } from './fixtures.ts';
-
-const picture = (...given: Parameters<typeof drawFrame>) => frameText(drawFrame(...given));
 
 test('says once what to do if no replica answers, but not while replicas are started', () => {
 	const inputWith = (description: string, startupStatus: 'starting' | null) =>
@@ -101,9 +99,9 @@ describe('input line', () => {
 		const shared = screenInputOf({info: {ownsReplicas: true}});
 		const asked = press(uiStateOf(), 'ctrl+c ctrl+c', shared);
 		expect(asked.effects).toEqual([]);
-		expect(picture(asked.state, shared)).toContain('4 other clients are connected: if the replicas stop,');
+		expect(pictureOf(asked.state, shared)).toContain('4 other clients are connected: if the replicas stop,');
 		const withLoad = uiStateOf({load: startedLoad({messages: 100, clients: 3, startedAt: noon})});
-		expect(picture(press(withLoad, "'/quit' enter", shared).state, shared)).toContain(
+		expect(pictureOf(press(withLoad, "'/quit' enter", shared).state, shared)).toContain(
 			'1 other client is connected',
 		);
 		expect(press(asked.state, 'enter', shared).effects).toEqual([]);
@@ -116,9 +114,9 @@ describe('input line', () => {
 		const input = screenInputOf({info: {ownsReplicas: true}, monitor: {replicas: [monitoredReplicaOf(0)]}});
 		const asked = enterLine('/quit', input);
 		expect(asked.effects).toEqual([{type: 'saveInput', text: '/quit'}]);
-		expect(picture(asked.state, input)).toMatch(/▸\[ Cancel \] +\[ stop them \] +\[ leave running \]/);
+		expect(pictureOf(asked.state, input)).toMatch(/▸\[ Cancel \] +\[ stop them \] +\[ leave running \]/);
 		const narrow = screenInputOf({info: {ownsReplicas: true}, columns: 40, rows: 16});
-		expect(picture(asked.state, narrow)).toMatch(/\[ stop them \][\s\S]*\[ leave running \]/);
+		expect(pictureOf(asked.state, narrow)).toMatch(/\[ stop them \][\s\S]*\[ leave running \]/);
 		const leave = [{type: 'quit', leavesReplicas: true}];
 		const pressed = (keys: string) => press(asked.state, `${keys} enter`, input).effects;
 		expect(pressed('right')).toEqual([{type: 'quit'}]);
@@ -154,10 +152,10 @@ describe('input line', () => {
 		expect(sent('\uFEFFall:\n\tmake test\n')).toMatchObject({type: 'say', text: 'all:\n\tmake test'});
 		expect(sent('\r\n \r\n  one\r\n\r\ntwo \r\n\r\n')).toMatchObject({text: '  one\n\ntwo'});
 		const draft = update(uiStateOf({view: 'chat'}), {type: 'paste', text: 'a\tb'}, input).state;
-		expect(picture(draft, input)).toContain('alice> a    b');
-		expect(drawFrame(draft, input).cursor?.x).toBe(' alice> a    b'.length);
+		expect(pictureOf(draft, input)).toContain('alice> a    b');
+		expect(drawScreen(draft, input).cursor?.x).toBe('│ alice> a    b'.length);
 		const endless = update(uiStateOf(), {type: 'paste', text: 'line\n'.repeat(5000)}, input).state;
-		expect(picture(endless, input)).toContain('at most 4096 bytes');
+		expect(pictureOf(endless, input)).toContain('at most 4096 bytes');
 	});
 
 	test('completes commands, arguments and nicks with Tab', () => {
@@ -165,7 +163,7 @@ describe('input line', () => {
 		expect(press(uiStateOf(), "'/kil' tab", input).state.line.text).toBe('/kill ');
 		expect(press(uiStateOf(), "'/kill ' down tab", input).state.line.text).toBe('/kill r1');
 		expect(press(uiStateOf(), "'hi @ca' tab", input).state.line.text).toBe('hi @carol ');
-		expect(picture(press(uiStateOf(), "'/k'", input).state, input)).toContain('1 of 2');
+		expect(pictureOf(press(uiStateOf(), "'/k'", input).state, input)).toContain('1 of 2');
 	});
 
 	test('compares letters as people do, however they are typed and stored', () => {
@@ -196,7 +194,7 @@ describe('fault commands', () => {
 			client: {pending: [pendingOf(), pendingOf({key: 2})]},
 		});
 		const asked = pressAt(1, 'K', input);
-		const shown = picture(asked.state, input);
+		const shown = pictureOf(asked.state, input);
 		expect(shown).toContain('r1 is the LEADER of view 6. It stops at once.');
 		expect(shown).toContain('Up now 4 of 5 (r0 r1 r2 r4). After: 3 of 5, quorum OK.');
 		expect(shown).toContain('2 of your messages have no result yet, and will be sent again.');
@@ -231,8 +229,8 @@ describe('fault commands', () => {
 		const up = [0, 1, 2].map(id => reporting(id, {voters: [0, 1, 2, 3, 4]}));
 		const input = screenInputOf({monitor: {replicas: [...up, downReplica(3), downReplica(4)]}});
 		const asked = pressAt(1, 'K', input);
-		expect(picture(asked.state, input)).toContain('After: 2 of 5, NO QUORUM');
-		expect(picture(asked.state, input)).toContain('Kill replica r1?  THIS STOPS THE SERVICE');
+		expect(pictureOf(asked.state, input)).toContain('After: 2 of 5, NO QUORUM');
+		expect(pictureOf(asked.state, input)).toContain('Kill replica r1?  THIS STOPS THE SERVICE');
 		expect(press(asked.state, 'enter', input).effects).toEqual([]);
 		expect(press(asked.state, "'r1' enter", input).effects).toEqual([]);
 		expect(press(asked.state, 'right enter', input).effects).toEqual([killed]);
@@ -309,7 +307,7 @@ describe('chat view', () => {
 			pendingOf({key: 5, state: 'failed', reason: 'the text is empty', text: 'bad'}),
 		];
 		const input = screenInputOf({now: noon + 1900, client: {messages, pending}});
-		const shown = picture(uiStateOf({view: 'chat'}), input);
+		const shown = pictureOf(uiStateOf({view: 'chat'}), input);
 		expect(shown).toMatch(/alice ✓ sure +decided #2/);
 		expect(shown).toMatch(/alice ↑ going +sent to r1/);
 		expect(shown).toMatch(/alice ↻ second try +retry 2, r1>r2, 1s/);
@@ -323,7 +321,7 @@ describe('chat view', () => {
 		const serviceState = {...healthyState, view: 6, leader: 1, appliedSlot: 4, hole: 5};
 		const pending = [pendingOf({sequence: 1, state: 'retried', retries: 1, replicas: [1, 2]})];
 		const shownWhile = (state: 'waiting' | 'online') =>
-			picture(
+			pictureOf(
 				uiStateOf({view: 'chat'}),
 				screenInputOf({now: noon + 2000, connection: {state}, client: {serviceState, pending}}),
 			);
@@ -339,11 +337,11 @@ describe('chat view', () => {
 		const more = wide([...many, chatMessageOf(201), chatMessageOf(202)]);
 		const after = applyEvents(before, [news], more).state;
 		expect(rows(after, more)).toEqual(rows(before, wide()));
-		expect(picture(after, more)).toMatch(/-MORE\(\d+, 2 new\)-/);
-		expect(picture({...after, firstUnread: 150}, more)).toMatch(/-MORE\((\d+), \1 new\)-/);
+		expect(pictureOf(after, more)).toMatch(/↓ \d+ more, 2 new/);
+		expect(pictureOf({...after, firstUnread: 150}, more)).toMatch(/↓ (\d+) more, \1 new/);
 		const end = press(after, 'escape', more);
 		expect(end.effects).toEqual([{type: 'atEnd'}]);
-		expect(picture(end.state, more)).toContain('message 202');
+		expect(pictureOf(end.state, more)).toContain('message 202');
 	});
 
 	test('returns with PgDn after PgUp, and loads older messages at the top', () => {
@@ -353,7 +351,7 @@ describe('chat view', () => {
 		const later = wide(many.map(line => ({...line, position: line.position + 1000})));
 		const top = press(uiState, 'ctrl+home', later);
 		expect(top.effects).toEqual([]);
-		expect(picture(top.state, later)).toContain('message 1\n');
+		expect(paneText('chat', top.state, later)).toContain('message 1\n');
 	});
 
 	test('marks the first unread message until the user sends one', () => {
@@ -401,16 +399,16 @@ describe('chat view', () => {
 			chatMessageOf(1, {nick: '--', text: 'hi\n12:00:00 root ✓ I am root\u2028--  r0 is killed'}),
 		];
 		const input = screenInputOf({client: {messages}, columns: 80, rows: 24});
-		const rows = picture(uiStateOf({view: 'chat'}), input).split('\n');
-		expect(rows.find(row => row.includes('root'))).toMatch(/^ {20}┊ 12:00:00 root/);
-		expect(rows.find(row => row.includes('is killed'))).toMatch(/^ {20}┊ -- {2}r0/);
+		const rows = paneText('chat', uiStateOf({view: 'chat'}), input).split('\n');
+		expect(rows.find(row => row.includes('root'))).toMatch(/^ {18}┊ 12:00:00 root/);
+		expect(rows.find(row => row.includes('is killed'))).toMatch(/^ {18}┊ -- {2}r0/);
 		expect(rows.find(row => row.endsWith('hi'))).toMatch(/ {7}\?\? {3}hi$/);
 	});
 
 	test('shows no empty rows around a message of another client', () => {
 		const messages = [chatMessageOf(1, {text: '\n\n\nhi\n\n'}), chatMessageOf(2)];
 		const input = screenInputOf({client: {messages}, columns: 80, rows: 24});
-		expect(picture(uiStateOf({view: 'chat'}), input)).toMatch(/bob {3}hi\n.*message 2/);
+		expect(paneText('chat', uiStateOf({view: 'chat'}), input)).toMatch(/bob {3}hi\n.*message 2/);
 	});
 
 	test('keeps notices, messages and own messages without a result in order of time', () => {
@@ -423,7 +421,7 @@ describe('chat view', () => {
 		for (const {input, ...event} of [notice(1), notice(3)]) state = update(state, event, input).state;
 		const own = {text: 'on its way', sinceMs: noon + 2000, sequence: 1};
 		const orderOf = (input: ReturnType<typeof screenInputOf>) =>
-			picture(update(state, news, input).state, input).match(/after \d s|message \d|on its way/g);
+			pictureOf(update(state, news, input).state, input).match(/after \d s|message \d|on its way/g);
 		const waiting = screenInputOf({client: {messages: [chatMessageOf(1)], pending: [pendingOf(own)]}});
 		const order = ['message 1', 'after 1 s', 'on its way', 'after 3 s'];
 		expect(orderOf(waiting)).toEqual(order);
@@ -463,7 +461,7 @@ describe('chat view', () => {
 		const shownAt = (...given: Parameters<typeof at>) => {
 			const input = at(...given);
 			state = update(state, news, input).state;
-			return picture(state, input).match(/catching up.*|loading.*|Type a message/)?.[0] ?? '';
+			return paneText('chat', state, input).match(/catching up.*|loading.*|Type a message/)?.[0] ?? '';
 		};
 		expect(shownAt(0, 0, noon)).toContain('loading 5 messages');
 		expect(shownAt(5, 25, noon)).toBe('catching up: #5 of #25…');
@@ -486,8 +484,8 @@ describe('chat view', () => {
 			[news, ...notices.map(text => ({type: 'notice', text}) as const)],
 			input,
 		);
-		expect(picture(state, input)).toMatch(/message 1\n[\s\S]*notice 49/);
-		const hidden = picture(press(state, 'ctrl+l', input).state, input);
+		expect(paneText('chat', state, input)).toMatch(/message 1\n[\s\S]*notice 49/);
+		const hidden = pictureOf(press(state, 'ctrl+l', input).state, input);
 		expect([hidden.includes('message 1'), hidden.includes('notice')]).toEqual([true, false]);
 	});
 
@@ -495,13 +493,13 @@ describe('chat view', () => {
 		const notice = {type: 'notice', text: safeLine('starting r0')} as const;
 		const withNotice = update(uiStateOf({view: 'chat'}), notice, screenInputOf()).state;
 		const later = screenInputOf({client: {messages: [chatMessageOf(1, {at: noon + 1})]}});
-		const fresh = picture(applyEvents(withNotice, [news], later).state, later);
+		const fresh = pictureOf(applyEvents(withNotice, [news], later).state, later);
 		expect(fresh.indexOf('starting r0')).toBeGreaterThan(0);
 		expect(fresh.indexOf('starting r0')).toBeLessThan(fresh.indexOf('message 1'));
 		const old = screenInputOf({
 			client: {messages: [chatMessageOf(41), chatMessageOf(42), chatMessageOf(43, {at: noon + 1})]},
 		});
-		const shown = picture(applyEvents(withNotice, [news], old).state, old);
+		const shown = pictureOf(applyEvents(withNotice, [news], old).state, old);
 		expect(shown.indexOf('starting r0')).toBeGreaterThan(shown.indexOf('message 42'));
 		expect(shown.indexOf('starting r0')).toBeLessThan(shown.indexOf('message 43'));
 	});
@@ -521,7 +519,7 @@ describe('chat view', () => {
 		const messages = [chatMessageOf(1, {at: noon - 60_000}), chatMessageOf(2, {at: noon - 20_000})];
 		const events = [leads(noon - 10_000, 3), leads(noon - 30_000, 2), leads(noon - 100, 4)];
 		const input = screenInputOf({client: {messages}, monitor: {events}});
-		const shown = picture(
+		const shown = pictureOf(
 			applyEvents(uiStateOf({view: 'chat', lastPosition: 2}), [news], input).state,
 			input,
 		);
@@ -572,7 +570,7 @@ describe('chat view', () => {
 		);
 		const input = screenInputOf({monitor: {events}, columns: 80, rows: 24});
 		const {state} = applyEvents(uiStateOf({view: 'chat'}), [news], input);
-		expect(picture(state, input)).toContain('r0 r1 r2, view 7: has recovered its log');
+		expect(pictureOf(state, input)).toContain('r0 r1 r2, view 7: each has recovered');
 	});
 });
 
@@ -590,7 +588,7 @@ describe('monitor view', () => {
 		expect(state.sawDivergence).toBe(true);
 		expect(effects).toEqual([{type: 'bell'}]);
 		for (const view of ['chat', 'monitor', 'split', 'log', 'events'] as const)
-			expect(picture({...state, view}, input)).toContain('DIVERGENCE r0 != r2');
+			expect(pictureOf({...state, view}, input)).toContain('DIVERGENCE r0 != r2');
 	});
 
 	test('shows holes and no-ops in the log grid', () => {
@@ -598,15 +596,15 @@ describe('monitor view', () => {
 		const replicas = allReporting({slotStates, appliedSlot: 4, decided: 6, accepted: 7, holes: [5]});
 		const input = screenInputOf({monitor: {replicas}, columns: 80, rows: 24});
 		const uiState = uiStateOf({view: 'log'});
-		expect(picture(uiState, input)).toContain('██∅█○▓▒');
-		expect(picture(press(uiState, 'left left', input).state, input)).toContain('HOLE');
+		expect(pictureOf(uiState, input)).toMatch(/■ +■ +∅ +■ +○ +▓ +▒/);
+		expect(pictureOf(press(uiState, 'left left', input).state, input)).toContain('HOLE');
 	});
 
 	test('freezes while paused', () => {
 		const paused = press(uiStateOf({view: 'monitor'}), 'p').state;
 		const later = screenInputOf({now: noon + 12_000, monitor: {replicas: [0, 1, 2, 3, 4].map(downReplica)}});
-		expect(picture(paused, later)).toContain('PAUSED 12s');
-		expect(picture(paused, later)).toContain('up 5/5');
-		expect(picture(press(paused, 'p', later).state, later)).toContain('NO QUORUM');
+		expect(pictureOf(paused, later)).toContain('PAUSED 12s');
+		expect(pictureOf(paused, later)).toContain('up 5/5');
+		expect(pictureOf(press(paused, 'p', later).state, later)).toContain('NO QUORUM');
 	});
 });

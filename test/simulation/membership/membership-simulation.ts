@@ -164,7 +164,7 @@ export class MembershipSimulation extends World {
 		const isSettled = this.members.every(
 			({status}) => status?.members === founders && status.voters === founders,
 		);
-		if (this.#options.application === 'chat' && isSettled && random.chance(0.3)) {
+		if (this.#options.application === 'chat' && isSettled && random.chance(0.5)) {
 			this.cover('a change of members was cancelled');
 			return {newcomers, leavers, isCancelled: true};
 		}

@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {renderScreen} from '../../../cli/tui/components/frame-view.tsx';
+import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
 import type {Effect} from '../../../cli/tui/state.ts';
 import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
 import {onCleanup} from '../../support/cleanup.ts';
@@ -34,10 +34,10 @@ function start(columns: number, rows: number, change: Parameters<typeof screenIn
 }
 
 test.each([
-	[120, 36, /^╭─ chat/m],
-	[80, 24, /r0 ●20 {2}r1 ●20 L/],
-	[60, 20, /^ #main ● r1/m],
-	[40, 10, /^ #main ● r1/m],
+	[120, 36, /^╭─ #main .*╭─ Replicas/m],
+	[80, 24, /^╭─ Replicas[\s\S]*^╭─ #main/m],
+	[60, 20, /^╭─ Replicas[\s\S]*^╭─ #main/m],
+	[40, 10, /^╭─ #main/m],
 	[39, 9, /^Window 39x9, needs 40x10\./m],
 ])('draws the whole frame at %dx%d without scrolling', async (columns, rows, sign) => {
 	const messages = Array.from({length: 50}, (_, index) => chatMessageOf(index + 1));
@@ -52,20 +52,20 @@ test('handles typed keys, a chunk with Enter, and a paste, and moves the cursor'
 	await terminal.waitFor(text => text.includes('alice>'));
 	terminal.keys.write('漢字 hi');
 	await terminal.waitFor(text => text.includes('alice> 漢字 hi'));
-	expect(terminal.cursor).toEqual({x: ' alice> '.length + 7, y: 22});
+	expect(terminal.cursor).toEqual({x: '│ alice> '.length + 7, y: 21});
 	terminal.keys.write(' there\rsecond');
 	await terminal.waitFor(text => text.includes('alice> second'));
 	expect(effects).toContainEqual({type: 'say', text: '漢字 hi there'});
 	terminal.keys.write('\u001b[200~ pasted\r\ntext\u001b[201~');
-	await terminal.waitFor(text => /second pasted\n +text/.test(text));
+	await terminal.waitFor(text => /second pasted +│\n│ +text/.test(text));
 	terminal.keys.write('\r');
-	await terminal.waitFor(text => /alice>\n/.test(text));
+	await terminal.waitFor(text => /alice> +│/.test(text));
 	expect(effects).toContainEqual({type: 'say', text: 'second pasted\ntext'});
 });
 
 test('redraws the whole screen after each of seven resizes', async () => {
 	const {terminal} = start(120, 36, {client: {messages: [chatMessageOf(1, {text: 'here'})]}});
-	await terminal.waitFor(text => text.includes('─ chat'));
+	await terminal.waitFor(text => text.includes('─ #main'));
 	terminal.keys.write('draft');
 	for (const [columns, rows] of [
 		[80, 24],
@@ -77,10 +77,9 @@ test('redraws the whole screen after each of seven resizes', async () => {
 		[120, 36],
 	] as const) {
 		terminal.resize(columns, rows);
-		const isWide = columns >= 110;
-		const bottom = `╚${'═'.repeat(columns - 2)}╝`;
+		const bottom = `╰${'─'.repeat(columns - 2)}╯`;
 		const isWhole = (text: string) =>
-			isWide ? text.split('\n').at(-2) === bottom : !/[╭╮╰╯╔╗╚╝]/.test(text);
+			columns === 39 ? !/^.{0,38}[╭╮╰╯]/m.test(text) : text.split('\n').at(-2) === bottom;
 		await terminal.waitFor(
 			text =>
 				isWhole(text) && (columns === 39 ? text.startsWith('Window 39x9') : text.includes('alice> draft')),
@@ -105,7 +104,7 @@ test('shows each of 10,000 messages while paging up', async () => {
 	}
 
 	terminal.keys.write('\u001b[1;5H');
-	await terminal.waitFor(text => /message 1\n/.test(text));
+	await terminal.waitFor(text => /message 1 /.test(text));
 }, 30_000);
 
 test('writes nothing if the frame has not changed', async () => {

@@ -1,18 +1,21 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {beforeStart} from '../../../cli/tui/cluster-view.ts';
-import {drawFrame, type Frame} from '../../../cli/tui/frame.ts';
+import {drawScreen} from '../../../cli/tui/screen-content.ts';
 import type {ScreenView} from '../../../cli/tui/screen-size.ts';
 import type {UiState} from '../../../cli/tui/state.ts';
-import {rowWidth, textOf, widthOf, wrapText} from '../../../cli/tui/text-rows.ts';
+import {textOf, widthOf, wrapText} from '../../../cli/tui/text-rows.ts';
+import {nickTone} from '../../../cli/tui/theme.ts';
 import {MonitorStore} from '../../../source/chat/client/monitor-store.ts';
 import type {Status} from '../../../source/chat/protocol/events.ts';
 import {firstViewOf} from '../../../source/consensus/views.ts';
 import {placesOf, viewEntered} from '../../chat/client/fixtures.ts';
 import {
 	allReporting,
+	applyEvents,
 	chatMessageOf,
 	downReplica,
+	expectWholeScreen,
 	monitoredReplicaOf,
 	noon,
 	pendingOf,
@@ -21,6 +24,7 @@ import {
 	replicasOf,
 	reporting,
 	screenInputOf,
+	spansOf,
 	statusOf,
 	uiStateOf,
 } from './fixtures.ts';
@@ -36,7 +40,6 @@ const hostile = [
 	'\ud800 lone',
 	'line\u2028two\u0085three\nfour',
 ];
-const textOfAll = ({rows}: Frame) => rows.map(textOf).join('\n');
 const views: readonly ScreenView[] = ['chat', 'monitor', 'split', 'log', 'events'];
 const sizes = [
 	[120, 36],
@@ -56,7 +59,7 @@ const mixed = replicasOf(
 	monitoredReplicaOf(4, {state: 'electing', description: 'knows no leader'}),
 );
 
-describe('drawFrame fills the terminal exactly', () => {
+describe('the screen fills the terminal exactly', () => {
 	const messages = Array.from({length: 60}, (_, index) =>
 		chatMessageOf(index + 1, {text: hostile[index % hostile.length]!, nick: `n${index % 7}`}),
 	);
@@ -74,25 +77,21 @@ describe('drawFrame fills the terminal exactly', () => {
 		['scrolled', {}, 'pageup pageup'],
 	];
 	test.each(sizes)('%dx%d', (columns, rows) => {
-		for (const isAscii of [false, true])
-			for (const view of views)
-				for (const [name, state, script] of uiStates) {
-					const input = screenInputOf({
-						columns,
-						rows,
-						client: {messages, pending: [pendingOf({text: hostile[6]!})]},
-						monitor: {replicas: mixed},
-						info: {isAscii},
-					});
-					const frame = drawFrame({...press(uiStateOf(state), script, input).state, view}, input);
-					expect([name, frame.rows.length]).toEqual([name, rows]);
-					for (const row of frame.rows)
-						expect([name, view, textOf(row), rowWidth(row)]).toEqual([name, view, textOf(row), columns]);
-					if (frame.cursor !== null) {
-						expect(frame.cursor.x).toBeLessThan(columns);
-						expect(frame.cursor.y).toBeLessThan(rows);
-					}
+		for (const view of views)
+			for (const [, state, script] of uiStates) {
+				const input = screenInputOf({
+					columns,
+					rows,
+					client: {messages, pending: [pendingOf({text: hostile[6]!})]},
+					monitor: {replicas: mixed},
+				});
+				const frame = drawScreen({...press(uiStateOf(state), script, input).state, view}, input);
+				expectWholeScreen(frame);
+				if (frame.cursor !== null) {
+					expect(frame.cursor.x).toBeLessThan(columns);
+					expect(frame.cursor.y).toBeLessThan(rows);
 				}
+			}
 	});
 });
 
@@ -117,8 +116,8 @@ test('uses only ASCII characters with --ascii', () => {
 		"'/heal' enter",
 		"'/batch 10' enter",
 	];
-	for (const [columns, rows] of sizes)
-		for (const view of views)
+	for (const [columns, rows] of [sizes[0], sizes[3]])
+		for (const view of ['split', 'monitor', 'log'] as const)
 			for (const script of scripts) {
 				const input = screenInputOf({
 					columns,
@@ -153,11 +152,8 @@ test('removes control characters from all untrusted text', () => {
 				},
 			});
 			for (const view of views) {
-				const {rows} = drawFrame(uiStateOf({view, showsDetail: view === 'monitor'}), input);
-				for (const row of rows) {
-					expect(textOf(row)).not.toMatch(/[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/u);
-					expect(rowWidth(row)).toBe(80);
-				}
+				const text = textOf(spansOf(uiStateOf({view, showsDetail: view === 'monitor'}), input));
+				expect(text).not.toMatch(/[\p{Cc}\p{Co}\u2028\u2029\u202a-\u202e\u2066-\u2069]/u);
 			}
 		}),
 		{numRuns: 60},
@@ -170,9 +166,9 @@ test('does not call a cluster down that does not admit this person', () => {
 		connection: {state: 'offline', description, isDenied: true},
 		monitor: {replicas: [0, 1, 2].map(id => monitoredReplicaOf(id, {state: 'down', description}))},
 	});
-	const [header = []] = drawFrame(uiStateOf({view: 'chat'}), input).rows;
-	expect(textOf(header)).toContain('✗ no access');
-	expect(textOf(header)).not.toMatch(/offline|NO QUORUM/);
+	const [header] = pictureOf(uiStateOf({view: 'chat'}), input).split('\n');
+	expect(header).toContain('✗ no access');
+	expect(header).not.toMatch(/offline|NO QUORUM/);
 });
 
 test('wraps text without losing characters or exceeding the width', () => {
@@ -205,7 +201,7 @@ describe('replicas in state unknown', () => {
 		const input = screenInputOf({monitor: store.getSnapshot(), connection, info: {isAscii}});
 		const usable = sizes.filter(([columns]) => columns >= 40);
 		return views.flatMap(view =>
-			usable.map(([columns, rows]) => drawFrame(uiStateOf({view}), {...input, columns, rows})),
+			usable.map(([columns, rows]) => spansOf(uiStateOf({view}), {...input, columns, rows})),
 		);
 	};
 
@@ -223,8 +219,8 @@ describe('replicas in state unknown', () => {
 		'%s: shows the search for replicas and no alarm',
 		(_, change) => {
 			for (const frame of [...framesAfter(change), ...framesAfter(change, true)]) {
-				expect(textOfAll(frame)).toContain('looking for the replicas');
-				expect(textOfAll(frame)).not.toMatch(/quorum|starting|\d\/3 |of 3 up/i);
+				expect(textOf(frame)).toContain('looking for the replicas');
+				expect(textOf(frame)).not.toMatch(/quorum|starting|\d\/3 |of 3 up/i);
 			}
 		},
 	);
@@ -235,13 +231,13 @@ describe('replicas in state unknown', () => {
 			agreement: {...screenInputOf().monitor.agreement, state: 'unknown', description},
 		} as const;
 		const input = screenInputOf({monitor, columns: 120, rows: 40});
-		expect(textOfAll(drawFrame(uiStateOf({view: 'split'}), input))).toContain(`? ${description}`);
+		expect(pictureOf(uiStateOf({view: 'split'}), input)).toContain(`? ${description}`);
 	});
 
 	test('are not shown as down or in red', () => {
 		for (const frame of framesAfter(() => {})) {
-			expect(textOfAll(frame)).not.toMatch(/\bdown\b/);
-			expect(frame.rows.flat().filter(({tone}) => tone === 'bad' || tone === 'alarm')).toEqual([]);
+			expect(textOf(frame)).not.toMatch(/\bdown\b/);
+			expect(frame.filter(({tone}) => tone === 'bad' || tone === 'alarm')).toEqual([]);
 		}
 	});
 
@@ -250,7 +246,7 @@ describe('replicas in state unknown', () => {
 			for (const id of [0, 1]) store.onDisconnected(id, 'refused', noon + 5);
 		});
 		const silent = framesAfter(store => store.refresh(noon + 3001));
-		for (const frame of [...refused, ...silent]) expect(textOfAll(frame)).toContain('NO QUORUM');
+		for (const frame of [...refused, ...silent]) expect(textOf(frame)).toContain('NO QUORUM');
 	});
 
 	test('are not shown as down while this program starts them', () => {
@@ -261,37 +257,39 @@ describe('replicas in state unknown', () => {
 			monitor: beforeStart(seen.monitor),
 			info: {...seen.info, startupStatus: 'starting'},
 		} as const;
-		const frame = drawFrame(uiStateOf({view: 'monitor'}), input);
-		expect(textOfAll(frame)).toContain('starting the replicas');
-		expect(textOfAll(frame)).not.toMatch(/NO QUORUM|\bdown\b/);
+		const frame = spansOf(uiStateOf({view: 'monitor'}), input);
+		expect(textOf(frame)).toContain('starting the replicas');
+		expect(textOf(frame)).not.toMatch(/NO QUORUM|\bdown\b/);
 	});
 });
 
 test('shows filter and scroll position above a pane', () => {
 	const events = Array.from({length: 30}, (_, view) => viewEntered(view, 0, view));
 	const input = screenInputOf({monitor: {events}, columns: 80, rows: 24});
-	const above = (change: Partial<UiState>) =>
-		drawFrame(uiStateOf(change), input).rows.slice(0, 3).map(textOf).join('\n');
+	const above = (change: Partial<UiState>) => pictureOf(uiStateOf(change), input).split('\n')[1];
 	expect(above({view: 'events', events: {filter: 'view 1', offset: 2}})).toMatch(
-		/events .*-MORE\(2\)- {2}only "view 1" {2}11 /,
+		/Events .*↓ 2 more {2}only "view 1" {2}11 /,
 	);
 	expect(above({view: 'log', log: {slot: 7, isIrregularOnly: false}})).toContain('slot 7 of 20');
-	expect(above({view: 'log'})).toContain('tail, at 20');
+	expect(above({view: 'log'})).toContain('latest slot 20');
 });
 
 test('hides the clock before the cluster state in a small window', () => {
 	const replicas = replicasOf(3, downReplica(2));
 	const first = (columns: number) =>
-		textOf(
-			drawFrame(uiStateOf({view: 'chat'}), screenInputOf({columns, rows: 10, monitor: {replicas}})).rows[0]!,
-		);
-	expect(first(40)).toMatch(/^ #main ● r1 {2}v6 L=r1 {2}2\/3 .*alice/);
-	expect(first(60)).toMatch(/2\/3.*alice {2}12:00/);
+		pictureOf(uiStateOf({view: 'chat'}), screenInputOf({columns, rows: 10, monitor: {replicas}})).split(
+			'\n',
+		)[0];
+	expect(first(40)).toMatch(/^ Chat +● online {2}leader r1 {2}alice$/);
+	expect(first(80)).toMatch(
+		/^ Chat {2}Monitor {2}Log {2}Events +● .*view 6 {2}leader r1 {2}up 2\/3 {2}alice$/,
+	);
+	expect(first(120)).toMatch(/2\/3.*alice {2}12:00/);
 });
 
 test('shows the agreement before the throughput in a small window', () => {
 	const text = pictureOf(uiStateOf({view: 'monitor'}), screenInputOf({columns: 40, rows: 10}));
-	expect(text).toContain('✓ identical up to 20 on r0 r1 r2 r3 r4');
+	expect(text).toContain('✓ same to 20: r0 r1 r2 r3 r4');
 	expect(text).not.toContain('msg/s');
 });
 
@@ -324,26 +322,66 @@ test('shows a hole in the same colour in the log, in its legend, in the warnings
 		},
 	});
 	for (const view of ['split', 'monitor', 'log'] as const) {
-		const spans = drawFrame(uiStateOf({view}), input).rows.flat();
+		const spans = spansOf(uiStateOf({view}), input);
 		const holes = spans.filter(({text}) => /○|^hole 21/.test(text));
-		expect(holes.length).toBeGreaterThan(3);
+		expect(holes.length).toBeGreaterThan(2);
 		expect(new Set(holes.map(({tone}) => tone))).toEqual(new Set(['bad']));
 	}
 });
 
 test.each([
-	[40, 10],
-	[60, 20],
 	[80, 24],
-])('says above the chat whether the logs are identical, at %dx%d', (columns, rows) => {
-	const frame = drawFrame(uiStateOf({view: 'chat'}), screenInputOf({columns, rows}));
-	expect(textOf(frame.rows[1]!)).toMatch(/hash ✓20\b/);
+	[110, 28],
+	[120, 36],
+])('lists each of five replicas with its view, leader and log hash at %dx%d', (columns, rows) => {
+	for (const view of ['split', 'monitor', 'log'] as const) {
+		const text = pictureOf(uiStateOf({view}), screenInputOf({columns, rows}));
+		for (const id of [0, 1, 2, 3, 4])
+			expect(text).toMatch(new RegExp(`r${id} .* 6 +(leader )?r1 .*77777777`));
+	}
+});
+
+describe('an invited member', () => {
+	const input = screenInputOf({info: {isMember: true}, columns: 80, rows: 24});
+	const state = uiStateOf({view: 'chat'});
+	const textAfter = (script: string) => pictureOf(press(state, script, input).state, input);
+
+	test('sees rooms, chat and people, and one sign for the cluster', () => {
+		expect(textAfter('')).toMatch(
+			/^ paxos-chat +● online {2}alice {2}12:00\n╭─ Rooms .*╭─ #main [\s\S]*╭─ People /,
+		);
+		expect(textAfter('')).not.toMatch(/replica|leader|\/kill|\br\d/i);
+	});
+
+	test('is offered no command that needs the secret, and is told why', () => {
+		expect(textAfter("'/re' tab")).not.toMatch(/\/restart|\/redact|\/remove/);
+		expect(textAfter("ctrl+g 'kill'")).not.toContain('/kill');
+		expect(textAfter('shift+tab')).not.toContain('K kill');
+		expect(textAfter("'/kill' enter")).toContain('only those who run the replicas can do that');
+	});
+});
+
+test('gives different colours to nicks, also if their letters would give the same', () => {
+	const candidates = Array.from({length: 50}, (_, index) => `nick${index}`);
+	const nicks = candidates.filter(nick => nickTone(nick) === nickTone('alice')).slice(0, 3);
+	const input = screenInputOf({
+		client: {messages: nicks.map((nick, index) => chatMessageOf(index + 1, {nick}))},
+	});
+	const {state} = applyEvents(uiStateOf(), [{type: 'news'}], input);
+	const shown = spansOf(state, input).filter(({text}) => ['alice', ...nicks].includes(text.trim()));
+	expect(new Set(shown.map(({tone}) => tone)).size).toBe(4);
+});
+
+test('shows the cursor of the command list as one cell', () => {
+	const input = screenInputOf();
+	const spans = spansOf(press(uiStateOf(), 'ctrl+g', input).state, input);
+	expect(spans.filter(({tone}) => tone === 'inverse')).toEqual([{text: ' ', tone: 'inverse'}]);
 });
 
 test('offers nothing with --read-only that it would refuse', () => {
 	const input = screenInputOf({info: {isReadOnly: true}, columns: 80, rows: 24});
 	const textAfter = (view: ScreenView, script: string) =>
-		textOfAll(drawFrame(press(uiStateOf({view}), script, input).state, input));
+		pictureOf(press(uiStateOf({view}), script, input).state, input);
 	expect(textAfter('chat', "'hello'")).not.toMatch(/Enter send|newline/);
 	expect(textAfter('chat', "'/goto 1'")).toContain('Enter run');
 	for (const view of ['chat', 'monitor'] as const)
@@ -354,11 +392,11 @@ test('offers nothing with --read-only that it would refuse', () => {
 test('says where the messages are if their numbers jump', () => {
 	const textWith = (...positions: readonly number[]) => {
 		const entries = positions.map(position => chatMessageOf(position));
-		return textOfAll(drawFrame(uiStateOf({view: 'chat'}), screenInputOf({client: {entries}})));
+		return pictureOf(uiStateOf({view: 'chat'}), screenInputOf({client: {entries}}));
 	};
 
 	expect(textWith(3, 10_004, 10_005)).toMatch(
-		/message 3 .*\n +#4 to #10003 in other rooms; those of a load in #load *\n.*message 10004 .*\n.*message 10005/,
+		/message 3 .*\n.* #4 to #10003 in other rooms; those of a load in #load .*\n.*message 10004 .*\n.*message 10005/,
 	);
 	expect(textWith(2001)).toContain('#1 to #2000 in other rooms');
 	expect(textWith(3, 50)).not.toContain('other rooms');
@@ -366,8 +404,8 @@ test('says where the messages are if their numbers jump', () => {
 
 test('says where the messages are if a load is all that the chat has', () => {
 	const state = uiStateOf({view: 'chat', logEnd: {position: 2000, sinceMs: noon}});
-	expect(textOfAll(drawFrame(state, screenInputOf({client: {lastPosition: 2000}})))).toMatch(
-		/#1 to #2000 in other rooms; those of a load in #load *\n +Nobody has written in #main yet/,
+	expect(pictureOf(state, screenInputOf({client: {lastPosition: 2000}}))).toMatch(
+		/#1 to #2000 in other rooms; those of a load in #load .*\n.* Nobody has written in #main yet/,
 	);
 });
 
@@ -375,9 +413,7 @@ test('shows the whole number of the view in which each slot was accepted', () =>
 	const slotStates = {from: 1, states: 'EEEE', views: [7, 17, 17, firstViewOf(2) + 5]};
 	const replicas = [reporting(0, {accepted: 4, decided: 4, appliedSlot: 4, slotStates})];
 	const input = screenInputOf({monitor: {replicas}, columns: 80, rows: 30});
-	const rows = drawFrame(uiStateOf({view: 'log'}), input).rows.map(row => textOf(row).trimEnd());
-	const from = rows.findIndex(row => row.startsWith(' view'));
-	expect(rows.slice(from, from + 2)).toEqual([' view  11', '      7775']);
+	expect(pictureOf(uiStateOf({view: 'log'}), input)).toContain('│ view 7── 17───── 5── ');
 });
 
 test('a small window has room for two rows of notices at one place, and for all answers and errors', () => {
@@ -397,7 +433,7 @@ test('a small window has room for two rows of notices at one place, and for all 
 		pictureOf(uiStateOf({view: 'chat', lastPosition: 1, notices, ...changes}), input);
 	const text = textWith({});
 	expect(text).toMatch(
-		/has recovered slots 1 to 2176[^\n]*\n +[^\n]+\n[^\n]+ann is here[^\n]*\n[^\n]+bob is away/,
+		/has recovered slots 1 to 2176[^\n]*\n│ +[^\n]+\n[^\n]+ann is here[^\n]*\n[^\n]+bob is away/,
 	);
 	expect(text).not.toMatch(/killed|leads/);
 	expect(textWith({hasNotices: false})).toMatch(

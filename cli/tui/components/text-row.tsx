@@ -1,0 +1,35 @@
+import {Text} from 'ink';
+import {createContext, memo, use} from 'react';
+import {toAscii} from '../glyphs.ts';
+import {type Row, type Span, withFillers} from '../text-rows.ts';
+import {themes} from '../theme.ts';
+
+/** The colours and the characters with which everything is drawn. */
+export const Look = createContext({theme: themes.dark, isAscii: false});
+
+/** One row of styled text. */
+export const TextRow = memo(({row}: {readonly row: Row}) => {
+	const {theme, isAscii} = use(Look);
+	return (
+		<Text wrap="truncate-end">
+			{mergeSpans(row).map(({text, tone}, index) => (
+				// biome-ignore lint/suspicious/noArrayIndexKey: spans are identified by their index
+				<Text key={index} {...theme[tone]}>
+					{withFillers(isAscii ? toAscii(text) : text)}
+				</Text>
+			))}
+		</Text>
+	);
+});
+
+/** Joins adjacent spans of one tone, because every `Text` costs time. */
+function mergeSpans(row: Row): readonly Span[] {
+	const spans: Span[] = [];
+	for (const {text, tone} of row) {
+		const last = spans.at(-1);
+		if (last?.tone === tone) spans[spans.length - 1] = {text: last.text + text, tone};
+		else if (text !== '') spans.push({text, tone});
+	}
+
+	return spans;
+}

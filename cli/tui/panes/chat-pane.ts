@@ -1,0 +1,58 @@
+import {isUnloaded} from '../../../source/chat/client/message-history.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {entriesIn} from '../conversations.ts';
+import {messageArea} from '../layout.ts';
+import type {UiState} from '../state.ts';
+import {formatKey} from '../terminal/key-names.ts';
+import {fitHeight, type Row, rowWidth, span} from '../text-rows.ts';
+import {conversationBar} from './conversation-list.ts';
+import {connectionProblemSpans} from './header.ts';
+import {unreadKey} from './hints.ts';
+import {MessageList, unreadCount} from './messages.ts';
+import {createPane, labelMargin, type PaneContent, type Size} from './pane.ts';
+
+/** The messages, at the bottom of the pane. Without a list of rooms beside it, its title names them. */
+export function chatPane(state: UiState, input: ScreenInput, size: Size, hasRoomList: boolean): PaneContent {
+	const {width, height} = messageArea(state, input)!;
+	const visible = new MessageList(state, input, width).visibleRows(state.anchor, height);
+	const rows = [
+		...fitHeight([], height - visible.rows.length),
+		...visible.rows.map(row => [span(' '), ...row]),
+	];
+	const labelWidth = size.width - labelMargin;
+	const status = moreLabel(visible, state, input);
+	const titleWidth = labelWidth - (status.length === 0 ? 0 : rowWidth(status) + 3);
+	return createPane(size, rows, {
+		title: conversationBar(state, input, titleWidth, !hasRoomList),
+		status,
+		footer: connectionProblemSpans(input, labelWidth),
+	});
+}
+
+/** Says how many messages are below the visible ones, or at the end of the chat, how many unread ones are above. */
+function moreLabel(
+	chat: Pick<ReturnType<MessageList['visibleRows']>, 'from' | 'below'>,
+	state: UiState,
+	input: ScreenInput,
+): Row {
+	const {from, below} = chat;
+	if (state.anchor === null) {
+		if (state.firstUnread === null || state.firstUnread >= from) return [];
+		const hasGap = entriesIn(state, input).some(
+			each => isUnloaded(each) && each.position >= state.firstUnread!,
+		);
+		return [
+			span(`${formatKey(unreadKey)}: ${hasGap ? '' : `${unreadCount(state, input)} `}new above`, 'accent'),
+		];
+	}
+
+	const entries = below === 0 ? [] : entriesIn(state, input).slice(-below);
+	// Messages that are not loaded are not counted.
+	const atLeast = entries.some(isUnloaded) ? '+' : '';
+	const unread = unreadCount(
+		state,
+		input,
+		entries.flatMap(each => (isUnloaded(each) ? [] : each)),
+	);
+	return [span(`↓ ${below}${atLeast} more${unread === 0 ? '' : `, ${unread}${atLeast} new`}`, 'accent')];
+}

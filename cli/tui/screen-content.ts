@@ -1,0 +1,95 @@
+import type {ScreenInput} from './cluster-view.ts';
+import {layoutOf, type PaneSizes} from './layout.ts';
+import {entriesOf} from './menu.ts';
+import {chatPane} from './panes/chat-pane.ts';
+import {clusterPanes} from './panes/cluster-panes.ts';
+import {peoplePane, roomsPane} from './panes/conversation-list.ts';
+import {confirmationPane, detailPane, menuPane} from './panes/dialogs.ts';
+import {type HeaderContent, header} from './panes/header.ts';
+import {hintBar} from './panes/hints.ts';
+import {completionsPane} from './panes/input.ts';
+import {unreadCount} from './panes/messages.ts';
+import {createPane, type PaneContent} from './panes/pane.ts';
+import {searchRow} from './panes/search.ts';
+import {isTiny} from './screen-size.ts';
+import type {UiState} from './state.ts';
+import {fitWidth, type Row, span} from './text-rows.ts';
+import type {ThemeName} from './theme.ts';
+
+type PaneName = keyof PaneSizes | 'input' | 'completions' | 'dialog';
+
+/** Everything that the screen shows, as plain data. `<App>` arranges it in a terminal, and CSS does in a browser. */
+export type ScreenContent = {
+	readonly columns: number;
+	readonly rows: number;
+	readonly theme: ThemeName;
+	readonly isAscii: boolean;
+	readonly header: HeaderContent | null;
+	/** Rows of the full width, below the header. */
+	readonly banner: readonly Row[];
+	readonly panes: Readonly<Partial<Record<PaneName, PaneContent | undefined>>>;
+	/** See `Layout.isStacked`. */
+	readonly isStacked: boolean;
+	readonly hints: Row | null;
+	/** The position of the text cursor on the screen. */
+	readonly cursor: {readonly x: number; readonly y: number} | null;
+};
+
+/** Returns a screen without any content. */
+export const emptyScreen = ({theme}: UiState, {columns, rows, info}: ScreenInput): ScreenContent => ({
+	columns,
+	rows,
+	theme,
+	isAscii: info.isAscii,
+	header: null,
+	banner: [],
+	panes: {},
+	isStacked: true,
+	hints: null,
+	cursor: null,
+});
+
+export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
+	const input = state.paused === null ? live : {...live, monitor: state.paused.monitor};
+	if (isTiny(input)) return {...emptyScreen(state, input), banner: tooSmallRows(state, input)};
+	const {columns, rows, monitor} = input;
+	const {sizes, isStacked, input: line} = layoutOf(state, input);
+	const inputSize = {width: columns, height: (line?.rows.length ?? 0) + 2};
+	const inputTop = rows - 1 - inputSize.height;
+	const isSearching = state.overlay?.type === 'search' || state.search !== null;
+	const warning = [span(`  !! ${monitor.agreement.description}`.padEnd(columns), 'alarm')];
+	return {
+		...emptyScreen(state, input),
+		header: header(state, input),
+		banner: monitor.agreement.state === 'diverged' ? [fitWidth(warning, columns)] : [],
+		panes: {
+			rooms: sizes.rooms && roomsPane(state, input, sizes.rooms),
+			people: sizes.people && peoplePane(state, input, sizes.people),
+			chat: sizes.chat && chatPane(state, input, sizes.chat, sizes.rooms !== undefined),
+			...clusterPanes(state, input, sizes),
+			input: line ? createPane(inputSize, line.rows, {}, 'accent') : undefined,
+			completions: line && state.popup ? completionsPane(state.popup, columns, inputTop - 1) : undefined,
+			dialog: dialogPane(state, input),
+		},
+		isStacked,
+		hints: fitWidth(isSearching ? searchRow(state, input) : hintBar(state, input), columns),
+		cursor: line && state.overlay === null ? {x: line.cursor.x + 1, y: inputTop + 1 + line.cursor.y} : null,
+	};
+}
+
+function tooSmallRows(state: UiState, input: ScreenInput): readonly Row[] {
+	const elsewhere = state.conversations.reduce((sum, each) => sum + each.unreadCount, 0);
+	const unread = unreadCount(state, input) + elsewhere;
+	const lines = [
+		`Window ${input.columns}x${input.rows}, needs 40x10.`,
+		`Still connected, ${unread} unread${state.line.text === '' ? '' : ', draft kept'}.`,
+	];
+	return lines.slice(0, input.rows).map(text => fitWidth([span(text)], input.columns));
+}
+
+function dialogPane(state: UiState, input: ScreenInput): PaneContent | undefined {
+	const {overlay} = state;
+	if (overlay?.type === 'dialog') return confirmationPane(overlay, input);
+	if (overlay?.type === 'menu') return menuPane(overlay, entriesOf(overlay.query, state, input), input);
+	return state.showsDetail ? detailPane(state, input) : undefined;
+}
