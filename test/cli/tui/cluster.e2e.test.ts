@@ -18,7 +18,7 @@ const withoutControls = /^(?:[\r\n]|\P{Cc})*$/u;
 /** The applied slot of each replica in the table. */
 const appliedSlots = (text: string) =>
 	[...text.matchAll(/r\d +● up +\d+ +r\d +(\d+) /g)].map(([, slot]) => slot);
-const hashes = (text: string) => [...text.matchAll(/ \d+ +0 +([0-9a-f]{8}) /g)].map(([, hash]) => hash);
+const hashes = (text: string) => [...text.matchAll(/ r\d +\d+ +([0-9a-f]{8}) /g)].map(([, hash]) => hash);
 
 describe('full screen on a running cluster', () => {
 	let directory: TestDirectory;
