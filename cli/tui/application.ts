@@ -37,11 +37,11 @@ import {readMarksOf} from './update/read-marks.ts';
 import {isUserAction, UserActions} from './user-actions.ts';
 
 export type TuiOptions = {
-	/** What was typed since the start of the program. */
+	/** The keys that were typed since the start of the program. */
 	readonly input: TerminalInput;
 	readonly cluster: ClusterConfig;
 	readonly credentials: Credentials;
-	/** They have the flags, too. */
+	/** The replicas of this machine, which also carry the flags. */
 	readonly replicas: LocalReplicas;
 	readonly isAscii: boolean;
 	/** False: bold and dim text only. */

@@ -9,7 +9,7 @@ import type {UiState} from './state.ts';
 import {justify, type Row, span, truncate} from './text-rows.ts';
 import type {Tone} from './theme.ts';
 
-/** What the screen of `paxos-chat demo --watch` shows besides the cluster. */
+/** The texts that `paxos-chat demo --watch` shows besides the cluster. */
 export type DemoContent = {
 	/** `2 of 6: leader-crash`. */
 	readonly title: string;

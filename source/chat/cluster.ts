@@ -111,7 +111,7 @@ export function withReplicas(cluster: ClusterConfig, {places}: Pick<KnownReplica
 	return {...cluster, f, replicas, listed};
 }
 
-/** For clients whose cluster.json names others: the first slot of the log says who votes, and not where. */
+/** Returns the replicas of a cluster that has never changed, for clients whose cluster.json names others. */
 export const foundedWith = ({replicas}: ClusterConfig): KnownReplicas => ({
 	slot: 0,
 	places: replicas.map(({id, host, port}) => ({id, host, port})),

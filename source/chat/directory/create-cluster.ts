@@ -7,7 +7,7 @@ import {createVersionRequest} from '../state/log-version.ts';
 import {newSecret, writeSecretFile} from './cluster-secret.ts';
 import {replicaPath} from './paths.ts';
 
-/** What a restored cluster takes over: the end of the copied chat log, and the private key of the certificate. */
+/** A restored cluster inherits the end of the copied chat log, and the private key of the certificate. */
 type Inheritance = {readonly start?: LogPoint; readonly privateKey?: string | undefined};
 
 /** Creates a secret, and the storage of the first voters. The slot after `start` names them and the log's version. */

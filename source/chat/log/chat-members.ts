@@ -5,7 +5,7 @@ import type {ReplicaListState} from '../state/replica-list.ts';
 
 /** The replicas of the chat, as the library and the server need them. */
 export type ChatMembers = Membership & {
-	/** What the log says about the replicas; its slot is 0 if they have never changed. */
+	/** The list of replicas in the log; its slot is 0 if they have never changed. */
 	readonly replicas: ReplicaListState;
 	/** The configuration, with the replicas that the log names. */
 	readonly cluster: ClusterConfig;

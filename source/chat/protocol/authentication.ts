@@ -4,7 +4,7 @@ import {isSameDigest} from '../../replication/index.ts';
 import type {Challenge} from './events.ts';
 
 /**
- * What the proof in a challenge covers. The client's nonce prevents a replay, and the id of the replica
+ * The fields that the proof in a challenge covers. The client's nonce prevents a replay, and the id of the replica
  * prevents relaying the proof of another replica.
  */
 export const challengeHandshake = (challenge: Challenge, dialerNonce: string): Handshake => ({

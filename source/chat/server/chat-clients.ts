@@ -18,7 +18,7 @@ import {answerWatcher} from './monitoring/metrics.ts';
 import {StatusReporter} from './monitoring/status.ts';
 import type {ServerOptions} from './server-options.ts';
 
-/** What `startServer` has opened before clients can be served. */
+/** The resources that `startServer` has opened before clients can be served. */
 type ServerParts = {
 	readonly chat: ChatReplica;
 	readonly directory: ReplicaDirectory;
