@@ -42,7 +42,7 @@ export class Publisher {
 
 	/** To a connection that has just got its welcome. */
 	greet({role, socket}: ClientConnection): void {
-		if (this.#replicas.slot > 0) socket.emit('replicas', this.#replicas);
+		if (this.#replicas.places.length > 0) socket.emit('replicas', this.#replicas);
 		if (role === 'client') {
 			void socket.join('clients');
 			const {redacted, rooms} = this.#options.chat();
