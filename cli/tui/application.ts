@@ -134,11 +134,11 @@ export class Application {
 	async run(): Promise<number> {
 		const {cluster, replicas, isAscii, hasColor, initialView, load} = this.#options;
 		const {readOnly: isReadOnly, isBuiltIn} = replicas.flags;
-		// Typed into the chat, a command for a shell would be a message.
-		const canRestart = initialView === 'chat' && !isReadOnly && this.#isOneMachine;
 		const isMember =
 			this.#options.credentials.secret === undefined &&
 			(cluster.invitation !== undefined || !this.#isOneMachine);
+		// Typed into the chat, a command for a shell would be a message.
+		const canRestart = initialView === 'chat' && !isReadOnly && !isMember && this.#isOneMachine;
 		const saved = this.#settingsFile.read();
 		const chatView = saved.chatView ?? (isMember ? 'chat' : 'split');
 		const screen = new ScreenController({

@@ -56,6 +56,13 @@ export function describeProblem(replica: MonitoredReplica): string {
 	return stateOf(replica) === 'down' && description === 'refused' ? 'is not running' : description;
 }
 
+/** Describes the connection. A member learns only whether the chat works, and not what the replicas are doing. */
+export function describeConnection({client: {connection}, info}: ScreenInput): string {
+	const {state, description, isDenied} = connection;
+	if (!info.isMember || isDenied) return description.replace(/\b(r\d+) refused/g, '$1 is not running');
+	return state === 'online' ? 'online' : 'the chat is not available; your messages wait';
+}
+
 export const isUp = ({state, status}: MonitoredReplica): boolean => state !== 'down' && status !== null;
 export const isIsolated = (replica: MonitoredReplica): boolean =>
 	isUp(replica) && isCutOff(replica.status!.faults);

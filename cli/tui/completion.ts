@@ -3,6 +3,7 @@ import type {ScreenInput} from './cluster-view.ts';
 import {type Line, withText} from './line-editor.ts';
 import {choice, nickChoices} from './slash-commands/arguments.ts';
 import {
+	commandGroups,
 	commandOf,
 	distanceToName,
 	isOffered,
@@ -48,7 +49,8 @@ export function completionsFor(state: UiState, input: ScreenInput): Completions 
 
 /** Commands that begin like this, as in the list of all commands. */
 const commandsFor = (word: string, {info}: ScreenInput): readonly Completion[] =>
-	slashNames
+	// A member comes to chat, so for her those commands come first, as they do in the help.
+	(info.isMember ? commandGroups.flatMap(([, names]) => names) : slashNames)
 		.filter(name => distanceToName(word, name) < 3 && isOffered(name, info))
 		.toSorted((one, other) => distanceToName(word, one) - distanceToName(word, other))
 		.map(name => ({

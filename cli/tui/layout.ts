@@ -65,8 +65,9 @@ function splitSizes(
 ): PaneSizes {
 	const hasRoomList = (chatWidth: number) => state.conversations.length > 1 && chatWidth >= 90;
 	if (isStacked) {
-		// The table, its heading, and one row of warnings.
-		const monitor = {width, height: Math.min(replicaCount + 2 + borderRows, Math.floor(height / 2))};
+		// Five replicas stay visible if the chat keeps three rows. The table has a heading, and one row of warnings.
+		const maxHeight = Math.max(Math.floor(height / 2), Math.min(9, height - 5));
+		const monitor = {width, height: Math.min(replicaCount + 2 + borderRows, maxHeight)};
 		return {monitor, ...chatSizes({width, height: height - monitor.height}, hasRoomList(width))};
 	}
 
@@ -86,12 +87,18 @@ function clusterSizes(
 	if (view === 'monitor') return overviewSizes(size, replicaCount, true);
 	const monitorHeight = replicaCount + 2 + borderRows;
 	// These screens show the replicas as well if their own pane keeps enough rows.
-	const ownHeight = {log: replicaCount + 15, events: 16, batch: 22}[view];
+	const ownHeight = {log: replicaCount + 15, events: 16, batch: 11}[view];
 	const hasMonitor = height - monitorHeight >= ownHeight;
 	const rest = height - (hasMonitor ? monitorHeight : 0);
 	const monitor = hasMonitor ? {monitor: {width, height: monitorHeight}} : {};
 	const eventsHeight =
-		view === 'batch' ? (rest < 14 ? 0 : Math.floor(rest / 4)) : view === 'log' ? rest - ownHeight : 0;
+		view === 'batch'
+			? rest < 15
+				? 0
+				: Math.max(4, Math.floor(rest / 4))
+			: view === 'log'
+				? rest - ownHeight
+				: 0;
 	const hasEvents = eventsHeight >= 4;
 	return {
 		...monitor,

@@ -20,6 +20,8 @@ import type {Completion, UiState, UpdateResult} from './state.ts';
 import {openMenu} from './update/display.ts';
 import {showNotice, withEffects} from './update/results.ts';
 
+const onlyForOperators = 'only those who run the replicas can do that';
+
 const helpCommands = {
 	help: {
 		description: 'all commands and keys; or one command',
@@ -30,9 +32,9 @@ const helpCommands = {
 		hint: 'commands',
 		run: ({state, input, texts}: CommandContext): UpdateResult => {
 			const name = nameOf(texts.command);
-			return name === undefined
-				? withEffects(openMenu(state))
-				: showNotice(state, describeCommand(name), input);
+			if (name === undefined) return withEffects(openMenu(state));
+			const isForOthers = input.info.isMember && commandOf(name).needsSecret;
+			return showNotice(state, isForOthers ? `/${name}: ${onlyForOperators}` : describeCommand(name), input);
 		},
 		runInLines: ({texts}: LineContext): LineResult => {
 			const name = nameOf(texts.command);
@@ -131,7 +133,7 @@ const describeCommand = (name: SlashName): string =>
 /** Why a command cannot be done now; null if it can. */
 export function refusalOfCommand(name: SlashName, context: CommandContext): string | null {
 	const {isWrite, needsSecret, refusal} = commandOf(name);
-	if (needsSecret && context.input.info.isMember) return 'only those who run the replicas can do that';
+	if (needsSecret && context.input.info.isMember) return onlyForOperators;
 	return isWrite && context.input.info.isReadOnly
 		? 'read-only: leave --read-only out'
 		: (refusal?.(context) ?? null);

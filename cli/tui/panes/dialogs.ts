@@ -14,6 +14,7 @@ import {
 	widthOf,
 	wrapText,
 } from '../text-rows.ts';
+import {windowOf} from './lists.ts';
 import {createPane, type PaneContent} from './pane.ts';
 import {detailRows} from './replicas.ts';
 
@@ -36,26 +37,22 @@ export function confirmationPane(dialog: DialogState, input: ScreenInput): PaneC
 		...(alternative ? [button(alternative.label, selectedButton === 'alternative')] : []),
 	];
 	const buttonRow = buttons.flatMap((each, index) => (index === 0 ? each : [span('  '), ...each]));
-	const rows = [
-		...text,
-		...(fault === null ? [] : [hint]),
-		[],
-		...(rowWidth(buttonRow) <= inner ? [buttonRow] : buttons),
-	];
+	const buttonRows = rowWidth(buttonRow) <= inner ? [buttonRow] : buttons;
+	// In a low window the hint gives way first, and then the beginning of the text: its end has the consequences.
+	const height = input.rows - 2 - buttonRows.length;
+	const extras = [...(fault === null ? [] : [hint]), []].slice(0, Math.max(0, height - text.length));
+	const rows = [...text.slice(-height), ...extras, ...buttonRows];
 	const tone = dialog.stopsService ? 'bad' : 'warn';
 	const title: Row = [span(truncate(dialog.title, inner - 2), tone)];
-	// In a low window the text gives way, and the buttons stay.
-	const hiddenRows = Math.max(0, rows.length + 2 - input.rows);
-	const shown = rows.toSpliced(Math.max(0, text.length - hiddenRows), hiddenRows);
-	return createPane({width: inner + 4, height: shown.length + 2}, shown, {title}, tone);
+	return createPane({width: inner + 4, height: rows.length + 2}, rows, {title}, tone);
 }
 
 /** Returns everything that the selected replica reports. */
 export function detailPane(state: UiState, input: ScreenInput): PaneContent {
-	const rows = detailRows(state, input);
+	const rows = windowOf(detailRows(state, input), 0, input.rows - 4);
 	const width = Math.min(input.columns, Math.max(50, ...rows.map(rowWidth)) + 3);
 	const labels = {title: [span(`r${state.selectedReplica}`, 'bold')], footer: [span('Esc closes', 'dim')]};
-	return createPane({width, height: Math.min(input.rows - 2, rows.length + 2)}, rows, labels, 'accent');
+	return createPane({width, height: rows.length + 2}, rows, labels, 'accent');
 }
 
 /** Returns the list of commands and keys: a filter, and the entries that match it, under their headings. */

@@ -72,11 +72,10 @@ function rowsOf(
 	const head: Row = [
 		span(` ${time} `, 'dim'),
 		span(`${names} `, isOwn ? 'accent' : 'bold'),
-		span(`${topic} `, kindTones[kind] ?? (isOwn ? 'accent' : 'dim')),
+		span(`${topic}${isNarrow ? ':' : ''} `, kindTones[kind] ?? (isOwn ? 'accent' : 'dim')),
 	];
-	const used = time.length + names.length + topic.length + 4;
 	// In a narrow pane the text continues below the names, so that it can use the whole width.
-	const indent = isNarrow ? time.length + 2 : used;
+	const indent = isNarrow ? time.length + 2 : textOf(head).length;
 	const lead = textOf(head).slice(indent);
 	const [first = '', ...rest] = wrapText(lead + text, Math.max(lead.length + 1, width - indent - 1));
 	const rows = [

@@ -1,8 +1,9 @@
 import {safeLine} from '../../../source/common/safe-text.ts';
-import {viewName} from '../../../source/consensus/index.ts';
+import {type ReplicaId, viewName} from '../../../source/consensus/index.ts';
 import {
 	availableVoters,
 	currentLeader,
+	describeConnection,
 	formatDuration,
 	formatTime,
 	hasQuorum,
@@ -22,22 +23,24 @@ import {nickTone, type Tone} from '../theme.ts';
 const isStarting = ({client, monitor, info}: ScreenInput): boolean =>
 	client.connection.state !== 'online' && (info.startupStatus !== null || hasQuorum(monitor) === null);
 
-function connectionSpans(input: ScreenInput, isQuiet: boolean): Row {
+/** The monitor notices a silent replica or a lost quorum before the client does. */
+function isResponsive(monitor: ScreenInput['monitor'], id: ReplicaId | null): boolean {
+	const replica = replicaOf(monitor, id ?? -1);
+	const isSilent = replica !== undefined && ['down', 'silent'].includes(stateOf(replica));
+	return !isSilent && hasQuorum(monitor) !== false;
+}
+
+function connectionSpans(input: ScreenInput): Row {
 	const {client, monitor, info, now} = input;
 	const {connection} = client;
 	const age = now - connection.sinceMs;
 	const ageText = age >= 1000 ? ` ${formatDuration(age)}` : '';
-	const via =
-		isQuiet || connection.replica === null || input.columns < 60 ? '' : ` via r${connection.replica}`;
 	if (isStarting(input)) return [span(`${glyphs.electing} ${waitingText(info)}`)];
 	switch (connection.state) {
-		case 'online': {
-			const replica = replicaOf(monitor, connection.replica ?? -1);
-			const isSilent = replica !== undefined && ['down', 'silent'].includes(stateOf(replica));
-			// The monitor notices this before the client does.
-			if (isSilent || hasQuorum(monitor) === false) return [span('! waiting', 'warn')];
-			return [span(glyphs.up, 'good'), span(` online${via}`, 'dim')];
-		}
+		case 'online':
+			return isResponsive(monitor, connection.replica)
+				? [span(glyphs.up, 'good'), span(' online', 'dim')]
+				: [span('! waiting', 'warn')];
 		case 'connecting':
 			return [span(`${glyphs.electing} connecting${ageText}`, 'warn')];
 		case 'electing':
@@ -46,7 +49,9 @@ function connectionSpans(input: ScreenInput, isQuiet: boolean): Row {
 			return [span(`! waiting${ageText}`, 'warn')];
 		// Others may have decided more. The monitor says whether there is a quorum.
 		case 'no quorum':
-			return [span(ageText === '' ? '! waiting' : `! as of${ageText} ago`, 'warn')];
+			return [
+				span(ageText === '' || info.isMember ? `! waiting${ageText}` : `! as of${ageText} ago`, 'warn'),
+			];
 		case 'offline': {
 			if (connection.isDenied) return [span(`${glyphs.down} no access`, 'bad')];
 			const waitSeconds = connection.retryAt === null ? 0 : Math.ceil((connection.retryAt - now) / 1000);
@@ -72,14 +77,14 @@ const tabs = [
 ] as const;
 
 /** Parts of the header that are left out if it is too long, the first one first. */
-const dropOrder = ['time', 'product', 'load', 'otherTabs', 'up', 'view', 'leader', 'nick'];
+const dropOrder = ['time', 'product', 'load', 'via', 'otherTabs', 'up', 'view', 'leader', 'nick'];
 
 export function header(state: UiState, input: ScreenInput): HeaderContent {
 	const {info, columns, now} = input;
 	// A member who chats needs to know only whether the chat works.
 	const isQuiet = info.isMember && showsChat(state.view);
 	const parts = new Map<string, Row>([
-		['connection', connectionSpans(input, isQuiet)],
+		['connection', connectionSpans(input)],
 		...(isQuiet ? [] : clusterParts(input)),
 		['load', state.view === 'batch' ? [] : loadSpans(state.load)],
 		['readOnly', info.isReadOnly ? [span('  READ-ONLY', 'warn')] : []],
@@ -124,7 +129,10 @@ function clusterParts({client, monitor, info}: ScreenInput): ReadonlyArray<reado
 	if (client.connection.isDenied) return [];
 	const up = availableVoters(monitor).length;
 	const leader = id === null ? span('  leader ?', 'warn') : span(`  leader r${id}`);
+	const {state, replica} = client.connection;
+	const isServed = state === 'online' && isResponsive(monitor, replica);
 	return [
+		['via', isServed ? [span(` via r${replica}`, 'dim')] : []],
 		['view', view === null ? [] : [span(`  view ${viewName(view)}`)]],
 		['leader', view === null || quorum === false ? [] : [leader]],
 		[
@@ -140,14 +148,14 @@ function clusterParts({client, monitor, info}: ScreenInput): ReadonlyArray<reado
 /** What the chat is waiting for, in at most `width` columns; empty if the connection is fine. */
 export function connectionProblemSpans(input: ScreenInput, width: number): Row {
 	const {client, monitor, now} = input;
-	const {state, description, sinceMs} = client.connection;
+	const {state, sinceMs} = client.connection;
 	if (isStarting(input)) return [];
 	// Changing to another replica takes a moment and is not a problem.
 	if (state === 'online' || (state === 'connecting' && now - sinceMs < 500)) return [];
 	const tone: Tone = state === 'no quorum' || state === 'offline' ? 'bad' : 'warn';
 	const age = now - sinceMs;
-	const skipText = state === 'waiting' ? requestedSkipText(monitor) : '';
+	const skipText = state === 'waiting' && !input.info.isMember ? requestedSkipText(monitor) : '';
 	const ageSpans = skipText === '' && age >= 1000 ? [span(` ${formatDuration(age)}`, 'dim')] : [];
-	const text = truncate(safeLine(description) + skipText, width - rowWidth(ageSpans));
+	const text = truncate(safeLine(describeConnection(input)) + skipText, width - rowWidth(ageSpans));
 	return [span(text, tone), ...ageSpans];
 }

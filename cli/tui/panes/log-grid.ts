@@ -33,7 +33,7 @@ const stateLabels = {
 	noOp: 'no-op',
 	nothing: 'nothing reported',
 	unknown: 'unknown',
-	compacted: 'in the log only',
+	compacted: 'older, on disk',
 };
 const legendLabels = {...stateLabels, hole: 'hole', nothing: 'none'};
 type CellState = keyof typeof stateLabels;
@@ -372,7 +372,7 @@ function summaryRows(state: UiState, input: ScreenInput, width: number): readonl
 	const silent = input.monitor.replicas.flatMap(replica => {
 		if (isUp(replica) || replica.status === null) return [];
 		const {accepted, decided} = replica.status;
-		return [`r${replica.id} after slot ${Math.max(accepted, decided)}`];
+		return [`r${replica.id}, last seen at slot ${Math.max(accepted, decided)}`];
 	});
 	const listSlots = (slots: readonly Slot[]) =>
 		slots.length <= maxListedSlots
@@ -387,7 +387,7 @@ function summaryRows(state: UiState, input: ScreenInput, width: number): readonl
 			open.length === 0 ? 'none' : `${listSlots(open)}: proposed, not known to be decided`,
 			width,
 		),
-		...(silent.length === 0 ? [] : factRows('silent', silent.join(', '), width, 'bad')),
+		...(silent.length === 0 ? [] : factRows('away', silent.join('; '), width, 'bad')),
 	];
 }
 

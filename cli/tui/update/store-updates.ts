@@ -5,6 +5,7 @@ import {safeLine} from '../../../source/common/safe-text.ts';
 import {type ReplicaId, viewName} from '../../../source/consensus/index.ts';
 import {
 	currentLeader,
+	describeConnection,
 	describeProblem,
 	hasQuorum,
 	isShownInChat,
@@ -185,8 +186,10 @@ const isOwnCommand = ({localEvents, nick}: UiState, event: ReplicaEvent): boolea
 			kind === 'command' && Math.abs(event.at - requestedAt) < commandEventWindowMs,
 	);
 
-function withConnection(state: UiState, {client, info, now}: ScreenInput): UiState {
-	const {state: connectionState, description, isDenied} = client.connection;
+function withConnection(state: UiState, input: ScreenInput): UiState {
+	const {client, info, now} = input;
+	const {state: connectionState, isDenied} = client.connection;
+	const description = describeConnection(input);
 	const isOffline = connectionState === 'offline';
 	// Each attempt may fail for other reasons, which the status line shows.
 	const changing = isOffline && !isDenied ? connectionState : description;

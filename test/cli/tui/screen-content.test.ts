@@ -353,6 +353,15 @@ describe('an invited member', () => {
 		expect(textAfter('')).not.toMatch(/replica|leader|\/kill|\br\d/i);
 	});
 
+	test('is told in plain words that the chat does not work', () => {
+		const connection = {state: 'electing', description: 'electing: view 1 has no leader yet'} as const;
+		const broken = screenInputOf({info: {isMember: true}, connection});
+		const before = {...state, lastConnectionDescription: 'online'};
+		const text = pictureOf(applyEvents(before, [{type: 'news'}], broken).state, broken);
+		expect(text.match(/the chat is not available/g)).toHaveLength(2);
+		expect(text).not.toContain('view 1');
+	});
+
 	test('is offered no command that needs the secret, and is told why', () => {
 		expect(textAfter("'/re' tab")).not.toMatch(/\/restart|\/redact|\/remove/);
 		expect(textAfter("ctrl+g 'kill'")).not.toContain('/kill');

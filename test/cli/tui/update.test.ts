@@ -31,7 +31,9 @@ test('says once what to do if no replica answers, but not while replicas are sta
 	expect(starting.notices).toEqual([]);
 	const offline = update(starting, news, inputWith('offline: r0 refused', null)).state;
 	const later = update(offline, news, inputWith('offline: r0 unreachable', null)).state;
-	expect(later.notices.map(({text}) => text)).toEqual(['offline: r0 refused; start one: paxos-chat cluster']);
+	expect(later.notices.map(({text}) => text)).toEqual([
+		'offline: r0 is not running; start one: paxos-chat cluster',
+	]);
 });
 
 describe('input line', () => {
