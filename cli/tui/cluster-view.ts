@@ -57,7 +57,7 @@ export function describeProblem(replica: MonitoredReplica): string {
 }
 
 /** Describes the connection. A member learns only whether the chat works, and not what the replicas are doing. */
-export function describeConnection({client: {connection}, info}: ScreenInput): string {
+export function connectionText({client: {connection}, info}: ScreenInput): string {
 	const {state, description, isDenied} = connection;
 	if (!info.isMember || isDenied) return description.replace(/\b(r\d+) refused/g, '$1 is not running');
 	return state === 'online' ? 'online' : 'the chat is not available; your messages wait';

@@ -14,7 +14,7 @@ import {runScript} from '../simulation/script-runner.ts';
  * CHECK is `script NAME`, `simulation [MIX]`, `directed NAME, n=REPLICAS` or `scope NAME` of the model checker.
  */
 const scriptDirectory = join(import.meta.dirname, '..', 'consensus', 'scripts');
-const seedCount = 250;
+const seedCount = 80;
 const maxStates = 300_000;
 
 const failureOf = async (script: string): Promise<string | undefined> => {

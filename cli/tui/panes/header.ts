@@ -2,8 +2,8 @@ import {safeLine} from '../../../source/common/safe-text.ts';
 import {type ReplicaId, viewName} from '../../../source/consensus/index.ts';
 import {
 	availableVoters,
+	connectionText,
 	currentLeader,
-	describeConnection,
 	formatDuration,
 	formatTime,
 	hasQuorum,
@@ -156,6 +156,6 @@ export function connectionProblemSpans(input: ScreenInput, width: number): Row {
 	const age = now - sinceMs;
 	const skipText = state === 'waiting' && !input.info.isMember ? requestedSkipText(monitor) : '';
 	const ageSpans = skipText === '' && age >= 1000 ? [span(` ${formatDuration(age)}`, 'dim')] : [];
-	const text = truncate(safeLine(describeConnection(input)) + skipText, width - rowWidth(ageSpans));
+	const text = truncate(safeLine(connectionText(input)) + skipText, width - rowWidth(ageSpans));
 	return [span(text, tone), ...ageSpans];
 }

@@ -4,8 +4,8 @@ import type {ReplicaEvent} from '../../../source/chat/protocol/events.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
 import {type ReplicaId, viewName} from '../../../source/consensus/index.ts';
 import {
+	connectionText,
 	currentLeader,
-	describeConnection,
 	describeProblem,
 	hasQuorum,
 	isShownInChat,
@@ -189,7 +189,7 @@ const isOwnCommand = ({localEvents, nick}: UiState, event: ReplicaEvent): boolea
 function withConnection(state: UiState, input: ScreenInput): UiState {
 	const {client, info, now} = input;
 	const {state: connectionState, isDenied} = client.connection;
-	const description = describeConnection(input);
+	const description = connectionText(input);
 	const isOffline = connectionState === 'offline';
 	// Each attempt may fail for other reasons, which the status line shows.
 	const changing = isOffline && !isDenied ? connectionState : description;
