@@ -85,7 +85,8 @@ const diskFaults = {
 				return false;
 			}
 
-			// New storage has no records of peers and would accept the older copy.
+			// New storage has no records of peers and would accept the older copy, also if its replica has no vote.
+			if (simulation.machines.some(each => each.isStorageUnusable)) return false;
 			if (isAnyStorageLost(simulation) || !canLoseStorage(simulation, machine)) return false;
 			machine.restoreCopy();
 			startLater(simulation, machine, 100);

@@ -62,6 +62,8 @@ const regressions: [seed: number, profile: ProfileName, variant: Variant, replic
 	[807, 'crashes', 'tight', 5],
 	// A node died before the name of its new storage was durable, ran with it again, and lost it in a power cut.
 	[15, 'nodeMoves', 'slowTimeouts', 3],
+	// Simulator: an older copy met the new storage of a replica without a vote, which could not know it.
+	[284_850_095, 'storage', 'pages', 5],
 ];
 
 test.each(regressions)('simulate passes seed %i', async (seed, profile, variant, replicas) => {
