@@ -1,3 +1,4 @@
+import {existsSync} from 'node:fs';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
@@ -21,11 +22,13 @@ export async function withMonitor<Result>(
 }
 
 /** Throws a UserError if the replicas run, but refuse this user. */
-export function requireAccess({refusal}: Monitor, flags: Flags): void {
+export function requireAccess({cluster, refusal}: Monitor, flags: Flags): void {
 	if (!refusal) return;
+	// A closed chat treats the holder of another secret as a stranger.
+	const isOtherSecret = refusal.isOtherSecret || (!cluster.invitation && existsSync(secretPath(flags)));
 	const advice = `${secretPath(flags)} is the secret of another cluster; name their directory with --data`;
 	throw new UserError(
-		`the replicas are running, but ${refusal.isOtherSecret ? advice : `refuse you: ${refusal.reason}`}`,
+		`the replicas are running, but ${isOtherSecret ? advice : `refuse you: ${refusal.reason}`}`,
 	);
 }
 

@@ -100,7 +100,13 @@ async function captureMember(): Promise<void> {
 	await runCommand(['join'], {cwd, input: invitation, environment: own});
 	const carol = new TestTerminal([], {cwd, columns: 100, rows: 24, environment: own});
 	await carol.waitUntil(/● online[\s\S]*hey, is everybody/);
-	await carol.type('/set theme light\r/join #ops\r/join #main\r');
+	await carol.type('/set theme light\r');
+	await carol.waitUntil(/theme: light/);
+	for (const room of ['#ops', '#main']) {
+		await carol.type(`/join ${room}\r`);
+		await carol.waitUntil(new RegExp(`▸ ${room} `));
+	}
+
 	await submit(carol, 'hello! what did I miss?');
 	await submit(alice, 'only a dead leader');
 	await carol.waitUntil(/only a dead leader[\s\S]*Enter send/);

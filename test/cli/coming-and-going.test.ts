@@ -25,7 +25,7 @@ async function openScreen(args: readonly string[]): Promise<TestTerminal> {
 async function untilStarted(screen: TestTerminal): Promise<void> {
 	const isOffered = (text: string) => /\/kill \[replicas\] +kill replicas/.test(text);
 	await screen.waitUntil(/leader r\d/);
-	screen.write('\u0007');
+	screen.write('\u0007kill');
 	await screen.waitUntil(isOffered);
 	screen.write('\u001b');
 	await screen.waitUntil(text => !isOffered(text));
@@ -87,7 +87,7 @@ test('the replicas run on if /quit is answered so, and somebody else can restart
 		failure(1, 'no replica runs from data; is it the right --data?'),
 	);
 	await bob.waitUntil(/up 0\/3/);
-	await bob.waitUntil(/\/restart\s+starts\s+them\s+again/);
+	await bob.waitUntil(/\/restart[\s│]+starts[\s│]+them[\s│]+again/);
 	await bob.type('/restart\r');
 	await bob.waitUntil(/started again: r0 r1 r2/);
 	await bob.type('and again\r');

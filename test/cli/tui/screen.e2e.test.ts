@@ -19,7 +19,11 @@ describe('full screen', () => {
 		await directory.writeConfig(0);
 		const first = open(['--read-only']);
 		await first.waitUntil(/─ Replicas/);
-		await first.type('/set theme light\r/set notices off\r/chat\r');
+		await first.type('/set theme light\r');
+		await first.waitUntil(/theme: light/);
+		await first.type('/set notices off\r');
+		await first.waitUntil(/notices: off/);
+		await first.type('/chat\r');
 		await first.waitUntil(/─ Rooms/);
 		await first.type('/quit\r');
 		await first.waitForExit();
