@@ -187,6 +187,8 @@ export type UiState = {
 		  })
 		| null;
 	readonly foundPosition: number | null;
+	/** Positions of the long messages that the user has unfolded. */
+	readonly expanded: ReadonlySet<number>;
 	readonly log: {
 		readonly slot: Slot | null;
 		/** Show only slots that are a hole or a no-op on some replica. */
@@ -353,6 +355,7 @@ export const initialUiState = ({
 	lastNotifiedEvent: null,
 	searchText: '',
 	search: null,
+	expanded: new Set(),
 	log: {slot: null, isIrregularOnly: false},
 	lookup: null,
 	events: {filter: '', offset: 0},

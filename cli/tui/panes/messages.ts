@@ -8,24 +8,14 @@ import {
 } from '../../../source/chat/client/message-history.ts';
 import {loadRoom, mainRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
-import {safeLine, safeNick, safeText} from '../../../source/common/safe-text.ts';
-import {searchable} from '../../../source/common/searchable.ts';
+import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import {formatDate, formatDuration, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn, isByUser, messagesIn, noteOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {mentions} from '../message-search.ts';
+import {renderText, type TextFormat} from '../message-text/render-text.ts';
 import type {Anchor, Notice, UiState} from '../state.ts';
-import {
-	fill,
-	graphemesOf,
-	justify,
-	type Row,
-	rowWidth,
-	span,
-	truncate,
-	widthOf,
-	wrapText,
-} from '../text-rows.ts';
+import {fill, justify, type Row, rowWidth, span, truncate, widthOf, wrapText} from '../text-rows.ts';
 import {nickTone, type Tone} from '../theme.ts';
 import {introductionOf} from './conversation-list.ts';
 import {firstRows} from './lists.ts';
@@ -221,7 +211,9 @@ export class MessageList {
 		const isFound = this.#state.foundPosition === message.position;
 		const note = noteOf(message, this.#input.client.redacted);
 		const tone = nickTone(message.nick, this.#state.nickTones);
-		const key = `${this.#width} ${tone} ${note} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
+		const isExpanded = this.#state.expanded.has(message.position);
+		const format = note === undefined ? (isExpanded ? 'expanded' : 'folded') : 'plain';
+		const key = `${this.#width} ${format} ${tone} ${note} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
 		const cached = rowCache.get(message);
 		if (cached?.key === key) return cached.rows;
 		const {nick, at, position} = message;
@@ -234,7 +226,8 @@ export class MessageList {
 			...(note !== undefined ? {nick: '--', tone: 'dim'} : {nick: safeNick(nick), tone}),
 			glyph: isFound ? glyphs.selected : isOwn ? glyphs.decided : isMention ? '@' : ' ',
 			glyphTone: isOwn && !isFound ? 'dim' : 'warn',
-			text: safeText(text.replace(/^\n+|\n+$/g, '')),
+			text,
+			format,
 			textTone: isMention ? 'bold' : 'plain',
 			meta,
 			metaTone: 'dim',
@@ -251,7 +244,8 @@ export class MessageList {
 			tone: nickTone(pending.nick, this.#state.nickTones),
 			glyph,
 			glyphTone: tone,
-			text: safeText(pending.text),
+			text: pending.text,
+			format: 'folded',
 			textTone: 'plain',
 			meta: labels,
 			metaTone: tone,
@@ -305,6 +299,7 @@ export class MessageList {
 		readonly glyphTone: Tone;
 		readonly text: string;
 		readonly textTone: Tone;
+		readonly format?: TextFormat;
 		/** Variants of the label at the right, from long to short. Space for the last one is reserved. */
 		readonly meta: readonly string[];
 		readonly metaTone: Tone;
@@ -319,7 +314,12 @@ export class MessageList {
 			span(message.glyph, message.glyphTone),
 			span(' '),
 		];
-		const [first = [], ...rest] = this.#textRows(message.text, message.textTone, message.meta.at(-1) ?? '');
+		const [first = [], ...rest] = this.#textRows(
+			message.text,
+			message.textTone,
+			message.meta.at(-1) ?? '',
+			message.format,
+		);
 		const below = rest.map((row): Row => [fill(columns.prefixWidth), ...row]);
 		const room = this.#width - columns.prefixWidth - rowWidth(first) - 2;
 		const meta = message.meta.find(label => widthOf(label) <= room);
@@ -330,19 +330,9 @@ export class MessageList {
 		];
 	}
 
-	/** Marks every further line of a message, so that its text cannot imitate another message. */
-	#textRows(text: string, tone: Tone, meta: string): readonly Row[] {
-		const room = Math.max(8, this.#width - this.#columns.prefixWidth);
-		const reserved = meta === '' ? 0 : widthOf(meta) + 2;
-		return text.split('\n').flatMap((part, index) => {
-			const gutter = index === 0 ? '' : `${glyphs.gutter} `;
-			return wrapText(part, Math.max(8, room - gutter.length - reserved)).map(
-				(piece): Row => [
-					...(gutter === '' ? [] : [span(gutter, 'dim')]),
-					...highlightMatches(piece, this.#state.searchText, tone),
-				],
-			);
-		});
+	#textRows(text: string, tone: Tone, meta: string, format: TextFormat = 'plain'): readonly Row[] {
+		const width = this.#width - this.#columns.prefixWidth - (meta === '' ? 0 : widthOf(meta) + 2);
+		return renderText(text, {width, tone, format, searchText: this.#state.searchText});
 	}
 }
 
@@ -446,33 +436,4 @@ export function unreadCount(
 	if (firstUnread === null) return 0;
 	const from = messages.findLastIndex(({position}) => position < firstUnread) + 1;
 	return messages.slice(from).filter(message => !isByUser(message, state, input)).length;
-}
-
-/** Marks what was found. Its length can differ from that of the query: `ß` and `SS` are the same. */
-function highlightMatches(text: string, searchText: string, tone: Tone): Row {
-	if (searchText === '' || !searchable(text).includes(searchText)) return [span(text, tone)];
-	const graphemes = graphemesOf(text);
-	const ends: number[] = [];
-	let folded = '';
-	for (const grapheme of graphemes) {
-		folded += searchable(grapheme);
-		ends.push(folded.length);
-	}
-
-	const row: Row[number][] = [];
-	let from = 0;
-	for (
-		let at = folded.indexOf(searchText);
-		at !== -1;
-		at = folded.indexOf(searchText, at + searchText.length)
-	) {
-		const start = ends.findIndex(end => end > at);
-		const end = ends.findIndex(end => end >= at + searchText.length) + 1;
-		if (start > from) row.push(span(graphemes.slice(from, start).join(''), tone));
-		row.push(span(graphemes.slice(Math.max(from, start), end).join(''), 'inverse'));
-		from = end;
-	}
-
-	if (from < graphemes.length || row.length === 0) row.push(span(graphemes.slice(from).join(''), tone));
-	return row;
 }
