@@ -17,7 +17,7 @@ const documents = [
 	'README.md',
 	'source/consensus/README.md',
 	'source/replication/README.md',
-	...filesIn('docs', 'examples', 'test/results'),
+	...filesIn('.github', 'docs', 'examples', 'test/results'),
 ].filter(path => path.endsWith('.md'));
 const files = filesIn('source', 'cli', 'test', 'docs', 'bench');
 const withoutCodeBlocks = (text: string): string => text.replace(/^ *```[\s\S]*?^ *```$/gm, '');
