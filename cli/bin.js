@@ -7,8 +7,8 @@ function exit(reason) {
 	process.exit(2);
 }
 
-// Check this first: with an old Node an import would fail with a long stack. The latest addition that is needed is
-// SQLite, for its locks.
+// Check the Node version first, because on an old one the imports fail with a long stack trace. The newest
+// feature we need is SQLite, which provides file locks.
 if (!module.isBuiltin?.('node:sqlite'))
 	exit(
 		`needs Node 22.13 or later, with SQLite, but this is ${process.versions.node}: in a checkout \`npm ci && npm start\` uses its own; elsewhere update Node`,
@@ -20,7 +20,8 @@ const load = path =>
 		exit('parts of the program are missing: run `npm ci` first');
 	});
 
-// V8 reads its heap flags at startup, so restart with them. The supervisor passes them to its replicas itself.
+// V8 reads heap flags only at startup, so re-exec with them. Supervised replicas get them from the
+// supervisor.
 const {argv, execArgv, execPath, platform} = process;
 if (
 	['backup', 'irc', 'replica', 'restore', 'verify'].includes(argv[2]) &&
@@ -34,8 +35,8 @@ if (
 
 // React's development build is slower and stores a record of every frame.
 process.env.NODE_ENV ??= 'production';
-// Cache compiled code for the next start and for the replicas. The cache is beside the code and not in a shared
-// directory, because write access to it means control of the code.
+// Cache compiled code for later starts and for the replicas. The cache lives next to the code, not in a
+// shared directory, because anyone who can write to it can inject code.
 process.env.NODE_COMPILE_CACHE ??= fileURLToPath(
 	new URL('../node_modules/.cache/paxos-chat', import.meta.url),
 );

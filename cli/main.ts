@@ -6,7 +6,7 @@ import {listenForSignals, shutdownSignal} from './shutdown.ts';
 
 async function run(argv: readonly string[]): Promise<number> {
 	const command = parseArguments(argv);
-	// meow names the process after the package. With the arguments `ps` shows which replica it is.
+	// meow sets the process title to the package name. Add the arguments, so that `ps` identifies each replica.
 	process.title = ['paxos-chat', ...argv].join(' ');
 	switch (command.type) {
 		case 'help':
@@ -20,7 +20,7 @@ async function run(argv: readonly string[]): Promise<number> {
 	}
 }
 
-/** The only place that ends the process. After a signal the exit code is that of the signal, unless that is 0. */
+/** The only place that exits the process. After a signal, the signal's exit code wins unless it is 0. */
 function exit(code: number): void {
 	process.exit((shutdownSignal.aborted && (shutdownSignal.reason as number)) || code || process.exitCode);
 }

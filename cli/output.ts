@@ -9,26 +9,26 @@ export function print(text: string): void {
 	process.stdout.write(escapeUnprintable(text));
 }
 
-/** Writes a line about progress or an error to standard error. */
+/** Writes a progress or error line to standard error. */
 export function log(line: string): void {
 	process.stderr.write(`${toSingleLine(line)}\n`);
 }
 
 let hasTimestamps = false;
 
-/** The log of a long-running command: each line begins with the time in UTC and the level. */
+/** The logger for long-running commands. Prefixes each line with the UTC time and the level. */
 export const serviceLog: Logger = (line, level = 'info') => {
 	hasTimestamps = true;
 	log(`${new Date().toISOString()} ${level.toUpperCase().padEnd(5)} ${line}`);
 };
 
-/** Logs an error in one line and returns its exit code. PAXOS_CHAT_DEBUG=1 adds the stack. */
+/** Logs an error as one line and returns its exit code. PAXOS_CHAT_DEBUG=1 adds the stack trace. */
 export function logError(error: unknown): number {
 	const message = explainError(error);
 	const isUserError = error instanceof UserError;
-	// The error that ends a service is the last line of its log.
+	// A service's fatal error uses the same format as the rest of its log.
 	const write: Logger = hasTimestamps ? serviceLog : log;
-	// A system error, such as a file without read permission, is not a bug, wherever it was thrown.
+	// A system error, such as a permission failure, is never reported as an internal error.
 	if (!isUserError && isSystemError(error))
 		write(`paxos-chat: ${message}; ${adviceFor(error)}, then try again`, 'error');
 	else write(`paxos-chat: ${isUserError ? '' : 'internal error: '}${message || 'no reason given'}`, 'error');
@@ -37,19 +37,24 @@ export function logError(error: unknown): number {
 	return isUserError ? error.exitCode : 1;
 }
 
-/** Escapes characters that could forge or hide a line: paths, arguments and system messages may have any. */
+/**
+ * Escapes characters that could forge or hide a log line. Paths, arguments and OS messages can contain
+ * anything.
+ */
 const toSingleLine = (text: string): string => escapeUnprintable(text).replace(/[\n\t]/g, ' ');
 
 let needsReader = false;
 
-/** For commands that print until somebody ends them: they end when nobody reads that any more. */
+/**
+ * Makes the process exit when standard output is closed. For commands that otherwise print until interrupted.
+ */
 export function exitWithoutReader(): void {
 	needsReader = true;
 }
 
 /**
- * The reader of a pipe may close it early (`| head`). That is no error, but a full disk is one. Neither ends other work:
- * `process.exitCode` is set for its end.
+ * Handles errors on standard output. A closed pipe (`| head`) is not a failure, but any other error, such as
+ * a full disk, sets `process.exitCode`. The command keeps running unless it called `exitWithoutReader`.
  */
 export function handleClosedOutput(exit: (code: number) => void): void {
 	process.stdout.on('error', (error: NodeJS.ErrnoException) => {
@@ -60,7 +65,7 @@ export function handleClosedOutput(exit: (code: number) => void): void {
 	process.stderr.on('error', () => {});
 }
 
-/** Whether a screen can be drawn. Screen readers would read a redrawn frame again and again. */
+/** Whether the TUI can be used. False with a screen reader, which would read out every redrawn frame. */
 export function isTerminal(): boolean {
 	const {TERM, INK_SCREEN_READER} = process.env;
 	const isTty = process.stdin.isTTY === true && process.stdout.isTTY === true;

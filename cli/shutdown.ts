@@ -4,21 +4,23 @@ import {constants} from 'node:os';
 const controller = new AbortController();
 
 /**
- * Aborted when a signal asks the process to exit; `reason` is the exit code. Code that has something to clean
- * up (the terminal, replicas, an open file) listens to it. No other module handles signals.
+ * Aborted when a signal asks the process to exit; `reason` is the exit code. Code that must clean up (the
+ * terminal, replicas, an open file) listens for the abort. No other module handles signals.
  */
 export const shutdownSignal: AbortSignal = controller.signal;
 
 let isService = false;
 
-/** For commands that systemd and its like run: they end them with SIGTERM, and take only exit code 0 for a success. */
+/**
+ * Makes SIGTERM exit with code 0, because service managers such as systemd treat any other code as a failure.
+ */
 export function runAsService(): void {
 	isService = true;
 }
 
 /**
- * All signals that end a process and can be handled. Ink restores the terminal by itself only if nothing else
- * listens to the signal, and only the state that Ink has changed.
+ * All catchable signals that terminate a process. We handle them ourselves, because Ink restores the terminal
+ * only if a signal has no other listener, and only undoes its own changes.
  */
 const terminationSignals = [
 	'SIGINT',
@@ -40,12 +42,12 @@ const terminationSignals = [
 
 /** Time from the signal to a forced exit. The process must exit within two seconds. */
 const shutdownTimeoutMs = 1900;
-/** Time for replicas to reach equal logs after a signal, as a part of `shutdownTimeoutMs`. */
+/** The share of `shutdownTimeoutMs` that the replicas get to bring their logs in sync. */
 export const quiesceTimeoutMs = 1300;
 
 /**
- * Aborts `shutdownSignal` on the first signal. Calls `exit` on the second one, after `shutdownTimeoutMs`, or at
- * once if nothing listens to `shutdownSignal`.
+ * Aborts `shutdownSignal` on the first signal. Calls `exit` on a second signal, after `shutdownTimeoutMs`, or
+ * immediately if `shutdownSignal` has no listeners.
  */
 export function listenForSignals(exit: (code: number) => void): void {
 	for (const signal of terminationSignals) {
@@ -65,7 +67,7 @@ export function listenForSignals(exit: (code: number) => void): void {
 	}
 }
 
-/** For signals that end no process. */
+/** Adds a listener for a signal that does not terminate the process. */
 export const onSignal = (signal: NodeJS.Signals, listener: () => void) => process.on(signal, listener);
 
 /** Resolves with the exit code on shutdown. The caller has to finish within `shutdownTimeoutMs`. */

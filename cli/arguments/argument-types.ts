@@ -2,15 +2,15 @@ import {nickRule} from '../../source/chat/protocol/events.ts';
 import {validateNick} from '../../source/chat/protocol/nick-validation.ts';
 import {UserError} from '../../source/common/errors.ts';
 
-/** The type of a value on the command line. `parse` returns undefined for a text that is not one. */
+/** The type of a command-line value. `parse` returns undefined if the text is not a valid value. */
 export type ArgumentType<Value> = {
 	readonly expected: string;
-	/** All values, if they are few. */
+	/** The valid values, if there are few enough to list. */
 	readonly choices?: readonly string[];
 	parse(text: string): Value | undefined;
 };
 
-/** Parses a value. Throws a UserError that begins with `name`, such as `--batch` or `ID`. */
+/** Parses a command-line value. Throws a UserError prefixed with `name`, such as `--batch` or `ID`. */
 export function parseValue<Value>(name: string, type: ArgumentType<Value>, text: string): Value {
 	const value = type.parse(text);
 	if (value === undefined)
@@ -26,13 +26,13 @@ export const integer = (min: number, max: number): ArgumentType<number> => ({
 	},
 });
 
-/** The screens write `r1`. */
+/** A replica id up to `max`. Accepts `r1` as well as `1`, because that is how ids are displayed. */
 export const replicaId = (max: number): ArgumentType<number> => ({
 	expected: `the id of a replica, from 0 to ${max}`,
 	parse: text => integer(0, max).parse(text.replace(/^r/, '')),
 });
 
-/** Ids are not reused, so they can exceed the size of a cluster. */
+/** Any replica id. Ids are never reused, so they can exceed the size of the cluster. */
 export const anyReplicaId = replicaId(1000);
 
 const decimalPattern = /^(?:\d{1,15}(?:\.\d{0,15})?|\.\d{1,15})$/;
@@ -58,7 +58,7 @@ export const probability: ArgumentType<number> = {
 export const nick: ArgumentType<string> = {
 	expected: `${nickRule}, and not system`,
 	parse(text) {
-		// Some systems type and store an accent as a character of its own.
+		// Some systems enter accents as separate combining characters.
 		const nick = text.normalize('NFC');
 		return validateNick(nick) === undefined ? nick : undefined;
 	},
@@ -84,7 +84,10 @@ export const hostAndPort: ArgumentType<{readonly host: string; readonly port: nu
 	},
 };
 
-/** Without the slash that shells add to directories, as other names are made of it. */
+/**
+ * A file path. Strips the trailing slash that shell completion adds, because other names are derived from the
+ * path.
+ */
 export const path: ArgumentType<string> = {
 	expected: 'a path',
 	parse: text => (text === '' || text.includes('\0') ? undefined : text.replace(/(?<=[^/])\/+$/, '')),

@@ -5,16 +5,18 @@ type CommandGroup = 'Chat' | 'Demonstrate' | 'Inject faults' | 'Operate' | 'Memb
 
 export type Command = {
 	readonly group: CommandGroup;
-	/** A phrase in lower case, short enough for one line of `--help`. */
+	/** A lowercase phrase, short enough for one line of `--help`. */
 	readonly description: string;
-	/** The arguments after the name: `ID`, `[SLOT]`, `[SCENARIO…]`. Usage, checks and messages are made from it. */
+	/** The positional arguments, such as `ID`, `[SLOT]` or `[SCENARIO…]`. Drives usage text and validation. */
 	readonly arguments: string;
-	/** Without the flags of every command. */
+	/** The command's own flags, not including the global ones. */
 	readonly flags: readonly FlagName[];
 	readonly needs?: {readonly [Name in FlagName]?: FlagName};
 	readonly examples: ReadonlyArray<readonly [line: string, description: string]>;
 	readonly notes?: readonly string[];
-	/** Resolves with the exit code. Loads its code only when it is called, so that help stays fast. */
+	/**
+	 * Runs the command and resolves with its exit code. Imports the code lazily, so that `--help` stays fast.
+	 */
 	run(args: readonly string[], flags: Flags): Promise<number>;
 };
 

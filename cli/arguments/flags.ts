@@ -13,7 +13,7 @@ import {
 	seconds,
 } from './argument-types.ts';
 
-/** A flag with a value; a `repeated` one may be given several times. */
+/** A flag that takes a value. A `repeated` flag may be given more than once. */
 type ValueFlag<Value, Type extends 'value' | 'repeated' = 'value'> = {
 	readonly type: Type;
 	readonly valueName: string;
@@ -34,7 +34,7 @@ const repeatedFlag = <Value>(
 ): ValueFlag<Value, 'repeated'> => ({type: 'repeated', valueName, valueType, description});
 const booleanFlag = (description: string): BooleanFlag => ({type: 'switch', description});
 
-/** Every flag. Parsing, checks, help and types are made from this table. */
+/** All flags. Parsing, validation, help and the `Flags` type are derived from this table. */
 export const flagTable = {
 	config: valueFlag(
 		'FILE',
@@ -117,10 +117,10 @@ type FlagValue<Flag> =
 		: Flag extends ValueFlag<infer Value, 'repeated'>
 			? readonly Value[]
 			: boolean;
-/** The parsed flags. One that was not given is undefined, empty or false, or has its default. */
+/** The parsed flags. An omitted flag has its default value, or else is undefined, empty or false. */
 export type Flags = {readonly [Name in FlagName]: FlagValue<(typeof flagTable)[Name]>} & {
 	readonly config: string;
-	/** True if `config` is the file that comes with the program: there is no other. */
+	/** True if no configuration was found, so `config` is the file bundled with the program. */
 	readonly isBuiltIn: boolean;
 	readonly data: string;
 };
@@ -141,7 +141,7 @@ export const commonFlags: readonly FlagName[] = [
 	'version',
 ];
 
-/** The environment variables that stand in for flags, so that every machine can use the same command line. */
+/** Environment variables that can replace flags, so that every machine can use the same command line. */
 export const flagVariables: Readonly<Partial<Record<FlagName, string>>> = {
 	config: 'PAXOS_CHAT_CONFIG',
 	data: 'PAXOS_CHAT_DATA',
@@ -149,7 +149,7 @@ export const flagVariables: Readonly<Partial<Record<FlagName, string>>> = {
 	id: 'PAXOS_CHAT_ID',
 };
 
-/** `readOnly` -> `--read-only` */
+/** Converts a flag name to its command-line spelling: `readOnly` becomes `--read-only`. */
 export const spellingOf = (name: FlagName): string =>
 	`--${name.replace(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)}`;
 
@@ -159,12 +159,12 @@ export const flagsBySpelling = new Map(flagNames.map(name => [spellingOf(name), 
 	'help',
 );
 
-/** The texts given behind each flag, '' where the value is missing. A flag that was not given has no entry. */
+/** The raw values of each flag, with '' for a missing value. Omitted flags have no entry. */
 export type FlagTexts = Readonly<Partial<Record<FlagName, readonly string[]>>>;
 
 /**
- * Parses the values of all flags. A flag takes precedence over its variable, and an empty variable counts as unset.
- * Throws a UserError that names the flag or variable with the wrong value.
+ * Parses the values of all flags. A flag takes precedence over its environment variable, and an empty
+ * variable counts as unset. Throws a UserError that names the flag or variable with the invalid value.
  */
 export function parseFlags(given: FlagTexts): Flags {
 	const entries = flagNames.map(name => {

@@ -2,7 +2,7 @@ import type {Command} from './command.ts';
 import {type CommandName, commands} from './command-table.ts';
 import {commonFlags, type FlagName, flagTable, flagVariables, spellingOf} from './flags.ts';
 
-/** The overview: every command on one line. It has to fit on 60 lines, so details belong in `helpOf`. */
+/** Formats the top-level help, one line per command. It must fit in 60 lines; details belong in `helpOf`. */
 export function mainHelp(): string {
 	const names = Object.keys(commands) as CommandName[];
 	const rows = twoColumns(names.map(name => [usageOf(name), commands[name].description]));
@@ -18,7 +18,7 @@ export function mainHelp(): string {
 	]);
 }
 
-/** The help of one command: examples, flags and notes. */
+/** Formats the help for one command: examples, flags and notes. */
 export function helpOf(name: CommandName): string {
 	const command: Command = commands[name];
 	return joinSections([
@@ -26,7 +26,7 @@ export function helpOf(name: CommandName): string {
 		['Examples', ...twoColumns(command.examples)],
 		command.flags.length === 0 ? [] : ['Flags', ...flagRows(command.flags)],
 		['Global flags', ...flagRows(commonFlags)],
-		// Join the notes that end in the middle of a sentence.
+		// Join notes that are split mid-sentence.
 		(command.notes ?? [])
 			.join('\n')
 			.replace(/([^.:])\n(?! )/g, '$1 ')
@@ -35,7 +35,7 @@ export function helpOf(name: CommandName): string {
 	]);
 }
 
-/** The end of a sentence. The error for `-f` uses it too. */
+/** A sentence fragment that explains how to choose f, shared by the help and the error for `-f`. */
 export const howToSetF =
 	'set "f" and list the replicas in cluster.json, or start a new local cluster with --replicas N (5 for f = 2)';
 
@@ -66,7 +66,7 @@ const flagRows = (names: readonly FlagName[]): readonly string[] =>
 		}),
 	);
 
-/** Formats two indented columns. If the left text is too long, the right one follows on the next line. */
+/** Formats two indented columns. If a left cell is too wide, its right cell moves to the next line. */
 function twoColumns(rows: ReadonlyArray<readonly [left: string, right: string]>): readonly string[] {
 	const width = Math.max(...rows.map(([left]) => left.length).filter(length => length <= maxLeftWidth));
 	return rows.flatMap(([left, right]) =>
@@ -83,7 +83,7 @@ const joinSections = (sections: ReadonlyArray<readonly string[]>): string =>
 		.map(lines => `${lines.map(wrapLine).join('\n')}\n`)
 		.join('\n');
 
-/** Breaks a line that is too long for a terminal. The rest is aligned with its last column. */
+/** Wraps a line at 80 characters, aligning continuation lines with its last column. */
 function wrapLine(line: string): string {
 	const [indent = ''] = /^(?:.* {2})?/.exec(line)!;
 	const rows = line.slice(indent.length).match(new RegExp(`\\S.{0,${79 - indent.length}}(?= |$)`, 'g')) ?? [];

@@ -17,7 +17,7 @@ import {
 } from './flags.ts';
 import {howToSetF} from './help.ts';
 
-/** A parsed command line. `help` is about one command, or about all (null). */
+/** A parsed command line. For `help`, a null `command` selects the top-level help. */
 export type ParsedCommand =
 	| {readonly type: 'help'; readonly command: CommandName | null}
 	| {readonly type: 'version'; readonly version: string}
@@ -29,8 +29,8 @@ export type ParsedCommand =
 	  };
 
 /**
- * Parses a command line, given without the names of node and the program.
- * Throws a UserError of one line, with exit code 2.
+ * Parses the command line, excluding the node executable and the script path. Throws a one-line UserError
+ * with exit code 2 on invalid usage.
  */
 export function parseArguments(argv: readonly string[]): ParsedCommand {
 	checkSpelling(argv);
@@ -47,7 +47,7 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 	const given = textsOf(flags);
 	const isHelp = input[0] === 'help' || given.help !== undefined;
 	const [word, ...args] = input[0] === 'help' ? input.slice(1) : input;
-	// The usual errors would repeat it.
+	// Check for an invitation first: the other usage errors would echo it.
 	if (input.some(text => /^paxos-chat-\d+-/.test(text)))
 		throw new UserError(
 			`an invitation is secret, and other users can see arguments: type ${programName} join, then paste it`,
@@ -66,8 +66,9 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 const isCommand = (word: string): word is CommandName => Object.hasOwn(commands, word);
 
 /**
- * The flags that meow has to know, because no value follows them. It infers the others. If they were declared,
- * it would hide a missing value, and throw its own error for a flag that is given twice.
+ * The boolean flags, which meow must know so that it does not take the next word as their value. Value flags
+ * are left undeclared, because meow would otherwise hide a missing value and throw its own error for a
+ * duplicate.
  */
 const switches = Object.fromEntries(
 	flagNames
@@ -78,7 +79,10 @@ const switches = Object.fromEntries(
 		]),
 );
 
-/** meow ignores unknown flags, or reports them in several lines and exits. It also accepts `--readOnly`. */
+/**
+ * Rejects unknown and misspelled flags. meow would either ignore them or print a multi-line error and exit,
+ * and it also accepts camel case such as `--readOnly`.
+ */
 function checkSpelling(argv: readonly string[]): void {
 	const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
 	for (const word of argv.slice(0, end)) {
@@ -102,7 +106,7 @@ function unknown(kind: 'command' | 'flag', word: string, known: Iterable<string>
 	);
 }
 
-/** The texts behind each flag that is given, '' for none. meow reports `--no-color` as `color: false`. */
+/** Collects each flag's raw values ('' if it has none). meow reports `--no-color` as `color: false`. */
 function textsOf(parsed: Readonly<Record<string, unknown>>): FlagTexts {
 	const entries = flagNames.map(name => {
 		const positive = name.replace(/^no([A-Z])/, (_, letter: string) => letter.toLowerCase());

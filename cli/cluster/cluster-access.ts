@@ -11,7 +11,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {adviseWhenOffline, clusterError, timeoutMsOf} from './cluster-flags.ts';
 import {credentialsOf} from './credentials.ts';
 
-/** Watches the replicas for as long as `use` runs. */
+/** Runs `use` with a cluster monitor, and closes the monitor afterwards. */
 export async function withMonitor<Result>(
 	cluster: ClusterConfig,
 	flags: Flags,
@@ -21,10 +21,10 @@ export async function withMonitor<Result>(
 	return use(monitor).finally(() => monitor.close());
 }
 
-/** Throws a UserError if the replicas run, but refuse this user. */
+/** Throws a UserError if the replicas are running but deny this user access. */
 export function requireAccess({cluster, refusal}: Monitor, flags: Flags): void {
 	if (!refusal) return;
-	// A closed chat treats the holder of another secret as a stranger.
+	// A closed chat treats a client with the wrong secret as a non-member.
 	const isOtherSecret = refusal.isOtherSecret || (!cluster.invitation && existsSync(secretPath(flags)));
 	const advice = `${secretPath(flags)} is the secret of another cluster; name their directory with --data`;
 	throw new UserError(
@@ -32,7 +32,7 @@ export function requireAccess({cluster, refusal}: Monitor, flags: Flags): void {
 	);
 }
 
-/** Throws a UserError if all replicas are down, or refuse this user. */
+/** Throws a UserError if all replicas are down or deny this user access. */
 export function requireAnswer(monitor: Monitor, flags: Flags): void {
 	const {store, cluster} = monitor;
 	requireAccess(monitor, flags);
@@ -40,10 +40,10 @@ export function requireAnswer(monitor: Monitor, flags: Flags): void {
 		throw clusterError('no replica can be reached', false, cluster, flags);
 }
 
-/** Rejects with a UserError that begins with `problem` if a request takes longer than --timeout. */
+/** Applies --timeout to a request. On timeout, rejects with a UserError that starts with `problem`. */
 type InTime = <Answer>(request: Promise<Answer>, problem?: string) => Promise<Answer>;
 
-/** Has a client for as long as `use` runs. */
+/** Runs `use` with a chat client, and closes the client afterwards. */
 export async function withClient<Result>(
 	cluster: ClusterConfig,
 	credentials: Credentials,
@@ -69,7 +69,7 @@ export async function withClient<Result>(
 	return use(client, inTime).finally(() => client.close());
 }
 
-/** Rejects with a UserError if the change is refused. */
+/** Submits an administrative change to the log. Rejects with a UserError if it is refused or times out. */
 export async function changeMembers(
 	cluster: ClusterConfig,
 	flags: Flags,
@@ -83,8 +83,9 @@ export async function changeMembers(
 }
 
 /**
- * Asks `findObstacle` at intervals what is still in the way. Resolves with undefined when nothing is, or with the obstacle after
- * --timeout. With `report`, each new obstacle is progress: it is reported, and the time begins again.
+ * Polls `findObstacle` until it returns undefined. Resolves with undefined on success, or with the last
+ * obstacle once --timeout expires. If `report` is given, each new obstacle counts as progress: it is
+ * reported, and the timeout restarts.
  */
 export async function waitOut(
 	flags: Flags,

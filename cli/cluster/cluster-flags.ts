@@ -24,8 +24,8 @@ import {log} from '../output.ts';
 import {statePathOf} from './state-file.ts';
 
 /**
- * Reads the cluster and checks that --via is one of its replicas. Logs that the cluster is the built-in one,
- * unless `isScreen`: the full screen shows that itself.
+ * Loads the cluster configuration and checks that --via names one of its replicas. Logs a notice if the
+ * built-in configuration is used, unless `isTui` is set: the TUI shows that notice itself.
  */
 export function loadCluster(flags: Flags, isScreen = false): ClusterConfig {
 	const cluster = withoutReleased(withKnownReplicas(sized(readConfig(flags.config), flags), flags), flags);
@@ -34,7 +34,7 @@ export function loadCluster(flags: Flags, isScreen = false): ClusterConfig {
 	return cluster;
 }
 
-/** `--replicas N`. Their addresses are kept beside the replicas, for everything else that is started there. */
+/** Applies `--replicas N` by saving the replica addresses in DATA, where later commands will find them. */
 function sized(cluster: ClusterConfig, {replicas: count, config, data}: Flags): ClusterConfig {
 	if (count === undefined) return cluster;
 	if (cluster.invitation || !cluster.replicas.every(({host}) => isLoopback(host)))
@@ -53,24 +53,33 @@ function sized(cluster: ClusterConfig, {replicas: count, config, data}: Flags): 
 	return cluster;
 }
 
-/** Machines may have come and gone since cluster.json was written: what this machine knew last counts. */
+/**
+ * Applies the last replica list this machine saw, since membership may have changed after cluster.json was
+ * written.
+ */
 function withKnownReplicas(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
 	const known = readKnownReplicas(rememberedPath(cluster) ?? knownReplicasPath(data));
 	return known ? withReplicas(cluster, known) : cluster;
 }
 
-/** A replica never sees the slot that releases it, so the list that it has stored still names it. */
+/**
+ * Drops replicas that were removed from the cluster. A replica never sees the slot that releases it, so its
+ * stored list still includes it.
+ */
 function withoutReleased(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
 	const replicas = cluster.replicas.filter(({id}) => !existsSync(releaseMarkerPath(replicaPath(data, id))));
 	const isUnchanged = replicas.length === cluster.replicas.length || replicas.length === 0;
 	return isUnchanged || cluster.invitation ? cluster : {listed: cluster.replicas, ...cluster, replicas};
 }
 
-/** Only for a cluster that was joined. Others may have the same addresses as a new one, whose replicas are in DATA. */
+/**
+ * The path of the cached replica list of a joined cluster. Other clusters keep the list in DATA, because a
+ * new cluster may reuse the same addresses.
+ */
 const rememberedPath = (cluster: ClusterConfig) =>
 	cluster.invitation && statePathOf('replicas', cluster, cluster.invitation.cluster);
 
-/** For the next start of a program of this user. */
+/** Caches the replica list of a joined cluster for this user's next run. */
 export function rememberReplicas(cluster: ClusterConfig, known: KnownReplicas): void {
 	const path = rememberedPath(cluster);
 	if (path !== undefined) writeKnownReplicas(path, known);
@@ -78,7 +87,7 @@ export function rememberReplicas(cluster: ClusterConfig, known: KnownReplicas): 
 
 export const builtInNotice = 'no cluster.json here: using the built-in one, three replicas on this machine';
 
-/** What to do if no replica answers. The replicas of a cluster that was joined belong to others. */
+/** Returns advice for when no replica responds. A user who joined by invitation cannot start the replicas. */
 export function startAdvice({invitation, replicas}: ClusterConfig, flags: ClusterSelection): string {
 	if (invitation !== undefined) return 'ask whoever has invited you';
 	const where = replicas.some(({host}) => isLoopback(host)) ? '' : ' on its machine';
@@ -86,8 +95,8 @@ export function startAdvice({invitation, replicas}: ClusterConfig, flags: Cluste
 }
 
 /**
- * Returns a listener for the status of a connection. When no replica can be reached, it logs once what to do, so that
- * the user does not have to wait for the timeout to find out.
+ * Returns a connection status listener that logs advice the first time no replica is reachable, so that the
+ * user does not have to wait for the timeout to find out.
  */
 export function adviseWhenOffline(
 	cluster: ClusterConfig,
@@ -101,11 +110,13 @@ export function adviseWhenOffline(
 	};
 }
 
-/** For a chat that does not go on, although a replica answers. */
+/** Returns advice for when a replica responds but the chat makes no progress. */
 export const monitorAdvice = (flags: ClusterSelection): string =>
 	`see ${programName} monitor --once${clusterFlags(flags)}`;
 
-/** The cluster has not done what a command needs: exit code 4, or 3 if no replica has answered. */
+/**
+ * Builds the error for a cluster that did not complete a request: exit code 4, or 3 if no replica responded.
+ */
 export const clusterError = (
 	problem: string,
 	wasReached: boolean,
@@ -116,7 +127,7 @@ export const clusterError = (
 		? new UserError(`${problem}; ${monitorAdvice(flags)}`, 4)
 		: new UserError(`${problem}; ${startAdvice(cluster, flags)}`, 3);
 
-/** Parses the id of a replica of the cluster. Throws a UserError that begins with `name`. */
+/** Parses the id of one of the cluster's replicas. Throws a UserError prefixed with `name`. */
 export function parseReplicaId(cluster: ClusterConfig, name: string, text: string): ReplicaId {
 	const ids = cluster.replicas.map(({id}) => id);
 	const expected = `the id of a replica of the cluster: ${ids.join(', ')}`;
@@ -125,7 +136,7 @@ export function parseReplicaId(cluster: ClusterConfig, name: string, text: strin
 	return parseValue(name, {expected, parse: parseKnown}, text);
 }
 
-/** Parses the ids of replicas of the cluster, each once. `all` stands for every replica. */
+/** Parses and deduplicates replica ids. `all` selects every replica of the cluster. */
 export const parseReplicaIds = (cluster: ClusterConfig, texts: readonly string[]): readonly ReplicaId[] =>
 	texts.includes('all')
 		? cluster.replicas.map(({id}) => id)
@@ -146,7 +157,7 @@ export const timeoutMsOf = (flags: Flags, defaultSeconds = 30): number =>
 
 export type ClusterSelection = Pick<Flags, 'config' | 'data'> & Partial<Pick<Flags, 'secretFile'>>;
 
-/** The flags that select the same cluster in another command, quoted for a shell. Defaults are left out. */
+/** Returns the shell-quoted flags that select the same cluster in another command, omitting defaults. */
 export function clusterFlags({config, data, secretFile}: ClusterSelection): string {
 	const parts = [
 		config !== usualConfig() && `--config ${shellQuote(config)}`,
@@ -155,21 +166,21 @@ export function clusterFlags({config, data, secretFile}: ClusterSelection): stri
 	return parts.flatMap(flag => (flag ? [` ${flag}`] : [])).join('') + secretFileFlag(secretFile);
 }
 
-/** The same with defaults, for a command that is to be typed elsewhere. */
+/** Like `clusterFlags`, but includes the defaults, for a command to be run on another machine. */
 export const fullClusterFlags = ({config, data, secretFile}: ClusterSelection): string =>
 	` --config ${shellQuote(config)} --data ${shellQuote(data)}${secretFileFlag(secretFile)}`;
 
 const secretFileFlag = (path: string | undefined): string =>
 	path === undefined ? '' : ` --secret-file ${shellQuote(path)}`;
 
-/** What to type to begin a new cluster with the chat in `source`. */
+/** Returns the command line that restores the chat in `source` into a new cluster. */
 export const restoreCommand = (source: string, flags: ClusterSelection): string =>
 	`${programName} restore ${shellQuote(source)}${clusterFlags({...flags, data: `${source}-new`})}`;
 
 export const shellQuote = (text: string): string =>
 	/^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
-/** In some containers the user has no name, and `userInfo` throws. */
+/** Returns the OS user name, or '' in containers where the user has none and `userInfo` throws. */
 function systemUserName(): string {
 	try {
 		return userInfo().username;

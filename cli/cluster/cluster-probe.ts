@@ -7,16 +7,18 @@ import type {Challenge} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {shellQuote} from './cluster-flags.ts';
 
-/** For each step. On a busy machine, replicas take seconds to answer. A closed port is known at once. */
+/**
+ * Timeout for each step of a probe. A busy replica can take seconds to respond; a closed port fails at once.
+ */
 const connectTimeoutMs = 5000;
 
-/** The id of each cluster, and its DATA if known. */
+/** Maps the id of each running cluster to its data directory, if known. */
 export type RunningClusters = ReadonlyMap<string, string | undefined>;
 
 /**
- * The clusters whose replicas answer at the addresses in cluster.json. Whatever else listens there does not
- * count, such as another server or a replica with another id. A replica of another version does, because it holds
- * the port and the storage.
+ * Finds the clusters whose replicas respond at the configured addresses. Other listeners, such as an
+ * unrelated server or a replica with a different id, are ignored. A replica of a different version counts,
+ * because it holds the port and the storage.
  */
 export async function findRunningClusters({
 	replicas,
@@ -25,7 +27,7 @@ export async function findRunningClusters({
 	return new Map(found.flatMap(each => (each ? [[each.cluster, each.directory]] : [])));
 }
 
-/** Throws a UserError if only other clusters than that of DATA run. */
+/** Throws a UserError if clusters are running, but none of them is the one stored in DATA. */
 export function refuseOtherCluster(
 	running: RunningClusters,
 	secret: ClusterSecret | undefined,
@@ -39,7 +41,7 @@ export function refuseOtherCluster(
 	);
 }
 
-/** For a command that does not find what the replicas have in DATA. It follows what is missing. */
+/** Returns advice to append to an error about a file that is missing from DATA. */
 export async function dataAdvice(cluster: ClusterConfig): Promise<string> {
 	const [directory] = (await findRunningClusters(cluster)).values();
 	return directory === undefined
@@ -52,14 +54,14 @@ async function clusterAt(address: ReplicaAddress): Promise<Challenge | undefined
 	return challenge?.id === address.id ? challenge : undefined;
 }
 
-/** Resolves with the challenge of the replica that listens at this address, whichever it is. */
+/** Resolves with the handshake challenge of the replica at this address, or undefined if there is none. */
 export function challengeAt(address: ReplicaAddress): Promise<Challenge | undefined> {
 	return new Promise(resolve => {
 		const connection: ReplicaConnection = new ReplicaConnection({
 			address,
 			connectTimeoutMs,
 			hello: challenge => helloOf('monitor', newCredentials(), challenge, address.certificate),
-			// The challenge is enough to recognize it.
+			// The challenge identifies the replica, so abort the handshake here.
 			validateReplica: () => 'recognized',
 			onWelcome: () => {},
 			onServerEvent: () => {},

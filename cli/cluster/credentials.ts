@@ -8,22 +8,29 @@ import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {dataAdvice} from './cluster-probe.ts';
 
-/** Returns the cluster secret, unless it is unreadable or would make a client distrust the chat that was joined. */
+/**
+ * Returns the cluster secret, or undefined if it is unreadable or belongs to a different cluster than the
+ * joined one, which the client would then fail to authenticate.
+ */
 export async function optionalSecret(
 	{invitation, replicas}: ClusterConfig,
 	flags: Flags,
 ): Promise<ClusterSecret | undefined> {
 	const secret = await readSecret(flags).catch(() => undefined);
-	// An encrypted cluster is identified by its certificate: a restore changes its id, and keeps its invitations.
+	// An encrypted cluster is identified by its certificate, since a restore changes the id but keeps
+	// invitations.
 	if (!secret || !invitation || replicas[0]!.certificate !== undefined) return secret;
 	return invitation.cluster === clusterIdOf(secret) ? secret : undefined;
 }
 
-/** Returns the identity of the user, and the cluster secret if it is on this machine. */
+/** Returns the user's identity, along with the cluster secret if this machine has it. */
 export const credentialsOf = async (cluster: ClusterConfig, flags: Flags): Promise<Credentials> =>
 	readCredentials(cluster, await optionalSecret(cluster, flags));
 
-/** Reads the cluster secret for a command that only its owners may use. */
+/**
+ * Reads the cluster secret for an operator-only command. Throws a UserError prefixed with `what` if it is
+ * missing.
+ */
 export async function requireSecret(flags: Flags, what: string): Promise<ClusterSecret> {
 	const secret = await readSecret(flags);
 	if (secret !== undefined) return secret;

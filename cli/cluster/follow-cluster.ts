@@ -8,7 +8,10 @@ import {runAsService, untilShutdown} from '../shutdown.ts';
 import {rememberReplicas, startAdvice} from './cluster-flags.ts';
 import {findRunningClusters} from './cluster-probe.ts';
 
-/** Records a cluster. `ended` resolves with the exit code on shutdown, and rejects if this person may not read the chat. */
+/**
+ * Starts recording a cluster. `ended` resolves with the exit code on shutdown, and rejects if the user is not
+ * allowed to read the chat.
+ */
 export function followCluster(
 	cluster: ClusterConfig,
 	credentials: Credentials,
@@ -16,7 +19,7 @@ export function followCluster(
 	onLine: (line: string) => void,
 ): {readonly recorder: ClusterRecorder; readonly ended: Promise<number>} {
 	const {promise: ended, resolve, reject} = Promise.withResolvers<number>();
-	// The caller awaits it later. A rejection before that must not end the process.
+	// The caller awaits `ended` later; avoid an unhandled rejection in the meantime.
 	ended.catch(() => {});
 	const recorder = new ClusterRecorder(
 		{

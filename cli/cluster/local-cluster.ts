@@ -15,9 +15,10 @@ export type StartOptions = {
 };
 
 /**
- * Starts those of these replicas that do not run yet. Resolves with their ids. A minority that does not start, for instance
- * because its storage is damaged or something else uses its port, is logged and left out. Without a majority, or if the
- * usage is wrong, stops all of them and throws an error with the reasons.
+ * Starts the given replicas unless they are already running, and resolves with the ids it started. If a
+ * minority fails to start, for example because of damaged storage or a busy port, the failures are logged. If
+ * that leaves no majority, or on a usage error, stops the replicas it started and throws an error with the
+ * reasons.
  */
 export async function startReplicas({
 	supervisor,
@@ -26,7 +27,7 @@ export async function startReplicas({
 	ids,
 	log,
 }: StartOptions): Promise<readonly ReplicaId[]> {
-	// Commands that start together would each get some of the replicas.
+	// Without the lock, concurrent commands would each start some of the replicas.
 	const unlock = await waitForLock(dataDirectory, 'starting');
 	if (!unlock) throw new UserError(`another process is starting the replicas of ${dataDirectory}`);
 	try {
@@ -44,7 +45,7 @@ export async function startReplicas({
 		await Promise.all(down.map(id => supervisor.kill(id, 'SIGTERM')));
 		const [first] = failures;
 		if (!(first instanceof UserError)) throw first;
-		// Replicas often fail for the same reason, which is then named once.
+		// Replicas often fail for the same reason, so deduplicate the messages.
 		const reasons = new Map(
 			failures.map(failure => [messageOf(failure).replace(/^r\d+ did not start: /, ''), messageOf(failure)]),
 		);

@@ -21,13 +21,14 @@ import {dataAdvice, findRunningClusters, type RunningClusters, refuseOtherCluste
 import {startReplicas} from './local-cluster.ts';
 
 /**
- * The replicas of this machine. Those that are started here stop with this process, unless they are to be left
- * running. Others belong to whoever has started them, and can be restarted.
+ * Manages the replica processes on this machine. Replicas started here stop when this process exits, unless
+ * they are left running. Replicas started by another process stay owned by it, but can be restarted from
+ * here.
  */
 export class LocalReplicas {
-	/** What the first start creates, before a replica answers. */
+	/** The secret that `start` created or found in another DATA, available before any replica responds. */
 	newSecret: ClusterSecret | undefined;
-	/** Whether `start` has found replicas of another process in DATA. They may not listen yet. */
+	/** Whether `start` found another process's replicas in DATA. They may not be listening yet. */
 	wereRunning = false;
 	readonly #cluster: ClusterConfig;
 	#flags: Flags;
@@ -43,7 +44,7 @@ export class LocalReplicas {
 		this.#supervisor = this.#newSupervisor();
 	}
 
-	/** With the DATA of the replicas that run, if there was none. */
+	/** The CLI flags. After joining a running cluster, `data` points to that cluster's directory. */
 	get flags(): Flags {
 		return this.#flags;
 	}
@@ -53,7 +54,10 @@ export class LocalReplicas {
 		return !this.#isLeftRunning && this.#supervisor.isOwner;
 	}
 
-	/** Updates `stopAtEnd`: after all replicas have ended, `paxos-chat cluster` starts them as its own. */
+	/**
+	 * Refreshes `stopAtEnd`. Once all replicas have exited, `paxos-chat cluster` may restart them and take
+	 * ownership.
+	 */
 	async checkOwner(): Promise<void> {
 		await this.#supervisor.checkOwner();
 		this.#onChange();
@@ -65,8 +69,8 @@ export class LocalReplicas {
 	}
 
 	/**
-	 * Starts all replicas if none answers and all of them belong to this machine. With --read-only it starts nothing.
-	 * Resolves with the ids of those that were started. Throws a UserError if those of another cluster answer.
+	 * Starts all replicas if all of them are local and none responds; starts nothing with --read-only. Resolves
+	 * with the ids it started. Throws a UserError if another cluster's replicas respond.
 	 */
 	async start(logLine: (line: string) => void): Promise<readonly ReplicaId[]> {
 		const {data, readOnly} = this.#flags;
@@ -86,24 +90,24 @@ export class LocalReplicas {
 		logLine(`no replica answers: starting ${names}; their output goes to ${this.#logPath}`);
 		await ensureDataDirectory(data);
 		closeSync(openRegularSync(this.#logPath, 'overwrite'));
-		// If this fails, the replicas say why.
+		// If founding fails, the replicas report the reason when they start.
 		this.newSecret = await ensureFounded(this.#flags, this.#cluster).catch(() => undefined);
 		try {
 			const started = await this.#launch(ids, logLine);
 			if (started.length === 0) logLine('another process has started the replicas: using those');
 			return started;
 		} catch (error) {
-			// Somebody else may have started them in the meantime.
+			// Another process may have started the replicas in the meantime.
 			if (await doAnswer()) return [];
 			throw error;
 		}
 	}
 
-	/** Uses the DATA of a chat that runs, and says which one it is. */
+	/** Switches to the data directory of the running cluster, and returns a log line that names it. */
 	async #join(running: RunningClusters): Promise<string> {
 		const [[id, data] = []] = running;
 		if (data === undefined) return 'joined the chat that runs on this machine';
-		// Only if it is really that of these replicas: whoever listens there may have named any directory.
+		// Verify the directory against the cluster id, because the listener could have reported any path.
 		const secret = await readSecret({data}).catch(() => undefined);
 		if (secret && clusterIdOf(secret) === id) {
 			this.newSecret = secret;
@@ -114,21 +118,24 @@ export class LocalReplicas {
 		return `joined the chat that runs on this machine, with --data ${shellQuote(data)}`;
 	}
 
-	/** Starts a replica again, whoever has started it before. Resolves with its process id. */
+	/** Restarts a replica, regardless of which process started it. Resolves with its process id. */
 	async restart(id: ReplicaId, owner?: number | null): Promise<number> {
 		const {data} = this.#flags;
 		if (hasStorage(data, id)) return this.startNew(id, owner);
-		// Machines may have come since the start.
+		// Reload the configuration, since replicas may have been added since startup.
 		const {host} = addressOf(loadCluster(this.#flags, true), id)!;
 		if (!isLoopback(host))
 			throw new UserError(
 				`r${id} lives on ${host}: type there: ${programName} restart ${id}${fullClusterFlags(this.#flags)}`,
 			);
-		// A replica with new storage in a wrong directory would not be the one that is missing.
+		// Do not create storage here: if the directory is wrong, the new replica would not be the missing one.
 		throw new UserError(`r${id} has no storage in ${data}; ${await dataAdvice(this.#cluster)}`);
 	}
 
-	/** Starts those that are down together, and restarts the others one after the other, so that the chat goes on. */
+	/**
+	 * Starts the stopped replicas in parallel, then restarts the running ones one at a time to keep the chat
+	 * up.
+	 */
 	async restartAll(
 		ids: readonly ReplicaId[],
 		onStarted: (id: ReplicaId, pid: number) => void,
@@ -144,7 +151,7 @@ export class LocalReplicas {
 			};
 			refuseWithoutOwner();
 			const pid = await this.restart(id, owner).catch((error: unknown) => {
-				// If that has happened meanwhile, the replica has stopped by itself.
+				// If the owner exited during the restart, the replica has stopped itself; report that instead.
 				refuseWithoutOwner();
 				throw error;
 			});
@@ -154,7 +161,7 @@ export class LocalReplicas {
 		for (const id of ids) if (running.includes(id)) await restart(id);
 	}
 
-	/** Starts one that has just become a replica of this machine, or restarts any. Resolves with its process id. */
+	/** Starts or restarts a replica without requiring existing storage. Resolves with its process id. */
 	async startNew(id: ReplicaId, owner?: number | null): Promise<number> {
 		return this.#keepWithOthers(() => this.#supervisor.restart(id), owner);
 	}
@@ -163,7 +170,9 @@ export class LocalReplicas {
 		this.#isLeftRunning = true;
 	}
 
-	/** To be called before the process ends: stops the replicas that were started here, or leaves them running. */
+	/**
+	 * Stops the replicas started here, or detaches them if they are to be left running. Call before exiting.
+	 */
 	async end(): Promise<void> {
 		if (!this.#isLeftRunning) return this.#supervisor.stop(quiesceTimeoutMs);
 		await this.#supervisor.leaveRunning();
@@ -190,14 +199,18 @@ export class LocalReplicas {
 		}
 	}
 
-	/** The process to which the replicas belong: see `ownerOf`. Undefined also if `end` is to stop them. */
+	/**
+	 * Returns the process that owns the replicas (see `ownerOf`), or undefined if `end` is going to stop them.
+	 */
 	async #findOwner(): Promise<number | null | undefined> {
 		if (this.#supervisor.isOwner) return undefined;
 		const owner = await ownerOf(this.#flags.data);
 		return owner === process.pid && !this.#isLeftRunning ? undefined : owner;
 	}
 
-	/** The replicas of a directory belong to whoever has started the first of them. */
+	/**
+	 * Runs `start` so that all replicas in DATA share one owner: the process that started the first of them.
+	 */
 	async #keepWithOthers<Result>(start: () => Promise<Result>, known?: number | null): Promise<Result> {
 		const owner = known === undefined ? await this.#findOwner() : known;
 		this.#supervisor.otherOwner = this.#isLeftRunning ? (owner ?? null) : owner;

@@ -12,8 +12,8 @@ import {challengeAt} from './cluster-probe.ts';
 const timeoutMs = 3000;
 
 /**
- * Throws a UserError if a new replica could not work at this address. A closed port is fine, because the replica does not
- * run yet. With `force`, a machine that does not answer is only reported.
+ * Throws a UserError if a new replica could not work at this address. A closed port is fine, because the
+ * replica is not running yet. With `force`, an unreachable machine only causes a warning.
  */
 export async function checkNewAddress(
 	address: ReplicaAddress,
@@ -52,8 +52,8 @@ export async function checkNewAddress(
 }
 
 /**
- * Resolves with true if connections to this address arrive on this machine. It listens on the port for a moment and calls
- * itself, because the list of interfaces proves nothing behind NAT or in a container.
+ * Resolves with true if connections to this address reach this machine. Briefly listens on the port and
+ * connects to itself, because the list of network interfaces is unreliable behind NAT or in a container.
  */
 export async function leadsHere({host, port}: Pick<ReplicaAddress, 'host' | 'port'>): Promise<boolean> {
 	if (isLoopback(host)) return true;

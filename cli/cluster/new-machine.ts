@@ -13,7 +13,10 @@ import {withMonitor} from './cluster-access.ts';
 
 const pollMs = 500;
 
-/** Waits until the log lists these replicas, and resolves with the cluster. Rejects with a UserError if one has left. */
+/**
+ * Waits until the log lists the given replicas, and resolves with the updated configuration. Rejects with a
+ * UserError if one of them has already been removed.
+ */
 export function untilAdded(
 	config: ClusterConfig,
 	ids: readonly ReplicaId[],
@@ -41,7 +44,10 @@ export function untilAdded(
 	});
 }
 
-/** With `Type=notify`, the start of a service ends when its replicas vote. So `systemctl restart` can go from machine to machine. */
+/**
+ * Notifies systemd (`Type=notify`) once the given replicas are voting, so that running `systemctl restart` on
+ * one machine after another is a safe rolling restart.
+ */
 export async function tellSystemd(
 	config: ClusterConfig,
 	ids: readonly ReplicaId[],

@@ -10,8 +10,9 @@ import type {Flags} from '../arguments/flags.ts';
 import {clusterFlags, loadCluster, parseReplicaId} from './cluster-flags.ts';
 
 /**
- * Resolves with the cluster, and with the replicas that `command` is to run here: those named by its arguments, else by
- * --id, else by the storage in DATA. On a new machine it first waits until the log lists them.
+ * Resolves with the cluster and the replicas that `command` should run on this machine, taken from its
+ * arguments, else from --id, else from the storage in DATA. On a new machine, first waits until the log lists
+ * them.
  */
 export async function findOwnReplicas(
 	command: 'cluster' | 'replica',
@@ -40,7 +41,7 @@ export async function findOwnReplicas(
 				`${flags.config} has no replica ${newIds[0]}: check the id, or, on a new machine of the cluster, copy its secret to ${secretPath(flags)} first`,
 				2,
 			);
-		// The monitor takes memory, which a replica would keep, so it is loaded only on a new machine.
+		// Import lazily: only a new machine needs the monitor, and a replica would never release its memory.
 		if (newIds.length > 0)
 			cluster = await (await import('./new-machine.ts')).untilAdded(cluster, newIds, flags);
 	}

@@ -4,8 +4,8 @@ import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {userDirectory} from '../../source/common/user-directory.ts';
 
 /**
- * The path of a file with what a program remembers about a cluster from one start to the next. `owner` tells programs
- * apart that run at the same time.
+ * Returns the path of a file for per-cluster state that persists between runs. `owner` distinguishes programs
+ * that run concurrently.
  */
 export function statePathOf(
 	folder: string,

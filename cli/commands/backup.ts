@@ -13,9 +13,9 @@ import {findRunningClusters} from '../cluster/cluster-probe.ts';
 import {log, print} from '../output.ts';
 
 /**
- * `paxos-chat backup DIRECTORY`: one copy of the chat that DATA has now, as a new cluster that begins with a single replica. The
- * replicas in DATA may be running. Creates nothing if DATA is known to lack part of the chat. If
- * no majority can confirm that the copy is complete, keeps the copy and fails with exit code 4.
+ * `paxos-chat backup DIRECTORY`: copies the chat in DATA into a new cluster directory with a single replica.
+ * The replicas in DATA may be running. Creates nothing if DATA is known to be incomplete. If no majority can
+ * confirm that the copy is complete, keeps the copy and fails with exit code 4.
  */
 export async function backup([directory = '']: readonly string[], flags: Flags): Promise<number> {
 	const cluster = loadCluster(flags);
@@ -32,7 +32,7 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 	});
 	print(`${directory} has the chat of ${flags.data} up to message ${messages}\n`);
 	print(`to begin a new cluster with it: ${restoreCommand(directory, flags)}\n`);
-	// The journals of a majority in DATA prove the same as the answers of a majority.
+	// Having the journals of a majority in DATA is as good as a confirmation from a majority.
 	if (absentReplicas.length === 0 || (report && confirmedLength(report) !== null)) return 0;
 	throw new UserError(
 		`the newest messages may be missing in ${directory}: no majority confirmed the end of the log; repeat the backup when a majority of the replicas is up`,
@@ -40,20 +40,23 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 	);
 }
 
-/** The state of the replicas, or undefined if none of this cluster runs: another one may use the same addresses. */
+/**
+ * Returns a monitor report, or undefined if this cluster is not running (another one may be using its
+ * addresses).
+ */
 async function askReplicas(cluster: ClusterConfig, flags: Flags): Promise<MonitorReport | undefined> {
 	const secret = await readSecret(flags);
 	const running = await findRunningClusters(cluster);
 	if (!secret || !running.has(clusterIdOf(secret))) return undefined;
 	return withMonitor(cluster, flags, async monitor => {
 		const report = await monitor.once();
-		// A second report waits until the replicas in DATA have caught up with the first, unless they are far behind.
+		// Taking a second report lets the replicas in DATA catch up with the first, unless they are far behind.
 		await monitor.once();
 		return report;
 	});
 }
 
-/** Throws a UserError if something is lost, or if a replica has more messages. */
+/** Throws a UserError if the chat in DATA has gaps, or if a running replica has more messages. */
 function requireWholeChat(
 	{messages, gaps}: FoundChat,
 	lengths: ReadonlyMap<ReplicaId, number>,

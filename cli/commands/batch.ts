@@ -52,7 +52,7 @@ export async function batch(flags: Flags): Promise<number> {
 	let screenExitCode = 0;
 	if (isScreen) {
 		screenExitCode = await openTui(cluster, flags, {initialView: 'batch', load});
-		// The user may have closed the screen before the end.
+		// The user may have closed the TUI before the batch finished.
 		load.stop();
 	}
 
@@ -62,14 +62,14 @@ export async function batch(flags: Flags): Promise<number> {
 	await history?.close().catch((error: Error) => {
 		throw new UserError(`--history: ${error.message}`, 1, {cause: error});
 	});
-	// A batch that was interrupted or timed out ends at once, without comparing the logs.
+	// An interrupted or timed-out batch exits immediately, without comparing the logs.
 	const logs =
 		result.reason === 'done' ? await withMonitor(cluster, flags, monitor => monitor.once()) : undefined;
 	printReport(result.report, logs, flags);
 	if (logs?.agreement === 'diverged') return 5;
-	// The monitor of the screen has seen a divergence.
+	// The TUI's monitor detected a divergence.
 	if (screenExitCode !== 0) return screenExitCode;
-	// On the screen Ctrl+C is a key and not a signal, but has the same exit code.
+	// In the TUI, Ctrl+C arrives as a keypress instead of SIGINT; use the same exit code.
 	if (result.reason === 'aborted') return shutdownSignal.aborted ? (shutdownSignal.reason as number) : 130;
 	return exitCodeOf(result, cluster, flags);
 }
@@ -83,7 +83,7 @@ function printReport(report: LoadReport, logs: MonitorReport | undefined, flags:
 		);
 }
 
-/** Returns 0 if every message was acknowledged. Otherwise throws a UserError that says why not. */
+/** Returns 0 if every message was acknowledged. Otherwise throws a UserError with the reason. */
 function exitCodeOf(
 	{report, reason, wasReached, firstError, description}: LoadResult,
 	cluster: ClusterConfig,
@@ -100,7 +100,9 @@ function exitCodeOf(
 	throw new UserError(`${summary}; first error: ${firstError ?? 'no reason given'}`);
 }
 
-/** Rewrites one line on a terminal. Elsewhere logs a new line whenever the progress has changed. */
+/**
+ * Shows batch progress: updates one line in place on a terminal, and otherwise logs a line on each change.
+ */
 class ProgressLine {
 	readonly #isTerminal = process.stderr.isTTY;
 	readonly #timer: NodeJS.Timeout;

@@ -10,11 +10,11 @@ import {isTerminal, log} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
 import {openTui} from '../tui/open-tui.ts';
 
-/** `paxos-chat`: the chat. Starts the replicas if the cluster is not running. */
+/** `paxos-chat`: opens the chat, starting the local replicas if the cluster is not running. */
 export async function chat(flags: Flags): Promise<number> {
 	const isScreen = isTerminal() && !flags.plain && !flags.json;
 	const cluster = loadCluster(flags, isScreen);
-	// The screen opens first, and shows the progress of the start.
+	// The TUI opens first and starts the replicas itself, so that it can show their progress.
 	if (isScreen) return openTui(cluster, flags, {initialView: 'chat'});
 	const replicas = new LocalReplicas(cluster, flags);
 	try {
@@ -34,7 +34,7 @@ export async function chat(flags: Flags): Promise<number> {
 
 const pollMs = 200;
 
-/** Waits until no other client is connected, because stopping the replicas would end its chat. */
+/** Waits until no other client is connected, because stopping the replicas would disconnect them. */
 async function untilOtherClientsLeft(monitor: Monitor): Promise<void> {
 	for (let reported = 0; ; await sleep(pollMs)) {
 		const {replicas} = await monitor.once();

@@ -16,8 +16,8 @@ import {log, serviceLog} from '../output.ts';
 import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown} from '../shutdown.ts';
 
 /**
- * `paxos-chat cluster [ID…]`: runs all replicas of this machine, or only these, until a signal or `stop`. It waits while they
- * are killed, because those that are restarted belong to it again.
+ * `paxos-chat cluster [ID…]`: runs this machine's replicas, or only the given ones, until a signal or `stop`.
+ * Keeps running when they are killed, because it also owns them after a restart.
  */
 export async function cluster(idTexts: readonly string[], flags: Flags): Promise<number> {
 	runAsService();
@@ -36,14 +36,15 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 		onExit: async (id, how) => {
 			if (shutdownSignal.aborted) return;
 			const code = Number(/^exit code (\d+)$/.exec(how)?.[1] ?? 1);
-			// A replica whose storage is lost has said what to do, and cannot start again before.
+			// A replica that lost its storage has logged its own advice, and a restart would not help.
 			const advice =
 				code === storageLostCode ? '' : `; to restart it: ${programName} restart ${id}${clusterFlags(flags)}`;
 			if (code === 0) serviceLog(`r${id} has stopped`);
 			else serviceLog(`r${id} exited (${how})${advice}`, 'error');
-			// The last one has left the cluster, or was stopped by hand; or systemd is to start them again.
+			// Exit only when no child is left, and then only after a clean stop or if systemd will restart the
+			// service.
 			if (supervisor.isRunning || (code !== 0 && !process.env.NOTIFY_SOCKET)) return;
-			// Others may have restarted some, which are no children of this process.
+			// Replicas restarted by another command are still ours, but are not child processes.
 			const running = await runningReplicas(flags.data).catch(() => []);
 			if (!running.some(({owner}) => owner === process.pid)) stopped.resolve(code);
 		},
@@ -62,7 +63,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	if (!shutdownSignal.aborted) serviceLog(`${namesOf(started)} running: Ctrl+C stops them`);
 	if (process.env.NOTIFY_SOCKET !== undefined)
 		void import('../cluster/new-machine.ts').then(({tellSystemd}) => tellSystemd(config, ids, flags));
-	// Others may have restarted all replicas: Node would exit when no child is left.
+	// Keep the event loop alive: if other commands restart all replicas, no child process is left to do so.
 	const waiting = setInterval(() => {}, 60_000);
 	const code = await Promise.race([shutdown, stopped.promise]);
 	clearInterval(waiting);
@@ -70,13 +71,16 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	return code;
 }
 
-/** Throws a UserError if replicas of another cluster use the ports. Other programs are named by the replicas. */
+/**
+ * Throws a UserError if another cluster's replicas hold the ports. The replicas report any other port
+ * conflict.
+ */
 async function refuseOtherCluster(
 	config: ClusterConfig,
 	ids: readonly ReplicaId[],
 	flags: Flags,
 ): Promise<void> {
-	// The client takes memory, which this process would keep.
+	// Import lazily, because this long-running process would never release the client's memory.
 	const probe = await import('../cluster/cluster-probe.ts');
 	const running = await probe.findRunningClusters({
 		replicas: config.replicas.filter(({id}) => ids.includes(id)),
@@ -84,7 +88,7 @@ async function refuseOtherCluster(
 	probe.refuseOtherCluster(running, await readSecret(flags), flags.data);
 }
 
-/** Starts the replicas that are down. They belong to the process that has started the others. */
+/** Starts the replicas that are down, and hands them to the process that owns the running ones. */
 async function joinOthers(config: ClusterConfig, ids: readonly ReplicaId[], flags: Flags): Promise<number> {
 	const running = (await runningReplicas(flags.data)).map(({id}) => id);
 	const down = ids.filter(id => !running.includes(id));

@@ -6,12 +6,12 @@ import {print} from '../output.ts';
 
 type CommandTable = Readonly<Record<string, Command>>;
 
-/** What may stand in the place of a word: the shell lists the files itself. */
+/** The completions for a word. `'files'` tells the shell to complete file names itself. */
 type Candidates = 'files' | ReadonlyArray<readonly [word: string, description: string]>;
 
 /**
- * `paxos-chat completion SHELL` prints the script for a shell. The script runs the same command with the words of
- * the command line up to the cursor, and gets a line for each candidate: the word, a tab and its description.
+ * `paxos-chat completion SHELL`: prints the completion script for a shell. The script calls this command
+ * again with the words up to the cursor, and gets one line per candidate: the word, a tab and a description.
  */
 export async function completion(
 	[shell = '', ...words]: readonly string[],
@@ -28,9 +28,9 @@ export async function completion(
 	return 0;
 }
 
-/** The candidates for the last word, which may be empty. */
+/** Returns the completions for the last word, which may be empty. */
 export async function candidatesFor(words: readonly string[], commands: CommandTable): Promise<Candidates> {
-	// bash makes three words of `--color=never`.
+	// bash splits `--color=never` into three words.
 	const parts = words.flatMap((word, index) => (word === '=' && index < words.length - 1 ? [] : [word]));
 	const last = parts.pop()!.replace(/^=$/, '');
 	const [, flagPart = '', value = last] = /^(--[\w-]+=)(.*)$/.exec(last) ?? [];
@@ -47,7 +47,7 @@ export async function candidatesFor(words: readonly string[], commands: CommandT
 
 type GivenFlags = ReadonlyMap<FlagName, string>;
 
-/** Separates arguments and flags. `open` is a flag at the end whose value is still missing. */
+/** Separates arguments from flags. `open` is a trailing flag that still needs its value. */
 function readWords(words: readonly string[]) {
 	const args: string[] = [];
 	const given = new Map<FlagName, string>();
@@ -108,7 +108,10 @@ function valuesOf(flag: (typeof flagTable)[FlagName], given: GivenFlags): Candid
 	return choices.map(choice => [choice, '']);
 }
 
-/** The replicas of the cluster on the command line. None if its file cannot be read: this is no time for errors. */
+/**
+ * Lists the selected cluster's replica ids, or nothing if its file is unreadable: completion must not print
+ * errors.
+ */
 function replicaIds(given: GivenFlags): Candidates {
 	try {
 		const {replicas} = readConfig(given.get('config'));

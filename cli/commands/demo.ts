@@ -9,22 +9,23 @@ import {shutdownSignal} from '../shutdown.ts';
 import type {Paragraph} from '../tui/demo-content.ts';
 import {openDemoScreen} from '../tui/open-tui.ts';
 
-/** On the screen Ctrl+C is a key and not a signal, but has the same exit code. */
+/** The exit code for SIGINT, also used when Ctrl+C arrives as a keypress in the TUI. */
 const sigintCode = 130;
 
 /**
- * `paxos-chat demo [SCENARIO[:ROUNDS]…]`: runs scenarios, each on its own cluster; without arguments the five
- * cases of the assignment. `--watch` presents them on the full screen.
+ * `paxos-chat demo [SCENARIO[:ROUNDS]…]`: runs each scenario on its own cluster. The default is the
+ * assignment's four cases plus recovery. `--watch` presents them in the TUI.
  */
 export async function demo(args: readonly string[], flags: Flags): Promise<number> {
 	if (flags.watch && !isTerminal())
 		throw new UserError('--watch needs a terminal: without it, progress is logged', 2);
-	// The scenarios have clusters of their own, so their processes must not inherit the selection of another one.
+	// Scenarios create their own clusters, so their processes must not inherit variables that select another
+	// one.
 	for (const variable of Object.values(flagVariables)) delete process.env[variable];
 	const selected = args.length === 0 ? tour : args.map(parseScenario);
 	const quit = new AbortController();
 	const {signal} = quit;
-	// A listener, because without one the process would exit at once.
+	// Without a shutdown listener, a signal would exit the process before the cleanup.
 	const onShutdown = () => quit.abort(shutdownSignal.reason);
 	shutdownSignal.addEventListener('abort', onShutdown, {once: true});
 	const onQuit = () => quit.abort(sigintCode);
@@ -76,7 +77,7 @@ function parseScenario(text: string): TourStop {
 
 const isOk = ({outcome}: ScenarioResult): boolean => outcome === 'PASS';
 
-/** The result for an audience: what was shown, seen and checked. */
+/** Summarizes a scenario for the audience: what it demonstrated, what was observed and what was checked. */
 function verdictOf(result: ScenarioResult, description: string): readonly Paragraph[] {
 	const {outcome, seen, phases} = result;
 	const acknowledged = phases.reduce((sum, {facts}) => sum + facts.acknowledged, 0);
@@ -88,7 +89,7 @@ function verdictOf(result: ScenarioResult, description: string): readonly Paragr
 	];
 }
 
-/** The last lines of the output: `PASS       failover: …`, one for each scenario. */
+/** Formats the final summary, with one line such as `PASS       failover: …` per scenario. */
 export function formatVerdicts(
 	results: ReadonlyArray<Pick<ScenarioResult, 'scenario' | 'outcome' | 'seen' | 'directory'>>,
 ): string {
@@ -99,7 +100,7 @@ export function formatVerdicts(
 	return [...kept, ...verdicts].join('');
 }
 
-/** `{"story","ok","outcome","seen","acts":[{"act","facts"}],"seconds","directory"}` */
+/** Converts a result to its `--json` form, in which a scenario is a `story` and its phases are `acts`. */
 function toJson(result: ScenarioResult) {
 	const {scenario, outcome, seen, phases, durationSeconds, directory} = result;
 	const acts = phases.map(({title, facts}) => ({act: title, facts}));

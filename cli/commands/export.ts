@@ -16,8 +16,9 @@ import {log, print} from '../output.ts';
 const pageMessages = 1000;
 
 /**
- * `paxos-chat export [ROOM]`: prints every message of a room that was acknowledged before the command started. If no
- * majority confirms where the log ends, prints what one replica has and fails with exit code 4.
+ * `paxos-chat export [ROOM]`: prints every message of a room that was acknowledged before the command
+ * started. If no majority confirms the end of the log, prints one replica's messages and fails with exit code
+ * 4.
  */
 export async function exportRoom([name = mainRoom]: readonly string[], flags: Flags): Promise<number> {
 	const room = toRoomName(name.startsWith('#') ? name : `#${name}`);
@@ -56,7 +57,7 @@ export async function exportRoom([name = mainRoom]: readonly string[], flags: Fl
 	});
 }
 
-/** In the time zone of this machine. */
+/** Formats a message as one line, with its timestamp in the local time zone. */
 function lineOf({at, nick, text, target}: ChatMessage): string {
 	const date = new Date(at - 60_000 * new Date(at).getTimezoneOffset()).toISOString();
 	const what = target?.isTopic ? ' sets the topic:' : ':';

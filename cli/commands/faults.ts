@@ -9,7 +9,7 @@ import {loadCluster, nickOf, parseReplicaIds, timeoutMsOf} from '../cluster/clus
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, print} from '../output.ts';
 
-/** The replicas end their own processes with SIGKILL. */
+/** `paxos-chat kill ID…`: tells each replica to send itself SIGKILL. */
 export const kill: Command['run'] = (ids, flags) => execute(flags, {kind: 'kill'}, ids, 'was killed');
 
 export const isolate: Command['run'] = (ids, flags) =>
@@ -25,8 +25,8 @@ export const loss: Command['run'] = async ([share = '', ...ids], flags) => {
 };
 
 /**
- * Executes a fault command on these replicas, or on all if none is named, and prints `done` for each. Logs those that
- * cannot be reached. Throws a UserError if none can be reached, or if one refuses the command.
+ * Runs a fault command on the given replicas (all by default), prints `done` for each success and logs the
+ * unreachable ones. Throws a UserError if none is reachable or if any refuses the command.
  */
 async function execute(
 	flags: Flags,
@@ -49,7 +49,7 @@ async function execute(
 	return 0;
 }
 
-/** Opens a client for fault commands. They are authenticated with DATA/secret. */
+/** Opens a client for admin and fault commands, authenticated with the cluster secret. */
 export async function openAdminClient(
 	cluster: ClusterConfig,
 	flags: Flags,
@@ -64,6 +64,8 @@ export async function openAdminClient(
 	});
 }
 
-/** Exit code 3 if the replica could not be reached, otherwise 1. */
+/**
+ * Converts a failed admin command to a UserError: exit code 3 if the replica was unreachable, otherwise 1.
+ */
 export const errorFromOutcome = (outcome: AdminCommandResult): UserError =>
 	new UserError(outcome.ok ? '' : outcome.reason, outcome.isReached ? 1 : 3);

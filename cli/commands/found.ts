@@ -7,7 +7,10 @@ import {errorFromOutcome, openAdminClient} from './faults.ts';
 
 const pollMs = 500;
 
-/** `paxos-chat found`: founds a cluster whose replicas all run with empty storage, and waits until they vote. */
+/**
+ * `paxos-chat found`: bootstraps a cluster whose replicas all run with empty storage, and waits until they
+ * vote.
+ */
 export async function foundRunningCluster(flags: Flags): Promise<number> {
 	const cluster = loadCluster(flags);
 	const client = await openAdminClient(cluster, flags, 'found');

@@ -17,7 +17,7 @@ import {log, print} from '../output.ts';
 const defaultDays = 7;
 const dayMs = 86_400_000;
 
-/** `paxos-chat invite NAME`: prints a line that lets somebody join. The replicas know only a hash of its word. */
+/** `paxos-chat invite NAME`: prints an invitation. The replicas store only a hash of its secret word. */
 export async function invite([name = '']: readonly string[], flags: Flags): Promise<number> {
 	const nick = parseValue('NAME', nickType, name);
 	const cluster = loadCluster(flags);
@@ -36,7 +36,7 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
 	return 0;
 }
 
-/** Returns the word of an invitation for a name, which is valid for --expires. */
+/** Registers an invitation for `nick`, valid for --expires days, and returns its secret word. */
 export async function newInvitation(
 	cluster: ClusterConfig,
 	flags: Flags,
@@ -50,7 +50,7 @@ export async function newInvitation(
 	return word;
 }
 
-/** `paxos-chat revoke NAME`: whoever has this name is no member any more. */
+/** `paxos-chat revoke NAME`: removes the member with this name, and frees the name. */
 export async function revoke([name = '']: readonly string[], flags: Flags): Promise<number> {
 	const nick = parseValue('NAME', nickType, name);
 	const cluster = loadCluster(flags);

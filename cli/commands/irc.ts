@@ -17,11 +17,11 @@ import {serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
 import {toListenError} from './helpers/listen-error.ts';
 
-/** `paxos-chat irc`: lets IRC clients take part in the chat, until Ctrl+C. */
+/** `paxos-chat irc`: runs a gateway for IRC clients until Ctrl+C. */
 export async function irc(flags: Flags): Promise<number> {
 	const {host, port} = flags.listen ?? {host: '127.0.0.1', port: 6667};
 	const cluster = loadCluster(flags);
-	// From other machines anybody could listen, and write in the name of others.
+	// Beyond loopback, require TLS and passwords to prevent eavesdropping and impersonation.
 	const certificate = isLoopback(host) ? undefined : await ownCertificate();
 	const denial = Promise.withResolvers<string>();
 	const gateway = new IrcGateway({
@@ -58,8 +58,8 @@ export async function irc(flags: Flags): Promise<number> {
 }
 
 /**
- * Each gateway has a file of its own. It is written often, and needs to survive the end of the process, not that of the
- * machine.
+ * Returns this gateway's own devices file. Writes are frequent and are not fsynced: the file only has to
+ * survive a process crash, not a power failure.
  */
 async function devicesFileOf(cluster: ClusterConfig, port: number): Promise<DevicesFile> {
 	const path = statePathOf('irc', cluster, String(port));

@@ -17,22 +17,22 @@ import {readLines} from '../line-mode/input-lines.ts';
 import {log, print} from '../output.ts';
 
 /**
- * `paxos-chat join`: uses an invitation, and stores its cluster as the usual one of this user. The invitation is read
- * from standard input, because other users can see arguments.
+ * `paxos-chat join`: redeems an invitation and saves its cluster as the user's default. The invitation is
+ * read from standard input, because command-line arguments are visible to other users.
  */
 export async function join(_: readonly string[], flags: Flags): Promise<number> {
 	const {text, cluster, invitation} = await readInvitation();
-	// Membership belongs to an identity, so it must not be lost.
+	// Membership is tied to the identity, so the identity must be stored on disk.
 	const credentials = {identity: await readStoredIdentity(), invitation: invitation.word};
 	const path = joinedConfig();
 	await createPrivateDirectory(dirname(path));
 	const enter = (credentials: Credentials, options?: SessionOptions) =>
 		enterChat(cluster, invitation, credentials, flags, options);
-	// If the name belongs to somebody else, the session takes a similar one.
+	// If the name is taken, the session picks a similar one.
 	const entry = await enter(credentials, {onRenamed: () => {}}).catch((error: UserError) => error);
 	const isRefused = entry instanceof UserError;
 	if (isRefused && entry.exitCode === unreachableCode) throw entry;
-	// Perhaps this person has used the invitation in an IRC client, and is known by it.
+	// The user may already have redeemed the invitation over IRC, under an identity derived from it.
 	const earlier =
 		isRefused || entry.nick !== nickOf(flags, cluster)
 			? await enter({identity: identityOfInvitation(invitation.word)}).catch(() => undefined)
@@ -56,7 +56,10 @@ export async function join(_: readonly string[], flags: Flags): Promise<number> 
 
 type Entry = {readonly isReader: boolean; readonly nick: string};
 
-/** Rejects with a UserError that says why somebody may not even read the chat. */
+/**
+ * Opens a session with the invitation. Rejects with a UserError if the user is not even allowed to read the
+ * chat.
+ */
 async function enterChat(
 	cluster: ClusterConfig,
 	invitation: Invitation,
@@ -82,7 +85,7 @@ async function readInvitation() {
 	let text = '';
 	for await (const line of readLines(process.stdin, maxLineBytes)) {
 		const part = 'text' in line ? line.text.replaceAll(/\s/g, '') : '';
-		// Mail programs break long lines. Whoever pastes the invitation again begins anew.
+		// Rejoin lines that a mail client wrapped. Start over if the invitation is pasted again.
 		text = part.startsWith('paxos-chat-') ? part : text + part;
 		try {
 			return decodeInvitation(text);
@@ -94,7 +97,9 @@ async function readInvitation() {
 	return decodeInvitation(text);
 }
 
-/** Resolves when a replica accepts the invitation, which stays unused. Rejects with a UserError that says why none does. */
+/**
+ * Checks that a replica accepts the invitation, without redeeming it. Rejects with a UserError if none does.
+ */
 async function checkInvitation(
 	cluster: ClusterConfig,
 	invitation: Invitation,
@@ -124,7 +129,7 @@ function connectOnce(
 			address,
 			connectTimeoutMs: connectTimeoutAfter(Number.POSITIVE_INFINITY),
 			hello: challenge => helloOf('client', credentials, challenge, address.certificate),
-			// A restored cluster has a new id. The certificate shows that it belongs to the same people.
+			// A restored cluster has a new id, so with TLS the certificate alone identifies the cluster.
 			validateReplica: ({cluster}) =>
 				address.certificate !== undefined || cluster === invitation.cluster ? undefined : otherCluster,
 			onWelcome() {

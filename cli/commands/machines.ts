@@ -19,7 +19,7 @@ import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {checkNewAddress, leadsHere} from '../cluster/new-address.ts';
 import {log, print} from '../output.ts';
 
-/** Which replicas leave, and the addresses of machines that become replicas. */
+/** A membership change: the ids of the replicas to remove, and the addresses of those to add. */
 export type MachineChange = {readonly leaving: readonly string[]; readonly addresses: readonly string[]};
 
 /** `paxos-chat add HOST:PORT…` */
@@ -30,7 +30,7 @@ export const add = (addresses: readonly string[], flags: Flags): Promise<number>
 export const remove = (leaving: readonly string[], flags: Flags): Promise<number> =>
 	run({leaving, addresses: []}, flags);
 
-/** `paxos-chat replace ID=HOST:PORT…`: other machines take the places of these replicas. */
+/** `paxos-chat replace ID=HOST:PORT…`: replaces the given replicas with new ones on other machines. */
 export function move(changes: readonly string[], flags: Flags): Promise<number> {
 	const pairs = changes.map(change => change.split(/=(.*)/s));
 	return run({leaving: pairs.map(([id = '']) => id), addresses: pairs.map(([, to = '']) => to)}, flags);
@@ -42,8 +42,8 @@ async function run(change: MachineChange, flags: Flags): Promise<number> {
 }
 
 /**
- * Writes the new list of replicas into the log, and waits until those vote that are to vote. Resolves with what is done.
- * Rejects with a UserError if the change is refused, or if nothing happens for `--timeout`.
+ * Commits the new replica list to the log, and waits until the change has taken effect. Resolves with a
+ * summary. Rejects with a UserError if the change is refused or makes no progress within `--timeout`.
  */
 export function changeMachines(
 	change: MachineChange,
@@ -65,7 +65,9 @@ export function changeMachines(
 	});
 }
 
-/** `paxos-chat cancel`: makes the current voters the wanted replicas again. This is a change in the log like any other. */
+/**
+ * `paxos-chat cancel`: resets the replica list to the current voters. This is an ordinary change in the log.
+ */
 export function cancel(flags: Flags): Promise<number> {
 	return withWorkingCluster(flags, async monitor => {
 		const {known, leader, cluster} = monitor;
@@ -90,7 +92,10 @@ export function cancel(flags: Flags): Promise<number> {
 	});
 }
 
-/** Refuses to change a cluster without a majority: the change would wait, and happen when nobody expects it any more. */
+/**
+ * Runs `use` with a monitor, unless the cluster has no majority: a change would then stay pending and take
+ * effect unexpectedly later.
+ */
 async function withWorkingCluster<Result>(
 	flags: Flags,
 	use: (monitor: Monitor) => Promise<Result>,
@@ -105,7 +110,10 @@ async function withWorkingCluster<Result>(
 	});
 }
 
-/** Returns the addresses that the log has. Those in this machine's cluster.json may work only from here. */
+/**
+ * Returns the replica addresses from the log, if any. Those in the local cluster.json may only work from
+ * here.
+ */
 const placesOf = ({known, cluster}: Monitor): readonly ReplicaPlace[] =>
 	known.places.length > 0 ? known.places : cluster.replicas.map(place => withLeaving(place, false));
 
@@ -117,7 +125,9 @@ function decide({cluster, known}: Monitor, places: readonly ReplicaPlace[], flag
 	});
 }
 
-/** If the log has this change already and it is unfinished, returns its new replicas. So a command can be repeated. */
+/**
+ * Returns the new replicas if this change is already in progress, which makes it safe to rerun the command.
+ */
 function findStartedChange(
 	monitor: Monitor,
 	leaving: readonly ReplicaId[],
@@ -131,7 +141,7 @@ function findStartedChange(
 	return added.length === wanted.length && areLeaving && isUnfinished ? added : undefined;
 }
 
-/** Checks the change, and writes it into the log. Resolves with the new replicas. */
+/** Validates the change and commits it to the log. Resolves with the new replicas. */
 async function startChange(
 	monitor: Monitor,
 	leaving: readonly ReplicaId[],
@@ -151,7 +161,7 @@ async function startChange(
 	return added;
 }
 
-/** Starts a new replica if it belongs to this machine, and otherwise says how to start it. */
+/** Starts a new replica if its address is on this machine, and otherwise reports how to start it. */
 async function startNew(
 	monitor: Monitor,
 	place: ReplicaPlace,
@@ -168,7 +178,7 @@ async function startNew(
 		return;
 	}
 
-	// The new process reads its address from DATA, where no replica may be running that would write it.
+	// The new process reads its address from DATA. Write it here, as there may be no running replica to do so.
 	await waitOut(flags, () => (addressOf(monitor.cluster, id) ? undefined : 'the new list has not arrived'));
 	writeKnownReplicas(knownReplicasPath(flags.data), monitor.known);
 	await new LocalReplicas(monitor.cluster, {...flags, leaveRunning: true}).startNew(id);
@@ -191,7 +201,7 @@ function newPlaces(
 	});
 }
 
-/** Replicas that leave are missed if others are down. */
+/** Throws a UserError if a removal would leave the remaining replicas without a live majority. */
 function refuseLossOfMajority(
 	monitor: Monitor,
 	kept: number,
@@ -220,7 +230,7 @@ async function untilVoting(
 		// The log drops a replica from the list once the new voters have confirmed that they have taken over.
 		const remaining = leaving.filter(id => addressOf(monitor.cluster, id));
 		if (leader && remaining.length === 0 && !added.some(hasNoVote)) return undefined;
-		// Nobody loses a vote before all others have theirs.
+		// No replica loses its vote until all new replicas have theirs.
 		const missing = leader
 			? monitor.cluster.replicas.filter(place => !place.isLeaving && hasNoVote(place))
 			: added;

@@ -52,7 +52,10 @@ async function printRepeatedly(client: Monitor, flags: Flags): Promise<number> {
 	return shutdown;
 }
 
-/** The hashes are those of the compared slot. The table of a cluster on one machine fits 80 columns. */
+/**
+ * The report's columns. Hashes are taken at the compared slot. For a local cluster, the table fits in 80
+ * columns.
+ */
 const tableHeader = ['id', 'address', 'state', 'view', 'role', 'decided', 'applied', 'messages', 'hash'];
 
 function formatReport({replicas, agreement, comparedAt, freshThrough, leftOut, why}: MonitorReport): string {
@@ -64,7 +67,7 @@ function formatReport({replicas, agreement, comparedAt, freshThrough, leftOut, w
 		replica.address,
 		replica.state,
 		text(replica.view),
-		// A leader that is cut off believes that it still leads.
+		// A partitioned or superseded leader still reports itself as the leader.
 		replica.role === 'leader' && (isCutOff(replica.faults) || compareViews(replica, newest) < 0)
 			? '-'
 			: text(replica.role),

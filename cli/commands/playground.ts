@@ -2,16 +2,16 @@ import {spawn} from 'node:child_process';
 import {fileURLToPath, pathToFileURL} from 'node:url';
 import {isTerminal, log, print} from '../output.ts';
 
-/** What opens a file as a double click does. */
+/** The command that opens a file in its default application, by platform. */
 const openers: Readonly<Partial<Record<NodeJS.Platform, readonly [program: string, ...args: string[]]>>> = {
 	darwin: ['open'],
 	win32: ['explorer.exe'],
 };
 
-/** The HTML file that the build makes. */
+/** The path of the playground page produced by the build. */
 export const pagePath = fileURLToPath(new URL('../../playground.html', import.meta.url));
 
-/** `paxos-chat playground`: prints the address of the page, and on a terminal opens it in the browser. */
+/** `paxos-chat playground`: prints the page's URL and, on a terminal, opens it in the browser. */
 export async function playground(): Promise<number> {
 	print(`${pathToFileURL(pagePath).href}\n`);
 	if (!isTerminal()) return 0;

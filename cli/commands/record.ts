@@ -6,7 +6,7 @@ import {followCluster} from '../cluster/follow-cluster.ts';
 import {log} from '../output.ts';
 import {createRecording} from './helpers/recording-file.ts';
 
-/** `paxos-chat record FILE`: writes down what the screens show, until Ctrl+C. */
+/** `paxos-chat record FILE`: records the cluster for playback in the playground, until Ctrl+C. */
 export async function record([path = '']: readonly string[], flags: Flags): Promise<number> {
 	const cluster = loadCluster(flags);
 	const credentials = await credentialsOf(cluster, flags);

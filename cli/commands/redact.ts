@@ -9,7 +9,7 @@ import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, print} from '../output.ts';
 
-/** `paxos-chat redact POSITION`: removes the text of a message from the logs of all replicas. The screens write `#123`. */
+/** `paxos-chat redact POSITION`: erases a message's text from all replicas' logs. Accepts `123` or `#123`. */
 export async function redact([text = '']: readonly string[], flags: Flags): Promise<number> {
 	const position = parseValue('POSITION', integer(1, Number.MAX_SAFE_INTEGER), text.replace(/^#/, ''));
 	const cluster = loadCluster(flags);
@@ -26,7 +26,10 @@ export async function redact([text = '']: readonly string[], flags: Flags): Prom
 	return 0;
 }
 
-/** Names the storage that no replica uses any more: that of replicas that have left, and what `replace` has set aside. */
+/**
+ * Lists storage that redaction cannot reach: that of removed replicas, and directories set aside by
+ * `replace`.
+ */
 async function findLeftovers({cluster, known}: Monitor, data: string): Promise<readonly string[]> {
 	const names = await readdir(data).catch((): string[] => []);
 	const formerIds = Array.from({length: known.nextId}, (_, id) => id).filter(id => !addressOf(cluster, id));

@@ -16,8 +16,8 @@ import {requireLeader} from './skip.ts';
 const pollMs = 500;
 
 /**
- * `paxos-chat replace ID…`: lets the log give votes to the storage that these replicas use now (rule R12). On the machine of a
- * replica that does not run, creates new storage first.
+ * `paxos-chat replace ID…`: transfers the given replicas' votes to their current storage (rule R12). For a
+ * local replica that is not running, creates new storage first.
  */
 export async function replace(idTexts: readonly string[], flags: Flags): Promise<number> {
 	const cluster = loadCluster(flags);
@@ -28,13 +28,13 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 	let isRenewed = false;
 	const obstacle = await withMonitor(cluster, flags, monitor => {
 		const ask = async () => {
-			// Each change ends the view of the leader.
+			// Look up the leader on every attempt, because each voter change ends the current view.
 			const outcome = await client.execute(await requireLeader(monitor, flags), {kind: 'replace', ids});
 			if (outcome.ok) return undefined;
 			hadVote = false;
 			const {absent} = outcome;
 			if (absent !== undefined && !isRenewed) {
-				// Once: one that ends later keeps its storage.
+				// Renew the storage only once: a replica that exits later must keep its new storage.
 				isRenewed = true;
 				await renewStorage(
 					cluster,
@@ -62,7 +62,9 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 	return 0;
 }
 
-/** Creates new storage for those that belong to this machine and do not run, and has them started. */
+/**
+ * Creates new storage for the given replicas and starts them, skipping any that are remote or still running.
+ */
 async function renewStorage(cluster: ClusterConfig, ids: readonly ReplicaId[], flags: Flags): Promise<void> {
 	const {data: dataDirectory, secretFile} = flags;
 	const localIds = localReplicaIds(cluster, flags);
@@ -85,7 +87,7 @@ async function renewStorage(cluster: ClusterConfig, ids: readonly ReplicaId[], f
 	}
 }
 
-/** How much of the chat they have, while they catch up. */
+/** Describes how far the given replicas have caught up, or returns '' if they are up to date. */
 function describeProgress(monitor: Monitor, ids: readonly ReplicaId[]): string {
 	const statuses = monitor.store.getSnapshot().replicas.flatMap(({status}) => status ?? []);
 	const all = Math.max(...statuses.map(({messages}) => messages));

@@ -6,7 +6,7 @@ import {fullViewName} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {print} from '../output.ts';
 
-/** `paxos-chat replay FILE`: repeats a recording on the core. Exit code 1 if any output differs. */
+/** `paxos-chat replay FILE`: replays a trace on the consensus core. Exits with 1 if any output differs. */
 export async function replay([path = '']: readonly string[], flags: Flags): Promise<number> {
 	const result = await replayFile(path);
 	print(flags.json ? `${JSON.stringify(result)}\n` : formatReplay(result));

@@ -20,7 +20,7 @@ export async function replica(idTexts: readonly string[], flags: Flags): Promise
 	runAsService();
 	const {cluster, ids} = await findOwnReplicas('replica', idTexts, flags);
 	const id = ids[0]!;
-	// The replicas of a machine may share a terminal or a file.
+	// Prefix the id, because replicas on one machine may share a terminal or log file.
 	const log: Logger = (line, level) => serviceLog(`r${id} ${line}`, level);
 	const recorder = flags.trace === undefined ? undefined : new InputRecorder(flags.trace, log);
 	try {
@@ -69,7 +69,9 @@ async function runReplica(
 	return code;
 }
 
-/** Leaving the cluster is a normal end, also for the process that has just started this replica. */
+/**
+ * Treats removal from the cluster as a clean exit, also towards the parent process. Rethrows any other error.
+ */
 async function exitIfReleased(error: unknown, log: Logger): Promise<number> {
 	if (!isReleasedError(error)) throw error;
 	log(explainError(error));
@@ -77,10 +79,10 @@ async function exitIfReleased(error: unknown, log: Logger): Promise<number> {
 	return 0;
 }
 
-/** A peer that hangs does not hold up the start. */
+/** How long startup waits for the peers, so that a hung peer cannot block it. */
 const peerTimeoutMs = 1000;
 
-/** Does nothing if a shell or a service manager has started this process. */
+/** Sends an IPC message to the parent. Does nothing if a shell or service manager started this process. */
 const tellStarter = (message: ReplicaMessage): Promise<void> =>
 	new Promise(told => {
 		if (process.connected) process.send?.(message, undefined, undefined, () => told());

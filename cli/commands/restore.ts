@@ -11,7 +11,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {clusterFlags, loadCluster} from '../cluster/cluster-flags.ts';
 import {log, print} from '../output.ts';
 
-/** `paxos-chat restore SOURCE`: begins a new cluster in DATA with the chat of a backup. */
+/** `paxos-chat restore SOURCE`: creates a new cluster in DATA from a backup. */
 export async function restore([source = '']: readonly string[], flags: Flags): Promise<number> {
 	const cluster = loadCluster(flags);
 	const {data, secretFile, id, last, asConfigured} = flags;

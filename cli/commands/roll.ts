@@ -12,8 +12,8 @@ import {log, print} from '../output.ts';
 import {openAdminClient} from './faults.ts';
 
 /**
- * `paxos-chat roll`: restarts the replicas of this machine one after the other, the leader last, and waits until each votes
- * again. So the chat goes on while they get a new version or new settings.
+ * `paxos-chat roll`: performs a rolling restart of this machine's replicas, leader last, waiting for each to
+ * vote again. The chat stays available while they pick up a new version or new settings.
  */
 export async function roll(flags: Flags): Promise<number> {
 	return withMonitor(loadCluster(flags), flags, async monitor => {
@@ -45,7 +45,7 @@ export async function roll(flags: Flags): Promise<number> {
 	});
 }
 
-/** Waits until the leader permits the restart. It gives that permission to one replica at a time. */
+/** Waits until the leader permits the restart, which it does for one replica at a time. */
 function reserveRestart(id: ReplicaId, admin: AdminClient, monitor: Monitor, flags: Flags): Promise<void> {
 	return waitOrGiveUp(flags, async () => {
 		if (!monitor.leader) return 'nobody leads';
@@ -54,7 +54,7 @@ function reserveRestart(id: ReplicaId, admin: AdminClient, monitor: Monitor, fla
 	});
 }
 
-/** Waits until all voters are up. A replica that was added and has no vote yet is not needed for a majority. */
+/** Waits until all voters are up. A newly added replica without a vote is not needed for a majority. */
 function untilAllVote(monitor: Monitor, flags: Flags): Promise<void> {
 	return waitOrGiveUp(flags, () => {
 		const {leader} = monitor;
@@ -73,7 +73,10 @@ async function waitOrGiveUp(flags: Flags, findObstacle: Parameters<typeof waitOu
 		throw new UserError(`${obstacle}: restarts no other replica meanwhile; ${monitorAdvice(flags)}`, 4);
 }
 
-/** Resolves with the version of the log, after the leader has raised it if all replicas know a later one. */
+/**
+ * Waits for the leader to raise the log version to the latest one that the replicas support, and resolves
+ * with it. Resolves with undefined on timeout, or if a replica does not report its version.
+ */
 async function raisedLogVersion(monitor: Monitor, flags: Flags): Promise<LogVersion | undefined> {
 	const versions = () => monitor.store.getSnapshot().replicas.map(({status}) => status?.logVersion);
 	const raised = () => versions().find(log => log && log.version >= log.latest);

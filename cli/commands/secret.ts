@@ -19,9 +19,9 @@ import {requireSecret} from '../cluster/credentials.ts';
 import {print} from '../output.ts';
 
 /**
- * `paxos-chat secret`: creates the secret, which it never prints, and keeps an existing one. If the cluster encrypts its
- * connections, it also writes a certificate into cluster.json. With `--metrics` it only prints a token that is derived
- * from the secret.
+ * `paxos-chat secret`: creates the cluster secret unless it exists, and never prints it. If the cluster uses
+ * TLS, also writes a certificate to cluster.json. With `--metrics`, only prints a token derived from the
+ * secret.
  */
 export async function secret(flags: Flags): Promise<number> {
 	const {config, metrics} = flags;
@@ -38,7 +38,10 @@ export async function secret(flags: Flags): Promise<number> {
 	return 0;
 }
 
-/** A secret in DATA comes with the storage of the first voter. One elsewhere leaves the founding to `found`. */
+/**
+ * Creates the secret. In DATA, also creates the first voter's storage; with --secret-file, `found` does that
+ * later.
+ */
 async function createSecret(flags: Flags): Promise<void> {
 	const {config, data, secretFile} = flags;
 	const cluster = readReplicas(config);
@@ -67,7 +70,9 @@ async function createSecret(flags: Flags): Promise<void> {
 	print(`${data}: has the storage of r${founder.id}, which is to run on ${founder.host}\n`);
 }
 
-/** The certificate is made from the secret, so it may still be missing. */
+/**
+ * Reads the replica list, tolerating a missing certificate, which cannot be created until the secret exists.
+ */
 function readReplicas(path: string): Pick<ClusterConfig, 'replicas' | 'invitation'> {
 	try {
 		return readConfig(path);

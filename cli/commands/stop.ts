@@ -4,7 +4,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {print} from '../output.ts';
 import {quiesceTimeoutMs} from '../shutdown.ts';
 
-/** `paxos-chat stop`: stops the replicas that run from DATA, whoever has started them. */
+/** `paxos-chat stop`: stops the replicas running from DATA, regardless of which process started them. */
 export async function stop(flags: Flags): Promise<number> {
 	const stopped = await stopCluster(flags.data, quiesceTimeoutMs);
 	if (!stopped) throw new UserError(`no replica runs from ${flags.data}; is it the right --data?`);

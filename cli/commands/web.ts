@@ -18,10 +18,10 @@ import {WebServer} from './helpers/web-server.ts';
 import {newInvitation} from './invite.ts';
 import {pagePath} from './playground.ts';
 
-/** The invitation of those who watch a closed chat is for this name. */
+/** The name under which the web viewers of a closed chat are invited. */
 const viewersName = 'web';
 
-/** `paxos-chat web`: shows the running cluster to browsers, until Ctrl+C. */
+/** `paxos-chat web`: serves a read-only view of the running cluster to browsers, until Ctrl+C. */
 export async function web(flags: Flags): Promise<number> {
 	const {host, port} = flags.listen ?? {host: '127.0.0.1', port: 8080};
 	const cluster = loadCluster(flags);
@@ -56,8 +56,8 @@ export async function web(flags: Flags): Promise<number> {
 }
 
 /**
- * Somebody without a name, who gets no private messages. In a closed chat that takes an invitation for reading. The key in the
- * link is made from it, and opens nothing else.
+ * Returns credentials for an anonymous guest, who receives no private messages. A closed chat requires a
+ * read-only invitation; the link's key is derived from it, and grants access to this web server only.
  */
 async function guestOf(
 	cluster: ClusterConfig,
@@ -82,7 +82,7 @@ async function inviteViewers(cluster: ClusterConfig, flags: Flags): Promise<stri
 	return word;
 }
 
-/** Where others find what listens here. */
+/** Returns the addresses at which a server bound to `host` can be reached. */
 function addressesOf(host: string): readonly string[] {
 	if (!wildcardAddresses.has(host)) return [host];
 	const own = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
@@ -91,11 +91,11 @@ function addressesOf(host: string): readonly string[] {
 	return reachable.length > 0 ? reachable : ['127.0.0.1'];
 }
 
-/** Shows a link to the cameras of phones, if the terminal has the room. White on black in every theme. */
+/** Prints a link as a QR code if it fits in the terminal, in white on black regardless of the theme. */
 function printCode(link: string): void {
 	const rows = renderUnicodeCompact(link, {border: 2}).split('\n');
 	const {columns = 0, rows: height = 0} = process.stdout;
 	if (!isTerminal() || rows.length + 4 > height || rows[0]!.length > columns) return;
-	// `print` would escape the colors.
+	// Write directly, because `print` would escape the color codes.
 	process.stdout.write(rows.map(row => `\u001b[97;40m${row}\u001b[0m\n`).join(''));
 }

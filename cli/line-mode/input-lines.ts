@@ -5,8 +5,8 @@ const newline = 0x0a;
 const carriageReturn = 0x0d;
 
 /**
- * Splits a stream into lines, and reads on only when the next line is requested. A line that is longer than
- * `maxBytes` or no text gives a problem instead of a text; memory stays bounded. The last newline is optional.
+ * Splits a stream into lines, reading more only on demand. A line that exceeds `maxBytes` or is not valid
+ * text yields a `problem` instead of a `text`, so memory use stays bounded. The final newline is optional.
  */
 export async function* readLines(
 	stream: AsyncIterable<string | Uint8Array>,
@@ -17,7 +17,7 @@ export async function* readLines(
 	let bytes = 0;
 	const append = (part: Buffer) => {
 		bytes += part.length;
-		// One byte more than the limit, for a carriage return at the end.
+		// Keep one byte beyond the limit, for a trailing carriage return.
 		if (bytes <= maxBytes + 1) parts.push(part);
 	};
 	const finish = (): ReadLine => {
@@ -57,5 +57,5 @@ function decodeLine(number: number, parts: readonly Buffer[], bytes: number, max
 	}
 }
 
-/** Removes a byte order mark. Joined files have one in front of several lines. */
+/** Strips a byte order mark from each line, since concatenated files can contain several. */
 const utf8Decoder = new TextDecoder('utf-8', {fatal: true});

@@ -5,10 +5,12 @@ import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {print} from '../output.ts';
 import type {LineResult} from '../tui/slash-commands/command.ts';
 
-/** `room`: `#ops`, or `@bob` for private messages; see `conversationOf`. */
+/**
+ * A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`).
+ */
 export type ShownMessage = ChatMessage & {readonly room: string};
 
-/** Messages of an answer, if a program does not say how many it wants. */
+/** The default number of messages returned for a `read` request. */
 const readMessages = 50;
 
 /** Prints an event as one line of JSON. */
@@ -21,7 +23,10 @@ export const toJsonMessage = ({target, ...message}: ShownMessage): object => ({
 	...(target?.isNotice && {notice: true}),
 });
 
-/** A line like `{"text": "hello", "room": "#ops"}`, `{"away": "lunch"}` or `{"read": {"room": "#ops"}}`. */
+/**
+ * Parses an input line such as `{"text": "hello", "room": "#ops"}`, `{"away": "lunch"}` or `{"read": {"room":
+ * "#ops"}}`. Returns an empty result if the line is invalid.
+ */
 export function parseJsonInput(line: string): LineResult {
 	try {
 		const {

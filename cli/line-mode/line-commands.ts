@@ -2,7 +2,7 @@ import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import type {LineResult, LineState} from '../tui/slash-commands/command.ts';
 import {commandOf, parseInput} from '../tui/slash-commands.ts';
 
-/** Runs a line that somebody has entered in line mode: a message, or a command that needs no screen. */
+/** Interprets a line typed in line mode as either a message or a slash command that works without the TUI. */
 export function runLine(
 	line: string,
 	state: LineState,

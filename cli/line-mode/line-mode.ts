@@ -35,9 +35,9 @@ import {readLines} from './input-lines.ts';
 import {parseJsonInput, printJson, type ShownMessage, toJsonMessage} from './json-lines.ts';
 
 /**
- * Runs the chat for pipes, scripts and screen readers: one message per line of input and output, errors as
- * sentences on standard error, and no control characters except tabs. Resolves with true if all messages are in
- * the chat. Throws a UserError if no replica can be reached, or if nothing is acknowledged within the timeout.
+ * Runs the chat for pipes, scripts and screen readers: one message per line of input and output, errors on
+ * standard error, and no control characters except tabs. Resolves with true if all messages were committed.
+ * Throws a UserError if no replica can be reached, or if nothing is acknowledged within the timeout.
  */
 export async function runLineMode(
 	cluster: ClusterConfig,
@@ -52,36 +52,38 @@ export async function runLineMode(
 	}
 }
 
-/** Longest line of JSON: every byte of a text may be written as `\u0000`. */
+/** The maximum length of a JSON line. Each byte of a text may be escaped to six, as in `\u0000`. */
 const maxJsonBytes = 6 * maxTextBytes + 100;
-/** Programs wait, and are told about the connection meanwhile. A timer cannot be longer: 24 days. */
+/** The longest delay that `setTimeout` supports, about 24 days. JSON mode uses it to wait indefinitely. */
 const longestTimerMs = 2 ** 31 - 1;
 const startupGraceMs = 2000;
-/** People see so many messages of #main, and as many private ones, from the end of the chat. */
+/**
+ * How many recent #main messages, and how many recent private messages, an interactive user sees at startup.
+ */
 const latestMessages = 10;
 
 class LineMode {
-	/** Settled by shutdown (false) or by a timeout (error), before the input ends. */
+	/** Settles before the input ends: with false on shutdown, or with an error such as a timeout. */
 	readonly earlyExit = Promise.withResolvers<boolean>();
 	readonly #cluster: ClusterConfig;
 	readonly #flags: Flags;
-	/** For other programs: input and output are JSON objects, one per line. See docs/json.md. */
+	/** True if input and output are JSON objects, one per line. See docs/json.md. */
 	readonly #isJson: boolean;
-	/** True for a terminal: lines with a slash are commands. */
+	/** True if a user is typing at a terminal. Lines that start with a slash are then commands. */
 	readonly #isInteractive: boolean;
-	/** There is no input to wait for: the chat is printed until shutdown. */
+	/** True if there is no input to read, in which case the chat is printed until shutdown. */
 	readonly #onlyListens: boolean;
-	/** Time without an acknowledgement, or without a connection, until line mode gives up. */
+	/** How long line mode waits for a connection or an acknowledgement before giving up. */
 	readonly #timeoutMs: number;
 	readonly #client: Client;
 	readonly #adviseWhenOffline: (status: ConnectionStatus) => void;
 	readonly #connected = Promise.withResolvers<void>();
 	#printedPosition = 0;
-	/** Resolved, and then replaced, with every print. */
+	/** Resolved and replaced each time new messages are printed. */
 	#nextPrint = Promise.withResolvers<void>();
-	/** Only people have several rooms; everything else gets the messages of all. */
+	/** The user's nick, rooms and away status. Only interactive mode filters messages by room. */
 	#state: LineState;
-	/** This one, and those before it. */
+	/** The current nick and all earlier nicks of this session. */
 	#ownNicks: readonly string[];
 	#printedPeople: readonly Presence[] | null = null;
 	#connectionDescription = '';
@@ -98,7 +100,8 @@ class LineMode {
 		this.#isJson = json;
 		this.#adviseWhenOffline = adviseWhenOffline(cluster, flags);
 		this.#isInteractive = process.stdin.isTTY === true && !json;
-		// Service managers start programs with /dev/null as their input. For a script that is the end of its lines.
+		// Service managers connect stdin to /dev/null. JSON mode keeps listening; a plain script treats it as
+		// EOF.
 		this.#onlyListens = json && !process.stdin.isTTY && fstatSync(0).isCharacterDevice();
 		this.#timeoutMs = json && flags.timeout === undefined ? longestTimerMs : timeoutMsOf(flags);
 		this.#state = {nick, room: mainRoom, rooms: [mainRoom], away: null};
@@ -144,12 +147,12 @@ class LineMode {
 		// A slow read must not delay the prompt.
 		if (this.#isInteractive) await Promise.race([this.#printLatest(), sleep(startupGraceMs)]);
 		if (this.#isInteractive) log(`you are ${session.nick}, in ${mainRoom}; /help lists the commands`);
-		// Nobody can write privately to a name that belongs to nobody.
+		// Claim the nick now, because an unclaimed nick cannot receive private messages.
 		if (this.#isInteractive || this.#isJson) void session.open();
 		let isAllSent = true;
 		let lastPosition = 0;
 		const fail = (number: number, reason: string, status = 'failed') => {
-			// A person has read the reason, and may have written it again.
+			// Interactive failures do not affect the exit code: the user has seen the error and can resend.
 			isAllSent &&= this.#isInteractive;
 			if (this.#isJson) printJson({type: 'result', line: number, status, position: null, reason});
 			else log(`${this.#isInteractive ? 'your message' : `line ${number}`}: ${reason}`);
@@ -180,7 +183,7 @@ class LineMode {
 			if (text.trim() === '' && !kind?.isTopic && !this.#isJson) continue;
 			if (this.#isInteractive && this.#state.away !== null) this.#change({away: null});
 			const result = await new Promise<SubmitResult>(resolve =>
-				// A topic is removed with a text that is blank, but not empty.
+				// Empty messages are invalid, so a topic is cleared with a single space.
 				session.submitUntracked(
 					kind?.isTopic ? text || ' ' : text,
 					resolve,
@@ -193,7 +196,7 @@ class LineMode {
 			}
 
 			const {position, status} = result;
-			// What is written there does not come back.
+			// Messages sent to the load room are not echoed, so do not wait for them.
 			if (toRoomName(room) !== loadRoom) lastPosition = position;
 			if (this.#isJson) printJson({type: 'result', line: number, status, position, reason: null});
 		}
@@ -203,7 +206,7 @@ class LineMode {
 		return isAllSent;
 	}
 
-	/** Prints the chat until shutdown. Input is read, so that its sender is not blocked, but not sent. */
+	/** Prints the chat until shutdown. Input is drained and discarded, so that its writer does not block. */
 	async #followOnly(): Promise<boolean> {
 		for await (const {number} of readLines(process.stdin, maxTextBytes))
 			if (number === 1) log('input is ignored: --read-only sends nothing');
@@ -222,7 +225,7 @@ class LineMode {
 		this.#tellPresence();
 	}
 
-	/** A script that sends its lines and exits is nobody who joins and leaves. */
+	/** Publishes presence, except for piped scripts, which should not appear to join and leave. */
 	#tellPresence(): void {
 		const {nick, rooms, away} = this.#state;
 		if (this.#isInteractive || this.#isJson) this.#client.setPresence([{nick, rooms, away}]);
@@ -234,7 +237,7 @@ class LineMode {
 		this.#printedPeople = people;
 	}
 
-	/** Only interactive input has commands. */
+	/** Parses an input line. Slash commands are recognized only in interactive mode. */
 	async #parseInput(text: string): Promise<LineResult> {
 		if (this.#isJson) return parseJsonInput(text);
 		if (!this.#isInteractive) return {message: {text}};
@@ -260,7 +263,7 @@ class LineMode {
 		this.#nextPrint = Promise.withResolvers();
 	}
 
-	/** What was said last in #main, and privately: that may have come while the user was away. */
+	/** Prints the latest #main and private messages, which may have arrived while the user was offline. */
 	async #printLatest(): Promise<void> {
 		const latest = await Promise.all(
 			[mainRoom, privately].map(room => this.#client.read({room, limit: latestMessages, text: ''})),
@@ -268,7 +271,7 @@ class LineMode {
 		this.#printMessages(this.#withRooms(latest.flat().sort((one, other) => one.position - other.position)));
 	}
 
-	/** What another program wants to read; from the room `@bob` what was said privately with bob. */
+	/** Serves a JSON `read` request. The room `@bob` selects the private conversation with bob. */
 	async #read({room, ...wanted}: ReadRequest): Promise<readonly ShownMessage[]> {
 		const {lastPosition, read} = this.#client.store;
 		const isIn = (message: ChatMessage) =>
@@ -309,7 +312,7 @@ class LineMode {
 		while (this.#printedPosition < position) await this.#nextPrint.promise;
 	}
 
-	/** Logs changes of the connection. The first search for a replica is logged only if it fails. */
+	/** Logs connection changes. The initial connection attempt is logged only if it fails. */
 	#onConnection(status: ConnectionStatus): void {
 		const {state, description, isDenied} = status;
 		if (isDenied) {
@@ -330,8 +333,8 @@ class LineMode {
 			log(description);
 			if (!this.#wasOnline) this.#adviseWhenOffline(status);
 		};
-		// Replicas that have just started need a moment to find each other and to elect a leader.
-		// The first moments of an election count as online.
+		// Freshly started replicas need a moment to connect and elect a leader. The state is still `online` at
+		// the very start of an election.
 		const isFirstElection = state === 'electing' && performance.now() - this.#startedAtMs < startupGraceMs;
 		if (isFirstElection || (!this.#wasOnline && state !== 'offline'))
 			this.#problemTimer = setTimeout(report, startupGraceMs);

@@ -2,7 +2,7 @@ import {UserError} from '../../../source/common/errors.ts';
 import {type Address, formatAddress} from '../../../source/common/sockets/address.ts';
 import {codeOf} from '../../../source/common/system-errors.ts';
 
-/** Says what to do if another program listens where this one should. Other errors stay what they are. */
+/** Converts EADDRINUSE to a UserError that suggests another port. Returns any other error unchanged. */
 export const toListenError = (error: unknown, {host, port}: Address): unknown =>
 	codeOf(error) === 'EADDRINUSE'
 		? new UserError(

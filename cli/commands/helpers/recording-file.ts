@@ -2,7 +2,7 @@ import {appendFileSync, openSync} from 'node:fs';
 import {UserError} from '../../../source/common/errors.ts';
 import {codeOf, toUserError} from '../../../source/common/system-errors.ts';
 
-/** Creates the file of a recording. Returns the function that adds a line to it. */
+/** Creates a recording file, which must not exist yet. Returns a function that appends a line to it. */
 export function createRecording(path: string): (line: string) => void {
 	try {
 		const file = openSync(path, 'wx', 0o600);

@@ -5,22 +5,25 @@ import type {AddressInfo} from 'node:net';
 import {gzipSync} from 'node:zlib';
 
 export type WebServerOptions = {
-	/** The HTML file that the build makes. */
+	/** The contents of the built playground.html. */
 	readonly page: string;
-	/** Stands behind `?` in the addresses of those who may watch. Null: everybody may. */
+	/** The access key that viewers must send as the query string, or null to allow everyone. */
 	readonly key: string | null;
-	/** What a new viewer gets before the lines that follow. */
+	/** Returns the initial state, which is sent to each new viewer before any updates. */
 	readonly begin: () => string;
 };
 
 const limits = {headersTimeout: 5000, requestTimeout: 10_000, maxHeaderSize: 8192};
 const maxConnections = 1000;
-/** A browser that is so far behind is disconnected. It comes back by itself, and gets the present state. */
+/**
+ * A viewer with more unsent data than this is disconnected. The browser reconnects and gets the current
+ * state.
+ */
 const maxUnreadBytes = 4_194_304;
 
 /**
- * Addresses and names of a local network. A name from elsewhere may have been led here by the page of a stranger, which could
- * then read the chat.
+ * Matches IP addresses and local host names. Any other Host header may come from a DNS rebinding attack,
+ * which would let a third-party page read the chat.
  */
 const localHost = /^(?:[\w-]+(?:\.local)?|[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i;
 
@@ -30,7 +33,9 @@ const headers = {
 	'x-content-type-options': 'nosniff',
 };
 
-/** Shows a cluster to browsers. All of them get the same lines, as server-sent events, and nothing is read from them. */
+/**
+ * Serves a read-only view of a cluster to browsers. All viewers get the same lines, as server-sent events.
+ */
 export class WebServer {
 	readonly #options: WebServerOptions;
 	readonly #server = createServer(limits, (request, response) => this.#answer(request, response));
@@ -47,14 +52,14 @@ export class WebServer {
 		this.#server.maxConnections = maxConnections;
 	}
 
-	/** Resolves with the port. */
+	/** Starts listening, and resolves with the bound port. */
 	async listen(host: string, port: number): Promise<number> {
 		this.#server.listen(port, host);
 		await once(this.#server, 'listening');
 		return (this.#server.address() as AddressInfo).port;
 	}
 
-	/** Sends a line to everybody. */
+	/** Broadcasts a line to all viewers. */
 	send(line: string): void {
 		const event = eventOf(line);
 		for (const viewer of this.#viewers) {
