@@ -41,14 +41,14 @@ export function requireAnswer(monitor: Monitor, flags: Flags): void {
 }
 
 /** Applies --timeout to a request. On timeout, rejects with a UserError that starts with `problem`. */
-type InTime = <Answer>(request: Promise<Answer>, problem?: string) => Promise<Answer>;
+type WithTimeout = <Answer>(request: Promise<Answer>, problem?: string) => Promise<Answer>;
 
 /** Runs `use` with a chat client, and closes the client afterwards. */
 export async function withClient<Result>(
 	cluster: ClusterConfig,
 	credentials: Credentials,
 	flags: Flags,
-	use: (client: Client, inTime: InTime) => Promise<Result>,
+	use: (client: Client, withTimeout: WithTimeout) => Promise<Result>,
 ): Promise<Result> {
 	const client = new Client({
 		cluster,
@@ -57,7 +57,7 @@ export async function withClient<Result>(
 		onConnectionStatus: adviseWhenOffline(cluster, flags),
 	});
 	const timeoutMs = timeoutMsOf(flags);
-	const inTime: InTime = (request, problem = 'nothing was decided') =>
+	const withTimeout: WithTimeout = (request, problem = 'nothing was decided') =>
 		new Promise((resolve, reject) => {
 			const timer = setTimeout(() => {
 				const {description} = client.store.getSnapshot().connection;
@@ -66,7 +66,7 @@ export async function withClient<Result>(
 			}, timeoutMs);
 			void request.then(resolve, reject).finally(() => clearTimeout(timer));
 		});
-	return use(client, inTime).finally(() => client.close());
+	return use(client, withTimeout).finally(() => client.close());
 }
 
 /** Submits an administrative change to the log. Rejects with a UserError if it is refused or times out. */
@@ -76,8 +76,11 @@ export async function changeMembers(
 	nick: string,
 	change: MemberChange,
 ): Promise<void> {
-	const failure = await withClient(cluster, await credentialsOf(cluster, flags), flags, (client, inTime) =>
-		inTime(client.changeMembers(change, nick)),
+	const failure = await withClient(
+		cluster,
+		await credentialsOf(cluster, flags),
+		flags,
+		(client, withTimeout) => withTimeout(client.changeMembers(change, nick)),
 	);
 	if (failure !== undefined) throw new UserError(failure.reason);
 }
@@ -87,7 +90,7 @@ export async function changeMembers(
  * obstacle once --timeout expires. If `report` is given, each new obstacle counts as progress: it is
  * reported, and the timeout restarts.
  */
-export async function waitOut(
+export async function pollUntilClear(
 	flags: Flags,
 	findObstacle: () => string | undefined | Promise<string | undefined>,
 	{report, intervalMs = 50}: {readonly report?: (line: string) => void; readonly intervalMs?: number} = {},

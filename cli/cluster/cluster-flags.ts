@@ -27,15 +27,18 @@ import {statePathOf} from './state-file.ts';
  * Loads the cluster configuration and checks that --via names one of its replicas. Logs a notice if the
  * built-in configuration is used, unless `isTui` is set: the TUI shows that notice itself.
  */
-export function loadCluster(flags: Flags, isScreen = false): ClusterConfig {
-	const cluster = withoutReleased(withKnownReplicas(sized(readConfig(flags.config), flags), flags), flags);
-	if (flags.isBuiltIn && !isScreen) log(builtInNotice);
+export function loadCluster(flags: Flags, isTui = false): ClusterConfig {
+	const cluster = withoutReleased(
+		withKnownReplicas(applyReplicaCount(readConfig(flags.config), flags), flags),
+		flags,
+	);
+	if (flags.isBuiltIn && !isTui) log(builtInNotice);
 	if (flags.via !== undefined) parseReplicaId(cluster, '--via', String(flags.via));
 	return cluster;
 }
 
 /** Applies `--replicas N` by saving the replica addresses in DATA, where later commands will find them. */
-function sized(cluster: ClusterConfig, {replicas: count, config, data}: Flags): ClusterConfig {
+function applyReplicaCount(cluster: ClusterConfig, {replicas: count, config, data}: Flags): ClusterConfig {
 	if (count === undefined) return cluster;
 	if (cluster.invitation || !cluster.replicas.every(({host}) => isLoopback(host)))
 		throw new UserError(`--replicas is for this machine alone, and ${config} names others`, 2);

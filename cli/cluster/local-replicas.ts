@@ -79,13 +79,13 @@ export class LocalReplicas {
 		this.wereRunning = (await runningReplicas(data)).length > 0;
 		if (this.wereRunning) return [];
 		const secret = await readSecret(this.#flags).catch(() => undefined);
-		const doAnswer = async () => {
+		const isAnyRunning = async () => {
 			const running = await findRunningClusters(this.#cluster);
 			if (secret) refuseOtherCluster(running, secret, data);
 			else if (running.size > 0) logLine(await this.#join(running));
 			return running.size > 0;
 		};
-		if ((await doAnswer()) || readOnly) return [];
+		if ((await isAnyRunning()) || readOnly) return [];
 		const names = ids.map(id => `r${id}`).join(' ');
 		logLine(`no replica answers: starting ${names}; their output goes to ${this.#logPath}`);
 		await ensureDataDirectory(data);
@@ -98,7 +98,7 @@ export class LocalReplicas {
 			return started;
 		} catch (error) {
 			// Another process may have started the replicas in the meantime.
-			if (await doAnswer()) return [];
+			if (await isAnyRunning()) return [];
 			throw error;
 		}
 	}

@@ -55,7 +55,7 @@ export async function checkNewAddress(
  * Resolves with true if connections to this address reach this machine. Briefly listens on the port and
  * connects to itself, because the list of network interfaces is unreliable behind NAT or in a container.
  */
-export async function leadsHere({host, port}: Pick<ReplicaAddress, 'host' | 'port'>): Promise<boolean> {
+export async function isOwnAddress({host, port}: Pick<ReplicaAddress, 'host' | 'port'>): Promise<boolean> {
 	if (isLoopback(host)) return true;
 	const token = randomUUID();
 	const server = createServer(socket => socket.on('error', () => {}).end(token));

@@ -48,7 +48,7 @@ export function untilAdded(
  * Notifies systemd (`Type=notify`) once the given replicas are voting, so that running `systemctl restart` on
  * one machine after another is a safe rolling restart.
  */
-export async function tellSystemd(
+export async function notifySystemd(
 	config: ClusterConfig,
 	ids: readonly ReplicaId[],
 	flags: Flags,

@@ -30,8 +30,8 @@ const defaultTimeoutSeconds = 120;
  */
 export async function batch(flags: Flags): Promise<number> {
 	if (flags.readOnly) throw new UserError('--batch changes the cluster: run it without --read-only', 2);
-	const isScreen = isTerminal() && !flags.plain && !flags.json;
-	const cluster = loadCluster(flags, isScreen);
+	const isTui = isTerminal() && !flags.plain && !flags.json;
+	const cluster = loadCluster(flags, isTui);
 	const timeoutMs = timeoutMsOf(flags, defaultTimeoutSeconds);
 	const history = flags.history === undefined ? undefined : await openOperationLog(flags.history);
 	const load = startLoad({
@@ -43,15 +43,15 @@ export async function batch(flags: Flags): Promise<number> {
 		nick: nickOf(flags, cluster),
 		...(flags.via === undefined ? {} : {via: flags.via}),
 		timeoutMs,
-		onConnectionStatus: isScreen ? undefined : adviseWhenOffline(cluster, flags),
+		onConnectionStatus: isTui ? undefined : adviseWhenOffline(cluster, flags),
 		...(history === undefined ? {} : {onOperation: operation => history.append(operation)}),
 	});
-	const progress = isScreen ? null : new ProgressLine(load);
+	const progress = isTui ? null : new ProgressLine(load);
 	shutdownSignal.addEventListener('abort', load.stop, {once: true});
 	if (shutdownSignal.aborted) load.stop();
-	let screenExitCode = 0;
-	if (isScreen) {
-		screenExitCode = await openTui(cluster, flags, {initialView: 'batch', load});
+	let tuiExitCode = 0;
+	if (isTui) {
+		tuiExitCode = await openTui(cluster, flags, {initialView: 'batch', load});
 		// The user may have closed the TUI before the batch finished.
 		load.stop();
 	}
@@ -68,7 +68,7 @@ export async function batch(flags: Flags): Promise<number> {
 	printReport(result.report, logs, flags);
 	if (logs?.agreement === 'diverged') return 5;
 	// The TUI's monitor detected a divergence.
-	if (screenExitCode !== 0) return screenExitCode;
+	if (tuiExitCode !== 0) return tuiExitCode;
 	// In the TUI, Ctrl+C arrives as a keypress instead of SIGINT; use the same exit code.
 	if (result.reason === 'aborted') return shutdownSignal.aborted ? (shutdownSignal.reason as number) : 130;
 	return exitCodeOf(result, cluster, flags);

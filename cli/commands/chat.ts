@@ -12,10 +12,10 @@ import {openTui} from '../tui/open-tui.ts';
 
 /** `paxos-chat`: opens the chat, starting the local replicas if the cluster is not running. */
 export async function chat(flags: Flags): Promise<number> {
-	const isScreen = isTerminal() && !flags.plain && !flags.json;
-	const cluster = loadCluster(flags, isScreen);
+	const isTui = isTerminal() && !flags.plain && !flags.json;
+	const cluster = loadCluster(flags, isTui);
 	// The TUI opens first and starts the replicas itself, so that it can show their progress.
-	if (isScreen) return openTui(cluster, flags, {initialView: 'chat'});
+	if (isTui) return openTui(cluster, flags, {initialView: 'chat'});
 	const replicas = new LocalReplicas(cluster, flags);
 	try {
 		await replicas.start(log);

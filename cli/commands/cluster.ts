@@ -62,7 +62,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	const started = await Promise.race([starting, shutdown.then(() => [])]);
 	if (!shutdownSignal.aborted) serviceLog(`${namesOf(started)} running: Ctrl+C stops them`);
 	if (process.env.NOTIFY_SOCKET !== undefined)
-		void import('../cluster/new-machine.ts').then(({tellSystemd}) => tellSystemd(config, ids, flags));
+		void import('../cluster/new-machine.ts').then(({notifySystemd}) => notifySystemd(config, ids, flags));
 	// Keep the event loop alive: if other commands restart all replicas, no child process is left to do so.
 	const waiting = setInterval(() => {}, 60_000);
 	const code = await Promise.race([shutdown, stopped.promise]);

@@ -24,8 +24,8 @@ export async function exportRoom([name = mainRoom]: readonly string[], flags: Fl
 	const room = toRoomName(name.startsWith('#') ? name : `#${name}`);
 	if (!roomPattern.test(room)) throw new UserError('ROOM: must be 1 to 31 letters, digits, _ or -', 2);
 	const cluster = loadCluster(flags);
-	return withClient(cluster, await credentialsOf(cluster, flags), flags, async ({store}, inTime) => {
-		const read: ReadPart = request => inTime(store.read(request), 'no more messages arrived');
+	return withClient(cluster, await credentialsOf(cluster, flags), flags, async ({store}, withTimeout) => {
+		const read: ReadPart = request => withTimeout(store.read(request), 'no more messages arrived');
 		// Wait for a connection first, so that replicas that are still starting do not count as down.
 		await read({after: 0, by: -1, limit: 1});
 		const confirmed = confirmedLength(await withMonitor(cluster, flags, monitor => monitor.once()));

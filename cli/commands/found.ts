@@ -1,6 +1,6 @@
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {waitOut, withMonitor} from '../cluster/cluster-access.ts';
+import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, monitorAdvice} from '../cluster/cluster-flags.ts';
 import {log, print} from '../output.ts';
 import {errorFromOutcome, openAdminClient} from './faults.ts';
@@ -21,11 +21,11 @@ export async function foundRunningCluster(flags: Flags): Promise<number> {
 		if (outcome.isReached && outcome.absent === undefined) throw errorFromOutcome(outcome);
 		return outcome.reason;
 	};
-	const unreachable = await waitOut(flags, ask, {report: log, intervalMs: pollMs});
+	const unreachable = await pollUntilClear(flags, ask, {report: log, intervalMs: pollMs});
 	if (unreachable !== undefined)
 		throw new UserError(`${unreachable}; nothing was founded: start all replicas, and try again`, 3);
 	const obstacle = await withMonitor(cluster, flags, monitor =>
-		waitOut(flags, () =>
+		pollUntilClear(flags, () =>
 			monitor.leader?.voters.length === ids.length ? undefined : 'not all replicas vote yet',
 		),
 	);

@@ -68,9 +68,9 @@ async function enterChat(
 	options?: SessionOptions,
 ): Promise<Entry> {
 	await checkInvitation(cluster, invitation, credentials, flags);
-	return withClient(cluster, credentials, flags, async (client, inTime) => {
+	return withClient(cluster, credentials, flags, async (client, withTimeout) => {
 		const session = client.session(nickOf(flags, cluster), options);
-		const failure = await inTime(session.open());
+		const failure = await withTimeout(session.open());
 		const isReader = failure?.denial === 'readOnly';
 		if (failure !== undefined && !isReader) throw new UserError(failure.reason);
 		return {isReader, nick: session.nick};

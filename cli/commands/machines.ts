@@ -12,11 +12,11 @@ import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {hostAndPort, parseValue} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {changeMembers, requireAnswer, waitOut, withMonitor} from '../cluster/cluster-access.ts';
+import {changeMembers, pollUntilClear, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
 import {clusterFlags, loadCluster, monitorAdvice, nickOf, parseReplicaId} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
-import {checkNewAddress, leadsHere} from '../cluster/new-address.ts';
+import {checkNewAddress, isOwnAddress} from '../cluster/new-address.ts';
 import {log, print} from '../output.ts';
 
 /** A membership change: the ids of the replicas to remove, and the addresses of those to add. */
@@ -171,7 +171,7 @@ async function startNew(
 	const {id, host} = place;
 	const seen = monitor.store.replica(id);
 	if (seen?.status && seen.state !== 'down') return;
-	if (!(await leadsHere(place))) {
+	if (!(await isOwnAddress(place))) {
 		report(
 			`r${id} is to run on ${host}: put copies of ${secretPath(flags)} and ${flags.config} there, and type: ${programName} cluster ${id}`,
 		);
@@ -179,7 +179,9 @@ async function startNew(
 	}
 
 	// The new process reads its address from DATA. Write it here, as there may be no running replica to do so.
-	await waitOut(flags, () => (addressOf(monitor.cluster, id) ? undefined : 'the new list has not arrived'));
+	await pollUntilClear(flags, () =>
+		addressOf(monitor.cluster, id) ? undefined : 'the new list has not arrived',
+	);
 	writeKnownReplicas(knownReplicasPath(flags.data), monitor.known);
 	await new LocalReplicas(monitor.cluster, {...flags, leaveRunning: true}).startNew(id);
 }
@@ -244,11 +246,11 @@ async function untilVoting(
 		});
 		return progress.join(', ') || 'waiting for the others to decide without them';
 	};
-	const obstacle = await waitOut(flags, findObstacle, {report, intervalMs: 100});
+	const obstacle = await pollUntilClear(flags, findObstacle, {report, intervalMs: 100});
 	if (obstacle === undefined) return;
-	const wayBack = added.length > 0 ? `, or take it back: ${programName} cancel${clusterFlags(flags)}` : '';
+	const undoAdvice = added.length > 0 ? `, or take it back: ${programName} cancel${clusterFlags(flags)}` : '';
 	throw new UserError(
-		`${obstacle}: this goes on without this command, and is done when they run; ${monitorAdvice(flags)}${wayBack}`,
+		`${obstacle}: this goes on without this command, and is done when they run; ${monitorAdvice(flags)}${undoAdvice}`,
 		4,
 	);
 }

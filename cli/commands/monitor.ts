@@ -13,9 +13,9 @@ import {openTui} from '../tui/open-tui.ts';
 import {formatTable} from './helpers/table.ts';
 
 export async function monitor(flags: Flags): Promise<number> {
-	const isScreen = isTerminal() && !flags.once && !flags.json && !flags.plain;
-	const cluster = loadCluster(flags, isScreen);
-	if (isScreen) return openTui(cluster, flags, {initialView: 'monitor'});
+	const isTui = isTerminal() && !flags.once && !flags.json && !flags.plain;
+	const cluster = loadCluster(flags, isTui);
+	if (isTui) return openTui(cluster, flags, {initialView: 'monitor'});
 	return withMonitor(cluster, flags, client => (flags.once ? printOnce : printRepeatedly)(client, flags));
 }
 

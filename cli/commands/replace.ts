@@ -6,7 +6,7 @@ import {messageOf, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {waitOut, withMonitor} from '../cluster/cluster-access.ts';
+import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
 import {fullClusterFlags, loadCluster, parseReplicaId, restoreCommand} from '../cluster/cluster-flags.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, print} from '../output.ts';
@@ -45,7 +45,7 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 
 			return `${outcome.reason}${describeProgress(monitor, ids)}`;
 		};
-		return waitOut(flags, ask, {report: log, intervalMs: pollMs});
+		return pollUntilClear(flags, ask, {report: log, intervalMs: pollMs});
 	}).catch((error: unknown) => {
 		if (error instanceof UserError && error.exitCode === 4) return error.message;
 		throw error;

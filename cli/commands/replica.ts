@@ -26,7 +26,7 @@ export async function replica(idTexts: readonly string[], flags: Flags): Promise
 	try {
 		return await runReplica(cluster, id, flags, recorder, log);
 	} catch (error) {
-		await tellStarter({type: 'failed', reason: explainError(error)});
+		await notifyParent({type: 'failed', reason: explainError(error)});
 		throw error;
 	} finally {
 		recorder?.close();
@@ -58,7 +58,7 @@ async function runReplica(
 	void findUnreachable(id, cluster).then(problem => problem && log(problem, 'warn'));
 	onSignal(refuseRequestsSignal, () => server.quiesce());
 	void Promise.race([server.isAccepted, sleep(peerTimeoutMs, true)]).then(isAccepted =>
-		isAccepted ? tellStarter({type: 'ready'}) : undefined,
+		isAccepted ? notifyParent({type: 'ready'}) : undefined,
 	);
 	const code = await Promise.race([
 		untilShutdown(),
@@ -75,7 +75,7 @@ async function runReplica(
 async function exitIfReleased(error: unknown, log: Logger): Promise<number> {
 	if (!isReleasedError(error)) throw error;
 	log(explainError(error));
-	await tellStarter({type: 'ready'});
+	await notifyParent({type: 'ready'});
 	return 0;
 }
 
@@ -83,8 +83,8 @@ async function exitIfReleased(error: unknown, log: Logger): Promise<number> {
 const peerTimeoutMs = 1000;
 
 /** Sends an IPC message to the parent. Does nothing if a shell or service manager started this process. */
-const tellStarter = (message: ReplicaMessage): Promise<void> =>
-	new Promise(told => {
-		if (process.connected) process.send?.(message, undefined, undefined, () => told());
-		else told();
+const notifyParent = (message: ReplicaMessage): Promise<void> =>
+	new Promise(resolve => {
+		if (process.connected) process.send?.(message, undefined, undefined, () => resolve());
+		else resolve();
 	});

@@ -5,7 +5,7 @@ import {UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {LogVersion} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {waitOut, withMonitor} from '../cluster/cluster-access.ts';
+import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, monitorAdvice} from '../cluster/cluster-flags.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, print} from '../output.ts';
@@ -67,8 +67,8 @@ function untilAllVote(monitor: Monitor, flags: Flags): Promise<void> {
 	});
 }
 
-async function waitOrGiveUp(flags: Flags, findObstacle: Parameters<typeof waitOut>[1]): Promise<void> {
-	const obstacle = await waitOut(flags, findObstacle, {intervalMs: 100});
+async function waitOrGiveUp(flags: Flags, findObstacle: Parameters<typeof pollUntilClear>[1]): Promise<void> {
+	const obstacle = await pollUntilClear(flags, findObstacle, {intervalMs: 100});
 	if (obstacle !== undefined)
 		throw new UserError(`${obstacle}: restarts no other replica meanwhile; ${monitorAdvice(flags)}`, 4);
 }
@@ -80,6 +80,8 @@ async function waitOrGiveUp(flags: Flags, findObstacle: Parameters<typeof waitOu
 async function raisedLogVersion(monitor: Monitor, flags: Flags): Promise<LogVersion | undefined> {
 	const versions = () => monitor.store.getSnapshot().replicas.map(({status}) => status?.logVersion);
 	const raised = () => versions().find(log => log && log.version >= log.latest);
-	await waitOut(flags, () => (raised() || versions().includes(undefined) ? undefined : 'an earlier version'));
+	await pollUntilClear(flags, () =>
+		raised() || versions().includes(undefined) ? undefined : 'an earlier version',
+	);
 	return raised();
 }

@@ -3,7 +3,7 @@ import {UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {integer, parseValue} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {requireAnswer, waitOut, withMonitor} from '../cluster/cluster-access.ts';
+import {pollUntilClear, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
 import {clusterError, loadCluster, timeoutMsOf} from '../cluster/cluster-flags.ts';
 import {log, print} from '../output.ts';
 import {errorFromOutcome, openAdminClient} from './faults.ts';
@@ -29,7 +29,7 @@ export async function skip([slotText]: readonly string[], flags: Flags): Promise
 /** Finds the leader of the newest view, and waits for an election if there is none. */
 export async function requireLeader(monitor: Monitor, flags: Flags): Promise<ReplicaId> {
 	let leader: ReplicaId | undefined;
-	const obstacle = await waitOut(flags, () => {
+	const obstacle = await pollUntilClear(flags, () => {
 		requireAnswer(monitor, flags);
 		leader = monitor.leader?.id;
 		return leader === undefined ? `no leader was elected within ${timeoutMsOf(flags) / 1000} s` : undefined;

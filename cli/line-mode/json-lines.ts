@@ -11,7 +11,7 @@ import type {LineResult} from '../tui/slash-commands/command.ts';
 export type ShownMessage = ChatMessage & {readonly room: string};
 
 /** The default number of messages returned for a `read` request. */
-const readMessages = 50;
+const defaultReadLimit = 50;
 
 /** Prints an event as one line of JSON. */
 export const printJson = (event: object): void => print(`${JSON.stringify(event)}\n`);
@@ -39,7 +39,7 @@ export function parseJsonInput(line: string): LineResult {
 		} = JSON.parse(line) as Readonly<Record<string, unknown>>;
 		if (away === null || (typeof away === 'string' && away.length <= maxAwayLength)) return {state: {away}};
 		if (typeof read === 'object') {
-			const wanted = decodeRangeRequest({after: 0, by: -1, limit: readMessages, ...read});
+			const wanted = decodeRangeRequest({after: 0, by: -1, limit: defaultReadLimit, ...read});
 			return wanted?.room === undefined ? {wanted} : {wanted: {...wanted, room: toRoomName(wanted.room)}};
 		}
 

@@ -143,7 +143,7 @@ class LineMode {
 				this.#change({nick});
 			},
 		});
-		this.#tellPresence();
+		this.#publishPresence();
 		// A slow read must not delay the prompt.
 		if (this.#isInteractive) await Promise.race([this.#printLatest(), sleep(startupGraceMs)]);
 		if (this.#isInteractive) log(`you are ${session.nick}, in ${mainRoom}; /help lists the commands`);
@@ -222,11 +222,11 @@ class LineMode {
 	#change(state: Partial<LineState>): void {
 		this.#state = {...this.#state, ...state};
 		if (this.#state.rooms.includes(loadRoom)) this.#client.subscribeToLoads();
-		this.#tellPresence();
+		this.#publishPresence();
 	}
 
 	/** Publishes presence, except for piped scripts, which should not appear to join and leave. */
-	#tellPresence(): void {
+	#publishPresence(): void {
 		const {nick, rooms, away} = this.#state;
 		if (this.#isInteractive || this.#isJson) this.#client.setPresence([{nick, rooms, away}]);
 	}
