@@ -634,7 +634,7 @@ const replicaMutants: readonly Mutant[] = [
 		'source/replication/replica/hand-over.ts',
 		[
 			'a leaver is released by the slot that ends its epoch',
-			['simulation nodeMoves', 'simulation chatMoves'],
+			['simulation nodeMoves', 'hand-over 3'],
 			'!hasVote(ending, leaver) && ',
 		],
 		[
@@ -646,7 +646,7 @@ const replicaMutants: readonly Mutant[] = [
 	),
 	...mutantsOf('source/chat/state/replica-list.ts', [
 		'the stored list of replicas drops a leaver before the hand-over is confirmed',
-		'simulation chatMoves',
+		'hand-over 3',
 		'releases(ending, next, id)',
 		'releases(next, next, id)',
 	]),
@@ -1089,6 +1089,9 @@ export const mutants: readonly Mutant[] = [
 
 const root = join(import.meta.dirname, '..', '..');
 const timeoutMs = 120_000;
+/** A check that times out counts as hanging only if it finishes within this time without the mutant. */
+const baselineTimeoutMs = timeoutMs / 3;
+const timedOut = Symbol('timed out');
 
 /** A copy of the sources and tests, in which checks run with one mutant after the other. */
 export class ProjectCopy {
@@ -1106,10 +1109,21 @@ export class ProjectCopy {
 	}
 
 	/**
-	 * Runs a check, or all scripts, seeds and directed runs. Resolves with the failure, or with undefined if there is
-	 * none. A check that does not end has found the bug, too.
+	 * Runs one check against a mutant, or by default all scripts, seeds and directed runs. Resolves with the
+	 * failure, or with undefined if the mutant survives. A hang counts as a failure.
+	 * @throws Error if the check times out and is also slow without the mutant, which proves nothing.
 	 */
-	async run({name, edits}: Mutant, check?: string): Promise<string | undefined> {
+	async run(mutant: Mutant, check?: string): Promise<string | undefined> {
+		const failure = await this.#withMutant(mutant, () => this.#runScript(check, timeoutMs));
+		if (failure !== timedOut) return failure;
+		const timeout = `timed out after ${timeoutMs / 1000} s`;
+		if ((await this.#runScript(check, baselineTimeoutMs)) === undefined) return `hangs: ${timeout}`;
+		throw new Error(
+			`inconclusive: ${timeout}, and does not pass within ${baselineTimeoutMs / 1000} s without the mutant`,
+		);
+	}
+
+	async #withMutant<Result>({name, edits}: Mutant, run: () => Promise<Result>): Promise<Result> {
 		const originals = new Map<string, string>();
 		try {
 			for (const [file, from, to] of edits) {
@@ -1122,13 +1136,13 @@ export class ProjectCopy {
 				writeFileSync(path, parts.join(to));
 			}
 
-			return await this.#runScript(check);
+			return await run();
 		} finally {
 			for (const [path, text] of originals) writeFileSync(path, text);
 		}
 	}
 
-	#runScript(check: string | undefined): Promise<string | undefined> {
+	#runScript(check: string | undefined, timeout: number): Promise<string | undefined | typeof timedOut> {
 		const scripts = join(this.#directory, 'test', 'mutation');
 		const args = check?.startsWith('test ')
 			? [join(scripts, 'run-test-file.ts'), ...check.split(' ').slice(1)]
@@ -1142,10 +1156,11 @@ export class ProjectCopy {
 			BIT_FLIPS: '60',
 		};
 		return new Promise((resolve, reject) => {
-			execFile(process.execPath, args, {env, timeout: timeoutMs, killSignal: 'SIGKILL'}, (error, output) => {
+			execFile(process.execPath, args, {env, timeout, killSignal: 'SIGKILL'}, (error, output) => {
 				if (!error) resolve(undefined);
 				else if (error.code === 1 && output !== '') resolve(output.trim());
-				else if (error.signal) resolve(`does not end within ${timeoutMs / 1000} s`);
+				else if (error.killed) resolve(timedOut);
+				else if (error.signal) resolve(`crashed with ${error.signal}`);
 				else reject(error);
 			});
 		});

@@ -3,6 +3,7 @@ import {join} from 'node:path';
 import {checkModel} from '../model-checking/model-checker.ts';
 import {type ScopeName, scopes} from '../model-checking/scopes.ts';
 import {directedRuns, runDirected} from '../simulation/directed-runs.ts';
+import {runInterruptedHandOver} from '../simulation/membership/interrupted-hand-over.ts';
 import {type ProfileName, simulate} from '../simulation/run.ts';
 import {runScript} from '../simulation/script-runner.ts';
 
@@ -11,7 +12,8 @@ import {runScript} from '../simulation/script-runner.ts';
  *
  *   node run-all-checks.ts [CHECK]
  *
- * CHECK is `script NAME`, `simulation [MIX]`, `directed NAME, n=REPLICAS` or `scope NAME` of the model checker.
+ * CHECK is `script NAME`, `simulation [MIX]`, `directed NAME, n=REPLICAS`, `hand-over MEMBERS`, or
+ * `scope NAME` for a scope of the model checker.
  */
 const scriptDirectory = join(import.meta.dirname, '..', 'consensus', 'scripts');
 const seedCount = 80;
@@ -57,6 +59,7 @@ const checks: Record<string, (name: string) => Promise<string | undefined>> = {
 	script: name => failureOf(readFileSync(join(scriptDirectory, `${name}.txt`), 'utf8').split('\n---\n')[0]!),
 	simulation: checkSimulation,
 	directed: checkDirectedRun,
+	'hand-over': members => runInterruptedHandOver(Number(members), 1),
 	scope: checkScope,
 };
 
@@ -64,6 +67,7 @@ const allChecks = (): readonly string[] => [
 	...readdirSync(scriptDirectory).map(file => `script ${file.replace('.txt', '')}`),
 	'simulation',
 	...directedRuns.map(({name, n}) => `directed ${name}, n=${n}`),
+	'hand-over 3',
 ];
 
 const [chosen] = process.argv.slice(2);

@@ -1,5 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {directedRuns, runDirected} from './directed-runs.ts';
+import {runInterruptedHandOver} from './membership/interrupted-hand-over.ts';
 
 /** `RUN_SEEDS=10` tries more seeds, after changes to the core. */
 const seeds = Array.from({length: Number(process.env.RUN_SEEDS ?? 1)}, (_, index) => index + 1);
@@ -14,6 +15,12 @@ describe('directed runs', () => {
 			}
 
 			expect(failures).toEqual([]);
+		}, 60_000);
+	}
+
+	for (const members of [1, 3, 5]) {
+		test(`the chat recovers from a crash after its leavers have ended their epoch alone, n=${members}`, async () => {
+			for (const seed of seeds) expect(await runInterruptedHandOver(members, seed)).toBeUndefined();
 		}, 60_000);
 	}
 });

@@ -1,3 +1,4 @@
+import type {Configuration} from '../../../source/consensus/index.ts';
 import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
 import type {MemberHost} from './member-host.ts';
 import type {MembershipSimulation} from './membership-simulation.ts';
@@ -11,7 +12,7 @@ const aimedChance = 0.3;
 export class MembershipFaults {
 	readonly #simulation: MembershipSimulation;
 	/** The epochs whose first slot has been seen on the wire. */
-	readonly #seenEpochs = new Set<string>();
+	readonly #seenEpochs = new Set<number>();
 
 	constructor(simulation: MembershipSimulation) {
 		this.#simulation = simulation;
@@ -46,7 +47,7 @@ export class MembershipFaults {
 	/** Aims faults at the moment at which one set of voters hands over to the next. */
 	onPacket(packet: string): void {
 		const {eventQueue, hosts, isHealed, random} = this.#simulation;
-		const [, epoch] = /"next\\":\{\\"epoch\\":(\d+)/.exec(packet) ?? [];
+		const epoch = nextConfigurationIn(packet)?.epoch;
 		if (isHealed || epoch === undefined || this.#seenEpochs.has(epoch)) return;
 		this.#seenEpochs.add(epoch);
 		if (!random.chance(aimedChance)) return;
@@ -113,4 +114,11 @@ export class MembershipFaults {
 				eventQueue.schedule(random.below(3 * unitsPerTick), () => this.#crash(host));
 		};
 	}
+}
+
+/** Returns the next epoch and its voters if the packet carries a value that ends an epoch. */
+export function nextConfigurationIn(packet: string): Configuration | undefined {
+	// Each value is a JSON string inside the JSON of the packet, so its quotes are escaped.
+	const [, escaped] = /"next\\":(\{\\"epoch\\":.*?\]\})/.exec(packet) ?? [];
+	return escaped === undefined ? undefined : JSON.parse(escaped.replaceAll('\\"', '"'));
 }

@@ -10,7 +10,7 @@ import {ChatHost, createKnownReplicasFile} from './chat-host.ts';
 import {History, titleOf} from './history.ts';
 import {JoinNetwork} from './join-channel.ts';
 import type {MemberHost, Move} from './member-host.ts';
-import {MembershipFaults} from './membership-faults.ts';
+import {MembershipFaults, nextConfigurationIn} from './membership-faults.ts';
 import {NodeHost} from './node-host.ts';
 
 const faults: FaultProfile = {
@@ -27,6 +27,8 @@ const healingUnits = 12_000;
 const backlogCommands = 24;
 /** The bandwidth, in bytes per unit of time, over which that member has to catch up: 20 KB a second. */
 const backlogBandwidth = 100;
+/** Duration of the isolation in an interrupted hand-over: enough for several elections and reconnections. */
+const isolationUnits = 2000;
 
 export type MembershipOptions = {
 	readonly application: 'node' | 'chat';
@@ -115,6 +117,37 @@ export class MembershipSimulation extends World {
 		const laggard = this.random.chance(0.5) ? await this.#buildBacklog() : undefined;
 		this.#heal();
 		if (laggard) this.narrowLinksTo(laggard, backlogBandwidth);
+		await this.#requireProgress();
+	}
+
+	/**
+	 * Directed run for rule R13. Replaces all members, and isolates the newcomers as soon as the leavers propose the
+	 * slot that ends their epoch. The leavers decide that slot alone, and then every machine crashes. The cluster
+	 * recovers only if the leavers have not been released, because no other machine has the decision.
+	 */
+	async runInterruptedHandOver(): Promise<void> {
+		const {founders, hosts, links} = this;
+		const leavers = hosts.slice(0, founders);
+		const newcomers = hosts.slice(founders, 2 * founders);
+		this.faults = noFaults;
+		links.onArrival = () => {};
+		for (const host of leavers) host.install();
+		this.#callForever();
+		this.#operateForever();
+		await this.#waitUntilNone('gets no vote', () => leavers.find(({status}) => status?.voters !== founders));
+
+		let isInterrupted = false;
+		links.onArrival = (_from, _to, packet) => {
+			if (isInterrupted || !nextConfigurationIn(packet)?.voters.every(({id}) => id >= founders)) return;
+			isInterrupted = true;
+			for (const {id} of newcomers) links.isolate(id);
+		};
+		for (const host of leavers) host.role = 'leaver';
+		this.#pendingMoves.push({firstId: founders, count: founders, move: {newcomers, leavers}});
+		await this.#waitUntilNone('is not replaced', () => (isInterrupted ? undefined : leavers[0]));
+		await this.advance(isolationUnits);
+		for (const host of hosts) host.crash();
+		this.#heal();
 		await this.#requireProgress();
 	}
 
@@ -311,6 +344,10 @@ export class MembershipSimulation extends World {
 		const end = this.eventQueue.now + healingUnits;
 		while (find() && this.eventQueue.now < end) await this.advance(20);
 		const host = find();
-		if (host) throw new InvariantViolation('liveness', `n${host.id} ${problem} after the healing`);
+		if (host)
+			throw new InvariantViolation(
+				'liveness',
+				`n${host.id} ${problem}${this.isHealed ? ' after the healing' : ''}`,
+			);
 	}
 }
