@@ -10,65 +10,72 @@ import type {Members} from '../state/members.ts';
 import type {ClientRequest, Denial, SubmittedRequest} from '../state/types.ts';
 import {completeRequest} from './request-completion.ts';
 
-/** The user or program at the other end of a connection. */
+/** The authenticated user or program behind a connection. */
 export type Visitor = {
 	readonly role: GatewayHello['role'];
-	/** See `personIdOf`. Empty for administrators. */
+	/** The person's id (see `personIdOf`); empty for administrators. */
 	readonly person: string;
-	/** Has proved the cluster secret. */
+	/** Whether the visitor has proved knowledge of the cluster secret. */
 	readonly isTrusted: boolean;
-	/** Came through a gateway that was invited or has the secret; see `shareOf`. */
+	/**
+	 * Set if the person connects through a gateway that was invited or holds the cluster secret; see `shareOf`.
+	 */
 	readonly isBehindGateway?: true;
-	/** Why this person may do nothing on this connection. */
+	/** If set, all of this person's requests on the connection are denied for this reason. */
 	readonly denial?: Denial;
-	/** The hash of the word of an invitation. */
+	/** Hash of the invitation token that the visitor presented, if any. */
 	readonly invitation: string | null;
-	/** Proves the secret to an administrator in return. */
+	/** The replica's own proof of the cluster secret, sent back to administrators for mutual authentication. */
 	readonly proof: string | null;
 };
 
-/** Whether this visitor is a gateway, whose connection may carry any number of people. */
+/** Whether the visitor is trusted or an invited gateway, and may therefore multiplex any number of people. */
 export const mayBringMany = ({isTrusted, person}: Visitor, members: Members): boolean =>
 	isTrusted || members.isGateway(person);
 
-/** People besides the visitor on one connection, which is no gateway. */
+/** Maximum number of additional people on a connection that is not a gateway. */
 const maxOthers = 8;
 
-/** What was in the challenge. */
+/** The nonce and protocol version that the replica sent in its challenge. */
 type Challenged = {readonly nonce: string; readonly version: number};
 
-/** A connection on which somebody has said hello. */
+/** The authentication state of a connection that has completed the handshake. */
 type Visited = Challenged & {
 	readonly visitor: Visitor | null;
-	/** Other people at its end, who may read the chat, by their ids. */
+	/** Additional people on the connection who may read the chat, keyed by person id. */
 	readonly others: Map<string, Visitor>;
-	/** Those of other people that were checked and are valid. */
+	/** Cache of the additional people's verified signatures, each prefixed with its public key. */
 	readonly signatures: Set<string>;
 };
 
-/** To check one takes as long as many other packets. Somebody whose session is refused may try again. */
+/**
+ * Maximum number of signatures verified for a connection that is not a gateway, since verification is
+ * expensive. It exceeds `maxOthers` so that people whose session was refused can retry.
+ */
 const maxSignatures = 2 * maxOthers;
 
 export type AdmissionOptions = {
 	readonly id: ReplicaId;
 	readonly identity: ClusterIdentity;
-	/** The cluster secret. */
 	readonly secret: Buffer;
-	/** Everybody may read and write. */
+	/** Whether anyone may read and write without an invitation. */
 	readonly isOpen: boolean;
-	/** Of this replica, if it encrypts. */
+	/** This replica's TLS certificate in PEM format; undefined if TLS is off. */
 	readonly certificate?: string | undefined;
-	/** Why somebody may not read a chat that is not open. */
+	/** Returns the reason a person may not read an invitation-only chat, or undefined if they may. */
 	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
-	/** Returns false if the cluster may have decided something that this replica lacks. */
+	/** Returns false if this replica may be missing decisions that the cluster has made. */
 	readonly isUpToDate: () => boolean;
 	readonly chat: () => {readonly members: Members};
 };
 
-/** Decides who may connect, and says in requests whose session they open and who may read a private message. */
+/** Authenticates connections, checks read access, and adds the verified sender and readers to requests. */
 export class Admission {
 	readonly #options: AdmissionOptions;
-	/** The public key of this replica's certificate, which signatures and proofs cover. */
+	/**
+	 * The pin of this replica's certificate. Signatures and proofs cover it, which binds them to the TLS
+	 * server.
+	 */
 	readonly #pin: string | undefined;
 
 	constructor(options: AdmissionOptions) {
@@ -76,7 +83,7 @@ export class Admission {
 		this.#pin = options.certificate && pinOf(options.certificate);
 	}
 
-	/** Returns who has sent this hello after the challenge, or why the connection is refused. */
+	/** Authenticates the hello that answers `challenge`. Returns the visitor, or the reason for refusing it. */
 	identify(hello: GatewayHello | OtherHello, challenge: Challenged): Visitor | string {
 		const {id, identity, secret} = this.#options;
 		const {nonce: serverNonce, version} = challenge;
@@ -103,14 +110,17 @@ export class Admission {
 		const {proof, role} = hello;
 		const known = {...visitor, role, isTrusted: proof !== null};
 		const refusal = this.refusalOf(known);
-		// A replica that is behind may simply not have the invitation yet. A denial would make the client give up.
+		// A lagging replica may not have applied the invitation yet, and a denial would stop the client from
+		// retrying.
 		const isUnknown = refusal === 'invitationUnknown' || refusal === 'notMember';
 		if (isUnknown && !this.#options.isUpToDate())
 			return `replica ${id} is catching up, and cannot check invitations yet`;
 		return refusal ?? known;
 	}
 
-	/** Adds another person to a connection, or returns why the connection is refused. */
+	/**
+	 * Authenticates an additional person on a connection. Returns them, or a reason to close the connection.
+	 */
 	addPerson(visited: Visited, signed: SignedPerson): Visitor | string {
 		const {others, signatures, visitor} = visited;
 		const isGateway = mayBringMany(visitor!, this.#options.chat().members);
@@ -119,7 +129,7 @@ export class Admission {
 			return 'too many people came with this program';
 		const known = isChecked ? visitorOf(signed) : this.#verify(signed, visited);
 		if (!known) return 'invalid signature';
-		// Those of a gateway have no limit, and it may run for years.
+		// A gateway's signatures are not cached: their number is unbounded, and a gateway may run for years.
 		if (!isGateway) signatures.add(signed.publicKey + signed.signature);
 		if (!isGateway && !others.has(known.person) && others.size >= maxOthers)
 			return {...known, denial: 'tooManyPeople'};
@@ -128,7 +138,7 @@ export class Admission {
 		return other;
 	}
 
-	/** Removes people who may not read the chat any more, and returns their ids. */
+	/** Removes the people who have lost read access from `others`, and returns their ids. */
 	removeDenied(others: Map<string, Visitor>): string[] {
 		const denied = Array.from(others).flatMap(([person, visitor]) => (this.refusalOf(visitor) ? person : []));
 		for (const person of denied) others.delete(person);
@@ -141,13 +151,13 @@ export class Admission {
 		return isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined;
 	}
 
-	/** Why somebody may not read the chat (any more). */
+	/** Returns the reason the visitor may not read the chat, or undefined if they may. */
 	refusalOf({denial, person, isTrusted, invitation}: Visitor): Denial | undefined {
 		if (denial) return denial;
 		return isTrusted || this.#options.isOpen ? undefined : this.#options.readDenial(person, invitation);
 	}
 
-	/** The request as it is replicated, or a `Denial`. */
+	/** Returns the request in the form in which it is replicated, or the reason it is denied. */
 	complete(request: ClientRequest, visitor: Visitor): SubmittedRequest | Denial {
 		const {chat, isOpen} = this.#options;
 		return this.refusalOf(visitor) ?? completeRequest(request, visitor, chat(), isOpen);

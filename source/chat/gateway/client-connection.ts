@@ -7,13 +7,13 @@ import type {Visitor} from './admission.ts';
 
 export type ClientServer = Server<ClientToServer, ServerToClient>;
 export type ClientSocket = Socket<ClientToServer, ServerToClient>;
-/** The engine.io connection below the socket. */
+/** The engine.io connection underlying a socket.io socket. */
 export type EngineConnection = ClientSocket['conn'];
 
 /**
- * Limits of the send queue of one connection, and of what it sends itself. Above the soft limits it is slow: until the
- * queue is empty it receives only what it requests. Above the hard limits, or if nothing is sent for `stallMs`, it is
- * closed.
+ * Limits on one connection's send queue. Above a soft limit the connection counts as slow and gets no
+ * broadcast messages until the queue drains. It is closed above a hard limit, or if the queue makes no
+ * progress for `stallMs`.
  */
 export type QueueLimits = {
 	readonly softPackets: number;
@@ -23,83 +23,87 @@ export type QueueLimits = {
 	readonly stallMs: number;
 };
 
-/** What a connection keeps in memory without data. With more it takes several places. */
+/** Memory covered by one place in the connection quota. A connection that buffers more takes extra places. */
 const placeBytes = 32_768;
-/** What an attached client takes. */
+/** Estimated memory used by one attached client. */
 const clientBytes = 600;
-/** What each part of a packet that has not arrived completely takes besides its bytes. */
+/** Estimated memory overhead of each buffered chunk of a partially received packet. */
 const partBytes = 400;
 
-/** How long a connection may take to close properly. */
+/** How long a connection may take to close gracefully before its socket is destroyed. */
 const closeTimeoutMs = 1000;
 
 /**
- * A connection of a client, monitor or administrator, with its send queue. The queue is measured in the
- * engine: if the other side does not read, megabytes wait there while the socket below looks empty.
+ * A connection from a client, monitor or administrator, with accounting for its send queue. The queue is
+ * measured in engine.io: when the remote end stops reading, megabytes pile up there while the TCP socket
+ * looks idle.
  */
 export class ClientConnection {
-	/** Who it is. Null until the hello is accepted. */
+	/** The authenticated visitor; null until the hello is accepted. */
 	visitor: Visitor | null = null;
 	readonly nonce: string;
-	/** Version of the protocol. */
+	/** The negotiated protocol version. */
 	readonly version: number;
 	readonly address: string;
-	/** From the largest to the smallest. */
+	/** The networks that contain the remote address, widest first. */
 	readonly networks: readonly string[];
-	/** Other people at this end, who may read the chat, by their ids. */
+	/** Additional people on this connection who may read the chat, keyed by person id. */
 	readonly others = new Map<string, Visitor>();
-	/** To whom sessions belong, by client id, if not to the visitor. */
+	/** Owners of the sessions that do not belong to the visitor, keyed by client id. */
 	readonly #owners = new Map<string, Visitor>();
-	/** Time since it was opened, as counted by `advanceTime`. */
+	/** Age of the connection, as accumulated by `advanceTime`. */
 	ageMs = 0;
 	protocolErrors = 0;
-	/** With whom it shares; see `shareOf`. */
+	/** The fair-share path that this connection's resource use is charged to; see `shareOf`. */
 	sharePath: readonly string[];
-	/** It may bring many people. */
+	/** Whether the connection may multiplex any number of people. */
 	isGateway = false;
-	/** Cancels the linearizable read for which this monitor waits, if there is one. */
+	/** Cancels this monitor's pending linearizable read, if any. */
 	cancelConfirm = () => {};
-	/** Attached clients by index, and the index of each. */
+	/** Two-way mapping between the ids of attached clients and their indexes on the wire. */
 	readonly clientIds = new Map<number, string>();
 	readonly clientIndexes = new Map<string, number>();
-	/** Secrets received so far, also of clients that were detached. An index never stands for another client. */
+	/** Total number of attachments so far, and thus the next client index. Indexes are never reused. */
 	attachmentCount = 0;
-	/** Requests without a result. */
+	/** Number of requests that are still waiting for a result. */
 	pendingRequestCount = 0;
-	/** What the names and rooms of its people take. */
+	/** Estimated memory used by this connection's presence list. */
 	presenceBytes = 0;
-	/** Those of other people that were checked and are valid. */
+	/** Cache of the additional people's verified signatures, each prefixed with its public key. */
 	readonly signatures = new Set<string>();
-	/** Results to be sent together. */
+	/** Results collected for the next `results` event. */
 	queuedResults: ResultRow[] = [];
-	/** A fault command of this connection is running. */
+	/** Whether an administrative command from this connection is in progress. */
 	isExecutingCommand = false;
-	/** Nothing is sent or received any more. */
+	/** Whether the connection is closed or closing. Incoming events are then ignored. */
 	isClosed = false;
-	/** When its next packets are handled, by `performance.now()`, unless it knows the cluster secret. */
+	/** Reading is paused until this `performance.now()` time. Does not apply to trusted connections. */
 	readsAt = 0;
 
 	readonly socket: ClientSocket;
 	readonly #limits: QueueLimits;
-	/** Packets and bytes in the engine's buffer, and bytes passed to the socket but not sent yet. */
+	/** Packets and bytes in engine.io's buffer, and bytes handed to the socket but not yet sent. */
 	#queuedPackets = 0;
 	#queuedBytes = 0;
 	#inFlightBytes = 0;
 	/**
-	 * Bytes that went to many connections at once, since the last call of `advanceTime` and in the interval before. They take
-	 * no places yet: most receivers read them soon, and otherwise each long message would close hundreds of connections.
+	 * Broadcast bytes queued in the current and the previous `advanceTime` interval. They do not count against
+	 * the connection quota yet: most receivers read them promptly, and otherwise every long message would evict
+	 * hundreds of connections.
 	 */
 	readonly #broadcastBytes = {recent: 0, earlier: 0};
-	/** How long packets have been waiting without any being sent. */
+	/** How long the send queue has been non-empty without making progress. */
 	#stalledMs = 0;
 	#onDrained: (() => void) | undefined;
-	/** Bytes that are kept at most for a packet that has not arrived completely. */
+	/** Upper bound on the memory held for a partially received packet. */
 	#partialBytes = 0;
 	#places = 1;
 	readonly #onRefused: (reason: string) => void;
 	readonly #onResized: (places: number) => void;
 
-	/** `onResized`: it keeps more or less in memory than before. */
+	/**
+	 * `onResized` is called whenever the connection's memory use changes the number of quota places it needs.
+	 */
 	constructor(
 		socket: ClientSocket,
 		nonce: string,
@@ -123,7 +127,7 @@ export class ClientConnection {
 			this.#partialBytes += lastBytes;
 			this.#resize();
 		});
-		// Another one may begin in the last part.
+		// The last chunk may also contain the start of the next packet, so keep counting it.
 		conn.on('packet', () => {
 			this.#partialBytes = lastBytes;
 		});
@@ -145,45 +149,47 @@ export class ClientConnection {
 		return this.visitor?.role ?? null;
 	}
 
-	/** Who writes in the session of this client. */
+	/** Returns the person who owns this client's session. */
 	visitorOf(client: string): Visitor {
 		return this.#owners.get(client) ?? this.visitor!;
 	}
 
-	/** Null: whoever has said hello. */
+	/** Records the owner of a client's session. Null means the connection's own visitor. */
 	setOwner(client: string, owner: Visitor | null): void {
 		if (owner) this.#owners.set(client, owner);
 		else this.#owners.delete(client);
 	}
 
-	/** Other people have left when they have no session here. */
+	/** Removes the additional people who no longer own a session on this connection. */
 	forgetAbsentPeople(): void {
 		const present = new Set(Array.from(this.#owners.values(), ({person}) => person));
 		for (const person of this.others.keys()) if (!present.has(person)) this.others.delete(person);
 	}
 
-	/** Whether this person is at the other end. */
+	/** Whether the person is the connection's visitor or one of its additional people. */
 	hasPerson(person: string): boolean {
 		return person === this.visitor!.person || this.others.has(person);
 	}
 
-	/** Private messages are for the two people only, however much else somebody may do. */
+	/**
+	 * Whether this connection may see a message. Even trusted connections see only their own private messages.
+	 */
 	mayRead({target}: ChatMessage): boolean {
 		return target?.readers === undefined || target.readers.some(person => this.hasPerson(person));
 	}
 
-	/** The send queue exceeds a soft limit. */
+	/** Whether the send queue exceeds a soft limit. */
 	get isSlow(): boolean {
 		const {softBytes, softPackets} = this.#limits;
 		return this.#queuedBytes + this.#inFlightBytes > softBytes || this.#queuedPackets > softPackets;
 	}
 
-	/** Calls back once when the queue is empty. A later call replaces the callback. */
+	/** Calls `callback` once, when the send queue next drains. A later call replaces the callback. */
 	whenDrained(callback: () => void): void {
 		this.#onDrained = callback;
 	}
 
-	/** Sends the reason, then closes the connection. */
+	/** Sends the reason in a `refused` event, then closes the connection. */
 	refuse(reason: string): void {
 		if (this.isClosed) return;
 		this.#onRefused(reason);
@@ -193,13 +199,18 @@ export class ClientConnection {
 		void closeEngineConnection(this.socket.conn);
 	}
 
-	/** Closes the connection at once and drops its queue: the other side does not read. */
+	/**
+	 * Closes the connection immediately and discards its send queue. Used when the remote end stops reading.
+	 */
 	destroy(): void {
 		this.isClosed = true;
 		this.socket.conn.request.socket.destroy();
 	}
 
-	/** Counts time without a clock, so that connections do not look overdue after this process was suspended. */
+	/**
+	 * Advances the connection's timers. Time is counted in sweeps rather than read from a clock, so that
+	 * connections do not time out just because this process was suspended.
+	 */
 	advanceTime(elapsedMs: number): void {
 		this.ageMs += elapsedMs;
 		this.#stalledMs = this.#queuedPackets > 0 ? this.#stalledMs + elapsedMs : 0;
@@ -252,7 +263,7 @@ export class ClientConnection {
 	}
 }
 
-/** Closes a connection with a deadline. A WebSocket would wait 30 s for the other side. */
+/** Waits for a connection to close and destroys it after `closeTimeoutMs`; `ws` alone would wait 30 s. */
 export function closeEngineConnection({request: {socket}}: EngineConnection): Promise<void> {
 	if (socket.destroyed) return Promise.resolve();
 	return new Promise(resolve => {

@@ -60,24 +60,24 @@ import {SessionRouter} from './session-routing.ts';
 import {SharedTime} from './shared-time.ts';
 import {SubscriberGroups} from './subscriber-groups.ts';
 
-/** The replica behind the gateway. A handler that throws because of what a client sent has a bug. */
+/** The gateway's interface to its replica. Handlers must not throw on client input; doing so is a bug. */
 export type GatewayHandlers = LogHandlers & {
-	/** Valid requests of authenticated clients. */
+	/** Submits validated requests from authenticated clients. */
 	readonly submit: (requests: readonly SubmittedRequest[], connection: ClientConnection) => void;
 	readonly hash: (slot: Slot) => HashResponse;
 	/** Linearizable read: calls `done` with the applied slot. Returns a function that cancels it. */
 	readonly confirm: (done: (slot: Slot) => void) => () => void;
 	readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
-	/** See AdmissionOptions. */
+	/** See `AdmissionOptions.readDenial`. */
 	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
 	/** See `AdmissionOptions.isUpToDate`. */
 	readonly isUpToDate: () => boolean;
-	/** Part of the replicated state. */
+	/** Returns the parts of the replicated state that the gateway reads. */
 	readonly chat: () => Pick<ReplicatedState, 'members' | 'redacted' | 'rooms'>;
 	readonly serviceState: () => ServiceState;
-	/** The first status for a new monitor. Later ones are sent with `Publisher.sendStatus`. */
+	/** Returns the initial status for a new monitor. Updates are sent with `Publisher.sendStatus`. */
 	readonly status: () => Status;
-	/** To all peers, which pass it to their `peerEvents`. */
+	/** Broadcasts an event to the other replicas, which handle it in their gateway's `peerEvents`. */
 	readonly sendToPeers: (event: string, data: unknown) => void;
 	readonly saveReadMarks: (marks: PeopleReadMarks) => Promise<void>;
 };
@@ -85,27 +85,29 @@ export type GatewayHandlers = LogHandlers & {
 export type GatewayOptions = {
 	readonly id: ReplicaId;
 	readonly identity: Pick<Challenge, keyof ClusterIdentity | 'directory'>;
-	/** The cluster secret, which administrators have to prove. */
+	/** The cluster secret, which administrators must prove they know. */
 	readonly secret: Buffer;
-	/** Everybody may read and write. */
+	/** Whether anyone may read and write without an invitation. */
 	readonly isOpen: boolean;
 	readonly certificate?: string | undefined;
 	/** Whether fault commands are accepted. */
 	readonly hasFaultInjection: boolean;
-	/** May serve other paths, too. */
+	/** The HTTP server to attach to. The gateway handles only its own path, so the server can be shared. */
 	readonly httpServer: HttpServer;
-	/** Counts the places that the connections of the HTTP server take. */
+	/** The connection quota of `httpServer`. */
 	readonly places: SharedPlaces;
 	readonly handlers: GatewayHandlers;
 	readonly limits?: Partial<GatewayLimits>;
 	readonly accessLog?: AccessLog;
 };
 
-/** Returns what is wrong with an event; otherwise handles it. */
+/** Handles one client event. Returns a description of the protocol error if the event is invalid. */
 type EventHandler = (connection: ClientConnection, payload: unknown) => string | undefined;
 const allRoles: ReadonlyArray<ClientConnection['role']> = ['client', 'monitor', 'administrator'];
 
-/** Handles an event that only these roles may send. What `decode` does not know is malformed. */
+/**
+ * Creates a handler for an event that only `roles` may send. A payload that `decode` rejects is malformed.
+ */
 function createEventHandler<Event>(
 	roles: ReadonlyArray<ClientConnection['role']>,
 	decode: (payload: unknown, connection: ClientConnection) => Event | undefined,
@@ -121,9 +123,8 @@ function createEventHandler<Event>(
 }
 
 /**
- * The server for clients, monitors and administrators. Everything that it receives is untrusted: events are
- * decoded by `../protocol/client-codec.ts`, invalid input never throws, and all that a connection can
- * accumulate has a limit.
+ * The socket.io server for clients, monitors and administrators. All input is untrusted: events are validated
+ * by `../protocol/client-codec.ts`, invalid input never throws, and all per-connection state is bounded.
  */
 export class ClientGateway {
 	readonly #options: GatewayOptions;
@@ -141,7 +142,7 @@ export class ClientGateway {
 	readonly #presence: PresenceExchange;
 	readonly readMarks: ReadMarkExchange;
 	readonly publisher: Publisher;
-	/** The accepted events: allowed roles, decoder and handler of each. */
+	/** The accepted events by name, each with its allowed roles, decoder and handler. */
 	readonly #eventHandlers = new Map<unknown, EventHandler>(
 		Object.entries({
 			hello: createEventHandler(
@@ -186,7 +187,10 @@ export class ClientGateway {
 			}),
 		}),
 	);
-	/** What the replicas of a chat tell each other besides the protocol: who is there, and what people have read. See `OtherEvents`. */
+	/**
+	 * Handles the soft state that replicas exchange outside consensus: presence and read marks. See
+	 * `OtherEvents`.
+	 */
 	readonly peerEvents = {
 		greeting: () =>
 			[
@@ -242,17 +246,19 @@ export class ClientGateway {
 		this.#sweepTimer = setInterval(() => this.#sweep(), this.#limits.sweepIntervalMs).unref();
 	}
 
-	/** Number of connected clients, without monitors and administrators. */
+	/** Number of connected clients, excluding monitors and administrators. */
 	get clients(): number {
 		return this.#clients;
 	}
 
-	/** Sends each connection the results of its clients in one event. */
+	/** Routes results to their clients, batched into one event per connection. */
 	sendResults(results: ReadonlyArray<RequestResult | Rejection>): void {
 		this.#sessionRouter.sendResults(results);
 	}
 
-	/** Publishes newly applied messages, in order. They must be in the log on disk. */
+	/**
+	 * Sends newly applied messages to subscribers, in order. The messages must already be in the on-disk log.
+	 */
 	publishMessages(messages: readonly ChatMessage[]): void {
 		if (!this.#isClosed) this.#subscriptions.publish(messages);
 	}
@@ -269,7 +275,7 @@ export class ClientGateway {
 		);
 	}
 
-	/** Closes what the engine would accept. */
+	/** Hardens engine.io: limits packet sizes, schedules handshakes and reads fairly, and refuses upgrades. */
 	#restrictEngine(httpServer: HttpServer): void {
 		const {engine} = this.#server;
 		acceptInTurns(httpServer, this.#time);
@@ -287,8 +293,8 @@ export class ClientGateway {
 
 	#validateConnection(request: IncomingMessage): string | undefined {
 		if (this.#isClosed) return 'this replica is stopping';
-		// Otherwise any web page could access the cluster through the browser of its reader. Our clients send
-		// no origin.
+		// Browsers always send an Origin header, and our clients never do. Without this check, any web page could
+		// reach the cluster through a visitor's browser.
 		return request.headers.origin === undefined ? undefined : 'web pages may not connect';
 	}
 
@@ -298,7 +304,8 @@ export class ClientGateway {
 			return;
 		}
 
-		// The client's data may be as large as a packet, and would be kept as long as the connection.
+		// Drop the client-supplied `auth` object: it can be as large as a packet and lives as long as the
+		// connection.
 		socket.handshake.auth = {};
 		const {address} = socket.handshake;
 		const onRefused = (reason: string) => this.#options.accessLog?.refuse(address, reason);
@@ -306,7 +313,7 @@ export class ClientGateway {
 		const connection = new ClientConnection(socket, newNonce(), this.#limits, onRefused, resize);
 		this.#connections.set(socket.conn, connection);
 		socket.on('disconnect', () => this.#onDisconnect(connection));
-		// Handles all events here; none is passed on to listeners.
+		// This middleware handles every event and never calls `next`, so listeners see nothing.
 		socket.use(([event, payload]: readonly unknown[]) => this.#onEvent(connection, event, payload));
 		socket.emit('challenge', this.#challengeFor(connection));
 	}
@@ -327,7 +334,7 @@ export class ClientGateway {
 		this.#sessionRouter.detach(connection);
 		connection.cancelConfirm();
 		if (role === 'client') this.#clients--;
-		// A client that left its namespace may not join again on the same connection.
+		// Close the transport too, so that a client cannot rejoin the namespace on the same connection.
 		socket.conn.close();
 	}
 
@@ -362,8 +369,8 @@ export class ClientGateway {
 	}
 
 	/**
-	 * Decides whose places a connection takes, none if it has proved the secret, and how long its packets may be. To be
-	 * repeated, as people become regulars and gateways.
+	 * Assigns the connection to its share of the connection quota (trusted connections are exempt) and sets its
+	 * maximum packet size. Runs on every sweep, because a visitor can become a regular or a gateway.
 	 */
 	#sharePlace(connection: ClientConnection, isRepeated = false): void {
 		const {socket, visitor} = connection;
@@ -374,7 +381,7 @@ export class ClientGateway {
 		connection.isGateway = mayBringMany(visitor, members);
 		setMaxPacketBytes(socket.conn, connection.isGateway ? this.#limits.packetBytes : strangerPacketBytes);
 		const sharePath = shareOf(visitor, connection, members);
-		// Nearly always, and there may be thousands of connections.
+		// Fast path: the share rarely changes, and there may be thousands of connections.
 		if (isRepeated && sharePath[0] === connection.sharePath[0]) return;
 		connection.sharePath = sharePath;
 		if (visitor.isTrusted) places.free(tcp);
@@ -405,7 +412,7 @@ export class ClientGateway {
 
 	async #onFaultCommand(connection: ClientConnection, command: AdminRequest): Promise<void> {
 		const reason = this.#validateCommand(connection, command);
-		// A replica that kills itself has no time to log afterwards.
+		// Log before executing, because the command may kill this replica.
 		const refusal = reason === undefined ? '' : `; refused: ${reason}`;
 		this.#options.accessLog?.add(
 			connection.address,
@@ -456,10 +463,10 @@ export class ClientGateway {
 			connection.advanceTime(this.#limits.sweepIntervalMs);
 			if (connection.role === null && connection.ageMs > this.#limits.helloTimeoutMs)
 				connection.refuse(`no hello within ${this.#limits.helloTimeoutMs / 1000} s`);
-			// Members are revoked, and invitations expire.
+			// Recheck access: the member may have been revoked, or the invitation may have expired.
 			const reason = connection.visitor && this.#admission.refusalOf(connection.visitor);
 			if (reason) connection.refuse(reason);
-			// Most have none, and there may be thousands of connections.
+			// Fast path: most connections carry no additional people.
 			if (connection.others.size === 0) continue;
 			connection.forgetAbsentPeople();
 			const denied = this.#admission.removeDenied(connection.others);

@@ -3,15 +3,15 @@ import type {Logger} from '../../common/logger.ts';
 import type {ClusterConfig} from '../cluster.ts';
 
 /**
- * File descriptors for storage, connections to peers and Node: about forty in a cluster of seven, doubled.
+ * File descriptors reserved for storage, peers and Node itself: about twice what a cluster of seven needs.
  */
 const reservedFiles = 96;
-/** With fewer connections a replica does not start. */
+/** A replica refuses to start if it cannot accept at least this many connections. */
 const minConnections = 32;
-/** More than one of everybody who knows the cluster secret: replicas, administrators and load tests. */
+/** Extra connections for holders of the cluster secret: replicas, administrators and load tests. */
 const trustedConnections = 1100;
 
-/** Returns the limit of open files of this process, or Infinity if it is unknown. Takes some milliseconds. */
+/** Returns this process's soft limit on open files, or Infinity if unknown. Takes a few milliseconds. */
 function maxOpenFiles(): number {
 	// Without this, the report makes a DNS query for each connection.
 	Object.assign(process.report, {excludeNetwork: true});
@@ -20,17 +20,18 @@ function maxOpenFiles(): number {
 	return typeof limit === 'number' ? limit : Number.POSITIVE_INFINITY;
 }
 
-/** Maximum numbers of connections. */
+/** Limits on the number of connections that a replica accepts. */
 export type ConnectionLimits = {
-	/** Connections of people who have not proved the cluster secret, and those that have not said yet what they are. */
+	/** Quota for untrusted connections, including those that have not authenticated yet. */
 	readonly places: number;
-	/** All of these, and others that only those can use who know the secret. */
+	/** Limit on all connections. The excess over `places` is reserved for holders of the cluster secret. */
 	readonly total: number;
 };
 
 /**
- * The limits for a replica of this cluster in this process. If it may not open that many files, both are lower in
- * proportion, as connections must not use up the descriptors that storage needs. Throws a UserError if too few are left.
+ * Derives the connection limits from the cluster configuration. If the open file limit is too low, both
+ * limits are scaled down, so that connections cannot exhaust the descriptors that storage needs. Throws a
+ * UserError if too few connections remain.
  */
 export function chooseConnectionLimits(
 	{connections}: Pick<ClusterConfig, 'connections'>,

@@ -7,12 +7,12 @@ export type Standings = Pick<Members, 'isMember' | 'isRegular'>;
 const regularsPrefix = 'regulars of ';
 
 /**
- * Returns the path under which a visitor is counted for connection places, turns and the write budget. Its
- * first name is the share; the others divide that share fairly.
+ * Returns the path under which a visitor is charged for the connection quota, fair queueing and the write
+ * budget. The first element names the share; the rest subdivide it fairly.
  *
  * Only members and holders of the cluster secret have a share of their own. Any other identity is free to
- * create, so it counts against its network. A network has two shares, so that a flood of new identities does
- * not lock out those who already chat there: one for regulars and people behind a gateway, one for newcomers.
+ * create, so it counts against its network. Each network has two shares, so that a flood of new identities
+ * cannot lock out established users: one for regulars and people behind a gateway, and one for newcomers.
  */
 export function shareOf(
 	{isBehindGateway, isTrusted, person}: Visitor,
@@ -25,9 +25,9 @@ export function shareOf(
 	return [`${regularsPrefix}${network}`, ...subnets, person];
 }
 
-/** Whether a share belongs to a network. The id of a person has no dot or colon: see `personIdOf`. */
+/** Whether a share belongs to a network rather than a person. Person ids contain no dots or colons. */
 export const isNetwork = (share: string): boolean => /[.:]/.test(share);
 
-/** Whether a share is that of the newcomers of a network, who are served last. */
+/** Whether a share is a network's newcomer share, which has the lowest priority. */
 export const isOfNewcomers = (share: string): boolean =>
 	isNetwork(share) && !share.startsWith(regularsPrefix);

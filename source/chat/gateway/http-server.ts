@@ -10,23 +10,23 @@ import type {SharedTime} from './shared-time.ts';
 const timeouts = {headersTimeout: 5000, requestTimeout: 10_000, connectionsCheckingInterval: 1000};
 
 /**
- * About how long it takes to encrypt a connection. With more, a thousand clients whose replica has died would wait for the
- * next one.
+ * CPU time charged for one TLS handshake. The estimate is deliberately low, so that a thousand clients
+ * failing over from a dead replica are not throttled.
  */
 const handshakeMs = 0.25;
 
 export type ReplicaHttpServer = {
 	readonly httpServer: Server;
-	/** The places of all connections but those that have proved the cluster secret. */
+	/** The quota for all connections that have not proved the cluster secret. */
 	readonly places: SharedPlaces;
 };
 
-/** An answer in plain text to a request that is no WebSocket. */
+/** A plain-text response to an ordinary (non-WebSocket) HTTP request. */
 export type PlainAnswer = {readonly status: number; readonly text: string};
 
 /**
- * The HTTP server of a replica, for WebSockets and few plain requests, encrypted if there is a certificate. `answer`:
- * undefined if there is nothing at this address.
+ * Creates a replica's HTTP server, using TLS if a certificate is given. `answer` serves ordinary HTTP
+ * requests and returns undefined for a 404.
  */
 export function createReplicaHttpServer(
 	{places: maxPlaces, total}: ConnectionLimits,
@@ -36,7 +36,7 @@ export function createReplicaHttpServer(
 ): ReplicaHttpServer {
 	const respond: RequestListener = (request, response) => {
 		const {status, text} = answer(request) ?? {status: 404, text: ''};
-		// Without `close`, a client that repeats its request would keep its connection for ever.
+		// Disable keep-alive, or a client could hold its connection indefinitely by repeating the request.
 		const headers = {
 			connection: 'close',
 			'content-type': 'text/plain; version=0.0.4; charset=utf-8',
@@ -59,12 +59,15 @@ export function createReplicaHttpServer(
 	return {httpServer, places};
 }
 
-/** The networks take turns for the handshakes of their connections. Those that are closed before cost nothing. */
+/**
+ * Schedules the handshakes of new connections fairly across networks. Sockets that close while queued are
+ * skipped.
+ */
 export function acceptInTurns(httpServer: Server, time: SharedTime): void {
 	const [accept] = httpServer.listeners('connection');
 	const laterMs = httpServer instanceof EncryptedServer ? handshakeMs : 0;
 	httpServer.off('connection', accept as () => void).prependListener('connection', (socket: Socket) => {
-		// Until the library handles them.
+		// Ignore socket errors until the HTTP server has attached its own handler.
 		socket.on('error', () => {});
 		const start = () => {
 			if (!httpServer.listening) socket.destroy();
@@ -74,7 +77,10 @@ export function acceptInTurns(httpServer: Server, time: SharedTime): void {
 	});
 }
 
-/** With the id of an open connection, the engine would accept an upgrade without calling allowRequest. */
+/**
+ * Middleware that rejects requests with a session id, which engine.io would accept without calling
+ * `allowRequest`.
+ */
 export const refuseUpgrade = (
 	{url = ''}: IncomingMessage,
 	_response: unknown,

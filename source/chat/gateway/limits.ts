@@ -1,20 +1,20 @@
 import type {QueueLimits} from './client-connection.ts';
 import type {SubscriptionLimits} from './subscriptions.ts';
 
-/** What connections may cost the replica. */
+/** Limits on the resources that client connections may consume. */
 export type GatewayLimits = QueueLimits &
 	SubscriptionLimits & {
 		/** Maximum size of a received packet. */
 		readonly packetBytes: number;
-		/** From the connection to the hello. */
+		/** Time allowed between opening a connection and sending the hello. */
 		readonly helloTimeoutMs: number;
-		/** Invalid events before the connection is closed. */
+		/** Number of invalid events after which the connection is closed. */
 		readonly protocolErrors: number;
-		/** Clients that a connection has attached. */
+		/** Maximum number of clients attached to one connection. */
 		readonly clientsPerConnection: number;
-		/** Requests of one connection without a result. */
+		/** Maximum number of pending requests per connection. */
 		readonly requestsPerConnection: number;
-		/** Part of the log that is searched for one answer: about as much as takes a fifth of a second. */
+		/** Maximum number of log bytes scanned for one read request. The default takes about 200 ms. */
 		readonly searchedBytes: number;
 		/** Interval between checks for slow and silent connections. */
 		readonly sweepIntervalMs: number;
@@ -35,9 +35,12 @@ export const defaultGatewayLimits: GatewayLimits = {
 	stallMs: 10_000,
 	pageMessages: 200,
 	pageBytes: 262_144,
-	// Takes about two milliseconds.
+	// Sending to this many connections takes about 2 ms.
 	connectionsPerTurn: 64,
 };
 
-/** Lists that strangers can make long are sent to everybody seldom enough that each kind takes no more than this. */
+/**
+ * Bandwidth budget for broadcasting the room list or the presence list, both of which strangers can inflate.
+ * Updates are delayed to stay within it.
+ */
 export const maxListCharactersPerMs = 10_000;

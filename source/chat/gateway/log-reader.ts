@@ -8,22 +8,22 @@ import type {GatewayLimits} from './limits.ts';
 import type {SharedTime} from './shared-time.ts';
 import {estimateBytes, type ReadMessages} from './subscriptions.ts';
 
-/** What the gateway needs of the log. */
+/** The gateway's interface to the chat log. */
 export type LogHandlers = {
 	readonly readMessages: ReadMessages;
 	/** See `ChatLog.readSlot`. */
 	readonly readSlot: (slot: Slot) => Promise<SlotReport & {readonly after: number; readonly end: number}>;
 	/**
-	 * Resolves with the lines of a section of the log, and the positions of its messages: those after `after`, up to `end`. It
-	 * is the one with this position, or the last one. `spare`: memory that is not used any more.
+	 * Reads the raw lines of the log section that contains `position`, or of the last section. The section
+	 * covers the positions in (`after`, `end`]. `spare` is a buffer that may be reused for the result.
 	 */
 	readonly readSection: (
 		position: number,
 		spare?: Buffer,
 	) => Promise<{readonly after: number; readonly end: number; readonly bytes: Buffer}>;
-	/** Position of the last message. Called for the first subscriber. */
+	/** Returns the position of the last message in the log. Called when the first client subscribes. */
 	readonly lastPosition: () => number;
-	/** A handler failed, because of a bug or a disk error. */
+	/** Reports that a handler failed because of a bug or a disk error. */
 	readonly onError: (error: unknown) => void;
 };
 
@@ -33,12 +33,12 @@ export type LogReaderOptions = LogHandlers & {
 };
 
 /**
- * Answers the `read` requests of clients, section by section of the log. Others have their turns in between. Where nothing
- * can match, nothing is decoded.
+ * Answers clients' `read` requests by scanning the log one section at a time, yielding to other clients
+ * between sections. Sections that cannot contain a match are not decoded.
  */
 export class LogReader {
 	readonly #options: LogReaderOptions;
-	/** Those that wait for an answer. They send one request at a time; others are ignored. */
+	/** Connections with a read in progress. Further read requests from them are ignored until it completes. */
 	readonly #reading = new Set<ClientConnection>();
 
 	constructor(options: LogReaderOptions) {
@@ -83,11 +83,11 @@ export class LogReader {
 		const isFull = () => messages.length >= limit || messageBytes >= limits.pageBytes;
 		const end = before === undefined ? (await readSection(Number.POSITIVE_INFINITY)).end : before - 1;
 		let spare: Buffer = Buffer.alloc(0);
-		/** What is still to be searched. */
+		/** The range of positions that remains to be searched. */
 		let rest = {after, end};
 		while (rest.after < rest.end && searchedBytes < limits.searchedBytes && !isFull()) {
 			const section = await readSection(by < 0 ? rest.end : rest.after + 1, spare);
-			// This replica does not have it yet.
+			// Stop if this replica has not applied that part of the log yet, or if the client has disconnected.
 			if (section.end < (by < 0 ? rest.end : rest.after + 1) || connection.isClosed) break;
 			const {bytes} = section;
 			if (bytes.length > spare.length) spare = bytes;
@@ -101,9 +101,9 @@ export class LogReader {
 			const to = Math.min(rest.end, section.end);
 			rest = by < 0 ? {after, end: from} : {after: to, end};
 			if (!hasHit) continue;
-			// Read again, as nobody gets what is damaged: see `ChatLog.readSection`.
+			// Read the range again with checksums verified, which `ChatLog.readSection` skips.
 			const range = await readMessages(from, to - from, Number.POSITIVE_INFINITY);
-			// The log may begin later than this part.
+			// If the log starts after `from`, the result can extend past `to`.
 			const found = range.messages.filter(message => message.position <= to && test(message));
 			for (const message of by < 0 ? found.reverse() : found) {
 				messageBytes += estimateBytes(message);

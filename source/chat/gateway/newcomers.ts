@@ -1,35 +1,41 @@
 import {isDeepStrictEqual} from 'node:util';
 import type {Presence} from '../protocol/events.ts';
 
-/** What others see of a newcomer changes no more often. */
+/** Minimum interval between visible changes to a newcomer's presence. */
 const minChangeMs = 30_000;
-/** More people of one network who have said nothing are not shown. */
+/** Maximum number of newcomers shown per network who have not sent a message yet. */
 const maxSilentPerNetwork = 8;
 
-/** Somebody who is no regular, so that anybody can be any number of them. */
+/**
+ * The presence of a person who is not a regular. Such identities are free to create, so they are
+ * rate-limited.
+ */
 export type Newcomer = {
 	readonly presence: Presence;
-	/** The key of the nick. */
+	/** The normalized nick; see `nameKeyOf`. */
 	readonly nameKey: string;
-	/** Has said nothing yet. */
+	/** Whether the person has yet to send a message. */
 	readonly isSilent: boolean;
 	readonly network: string;
 };
 
 type ShownNewcomer = Newcomer & {readonly changedAt: number; readonly seenAt: number};
 
-/** Decides what others see of newcomers: one name of each, few silent ones of a network, and few changes. */
+/**
+ * Limits presence spam from newcomers: shows one nick per person, caps the number of silent newcomers per
+ * network, and throttles changes.
+ */
 export class Newcomers {
 	readonly #returnMs: number;
-	/** By person. */
+	/** The newcomers currently shown, keyed by person id. */
 	readonly #shown = new Map<string, ShownNewcomer>();
 
-	/** `returnMs`: whoever leaves is shown for this time, or longer if there was a change. */
+	/** `returnMs` is the minimum time for which a newcomer stays visible after disconnecting. */
 	constructor(returnMs: number) {
 		this.#returnMs = returnMs;
 	}
 
-	/** Takes all who are present, by person, and returns those who are shown. */
+	/** Takes all connected newcomers, keyed by person id, and returns the ones to show. */
 	update(present: ReadonlyMap<string, Newcomer>, now: number): ReadonlyMap<string, Newcomer> {
 		const silentCounts = new Map<string, number>();
 		const count = ({isSilent, network}: Newcomer) =>

@@ -3,16 +3,22 @@ import {maxPartsOf} from '../../common/sockets/socket-server.ts';
 import type {ClientConnection, EngineConnection} from './client-connection.ts';
 import type {SharedTime} from './shared-time.ts';
 
-/** Longest packet before the hello is accepted, and the hello itself. */
+/** Maximum packet size until the hello has been accepted. */
 const helloPacketBytes = 16_384;
-/** Longest packet of somebody who does not know the cluster secret, and is no gateway. Clients send several shorter ones. */
+/**
+ * Maximum packet size for connections that are neither trusted nor gateways. Clients split larger payloads.
+ */
 export const strangerPacketBytes = 262_144;
-/** What a connection may send in one turn: as tiny packets, it takes milliseconds. */
+/**
+ * Bytes parsed per scheduler turn for one connection. If they are all tiny packets, this takes milliseconds.
+ */
 const turnBytes = 4096;
-/** Events are nearly flat. To parse thousands of nested lists takes very long. */
+/**
+ * Maximum JSON nesting depth. Valid events are nearly flat, and deeply nested arrays are very slow to parse.
+ */
 const maxDepth = 20;
 
-/** The part of the library that decodes what a connection receives. */
+/** The private members of the `ws` frame receiver that this module relies on. */
 type Receiver = {
 	_maxPayload: number;
 	_maxBufferedChunks: number;
@@ -20,17 +26,17 @@ type Receiver = {
 };
 
 /**
- * Refuses packets of a new connection that would take much memory or time, before they are received or parsed.
- * `connectionOf`: undefined until it has joined the namespace.
+ * Makes a new connection reject oversized, binary or deeply nested packets before they are buffered or
+ * parsed. `connectionOf` returns undefined until the connection has joined the namespace.
  */
 export function limitPackets(conn: EngineConnection, connectionOf: () => ClientConnection | undefined): void {
 	setMaxPacketBytes(conn, helloPacketBytes);
 	conn.on('packet', (packet: {type: string; data?: unknown}) => {
 		const {data = ''} = packet;
 		const isTrusted = connectionOf()?.visitor?.isTrusted === true;
-		// Nothing is binary, and there are no other namespaces.
+		// The protocol uses neither binary packets nor additional namespaces.
 		if (typeof data === 'string' && !data.startsWith('0/') && (isTrusted || !isDeep(data))) return;
-		// The engine goes on with this object.
+		// engine.io keeps processing this packet object after the listener returns, so neutralize it.
 		packet.type = 'noop';
 		connectionOf()?.refuse('sent an invalid packet');
 		conn.request.socket.destroy();
@@ -38,7 +44,8 @@ export function limitPackets(conn: EngineConnection, connectionOf: () => ClientC
 }
 
 /**
- * Handles what a connection sends in turns with others, unless it knows the cluster secret. Meanwhile little more is read.
+ * Parses an untrusted connection's input in small slices through the scheduler. While a slice is queued,
+ * backpressure stops the socket from reading much more.
  */
 export function readInTurns(
 	conn: EngineConnection,
@@ -51,7 +58,7 @@ export function readInTurns(
 	receiver._write = (data, encoding, onHandled) => {
 		const connection = connectionOf();
 		if (connection?.visitor?.isTrusted) {
-			// It stays so.
+			// A connection never loses its trust, so remove the hook.
 			receiver._write = write;
 			write(data, encoding, onHandled);
 			return;
@@ -76,7 +83,10 @@ export function readInTurns(
 const receiverOf = ({transport}: EngineConnection): Receiver =>
 	(transport as unknown as {readonly socket: {readonly _receiver: Receiver}}).socket._receiver;
 
-/** The library has one limit for all connections of a server, but checks that of each. */
+/**
+ * Sets one connection's maximum packet size. `ws` offers only a server-wide option, but stores it per
+ * connection.
+ */
 export function setMaxPacketBytes(conn: EngineConnection, bytes: number): void {
 	const receiver = receiverOf(conn);
 	receiver._maxPayload = bytes;
@@ -95,7 +105,7 @@ function isDeep(json: string): boolean {
 	return depth > maxDepth;
 }
 
-/** The index of the quote that ends the text which begins at `start`. */
+/** Returns the index of the closing quote of the JSON string that opens at `start`. */
 function endOfText(json: string, start: number): number {
 	for (let end = json.indexOf('"', start + 1); end !== -1; end = json.indexOf('"', end + 1)) {
 		let first = end;

@@ -9,29 +9,29 @@ import type {SharedTime} from './shared-time.ts';
 
 type PresenceExchangeOptions = {
 	readonly sendToPeers: (event: 'people', people: PeerPeople) => void;
-	/** Knows whose a name is. */
+	/** Returns the replicated state, which records who owns each nick. */
 	readonly chat: () => {readonly members: Members};
 	readonly server: ClientServer;
 	readonly time: Pick<SharedTime, 'addForMany'>;
 	readonly limits: Pick<GatewayLimits, 'connectionsPerTurn'>;
-	/** The connections that follow the chat. */
+	/** Returns the connections that are subscribed to the chat. */
 	readonly subscribers: () => Iterable<ClientConnection>;
 };
 
-/** Names on a connection that is no gateway: nine people, some with several names. */
+/** Maximum presence entries on a connection that is not a gateway: nine people, some with several nicks. */
 const maxPeopleOfOthers = 20;
 
-/** Tells the peers who is connected to this replica, and the clients who is present anywhere. */
+/** Sends this replica's presence list to its peers, and the cluster-wide presence list to its clients. */
 export class PresenceExchange {
 	readonly #options: PresenceExchangeOptions;
 	readonly #table: PresenceTable;
-	/** The people of this replica, as its peers know them. */
+	/** This replica's presence list, as last sent to its peers. */
 	own: PeerPeople = {connected: [], lost: []};
-	/** In JSON, to find out whether they have changed. */
+	/** JSON of the last local and cluster-wide lists, used to detect changes. */
 	#ownText = '';
 	#allText = '';
 	#all: PeopleList = {people: [], isComplete: false};
-	/** The list that each connection was sent last. */
+	/** The list most recently sent to each connection. */
 	readonly #received = new WeakMap<ClientConnection, PeopleList>();
 	#pausedUntil = 0;
 
@@ -51,13 +51,13 @@ export class PresenceExchange {
 		this.#table.loseClient(connection, performance.now());
 	}
 
-	/** Null: the connection to the peer was lost. */
+	/** Stores a peer's presence list. Null means that the connection to the peer was lost. */
 	setPeer(peer: ReplicaId, people: PeerPeople | null): void {
 		if (people) this.#table.setPeer(peer, people);
 		else this.#table.losePeer(peer, performance.now());
 	}
 
-	/** Sends what has changed. To be called at intervals. */
+	/** Sends the presence lists that have changed. Call periodically. */
 	publish(): void {
 		const now = performance.now();
 		const {all, own} = this.#table.lists(now);

@@ -6,35 +6,37 @@ import {type Members, programNameKey} from '../state/members.ts';
 import type {Visitor} from './admission.ts';
 import {type Newcomer, Newcomers} from './newcomers.ts';
 
-/** Who returns within this time has never left. */
+/** Grace period: a person who reconnects within this time is never shown as having left. */
 const returnMs = 10_000;
-/** Limits a list to about this length in JSON. */
+/** Approximate maximum length of a presence list, in characters of JSON. */
 const maxListCharacters = 500_000;
 const maxLost = 5000;
 
 type People = readonly Presence[];
-/** Its names may belong to people who sign on this connection, or to nobody. */
+/** A client connection. It may announce only nicks that are unclaimed or owned by one of its people. */
 type Connection = {
 	readonly visitor: Pick<Visitor, 'person' | 'invitation'> | null;
 	readonly network: string;
 	hasPerson(person: string): boolean;
 };
-/** The keys of the names are computed when they are needed, as a client can send many lists in a second. */
+/**
+ * A connection's presence list. `nameKeys` is computed lazily, since a client can send many lists per second.
+ */
 type NamedPeople = {readonly people: People; readonly isGateway: boolean; nameKeys?: readonly string[]};
-/** `isOwn`: of a client of this replica, which tells its peers. */
+/** A disconnected person within the grace period. `isOwn` is true if they were connected to this replica. */
 type Lost = {readonly presence: Presence; readonly lostAt: number; readonly isOwn: boolean};
 
 /**
- * Who is present: the people of the clients of this replica, and those that its peers report. Soft state, which is lost
- * with the process. Whoever loses the connection stays for a while, so that nobody seems to leave while a replica fails
- * and its clients connect to others. Times are milliseconds of one steady clock.
+ * Tracks who is online, combining this replica's clients with the lists reported by its peers. This is soft
+ * state that is lost on restart. Disconnected people stay listed for a grace period, so that nobody appears
+ * to leave during a failover. Times are milliseconds on a monotonic clock.
  */
 export class PresenceTable {
 	readonly #startedAt: number;
 	readonly #members: () => Members;
 	readonly #clients = new Map<Connection, NamedPeople>();
 	readonly #peers = new Map<ReplicaId, PeerPeople>();
-	/** By nick: people whose connection was lost, and who have no other. */
+	/** People who have lost their last connection, keyed by nick. */
 	readonly #lost = new Map<string, Lost>();
 	readonly #newcomers = new Newcomers(returnMs);
 
@@ -43,7 +45,10 @@ export class PresenceTable {
 		this.#members = members;
 	}
 
-	/** `isGateway`: answers for its people, who need not be regulars. */
+	/**
+	 * Replaces a connection's presence list. A gateway vouches for its people, so they skip the newcomer
+	 * limits.
+	 */
 	setClient(connection: Connection, people: People, isGateway: boolean): void {
 		this.#clients.set(connection, {people, isGateway});
 	}
@@ -66,12 +71,12 @@ export class PresenceTable {
 		this.#lose([...people.lost, ...people.connected], now, false);
 	}
 
-	/** The people of this replica, for its peers, and everybody, for its clients. */
+	/** Returns this replica's list (`own`, for peers) and the cluster-wide list (`all`, for clients). */
 	lists(now: number): {readonly own: PeerPeople; readonly all: PeopleList} {
 		const peers = [...this.#peers.values()];
 		const clients = Array.from(this.#clients, client => this.#peopleOf(...client));
 		const newcomers = new Map<string, Newcomer>();
-		// The first name of the oldest connection counts.
+		// Show each newcomer under the first nick of their oldest connection.
 		for (const [person, newcomer] of clients.flatMap(each => each.newcomers))
 			if (!newcomers.has(person)) newcomers.set(person, newcomer);
 		const own = merge([...clients.map(each => each.regulars), this.#shownNewcomers(newcomers, now)]);
@@ -89,7 +94,10 @@ export class PresenceTable {
 		};
 	}
 
-	/** Names are checked each time, because their owners change. Nobody appears as somebody else. */
+	/**
+	 * Splits a connection's presence list into regulars and newcomers, dropping impersonated nicks. Ownership
+	 * is checked on every call because it can change.
+	 */
 	#peopleOf(connection: Connection, named: NamedPeople) {
 		const members = this.#members();
 		const {person: visitor, invitation} = connection.visitor!;
@@ -103,7 +111,7 @@ export class PresenceTable {
 			const owner = members.ownerOf(nameKey);
 			if (owner !== undefined && !connection.hasPerson(owner)) continue;
 			if (named.isGateway || (owner !== undefined && members.isRegular(owner))) regulars.push(presence);
-			// Whoever was invited, for reading perhaps, has the name of the invitation.
+			// An invited person who has not claimed a nick yet may appear only under the invitation's nick.
 			else if (owner !== undefined || nameKey === (invitedNameKey ?? nameKey)) {
 				const person = owner ?? visitor;
 				const isSilent = !members.hasSpoken(person);
@@ -132,13 +140,14 @@ export class PresenceTable {
 	}
 }
 
-/** Approximate length in JSON. */
+/** Returns the approximate JSON length of a presence entry. */
 export const charactersOf = ({away, nick, realName = '', rooms}: Presence): number =>
 	80 + nick.length + rooms.join('","').length + (away?.length ?? 0) + realName.length;
 
 /**
- * Lists every nick once. Somebody who is connected several times is in the rooms of all connections, and away only if
- * all of them are. Above the limit, a connection with very many people does not displace the others.
+ * Merges presence lists into one entry per nick. A person with several connections is in the union of their
+ * rooms, and is away only if all of them are away. Shorter lists go first, so that one huge list cannot crowd
+ * out the others at the size limit.
  */
 function merge(lists: readonly People[]): People {
 	const people = new Map<string, Presence>();

@@ -6,25 +6,30 @@ import type {Rooms} from '../state/rooms.ts';
 import type {ClientConnection, ClientServer} from './client-connection.ts';
 import {maxListCharactersPerMs} from './limits.ts';
 
-/** Number of removed texts that are named to a client, which may have them from an earlier connection. */
+/**
+ * Number of recent redactions sent to a new client, which may still hold the texts from an earlier
+ * connection.
+ */
 const latestRedactions = 100;
 const maxRecentEvents = 100;
 
 type PublisherOptions = {
 	readonly server: ClientServer;
 	readonly connections: ReadonlyMap<unknown, ClientConnection>;
-	/** The object is another one after a state transfer. */
+	/** Returns the current replicated state. Do not cache the result: a state transfer replaces the object. */
 	readonly chat: () => Pick<ReplicatedState, 'redacted' | 'rooms'>;
 	readonly status: () => Status;
 };
 
-/** Sends clients and monitors the state of the replica and of the chat: after their welcome, and after each change. */
+/**
+ * Sends the replica's and the chat's state to clients and monitors, after the handshake and on every change.
+ */
 export class Publisher {
 	readonly #options: PublisherOptions;
 	#replicas: KnownReplicas = noChange;
-	/** Sent to new monitors. */
+	/** The latest replica events, replayed to new monitors. */
 	#recentEvents: readonly ReplicaEvent[] = [];
-	/** The last state that was sent, and the latest one. */
+	/** The service state that was last sent, and the current one. */
 	#sentState: ServiceState | undefined;
 	#state: ServiceState | undefined;
 	#sentRooms: Rooms | undefined;
@@ -40,7 +45,7 @@ export class Publisher {
 		return this.#options.server.sockets.adapter.rooms.has('monitors');
 	}
 
-	/** To a connection that has just got its welcome. */
+	/** Sends the initial state to a connection that has just completed the handshake. */
 	greet({role, socket}: ClientConnection): void {
 		if (this.#replicas.places.length > 0) socket.emit('replicas', this.#replicas);
 		if (role === 'client') {
@@ -55,15 +60,15 @@ export class Publisher {
 		}
 	}
 
-	/** Tells everybody who is connected, and everybody who comes later, where the replicas are. */
+	/** Announces the replicas' addresses to all current and future clients and monitors. */
 	sendReplicas(replicas: KnownReplicas): void {
 		this.#replicas = replicas;
 		this.#options.server.to(['clients', 'monitors']).emit('replicas', replicas);
 	}
 
 	/**
-	 * Informs clients at once if the state changed, and monitors with `sendChanges` if only the log grew. To be called often, so that
-	 * removed texts disappear at once.
+	 * Updates the service state. Significant changes and new redactions are sent immediately; mere log growth
+	 * reaches monitors with the next `sendChanges`. Call often, so that redacted texts disappear promptly.
 	 */
 	setServiceState(state: ServiceState): void {
 		this.#state = state;
@@ -75,19 +80,22 @@ export class Publisher {
 			this.#sendServiceState(state, ['clients', 'monitors']);
 	}
 
-	/** To monitors. Slow ones are skipped, because the next status replaces this one. */
+	/** Sends a status to the monitors. Slow monitors are skipped, since the next status supersedes this one. */
 	sendStatus(status: Status): void {
 		this.#responsiveMonitors().emit('status', status);
 	}
 
-	/** To monitors, except slow ones. */
+	/** Sends replica events to all monitors except slow ones. */
 	sendEvents(events: readonly ReplicaEvent[]): void {
 		if (events.length === 0) return;
 		this.#recentEvents = [...this.#recentEvents, ...events].slice(-maxRecentEvents);
 		this.#responsiveMonitors().emit('events', events);
 	}
 
-	/** To be called at intervals. `clients`: how many are connected. `now`: milliseconds of a steady clock. */
+	/**
+	 * Sends log growth to monitors and room changes to clients. Call periodically, with the number of connected
+	 * clients and the time in milliseconds on a monotonic clock.
+	 */
 	sendChanges(clients: number, now = performance.now()): void {
 		if (this.#state && hasLogGrown(this.#sentState, this.#state))
 			this.#sendServiceState(this.#state, ['monitors']);
@@ -107,8 +115,8 @@ export class Publisher {
 	}
 
 	/**
-	 * The monitors that keep up. (The `volatile` flag of socket.io would drop all but the first packet of a
-	 * turn, and so the events that are sent with a status.)
+	 * Selects the monitors that are keeping up. socket.io's `volatile` flag is no substitute: it drops all but
+	 * the first packet of a tick, and so would drop the events that accompany a status.
 	 */
 	#responsiveMonitors(): BroadcastOperator<ServerToClient, unknown> {
 		const slow: string[] = [];
@@ -118,7 +126,7 @@ export class Publisher {
 	}
 }
 
-/** Whether clients need to know at once. */
+/** Whether the service state has changed in a way that clients must learn about immediately. */
 const hasServiceStateChanged = (lastSent: ServiceState | undefined, state: ServiceState): boolean =>
 	lastSent?.view !== state.view ||
 	lastSent.leader !== state.leader ||

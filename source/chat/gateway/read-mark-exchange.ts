@@ -7,16 +7,16 @@ import type {ClientConnection} from './client-connection.ts';
 const publishIntervalMs = 3000;
 
 type ReadMarkExchangeOptions = {
-	/** Those that have changed. */
+	/** Sends the changed read marks to the other replicas. */
 	readonly sendToPeers: (event: 'readMarks', marks: PeopleReadMarks) => void;
-	/** All of them. Not called again before the promise resolves. */
+	/** Persists all read marks. Never called again before the previous promise has resolved. */
 	readonly saveReadMarks: (marks: PeopleReadMarks) => Promise<void>;
 	readonly chat: () => {readonly members: Members};
 };
 
 /**
- * Knows what people have read, on all their devices. Marks only grow, so it does not matter in which order and how often
- * they arrive, and they need no place in the log.
+ * Synchronizes each person's read marks across devices and replicas. Marks only increase, so merging is
+ * commutative and idempotent and does not need the replicated log.
  */
 export class ReadMarkExchange {
 	readonly #options: ReadMarkExchangeOptions;
@@ -24,7 +24,7 @@ export class ReadMarkExchange {
 	readonly #changed = new Set<string>();
 	#publishedAt = Number.NEGATIVE_INFINITY;
 	#isPublishing = false;
-	/** What each connection was sent last. */
+	/** The read marks most recently sent to each connection. */
 	readonly #sent = new WeakMap<ClientConnection, ReadMarks>();
 
 	constructor(options: ReadMarkExchangeOptions) {
@@ -35,7 +35,10 @@ export class ReadMarkExchange {
 		return [...this.#marks];
 	}
 
-	/** From a client, a peer or the file. What is new is passed on in any case, as not all replicas may hear each other. */
+	/**
+	 * Merges read marks from a client, a peer or the saved file. New marks are forwarded whatever their source,
+	 * because not every pair of replicas may be connected.
+	 */
 	add(people: PeopleReadMarks): void {
 		for (const [person, marks] of people) {
 			const before = this.#marks.get(person) ?? [];
@@ -47,7 +50,7 @@ export class ReadMarkExchange {
 		}
 	}
 
-	/** Sends what has changed. To be called at intervals. `now`: milliseconds of a steady clock. */
+	/** Sends and saves changed read marks. Call periodically; `now` is in milliseconds on a monotonic clock. */
 	publish(connections: Iterable<ClientConnection>, now = performance.now()): void {
 		for (const connection of connections) if (connection.role === 'client') this.send(connection);
 		if (this.#changed.size === 0 || this.#isPublishing || now - this.#publishedAt < publishIntervalMs) return;
@@ -69,8 +72,9 @@ export class ReadMarkExchange {
 	}
 
 	/**
-	 * Forgets a tenth: those who have not read for the longest time, but strangers first, as they can be any number of people.
-	 * All replicas forget the same people. Otherwise they would tell each other for ever what the other has just forgotten.
+	 * Evicts a tenth of the people: non-regulars first, since their identities are free to create, then those
+	 * with the oldest marks. The order is deterministic; otherwise replicas would endlessly resend each other
+	 * the entries they have just evicted.
 	 */
 	#forgetSome(): void {
 		const {members} = this.#options.chat();
@@ -87,7 +91,7 @@ export class ReadMarkExchange {
 	}
 }
 
-/** The highest positions come first, as conversations without new messages are forgotten first. */
+/** Merges two sets of read marks, highest position first, so that truncation drops the least active rooms. */
 function merge(one: ReadMarks, other: ReadMarks): ReadMarks {
 	const positions = new Map(one);
 	for (const [room, position] of other) positions.set(room, Math.max(position, positions.get(room) ?? 0));

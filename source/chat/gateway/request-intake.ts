@@ -19,53 +19,62 @@ export type RequestIntakeOptions = {
 	): {readonly results: readonly RequestResult[]; readonly refused: readonly Request[]};
 	/** The requests that the consensus core holds. */
 	readonly queue: Pick<RequestQueue<Request>, 'clientBytes' | 'size'>;
-	/** Why new requests are refused, of everybody or of strangers; undefined if they are not. */
+	/**
+	 * Returns why new requests from strangers (or from anyone) are being refused, or undefined if they are not.
+	 */
 	readonly refusalReason: (isStranger: boolean) => string | undefined;
-	/** Calls back after all events of this turn of the event loop. */
+	/** Runs a callback after all I/O events of the current event loop iteration. */
 	readonly schedule: (run: () => void) => void;
-	/** These requests were applied before. */
+	/** Receives the results of duplicate requests, which had already been applied. */
 	readonly onAnswered: (results: readonly RequestResult[]) => void;
 	readonly onRejected: (rejections: readonly Rejection[]) => void;
-	/** Requests have to wait that came from this address, under this nick. */
+	/** Reports that requests from this address and nick are being throttled. */
 	readonly onLimited: (address: string, nick: string, reason: ClientLimitedEvent['reason']) => void;
-	/** Part of the replicated state. */
+	/** Returns the members from the replicated state. */
 	readonly members: () => Standings;
-	/** Milliseconds of a monotonic clock. */
+	/** Returns the time in milliseconds on a monotonic clock. */
 	readonly now: () => number;
 };
 
-/** Size of the requests of clients that the core holds: enough to fill a batch while others are being written. */
+/**
+ * Maximum size of the client requests in the core, in batches: enough to fill one while others are being
+ * written.
+ */
 const maxHeldBatches = 4;
 /**
- * Up to which size it takes requests of people who do not know the cluster secret. What it holds is ahead of everybody's
- * next request: with the default settings four longest messages, or 160 short ones.
+ * Untrusted requests are admitted only while the core holds less than this many batches, since whatever it
+ * holds delays every later request. With the default settings that is four maximum-size messages, or 160
+ * short ones.
  */
 const maxHeldBatchesOfOthers = 1 / 8;
 
-/** Strangers get a smaller part at a time: with the default settings a longest message, or forty short ones. */
+/**
+ * Batches' worth of newcomer requests admitted at once: by default one maximum-size message, or forty short
+ * ones.
+ */
 const maxHeldBatchesOfStrangers = 1 / 32;
 /**
- * Then they wait for this time for each of these requests, and for each full KiB, which every reader receives. So other people
- * find the core empty and three replicas idle, from however many networks strangers come.
+ * Pause imposed on all newcomers per admitted request, plus the same again per full KiB. It keeps the cluster
+ * mostly idle for everyone else, no matter how many networks the newcomers come from.
  */
 const strangersPauseMs = 10;
 /**
- * Time for which nothing is read from strangers who write too much. To read requests and refuse them would take most of the
- * time of a replica.
+ * How long to stop reading from a newcomer's connection that exceeds its limits. Parsing requests only to
+ * reject them would otherwise take most of the replica's time.
  */
 const refusedPauseMs = 1000;
 
-/** Requests of people who do not know the cluster secret. What they may not write yet would take RAM for minutes. */
+/** Maximum number of queued untrusted requests. Rate-limited requests can occupy memory for minutes. */
 const maxQueuedOfOthers = 2000;
 /**
- * What a new session costs: with the default settings 512 can be opened at once. As a limited number of sessions and names is
- * kept, whoever could open thousands within seconds would take those of others.
+ * Write budget charged for opening a session; the default burst allows 512. Sessions and nicks are bounded,
+ * so an attacker who could open thousands within seconds would evict those of other people.
  */
 const sessionBytes = 8192;
-/** With whom those who know the cluster secret share turns. They may write without a limit. */
+/** The share of all holders of the cluster secret. It has no write budget limit. */
 const trustedShare = 'trusted';
 
-/** What a request takes in the log, with its other fields. */
+/** Returns the write budget that a request costs: for a message, its approximate size in the log. */
 const loggedBytes = (request: SubmittedRequest): number =>
 	request.type === 'message' ? 200 + Buffer.byteLength(request.text) : sessionBytes;
 
@@ -84,20 +93,20 @@ type WaitingRequest = {
 };
 
 /**
- * Holds the requests of clients until the core has room for them. The core decides them in the order of their arrival,
- * so it gets no more than it needs for full batches, and clients take turns for the rest.
+ * Applies backpressure and fair queueing to client requests. The consensus core is first come, first served,
+ * so it is given only enough to fill its batches, and the rest wait here in a fair queue.
  */
 export class RequestIntake {
 	readonly #options: RequestIntakeOptions;
-	/** Received in this turn of the event loop from those who know the cluster secret. */
+	/** Trusted submissions that have not been queued or passed to the core yet. */
 	#received: Submission[] = [];
-	/** By those who share turns; see `shareOf`. */
+	/** Queued requests, grouped by fair-share path; see `shareOf`. */
 	readonly #waiting = new Turns<WaitingRequest>();
 	readonly #writeRate: WriteRate;
-	/** When strangers may have requests decided again. */
+	/** The earliest time at which newcomer requests are admitted again. */
 	#strangersAt = Number.NEGATIVE_INFINITY;
 	#isScheduled = false;
-	/** The core has got its last requests from those who know the cluster secret, and nobody had to take turns. */
+	/** Whether the last submission to the core contained only trusted requests, with the fair queue empty. */
 	#wereAllTrusted = false;
 
 	constructor(options: RequestIntakeOptions) {
@@ -105,7 +114,7 @@ export class RequestIntake {
 		this.#writeRate = new WriteRate(options.cluster.writeBytesPerSecond, options.now);
 	}
 
-	/** Requests wait for their turn, which may depend on the time only. */
+	/** Whether any requests are queued. They may be waiting only for time to pass, so ticks must continue. */
 	get isWaiting(): boolean {
 		return this.#waiting.size > 0;
 	}
@@ -113,14 +122,17 @@ export class RequestIntake {
 	add(requests: readonly SubmittedRequest[], connection: ClientConnection): void {
 		const isTrusted = requests.every(({client}) => connection.visitorOf(client).isTrusted);
 		if (isTrusted) this.#received.push({requests, connection});
-		// At once, as it belongs to the time that others get; see SharedTime.
+		// Enqueue immediately, so that the work is charged to the sender's turn in the `WorkScheduler`.
 		else this.#enqueue({requests, connection});
-		// While requests of a load are being decided, its next ones collect for one slot: until the next decision or tick.
+		// While trusted requests are being decided, let further ones accumulate into one batch until the next
+		// decision or tick.
 		const isDeciding = this.#wereAllTrusted && this.#options.queue.clientBytes > 0;
 		if (!isTrusted || !isDeciding) this.submitSoon();
 	}
 
-	/** To be called after each decision and each tick. All requests that the core gets then are one step for it. */
+	/**
+	 * Schedules the queued requests that fit to go to the core in one step. Call after every decision and tick.
+	 */
 	submitSoon(): void {
 		if (this.#isScheduled || (this.#received.length === 0 && this.#waiting.size === 0)) return;
 		this.#isScheduled = true;
@@ -129,7 +141,7 @@ export class RequestIntake {
 			const requests = this.#nextRequests();
 			if (requests.length === 0) return;
 			this.#submit(requests, this.#options.refusalReason(false));
-			// Those that were answered without the core have left room.
+			// Duplicates are answered without entering the core, so there may be room for more.
 			this.submitSoon();
 		});
 	}
@@ -140,7 +152,7 @@ export class RequestIntake {
 		this.#options.onRejected(submitted.map(request => createRejection(request, 'busy', reason)));
 	}
 
-	/** What the core has room for: usually all that was received. */
+	/** Takes as many requests as the core has room for, which is usually all of them. */
 	#nextRequests(): readonly SubmittedRequest[] {
 		const {cluster, queue} = this.#options;
 		const room = maxHeldBatches * cluster.batchBytes - queue.clientBytes;
@@ -148,7 +160,7 @@ export class RequestIntake {
 		this.#received = [];
 		this.#wereAllTrusted = this.#waiting.size === 0;
 		if (this.#wereAllTrusted) {
-			// Not with `flatMap`, which is slow.
+			// Nested loops, because `flatMap` is too slow for this hot path.
 			const requests: SubmittedRequest[] = [];
 			for (const submission of received) for (const request of submission.requests) requests.push(request);
 			if (requests.reduce((bytes, request) => bytes + requestFunctions.sizeOf(request), 0) <= room)
@@ -184,7 +196,7 @@ export class RequestIntake {
 		const mayWrite = this.#mayWrite(payer);
 		if ((tooMany.length > 0 || !mayWrite) && hasOnlyNewcomers(connection, members()))
 			connection.readsAt = this.#options.now() + refusedPauseMs;
-		// They keep their turns, also if the client repeats them.
+		// The rejected requests stay queued, so they keep their position when the client retries them.
 		if (!mayWrite)
 			this.reject(
 				requests,
@@ -214,7 +226,7 @@ export class RequestIntake {
 			);
 			if (!next) break;
 			const {connection, payer, request} = next;
-			// The client repeats its requests where it is connected now.
+			// Drop requests from closed connections; the client resends them after reconnecting.
 			if (connection.isClosed) continue;
 			if (isNetwork(payer) && refusalOfStrangers !== undefined) {
 				ofStrangers.push(request);

@@ -7,23 +7,26 @@ import type {Admission} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {GatewayLimits} from './limits.ts';
 
-/** Without the text, as those that were superseded may stay for as long as the connection. */
+/**
+ * Identifies a pending request. The text is omitted, since superseded entries can live as long as the
+ * connection.
+ */
 type PendingRequest = ReturnType<typeof resultIdOf>;
 
-/** The latest connection of a client, and its requests without a result, oldest first. */
+/** A client's most recent connection and its pending requests, oldest first. */
 type SessionRoute = {
 	readonly connection: ClientConnection;
 	readonly clientIndex: number;
 	pendingRequests: PendingRequest[];
 };
 
-/** Per client. Clients send the next request after the result of the last, so there are few. */
+/** Maximum pending requests per client. Clients normally wait for each result, so a small limit is enough. */
 const maxPendingRequests = 16;
 
 /**
- * Knows which sessions each connection uses, and routes results to it. A client may reconnect before this replica
- * notices that the old connection is broken, so results go to the connection that attached the client, or sent a
- * request for it, last.
+ * Tracks the sessions attached to each connection and routes results to them. A client may reconnect before
+ * this replica notices that the old connection is dead, so results go to the connection that most recently
+ * attached the client or sent a request for it.
  */
 export class SessionRouter {
 	readonly #routes = new Map<string, SessionRoute>();
@@ -43,7 +46,7 @@ export class SessionRouter {
 			return;
 		}
 
-		// A gateway has many people, and room for more.
+		// Make room for the new person. Gateways have no limit, and scanning their many people would be slow.
 		if (person && !connection.isGateway) connection.forgetAbsentPeople();
 		const owner = person ? this.#admission.addPerson(connection, person) : null;
 		if (typeof owner === 'string') {
@@ -54,7 +57,7 @@ export class SessionRouter {
 		for (const secret of secrets) {
 			const client = clientIdOf(secret);
 			const index = connection.attachmentCount++;
-			// A secret that is sent again loses its earlier index.
+			// Attaching the same secret again invalidates its previous index.
 			connection.clientIds.delete(connection.clientIndexes.get(client) ?? index);
 			connection.clientIds.set(index, client);
 			connection.clientIndexes.set(client, index);
@@ -63,7 +66,7 @@ export class SessionRouter {
 		}
 	}
 
-	/** Waits for the result of a request of an attached client. False if too many requests are pending. */
+	/** Records a request of an attached client as pending. Returns false if too many requests are pending. */
 	trackRequest(connection: ClientConnection, request: ClientRequest): boolean {
 		const {client} = request;
 		const id = resultIdOf(request);
@@ -78,7 +81,7 @@ export class SessionRouter {
 		return true;
 	}
 
-	/** Sends each connection its results in one event. Results of clients that are not attached are dropped. */
+	/** Sends results, batched into one event per connection. Results for unattached clients are dropped. */
 	sendResults(results: ReadonlyArray<RequestResult | Rejection>): void {
 		const connections: ClientConnection[] = [];
 		for (const result of results) {
@@ -96,7 +99,7 @@ export class SessionRouter {
 		}
 	}
 
-	/** The connection does not use these clients any more, by default all. Results that are on their way are dropped. */
+	/** Detaches the given clients (by default all) from a connection. Their outstanding results are dropped. */
 	detach(connection: ClientConnection, clientIndexes: Iterable<number> = connection.clientIds.keys()): void {
 		for (const index of clientIndexes) {
 			const client = connection.clientIds.get(index);
@@ -113,7 +116,7 @@ export class SessionRouter {
 
 	#setRoute(connection: ClientConnection, client: string): SessionRoute {
 		const previous = this.#routes.get(client);
-		// Attached again by the same connection: only the index has changed.
+		// If the same connection reattaches the client, only the index changes and its requests stay pending.
 		const pendingRequests = previous?.connection === connection ? previous.pendingRequests : [];
 		if (previous && previous.connection !== connection)
 			previous.connection.pendingRequestCount -= previous.pendingRequests.length;
@@ -123,7 +126,7 @@ export class SessionRouter {
 	}
 }
 
-/** Removes the requests that need no other result. */
+/** Removes the pending requests that `result` answers or supersedes. */
 function resolveRequests(route: SessionRoute, result: RequestResult | Rejection): void {
 	const {connection, pendingRequests} = route;
 	if (pendingRequests.length === 0) return;
@@ -133,10 +136,11 @@ function resolveRequests(route: SessionRoute, result: RequestResult | Rejection)
 }
 
 function isResolvedBy(result: RequestResult | Rejection, {session, sequence}: PendingRequest): boolean {
-	// This result names the new session, not the request; see `resultIdOf`.
+	// An `opened` result carries the new session's id rather than the request's; see `resultIdOf`.
 	if (result.status === 'opened') return session === 0 && sequence === 0;
 	if (session !== result.session) return false;
-	// Earlier requests of the session get no result any more, even if they were repeated.
+	// Success also resolves the session's earlier requests, which will never get a result even if they are
+	// resent.
 	return result.status === 'ok' ? sequence <= result.sequence : sequence === result.sequence;
 }
 

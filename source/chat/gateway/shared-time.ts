@@ -1,34 +1,34 @@
 import {isOfNewcomers} from './fair-share.ts';
 import {Turns} from './turns.ts';
 
-/** How long clients may delay everything else at a time, such as messages of other replicas. */
+/** Length of a time slice: how long client work may delay everything else, such as messages from peers. */
 const workMs = 5;
 /**
- * What may be worked off without a pause: a thousand people who connect at once, because their replica has died, wait no longer
- * than they must. An attack lasts longer.
+ * How much client work may run before throttling starts. It covers a thousand clients failing over at once,
+ * but not a sustained attack.
  */
 const defaultBurstMs = 1000;
 
 type Work = {
 	readonly run: () => unknown;
-	/** How long it takes besides, after the call. */
+	/** Estimated CPU time that the work uses asynchronously, after `run` has returned. */
 	readonly laterMs: number;
 };
 
 /**
- * The processor time for clients: in the long run at most half of it, as other things have to be done before they get an
- * answer. They take turns, as for everything.
+ * Schedules CPU-bound work for clients through a fair queue. Sustained client work gets at most half of the
+ * CPU time, which leaves the rest for consensus and storage.
  */
 export class SharedTime {
 	readonly #waiting = new Turns<Work>();
 	readonly #forMany: Work[] = [];
-	/** The time that those in `#waiting` get before the next work for many. */
+	/** CPU time owed to queued client work before the next broadcast may run. */
 	#owedMs = 0;
 	#count = 0;
 	#isScheduled = false;
 	#pausedUntil = 0;
 	readonly #burstMs: number;
-	/** By how much the clients had more than their half. */
+	/** CPU time that clients have used beyond their half. */
 	#excessMs = 0;
 	#changedAt = 0;
 
@@ -37,8 +37,9 @@ export class SharedTime {
 	}
 
 	/**
-	 * Calls `run` when it is the turn of those with this path; see `shareOf`. Nobody else has a turn before its promise
-	 * resolves. People do not wait for each network: all strangers have as many turns as they.
+	 * Queues `run` under a fair-share path (see `shareOf`). If it returns a promise, no other work starts until
+	 * that resolves. All newcomers together get as many turns as everyone else together, however many networks
+	 * they use.
 	 */
 	add(path: readonly string[], run: Work['run'], laterMs = 0): void {
 		const group = isOfNewcomers(path[0] ?? '') ? 'strangers' : 'people';
@@ -47,8 +48,9 @@ export class SharedTime {
 	}
 
 	/**
-	 * The same for what is sent to many clients. After it, the others get as much time, not just one turn: else a crowd's answers to
-	 * pings would wait until its connections time out.
+	 * Queues work that sends to many clients. After each broadcast, other work gets an equal amount of time
+	 * rather than a single turn; otherwise a large crowd's heartbeat replies would queue up until the
+	 * connections time out.
 	 */
 	addForMany(run: Work['run']): void {
 		this.#forMany.push({run, laterMs: 0});
@@ -74,7 +76,7 @@ export class SharedTime {
 			const next = forMany ?? this.#waiting.take();
 			if (!next) break;
 			await next.run();
-			// The library handles a packet in the tick after the one that received it.
+			// socket.io dispatches a packet on the next tick; wait for that, so that it is charged to this turn.
 			await new Promise<void>(resolve => process.nextTick(resolve));
 			laterMs += next.laterMs;
 			const turnMs = performance.now() - start + laterMs - workedMs;
@@ -82,7 +84,7 @@ export class SharedTime {
 			workedMs += turnMs;
 		}
 
-		// Not for longer: other processes may have had the processor meanwhile.
+		// Cap the pause at one time slice, since the measured time may include time spent in other processes.
 		const pauseMs = laterMs + Math.min(workedMs, workMs);
 		this.#excessMs += pauseMs;
 		this.#changedAt = performance.now();

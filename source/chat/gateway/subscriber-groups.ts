@@ -2,19 +2,21 @@ import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {Subscriptions, type SubscriptionsOptions} from './subscriptions.ts';
 
-/** Messages that are kept for groups that wait for their turn. A group that misses more reads them from disk. */
+/**
+ * Maximum number of messages buffered for waiting groups. A group that falls further behind reads from disk.
+ */
 const maxKeptMessages = 4096;
 
 /**
- * Deals out the subscribers of a replica to groups. The first group gets a new message at once. Each other one gets it in a
- * turn, together with all messages since its last turn. So nothing waits until a large crowd has everything, and the
- * larger the crowd, the more messages go with one packet.
+ * Partitions a replica's subscribers into groups, so that a broadcast to a large crowd does not block the
+ * event loop. The first group gets new messages immediately. Every other group waits for a scheduler turn and
+ * then gets all messages since its last one, so batches grow with the crowd.
  */
 export class SubscriberGroups {
 	readonly #options: Omit<SubscriptionsOptions, 'room'>;
 	readonly #groups: Subscriptions[] = [];
 	readonly #groupOf = new Map<ClientConnection, Subscriptions>();
-	/** Groups that wait for their turn, and the messages since the first of them does. */
+	/** The groups waiting for a turn, and the messages published since the first of them started waiting. */
 	readonly #waiting = new Set<Subscriptions>();
 	#messages: readonly ChatMessage[] = [];
 
@@ -38,7 +40,7 @@ export class SubscriberGroups {
 		this.#groupOf.delete(connection);
 	}
 
-	/** Publishes the next messages of the log. They must be on disk already, for slow subscribers. */
+	/** Publishes the next log messages. They must already be on disk, where slow subscribers will read them. */
 	publish(messages: readonly ChatMessage[]): void {
 		if (messages.length === 0) return;
 		for (const [index, group] of this.#groups.entries()) {
@@ -50,12 +52,13 @@ export class SubscriberGroups {
 		}
 
 		if (this.#waiting.size === 0) return;
-		// After a gap in the log, which a state transfer leaves, a group has to read in any case.
+		// A state transfer leaves a gap in the published messages. Groups must then read from disk, so restart
+		// the buffer.
 		const isNext = this.#messages.at(-1)?.position === messages[0]!.position - 1;
 		this.#messages = isNext ? [...this.#messages, ...messages].slice(-maxKeptMessages) : messages;
 	}
 
-	/** To be called at intervals. */
+	/** Retries the reads of subscribers that are waiting for the log. Call periodically. */
 	retry(): void {
 		for (const group of this.#groups) group.retry();
 	}

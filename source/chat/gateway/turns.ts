@@ -1,22 +1,22 @@
 /**
- * Fair queueing: items that wait, each under a path of names such as network, person and connection. At each level the
- * names take turns, however many items they have. So somebody who adds thousands delays another one by a single item.
+ * A hierarchical fair queue. Each item is queued under a path such as network, person and connection, and the
+ * branches at each level are served round-robin. A sender who queues thousands of items therefore delays
+ * another sender by only one.
  *
- * New names go first, as in FQ-CoDel (RFC 8290): those that had no item since all others had a turn. So somebody who adds
- * one now and then does not wait for hundreds of others who always have more.
+ * As in FQ-CoDel (RFC 8290), branches that have been empty for a full round are served first, so an
+ * occasional sender does not wait behind hundreds of busy ones.
  */
 export class Turns<Item extends object> {
 	readonly #newEntries = new Map<string, Item | Turns<Item>>();
-	/** Those that had a turn, the last one last. A branch without items is kept until it would be its turn again. */
+	/** Branches that have been served, most recent last. An empty branch is kept until its next turn. */
 	readonly #entries = new Map<string, Item | Turns<Item>>();
 	#size = 0;
 
-	/** Number of items. */
 	get size(): number {
 		return this.#size;
 	}
 
-	/** Whether the branch with this path may have another item, if the branches at each level share `limit` equally. */
+	/** Whether the branch at this path has room for another item when each level divides `limit` equally. */
 	hasRoom(limit: number, [name, ...rest]: readonly string[]): boolean {
 		if (name === undefined) return this.#size + 1 <= limit;
 		const branch = this.#get(name);
@@ -24,7 +24,9 @@ export class Turns<Item extends object> {
 		return branch instanceof Turns ? branch.hasRoom(share, rest) : share >= 1;
 	}
 
-	/** Adds an item to the branch with this path, as the last one. Does nothing if `name` is taken there. */
+	/**
+	 * Appends an item to the branch at this path. Does nothing if the branch already has an item called `name`.
+	 */
 	add([first, ...rest]: readonly string[], name: string, item: Item): void {
 		const entry = this.#get(first ?? name);
 		if (first === undefined) {
@@ -41,9 +43,7 @@ export class Turns<Item extends object> {
 		this.#size += branch.size - before;
 	}
 
-	/**
-	 * Removes the item whose turn it is, and returns it. `mayTake`: whether those with this first name have a turn now.
-	 */
+	/** Removes and returns the next item, skipping the top-level branches for which `mayTake` returns false. */
 	take(mayTake: (name: string) => boolean = () => true): Item | undefined {
 		return this.#takeFrom(this.#newEntries, mayTake) ?? this.#takeFrom(this.#entries, mayTake);
 	}

@@ -1,35 +1,32 @@
-/** Seconds of silence that may be made up for at once: a pasted file, or a conversation after a break. */
+/** Bucket capacity, in seconds of refill. It allows bursts such as a pasted file or a lively conversation. */
 const burstSeconds = 1024;
 
-/**
- * Limits how much somebody writes, as what is in the log stays there for ever. Everybody has a number of bytes for each
- * second, and saves up those that are not used.
- */
+/** Limits the bytes written per share with a token bucket, since the log keeps everything forever. */
 export class WriteRate {
 	readonly #bytesPerSecond: number;
 	readonly #now: () => number;
-	/** When everything will be saved up again, in milliseconds. Who wrote last comes last. */
+	/** The time in milliseconds at which each bucket will be full again, least recently used first. */
 	readonly #fullAt = new Map<string, number>();
 
-	/** 0: no limit. `now`: milliseconds of a monotonic clock. */
+	/** A `bytesPerSecond` of 0 disables the limit. `now` returns milliseconds on a monotonic clock. */
 	constructor(bytesPerSecond: number, now: () => number) {
 		this.#bytesPerSecond = bytesPerSecond;
 		this.#now = now;
 	}
 
-	/** Whether somebody has used no more than what can be saved up. */
+	/** Whether the named bucket is not overdrawn. */
 	mayWrite(name: string): boolean {
 		return (this.#fullAt.get(name) ?? 0) <= this.#now() + burstSeconds * 1000;
 	}
 
-	/** Counts the bytes of a message. The last one may be larger than what was left. */
+	/** Charges `bytes` to the named bucket, which may overdraw it. */
 	add(name: string, bytes: number): void {
 		if (this.#bytesPerSecond === 0) return;
 		const now = this.#now();
 		const fullAt = Math.max(now, this.#fullAt.get(name) ?? 0) + (bytes / this.#bytesPerSecond) * 1000;
 		this.#fullAt.delete(name);
 		this.#fullAt.set(name, fullAt);
-		// Who has saved up everything is like somebody who never wrote.
+		// A full bucket is equivalent to no entry, so drop full ones.
 		for (const [other, at] of this.#fullAt) {
 			if (at > now) return;
 			this.#fullAt.delete(other);

@@ -16,7 +16,7 @@ const maxPrivate = 5000;
 type Span = {readonly from: LineId; readonly to: LineId};
 /** The first (`by` 1) or last (-1) `limit` lines of a span. */
 type Page = Span & {readonly by: -1 | 1; readonly limit: number};
-/** `last`: position of the last message in the log. */
+/** Read access to the chat log. `last` is the position of its last message. */
 type Log = {readonly read: ReadPart; readonly last: number};
 
 const start: LineId = {position: 1, line: 0};

@@ -8,27 +8,29 @@ import type {IrcConnection} from './irc-connection.ts';
 import {invitationTo, maskOf, maxLineBytes, serverName, toText} from './messages.ts';
 import type {People} from './people.ts';
 
-/** What the commands need from the gateway. */
+/** The gateway's interface for IRC command handlers. */
 export type CommandHost = {
 	readonly people: People;
-	/** Connections that are not registered yet. */
+	/** Number of connections that have not registered yet. */
 	readonly unregisteredCount: number;
-	/** All rooms in which somebody has written. */
+	/** Returns every room that has at least one message. */
 	rooms(): readonly Room[];
-	/** Says something in the name of a connection. */
+	/** Submits a chat message on behalf of a connection. */
 	submit(
 		connection: IrcConnection,
 		text: string,
 		target: Destination | undefined,
 		onResult: (result: SubmitResult) => void,
 	): void;
-	/** To all who are in one of these rooms, each once. */
+	/** Sends a line once to every client that is in any of the rooms. */
 	broadcast(rooms: Iterable<string>, line: string): void;
 	onJoined(connection: IrcConnection, room: string): void;
 	onParted(connection: IrcConnection, room: string): void;
-	/** Answers CHATHISTORY. */
+	/** Answers a CHATHISTORY command. */
 	sendHistory(connection: IrcConnection, parameters: readonly string[]): void;
-	/** Away, or in other rooms. */
+	/**
+	 * Updates a user's presence after their rooms or away message changed. Omit `away` to leave it unchanged.
+	 */
 	onPresenceChanged(connection: IrcConnection, away?: string | null): void;
 };
 
@@ -36,7 +38,10 @@ type Command = (host: CommandHost, connection: IrcConnection, parameters: readon
 
 const maxJoinedRooms = 50;
 
-/** The commands of registered clients (RFC 2812), without those of operators and services. */
+/**
+ * Handlers for the commands of registered clients (RFC 2812). Operator and service commands are not
+ * supported.
+ */
 export const ircCommands: Readonly<Record<string, Command>> = {
 	JOIN(host, connection, [names]) {
 		if (names === '0') partAll(host, connection);
@@ -47,7 +52,7 @@ export const ircCommands: Readonly<Record<string, Command>> = {
 	},
 	PRIVMSG: (host, connection, parameters) => say(host, connection, parameters, connection),
 	NOTICE: (host, connection, parameters) => say(host, connection, parameters, null),
-	/** Has only tags, and those of clients are not passed on, as CLIENTTAGDENY says. */
+	/** TAGMSG is ignored: it carries only client tags, which are not relayed (see CLIENTTAGDENY). */
 	TAGMSG() {},
 	TOPIC(host, connection, [name, text]) {
 		const room = toRoomName(name ?? '');
@@ -181,7 +186,7 @@ export const ircCommands: Readonly<Record<string, Command>> = {
 	},
 };
 
-/** Tells a client that it is registered, and what there is (RFC 2812, section 5.1). */
+/** Sends the welcome and ISUPPORT replies that complete registration (RFC 2812, section 5.1). */
 export function sendWelcome(host: CommandHost, connection: IrcConnection): void {
 	connection.reply('001', `:Welcome to the chat, ${connection.nick}`);
 	connection.reply('002', `:Your host is ${serverName}, running version 1`);
@@ -196,7 +201,7 @@ export function sendWelcome(host: CommandHost, connection: IrcConnection): void 
 	connection.reply('422', ':there is no message of the day');
 }
 
-/** Sends a client the numbers of people and rooms. */
+/** Sends the LUSERS replies with the user and room counts. */
 function sendCounts({people, unregisteredCount}: CommandHost, connection: IrcConnection): void {
 	const rooms = new Set(people.in().flatMap(each => each.rooms));
 	const {all, maxAll, maxOwn, own} = people.count();
@@ -250,7 +255,7 @@ function part(host: CommandHost, connection: IrcConnection, name: string, reason
 	} else connection.reply('442', `${name} :you are not there`);
 }
 
-/** Also with another client. */
+/** Whether the connection's nick is in the room through any of its clients. */
 const isIn = (host: CommandHost, {nick}: IrcConnection, room: string): boolean =>
 	host.people.get(nick!)?.rooms.includes(room) === true;
 
@@ -295,7 +300,10 @@ function sendAway(connection: IrcConnection, {away, nick}: Presence): void {
 	if (away !== null) connection.reply('301', `${nick} :${safeLine(away)}`);
 }
 
-/** `errors`: who is told what is wrong; null for notices, which are never answered. */
+/**
+ * Handles PRIVMSG and NOTICE. Error replies go to `errors`, which is null for NOTICE because it must not be
+ * answered.
+ */
 function say(
 	host: CommandHost,
 	connection: IrcConnection,
@@ -333,7 +341,10 @@ function sayTo(
 	else errors?.reply('403', `${target} :there is no such room`);
 }
 
-/** `onDenied`: returns whether it has told the client. */
+/**
+ * Submits a message and sends a notice if it fails, unless `onDenied` returns true to say it has replied
+ * itself.
+ */
 function submit(
 	host: CommandHost,
 	connection: IrcConnection,
@@ -352,7 +363,10 @@ function submit(
 	});
 }
 
-/** Masks have `*` for any characters, and `?` for one. A regular expression would take for ever with many `*`. */
+/**
+ * Matches a nick against a mask with `*` and `?` wildcards. A regular expression could backtrack
+ * catastrophically.
+ */
 function matchesMask(nick: string, mask: string): boolean {
 	const [text, pattern] = [toRoomName(nick), toRoomName(mask)];
 	let [at, star, matched] = [0, -1, 0];

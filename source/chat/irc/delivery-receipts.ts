@@ -3,21 +3,24 @@ import type {Socket} from 'node:net';
 
 type Connection = {
 	readonly socket: Socket;
-	/** What waits in this process. */
+	/** Bytes of output still buffered in this process. */
 	readonly unreadBytes: number;
 };
 
 const intervalMs = 100;
 
 /**
- * Tells when everything that was sent has arrived at the machine of a client: then it has confirmed the segments of TCP, and the
- * send queue of the system is empty. Linux shows the queues as files. Elsewhere nobody is told.
+ * Detects when all output has reached a client's machine, by polling until the kernel's TCP send queue is
+ * empty. Works only on Linux, which exposes the queues in /proc; elsewhere the callbacks never run.
  */
 export class DeliveryReceipts {
 	readonly #unconfirmed = new Map<Connection, () => void>();
 	#timer: NodeJS.Timeout | undefined;
 
-	/** Calls back once, a little later. */
+	/**
+	 * Calls `onReceived` once the connection's output has been acknowledged. A later call replaces the
+	 * callback.
+	 */
 	wait(connection: Connection, onReceived: () => void): void {
 		this.#unconfirmed.set(connection, onReceived);
 		this.#timer ??= setInterval(() => this.#check(), intervalMs).unref();
@@ -40,7 +43,10 @@ export class DeliveryReceipts {
 
 const keyOf = (localPort = 0, remotePort = 0): string => `${localPort} ${remotePort}`;
 
-/** Bytes that are not confirmed, by the ports of each connection; the most, if several have the same ports. See proc(5). */
+/**
+ * Returns the unacknowledged bytes of each TCP connection, keyed by port pair. If several connections have
+ * the same ports, the largest value wins. See proc(5).
+ */
 function readSendQueues(): ReadonlyMap<string, number> {
 	const queues = new Map<string, number>();
 	for (const path of ['/proc/self/net/tcp', '/proc/self/net/tcp6']) {

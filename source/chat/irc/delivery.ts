@@ -10,63 +10,69 @@ import type {IrcConnection} from './irc-connection.ts';
 import {serverName, toHistoryLines, toLines} from './messages.ts';
 import type {People} from './people.ts';
 
-/** Messages that are sent to somebody who joins a room for the first time. */
+/** Number of recent messages replayed to a device that joins a room for the first time. */
 const recentMessages = 100;
-/** Private messages that a new device gets are among so many messages of the chat. */
+/** A new device gets the private messages among this many of the latest log positions. */
 const recentPositions = 1000;
-/** Size of the lines that a client has not read. With more it gets no new messages, and reads them from the history later. */
+/** Unread output above which live delivery pauses. The client catches up from the history later. */
 const maxUnreadBytes = 1_048_576;
-/** Size of the old messages that are sent at once. A message with thousands of rows may take more. */
+/** Approximate size of one chunk of replayed messages. A single message with many lines can exceed it. */
 const partBytes = 262_144;
-/** A message that comes later than this is history: programs should not follow old commands. */
+/** Messages delayed by more than this are marked as history, so that bots do not act on stale commands. */
 export const lateMs = 10_000;
-/** What the user of a device should know if the gateway is killed. */
+/** Notice shown at a device's next login if the gateway was killed while it was connected. */
 const afterKill = 'the gateway was interrupted: what you wrote just before may not have arrived';
 
-/** Who writes on a connection. */
+/** The chat session and person id under which an IRC connection writes. */
 export type Speaker = {readonly session: Session; readonly person: string};
 
-/** What the delivery needs from the gateway. */
+/** The gateway's interface for `Delivery`. */
 export type DeliveryHost = {
 	readonly people: People;
 	readonly history: History;
-	/** See `IrcGatewayOptions`. */
+	/** See `IrcGatewayOptions.maxMissed`. */
 	readonly maxMissed: number;
-	/** Up to which all messages have arrived here. */
+	/** The log position up to which the gateway has received every message. */
 	readonly position: number;
-	/** Whether a message arrives late, because the gateway had no connection. */
+	/** Whether a message is arriving late because the gateway was disconnected from the cluster. */
 	isLate(message: ChatMessage): boolean;
-	/** Writes what has changed to the file. */
+	/** Persists the changed state of these devices. */
 	save(devices: Iterable<Device>): void;
 };
 
-/** Old messages of a room, which a client gets before new ones. */
+/** The state of replaying a room's missed messages, which must finish before live delivery starts. */
 type Backlog = {
-	/** They were sent up to this position. */
+	/** The position up to which messages have been replayed. */
 	next: number;
-	/** Those after this position are no history: they were written while the client was there, and got others. */
+	/**
+	 * Messages after this position were written while the client was connected, so they are not marked as
+	 * history.
+	 */
 	newAfter: number;
-	/** Number of the oldest messages that are left out. */
+	/** Number of the oldest missed messages that are still to be skipped. */
 	leftOut: number;
 };
 
-/** `isLast`: there are no later ones yet. */
+/** A page of missed messages up to position `end`. `isLast` is true if it reaches the end of the log. */
 type MissedPart = {readonly end: number; readonly isLast: boolean; readonly messages: readonly ChatMessage[]};
 
-/** Lines that belong together (IRCv3 batch). Without an id, the client does not know batches. */
+/** An IRCv3 batch. `id` is undefined if the client does not support batches. */
 type Batch = {readonly id: string | undefined; readonly enclose: (lines: string) => string};
 
-/** Sends the messages of the chat to one IRC client: first what it has missed, then each new one. */
+/** Delivers chat messages to one IRC client: first the ones it missed, then live ones. */
 export class Delivery {
 	readonly device: Device;
-	/** Changes with the nick. Another person has another delivery. */
+	/** Replaced on a nick change. If the person changes too, the connection gets a new `Delivery` instead. */
 	speaker: Speaker;
 	readonly #host: DeliveryHost;
 	readonly #connection: IrcConnection;
 	readonly #backlogs = new Map<string, Backlog>();
-	/** By room that the client has left: up to where messages were sent on this connection. */
+	/** For each room that the client has left, the position up to which this connection was sent messages. */
 	readonly #left = new Map<string, number>();
-	/** Private messages up to here are in the log only: the gateway may read them since this client has logged in. */
+	/**
+	 * The log position at login. Earlier private messages must be read from the log, because the gateway was
+	 * not allowed to receive them before the person logged in.
+	 */
 	readonly #loginPosition: number;
 	#hasBegun = false;
 	#batchCount = 0;
@@ -79,15 +85,15 @@ export class Delivery {
 		this.#loginPosition = host.position;
 	}
 
-	/** Whether new messages of this room are to be sent. */
+	/** Whether the client gets this room's messages live, with no backlog pending. */
 	isCurrent(room: string): boolean {
 		if (this.#backlogs.has(room)) return false;
 		return room === privately ? this.#hasBegun : this.#connection.rooms.has(room);
 	}
 
-	/** Under which the client has written. It has shown these messages. */
+	/** The client ids under which this device has written. IRC clients display their own messages locally. */
 	get clients(): readonly string[] {
-		// A session that expires gets another one.
+		// The client id changes when a session expires, so record the current one.
 		addClient(this.device, this.speaker.session.client);
 		return this.device.clients;
 	}
@@ -110,7 +116,10 @@ export class Delivery {
 		return progress;
 	}
 
-	/** The client is asked whether it has received what was sent so far. Returns what to do when it has. */
+	/**
+	 * Captures what has been sent before a PING. Returns a callback that marks it as received when the PONG
+	 * arrives.
+	 */
 	onPing(): () => void {
 		const sent = [...this.#left, ...this.#rooms.map(room => [room, this.#sentOf(room)] as const)];
 		return () => {
@@ -129,7 +138,7 @@ export class Delivery {
 		this.#host.save([this.device]);
 	}
 
-	/** Sends private messages, once the client knows its nick. */
+	/** Starts delivering private messages. Call once the client has been told its nick. */
 	beginPrivately(): void {
 		if (this.#hasBegun) return;
 		this.#hasBegun = true;
@@ -139,10 +148,13 @@ export class Delivery {
 		void this.begin(privately);
 	}
 
-	/** Continues in the rooms for another person at the same client, who has private messages of their own. */
+	/**
+	 * Takes over the rooms of the connection's previous delivery after a nick change has switched to another
+	 * person.
+	 */
 	continueFrom(earlier: Delivery): void {
 		const {pings, rooms} = this.#connection;
-		// They count for the earlier one.
+		// Ping now, so that the messages sent so far are acknowledged for the previous device.
 		void pings.confirmed();
 		const waiting = new Set(earlier.#backlogs.keys());
 		earlier.close(false);
@@ -158,10 +170,11 @@ export class Delivery {
 		pings.onMessages();
 	}
 
-	/** Sends what the client has missed in a room, or privately, and then new messages. */
+	/** Replays what the client missed in a room (or in private), then switches to live delivery. */
 	async begin(room: string): Promise<void> {
 		const progress = this.device.rooms.get(room);
-		// Some clients ask for what they want. One without these capabilities would take old messages for new ones.
+		// Skip the replay if the client fetches history itself, or if it is new here and could not tell old
+		// messages from live ones.
 		if (this.#connection.enabled.has('draft/chathistory') || (!progress && !this.#canMarkHistory)) {
 			this.#getNew(room);
 			return;
@@ -196,7 +209,7 @@ export class Delivery {
 		this.#getNew(room);
 	}
 
-	/** From now on, the client gets new messages of this room. */
+	/** Switches a room to live delivery. */
 	#getNew(room: string): void {
 		this.#progressOf(room).sent = Number.POSITIVE_INFINITY;
 		this.#backlogs.delete(room);
@@ -204,7 +217,7 @@ export class Delivery {
 		this.#save();
 	}
 
-	/** The client has left a room. */
+	/** Stops delivery for a room that the client has left. */
 	end(room: string): void {
 		this.#stop(room);
 		this.#save();
@@ -214,13 +227,16 @@ export class Delivery {
 		const next = this.#sentOf(room);
 		const progress = this.device.rooms.get(room);
 		this.#backlogs.delete(room);
-		// It was not known yet what to send.
+		// The replay had not started yet, so there is no position to record.
 		if (!progress) return;
 		if (progress.sent === Number.POSITIVE_INFINITY) progress.sent = next;
 		setRoom(this.#left, room, next);
 	}
 
-	/** The connection has ended. `isLost`: not because somebody wanted it. */
+	/**
+	 * Stops all delivery. `isLost` means that the connection dropped, so unacknowledged messages must be
+	 * resent.
+	 */
 	close(isLost: boolean): void {
 		for (const room of this.#rooms) {
 			this.#stop(room);
@@ -238,8 +254,9 @@ export class Delivery {
 	}
 
 	/**
-	 * Whether new messages of a room can be sent now: `bytes`, from the message `first` on. If they are late, or too many for
-	 * the client, or it is late to confirm others, it gets them from the history. After `lateMs`, they are marked as such.
+	 * Whether `bytes` of live messages, starting with `first`, can be sent now. If the messages are late, or
+	 * the client is behind on reading or on answering pings, returns false and replays them once the client
+	 * recovers. Messages delayed by more than `lateMs` are then marked as history.
 	 */
 	canSend(room: string, first: ChatMessage, bytes: number): boolean {
 		const {pings, unreadBytes} = this.#connection;
@@ -250,7 +267,7 @@ export class Delivery {
 		this.#backlogs.set(room, backlog);
 		const progress = this.#progressOf(room);
 		progress.sent = next;
-		// The gateway may be killed before the connection ends.
+		// Record the need to resend now, in case the gateway is killed before the connection closes.
 		if (pings.isLate) sendAgain(progress);
 		this.#save();
 		void Promise.all([this.#connection.drained(), pings.onTime()])
@@ -263,7 +280,7 @@ export class Delivery {
 		return false;
 	}
 
-	/** A new private message. */
+	/** Delivers a live private message if this person is one of its readers. */
 	sendPrivate(message: ChatMessage): void {
 		if (!this.isCurrent(privately) || !this.#isWanted(privately, message)) return;
 		const {enabled, tags} = this.#connection;
@@ -272,7 +289,10 @@ export class Delivery {
 		if (this.canSend(privately, message, lines.length)) this.#connection.deliver(lines);
 	}
 
-	/** Says how many messages may be missing, or may come twice, because an earlier connection did not confirm them. */
+	/**
+	 * Tells the client how many messages may be missing or duplicated because its last connection did not
+	 * acknowledge them.
+	 */
 	async #announceUnknown(room: string, backlog: Backlog, received: number): Promise<void> {
 		const {next} = backlog;
 		const [after, end] = [Math.min(received, next), Math.max(received, next)];
@@ -282,7 +302,7 @@ export class Delivery {
 		else this.#announce(room, noun => `${countOf(count, noun)} may not have arrived`, received);
 	}
 
-	/** Leaves the oldest messages out if a client has missed very many in a room, and says so. */
+	/** Skips the oldest missed messages of a room if there are more than `maxMissed`, and tells the client. */
 	async #skipOldest(room: string, backlog: Backlog): Promise<void> {
 		const {maxMissed, position} = this.#host;
 		const {next} = backlog;
@@ -297,7 +317,10 @@ export class Delivery {
 		);
 	}
 
-	/** Messages that the client has missed after a position, up to `end`. None if it has gone, or the gateway stops. */
+	/**
+	 * Counts the missed messages in (`after`, `end`]. Returns 0 if the replay is cancelled or the gateway is
+	 * stopping.
+	 */
 	async #countMissed(
 		room: string,
 		backlog: Backlog,
@@ -315,7 +338,10 @@ export class Delivery {
 		return count;
 	}
 
-	/** `after`: the position after which the client may read what it does not get. */
+	/**
+	 * Sends a notice about a room's history. If `after` is given, adds the CHATHISTORY command that reads from
+	 * there.
+	 */
 	#announce(room: string, toText: (noun: string) => string, after?: number): void {
 		const [to, noun, from] =
 			room === privately ? [this.#connection.nick, 'private message', 'NICK'] : [room, 'message', room];
@@ -324,7 +350,9 @@ export class Delivery {
 		this.#connection.send(`NOTICE ${to} :${toText(noun)}${help}`);
 	}
 
-	/** Some of the messages that the client has missed after a position. Undefined if the gateway stops. */
+	/**
+	 * Reads the next page of missed messages after a position. Returns undefined if the gateway is stopping.
+	 */
 	async #readMissed(room: string, after: number, backlog: Backlog): Promise<MissedPart | undefined> {
 		const {history, position} = this.#host;
 		const isPrivately = room === privately;
@@ -338,14 +366,14 @@ export class Delivery {
 	}
 
 	async #catchUp(room: string, backlog: Backlog): Promise<void> {
-		// Otherwise it has gone, or has left the room.
+		// The replay is cancelled when the client disconnects or leaves the room.
 		const isWaiting = () => !this.#connection.isClosed && this.#backlogs.get(room) === backlog;
 		while (isWaiting()) {
 			const part = await this.#readMissed(room, backlog.next, backlog);
 			if (!part) return;
 			let missed = part.messages.slice(backlog.leftOut);
 			backlog.leftOut -= part.messages.length - missed.length;
-			// No other one arrives in between.
+			// Switch to live delivery synchronously, so that no message can arrive in between.
 			if (part.isLast && missed.length === 0) {
 				this.#getNew(room);
 				return;
@@ -361,7 +389,7 @@ export class Delivery {
 		}
 	}
 
-	/** Sends the first of these messages, and returns how many. */
+	/** Sends one chunk from the start of `messages`, and returns the number of messages sent. */
 	#sendSome(room: string, messages: readonly ChatMessage[], backlog: Backlog): number {
 		const {pings, tags} = this.#connection;
 		const progress = this.#progressOf(room);
@@ -369,14 +397,14 @@ export class Delivery {
 		const isNewMessage = (message: ChatMessage) =>
 			message.position > backlog.newAfter && !this.#host.isLate(message);
 		const isNew = isNewMessage(first);
-		// All rooms together, as the client confirms them together.
+		// Divide the window among the rooms being replayed, since one PONG acknowledges all of them.
 		const maxCount = pings.maxUnconfirmed / this.#backlogs.size;
-		/** By the place where the client shows them. */
+		/** The lines to send, grouped by the room or nick under which the client displays them. */
 		const groups = new Map<string, {readonly batch: Batch; readonly lines: string[]}>();
 		let bytes = 0;
 		let count = 0;
 		for (const message of messages) {
-			// The first one may have become late just now.
+			// Always send the first message, even if it has become late since `isNew` was computed.
 			if ((count > 0 && isNewMessage(message) !== isNew) || count >= maxCount || bytes >= partBytes) break;
 			const target = this.bufferOf(message);
 			const group = groups.get(target) ?? {batch: this.#newBatch(`chathistory ${target}`), lines: []};
@@ -399,7 +427,7 @@ export class Delivery {
 		return count;
 	}
 
-	/** Begins an answer to CHATHISTORY: `linesOf` formats a message, and `send` sends the chosen lines. */
+	/** Starts a CHATHISTORY reply: `linesOf` formats a message, and `send` sends the selected lines. */
 	beginHistory(target: string) {
 		const {enclose, id} = this.#newBatch(`chathistory ${target}`);
 		const tags = {...this.#connection.tags, batch: id};
@@ -410,7 +438,7 @@ export class Delivery {
 		};
 	}
 
-	/** The rooms and nicks for which there are old messages, with the time of the last one. */
+	/** Sends a CHATHISTORY TARGETS reply: rooms and nicks, each with the time of its latest message. */
 	sendTargets(targets: ReadonlyArray<readonly [target: string, at: number]>): void {
 		const {enclose, id} = this.#newBatch('draft/chathistory-targets');
 		const tag = id === undefined ? '' : `@batch=${id} `;
@@ -438,51 +466,60 @@ export class Delivery {
 		return !isPrivate(message) && roomOf(message) === room;
 	}
 
-	/** Whether the client should get a message that was written earlier. */
+	/** Whether a message should be included in the replay for this client. */
 	#isMissed(room: string, message: ChatMessage, {newAfter}: Backlog): boolean {
 		if (!this.#isWanted(room, message)) return false;
-		// Clients show a new topic when it comes back.
+		// Clients display their own topic change only when the server echoes it.
 		const isTopic = message.position > newAfter && message.target?.isTopic;
 		const isShown = this.#isOwn(message) && !isTopic;
 		return !isShown || this.#connection.enabled.has('echo-message');
 	}
 
-	/** Clients show what they have sent, without being told. */
+	/** Whether this device sent the message, and has therefore already displayed it. */
 	#isOwn({client}: ChatMessage): boolean {
 		return this.clients.includes(client);
 	}
 
-	/** A private message that was written by this person, perhaps on another device or under another nick. */
+	/** Whether this person wrote the private message, on any device and under any nick. */
 	#isFromSelf({target}: ChatMessage): boolean {
 		return target?.readers?.[0] === this.speaker.person;
 	}
 
-	/** One person may have several nicks. */
+	/**
+	 * Readdresses an incoming private message to the connection's current nick, since a person may have
+	 * several.
+	 */
 	#addressed(message: ChatMessage): ChatMessage {
 		if (!isPrivate(message) || this.#isFromSelf(message)) return message;
 		return {...message, target: {...message.target, room: `@${this.#connection.nick}`}};
 	}
 
-	/** Whether this is a private message of this person, with somebody who has this nick; null: with anybody. */
+	/**
+	 * Whether a message belongs to this person's private conversation with `nick`, or with anyone if `nick` is
+	 * null.
+	 */
 	isWith(nick: string | null, message: ChatMessage): boolean {
 		if (!this.#isWanted(privately, message)) return false;
 		return nick === null || toRoomName(this.bufferOf(message)) === toRoomName(nick);
 	}
 
-	/** Where a client shows a message: a room, or the nick of the other one. */
+	/** Returns the buffer in which a client displays a message: the room, or the other party's nick. */
 	bufferOf(message: ChatMessage): string {
 		if (!isPrivate(message)) return roomOf(message);
 		return safeNick(this.#isFromSelf(message) ? roomOf(message).slice(1) : message.nick);
 	}
 
-	/** Clients know what their user has written by their own nick. */
+	/**
+	 * Returns the sender's mask. The user's own private messages get the current nick, so that the client
+	 * recognizes them.
+	 */
 	#maskOf(message: ChatMessage): string {
 		const nick = this.#isFromSelf(message) ? this.#connection.nick! : message.nick;
 		return this.#host.people.maskOf(safeNick(nick));
 	}
 }
 
-/** What a client has not confirmed was probably lost with the connection. */
+/** Marks unacknowledged messages for resending, since they were probably lost with the connection. */
 function sendAgain(progress: Progress): void {
 	const {received, sent} = progress;
 	progress.sent = Math.min(received, sent);

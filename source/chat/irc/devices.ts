@@ -1,38 +1,46 @@
 import {isCount} from '../../common/checks.ts';
 import type {ChatMessage} from '../state/types.ts';
 
-/** What a device has of the messages of a room. Those between the two positions may have arrived or not. */
+/**
+ * A device's delivery progress in one room. Messages between the two positions may or may not have arrived.
+ */
 export type Progress = {
-	/** It has confirmed all messages up to here. If this is more than `sent`, the connection was lost before it did. */
+	/**
+	 * The position up to which the device has acknowledged messages. If it exceeds `sent`, the messages in
+	 * between were sent on a lost connection and will be resent.
+	 */
 	received: number;
-	/** Those after this position follow at the next login. Infinite while it gets new messages. */
+	/** The position after which the replay resumes at the next login; Infinity during live delivery. */
 	sent: number;
 };
 
-/** One IRC client of a person, such as the one on the phone, from one connection to the next. */
+/** The state of one of a person's IRC clients, such as their phone, which persists across connections. */
 export type Device = {
-	/** Its name, and a number, as several may have the same name. */
+	/** The device's name followed by a number, since names are not unique. */
 	readonly key: string;
-	/** By room, and `privately`. Also for rooms that it has left. */
+	/** Progress per room, including rooms the device has left. Private messages use the key `privately`. */
 	readonly rooms: Map<string, Progress>;
-	/** Under which it has written lately, and shows its own messages: see `ChatMessage`. */
+	/** The client ids that the device used recently, for recognizing its own messages; see `ChatMessage`. */
 	readonly clients: string[];
-	/** What its user should know at the next login; empty if there is nothing. */
+	/** A notice to show at the next login; empty if there is none. */
 	note: string;
 };
 
-/** Outlives the process. Everything may fail. */
+/** Persistent storage for device state. Any of its operations may throw. */
 export type DevicesFile = {
 	readonly read: () => string;
 	readonly write: (text: string) => void;
 	readonly append: (text: string) => void;
 };
 
-/** Identifies the chat: another one at the same addresses has another message there. */
+/**
+ * A message that fingerprints the chat: a different chat at the same addresses has another one at that
+ * position.
+ */
 type KnownMessage = Pick<ChatMessage, 'position' | 'client' | 'at'>;
-/** A line of the file: all messages up to `sent` were sent to those who get new ones. */
+/** A record in the devices file: live devices have been sent every message up to `sent`. */
 type SentLine = {readonly sent: number; readonly knownMessage: KnownMessage};
-/** A line of the file. `sent`: null if it is infinite. */
+/** A device's record in the devices file. A null `sent` means Infinity. */
 type DeviceLine = readonly [
 	key: string,
 	rooms: ReadonlyArray<readonly [room: string, received: number, sent: number | null]>,
@@ -40,30 +48,31 @@ type DeviceLine = readonly [
 	note: string,
 ];
 
-/** More are forgotten, those first that were not here for the longest time. */
+/** Maximum number of devices remembered. The least recently connected are evicted first. */
 const maxRemembered = 10_000;
 const keptClients = 4;
-/** Rooms of a device. More are forgotten, those first that it has left first. */
+/** Maximum number of rooms remembered per device. The least recently used are evicted first. */
 const keptRooms = 100;
-/** Then the file is written anew, unless it was longer anyway. */
+/** The file is compacted once the appended text exceeds both this length and that of the last rewrite. */
 const maxAppendedLength = 1_048_576;
 
 /**
- * What each device has received, also after the gateway was killed. Just before something is sent, the file says so, and
- * afterwards that it has arrived. So nothing comes twice, and what may be missing is known. A line replaces earlier ones of
- * the same kind. Errors of the file are ignored: then people get the recent messages again.
+ * Tracks what each device has received, in a file that survives a crash of the gateway. Messages are recorded
+ * as sent just before sending and as received once acknowledged, so a crash causes no duplicates and any
+ * possible gap is known. Later records supersede earlier ones. File errors are ignored; at worst, recent
+ * messages are replayed.
  */
 export class Devices {
 	readonly #file: DevicesFile | undefined;
 	readonly #devices = new Map<string, Device>();
-	/** Lines in the file. */
+	/** The record last saved for each device. */
 	readonly #saved = new WeakMap<Device, string>();
-	/** Before that, the file must stay as it is. */
+	/** Whether `load` has finished. The file must not be written before then. */
 	#isLoaded = false;
-	/** Position 0 is in every chat. */
+	/** Starts at position 0, which matches any chat. */
 	#knownMessage: KnownMessage = {position: 0, client: '', at: 0};
 	#sent = 0;
-	/** Since the file was written anew; infinite if it has to be. */
+	/** Characters appended since the last rewrite; Infinity forces a rewrite. */
 	#appendedLength = Number.POSITIVE_INFINITY;
 	#writtenLength = 0;
 
@@ -72,8 +81,7 @@ export class Devices {
 	}
 
 	/**
-	 * The device of this name. Of several, it is the one that was here last, without those that are connected; of none, a new
-	 * one.
+	 * Returns the most up-to-date device with this name that is not in `connected`, creating one if necessary.
 	 */
 	get(name: string, connected: ReadonlySet<Device> = new Set()): Device {
 		const known = this.#named(name).filter(device => !connected.has(device));
@@ -87,7 +95,9 @@ export class Devices {
 		return device;
 	}
 
-	/** There are others of the same name, which may take its place later. */
+	/**
+	 * Whether several devices have this name, so that a reconnecting client could be matched to the wrong one.
+	 */
 	isAmbiguous(name: string): boolean {
 		return this.#named(name).length > 1;
 	}
@@ -96,10 +106,10 @@ export class Devices {
 		return [...this.#devices.values()].filter(({key}) => key.slice(0, key.lastIndexOf(' ')) === name);
 	}
 
-	/** Reads the file. Its content counts if `confirm` finds that it belongs to this chat. */
+	/** Loads the file. Its contents are discarded unless `confirm` verifies that they belong to this chat. */
 	async load(confirm: (knownMessage: KnownMessage) => Promise<boolean>): Promise<void> {
 		try {
-			// What follows the last end of a line is empty or incomplete.
+			// Drop the text after the last newline, which is either empty or a torn write.
 			const lines = this.#file?.read().split('\n').slice(0, -1) ?? [];
 			const devices = new Map<string, DeviceLine>();
 			let last: SentLine | undefined;
@@ -125,8 +135,8 @@ export class Devices {
 	}
 
 	/**
-	 * Everything up to `sent` is about to be sent. `message`: the last one that is not private, because the reader of a
-	 * private one may be away after a restart.
+	 * Records that everything up to `sent` is about to be sent. `message` becomes the chat's fingerprint. It
+	 * must be public, since the gateway may be unable to read a private message after a restart.
 	 */
 	setSent(sent: number, message?: ChatMessage): void {
 		this.#sent = sent;
@@ -142,7 +152,7 @@ export class Devices {
 		return `${JSON.stringify({sent: this.#sent, knownMessage: this.#knownMessage})}\n`;
 	}
 
-	/** Writes what has changed. */
+	/** Appends a record for each of these devices that has changed. */
 	save(devices: Iterable<Device>): void {
 		let text = '';
 		for (const device of devices) {
@@ -168,7 +178,7 @@ export class Devices {
 			this.#writtenLength = all.length;
 			this.#appendedLength = 0;
 		} catch {
-			// The last line may be incomplete.
+			// The failed write may have left a partial line, so rewrite the file next time.
 			this.#appendedLength = Number.POSITIVE_INFINITY;
 		}
 	}
@@ -179,18 +189,18 @@ const lastReceived = ({rooms}: Device): number =>
 
 function toLine({key, rooms, clients, note}: Device): string {
 	const positions = Array.from(rooms, ([room, {received, sent}]) => [room, received, sent] as const);
-	// An infinite number becomes null.
+	// JSON.stringify turns Infinity into null.
 	return `${JSON.stringify([key, positions, clients, note] satisfies DeviceLine)}\n`;
 }
 
-/** The entry of a room becomes the latest one. */
+/** Sets a room's entry and marks it most recently used, evicting the oldest entries beyond `keptRooms`. */
 export function setRoom<Value>(rooms: Map<string, Value>, room: string, value: Value): void {
 	rooms.delete(room);
 	rooms.set(room, value);
 	for (const key of rooms.keys()) if (rooms.size > keptRooms) rooms.delete(key);
 }
 
-/** The device writes as this client from now on. */
+/** Records a client id under which the device writes, keeping only the most recent ones. */
 export function addClient({clients}: Device, client: string): void {
 	if (!clients.includes(client)) clients.push(client);
 	if (clients.length > keptClients) clients.shift();

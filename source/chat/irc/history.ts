@@ -6,10 +6,10 @@ import {isPrivate, privately, roomOf} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 
 const pageMessages = 500;
-/** Many clients that return at once read the same pages. */
+/** Size of the LRU page cache. Clients that reconnect at the same time tend to read the same pages. */
 const keptPages = 20;
 
-/** The messages that were written before somebody joined or returned: from memory, and from the log in pages. */
+/** Reads past messages for replay: recent ones from memory, older ones from the log in pages. */
 export class History {
 	readonly #store: ClientStore;
 	readonly #pages = new Map<string, Promise<MessageRange>>();
@@ -18,40 +18,49 @@ export class History {
 		this.#store = store;
 	}
 
-	/** Everything after this position is in memory, so that whoever has read the log up to there can go on without a gap. */
+	/**
+	 * The position after which every message is in memory. A replay reads the log up to here, then continues in
+	 * memory.
+	 */
 	get #start(): number {
 		const [first] = this.#store.getSnapshot().entries;
 		return isUnloaded(first) ? first.position : 0;
 	}
 
-	/** Messages have lost their texts: what was read before has them. */
+	/** Clears the page cache, which may still contain the redacted texts. */
 	onRedacted(): void {
 		this.#pages.clear();
 	}
 
-	/** All messages after a position; undefined if the log has to be read first. */
+	/** Returns all messages after a position, or undefined if some of them are not in memory. */
 	latest(after: number): readonly ChatMessage[] | undefined {
 		if (after < this.#start) return undefined;
 		const {messages} = this.#store.getSnapshot();
 		return messages.slice(messages.findLastIndex(({position}) => position <= after) + 1);
 	}
 
-	/** Some of the messages of a room after a position. */
+	/** Reads the next page of a room's messages after a position from the log. */
 	async page(room: string, after: number): Promise<MessageRange> {
-		// Clients that have received nearly the same get the same page.
+		// Align pages, so that clients at nearby positions share a cache entry.
 		const first = after - (after % pageMessages);
 		const before = this.#start + 1;
 		const page = await this.#readPage({after: first, before, by: 1, limit: pageMessages, room, text: ''});
 		return {...page, messages: page.messages.filter(({position}) => position > after)};
 	}
 
-	/** Some of the messages after a position, up to another one, that the gateway may read now and not everybody. */
+	/**
+	 * Reads the next page of private messages in (`after`, `end`] that the gateway may currently read. Not
+	 * cached.
+	 */
 	privatePage(after: number, end: number): Promise<MessageRange> {
 		const before = end + 1;
 		return readAll(this.#store.read, {after, before, by: 1, limit: pageMessages, room: privately, text: ''});
 	}
 
-	/** The position after which there are the last `count` messages of a room, or all of them. */
+	/**
+	 * Returns the position just before the last `count` messages of a room, or before all of them if there are
+	 * fewer.
+	 */
 	async startOfLast(count: number, room: string): Promise<number> {
 		const start = this.#start;
 		const latest = this.latest(start)!.filter(message => !isPrivate(message) && roomOf(message) === room);
@@ -66,7 +75,7 @@ export class History {
 	#readPage(wanted: ReadRequest): Promise<MessageRange> {
 		const key = JSON.stringify(wanted);
 		const page = this.#pages.get(key) ?? readAll(this.#store.read, wanted);
-		// The pages that were used last are last.
+		// Reinsert the page to mark it most recently used.
 		this.#pages.delete(key);
 		this.#pages.set(key, page);
 		page.catch(() => this.#pages.delete(key));

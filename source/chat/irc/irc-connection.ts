@@ -11,56 +11,64 @@ import {type IrcLine, parseLine} from './line.ts';
 import {capabilities, maskOf, maxLineBytes, serverName, type TagOptions} from './messages.ts';
 import {Pings} from './pings.ts';
 
-/** What a connection needs from the gateway. */
+/** The gateway's interface for `IrcConnection`. */
 export type IrcHost = {
 	readonly accessLog: AccessLog;
-	/** Lines that are read of each client, after a burst of ten seconds. Whoever sends more would delay the others. */
+	/** Rate limit on each client's input lines, with a burst allowance of ten seconds. */
 	readonly linesPerSecond: number;
-	/** Clients need a password: the gateway can be reached from other machines. */
+	/** Whether clients need a password, which is the case when the gateway is reachable from other machines. */
 	readonly needsPassword: boolean;
-	/** How long output is gathered, because one write to each of very many connections costs too much. */
+	/** How long output is buffered. Coalescing writes saves system calls when there are many connections. */
 	readonly outputDelayMs: number;
-	/** How often clients that answer at once confirm new messages. */
+	/** Minimum interval between the pings with which fast clients acknowledge messages. */
 	readonly pingIntervalMs: number;
-	/** Whether a password says who somebody is. */
+	/** Whether a password is a well-formed identity or invitation. */
 	isPassword(password: string): boolean;
-	/** The log decides whether the nick is free. Also for another nick later. */
+	/**
+	 * Opens a chat session under a nick, at registration or on a nick change. The cluster decides if the nick
+	 * is free.
+	 */
 	open(connection: IrcConnection, nick: string): Promise<OpenFailure | undefined>;
 	readonly receipts: DeliveryReceipts;
-	/** Returns what to do when the client has received everything that was sent before. */
+	/** Called for each PING sent. Returns a callback to run once the client has received all earlier output. */
 	onPing(connection: IrcConnection): () => void;
-	/** The first line of a registered client, and all others. */
+	/** Called when the client completes registration. Its later commands go to `onCommand`. */
 	onRegistered(connection: IrcConnection): void;
 	onCommand(connection: IrcConnection, line: IrcLine): void;
 	onRenamed(connection: IrcConnection, from: string): void;
-	/** Called again when the connection has ended. */
+	/** Called on QUIT and again when the socket closes, so it must be idempotent. */
 	onClosed(connection: IrcConnection, reason?: string): void;
 };
 
-/** Of those that clients may send (IRCv3 message-tags). */
+/** Maximum size of the tags on a client's line (IRCv3 message-tags). */
 const maxTagBytes = 4096;
 const maxInputBytes = maxTagBytes + maxLineBytes;
-/** Unsent output of a client that does not read. */
+/** A client is disconnected when its unsent output exceeds this size. */
 const maxOutputBytes = 4_194_304;
-/** Messages that may wait for their results, and output that may wait to be sent. Then nothing more is read. */
+/**
+ * Backpressure: input is paused while this many messages await results, or while more than `maxUnreadBytes`
+ * are unsent.
+ */
 const maxPending = 20;
 const maxUnreadBytes = 65_536;
-/** Others have a turn after so many lines. */
+/** Number of lines handled before yielding to other connections. */
 const linesPerTurn = 20;
 const burstMs = 10_000;
-/** A longer answer counts as several lines. */
+/** For rate limiting, this many bytes of reply cost as much as one input line. */
 const answerBytes = 1000;
 const closeTimeoutMs = 5000;
 const maxPongDelayMs = 5000;
 export const registrationMs = 30_000;
 
-/** One connection of an IRC client: reads its lines, and registers it (RFC 2812, section 3.1). */
+/**
+ * An IRC client's connection. Parses input, buffers output and handles registration (RFC 2812, section 3.1).
+ */
 export class IrcConnection {
 	nick: string | null = null;
 	password: string | null = null;
-	/** What the client says about its user. */
+	/** The user name and real name from the USER command. */
 	names: Pick<Presence, 'userName' | 'realName'> = {};
-	/** The rooms that it has joined. */
+	/** The rooms that the client has joined. */
 	readonly rooms = new Set<string>();
 	readonly enabled = new Set<string>();
 	readonly socket: Socket;
@@ -68,28 +76,31 @@ export class IrcConnection {
 	#input: Buffer = Buffer.alloc(0);
 	#output: Buffer[] = [];
 	#outputBytes = 0;
-	/** What comes after the end is ignored. */
+	/** Whether the connection is closed or closing. Further input is then ignored. */
 	#isClosed = false;
-	/** Lines wait in the input. */
+	/** Whether reading is paused with unprocessed lines in `#input`. */
 	#isPaused = false;
-	/** The rest of a line that is too long is skipped. */
+	/** Whether the rest of an overlong line is being discarded. */
 	#isSkipping = false;
 	#wantedNick: string | null = null;
 	#hasUser = false;
 	#isNegotiating = false;
-	/** What has arrived of a SASL login in base64; null if none has begun. */
+	/** The base64 SASL payload received so far; null if no SASL exchange is in progress. */
 	#login: string | null = null;
 	#isOpening = false;
-	/** When it may send a whole burst again. */
+	/** The `performance.now()` time at which the rate limiter's token bucket will be full again. */
 	#restedAt = 0;
 	#pending = 0;
 	#pongs = '';
-	/** The name that its user gives this device, as in `alice@phone`. */
+	/** The device name chosen by the user, such as `phone` in `alice@phone`. */
 	deviceName: string | null = null;
 	readonly pings: Pings;
-	/** The client has closed it. If something was unread, the system of the client would have reset the connection. */
+	/**
+	 * Whether the client closed the connection cleanly (FIN). With unread data, its kernel would have sent a
+	 * reset.
+	 */
 	hasEnded = false;
-	/** Called once when the client has read what was sent, or has gone. */
+	/** Resolvers of the pending `drained()` promises. */
 	#onDrained: Array<() => void> = [];
 
 	constructor(socket: Socket, host: IrcHost) {
@@ -97,7 +108,8 @@ export class IrcConnection {
 		this.#host = host;
 		const {enabled} = this;
 		this.pings = new Pings({
-			// irssi and HexChat delay the lines of their users after a few answers. They know no tags.
+			// irssi and HexChat count PONGs against their own flood limit, which delays what the user types. They
+			// are recognized by negotiating capabilities but not message-tags.
 			get isQuick() {
 				return enabled.size === 0 || enabled.has('message-tags');
 			},
@@ -122,7 +134,7 @@ export class IrcConnection {
 			this.hasEnded = true;
 		});
 		socket.on('close', () => {
-			// Lines of a client that has gone may still wait here.
+			// Stop processing any buffered input from the disconnected client.
 			this.#isClosed = true;
 			this.#checkDrained();
 			this.pings.onClosed();
@@ -142,7 +154,7 @@ export class IrcConnection {
 		return {hasTime: this.enabled.has('server-time'), hasIds: this.enabled.has('message-tags')};
 	}
 
-	/** Sends whole lines, a little later. Very many connections can share a buffer. */
+	/** Queues complete lines for the next flush. Buffers are not copied, so many connections can share one. */
 	write(lines: string | Buffer): void {
 		if (lines.length === 0 || this.#isClosed) return;
 		if (this.#output.length === 0) {
@@ -156,18 +168,18 @@ export class IrcConnection {
 		this.#outputBytes += bytes.length;
 	}
 
-	/** Sends messages of the chat. The client is asked later whether it has received them. */
+	/** Sends chat messages and schedules a ping to confirm that they arrived. */
 	deliver(lines: string | Buffer): void {
 		if (lines.length > 0) this.pings.onMessages();
 		this.write(lines);
 	}
 
-	/** Output that the client has not read, as far as this process knows. */
+	/** Bytes of output buffered in this process, excluding the kernel's send queue. */
 	get unreadBytes(): number {
 		return this.#outputBytes + this.socket.writableLength;
 	}
 
-	/** Resolves when the client has read most of what was sent, or has gone. */
+	/** Resolves when the buffered output has dropped to `maxUnreadBytes` or the connection has closed. */
 	drained(): Promise<void> {
 		return new Promise(resolve => {
 			this.#onDrained.push(resolve);
@@ -180,7 +192,7 @@ export class IrcConnection {
 		for (const resolve of this.#onDrained.splice(0)) resolve();
 	}
 
-	/** A line from the server. */
+	/** Sends a line with the server's prefix. */
 	send(line: string): void {
 		this.write(`:${serverName} ${line}\r\n`);
 	}
@@ -203,14 +215,14 @@ export class IrcConnection {
 		setTimeout(() => this.socket.destroy(), closeTimeoutMs).unref();
 	}
 
-	/** Closes the connection for a reason that the operator should know. */
+	/** Closes the connection and records the reason in the access log. */
 	refuse(reason: string): void {
 		if (this.#isClosed) return;
 		this.#host.accessLog.refuse(this.socket.remoteAddress ?? '', reason);
 		this.close(reason);
 	}
 
-	/** A message waits for its result. */
+	/** Counts a request as pending until the matching `endMessage` call. */
 	beginMessage(): void {
 		this.#pending++;
 	}
@@ -221,7 +233,10 @@ export class IrcConnection {
 		this.#readOn();
 	}
 
-	/** Clients expect that what they sent before a ping is done. They also close a connection that does not answer. */
+	/**
+	 * Answers a PING once pending messages have completed, since clients use it as a barrier. The wait is
+	 * capped, because clients drop connections that do not answer.
+	 */
 	#onPing(token: string): void {
 		this.#pongs += `:${serverName} PONG ${serverName} :${token}\r\n`;
 		if (this.#pending === 0) this.#sendPongs();
@@ -246,9 +261,9 @@ export class IrcConnection {
 		this.#readOn();
 	}
 
-	/** To be called at intervals. */
+	/** Sends a keepalive ping if one is due. Call periodically. */
 	tick(): void {
-		// What the client says waits here.
+		// Buffered input counts as a sign of life while reading is paused.
 		if (this.#isPaused) this.pings.onHeard();
 		this.pings.tick();
 	}
@@ -260,17 +275,19 @@ export class IrcConnection {
 		this.#readLines();
 	}
 
-	/** Many clients join at once. They are registered as soon as the log has decided about the nick. */
+	/**
+	 * Whether input must wait for a nick decision, for pending messages or for the client to read its output.
+	 */
 	get #isBusy(): boolean {
 		return this.#isOpening || this.#pending >= maxPending || this.unreadBytes > maxUnreadBytes;
 	}
 
-	/** How long it has to wait after too many lines. */
+	/** Time until the rate limit allows another line; zero or negative if it does now. */
 	get #waitMs(): number {
 		return this.#restedAt - performance.now() - burstMs;
 	}
 
-	/** Reads what has waited, if nothing else is in the way. */
+	/** Resumes reading paused input, unless backpressure or the rate limit still applies. */
 	#readOn(): void {
 		if (!this.#isPaused || this.#isBusy || this.#isClosed || this.#waitMs > 0) return;
 		this.#isPaused = false;
@@ -330,7 +347,7 @@ export class IrcConnection {
 	}
 
 	readonly #handlers: Readonly<Record<string, (parameters: readonly string[]) => void>> = {
-		// A browser can be made to send a page's text to a port of its machine.
+		// Block cross-protocol attacks, in which a web page makes a browser POST IRC commands to a local port.
 		POST: () => this.refuse('this is no web server'),
 		CAP: parameters => this.#onCapability(parameters),
 		AUTHENTICATE: ([text = '']) => this.#onAuthenticate(text),
@@ -338,7 +355,7 @@ export class IrcConnection {
 			if (this.isRegistered) this.reply('462', ':you are registered already');
 			else if (password === undefined) this.reply('461', 'PASS :not enough parameters');
 			else {
-				// Some clients send the name of the user first.
+				// Some clients send `user:password`.
 				const end = password.lastIndexOf(':');
 				this.#setDevice(password.slice(0, Math.max(0, end)));
 				this.password = password.slice(end + 1);
@@ -371,14 +388,14 @@ export class IrcConnection {
 		},
 	};
 
-	/** Takes the device from a name like `alice@phone`, as soju and Ergo do, and returns the name of the user. */
+	/** Extracts the device from a name like `alice@phone`, as soju and Ergo do, and returns the user part. */
 	#setDevice(name: string): string {
 		const [, user = name, device] = /^([^@]*)@([\w.-]{1,32})$/.exec(name) ?? [];
 		if (device !== undefined) this.deviceName = device.toLowerCase();
 		return user;
 	}
 
-	/** IRCv3 capability negotiation. */
+	/** Handles IRCv3 capability negotiation. */
 	#onCapability([subcommand = '', ...rest]: readonly string[]): void {
 		const wanted = rest.at(-1)?.split(' ').filter(Boolean) ?? [];
 		const answer = (kind: string, names: Iterable<string>) =>
@@ -386,7 +403,7 @@ export class IrcConnection {
 		switch (subcommand.toUpperCase()) {
 			case 'LS':
 				this.#isNegotiating = !this.isRegistered;
-				// Since version 302 of the negotiation, capabilities have values.
+				// Capabilities can carry values from CAP version 302 on.
 				answer(
 					'LS',
 					Number(rest[0]) >= 302
@@ -416,7 +433,7 @@ export class IrcConnection {
 		}
 	}
 
-	/** SASL PLAIN (RFC 4616): the password is the word of an identity, or an invitation. */
+	/** Handles SASL PLAIN (RFC 4616). The password is either an identity's secret or an invitation. */
 	#onAuthenticate(text: string): void {
 		const received = this.#login;
 		this.#login = null;
@@ -432,7 +449,7 @@ export class IrcConnection {
 			}
 		} else if (text.length > saslPartLength || received.length > maxLoginLength)
 			this.reply('905', ':the line is too long');
-		// An invitation is longer than one part. A shorter part, or `+`, ends the login.
+		// An invitation spans several 400-byte chunks. A shorter chunk, or `+`, ends the payload.
 		else if (text.length === saslPartLength) this.#login = received + text;
 		else {
 			const login = text === '+' ? received : received + text;

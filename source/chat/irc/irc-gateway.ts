@@ -28,45 +28,55 @@ import {SharedLines} from './shared-lines.ts';
 
 export type IrcGatewayOptions = {
 	readonly cluster: ClusterConfig;
-	/** Of the gateway, and of IRC clients without a password whose nicks belong to this person. */
+	/**
+	 * The gateway's own credentials, also used for passwordless clients whose nick belongs to the gateway's
+	 * owner.
+	 */
 	readonly credentials: Credentials;
-	/** Belongs to the user of the gateway, also before it was used. */
+	/** The nick of the gateway's owner, reserved for them even before its first use. */
 	readonly nick?: string;
-	/** For connections from other machines, which then need a password: key and certificate in PEM. */
+	/** TLS key and certificate in PEM format, for serving other machines. If set, clients need a password. */
 	readonly certificate?: {readonly key: string; readonly cert: string} | undefined;
 	readonly devicesFile?: DevicesFile;
-	/** See ClientOptions. */
+	/** See `ClientOptions.onReplicas`. */
 	readonly onReplicas?: ClientOptions['onReplicas'];
 	/** Called when the replicas refuse the gateway, for example because the chat was restored from a backup. */
 	readonly onDenied?: (reason: string) => void;
-	/** See ClientOptions. */
+	/** See `ClientOptions.readTimeoutMs`. */
 	readonly readTimeoutMs?: number;
 	readonly linesPerSecond?: number;
-	/** Most messages of a room that a client gets after it was away. It is told how many are left out. Default 100,000. */
+	/**
+	 * Maximum number of missed messages replayed per room; the client is told how many were skipped. Default
+	 * 100,000.
+	 */
 	readonly maxMissed?: number;
-	/** Writes a line for the operator. */
+	/** Writes a line to the operator's log. */
 	readonly log: (line: string) => void;
 };
 
 const maxConnections = 5000;
-/** The oldest makes room for another one. */
+/** Maximum connections per person. Exceeding it closes that person's oldest connection. */
 const maxPerPerson = 20;
-/** Connections that are not registered yet. */
+/** Maximum number of connections that have not registered yet. */
 const maxUnregistered = 1000;
-/** At the end of the chat there may be private messages. One for all is needed, which identifies the chat. */
+/**
+ * Number of recent messages fetched at startup: enough to include a public one, which fingerprints the chat.
+ */
 const subscribedMessages = 100;
-/** A replica that has just started may be behind for this time. */
+/** How long to wait for a freshly started replica to catch up. */
 const maxBehindMs = 10_000;
 const presenceIntervalMs = 1000;
-/** When the gateway stops, it waits for the clients to confirm what they have received. */
+/** How long shutdown waits for clients to acknowledge the messages they were sent. */
 const maxConfirmMs = 2000;
-/** A client whose nick is not decided after this time is told why. */
+/** If a nick is still undecided after this time, the client is told the reason for the delay. */
 const explainAfterMs = 2000;
 
 const ambiguous =
 	'another client of yours looks like this one: name both, or one may miss messages after a break (docs/irc.md, Devices)';
 
-/** A server for IRC clients, which are clients of the cluster through it. All share one connection to a replica. */
+/**
+ * An IRC server that bridges IRC clients to the cluster, multiplexing them over one connection to a replica.
+ */
 export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	readonly people = new People();
 	readonly needsPassword: boolean;
@@ -81,16 +91,16 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	readonly receipts = new DeliveryReceipts();
 	readonly #unregistered = new SharedPlaces(maxUnregistered);
 	readonly #registered = new SharedPlaces(maxConnections - maxUnregistered);
-	/** Of those who have logged in. */
+	/** The delivery state of each logged-in connection. */
 	readonly #deliveries = new Map<IrcConnection, Delivery>();
 	readonly #presenceTimer: NodeJS.Timeout;
-	/** Without a password, by the nick that the log decides about now, and the device. */
+	/** Passwordless connections whose nick is being decided, keyed by nick and device name. */
 	readonly #opening = new Map<string, IrcConnection>();
 	readonly history: History;
 	readonly #devices: Devices;
-	/** The last position when the state of the connection has changed. */
+	/** The last log position known when the connection to the cluster last changed state. */
 	#reportedPosition = 0;
-	/** Resolves when the devices are known, and the chat up to what they have received. Nobody is let in earlier. */
+	/** Resolves once the devices file is loaded and the gateway has caught up with it. Logins wait for this. */
 	#ready: Promise<void> | undefined;
 
 	constructor(options: IrcGatewayOptions) {
@@ -134,10 +144,10 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		this.#presenceTimer = setInterval(() => this.#updatePeople(), presenceIntervalMs);
 	}
 
-	/** Resolves with the port. Rejects if it is in use. */
+	/** Starts listening and resolves with the bound port. Rejects if the port is in use. */
 	async listen(host: string, port: number): Promise<number> {
 		await once(this.#server.listen(port, host), 'listening');
-		// Such as too many open files for one more connection. The others go on.
+		// Ignore accept errors such as EMFILE; existing connections are unaffected.
 		this.#server.on('error', () => {});
 		return (this.#server.address() as AddressInfo).port;
 	}
@@ -148,14 +158,14 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		const confirmed = Array.from(this.#deliveries.keys(), ({pings}) => pings.confirmed());
 		await Promise.race([Promise.all(confirmed), sleep(maxConfirmMs, undefined, {ref: false})]);
 		for (const [{pings}, delivery] of this.#deliveries) delivery.close(!pings.isAnswering);
-		// First, so that IRC clients are told which of their messages may be lost.
+		// Close the cluster client first, so that IRC clients still learn which of their messages may be lost.
 		this.#client.close('the gateway stops');
 		for (const connection of this.#connections) connection.close('the gateway stops');
 	}
 
 	/**
-	 * After somebody has logged in for the first time, because then the replica has everything that was decided earlier. What
-	 * is old by then is no new message for anybody.
+	 * Catches up with the log and loads the devices file. Runs after the first login, which proves that the
+	 * replica has every earlier decision. Messages up to that point are never delivered as live ones.
 	 */
 	async #getReady(): Promise<void> {
 		const {store} = this.#client;
@@ -178,7 +188,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	}
 
 	isLate({at, position}: ChatMessage): boolean {
-		// Clocks may differ, but what follows this position comes at once.
+		// Clocks may be skewed, so trust the timestamp only for messages that predate the last reconnect.
 		return position <= this.#reportedPosition && Date.now() - at > lateMs;
 	}
 
@@ -207,7 +217,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		if (!own) {
 			const earlier = this.#opening.get(device);
 			if (earlier?.isRegistered) return {reason: '', denial: 'nameTaken'};
-			// Without a quorum it waits, and may belong to a client that has gone and connects again.
+			// Without a quorum the earlier attempt is still waiting, probably for a client that has since
+			// reconnected.
 			earlier?.close('another client wants this nick');
 			this.#opening.set(device, connection);
 		}
@@ -219,7 +230,10 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		return failure;
 	}
 
-	/** Whether no other person uses this nick in an IRC client. Without a password, those who name their devices are one. */
+	/**
+	 * Whether no other person is using this nick on the gateway. Passwordless clients with distinct device
+	 * names count as one person.
+	 */
 	async #isFree(connection: IrcConnection, key: string, own: Credentials | undefined): Promise<boolean> {
 		const isRival = ([other, {speaker}]: readonly [IrcConnection, Delivery]) =>
 			other !== connection &&
@@ -228,13 +242,13 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 				? speaker.person !== personIdOf(own.identity.publicKey)
 				: connection.deviceName === null || connection.deviceName === other.deviceName);
 		const rivals = [...this.#deliveries].filter(isRival);
-		// Nobody ends the connection of somebody who has another password.
+		// A login with a password never displaces a person who has a different password.
 		if (own) return rivals.length === 0;
 		const haveGone = await Promise.all(rivals.map(([other]) => this.#hasGone(other)));
 		return haveGone.every(Boolean);
 	}
 
-	/** A connection that is dead gives way. Nobody else may have noticed yet. */
+	/** Pings a connection and closes it if there is no answer. Returns whether it was dead. */
 	async #hasGone(connection: IrcConnection): Promise<boolean> {
 		if (await connection.pings.answers()) return false;
 		this.onClosed(connection);
@@ -243,8 +257,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	}
 
 	/**
-	 * Two clients that are connected at the same time are two devices, also if their users have not named them. Otherwise a
-	 * device is known by the nick, the name of the user and what the program can do.
+	 * Matches a connection to a device and creates its delivery. An unnamed device is identified by its nick,
+	 * user name and capabilities. Clients that are connected at the same time always get separate devices.
 	 */
 	async #addDelivery(connection: IrcConnection, speaker: Speaker, nick: string): Promise<void> {
 		this.#ready ??= this.#getReady();
@@ -262,7 +276,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 				return;
 			}
 
-			// If it has, somebody else may have taken its place meanwhile.
+			// If the old connection was dead, look the device up again, since another client may have claimed it
+			// meanwhile.
 			if (!(await this.#hasGone(other))) connected.add(device);
 		}
 	}
@@ -270,7 +285,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	#setDelivery(connection: IrcConnection, delivery: Delivery): void {
 		const earlier = this.#deliveries.get(connection);
 		if (earlier) delivery.continueFrom(earlier);
-		// It may have ended in the meantime.
+		// The connection may have closed while the login was in progress.
 		if (this.#connections.has(connection)) this.#deliveries.set(connection, delivery);
 		else this.#retire(delivery.speaker.session);
 	}
@@ -288,11 +303,14 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		const delivery = this.#deliveries.get(connection);
 		const speaker = delivery?.speaker;
 		if (speaker && own) return speaker.session.open(nick);
-		// Another nick has another session, whose messages come after those that wait in this one.
+		// The new nick gets a new session. Wait for the old session's pending messages first, to preserve their
+		// order.
 		await speaker?.session.open();
-		// The nick may belong to the user of the gateway, who needs no password here.
+		// Without a password, try the identity derived from the nick as well as the gateway owner's, who may own
+		// the nick.
 		const {word} = this.#credentials.identity;
-		// The user of the gateway may have the right to write by the secret of the cluster alone.
+		// Undefined selects the gateway's own credentials, whose write access may rest on the cluster secret
+		// alone.
 		const candidates = own
 			? [own.identity.word === word ? undefined : own]
 			: [credentialsOfNick(word, nick), undefined];
@@ -300,7 +318,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		let failure: OpenFailure | undefined;
 		for (const credentials of candidates) {
 			const session = this.#client.session(nick, {credentials});
-			// A client that connects again and again without a quorum leaves no sessions behind.
+			// Remove the session on disconnect, so that repeated reconnects without a quorum do not leak sessions.
 			const onClose = () => this.#client.remove(session);
 			connection.socket.once('close', onClose);
 			failure = await session.open();
@@ -313,7 +331,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 				else await this.#addDelivery(connection, next, nick);
 				if (speaker) this.#retire(speaker.session);
 			} else this.#client.remove(session);
-			// A client that is refused for another reason must not become the user of the gateway.
+			// Fall back only if the nick is taken. Any other refusal must not let the client act as the gateway's
+			// owner.
 			if (failure?.denial !== 'nameTaken') break;
 		}
 
@@ -366,7 +385,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		const {nick, rooms} = connection;
 		if (nick === null) return;
 		const hasLeft = reason !== undefined || connection.hasEnded;
-		// Its end may also arrive late, after a network was away.
+		// A clean close can also arrive after a network outage, so treat an unanswered ping as a lost connection.
 		delivery.close(!hasLeft || !connection.pings.isAnswering);
 		const other = this.#clientsOf(nick)[0];
 		if (other) {
@@ -410,7 +429,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		this.onPresenceChanged(connection);
 	}
 
-	/** Whoever is connected several times is in the rooms of all these clients. */
+	/** Updates a nick's presence. A nick with several connections is in the union of their rooms. */
 	onPresenceChanged({names, nick}: IrcConnection, away?: string | null): void {
 		const before = this.people.get(nick!)?.away ?? null;
 		const rooms = new Set(this.#clientsOf(nick!).flatMap(each => [...each.rooms]));
@@ -430,18 +449,18 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			if (people.includes(speaker.person)) connection.close('you may not read this chat any more');
 	}
 
-	/** What was said last is still on its way. */
+	/** Removes a session once its pending messages have been decided. */
 	#retire(session: Session): void {
 		void session.open().then(() => this.#client.remove(session));
 	}
 
-	/** To this connection, and to all who share a room with it. */
+	/** Sends a line to a connection and to every client that shares a room with it. */
 	#broadcastAs(connection: IrcConnection, line: string): void {
 		if (connection.rooms.size === 0) connection.write(line);
 		else this.broadcast(connection.rooms, line);
 	}
 
-	/** Tells IRC clients who has come and gone elsewhere, and the replicas who is here. */
+	/** Announces remote joins and parts to IRC clients, and reports this gateway's users to the cluster. */
 	#updatePeople(): void {
 		const {people} = this.#client.store.getSnapshot();
 		for (const {hasLeft, joined, mask, parted} of this.people.update(people ?? [], performance.now())) {
@@ -461,7 +480,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		for (const message of messages.filter(isPrivate))
 			for (const delivery of this.#deliveries.values()) delivery.sendPrivate(message);
 		for (const [room, group] of Map.groupBy(publicMessages, roomOf)) this.#sendToRoom(room, group);
-		// Last, because connections write to their sockets in the next turn: a kill in between loses these messages.
+		// Record this as late as possible. Sockets are flushed on a later tick, and a crash in between loses
+		// these messages.
 		this.#devices.setSent(this.position, publicMessages.at(-1));
 	}
 

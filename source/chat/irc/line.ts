@@ -1,11 +1,11 @@
-/** A line of a client (RFC 1459, section 2.3.1), without its tags and prefix, which servers ignore. */
+/** A parsed line from an IRC client (RFC 1459, section 2.3.1), without its tags and prefix. */
 export type IrcLine = {readonly command: string; readonly parameters: readonly string[]};
 
-/** Colors and styles of IRC clients, which the chat does not have: \x03 and \x04 are followed by colors. */
+/** Matches IRC formatting codes, which the chat does not support. \x03 and \x04 take color arguments. */
 const formatting =
 	/\u0003(?:\d{1,2}(?:,\d{1,2})?)?|\u0004(?:[\da-f]{6}(?:,[\da-f]{6})?)?|[\u0002\u000f\u0011\u0016\u001d-\u001f]/gi;
 
-/** Parses a line without its end. Returns undefined if it has no command. */
+/** Parses a line without its terminator. Returns undefined if it has no command. */
 export function parseLine(line: string): IrcLine | undefined {
 	const [head = '', ...trailing] = line
 		.replace(formatting, '')
@@ -19,7 +19,7 @@ export function parseLine(line: string): IrcLine | undefined {
 	};
 }
 
-/** Splits a text into parts of at most `maxBytes` of UTF-8, between words where that is possible. Loses nothing. */
+/** Splits text losslessly into parts of at most `maxBytes` of UTF-8, at word boundaries where possible. */
 export function splitText(text: string, maxBytes: number): readonly string[] {
 	const parts: string[] = [];
 	let rest = text;

@@ -4,12 +4,15 @@ import {createIdentity} from '../protocol/identity.ts';
 import {isWord} from '../protocol/nonce.ts';
 import {toRoomName} from '../state/rooms.ts';
 
-/** Before the word of an invitation. Many clients cut off a whole one, which has the addresses of the replicas, too. */
+/**
+ * Prefix of the short form of an invitation. Many clients truncate the full form, which includes the
+ * replicas' addresses.
+ */
 const shortPrefix = 'invitation-';
 
 /**
- * Who somebody is by the password of an IRC client: the word of an identity, or an invitation, which is the password
- * from then on. Undefined if it is neither.
+ * Derives credentials from an IRC password, which is either an identity's secret or an invitation. An
+ * invitation remains its user's password after the first login. Returns undefined for anything else.
  */
 export function credentialsOfPassword(password: string): Credentials | undefined {
 	if (isWord(password)) return {identity: createIdentity(password)};
@@ -27,10 +30,12 @@ function wordOf(invitation: string): string | undefined {
 	}
 }
 
-/** The password for IRC clients of whoever has this invitation. */
+/** Returns the short IRC password for an invitation token. */
 export const shortPasswordOf = (word: string): string => `${shortPrefix}${word}`;
 
-/** Somebody without a password, who is the same person each time. `word`: that of the gateway's own identity. */
+/**
+ * Derives a stable identity for a passwordless client from its nick and the gateway's identity secret `word`.
+ */
 export const credentialsOfNick = (word: string, nick: string): Credentials => ({
 	identity: createIdentity(deriveWord('nick', word, toRoomName(nick))),
 });

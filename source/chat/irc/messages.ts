@@ -4,7 +4,7 @@ import type {ChatMessage} from '../state/types.ts';
 import {splitText} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';
 
-/** What clients may ask for (IRCv3). */
+/** The IRCv3 capabilities that clients may request. */
 export const capabilities = [
 	'server-time',
 	'message-tags',
@@ -19,15 +19,17 @@ export const capabilities = [
 
 export const serverName = 'paxos-chat';
 
-/** Longest line with its end, in bytes. Tags have a limit of their own. */
+/** Maximum line length in bytes, including CRLF but excluding tags. */
 export const maxLineBytes = 512;
 
 export const maskOf = (nick: string, userName = nick): string => `${nick}!${userName}@${serverName}`;
 
-/** What clients that have asked for them get before each message (IRCv3 server-time and message-tags). */
+/** The tags that a client has negotiated: `time` (IRCv3 server-time) and `msgid` (message-tags). */
 export type TagOptions = {readonly hasTime: boolean; readonly hasIds: boolean};
 
-/** A message of the chat as lines, each with its end: one for each of its rows, and more if a row is too long. */
+/**
+ * Formats a chat message as CRLF-terminated IRC lines: one per line of text, or more if a line is too long.
+ */
 export function toLines(message: ChatMessage, tags: TagOptions, mask: string): string {
 	const {nick, target, text} = message;
 	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags);
@@ -38,8 +40,8 @@ export function toLines(message: ChatMessage, tags: TagOptions, mask: string): s
 }
 
 /**
- * An old message as lines. They change neither topics nor rooms. A client that knows no times gets notices that begin
- * with the time, because programs must not answer notices.
+ * Formats a past message as IRC lines, rendering topic changes and invitations as text. Clients without batch
+ * or server-time support get timestamped notices, which bots must not answer.
  */
 export function toHistoryLines(
 	message: ChatMessage,
@@ -83,7 +85,7 @@ function formatLines(
 const nameOf = (message: ChatMessage): string =>
 	isPrivate(message) ? safeNick(roomOf(message).slice(1)) : safeLine(roomOf(message));
 
-/** The screens write actions like this. */
+/** Returns the prefix that marks a chat message as an action (`/me`). */
 const actionOf = (nick: string): string => `* ${nick} `;
 
 /**
@@ -96,7 +98,7 @@ const reservedMaskBytes = maskOf('n'.repeat(reservedNickBytes)).length;
 /** Splits a message into PRIVMSG or NOTICE commands. With a `label` before each, actions are plain text. */
 function toTextCommands(message: ChatMessage, mask: string, label = ''): readonly string[] {
 	const {nick, target} = message;
-	// It is empty if an administrator has removed it.
+	// A redacted message has empty text.
 	const text = message.text || '(removed)';
 	const action = actionOf(nick);
 	const isAction = label === '' && text.startsWith(action);
@@ -114,11 +116,13 @@ function toTextCommands(message: ChatMessage, mask: string, label = ''): readonl
 		.map(part => `${command} ${name} :${open}${part === '' ? ' ' : part}${close}`);
 }
 
-/** Private messages, so that they reach everybody. */
+/**
+ * Returns the text of an INVITE, which is sent as a private message so that it also reaches non-IRC clients.
+ */
 export const invitationTo = (nick: string, room: string): string => `* ${nick} invites you to ${room}`;
 const invitation = /^\* \S+ invites you to (#\S+)$/;
 
-/** The text of a PRIVMSG as it is said in the chat. Undefined for requests of clients to each other (CTCP). */
+/** Converts a PRIVMSG body to chat text. Returns undefined for CTCP requests other than ACTION. */
 export function toText(nick: string, text: string): string | undefined {
 	const action = /^\u0001ACTION (.*?)\u0001?$/s.exec(text)?.[1];
 	if (action !== undefined) return `* ${nick} ${action}`;

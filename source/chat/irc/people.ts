@@ -2,36 +2,38 @@ import type {Presence} from '../protocol/events.ts';
 import {toRoomName} from '../state/rooms.ts';
 import {maskOf} from './messages.ts';
 
-/** A change that IRC clients are told, if they share a room with this person. */
+/** A change in a person's rooms, announced to the IRC clients in those rooms. */
 export type PeopleChange = {
 	readonly nick: string;
 	readonly joined: readonly string[];
 	readonly parted: readonly string[];
-	/** In no room any more. */
+	/** Whether the person has gone offline. */
 	readonly hasLeft: boolean;
 	/** See `People.maskOf`. */
 	readonly mask: string;
 };
 
-/** Those who have left this gateway are still in the list of the replicas for a while. */
+/**
+ * How long to ignore the cluster's presence entry for a user who has left this gateway, since that list lags.
+ */
 const leavingMs = 5000;
 const maxEarlier = 1000;
 
 /**
- * Who is in which room, as IRC clients know it. What people of this gateway do is known at once. Others are known from
- * the list of the replicas, which also has the people of this gateway, a little later.
+ * Tracks who is in which room, as seen by IRC clients. Changes by this gateway's users apply immediately;
+ * everyone else comes from the cluster's presence list, which lags slightly.
  */
 export class People {
-	/** By nick in small letters. */
+	/** Everyone online, keyed by lowercase nick. */
 	readonly #people = new Map<string, Presence>();
-	/** Nicks of people of this gateway; and of those who have left it, with the time. */
+	/** This gateway's users by lowercase nick: null while connected, otherwise the time at which they left. */
 	readonly #own = new Map<string, number | null>();
-	/** Those who have left, or have another nick, the latest last. */
+	/** The WHOWAS history: people who have left or changed their nick, oldest first. */
 	readonly #earlier: Array<Presence & {readonly leftAt: Date}> = [];
 	#maxOwn = 0;
 	#maxAll = 0;
 
-	/** Everybody, or those in a room. */
+	/** Returns the people in a room, or everyone if no room is given. */
 	in(room?: string): readonly Presence[] {
 		const people = [...this.#people.values()];
 		return room === undefined ? people : people.filter(({rooms}) => rooms.includes(room));
@@ -41,37 +43,37 @@ export class People {
 		return this.#people.get(toRoomName(nick));
 	}
 
-	/** The people who had this nick earlier, the latest first. */
+	/** Returns the previous users of a nick, most recent first. */
 	earlier(nick: string): ReadonlyArray<Presence & {readonly leftAt: Date}> {
 		const key = toRoomName(nick);
 		return this.#earlier.filter(each => toRoomName(each.nick) === key).reverse();
 	}
 
-	/** What IRC clients call somebody (RFC 2812, section 2.3.1). */
+	/** Returns a nick's `nick!user@host` prefix (RFC 2812, section 2.3.1). */
 	maskOf(nick: string): string {
 		return maskOf(nick, this.get(nick)?.userName);
 	}
 
-	/** Those of this gateway, to be told to the replicas. */
+	/** This gateway's users, as reported to the cluster. */
 	get own(): readonly Presence[] {
 		return this.in().filter(({nick}) => this.#own.get(toRoomName(nick)) === null);
 	}
 
-	/** Somebody of this gateway. */
+	/** Adds or updates a user of this gateway. */
 	set(presence: Presence): void {
 		const key = toRoomName(presence.nick);
 		this.#own.set(key, null);
 		this.#people.set(key, presence);
 	}
 
-	/** Somebody of this gateway has left, or has another nick. */
+	/** Removes a user of this gateway who has left or changed their nick. */
 	remove(nick: string, now: number): void {
 		const key = toRoomName(nick);
 		this.#own.set(key, now);
 		this.#forget(key);
 	}
 
-	/** Takes the list of the replicas, and returns what has changed. To be called at intervals. */
+	/** Applies the cluster's presence list and returns the changes. Call periodically. */
 	update(list: readonly Presence[], now: number): PeopleChange[] {
 		for (const [key, leftAt] of this.#own)
 			if (leftAt !== null && now - leftAt > leavingMs) this.#own.delete(key);
@@ -102,7 +104,7 @@ export class People {
 		if (this.#earlier.length > maxEarlier) this.#earlier.shift();
 	}
 
-	/** The numbers of people of this gateway and of all, with the largest that were seen. */
+	/** Returns the local and cluster-wide user counts, and updates their peaks. */
 	count() {
 		const [own, all] = [this.own.length, this.#people.size];
 		this.#maxOwn = Math.max(this.#maxOwn, own);

@@ -1,28 +1,30 @@
 import {setTimeout as sleep} from 'node:timers/promises';
 
 /**
- * A client that gets nothing is asked after this time, too: it may have gone. If not, what it has of quiet rooms moves on, so
- * that nobody searches a long log for it later.
+ * Keepalive interval for idle clients. The answers also advance a client's position in quiet rooms, which
+ * avoids a long log scan when it reconnects.
  */
 const idleMs = 120_000;
-/** A client that is there answers sooner. */
+/** A client that takes longer than this to answer a ping is presumed dead. */
 const answerMs = 2000;
-/** Clients that count their answers confirm messages at this interval. */
+/** Minimum ping interval for clients that count PONGs against their flood limit. */
 const slowIntervalMs = 3000;
-/** Old messages that may be unconfirmed before more of them follow. */
+/** Flow control window for a replay: the maximum number of unacknowledged messages. */
 const unconfirmedMessages = 50;
-/** Answers that take longer count as this long. */
+/** Upper bound on the round-trip time estimate. */
 const maxUsualMs = 100;
 
 export type PingsHost = {
-	/** Answers to pings cost the client nothing. Others are asked seldom. */
+	/** Whether the client can be pinged frequently, because PONGs do not count against its flood limit. */
 	readonly isQuick: boolean;
-	/** Between two pings for new messages, if answers cost nothing. */
+	/** Returns the minimum ping interval for clients that can be pinged frequently. */
 	readonly quickIntervalMs: () => number;
 	readonly send: (token: string) => void;
-	/** Called for each ping. Returns what to do when the client has received everything before it. */
+	/** Called for each ping. Returns a callback to run once the client has received all earlier output. */
 	readonly onPing: () => () => void;
-	/** Messages are about to be sent to a client that is asked seldom. */
+	/**
+	 * Requests a TCP-level delivery receipt. Called before sending messages to a client that is rarely pinged.
+	 */
 	readonly awaitReceipt: () => void;
 };
 
@@ -30,44 +32,44 @@ type Ping = {
 	readonly token: string;
 	readonly at: number;
 	readonly onAnswer: () => void;
-	/** Resolved when it is answered, or the connection ends. */
+	/** Resolved when the ping is answered or the connection closes. */
 	readonly answer: PromiseWithResolvers<void>;
 };
 
 /**
- * Pings for one client: they show whether it is still there, and which messages it has received. What is sent to a dead
- * connection is lost without an error.
+ * Uses PING and PONG to detect whether a client is alive and which messages it has received, since writes to
+ * a dead connection are lost silently.
  *
- * Nobody is disconnected for not answering. While a network is away, the lines of the client wait in its system, and a
- * program that was stopped has not read yet what has arrived. With an unanswered ping under way, the system of this
- * machine closes dead connections, Linux after about 15 minutes.
+ * Clients are never disconnected for not answering: during a network outage their input waits in their
+ * kernel, and a suspended client has yet to read its output. An unacknowledged ping makes the local kernel
+ * close a dead connection eventually, on Linux after about 15 minutes.
  */
 export class Pings {
 	readonly #host: PingsHost;
 	#isClosed = false;
 	#count = 0;
-	/** Those without an answer. */
+	/** The unanswered pings, oldest first. */
 	#asked: Ping[] = [];
 	#askedAt = Number.NEGATIVE_INFINITY;
-	/** How long answers take; null before the first one. A single one that was late changes little. */
+	/** Estimated round-trip time, damped against outliers; null until the first PONG. */
 	#usualMs: number | null = null;
 	#heardAt = performance.now();
-	/** Messages were sent since the last ping. */
+	/** Whether messages have been sent since the last ping. */
 	#hasNewMessages = false;
 	#timer: NodeJS.Timeout | undefined;
-	/** Called once when something arrives, or the connection ends. */
+	/** Pending liveness checks, settled when any input arrives or the connection closes. */
 	#waiting: Array<(isThere: boolean) => void> = [];
 
 	constructor(host: PingsHost) {
 		this.#host = host;
 	}
 
-	/** The client has logged in. How quickly it answers now decides how much it gets at once. */
+	/** Sends the first ping after login. Its round-trip time determines how the replay is paced. */
 	begin(): void {
 		if (this.#host.isQuick) void this.#ping();
 	}
 
-	/** Something has arrived, or waits to be read. */
+	/** Records a sign of life: input has arrived or is waiting to be processed. */
 	onHeard(): void {
 		this.#heardAt = performance.now();
 		this.#settle(true);
@@ -100,17 +102,20 @@ export class Pings {
 		this.#schedule();
 	}
 
-	/** To be called at intervals. */
+	/** Sends a keepalive ping if one is due. Call periodically. */
 	tick(): void {
 		if (this.#asked.length === 0 && performance.now() - this.#askedAt >= idleMs) void this.#ping();
 	}
 
-	/** False if a ping was not answered in time. Then the client may not have received what was sent since. */
+	/** False if a ping is overdue, in which case the client may not have received later output. */
 	get isAnswering(): boolean {
 		return this.#waitedMs < answerMs;
 	}
 
-	/** What is sent now could be lost. A client that has never answered, such as telnet, gets everything at once. */
+	/**
+	 * Whether a PONG is late enough that new output could be lost. Never true for clients that have never
+	 * answered, such as telnet.
+	 */
 	get isLate(): boolean {
 		if (this.#usualMs === null) return false;
 		return this.#waitedMs > 100 + 2 * (this.#intervalMs + this.#usualMs);
@@ -126,7 +131,9 @@ export class Pings {
 		return first === undefined ? 0 : performance.now() - first.at;
 	}
 
-	/** Old messages that may be sent before `ready`, so that few are unconfirmed if the connection or the gateway fails. */
+	/**
+	 * Number of messages to replay before awaiting `ready`, which bounds how many are in doubt after a failure.
+	 */
 	get maxUnconfirmed(): number {
 		return this.#isQuick ? unconfirmedMessages : Number.POSITIVE_INFINITY;
 	}
@@ -135,24 +142,24 @@ export class Pings {
 		return this.#host.isQuick && (this.#usualMs !== null || this.isAnswering);
 	}
 
-	/** Resolves when the client should get more old messages, or has gone. */
+	/** Resolves when the client is ready for more replayed messages or has disconnected. */
 	async ready(): Promise<void> {
 		if (!this.#isQuick) await this.onTime();
 		else if (this.#usualMs !== null) await this.confirmed();
 		else await Promise.race([this.confirmed(), sleep(answerMs, undefined, {ref: false})]);
 	}
 
-	/** Resolves when no answer is late, or the client has gone. */
+	/** Waits for the oldest ping to be answered if it is late. Also resolves if the client disconnects. */
 	async onTime(): Promise<void> {
 		if (this.isLate) await this.#asked[0]?.answer.promise;
 	}
 
-	/** Resolves when the client has received everything that was sent so far, or has gone. */
+	/** Resolves when the client has acknowledged all output so far or has disconnected. */
 	confirmed(): Promise<void> {
 		return this.#isClosed ? Promise.resolve() : this.#ping();
 	}
 
-	/** Asks the client whether it is still there. */
+	/** Probes the client, and resolves to whether it shows a sign of life within `answerMs`. */
 	answers(): Promise<boolean> {
 		if (this.#isClosed || !this.isAnswering) return Promise.resolve(false);
 		if (this.#asked.length === 0) void this.#ping();
@@ -169,7 +176,7 @@ export class Pings {
 		for (const resolve of this.#waiting.splice(0)) resolve(isThere);
 	}
 
-	/** Asks a little later, because messages often come together, and when all rooms have got theirs. */
+	/** Schedules a ping after a short delay, so that one ping covers a burst of messages across all rooms. */
 	#schedule(): void {
 		if (!this.#hasNewMessages || this.#asked.length > 0 || this.#timer || this.#isClosed) return;
 		const intervalMs = this.#intervalMs;
@@ -189,7 +196,7 @@ export class Pings {
 		return answer.promise;
 	}
 
-	/** When something arrived last, in Unix milliseconds. */
+	/** The time of the last input from the client, in Unix milliseconds. */
 	get heardAt(): number {
 		return Date.now() - (performance.now() - this.#heardAt);
 	}

@@ -1,12 +1,12 @@
 import type {ChatMessage} from '../state/types.ts';
 
 /**
- * Messages as lines for very many IRC clients, made once. Clients show their own messages when they send them, so each
- * gets the lines without its own, as parts of one buffer.
+ * Messages formatted once into a buffer that many IRC connections share. IRC clients display their own
+ * messages locally, so each gets slices of the buffer that omit them.
  */
 export class SharedLines {
 	readonly all: Buffer;
-	/** By the client of the messages: begin and end in `all`. */
+	/** The byte ranges of the messages in `all`, keyed by the sender's client id. */
 	readonly #places = new Map<string, Array<readonly [begin: number, end: number]>>();
 
 	constructor(messages: readonly ChatMessage[], toLines: (message: ChatMessage) => string) {
@@ -15,7 +15,7 @@ export class SharedLines {
 		let begin = 0;
 		for (const [index, {client, target}] of messages.entries()) {
 			const end = begin + Buffer.byteLength(texts[index]!);
-			// Clients show a new topic when it comes back.
+			// Clients display their own topic change only when the server echoes it.
 			if (!target?.isTopic) {
 				const places = this.#places.get(client) ?? [];
 				places.push([begin, end]);
