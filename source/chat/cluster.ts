@@ -33,7 +33,7 @@ export type ClusterConfig = {
 	readonly skipHoldMs: number;
 	/** A disk with less free space is nearly full; 0: never. New messages need f + 1 disks that are not. */
 	readonly reserveBytes: number;
-	/** What a person may write to a replica, in the long run; 0: no limit. See WriteRate. */
+	/** What a person may write to a replica, in the long run; 0: no limit. See WriteRateLimiter. */
 	readonly writeBytesPerSecond: number;
 	/** Connections of people who do not know the cluster secret, per replica. One takes up to 90 KB. */
 	readonly connections: number;

@@ -30,17 +30,17 @@ export type Visitor = {
 };
 
 /** Whether the visitor is trusted or an invited gateway, and may therefore multiplex any number of people. */
-export const mayBringMany = ({isTrusted, person}: Visitor, members: Members): boolean =>
+export const mayMultiplex = ({isTrusted, person}: Visitor, members: Members): boolean =>
 	isTrusted || members.isGateway(person);
 
 /** Maximum number of additional people on a connection that is not a gateway. */
 const maxOthers = 8;
 
 /** The nonce and protocol version that the replica sent in its challenge. */
-type Challenged = {readonly nonce: string; readonly version: number};
+type SentChallenge = {readonly nonce: string; readonly version: number};
 
 /** The authentication state of a connection that has completed the handshake. */
-type Visited = Challenged & {
+type AuthenticatedConnection = SentChallenge & {
 	readonly visitor: Visitor | null;
 	/** Additional people on the connection who may read the chat, keyed by person id. */
 	readonly others: Map<string, Visitor>;
@@ -84,7 +84,7 @@ export class Admission {
 	}
 
 	/** Authenticates the hello that answers `challenge`. Returns the visitor, or the reason for refusing it. */
-	identify(hello: GatewayHello | OtherHello, challenge: Challenged): Visitor | string {
+	identify(hello: GatewayHello | OtherHello, challenge: SentChallenge): Visitor | string {
 		const {id, identity, secret} = this.#options;
 		const {nonce: serverNonce, version} = challenge;
 		if (hello.version !== version)
@@ -121,13 +121,13 @@ export class Admission {
 	/**
 	 * Authenticates an additional person on a connection. Returns them, or a reason to close the connection.
 	 */
-	addPerson(visited: Visited, signed: SignedPerson): Visitor | string {
-		const {others, signatures, visitor} = visited;
-		const isGateway = mayBringMany(visitor!, this.#options.chat().members);
+	addPerson(connection: AuthenticatedConnection, signed: SignedPerson): Visitor | string {
+		const {others, signatures, visitor} = connection;
+		const isGateway = mayMultiplex(visitor!, this.#options.chat().members);
 		const isChecked = signatures.has(signed.publicKey + signed.signature);
 		if (!isGateway && !isChecked && signatures.size >= maxSignatures)
 			return 'too many people came with this program';
-		const known = isChecked ? visitorOf(signed) : this.#verify(signed, visited);
+		const known = isChecked ? visitorOf(signed) : this.#verify(signed, connection);
 		if (!known) return 'invalid signature';
 		// A gateway's signatures are not cached: their number is unbounded, and a gateway may run for years.
 		if (!isGateway) signatures.add(signed.publicKey + signed.signature);
@@ -145,7 +145,7 @@ export class Admission {
 		return denied;
 	}
 
-	#verify(signed: SignedPerson, {nonce: serverNonce, version}: Challenged): Visitor | undefined {
+	#verify(signed: SignedPerson, {nonce: serverNonce, version}: SentChallenge): Visitor | undefined {
 		const {id, identity} = this.#options;
 		const hello = {...identity, version, server: id, serverNonce, certificate: this.#pin};
 		return isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined;

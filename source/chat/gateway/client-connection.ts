@@ -78,7 +78,7 @@ export class ClientConnection {
 	/** Whether the connection is closed or closing. Incoming events are then ignored. */
 	isClosed = false;
 	/** Reading is paused until this `performance.now()` time. Does not apply to trusted connections. */
-	readsAt = 0;
+	pausedUntil = 0;
 
 	readonly socket: ClientSocket;
 	readonly #limits: QueueLimits;

@@ -40,7 +40,7 @@ import {decodePeopleReadMarks, decodeReadMarks} from '../protocol/read-marks-cod
 import {decodeReadRequest} from '../protocol/reading-codec.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {ChatMessage, ClientRequest, Denial, RequestResult, SubmittedRequest} from '../state/types.ts';
-import {Admission, mayBringMany} from './admission.ts';
+import {Admission, mayMultiplex} from './admission.ts';
 import {
 	ClientConnection,
 	type ClientServer,
@@ -49,15 +49,15 @@ import {
 	type EngineConnection,
 } from './client-connection.ts';
 import {shareOf} from './fair-share.ts';
-import {acceptInTurns, refuseUpgrade} from './http-server.ts';
+import {refuseUpgrade, scheduleHandshakes} from './http-server.ts';
 import {defaultGatewayLimits, type GatewayLimits} from './limits.ts';
 import {type LogHandlers, LogReader} from './log-reader.ts';
-import {limitPackets, readInTurns, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
+import {limitPackets, scheduleReads, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
 import {PresenceExchange} from './presence-exchange.ts';
 import {Publisher} from './publisher.ts';
 import {ReadMarkExchange} from './read-mark-exchange.ts';
 import {SessionRouter} from './session-routing.ts';
-import {SharedTime} from './shared-time.ts';
+import {WorkScheduler} from './shared-time.ts';
 import {SubscriberGroups} from './subscriber-groups.ts';
 
 /** The gateway's interface to its replica. Handlers must not throw on client input; doing so is a bug. */
@@ -132,7 +132,7 @@ export class ClientGateway {
 	readonly #limits: GatewayLimits;
 	readonly #admission: Admission;
 	readonly #server: ClientServer;
-	readonly #time = new SharedTime();
+	readonly #time = new WorkScheduler();
 	readonly #connections = new Map<EngineConnection, ClientConnection>();
 	/** All open connections, including those that have not joined a namespace. */
 	readonly #engineConnections = new Set<EngineConnection>();
@@ -278,12 +278,12 @@ export class ClientGateway {
 	/** Hardens engine.io: limits packet sizes, schedules handshakes and reads fairly, and refuses upgrades. */
 	#restrictEngine(httpServer: HttpServer): void {
 		const {engine} = this.#server;
-		acceptInTurns(httpServer, this.#time);
+		scheduleHandshakes(httpServer, this.#time);
 		engine.use(refuseUpgrade);
 		engine.on('connection', (conn: EngineConnection) => {
 			this.#engineConnections.add(conn);
 			limitPackets(conn, () => this.#connections.get(conn));
-			readInTurns(conn, this.#time, () => this.#connections.get(conn));
+			scheduleReads(conn, this.#time, () => this.#connections.get(conn));
 			conn.once('close', () => {
 				this.#engineConnections.delete(conn);
 				void closeEngineConnection(conn);
@@ -360,7 +360,7 @@ export class ClientGateway {
 		const {hasFaultInjection, id} = this.#options;
 		const {socket} = connection;
 		connection.visitor = visitor;
-		this.#sharePlace(connection);
+		this.#assignShare(connection);
 		if (role === 'client') this.#clients++;
 		const serviceState = this.#handlers.serviceState();
 		socket.emit('welcome', {id, proof, serviceState, hasFaultInjection});
@@ -372,13 +372,13 @@ export class ClientGateway {
 	 * Assigns the connection to its share of the connection quota (trusted connections are exempt) and sets its
 	 * maximum packet size. Runs on every sweep, because a visitor can become a regular or a gateway.
 	 */
-	#sharePlace(connection: ClientConnection, isRepeated = false): void {
+	#assignShare(connection: ClientConnection, isRepeated = false): void {
 		const {socket, visitor} = connection;
 		if (!visitor) return;
 		const {places} = this.#options;
 		const {members} = this.#handlers.chat();
 		const tcp = socket.conn.request.socket;
-		connection.isGateway = mayBringMany(visitor, members);
+		connection.isGateway = mayMultiplex(visitor, members);
 		setMaxPacketBytes(socket.conn, connection.isGateway ? this.#limits.packetBytes : strangerPacketBytes);
 		const sharePath = shareOf(visitor, connection, members);
 		// Fast path: the share rarely changes, and there may be thousands of connections.
@@ -459,7 +459,7 @@ export class ClientGateway {
 
 	#sweep(): void {
 		for (const connection of this.#connections.values()) {
-			this.#sharePlace(connection, true);
+			this.#assignShare(connection, true);
 			connection.advanceTime(this.#limits.sweepIntervalMs);
 			if (connection.role === null && connection.ageMs > this.#limits.helloTimeoutMs)
 				connection.refuse(`no hello within ${this.#limits.helloTimeoutMs / 1000} s`);

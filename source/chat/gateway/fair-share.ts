@@ -29,5 +29,5 @@ export function shareOf(
 export const isNetwork = (share: string): boolean => /[.:]/.test(share);
 
 /** Whether a share is a network's newcomer share, which has the lowest priority. */
-export const isOfNewcomers = (share: string): boolean =>
+export const isNewcomerShare = (share: string): boolean =>
 	isNetwork(share) && !share.startsWith(regularsPrefix);

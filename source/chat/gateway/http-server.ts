@@ -5,7 +5,7 @@ import type {AccessLog} from '../../common/access-log.ts';
 import {networksOf} from '../../common/local-address.ts';
 import {SharedPlaces} from '../../common/shared-places.ts';
 import type {ConnectionLimits} from './connection-limits.ts';
-import type {SharedTime} from './shared-time.ts';
+import type {WorkScheduler} from './shared-time.ts';
 
 const timeouts = {headersTimeout: 5000, requestTimeout: 10_000, connectionsCheckingInterval: 1000};
 
@@ -63,9 +63,9 @@ export function createReplicaHttpServer(
  * Schedules the handshakes of new connections fairly across networks. Sockets that close while queued are
  * skipped.
  */
-export function acceptInTurns(httpServer: Server, time: SharedTime): void {
+export function scheduleHandshakes(httpServer: Server, time: WorkScheduler): void {
 	const [accept] = httpServer.listeners('connection');
-	const laterMs = httpServer instanceof EncryptedServer ? handshakeMs : 0;
+	const deferredMs = httpServer instanceof EncryptedServer ? handshakeMs : 0;
 	httpServer.off('connection', accept as () => void).prependListener('connection', (socket: Socket) => {
 		// Ignore socket errors until the HTTP server has attached its own handler.
 		socket.on('error', () => {});
@@ -73,7 +73,7 @@ export function acceptInTurns(httpServer: Server, time: SharedTime): void {
 			if (!httpServer.listening) socket.destroy();
 			if (!socket.destroyed) accept!.call(httpServer, socket);
 		};
-		time.add(networksOf(socket.remoteAddress), start, laterMs);
+		time.add(networksOf(socket.remoteAddress), start, deferredMs);
 	});
 }
 

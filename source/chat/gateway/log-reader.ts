@@ -5,7 +5,7 @@ import {createPattern, createTest, hasMatch} from '../state/message-filter.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {GatewayLimits} from './limits.ts';
-import type {SharedTime} from './shared-time.ts';
+import type {WorkScheduler} from './shared-time.ts';
 import {estimateBytes, type ReadMessages} from './subscriptions.ts';
 
 /** The gateway's interface to the chat log. */
@@ -28,7 +28,7 @@ export type LogHandlers = {
 };
 
 export type LogReaderOptions = LogHandlers & {
-	readonly time: SharedTime;
+	readonly time: WorkScheduler;
 	readonly limits: Pick<GatewayLimits, 'pageBytes' | 'searchedBytes'>;
 };
 

@@ -26,13 +26,13 @@ type ShownNewcomer = Newcomer & {readonly changedAt: number; readonly seenAt: nu
  * network, and throttles changes.
  */
 export class Newcomers {
-	readonly #returnMs: number;
+	readonly #gracePeriodMs: number;
 	/** The newcomers currently shown, keyed by person id. */
 	readonly #shown = new Map<string, ShownNewcomer>();
 
-	/** `returnMs` is the minimum time for which a newcomer stays visible after disconnecting. */
-	constructor(returnMs: number) {
-		this.#returnMs = returnMs;
+	/** `gracePeriodMs` is the minimum time for which a newcomer stays visible after disconnecting. */
+	constructor(gracePeriodMs: number) {
+		this.#gracePeriodMs = gracePeriodMs;
 	}
 
 	/** Takes all connected newcomers, keyed by person id, and returns the ones to show. */
@@ -41,7 +41,7 @@ export class Newcomers {
 		const count = ({isSilent, network}: Newcomer) =>
 			silentCounts.set(network, (silentCounts.get(network) ?? 0) + Number(isSilent));
 		for (const [person, shown] of this.#shown) {
-			const mayLeave = now - shown.seenAt >= this.#returnMs && now - shown.changedAt >= minChangeMs;
+			const mayLeave = now - shown.seenAt >= this.#gracePeriodMs && now - shown.changedAt >= minChangeMs;
 			if (mayLeave && !present.has(person)) this.#shown.delete(person);
 			else count(shown);
 		}

@@ -1,7 +1,7 @@
 import {networksOf} from '../../common/local-address.ts';
 import {maxPartsOf} from '../../common/sockets/socket-server.ts';
 import type {ClientConnection, EngineConnection} from './client-connection.ts';
-import type {SharedTime} from './shared-time.ts';
+import type {WorkScheduler} from './shared-time.ts';
 
 /** Maximum packet size until the hello has been accepted. */
 const helloPacketBytes = 16_384;
@@ -47,9 +47,9 @@ export function limitPackets(conn: EngineConnection, connectionOf: () => ClientC
  * Parses an untrusted connection's input in small slices through the scheduler. While a slice is queued,
  * backpressure stops the socket from reading much more.
  */
-export function readInTurns(
+export function scheduleReads(
 	conn: EngineConnection,
-	time: SharedTime,
+	time: WorkScheduler,
 	connectionOf: () => ClientConnection | undefined,
 ): void {
 	const receiver = receiverOf(conn);
@@ -64,7 +64,7 @@ export function readInTurns(
 			return;
 		}
 
-		const pauseMs = (connection?.readsAt ?? 0) - performance.now();
+		const pauseMs = (connection?.pausedUntil ?? 0) - performance.now();
 		if (pauseMs > 0) {
 			setTimeout(() => receiver._write(data, encoding, onHandled), pauseMs).unref();
 			return;
@@ -97,7 +97,7 @@ function isDeep(json: string): boolean {
 	let depth = 0;
 	for (let index = 0; index < json.length && depth <= maxDepth; index++) {
 		const character = json[index];
-		if (character === '"') index = endOfText(json, index);
+		if (character === '"') index = endOfString(json, index);
 		else if (character === '[' || character === '{') depth++;
 		else if (character === ']' || character === '}') depth--;
 	}
@@ -106,7 +106,7 @@ function isDeep(json: string): boolean {
 }
 
 /** Returns the index of the closing quote of the JSON string that opens at `start`. */
-function endOfText(json: string, start: number): number {
+function endOfString(json: string, start: number): number {
 	for (let end = json.indexOf('"', start + 1); end !== -1; end = json.indexOf('"', end + 1)) {
 		let first = end;
 		while (json[first - 1] === '\\') first--;

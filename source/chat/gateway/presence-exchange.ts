@@ -1,25 +1,25 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {PeerPeople, PeopleList, Presence} from '../protocol/events.ts';
 import type {Members} from '../state/members.ts';
-import {mayBringMany} from './admission.ts';
+import {mayMultiplex} from './admission.ts';
 import type {ClientConnection, ClientServer} from './client-connection.ts';
 import {type GatewayLimits, maxListCharactersPerMs} from './limits.ts';
 import {charactersOf, PresenceTable} from './presence-table.ts';
-import type {SharedTime} from './shared-time.ts';
+import type {WorkScheduler} from './shared-time.ts';
 
 type PresenceExchangeOptions = {
 	readonly sendToPeers: (event: 'people', people: PeerPeople) => void;
 	/** Returns the replicated state, which records who owns each nick. */
 	readonly chat: () => {readonly members: Members};
 	readonly server: ClientServer;
-	readonly time: Pick<SharedTime, 'addForMany'>;
+	readonly time: Pick<WorkScheduler, 'addBroadcast'>;
 	readonly limits: Pick<GatewayLimits, 'connectionsPerTurn'>;
 	/** Returns the connections that are subscribed to the chat. */
 	readonly subscribers: () => Iterable<ClientConnection>;
 };
 
 /** Maximum presence entries on a connection that is not a gateway: nine people, some with several nicks. */
-const maxPeopleOfOthers = 20;
+const maxPresenceEntries = 20;
 
 /** Sends this replica's presence list to its peers, and the cluster-wide presence list to its clients. */
 export class PresenceExchange {
@@ -41,8 +41,8 @@ export class PresenceExchange {
 	}
 
 	setClient(connection: ClientConnection, people: readonly Presence[]): void {
-		const isGateway = mayBringMany(connection.visitor!, this.#options.chat().members);
-		const own = isGateway ? people : people.slice(0, maxPeopleOfOthers);
+		const isGateway = mayMultiplex(connection.visitor!, this.#options.chat().members);
+		const own = isGateway ? people : people.slice(0, maxPresenceEntries);
 		this.#table.setClient(connection, own, isGateway);
 		connection.presenceBytes = 2 * own.reduce((sum, each) => sum + charactersOf(each), 0);
 	}
@@ -80,7 +80,7 @@ export class PresenceExchange {
 		const ids = receivers.map(({socket}) => socket.id);
 		while (ids.length > 0) {
 			const some = ids.splice(0, limits.connectionsPerTurn);
-			time.addForMany(() => server.to(some).emit('people', list));
+			time.addBroadcast(() => server.to(some).emit('people', list));
 		}
 	}
 }

@@ -7,7 +7,7 @@ import type {Visitor} from './admission.ts';
 import {type Newcomer, Newcomers} from './newcomers.ts';
 
 /** Grace period: a person who reconnects within this time is never shown as having left. */
-const returnMs = 10_000;
+const gracePeriodMs = 10_000;
 /** Approximate maximum length of a presence list, in characters of JSON. */
 const maxListCharacters = 500_000;
 const maxLost = 5000;
@@ -38,7 +38,7 @@ export class PresenceTable {
 	readonly #peers = new Map<ReplicaId, PeerPeople>();
 	/** People who have lost their last connection, keyed by nick. */
 	readonly #lost = new Map<string, Lost>();
-	readonly #newcomers = new Newcomers(returnMs);
+	readonly #newcomers = new Newcomers(gracePeriodMs);
 
 	constructor(startedAt: number, members: () => Members) {
 		this.#startedAt = startedAt;
@@ -83,14 +83,14 @@ export class PresenceTable {
 		const connected = merge([own, ...peers.map(each => each.connected)]);
 		const nicks = new Set(connected.map(({nick}) => nick));
 		for (const [nick, {lostAt}] of this.#lost)
-			if (nicks.has(nick) || now - lostAt >= returnMs) this.#lost.delete(nick);
+			if (nicks.has(nick) || now - lostAt >= gracePeriodMs) this.#lost.delete(nick);
 
 		const lost = [...this.#lost.values()];
 		const missing = [lost.map(({presence}) => presence), ...peers.map(each => each.lost)];
 		const all = merge([connected, ...missing.map(people => people.filter(({nick}) => !nicks.has(nick)))]);
 		return {
 			own: {connected: own, lost: merge([lost.filter(({isOwn}) => isOwn).map(({presence}) => presence)])},
-			all: {people: [...all].sort(byNick), isComplete: now - this.#startedAt >= returnMs},
+			all: {people: [...all].sort(byNick), isComplete: now - this.#startedAt >= gracePeriodMs},
 		};
 	}
 

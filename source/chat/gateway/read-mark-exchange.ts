@@ -46,7 +46,7 @@ export class ReadMarkExchange {
 			if (isDeepStrictEqual(merged, before)) continue;
 			this.#marks.set(person, merged);
 			this.#changed.add(person);
-			if (this.#marks.size > maxReaders) this.#forgetSome();
+			if (this.#marks.size > maxReaders) this.#evictReaders();
 		}
 	}
 
@@ -76,7 +76,7 @@ export class ReadMarkExchange {
 	 * with the oldest marks. The order is deterministic; otherwise replicas would endlessly resend each other
 	 * the entries they have just evicted.
 	 */
-	#forgetSome(): void {
+	#evictReaders(): void {
 		const {members} = this.#options.chat();
 		const people = Array.from(this.#marks, ([person, [latest]]) => ({
 			person,

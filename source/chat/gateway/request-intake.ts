@@ -6,9 +6,9 @@ import {requestFunctions} from '../state/requests.ts';
 import type {Request, RequestResult, SubmittedRequest} from '../state/types.ts';
 import type {Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
-import {isNetwork, isOfNewcomers, type Standings, shareOf} from './fair-share.ts';
-import {Turns} from './turns.ts';
-import {WriteRate} from './write-rate.ts';
+import {isNetwork, isNewcomerShare, type Standings, shareOf} from './fair-share.ts';
+import {FairQueue} from './turns.ts';
+import {WriteRateLimiter} from './write-rate.ts';
 
 export type RequestIntakeOptions = {
 	readonly cluster: Pick<ClusterConfig, 'batchBytes' | 'queueRequests' | 'writeBytesPerSecond'>;
@@ -46,18 +46,18 @@ const maxHeldBatches = 4;
  * holds delays every later request. With the default settings that is four maximum-size messages, or 160
  * short ones.
  */
-const maxHeldBatchesOfOthers = 1 / 8;
+const maxUntrustedBatches = 1 / 8;
 
 /**
  * Batches' worth of newcomer requests admitted at once: by default one maximum-size message, or forty short
  * ones.
  */
-const maxHeldBatchesOfStrangers = 1 / 32;
+const maxNewcomerBatches = 1 / 32;
 /**
  * Pause imposed on all newcomers per admitted request, plus the same again per full KiB. It keeps the cluster
  * mostly idle for everyone else, no matter how many networks the newcomers come from.
  */
-const strangersPauseMs = 10;
+const newcomerPauseMs = 10;
 /**
  * How long to stop reading from a newcomer's connection that exceeds its limits. Parsing requests only to
  * reject them would otherwise take most of the replica's time.
@@ -65,7 +65,7 @@ const strangersPauseMs = 10;
 const refusedPauseMs = 1000;
 
 /** Maximum number of queued untrusted requests. Rate-limited requests can occupy memory for minutes. */
-const maxQueuedOfOthers = 2000;
+const maxQueuedUntrusted = 2000;
 /**
  * Write budget charged for opening a session; the default burst allows 512. Sessions and nicks are bounded,
  * so an attacker who could open thousands within seconds would evict those of other people.
@@ -81,7 +81,7 @@ const loggedBytes = (request: SubmittedRequest): number =>
 /** Whether a connection carries only newcomers, so that pausing it delays nobody else. */
 const hasOnlyNewcomers = (connection: ClientConnection, members: Standings): boolean =>
 	[connection.visitor!, ...connection.others.values()].every(visitor =>
-		isOfNewcomers(shareOf(visitor, connection, members)[0]!),
+		isNewcomerShare(shareOf(visitor, connection, members)[0]!),
 	);
 
 type Submission = {readonly requests: readonly SubmittedRequest[]; readonly connection: ClientConnection};
@@ -101,17 +101,17 @@ export class RequestIntake {
 	/** Trusted submissions that have not been queued or passed to the core yet. */
 	#received: Submission[] = [];
 	/** Queued requests, grouped by fair-share path; see `shareOf`. */
-	readonly #waiting = new Turns<WaitingRequest>();
-	readonly #writeRate: WriteRate;
+	readonly #waiting = new FairQueue<WaitingRequest>();
+	readonly #writeRate: WriteRateLimiter;
 	/** The earliest time at which newcomer requests are admitted again. */
-	#strangersAt = Number.NEGATIVE_INFINITY;
+	#newcomersPausedUntil = Number.NEGATIVE_INFINITY;
 	#isScheduled = false;
 	/** Whether the last submission to the core contained only trusted requests, with the fair queue empty. */
 	#wereAllTrusted = false;
 
 	constructor(options: RequestIntakeOptions) {
 		this.#options = options;
-		this.#writeRate = new WriteRate(options.cluster.writeBytesPerSecond, options.now);
+		this.#writeRate = new WriteRateLimiter(options.cluster.writeBytesPerSecond, options.now);
 	}
 
 	/** Whether any requests are queued. They may be waiting only for time to pass, so ticks must continue. */
@@ -168,7 +168,7 @@ export class RequestIntake {
 		}
 
 		for (const submission of received) this.#enqueue(submission);
-		return this.#takeTurns(room);
+		return this.#dequeue(room);
 	}
 
 	#enqueue({requests, connection}: Submission): void {
@@ -180,7 +180,7 @@ export class RequestIntake {
 		const {cluster, members, onLimited, queue} = this.#options;
 		const {isTrusted, person} = visitor;
 		const held = queue.size;
-		const limit = isTrusted ? cluster.queueRequests : Math.min(cluster.queueRequests, maxQueuedOfOthers);
+		const limit = isTrusted ? cluster.queueRequests : Math.min(cluster.queueRequests, maxQueuedUntrusted);
 		const share = isTrusted ? [trustedShare, person] : shareOf(visitor, connection, members());
 		const path = [...share, connection.nonce];
 		const payer = path[0]!;
@@ -195,7 +195,7 @@ export class RequestIntake {
 		if (tooMany.length > 0) onLimited(connection.address, nick, 'openRequests');
 		const mayWrite = this.#mayWrite(payer);
 		if ((tooMany.length > 0 || !mayWrite) && hasOnlyNewcomers(connection, members()))
-			connection.readsAt = this.#options.now() + refusedPauseMs;
+			connection.pausedUntil = this.#options.now() + refusedPauseMs;
 		// The rejected requests stay queued, so they keep their position when the client retries them.
 		if (!mayWrite)
 			this.reject(
@@ -208,28 +208,28 @@ export class RequestIntake {
 		return payer === trustedShare || this.#writeRate.mayWrite(payer);
 	}
 
-	#takeTurns(room: number): SubmittedRequest[] {
+	#dequeue(room: number): SubmittedRequest[] {
 		const requests: SubmittedRequest[] = [];
-		const ofStrangers: SubmittedRequest[] = [];
-		const refusalOfStrangers = this.#options.refusalReason(true);
+		const strangerRequests: SubmittedRequest[] = [];
+		const strangerRefusal = this.#options.refusalReason(true);
 		const {batchBytes} = this.#options.cluster;
-		const roomOfOthers = room - (maxHeldBatches - maxHeldBatchesOfOthers) * batchBytes;
+		const untrustedRoom = room - (maxHeldBatches - maxUntrustedBatches) * batchBytes;
 		const now = this.#options.now();
-		let roomOfStrangers = now < this.#strangersAt ? 0 : maxHeldBatchesOfStrangers * batchBytes;
+		let newcomerRoom = now < this.#newcomersPausedUntil ? 0 : maxNewcomerBatches * batchBytes;
 		for (let bytes = 0; bytes < room; ) {
 			const next = this.#waiting.take(
 				payer =>
 					payer === trustedShare ||
-					(bytes < roomOfOthers &&
-						(roomOfStrangers > 0 || !isOfNewcomers(payer)) &&
+					(bytes < untrustedRoom &&
+						(newcomerRoom > 0 || !isNewcomerShare(payer)) &&
 						this.#writeRate.mayWrite(payer)),
 			);
 			if (!next) break;
 			const {connection, payer, request} = next;
 			// Drop requests from closed connections; the client resends them after reconnecting.
 			if (connection.isClosed) continue;
-			if (isNetwork(payer) && refusalOfStrangers !== undefined) {
-				ofStrangers.push(request);
+			if (isNetwork(payer) && strangerRefusal !== undefined) {
+				strangerRequests.push(request);
 				continue;
 			}
 
@@ -237,10 +237,10 @@ export class RequestIntake {
 			const size = requestFunctions.sizeOf(request);
 			bytes += size;
 			if (payer === trustedShare) continue;
-			if (isOfNewcomers(payer)) {
-				roomOfStrangers -= size;
-				this.#strangersAt =
-					Math.max(now, this.#strangersAt) + strangersPauseMs * (1 + Math.floor(size / 1024));
+			if (isNewcomerShare(payer)) {
+				newcomerRoom -= size;
+				this.#newcomersPausedUntil =
+					Math.max(now, this.#newcomersPausedUntil) + newcomerPauseMs * (1 + Math.floor(size / 1024));
 			}
 
 			this.#writeRate.add(payer, loggedBytes(request));
@@ -248,7 +248,7 @@ export class RequestIntake {
 			this.#options.onLimited(connection.address, request.nick, isNetwork(payer) ? 'network' : 'person');
 		}
 
-		if (ofStrangers.length > 0) this.#submit(ofStrangers, refusalOfStrangers);
+		if (strangerRequests.length > 0) this.#submit(strangerRequests, strangerRefusal);
 		return requests;
 	}
 

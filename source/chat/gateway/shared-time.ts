@@ -1,5 +1,5 @@
-import {isOfNewcomers} from './fair-share.ts';
-import {Turns} from './turns.ts';
+import {isNewcomerShare} from './fair-share.ts';
+import {FairQueue} from './turns.ts';
 
 /** Length of a time slice: how long client work may delay everything else, such as messages from peers. */
 const workMs = 5;
@@ -12,16 +12,16 @@ const defaultBurstMs = 1000;
 type Work = {
 	readonly run: () => unknown;
 	/** Estimated CPU time that the work uses asynchronously, after `run` has returned. */
-	readonly laterMs: number;
+	readonly deferredMs: number;
 };
 
 /**
  * Schedules CPU-bound work for clients through a fair queue. Sustained client work gets at most half of the
  * CPU time, which leaves the rest for consensus and storage.
  */
-export class SharedTime {
-	readonly #waiting = new Turns<Work>();
-	readonly #forMany: Work[] = [];
+export class WorkScheduler {
+	readonly #waiting = new FairQueue<Work>();
+	readonly #broadcasts: Work[] = [];
 	/** CPU time owed to queued client work before the next broadcast may run. */
 	#owedMs = 0;
 	#count = 0;
@@ -41,9 +41,9 @@ export class SharedTime {
 	 * that resolves. All newcomers together get as many turns as everyone else together, however many networks
 	 * they use.
 	 */
-	add(path: readonly string[], run: Work['run'], laterMs = 0): void {
-		const group = isOfNewcomers(path[0] ?? '') ? 'strangers' : 'people';
-		this.#waiting.add([group, ...path], `${this.#count++}`, {run, laterMs});
+	add(path: readonly string[], run: Work['run'], deferredMs = 0): void {
+		const group = isNewcomerShare(path[0] ?? '') ? 'strangers' : 'people';
+		this.#waiting.add([group, ...path], `${this.#count++}`, {run, deferredMs});
 		this.#schedule();
 	}
 
@@ -52,13 +52,13 @@ export class SharedTime {
 	 * rather than a single turn; otherwise a large crowd's heartbeat replies would queue up until the
 	 * connections time out.
 	 */
-	addForMany(run: Work['run']): void {
-		this.#forMany.push({run, laterMs: 0});
+	addBroadcast(run: Work['run']): void {
+		this.#broadcasts.push({run, deferredMs: 0});
 		this.#schedule();
 	}
 
 	#schedule(): void {
-		if (this.#isScheduled || this.#waiting.size + this.#forMany.length === 0) return;
+		if (this.#isScheduled || this.#waiting.size + this.#broadcasts.length === 0) return;
 		this.#isScheduled = true;
 		const pauseMs = this.#pausedUntil - performance.now();
 		const work = () => void this.#work();
@@ -69,23 +69,23 @@ export class SharedTime {
 	async #work(): Promise<void> {
 		const start = performance.now();
 		this.#excessMs = Math.max(0, this.#excessMs - (start - this.#changedAt));
-		let laterMs = 0;
+		let deferredMs = 0;
 		let workedMs = 0;
 		while (workedMs < workMs) {
-			const forMany = this.#owedMs <= 0 || this.#waiting.size === 0 ? this.#forMany.shift() : undefined;
-			const next = forMany ?? this.#waiting.take();
+			const broadcast = this.#owedMs <= 0 || this.#waiting.size === 0 ? this.#broadcasts.shift() : undefined;
+			const next = broadcast ?? this.#waiting.take();
 			if (!next) break;
 			await next.run();
 			// socket.io dispatches a packet on the next tick; wait for that, so that it is charged to this turn.
 			await new Promise<void>(resolve => process.nextTick(resolve));
-			laterMs += next.laterMs;
-			const turnMs = performance.now() - start + laterMs - workedMs;
-			this.#owedMs = forMany ? turnMs : this.#owedMs - turnMs;
+			deferredMs += next.deferredMs;
+			const turnMs = performance.now() - start + deferredMs - workedMs;
+			this.#owedMs = broadcast ? turnMs : this.#owedMs - turnMs;
 			workedMs += turnMs;
 		}
 
 		// Cap the pause at one time slice, since the measured time may include time spent in other processes.
-		const pauseMs = laterMs + Math.min(workedMs, workMs);
+		const pauseMs = deferredMs + Math.min(workedMs, workMs);
 		this.#excessMs += pauseMs;
 		this.#changedAt = performance.now();
 		this.#pausedUntil = this.#excessMs > this.#burstMs ? this.#changedAt + pauseMs : 0;

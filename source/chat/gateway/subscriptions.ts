@@ -3,7 +3,7 @@ import type {MessageRange} from '../protocol/events.ts';
 import {isLoad, isPrivate} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection, ClientServer} from './client-connection.ts';
-import type {SharedTime} from './shared-time.ts';
+import type {WorkScheduler} from './shared-time.ts';
 
 export type SubscriptionLimits = {
 	/** Maximum number of messages in a page of history. */
@@ -25,7 +25,7 @@ export type SubscriptionsOptions = {
 	/** Name of the socket.io room for live subscribers. */
 	readonly room: string;
 	/** The scheduler that page reads go through. */
-	readonly time: Pick<SharedTime, 'add' | 'addForMany'>;
+	readonly time: Pick<WorkScheduler, 'add' | 'addBroadcast'>;
 	readonly readMessages: ReadMessages;
 	/** Returns the position of the last message in the log. Called when the first client subscribes. */
 	readonly lastPosition: () => number;
@@ -130,7 +130,7 @@ export class Subscriptions {
 		/**
 		 * Socket ids of subscribers that get their own page, because it includes private or load test messages.
 		 */
-		const insiders: string[] = [];
+		const servedSeparately: string[] = [];
 		const behind: Subscriber[] = [];
 		let hasReceivers = false;
 		for (const subscriber of this.#subscribers.values()) {
@@ -145,7 +145,7 @@ export class Subscriptions {
 			) {
 				const page = {...range, messages: messagesFor(subscriber, messages)};
 				connection.socket.emit('messages', encodeMessagePage(page));
-				insiders.push(connection.socket.id);
+				servedSeparately.push(connection.socket.id);
 			} else hasReceivers = true;
 		}
 
@@ -158,7 +158,7 @@ export class Subscriptions {
 				: messages.filter(message => !isPrivate(message) && !isLoad(message));
 		this.#options.server
 			.to(this.#options.room)
-			.except(insiders)
+			.except(servedSeparately)
 			.emit('messages', encodeMessagePage({...range, messages: publicMessages}));
 	}
 

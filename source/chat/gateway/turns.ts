@@ -6,10 +6,10 @@
  * As in FQ-CoDel (RFC 8290), branches that have been empty for a full round are served first, so an
  * occasional sender does not wait behind hundreds of busy ones.
  */
-export class Turns<Item extends object> {
-	readonly #newEntries = new Map<string, Item | Turns<Item>>();
+export class FairQueue<Item extends object> {
+	readonly #newEntries = new Map<string, Item | FairQueue<Item>>();
 	/** Branches that have been served, most recent last. An empty branch is kept until its next turn. */
-	readonly #entries = new Map<string, Item | Turns<Item>>();
+	readonly #entries = new Map<string, Item | FairQueue<Item>>();
 	#size = 0;
 
 	get size(): number {
@@ -21,7 +21,7 @@ export class Turns<Item extends object> {
 		if (name === undefined) return this.#size + 1 <= limit;
 		const branch = this.#get(name);
 		const share = limit / (this.#newEntries.size + this.#entries.size + (branch ? 0 : 1));
-		return branch instanceof Turns ? branch.hasRoom(share, rest) : share >= 1;
+		return branch instanceof FairQueue ? branch.hasRoom(share, rest) : share >= 1;
 	}
 
 	/**
@@ -36,7 +36,7 @@ export class Turns<Item extends object> {
 			return;
 		}
 
-		const branch = entry instanceof Turns ? entry : new Turns<Item>();
+		const branch = entry instanceof FairQueue ? entry : new FairQueue<Item>();
 		if (!entry) this.#newEntries.set(first, branch);
 		const before = branch.size;
 		branch.add(rest, name, item);
@@ -48,22 +48,25 @@ export class Turns<Item extends object> {
 		return this.#takeFrom(this.#newEntries, mayTake) ?? this.#takeFrom(this.#entries, mayTake);
 	}
 
-	#get(name: string): Item | Turns<Item> | undefined {
+	#get(name: string): Item | FairQueue<Item> | undefined {
 		return this.#newEntries.get(name) ?? this.#entries.get(name);
 	}
 
-	#takeFrom(entries: Map<string, Item | Turns<Item>>, mayTake: (name: string) => boolean): Item | undefined {
+	#takeFrom(
+		entries: Map<string, Item | FairQueue<Item>>,
+		mayTake: (name: string) => boolean,
+	): Item | undefined {
 		for (let count = entries.size; count > 0; count--) {
 			const [name, entry] = entries.entries().next().value!;
 			entries.delete(name);
-			if (entry instanceof Turns && entry.size === 0) continue;
+			if (entry instanceof FairQueue && entry.size === 0) continue;
 			if (!mayTake(name)) {
 				entries.set(name, entry);
 				continue;
 			}
 
-			const item = entry instanceof Turns ? entry.take() : entry;
-			if (entry instanceof Turns) this.#entries.set(name, entry);
+			const item = entry instanceof FairQueue ? entry.take() : entry;
+			if (entry instanceof FairQueue) this.#entries.set(name, entry);
 			this.#size--;
 			if (this.#size === 0) this.#entries.clear();
 			return item;

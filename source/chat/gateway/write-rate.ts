@@ -2,7 +2,7 @@
 const burstSeconds = 1024;
 
 /** Limits the bytes written per share with a token bucket, since the log keeps everything forever. */
-export class WriteRate {
+export class WriteRateLimiter {
 	readonly #bytesPerSecond: number;
 	readonly #now: () => number;
 	/** The time in milliseconds at which each bucket will be full again, least recently used first. */

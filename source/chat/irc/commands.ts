@@ -231,10 +231,10 @@ function join(host: CommandHost, connection: IrcConnection, name: string): void 
 		connection.reply('405', `${name} :you are in too many rooms`);
 	else if (!connection.rooms.has(room)) {
 		const line = `:${host.people.maskOf(connection.nick!)} JOIN ${room}\r\n`;
-		const isThere = isIn(host, connection, room);
+		const isPresent = isIn(host, connection, room);
 		connection.rooms.add(room);
 		host.onPresenceChanged(connection);
-		if (isThere) connection.write(line);
+		if (isPresent) connection.write(line);
 		else host.broadcast([room], line);
 		sendTopic(host, connection, room, false);
 		sendNames(host, connection, room);

@@ -139,7 +139,7 @@ export class Delivery {
 	}
 
 	/** Starts delivering private messages. Call once the client has been told its nick. */
-	beginPrivately(): void {
+	beginPrivateMessages(): void {
 		if (this.#hasBegun) return;
 		this.#hasBegun = true;
 		if (this.device.note !== '') this.#connection.notify(this.device.note);
@@ -164,7 +164,7 @@ export class Delivery {
 			const next = earlier.#left.get(room);
 			if (next !== undefined) this.#left.set(room, next);
 			if (waiting.has(room)) void this.begin(room);
-			else this.#getNew(room);
+			else this.#goLive(room);
 		}
 
 		pings.onMessages();
@@ -176,7 +176,7 @@ export class Delivery {
 		// Skip the replay if the client fetches history itself, or if it is new here and could not tell old
 		// messages from live ones.
 		if (this.#connection.enabled.has('draft/chathistory') || (!progress && !this.#canMarkHistory)) {
-			this.#getNew(room);
+			this.#goLive(room);
 			return;
 		}
 
@@ -206,11 +206,11 @@ export class Delivery {
 		if (!(error instanceof UserError)) throw error;
 		if (this.#backlogs.get(room) !== backlog) return;
 		this.#announce(room, noun => `earlier ${noun}s could not be read`, backlog.next);
-		this.#getNew(room);
+		this.#goLive(room);
 	}
 
 	/** Switches a room to live delivery. */
-	#getNew(room: string): void {
+	#goLive(room: string): void {
 		this.#progressOf(room).sent = Number.POSITIVE_INFINITY;
 		this.#backlogs.delete(room);
 		this.#left.delete(room);
@@ -241,7 +241,7 @@ export class Delivery {
 		for (const room of this.#rooms) {
 			this.#stop(room);
 			const progress = this.device.rooms.get(room);
-			if (progress && isLost) sendAgain(progress);
+			if (progress && isLost) markForResend(progress);
 		}
 
 		const lostAt = secondOf(this.#connection.pings.heardAt);
@@ -268,7 +268,7 @@ export class Delivery {
 		const progress = this.#progressOf(room);
 		progress.sent = next;
 		// Record the need to resend now, in case the gateway is killed before the connection closes.
-		if (pings.isLate) sendAgain(progress);
+		if (pings.isLate) markForResend(progress);
 		this.#save();
 		void Promise.all([this.#connection.drained(), pings.onTime()])
 			.then(() => {
@@ -355,11 +355,11 @@ export class Delivery {
 	 */
 	async #readMissed(room: string, after: number, backlog: Backlog): Promise<MissedPart | undefined> {
 		const {history, position} = this.#host;
-		const isPrivately = room === privately;
-		const latest = isPrivately && after < this.#loginPosition ? undefined : history.latest(after);
+		const isPrivateBuffer = room === privately;
+		const latest = isPrivateBuffer && after < this.#loginPosition ? undefined : history.latest(after);
 		const {end, messages} = latest
 			? {end: position, messages: latest}
-			: await (isPrivately ? history.privatePage(after, position) : history.page(room, after));
+			: await (isPrivateBuffer ? history.privatePage(after, position) : history.page(room, after));
 		if (!latest && end <= after) return undefined;
 		const missed = messages.filter(message => this.#isMissed(room, message, backlog));
 		return {end, isLast: latest !== undefined, messages: missed};
@@ -375,12 +375,12 @@ export class Delivery {
 			backlog.leftOut -= part.messages.length - missed.length;
 			// Switch to live delivery synchronously, so that no message can arrive in between.
 			if (part.isLast && missed.length === 0) {
-				this.#getNew(room);
+				this.#goLive(room);
 				return;
 			}
 
 			while (missed.length > 0 && isWaiting()) {
-				missed = missed.slice(this.#sendSome(room, missed, backlog));
+				missed = missed.slice(this.#sendChunk(room, missed, backlog));
 				await this.#connection.drained();
 				await this.#connection.pings.ready();
 			}
@@ -390,7 +390,7 @@ export class Delivery {
 	}
 
 	/** Sends one chunk from the start of `messages`, and returns the number of messages sent. */
-	#sendSome(room: string, messages: readonly ChatMessage[], backlog: Backlog): number {
+	#sendChunk(room: string, messages: readonly ChatMessage[], backlog: Backlog): number {
 		const {pings, tags} = this.#connection;
 		const progress = this.#progressOf(room);
 		const [first] = messages as [ChatMessage];
@@ -520,7 +520,7 @@ export class Delivery {
 }
 
 /** Marks unacknowledged messages for resending, since they were probably lost with the connection. */
-function sendAgain(progress: Progress): void {
+function markForResend(progress: Progress): void {
 	const {received, sent} = progress;
 	progress.sent = Math.min(received, sent);
 	progress.received = Math.max(received, sent);

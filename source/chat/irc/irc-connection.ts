@@ -89,7 +89,7 @@ export class IrcConnection {
 	#login: string | null = null;
 	#isOpening = false;
 	/** The `performance.now()` time at which the rate limiter's token bucket will be full again. */
-	#restedAt = 0;
+	#bucketFullAt = 0;
 	#pending = 0;
 	#pongs = '';
 	/** The device name chosen by the user, such as `phone` in `alice@phone`. */
@@ -127,7 +127,7 @@ export class IrcConnection {
 		socket.on('data', data => this.#onData(data));
 		socket.on('drain', () => {
 			this.#checkDrained();
-			this.#readOn();
+			this.#resumeReading();
 		});
 		socket.on('error', () => socket.destroy());
 		socket.on('end', () => {
@@ -230,7 +230,7 @@ export class IrcConnection {
 	endMessage(): void {
 		this.#pending--;
 		if (this.#pending === 0) this.#sendPongs();
-		this.#readOn();
+		this.#resumeReading();
 	}
 
 	/**
@@ -258,7 +258,7 @@ export class IrcConnection {
 		this.socket.uncork();
 		if (this.socket.writableLength > maxOutputBytes) this.socket.destroy();
 		this.#checkDrained();
-		this.#readOn();
+		this.#resumeReading();
 	}
 
 	/** Sends a keepalive ping if one is due. Call periodically. */
@@ -284,11 +284,11 @@ export class IrcConnection {
 
 	/** Time until the rate limit allows another line; zero or negative if it does now. */
 	get #waitMs(): number {
-		return this.#restedAt - performance.now() - burstMs;
+		return this.#bucketFullAt - performance.now() - burstMs;
 	}
 
 	/** Resumes reading paused input, unless backpressure or the rate limit still applies. */
-	#readOn(): void {
+	#resumeReading(): void {
 		if (!this.#isPaused || this.#isBusy || this.#isClosed || this.#waitMs > 0) return;
 		this.#isPaused = false;
 		this.socket.resume();
@@ -303,8 +303,8 @@ export class IrcConnection {
 			if (this.#isBusy || waitMs > 0 || count++ === linesPerTurn) {
 				this.#isPaused = true;
 				this.socket.pause();
-				if (waitMs > 0) setTimeout(() => this.#readOn(), waitMs + 1000).unref();
-				else setImmediate(() => this.#readOn());
+				if (waitMs > 0) setTimeout(() => this.#resumeReading(), waitMs + 1000).unref();
+				else setImmediate(() => this.#resumeReading());
 				return;
 			}
 
@@ -315,8 +315,8 @@ export class IrcConnection {
 			else this.#onLine(line);
 			this.#isSkipping = false;
 			const lines = 1 + (this.#outputBytes - before) / answerBytes;
-			this.#restedAt =
-				Math.max(this.#restedAt, performance.now()) + (lines * 1000) / this.#host.linesPerSecond;
+			this.#bucketFullAt =
+				Math.max(this.#bucketFullAt, performance.now()) + (lines * 1000) / this.#host.linesPerSecond;
 		}
 
 		if (this.#input.length <= maxInputBytes) return;
@@ -504,7 +504,7 @@ export class IrcConnection {
 			this.reply('433', `${nick} :this nick, or one that looks like it, belongs to somebody else`);
 		} else if (from === null) this.refuse(failure.reason);
 		else this.notify(failure.reason);
-		this.#readOn();
+		this.#resumeReading();
 	}
 }
 

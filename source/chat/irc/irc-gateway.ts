@@ -244,12 +244,12 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		const rivals = [...this.#deliveries].filter(isRival);
 		// A login with a password never displaces a person who has a different password.
 		if (own) return rivals.length === 0;
-		const haveGone = await Promise.all(rivals.map(([other]) => this.#hasGone(other)));
-		return haveGone.every(Boolean);
+		const areDead = await Promise.all(rivals.map(([other]) => this.#closeIfDead(other)));
+		return areDead.every(Boolean);
 	}
 
 	/** Pings a connection and closes it if there is no answer. Returns whether it was dead. */
-	async #hasGone(connection: IrcConnection): Promise<boolean> {
+	async #closeIfDead(connection: IrcConnection): Promise<boolean> {
 		if (await connection.pings.answers()) return false;
 		this.onClosed(connection);
 		connection.close('another connection has taken the place of this one');
@@ -278,7 +278,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 
 			// If the old connection was dead, look the device up again, since another client may have claimed it
 			// meanwhile.
-			if (!(await this.#hasGone(other))) connected.add(device);
+			if (!(await this.#closeIfDead(other))) connected.add(device);
 		}
 	}
 
@@ -351,7 +351,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		this.onPresenceChanged(connection, null);
 		sendWelcome(this, connection);
 		connection.pings.begin();
-		delivery.beginPrivately();
+		delivery.beginPrivateMessages();
 	}
 
 	onPing(connection: IrcConnection): () => void {
@@ -373,7 +373,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		this.people.remove(from, performance.now());
 		this.onPresenceChanged(connection, away);
 		this.#broadcastAs(connection, `:${mask} NICK :${connection.nick}\r\n`);
-		this.#deliveries.get(connection)!.beginPrivately();
+		this.#deliveries.get(connection)!.beginPrivateMessages();
 	}
 
 	onClosed(connection: IrcConnection, reason?: string): void {

@@ -12,7 +12,7 @@ const slowIntervalMs = 3000;
 /** Flow control window for a replay: the maximum number of unacknowledged messages. */
 const unconfirmedMessages = 50;
 /** Upper bound on the round-trip time estimate. */
-const maxUsualMs = 100;
+const maxRoundTripMs = 100;
 
 export type PingsHost = {
 	/** Whether the client can be pinged frequently, because PONGs do not count against its flood limit. */
@@ -52,13 +52,13 @@ export class Pings {
 	#asked: Ping[] = [];
 	#askedAt = Number.NEGATIVE_INFINITY;
 	/** Estimated round-trip time, damped against outliers; null until the first PONG. */
-	#usualMs: number | null = null;
+	#roundTripMs: number | null = null;
 	#heardAt = performance.now();
 	/** Whether messages have been sent since the last ping. */
 	#hasNewMessages = false;
 	#timer: NodeJS.Timeout | undefined;
 	/** Pending liveness checks, settled when any input arrives or the connection closes. */
-	#waiting: Array<(isThere: boolean) => void> = [];
+	#waiting: Array<(isPresent: boolean) => void> = [];
 
 	constructor(host: PingsHost) {
 		this.#host = host;
@@ -87,7 +87,7 @@ export class Pings {
 		if (count === 0) return;
 		const answered = this.#asked.splice(0, count);
 		const answeredMs = performance.now() - answered.at(-1)!.at;
-		this.#usualMs = Math.min(answeredMs, 1 + 2 * (this.#usualMs ?? answeredMs), maxUsualMs);
+		this.#roundTripMs = Math.min(answeredMs, 1 + 2 * (this.#roundTripMs ?? answeredMs), maxRoundTripMs);
 		for (const {answer, onAnswer} of answered) {
 			onAnswer();
 			answer.resolve();
@@ -117,8 +117,8 @@ export class Pings {
 	 * answered, such as telnet.
 	 */
 	get isLate(): boolean {
-		if (this.#usualMs === null) return false;
-		return this.#waitedMs > 100 + 2 * (this.#intervalMs + this.#usualMs);
+		if (this.#roundTripMs === null) return false;
+		return this.#waitedMs > 100 + 2 * (this.#intervalMs + this.#roundTripMs);
 	}
 
 	get #intervalMs(): number {
@@ -139,13 +139,13 @@ export class Pings {
 	}
 
 	get #isQuick(): boolean {
-		return this.#host.isQuick && (this.#usualMs !== null || this.isAnswering);
+		return this.#host.isQuick && (this.#roundTripMs !== null || this.isAnswering);
 	}
 
 	/** Resolves when the client is ready for more replayed messages or has disconnected. */
 	async ready(): Promise<void> {
 		if (!this.#isQuick) await this.onTime();
-		else if (this.#usualMs !== null) await this.confirmed();
+		else if (this.#roundTripMs !== null) await this.confirmed();
 		else await Promise.race([this.confirmed(), sleep(answerMs, undefined, {ref: false})]);
 	}
 
@@ -165,15 +165,15 @@ export class Pings {
 		if (this.#asked.length === 0) void this.#ping();
 		return new Promise(resolve => {
 			const timer = setTimeout(() => resolve(false), answerMs);
-			this.#waiting.push(isThere => {
+			this.#waiting.push(isPresent => {
 				clearTimeout(timer);
-				resolve(isThere);
+				resolve(isPresent);
 			});
 		});
 	}
 
-	#settle(isThere: boolean): void {
-		for (const resolve of this.#waiting.splice(0)) resolve(isThere);
+	#settle(isPresent: boolean): void {
+		for (const resolve of this.#waiting.splice(0)) resolve(isPresent);
 	}
 
 	/** Schedules a ping after a short delay, so that one ping covers a burst of messages across all rooms. */

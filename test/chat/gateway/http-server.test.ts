@@ -1,14 +1,14 @@
 import {once} from 'node:events';
 import {type AddressInfo, connect, type Socket} from 'node:net';
 import {expect, test} from '@jest/globals';
-import {acceptInTurns, createReplicaHttpServer} from '../../../source/chat/gateway/http-server.ts';
-import {SharedTime} from '../../../source/chat/gateway/shared-time.ts';
+import {createReplicaHttpServer, scheduleHandshakes} from '../../../source/chat/gateway/http-server.ts';
+import {WorkScheduler} from '../../../source/chat/gateway/shared-time.ts';
 import {networksOf} from '../../../source/common/local-address.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 
-async function start(count: number, time?: SharedTime) {
+async function start(count: number, time?: WorkScheduler) {
 	const {httpServer, places} = createReplicaHttpServer({places: count, total: 1000});
-	if (time) acceptInTurns(httpServer, time);
+	if (time) scheduleHandshakes(httpServer, time);
 	await once(httpServer.listen(0, '127.0.0.1'), 'listening');
 	onCleanup(() => httpServer.close().closeAllConnections());
 	const accepted: Socket[] = [];
@@ -70,7 +70,7 @@ test.each([
 });
 
 test('networks take turns for the handshakes of their connections', async () => {
-	const time = new SharedTime();
+	const time = new WorkScheduler();
 	const {dial} = await start(1000, time);
 	const answered: string[] = [];
 	const ask = async (localAddress: string) => {

@@ -188,14 +188,14 @@ describe('RequestIntake', () => {
 	test('reads nothing from strangers for a second when they write too much', () => {
 		const connections = [connect('stranger'), connect('regular'), connect('operator', true)];
 		for (const connection of connections) submit(connection, 25);
-		expect(connections.map(({readsAt}) => readsAt)).toEqual([1000, undefined, undefined]);
+		expect(connections.map(({pausedUntil}) => pausedUntil)).toEqual([1000, undefined, undefined]);
 	});
 
 	test('goes on reading what a regular sends on the same connection as a stranger who writes too much', () => {
 		const connection = connect('stranger');
 		(connection.others as Map<string, object>).set('regular', {person: 'regular', isTrusted: false});
 		submit(connection, 25);
-		expect([rejected.length, connection.readsAt]).toEqual([5, undefined]);
+		expect([rejected.length, connection.pausedUntil]).toEqual([5, undefined]);
 	});
 
 	test('has room for a regular when strangers have taken theirs', () => {

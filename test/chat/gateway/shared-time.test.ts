@@ -1,6 +1,6 @@
 import {setImmediate as nextTurn} from 'node:timers/promises';
 import {afterEach, expect, jest, test} from '@jest/globals';
-import {SharedTime} from '../../../source/chat/gateway/shared-time.ts';
+import {WorkScheduler} from '../../../source/chat/gateway/shared-time.ts';
 
 const spin = (ms: number) => {
 	for (const end = performance.now() + ms; performance.now() < end; );
@@ -20,20 +20,20 @@ afterEach(() => {
 
 test('gives many short turns as much time as a long one for a crowd', async () => {
 	const advance = simulateClock();
-	const time = new SharedTime();
+	const time = new WorkScheduler();
 	let order = '';
 	const work = (name: string, ms: number) => () => {
 		advance(ms);
 		order += name;
 	};
-	for (let count = 0; count < 4; count++) time.addForMany(work('M', 2));
+	for (let count = 0; count < 4; count++) time.addBroadcast(work('M', 2));
 	for (let count = 0; count < 6; count++) time.add(['10.0.0.1'], work('s', 0.5));
 	while (order.length < 10) await nextTurn();
 	expect(order).toBe('MssssMssMM');
 });
 
 test('leaves half of the time for other things, a few milliseconds after each other', async () => {
-	const time = new SharedTime(0);
+	const time = new WorkScheduler(0);
 	const start = performance.now();
 	let done = 0;
 	for (let count = 0; count < 50; count++)
@@ -54,7 +54,7 @@ test('leaves half of the time for other things, a few milliseconds after each ot
 test('makes no pause for a crowd that comes at once, after a calm', async () => {
 	const advance = simulateClock();
 	const pause = jest.spyOn(globalThis, 'setTimeout');
-	const time = new SharedTime(100);
+	const time = new WorkScheduler(100);
 	const work = async (count: number) => {
 		for (let left = count; left > 1; left--) time.add(['10.0.0.1'], () => advance(2));
 		await new Promise<void>(done => time.add(['10.0.0.1'], done));
@@ -66,7 +66,7 @@ test('makes no pause for a crowd that comes at once, after a calm', async () => 
 });
 
 test('counts what is done after the call', async () => {
-	const time = new SharedTime();
+	const time = new WorkScheduler();
 	let done = 0;
 	for (let count = 0; count < 20; count++) time.add(['10.0.0.1'], () => done++, 1);
 	await nextTurn();
@@ -75,7 +75,7 @@ test('counts what is done after the call', async () => {
 });
 
 test('counts what a packet causes in the next tick', async () => {
-	const time = new SharedTime();
+	const time = new WorkScheduler();
 	let done = 0;
 	const work = () => {
 		spin(2);
@@ -89,7 +89,7 @@ test('counts what a packet causes in the next tick', async () => {
 });
 
 test('gives nobody a turn before the promise of the last one resolves', async () => {
-	const time = new SharedTime();
+	const time = new WorkScheduler();
 	const page = Promise.withResolvers<void>();
 	const other = Promise.withResolvers<void>();
 	let isPageRead = false;
@@ -106,7 +106,7 @@ test('gives nobody a turn before the promise of the last one resolves', async ()
 
 test('lets people and new messages wait for one stranger, from however many networks they come', async () => {
 	simulateClock();
-	const time = new SharedTime();
+	const time = new WorkScheduler();
 	let strangers = 0;
 	let isDone = false;
 	const addStranger = (network: string) => {
@@ -125,7 +125,7 @@ test('lets people and new messages wait for one stranger, from however many netw
 	for (let count = 0; count < 10; count++) {
 		const before = strangers;
 		await turnOf(run => time.add(['ada'], run));
-		await turnOf(run => time.addForMany(run));
+		await turnOf(run => time.addBroadcast(run));
 		waits.push(strangers - before);
 	}
 

@@ -127,7 +127,7 @@ class LogSimulation {
 			} as unknown as ClientServer,
 			time: {
 				add: (_path, run) => void (this.readTurns ? this.readTurns.push(run) : run()),
-				addForMany: run => void this.turns.push(run),
+				addBroadcast: run => void this.turns.push(run),
 			},
 			lastPosition: () => last,
 			readMessages: (after, limit) =>
@@ -352,7 +352,7 @@ test('Subscriptions sends nothing beyond a gap in the log', async () => {
 	const subscriptions = new Subscriptions({
 		server: {} as unknown as ClientServer,
 		room: 'chat',
-		time: {add: (_path, run) => void run(), addForMany: () => {}},
+		time: {add: (_path, run) => void run(), addBroadcast: () => {}},
 		lastPosition: () => 9,
 		readMessages: () => Promise.resolve(rangeOf([messageAt(1), messageAt(2), messageAt(4)])),
 		onError: () => {},

@@ -1,23 +1,23 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {Turns} from '../../../source/chat/gateway/turns.ts';
+import {FairQueue} from '../../../source/chat/gateway/turns.ts';
 
 type Item = {readonly path: readonly string[]; readonly name: string};
 
-const createTurns = (...items: readonly Item[]): Turns<Item> => {
-	const turns = new Turns<Item>();
+const createTurns = (...items: readonly Item[]): FairQueue<Item> => {
+	const turns = new FairQueue<Item>();
 	for (const item of items) turns.add(item.path, item.name, item);
 	return turns;
 };
 const itemsOf = (path: string, count: number): Item[] =>
 	Array.from({length: count}, (_, index) => ({path: path.split('/'), name: `${index}`}));
-const takeAll = (turns: Turns<Item>): string[] => {
+const takeAll = (turns: FairQueue<Item>): string[] => {
 	const taken: string[] = [];
 	for (let item = turns.take(); item; item = turns.take()) taken.push([...item.path, item.name].join('/'));
 	return taken;
 };
 
-describe('Turns', () => {
+describe('FairQueue', () => {
 	test('networks take turns, and so do the connections of each', () => {
 		const turns = createTurns(...itemsOf('n1/a', 3), ...itemsOf('n1/b', 2), ...itemsOf('n2/c', 2));
 		expect(takeAll(turns)).toEqual(['n1/a/0', 'n2/c/0', 'n1/b/0', 'n2/c/1', 'n1/a/1', 'n1/b/1', 'n1/a/2']);
@@ -74,7 +74,7 @@ describe('Turns', () => {
 		);
 		fc.assert(
 			fc.property(fc.array(step, {maxLength: 100}), steps => {
-				const turns = new Turns<Item>();
+				const turns = new FairQueue<Item>();
 				const expected = new Map<string, string[]>();
 				const take = () => {
 					const item = turns.take();

@@ -1,12 +1,12 @@
 import {expect, test} from '@jest/globals';
-import {WriteRate} from '../../../source/chat/gateway/write-rate.ts';
+import {WriteRateLimiter} from '../../../source/chat/gateway/write-rate.ts';
 
 const mebibyte = 1_048_576;
 
-test('WriteRate allows a burst, then so many bytes a second', () => {
+test('WriteRateLimiter allows a burst, then so many bytes a second', () => {
 	let now = 5000;
 	// 1 MiB at once.
-	const rate = new WriteRate(1024, () => now);
+	const rate = new WriteRateLimiter(1024, () => now);
 	const write = (bytes: number) => {
 		const mayWrite = rate.mayWrite('ada');
 		if (mayWrite) rate.add('ada', bytes);
@@ -23,8 +23,8 @@ test('WriteRate allows a burst, then so many bytes a second', () => {
 	expect([write(mebibyte + 1), write(1)]).toEqual([true, false]);
 });
 
-test('WriteRate has no limit if it is 0', () => {
-	const rate = new WriteRate(0, () => 0);
+test('WriteRateLimiter has no limit if it is 0', () => {
+	const rate = new WriteRateLimiter(0, () => 0);
 	rate.add('ada', 1e15);
 	expect(rate.mayWrite('ada')).toBe(true);
 });
