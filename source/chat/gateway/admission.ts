@@ -126,7 +126,7 @@ export class Admission {
 		const isGateway = mayMultiplex(visitor!, this.#options.chat().members);
 		const isChecked = signatures.has(signed.publicKey + signed.signature);
 		if (!isGateway && !isChecked && signatures.size >= maxSignatures)
-			return 'too many people came with this program';
+			return 'too many people on this connection';
 		const known = isChecked ? visitorOf(signed) : this.#verify(signed, connection);
 		if (!known) return 'invalid signature';
 		// A gateway's signatures are not cached: their number is unbounded, and a gateway may run for years.

@@ -397,8 +397,7 @@ export class ClientGateway {
 				validateRequest(request, visitor.isTrusted) ?? this.#admission.complete(request, visitor);
 			if (typeof completed === 'string') rejected.push(createRejection(request, 'refused', completed));
 			else if (this.#sessionRouter.trackRequest(connection, request)) accepted.push(completed);
-			else
-				rejected.push(createRejection(request, 'busy', 'too many requests of this connection are pending'));
+			else rejected.push(createRejection(request, 'busy', 'too many pending requests on this connection'));
 		}
 
 		if (accepted.length > 0) this.#handlers.submit(accepted, connection);
@@ -416,7 +415,7 @@ export class ClientGateway {
 		const refusal = reason === undefined ? '' : `; refused: ${reason}`;
 		this.#options.accessLog?.add(
 			connection.address,
-			`${command.by} sends the command ${command.kind}${refusal}`,
+			`${command.by} sent the command ${command.kind}${refusal}`,
 			connection.role === 'administrator',
 		);
 		if (reason !== undefined) {
@@ -436,7 +435,7 @@ export class ClientGateway {
 
 	#validateCommand(connection: ClientConnection, command: AdminRequest): string | undefined {
 		if (connection.role !== 'administrator') {
-			this.#countProtocolError(connection, 'a fault command without the role of an administrator');
+			this.#countProtocolError(connection, 'a fault command from a non-administrator');
 			return 'only administrators may send fault commands: prove the cluster secret first';
 		}
 

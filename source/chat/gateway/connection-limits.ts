@@ -42,13 +42,13 @@ export function chooseConnectionLimits(
 	const total = Math.min(wanted, files - reservedFiles);
 	if (total < Math.min(wanted, minConnections))
 		throw new UserError(
-			`a replica needs ${reservedFiles + minConnections} open files, and this process may have ${files}: raise the limit (ulimit -n), then start again`,
+			`a replica needs ${reservedFiles + minConnections} open files, but the limit is ${files}: raise the limit (ulimit -n), then start again`,
 			2,
 		);
 	const places = Math.max(1, Math.floor((connections * total) / wanted));
 	if (places < connections)
 		log(
-			`may have ${files} files open: takes ${places} connections, not ${connections}; for more raise the limit (ulimit -n)`,
+			`the open file limit is ${files}: accepting ${places} connections instead of ${connections}; raise it with ulimit -n`,
 			'warn',
 		);
 	return {places, total};

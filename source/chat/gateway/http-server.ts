@@ -53,7 +53,7 @@ export function createReplicaHttpServer(
 				);
 	httpServer.maxConnections = total;
 	const places = new SharedPlaces(maxPlaces, address =>
-		accessLog?.refuse(address, 'has most connections, and others need a place'),
+		accessLog?.refuse(address, 'evicted: holds the most connections and the quota is full'),
 	);
 	httpServer.on('connection', socket => places.add(socket));
 	return {httpServer, places};

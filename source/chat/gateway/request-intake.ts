@@ -191,7 +191,7 @@ export class RequestIntake {
 		}
 
 		const {nick} = requests[0]!;
-		this.reject(tooMany, 'too many requests wait at this replica');
+		this.reject(tooMany, 'too many requests are queued at this replica');
 		if (tooMany.length > 0) onLimited(connection.address, nick, 'openRequests');
 		const mayWrite = this.#mayWrite(payer);
 		if ((tooMany.length > 0 || !mayWrite) && hasOnlyNewcomers(connection, members()))
@@ -200,7 +200,9 @@ export class RequestIntake {
 		if (!mayWrite)
 			this.reject(
 				requests,
-				isNetwork(payer) ? 'your network writes too much: wait' : 'you write too much: wait',
+				isNetwork(payer)
+					? 'your network is sending too fast: wait a moment'
+					: 'you are sending too fast: wait a moment',
 			);
 	}
 

@@ -58,7 +58,7 @@ export const ircCommands: Readonly<Record<string, Command>> = {
 		const room = toRoomName(name ?? '');
 		if (name === undefined) connection.reply('461', 'TOPIC :not enough parameters');
 		else if (!isRoomKnown(host, room)) connection.reply('403', `${name} :there is no such room`);
-		else if (!connection.rooms.has(room)) connection.reply('442', `${name} :you are not there`);
+		else if (!connection.rooms.has(room)) connection.reply('442', `${name} :you are not in that room`);
 		else if (text === undefined) sendTopic(host, connection, room, true);
 		else submit(host, connection, text.trim() === '' ? ' ' : text, targetOf(room, {isTopic: true}));
 	},
@@ -109,7 +109,7 @@ export const ircCommands: Readonly<Record<string, Command>> = {
 			if (person.rooms.length > 0) connection.reply('319', `${person.nick} :${person.rooms.join(' ')}`);
 			connection.reply('312', `${person.nick} ${serverName} :a replicated chat`);
 			sendAway(connection, person);
-		} else connection.reply('401', `${nick} :nobody has this nick`);
+		} else connection.reply('401', `${nick} :no such nick`);
 		connection.reply('318', `${nick} :end of WHOIS`);
 	},
 	WHOWAS({people}, connection, [nick, count]) {
@@ -119,7 +119,7 @@ export const ircCommands: Readonly<Record<string, Command>> = {
 		}
 
 		const earlier = people.earlier(nick);
-		if (earlier.length === 0) connection.reply('406', `${nick} :nobody had this nick lately`);
+		if (earlier.length === 0) connection.reply('406', `${nick} :there was no such nick`);
 		for (const person of earlier.slice(0, Number(count) > 0 ? Number(count) : undefined)) {
 			connection.reply('314', describe(person));
 			connection.reply('312', `${person.nick} ${serverName} :${person.leftAt.toUTCString()}`);
@@ -133,7 +133,7 @@ export const ircCommands: Readonly<Record<string, Command>> = {
 			if (modes === undefined) connection.reply('221', '+');
 			else if (/[^-+iw]/.test(modes)) connection.reply('501', ':unknown mode');
 		} else if (!name.startsWith('#'))
-			connection.reply(host.people.get(name) ? '502' : '401', `${name} :not yours`);
+			connection.reply(host.people.get(name) ? '502' : '401', `${name} :cannot change modes for other users`);
 		else if (!isRoomKnown(host, room)) connection.reply('403', `${name} :there is no such room`);
 		else if (modes === undefined) connection.reply('324', `${room} +n`);
 		else if (modes.replace('+', '') === 'b' && mask === undefined)
@@ -176,9 +176,9 @@ export const ircCommands: Readonly<Record<string, Command>> = {
 		const room = toRoomName(name ?? '');
 		const person = host.people.get(nick ?? '');
 		if (name === undefined) connection.reply('461', 'INVITE :not enough parameters');
-		else if (!person) connection.reply('401', `${nick} :nobody has this nick`);
-		else if (!connection.rooms.has(room)) connection.reply('442', `${name} :you are not there`);
-		else if (person.rooms.includes(room)) connection.reply('443', `${nick} ${name} :is there already`);
+		else if (!person) connection.reply('401', `${nick} :no such nick`);
+		else if (!connection.rooms.has(room)) connection.reply('442', `${name} :you are not in that room`);
+		else if (person.rooms.includes(room)) connection.reply('443', `${nick} ${name} :is already in that room`);
 		else {
 			submit(host, connection, invitationTo(connection.nick!, room), targetOf(`@${person.nick}`));
 			connection.reply('341', `${person.nick} ${room}`);
@@ -210,8 +210,8 @@ function sendCounts({people, unregisteredCount}: CommandHost, connection: IrcCon
 	connection.reply('253', `${unregisteredCount} :unknown connections`);
 	connection.reply('254', `${rooms.size} :rooms`);
 	connection.reply('255', `:I have ${own} clients and 0 servers`);
-	connection.reply('265', `${own} ${maxOwn} :users of this gateway, and the most so far`);
-	connection.reply('266', `${all} ${maxAll} :users of the chat, and the most so far`);
+	connection.reply('265', `${own} ${maxOwn} :current and peak users on this gateway`);
+	connection.reply('266', `${all} ${maxAll} :current and peak users in the chat`);
 }
 
 const describe = ({nick, realName = nick, userName = nick}: Presence): string =>
@@ -252,7 +252,7 @@ function part(host: CommandHost, connection: IrcConnection, name: string, reason
 		connection.rooms.delete(room);
 		host.onParted(connection, room);
 		if (!isIn(host, connection, room)) host.broadcast([room], line);
-	} else connection.reply('442', `${name} :you are not there`);
+	} else connection.reply('442', `${name} :you are not in that room`);
 }
 
 /** Whether the connection's nick is in the room through any of its clients. */
@@ -314,8 +314,7 @@ function say(
 	else if (message === undefined || message.trim() === '') errors?.reply('412', ':no text to send');
 	else {
 		const text = toText(connection.nick!, message);
-		if (text === undefined)
-			errors?.notify('this server does not pass on files, or questions of clients to each other');
+		if (text === undefined) errors?.notify('this server does not relay CTCP requests or DCC file transfers');
 		else for (const target of targets.split(',')) sayTo(host, connection, target, text, errors);
 	}
 }
@@ -333,7 +332,7 @@ function sayTo(
 		const person = host.people.get(target);
 		if (person && errors) sendAway(errors, person);
 		submit(host, connection, text, targetOf(`@${target}`, kind), denial => {
-			if (denial === 'nameUnknown') errors?.reply('401', `${target} :nobody has this nick`);
+			if (denial === 'nameUnknown') errors?.reply('401', `${target} :no such nick`);
 			return denial === 'nameUnknown';
 		});
 	} else if (connection.rooms.has(room)) submit(host, connection, text, targetOf(room, kind));
@@ -355,7 +354,7 @@ function submit(
 	connection.beginMessage();
 	host.submit(connection, text, target, result => {
 		if (result.status !== 'ok' && !onDenied(result.denial)) {
-			const where = result.status === 'failed' ? 'not in the chat' : 'perhaps not in the chat';
+			const where = result.status === 'failed' ? 'not sent' : 'may not have been sent';
 			connection.notify(`${where}: ${result.reason}: ${text.slice(0, 100)}`);
 		}
 

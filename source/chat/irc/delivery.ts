@@ -247,7 +247,7 @@ export class Delivery {
 		const lostAt = secondOf(this.#connection.pings.heardAt);
 		if (this.#hasBegun)
 			this.device.note = isLost
-				? `the connection was lost: what you wrote after ${lostAt} has not arrived`
+				? `the connection was lost: anything you wrote after ${lostAt} did not arrive`
 				: '';
 		this.#hasBegun = false;
 		this.#save();
@@ -298,7 +298,7 @@ export class Delivery {
 		const [after, end] = [Math.min(received, next), Math.max(received, next)];
 		const count = await this.#countMissed(room, backlog, after, end);
 		if (count === 0) return;
-		if (received > next) this.#announce(room, noun => `${countOf(count, noun)} may come again`);
+		if (received > next) this.#announce(room, noun => `${countOf(count, noun)} may be repeated`);
 		else this.#announce(room, noun => `${countOf(count, noun)} may not have arrived`, received);
 	}
 
@@ -312,7 +312,7 @@ export class Delivery {
 		backlog.leftOut = count - maxMissed;
 		this.#announce(
 			room,
-			noun => `you have missed ${countOf(count, noun)}: the first ${backlog.leftOut} are left out here`,
+			noun => `you have missed ${countOf(count, noun)}: the first ${backlog.leftOut} are skipped`,
 			next,
 		);
 	}

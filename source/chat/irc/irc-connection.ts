@@ -121,7 +121,7 @@ export class IrcConnection {
 		socket.setNoDelay(true);
 		socket.setTimeout(registrationMs);
 		socket.on('timeout', () => {
-			this.close('no registration in time');
+			this.close('registration timed out');
 			socket.destroySoon();
 		});
 		socket.on('data', data => this.#onData(data));
@@ -336,7 +336,7 @@ export class IrcConnection {
 		if (!line) return;
 		const {command, parameters} = line;
 		if (!isUtf8(bytes)) {
-			this.send(`FAIL ${command} INVALID_UTF8 :this server takes UTF-8 only`);
+			this.send(`FAIL ${command} INVALID_UTF8 :this server accepts only UTF-8`);
 			return;
 		}
 
@@ -348,11 +348,11 @@ export class IrcConnection {
 
 	readonly #handlers: Readonly<Record<string, (parameters: readonly string[]) => void>> = {
 		// Block cross-protocol attacks, in which a web page makes a browser POST IRC commands to a local port.
-		POST: () => this.refuse('this is no web server'),
+		POST: () => this.refuse('this is not a web server'),
 		CAP: parameters => this.#onCapability(parameters),
 		AUTHENTICATE: ([text = '']) => this.#onAuthenticate(text),
 		PASS: ([password]) => {
-			if (this.isRegistered) this.reply('462', ':you are registered already');
+			if (this.isRegistered) this.reply('462', ':you are already registered');
 			else if (password === undefined) this.reply('461', 'PASS :not enough parameters');
 			else {
 				// Some clients send `user:password`.
@@ -363,7 +363,7 @@ export class IrcConnection {
 		},
 		NICK: ([nick]) => this.#onNick(nick),
 		USER: parameters => {
-			if (this.isRegistered) this.reply('462', ':you are registered already');
+			if (this.isRegistered) this.reply('462', ':you are already registered');
 			else if (parameters.length < 4 || parameters[3] === '')
 				this.reply('461', 'USER :not enough parameters');
 			else {
@@ -437,7 +437,7 @@ export class IrcConnection {
 	#onAuthenticate(text: string): void {
 		const received = this.#login;
 		this.#login = null;
-		if (this.isRegistered || this.password !== null) this.reply('907', ':you are logged in already');
+		if (this.isRegistered || this.password !== null) this.reply('907', ':you are already logged in');
 		else if (text === '*') this.reply('906', ':login was aborted');
 		else if (received === null) {
 			if (text.toUpperCase() === 'PLAIN') {
@@ -445,7 +445,7 @@ export class IrcConnection {
 				this.write('AUTHENTICATE +\r\n');
 			} else {
 				this.reply('908', 'PLAIN :are the available mechanisms');
-				this.reply('904', ':this mechanism is unknown');
+				this.reply('904', ':unknown SASL mechanism');
 			}
 		} else if (text.length > saslPartLength || received.length > maxLoginLength)
 			this.reply('905', ':the line is too long');
@@ -501,7 +501,7 @@ export class IrcConnection {
 			else this.#host.onRenamed(this, from);
 		} else if (failure.denial === 'nameTaken') {
 			this.#wantedNick = null;
-			this.reply('433', `${nick} :this nick, or one that looks like it, belongs to somebody else`);
+			this.reply('433', `${nick} :this nick, or one that looks like it, belongs to someone else`);
 		} else if (from === null) this.refuse(failure.reason);
 		else this.notify(failure.reason);
 		this.#resumeReading();

@@ -72,7 +72,7 @@ const maxConfirmMs = 2000;
 const explainAfterMs = 2000;
 
 const ambiguous =
-	'another client of yours looks like this one: name both, or one may miss messages after a break (docs/irc.md, Devices)';
+	'another of your clients looks like this one: name both, or one may miss messages after reconnecting (docs/irc.md, Devices)';
 
 /**
  * An IRC server that bridges IRC clients to the cluster, multiplexing them over one connection to a replica.
@@ -159,8 +159,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		await Promise.race([Promise.all(confirmed), sleep(maxConfirmMs, undefined, {ref: false})]);
 		for (const [{pings}, delivery] of this.#deliveries) delivery.close(!pings.isAnswering);
 		// Close the cluster client first, so that IRC clients still learn which of their messages may be lost.
-		this.#client.close('the gateway stops');
-		for (const connection of this.#connections) connection.close('the gateway stops');
+		this.#client.close('the gateway is shutting down');
+		for (const connection of this.#connections) connection.close('the gateway is shutting down');
 	}
 
 	/**
@@ -252,7 +252,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	async #closeIfDead(connection: IrcConnection): Promise<boolean> {
 		if (await connection.pings.answers()) return false;
 		this.onClosed(connection);
-		connection.close('another connection has taken the place of this one');
+		connection.close('replaced by another connection');
 		return true;
 	}
 
@@ -446,7 +446,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 
 	#disconnect(people: readonly string[]): void {
 		for (const [connection, {speaker}] of this.#deliveries)
-			if (people.includes(speaker.person)) connection.close('you may not read this chat any more');
+			if (people.includes(speaker.person)) connection.close('you no longer have access to this chat');
 	}
 
 	/** Removes a session once its pending messages have been decided. */

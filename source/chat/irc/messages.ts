@@ -50,7 +50,7 @@ export function toHistoryLines(
 ): string {
 	const {nick, target, text} = message;
 	const shown = target?.isTopic
-		? {...message, text: `${actionOf(nick)}has set the topic: ${text.trim()}`}
+		? {...message, text: `${actionOf(nick)}set the topic: ${text.trim()}`}
 		: message;
 	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags, batch);
 	if (batch !== undefined || tags.hasTime) return format(toTextCommands(shown, mask));

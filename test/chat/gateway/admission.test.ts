@@ -169,7 +169,7 @@ test('a connection that is no gateway brings few people, as each signature takes
 	for (let count = 0; count < 30; count++) bring(first);
 	await client.waitForServer();
 	for (let count = 0; count < 16; count++) bring(newCredentials());
-	expect(await client.next('refused')).toBe('too many people came with this program');
+	expect(await client.next('refused')).toBe('too many people on this connection');
 });
 
 test('a client can neither raise the log version nor state its own rights', async () => {

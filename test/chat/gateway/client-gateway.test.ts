@@ -199,7 +199,7 @@ describe('ClientGateway: administrators', () => {
 		client.socket.emit('faultCommand', {by: 'ta', kind: 'kill'});
 		const reason = 'replica 1 accepts no fault commands: start it with --faults';
 		expect(await client.next('commandResult')).toEqual({ok: false, reason});
-		expect(logged).toEqual([`127.0.0.1: ta sends the command kill; refused: ${reason}`]);
+		expect(logged).toEqual([`127.0.0.1: ta sent the command kill; refused: ${reason}`]);
 	});
 
 	test('refuses fault commands of clients and monitors, and logs who sent them', async () => {
@@ -223,7 +223,7 @@ describe('ClientGateway: administrators', () => {
 
 		expect(commands).toEqual([]);
 		expect(logged).toEqual([
-			expect.stringMatching(/^127\.0\.0\.1: ta sends the command kill; refused: only administrators/),
+			expect.stringMatching(/^127\.0\.0\.1: ta sent the command kill; refused: only administrators/),
 			expect.stringMatching(/^127\.0\.0\.1: refused: too many protocol errors/),
 		]);
 	});

@@ -478,7 +478,7 @@ describe('an IRC client', () => {
 		const page = open();
 		page.send('POST / HTTP/1.1', 'Host: 127.0.0.1', '', 'NICK eve', 'USER e 0 * :e', 'JOIN #main');
 		page.send('PRIVMSG #main :from a web page');
-		await page.waitFor(/ERROR :this is no web server/);
+		await page.waitFor(/ERROR :this is not a web server/);
 		const clients: TestIrcClient[] = [];
 		const password = `PASS ${newWord()}`;
 		for (let count = 0; count < 21; count++) {
@@ -492,7 +492,7 @@ describe('an IRC client', () => {
 		await clients[1]!.waitFor(/PONG paxos-chat :still/);
 		expect(chat.messages).toEqual([]);
 		expect(logged.filter(line => line.includes('refused'))).toEqual([
-			'127.0.0.1: refused: this is no web server',
+			'127.0.0.1: refused: this is not a web server',
 			'127.0.0.1: refused: you have too many connections',
 		]);
 	});
@@ -849,7 +849,7 @@ describe('the IRC gateway of a cluster', () => {
 		await until('the private messages arrive', () => again.text.split(' :psst\r').length === 10);
 		const notices = again.text.match(/(?<=NOTICE \S+ :you have missed ).*(?=\r)/g);
 		expect(notices).toEqual([
-			'15 messages: the first 5 are left out here; to read them: /quote CHATHISTORY AFTER #main msgid=0 100',
+			'15 messages: the first 5 are skipped; to read them: /quote CHATHISTORY AFTER #main msgid=0 100',
 		]);
 		again.text = '';
 		again.send(notices![0]!.replace(/.*quote /, ''));
@@ -866,8 +866,8 @@ describe('the IRC gateway of a cluster', () => {
 		await zoe.submit('lost');
 		await ann.waitFor(/PRIVMSG #main :lost/);
 		const again = await open('laptop');
-		await again.waitFor(/NOTICE #main :1 message may come again\r[\s\S]* PRIVMSG #main :lost/);
-		await again.waitFor(/NOTICE ann :the connection was lost: what you wrote after .* has not arrived/);
+		await again.waitFor(/NOTICE #main :1 message may be repeated\r[\s\S]* PRIVMSG #main :lost/);
+		await again.waitFor(/NOTICE ann :the connection was lost: anything you wrote after .* did not arrive/);
 		expect(again.text).not.toMatch(/confirmed| 433 /);
 		await ann.waitFor(/ERROR :another connection/);
 	});
@@ -947,7 +947,7 @@ describe('the IRC gateway of a cluster', () => {
 		const again = await open('laptop');
 		await until('all lines arrive', () => linesOf(again).length >= count);
 		expect(linesOf(again)).toEqual(Array.from({length: count}, (_, index) => ` :line ${index}`));
-		expect(again.text).toMatch(/NOTICE #main :(1 message|\d+ messages) may come again\r/);
+		expect(again.text).toMatch(/NOTICE #main :(1 message|\d+ messages) may be repeated\r/);
 		expect(again.text).not.toContain(' :confirmed');
 	});
 
@@ -1063,7 +1063,7 @@ describe('the IRC gateway of a cluster', () => {
 		await gateway.close();
 		await alice.waitFor(/ERROR/);
 		// The first one may have reached a replica.
-		expect(alice.text).toMatch(/not in the chat: .*: first\r[\s\S]* :not in the chat: .*: second\r/);
+		expect(alice.text).toMatch(/not sent: .*: first\r[\s\S]* :not sent: .*: second\r/);
 	});
 
 	test('shows somebody with two clients as one person, in the rooms of both', async () => {
@@ -1076,7 +1076,7 @@ describe('the IRC gateway of a cluster', () => {
 		await desktop.waitFor(/ 366 /);
 		await phone.waitFor(/ 001 ann /);
 		// Without names, they could take the place of each other later.
-		expect(desktop.text + phone.text).toContain('another client of yours looks like this one');
+		expect(desktop.text + phone.text).toContain('another of your clients looks like this one');
 		await bob.join('bob');
 		bob.send('NAMES #main');
 		await bob.waitFor(/ 366 [\s\S]* 366 /);
@@ -1137,7 +1137,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(again.text).toContain(' 001 bob ');
 		expect((await login(`invitation-${word}`)).text).toContain(' 001 bob ');
 		expect(await operator.changeMembers({type: 'revoke'}, 'bob')).toBeUndefined();
-		await again.waitFor(/ERROR :you may not read this chat any more/);
+		await again.waitFor(/ERROR :you no longer have access to this chat/);
 		// A gateway with the secret of the cluster needs no membership for its user.
 		expect((await login(credentials.identity.word)).text).toContain(' 001 bob ');
 	});

@@ -168,7 +168,9 @@ describe('a limit of open files', () => {
 		});
 		const limited = cluster.spawn(0, 'ulimit -n 160');
 		await Promise.all([limited, cluster.spawn(1), cluster.spawn(2)].map(child => child.untilListening()));
-		expect(limited.stderr).toContain('may have 160 files open: takes 36 connections, not 1500; ');
+		expect(limited.stderr).toContain(
+			'the open file limit is 160: accepting 36 connections instead of 1500; ',
+		);
 		let closedCount = 0;
 		const sockets = new Set<Socket>();
 		const stop = new AbortController();
@@ -210,7 +212,7 @@ describe('a limit of open files', () => {
 		const limited = cluster.spawn(0, 'ulimit -n 100');
 		expect((await limited.exited).code).toBe(2);
 		expect(limited.stderr).toMatch(
-			/^paxos-chat: a replica needs 128 open files, and this process may have 100: raise the limit/m,
+			/^paxos-chat: a replica needs 128 open files, but the limit is 100: raise the limit/m,
 		);
 	}, 20_000);
 });
