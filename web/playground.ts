@@ -107,7 +107,7 @@ export class Playground {
 	async #observe(): Promise<void> {
 		await this.cluster.observe();
 		this.client.observe();
-		this.#dispatch({type: 'news'});
+		this.#dispatch({type: 'storeUpdate'});
 	}
 
 	readonly #dispatch = (event: UiEvent): void => this.#options.page.screen!.dispatch(event);

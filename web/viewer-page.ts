@@ -50,7 +50,7 @@ function draw(): void {
 	const clock = isLost ? 'connection lost, trying again' : new Date(now).toLocaleTimeString();
 	showTime(isPlaying, page.screen ? (address ? clock : seconds) : '');
 	find('.screen').style.opacity = isLost ? '0.5' : '';
-	page.screen?.dispatch({type: 'news'});
+	page.screen?.dispatch({type: 'storeUpdate'});
 }
 
 function openScreen(): void {

@@ -15,7 +15,7 @@ export function runLine(
 	if (parsed.type === 'wrong') return {lines: [parsed.reason]};
 	const {name, values} = parsed;
 	return (
-		commandOf(name).runInLines?.({state, client, texts: values.texts, monitorAdvice}) ?? {
+		commandOf(name).runInLineMode?.({state, client, texts: values.texts, monitorAdvice}) ?? {
 			lines: [`/${name} needs the full screen; /help lists the commands of this one`],
 		}
 	);

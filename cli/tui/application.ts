@@ -67,7 +67,7 @@ const isHistoryUnused = ({conversation, conversations}: UiState): boolean =>
 	conversations.every(({name, anchor}) => name === conversation || anchor === null);
 
 /** Gives up after `onlineTimeoutMs`. */
-async function waitAtStart(isDone: () => boolean): Promise<void> {
+async function waitDuringStartup(isDone: () => boolean): Promise<void> {
 	const deadline = performance.now() + onlineTimeoutMs;
 	while (!isDone() && performance.now() < deadline) await sleep(onlinePollMs);
 }
@@ -183,11 +183,11 @@ export class Application {
 		// The first message gets the next slot then.
 		if (initialView === 'chat' && !isReadOnly) {
 			void this.#session.open();
-			this.#tellPresence(screen);
+			this.#publishPresence(screen);
 		}
 
 		const saveTimer = setInterval(() => {
-			this.#tellReadMarks(screen);
+			this.#publishReadMarks(screen);
 			// The machine may lose its power.
 			this.#saveConversations();
 		}, saveIntervalMs);
@@ -253,7 +253,7 @@ export class Application {
 	/** Waits until this client and the monitor are connected to the replicas that were just started. */
 	async #untilOnline(started: readonly ReplicaId[]): Promise<void> {
 		for (const id of started) this.#monitor.dial(id);
-		await waitAtStart(() => {
+		await waitDuringStartup(() => {
 			// Snapshots, not stores: the screen shows snapshots, which lag behind.
 			const {replicas} = this.#monitor.store.getSnapshot();
 			const {connection} = this.#client.store.getSnapshot();
@@ -266,7 +266,7 @@ export class Application {
 	/** Waits for any replica, also one without a quorum: then the screen has something true to say. */
 	#untilConnected(): Promise<void> {
 		const {store} = this.#client;
-		return waitAtStart(() => !['connecting', 'offline'].includes(store.getSnapshot().connection.state));
+		return waitDuringStartup(() => !['connecting', 'offline'].includes(store.getSnapshot().connection.state));
 	}
 
 	async #close(screen: ScreenController): Promise<void> {
@@ -279,7 +279,7 @@ export class Application {
 		for (const {line} of conversationsAfterLeaving(screen.state, screen.input))
 			if (line.text !== '') this.#inputHistory.add(line.text);
 		await this.#terminal?.close();
-		this.#tellReadMarks(screen);
+		this.#publishReadMarks(screen);
 		for (const {text} of undecidedMessages(this.#client.store.getSnapshot()))
 			log(`not acknowledged when you quit: ${safeLine(text)}`);
 		if (sawDivergence) log(this.#monitor.store.agreement.description);
@@ -290,7 +290,7 @@ export class Application {
 	}
 
 	/** For other devices of this user. If all replicas are on this machine, there are none. */
-	#tellReadMarks({state, input}: ScreenController): void {
+	#publishReadMarks({state, input}: ScreenController): void {
 		if (!this.#isOneMachine) this.#client.setReadMarks(readMarksOf(state, input));
 	}
 
@@ -306,11 +306,11 @@ export class Application {
 		const {replicas} = this.#options;
 		const screen = this.#screen!;
 		// A user who only watches the replicas is listed as present from the first message on.
-		if (effect.type === 'say') this.#tellPresence(screen);
+		if (effect.type === 'say') this.#publishPresence(screen);
 		if (isUserAction(effect)) return this.#actions.perform(effect);
 		switch (effect.type) {
 			case 'presence':
-				this.#tellPresence(screen);
+				this.#publishPresence(screen);
 				return this.#saveConversations();
 			case 'machines': {
 				const {changeMachines} = await import('../commands/machines.ts');
@@ -359,7 +359,7 @@ export class Application {
 		}
 	}
 
-	#tellPresence({state: {away, nick, conversations}}: ScreenController): void {
+	#publishPresence({state: {away, nick, conversations}}: ScreenController): void {
 		if (this.#options.replicas.flags.readOnly) return;
 		const rooms = conversations.map(({name}) => name).filter(name => name.startsWith('#'));
 		this.#client.setPresence([{nick, rooms, away}]);

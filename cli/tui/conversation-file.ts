@@ -9,7 +9,7 @@ import {statePathOf} from '../cluster/state-file.ts';
 import {emptyLine, type Line, sanitizeInput} from './line-editor.ts';
 import {type Conversation, newConversation, type UiState} from './state.ts';
 
-type Remembered = Pick<UiState, 'conversations' | 'countedPosition'>;
+type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition'>;
 
 /** The open conversations, their drafts and what is unread in them, from one start of the screen to the next. Errors are ignored. */
 export class ConversationFile {
@@ -25,7 +25,7 @@ export class ConversationFile {
 	}
 
 	/** Synchronous, too: the first frame does not wait for it. */
-	read(): Remembered | undefined {
+	read(): SavedConversations | undefined {
 		try {
 			const {position, conversations} = JSON.parse(readFileSync(this.path, 'utf8')) as {
 				readonly position?: unknown;
@@ -43,7 +43,11 @@ export class ConversationFile {
 	 * `lastPosition`: all messages up to it are counted, unless `countedPosition` says otherwise. Synchronous, because the
 	 * process may not live long after its terminal.
 	 */
-	write({conversations, countedPosition, lastPosition}: Remembered & Pick<UiState, 'lastPosition'>): void {
+	write({
+		conversations,
+		countedPosition,
+		lastPosition,
+	}: SavedConversations & Pick<UiState, 'lastPosition'>): void {
 		const text = JSON.stringify({
 			position: countedPosition ?? lastPosition,
 			conversations: conversations.map(({name, unreadCount, isMentioned, firstUnread, isMuted, line}) => ({

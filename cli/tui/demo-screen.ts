@@ -45,12 +45,12 @@ export class DemoScreen implements Presenter, Screen {
 		isHeld: false,
 	};
 	/** Ends the pause before the next step. */
-	#goOn: () => void = () => {};
+	#advance: () => void = () => {};
 
 	constructor(options: DemoScreenOptions) {
 		this.#options = options;
 		this.#terminal = new TerminalSession(this, options.input);
-		options.signal.addEventListener('abort', () => this.#goOn(), {once: true});
+		options.signal.addEventListener('abort', () => this.#advance(), {once: true});
 	}
 
 	/** Names the scenario that begins. */
@@ -155,7 +155,7 @@ export class DemoScreen implements Presenter, Screen {
 			if (name === ' ') this.#hold(!this.#content.isHeld);
 			else if (name === 'right') {
 				this.#hold(false);
-				this.#goOn();
+				this.#advance();
 			} else if (name === 'q' || name === 'ctrl+c') this.#options.onQuit();
 			else if (name === 'ctrl+l') void this.#terminal.runEffect({type: 'redraw'});
 			else if (name === 'ctrl+z') void this.#terminal.runEffect({type: 'suspend'});
@@ -169,7 +169,7 @@ export class DemoScreen implements Presenter, Screen {
 	async #pause(seconds: number): Promise<void> {
 		if (this.#options.signal.aborted) return;
 		const {promise, resolve} = Promise.withResolvers<void>();
-		this.#goOn = resolve;
+		this.#advance = resolve;
 		this.#update({secondsLeft: seconds});
 		const timer = setInterval(() => {
 			if (this.#content.isHeld) return;
@@ -179,7 +179,7 @@ export class DemoScreen implements Presenter, Screen {
 		}, 1000);
 		await promise;
 		clearInterval(timer);
-		this.#goOn = () => {};
+		this.#advance = () => {};
 		this.#update({secondsLeft: null});
 	}
 

@@ -56,10 +56,10 @@ export function confirmationOf(fault: Fault, input: ScreenInput): Confirmation |
 }
 
 /** The fault without the replicas that it cannot be injected into. */
-export const possiblePart = (fault: Fault, input: ScreenInput): Fault =>
+export const applicablePart = (fault: Fault, input: ScreenInput): Fault =>
 	fault.kind === 'skip'
 		? fault
-		: {...fault, ids: fault.ids.filter(id => reasonAgainst(fault, id, input) === null)};
+		: {...fault, ids: fault.ids.filter(id => refusalForReplica(fault, id, input) === null)};
 
 /** Why a fault cannot be injected now; null if it can. */
 export function refusalOf(fault: Fault, input: ScreenInput): string | null {
@@ -75,18 +75,22 @@ export function refusalOf(fault: Fault, input: ScreenInput): string | null {
 		return unreachableReason(id, monitor);
 	}
 
-	const reasons = fault.ids.map(id => reasonAgainst(fault, id, input));
+	const reasons = fault.ids.map(id => refusalForReplica(fault, id, input));
 	return reasons.includes(null) ? null : (reasons[0] ?? 'no replica is up');
 }
 
-function reasonAgainst({kind, ids}: FaultOfReplicas, id: ReplicaId, {monitor}: ScreenInput): string | null {
+function refusalForReplica(
+	{kind, ids}: FaultOfReplicas,
+	id: ReplicaId,
+	{monitor}: ScreenInput,
+): string | null {
 	if (kind === 'restart' && replicaOf(monitor, id) !== undefined) return null;
 	const reason = unreachableReason(id, monitor);
-	return reason === null && kind === 'heal' && ids.length === 1 ? elsewhereReason(id, monitor) : reason;
+	return reason === null && kind === 'heal' && ids.length === 1 ? skipElsewhereReason(id, monitor) : reason;
 }
 
 /** Healing a replica without faults ends nothing: the chat may wait for a slot that another one skips. */
-function elsewhereReason(healed: ReplicaId, {replicas}: ScreenInput['monitor']): string | null {
+function skipElsewhereReason(healed: ReplicaId, {replicas}: ScreenInput['monitor']): string | null {
 	const {faults} = replicas.find(({id}) => id === healed)!.status!;
 	if (faults === null || faults.isIsolated || faults.loss > 0) return null;
 	const other = replicas.find(each => each.id !== healed && isUp(each) && each.status!.skippedSlot !== null);
@@ -163,7 +167,7 @@ function confirmationForReplicas(
 	more: readonly string[],
 ): Confirmation {
 	const {monitor, info} = input;
-	const ids = fault.ids.filter(id => reasonAgainst(fault, id, input) === null);
+	const ids = fault.ids.filter(id => refusalForReplica(fault, id, input) === null);
 	const {one, several, areUp} = effectOf(fault, ids, input);
 	const before = availableVoters(monitor);
 	const leaving = before.filter(id => ids.includes(id));

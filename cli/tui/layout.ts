@@ -2,7 +2,7 @@ import type {ScreenInput} from './cluster-view.ts';
 import {type InputBox, inputBox} from './panes/input.ts';
 import {innerSize, type Size} from './panes/pane.ts';
 import {type ScreenView, shownView, showsChat} from './screen-size.ts';
-import type {Place} from './slash-commands/command.ts';
+import type {KeyScope} from './slash-commands/command.ts';
 import type {UiState} from './state.ts';
 
 export type ClusterPaneName = 'monitor' | 'load' | 'log' | 'events';
@@ -124,7 +124,7 @@ export function overviewSizes({width, height}: Size, replicaCount: number, wants
 }
 
 /** Where the keys are looked up now, the most specific place first. */
-export function placesOf({overlay, popup, view}: UiState): readonly Place[] {
+export function keyScopesOf({overlay, popup, view}: UiState): readonly KeyScope[] {
 	if (overlay !== null) return [overlay.type];
 	if (showsChat(view)) return popup === null ? ['line', 'anywhere'] : ['popup', 'line', 'anywhere'];
 	return [view, 'panes', 'anywhere'];

@@ -1,7 +1,7 @@
 import type {ScreenInput} from './cluster-view.ts';
-import {placesOf} from './layout.ts';
+import {keyScopesOf} from './layout.ts';
 import {showsChat} from './screen-size.ts';
-import type {Place} from './slash-commands/command.ts';
+import type {KeyScope} from './slash-commands/command.ts';
 import {
 	commandGroups,
 	commandOf,
@@ -38,12 +38,12 @@ export type MenuEntry = {
  * comes last.
  */
 export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
-	const places = placesOf({...state, overlay: null, popup: null});
+	const scopes = keyScopesOf({...state, overlay: null, popup: null});
 	const labelOf = (keys: readonly string[]) => keys.map(key => formatKey(key)).join('  ');
 	const entryOf = (group: string, name: SlashName): MenuEntry => {
 		const {keys = {}, description} = commandOf(name);
-		const here = Object.entries(keys).flatMap(([place, each]) =>
-			places.includes(place as Place) ? each : [],
+		const here = Object.entries(keys).flatMap(([scope, each]) =>
+			scopes.includes(scope as KeyScope) ? each : [],
 		);
 		const refusal = refusalOfCommand(name, {state, input, numbers: {}, texts: {}});
 		return {group, usage: usageOf(name), keys: labelOf(here), description, refusal, run: {name, given: ''}};
@@ -53,7 +53,7 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 		names.filter(isListed).map(name => entryOf(group, name)),
 	);
 	const keys = plainBindings
-		.filter(({place}) => places.includes(place))
+		.filter(({scope}) => scopes.includes(scope))
 		.map(
 			(binding): MenuEntry => ({
 				group: 'Keys',

@@ -73,7 +73,7 @@ export class ScreenController {
 		// The screen shows ages in seconds.
 		this.#secondsTimer = setInterval(() => {
 			if (++this.#quietSeconds < quietAfterSeconds || this.#quietSeconds % quietDrawSeconds === 0)
-				this.dispatch({type: 'news'});
+				this.dispatch({type: 'storeUpdate'});
 		}, 1000);
 		this.#secondsTimer.unref();
 	}
@@ -152,7 +152,7 @@ export class ScreenController {
 		this.#refreshTimer = setTimeout(() => {
 			this.#refreshTimer = undefined;
 			this.#refreshedAt = performance.now();
-			this.dispatch({type: 'news'});
+			this.dispatch({type: 'storeUpdate'});
 		}, waitMs);
 	};
 
@@ -163,7 +163,7 @@ export class ScreenController {
 		this.#isEmpty = entries.length === 0;
 		const isOwn = pending.length !== this.#pending.length || pending.at(-1) !== this.#pending.at(-1);
 		this.#pending = pending;
-		if (isOwn || isFirst) this.dispatch({type: 'news'});
+		if (isOwn || isFirst) this.dispatch({type: 'storeUpdate'});
 		else this.#scheduleRefresh();
 	};
 

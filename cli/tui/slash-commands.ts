@@ -36,11 +36,11 @@ const helpCommands = {
 			const isForOthers = input.info.isMember && commandOf(name).needsSecret;
 			return showNotice(state, isForOthers ? `/${name}: ${onlyForOperators}` : describeCommand(name), input);
 		},
-		runInLines: ({texts}: LineContext): LineResult => {
+		runInLineMode: ({texts}: LineContext): LineResult => {
 			const name = nameOf(texts.command);
 			if (name !== undefined) return {lines: [describeCommand(name)]};
 			const lines = slashNames
-				.filter(each => commandOf(each).runInLines)
+				.filter(each => commandOf(each).runInLineMode)
 				.map(each => `${usageOf(each)}: ${commandOf(each).description}`);
 			return {lines: [...lines, '// begins a message that starts with a slash']};
 		},
@@ -162,7 +162,7 @@ export function parseInput(line: string, idLimit: number): ParsedInput {
 	}
 
 	const rest = trimmed.slice(word.length).trim();
-	return commandOf(name).asks && rest.endsWith('!')
+	return commandOf(name).needsConfirmation && rest.endsWith('!')
 		? parseArguments(name, rest.slice(0, -1).trim(), idLimit, {isTyped: true, skipConfirmation: true})
 		: parseArguments(name, rest, idLimit, {isTyped: true});
 }

@@ -117,10 +117,10 @@ export type Conversation = {
 	/** Messages of others from `firstUnread` on, and whether one of them is for this user. 0 while it is shown. */
 	readonly unreadCount: number;
 	readonly isMentioned: boolean;
-} & OwnState;
+} & PerConversationState;
 
 /** What each conversation has of its own: it is part of `UiState` for the one that is shown. */
-type OwnState = Pick<
+type PerConversationState = Pick<
 	UiState,
 	'line' | 'historyCursor' | 'anchor' | 'firstUnread' | 'foundPosition' | 'isMuted'
 >;
@@ -142,9 +142,9 @@ export type UiState = {
 	/** The last message that was there when this screen was opened. */
 	readonly missedThrough: number;
 	/** Whether the user has read this chat here before: then what has come to #main since is unread. */
-	readonly isReturn: boolean;
+	readonly isReturningUser: boolean;
 	/** When the user last pressed a key, and the last message at that time. Null: the screen has no messages yet. */
-	readonly lastUse: {readonly at: number; readonly position: number} | null;
+	readonly lastActivity: {readonly at: number; readonly position: number} | null;
 	/** What other devices of this user have reported as read, as far as it is applied. */
 	readonly readMarks: ClientSnapshot['readMarks'] | null;
 	readonly view: ScreenView;
@@ -216,7 +216,7 @@ export type UiEvent =
 	| {readonly type: 'key'; readonly key: Key}
 	| {readonly type: 'paste'; readonly text: string}
 	/** The stores changed, or time passed. */
-	| {readonly type: 'news'}
+	| {readonly type: 'storeUpdate'}
 	| {readonly type: 'outcome'; readonly isOk: boolean; readonly text: SafeText}
 	/** A note for a few seconds, in the last line. */
 	| {readonly type: 'toast'; readonly text: string}
@@ -277,7 +277,7 @@ export type Effect =
 	| {readonly type: 'atEnd'}
 	| {readonly type: 'forget'; readonly key: number}
 	/** Withdraw a message that was not sent yet. */
-	| {readonly type: 'unsay'; readonly key: number}
+	| {readonly type: 'withdraw'; readonly key: number}
 	| {readonly type: 'saveInput'; readonly text: string}
 	| {readonly type: 'batch'; readonly messages: number; readonly clients: number; readonly nick: string}
 	| {readonly type: 'stopBatch'}
@@ -313,7 +313,7 @@ export const newConversation = (name: string): Conversation => ({
 });
 
 /** What a conversation has of its own. */
-export const ownStateOf = (from: OwnState): OwnState => ({
+export const perConversationStateOf = (from: PerConversationState): PerConversationState => ({
 	line: from.line,
 	historyCursor: from.historyCursor,
 	anchor: from.anchor,
@@ -329,12 +329,12 @@ export const initialUiState = ({
 	Partial<Pick<UiState, 'conversations' | 'countedPosition'>>): UiState => ({
 	countedPosition: null,
 	...given,
-	...ownStateOf(shown),
+	...perConversationStateOf(shown),
 	conversation: shown.name,
 	conversations: [{...shown, unreadCount: 0, isMentioned: false}, ...others],
 	missedThrough: 0,
-	isReturn: false,
-	lastUse: null,
+	isReturningUser: false,
+	lastActivity: null,
 	readMarks: null,
 	ownNicks: [given.nick],
 	nickTones: new Map(),

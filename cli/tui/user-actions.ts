@@ -8,7 +8,7 @@ import {describeFault} from './fault-dialogs.ts';
 import {executeFault, type FaultAccess} from './fault-execution.ts';
 import {type Effect, outcome, type UiEvent} from './state.ts';
 
-const actionTypes = ['say', 'unsay', 'rename', 'fault', 'batch', 'stopBatch', 'connect'] as const;
+const actionTypes = ['say', 'withdraw', 'rename', 'fault', 'batch', 'stopBatch', 'connect'] as const;
 /** An effect that may change the log. */
 export type UserAction = Extract<Effect, {type: (typeof actionTypes)[number]}>;
 export const isUserAction = (effect: Effect): effect is UserAction =>
@@ -51,7 +51,7 @@ export class UserActions {
 				await (second ?? session).submit(action.text, action.target);
 				return;
 			}
-			case 'unsay':
+			case 'withdraw':
 				if (session.withdraw(action.key)) client.store.forget(action.key);
 				return;
 			case 'rename': {

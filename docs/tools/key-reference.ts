@@ -1,11 +1,11 @@
 import {settingNames, settingOf} from '../../cli/tui/settings.ts';
-import type {Place} from '../../cli/tui/slash-commands/command.ts';
+import type {KeyScope} from '../../cli/tui/slash-commands/command.ts';
 import {commandOf, exampleOf, slashNames, usageOf} from '../../cli/tui/slash-commands.ts';
 import {formatKey} from '../../cli/tui/terminal/key-names.ts';
 import {plainBindings} from '../../cli/tui/update/keys.ts';
 import {overlayBindings} from '../../cli/tui/update/overlay-keys.ts';
 
-const titles: Readonly<Record<Place, string>> = {
+const titles: Readonly<Record<KeyScope, string>> = {
 	line: 'In the input line',
 	popup: 'While completions are shown',
 	panes: 'In the views without an input line',
@@ -19,7 +19,7 @@ const titles: Readonly<Record<Place, string>> = {
 	search: 'While searching',
 };
 /** Where a key of a command acts, if not everywhere. */
-const places: Readonly<Partial<Record<string, string>>> = {
+const scopes: Readonly<Partial<Record<string, string>>> = {
 	line: 'in the input line',
 	panes: 'in other views',
 	monitor: 'in the monitor',
@@ -28,22 +28,22 @@ const places: Readonly<Partial<Record<string, string>>> = {
 
 /** The text of docs/keys.md, from the tables that the screen uses. Run as a program, this file prints it. */
 export function keyReference(): string {
-	const keys = Object.entries(titles).map(([place, title]) => {
-		const rows = [...plainBindings, ...overlayBindings].filter(each => each.place === place);
+	const keys = Object.entries(titles).map(([scope, title]) => {
+		const rows = [...plainBindings, ...overlayBindings].filter(each => each.scope === scope);
 		const lines = rows.map(
 			row => `| ${row.keys.map(key => inlineCode(formatKey(key))).join(' ')} | ${row.description} |`,
 		);
 		return lines.length === 0 ? '' : `### ${title}\n\n| keys | action |\n|---|---|\n${lines.join('\n')}\n`;
 	});
 	const commands = slashNames.map(name => {
-		const {description, asks, keys = {}, aliases = []} = commandOf(name);
+		const {description, needsConfirmation, keys = {}, aliases = []} = commandOf(name);
 		const shownKeys = Object.entries(keys).map(
-			([place, names]) =>
-				`${names.map(key => inlineCode(formatKey(key))).join(' ')}${place in places ? ` ${places[place]}` : ''}`,
+			([scope, names]) =>
+				`${names.map(key => inlineCode(formatKey(key))).join(' ')}${scope in scopes ? ` ${scopes[scope]}` : ''}`,
 		);
 		const also =
 			aliases.length === 0 ? '' : `; also ${aliases.map(alias => inlineCode(`/${alias}`)).join(' ')}`;
-		return `| ${inlineCode(usageOf(name))} | ${shownKeys.join(', ')} | ${description}${asks ? ' (asks first)' : ''}${also} | ${inlineCode(exampleOf(name))} |`;
+		return `| ${inlineCode(usageOf(name))} | ${shownKeys.join(', ')} | ${description}${needsConfirmation ? ' (asks first)' : ''}${also} | ${inlineCode(exampleOf(name))} |`;
 	});
 	const settings = settingNames.map(name => {
 		const {description, values} = settingOf(name);

@@ -13,14 +13,14 @@ import {
 	MonitorPane,
 	RoomList,
 } from './panes.tsx';
-import {Look, TextRow} from './text-row.tsx';
+import {StyleContext, TextRow} from './text-row.tsx';
 
 /** The whole screen. No box sets `overflow`: the content fits exactly, and clipping is a third of Ink's work. */
 export function App({content}: {readonly content: ScreenContent}) {
 	const {columns, rows, theme, isAscii, header, banner, panes, isStacked, hints} = content;
-	const look = useMemo(() => ({theme: themes[theme], isAscii}), [theme, isAscii]);
+	const style = useMemo(() => ({theme: themes[theme], isAscii}), [theme, isAscii]);
 	return (
-		<Look value={look}>
+		<StyleContext value={style}>
 			<Box flexDirection="column" width={columns} height={rows}>
 				{header && <Header {...header} />}
 				{banner.map((row, index) => (
@@ -43,6 +43,6 @@ export function App({content}: {readonly content: ScreenContent}) {
 				{hints && <TextRow row={hints} />}
 				<Dialog content={panes.dialog} columns={columns} rows={rows} />
 			</Box>
-		</Look>
+		</StyleContext>
 	);
 }

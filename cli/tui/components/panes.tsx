@@ -3,7 +3,7 @@ import {memo, use} from 'react';
 import type {HeaderContent} from '../panes/header.ts';
 import type {PaneContent} from '../panes/pane.ts';
 import type {Row} from '../text-rows.ts';
-import {Look, TextRow} from './text-row.tsx';
+import {StyleContext, TextRow} from './text-row.tsx';
 
 /** A pane without content is not shown. */
 type Content = PaneContent | undefined;
@@ -59,7 +59,7 @@ export const Dialog = ({
 	);
 
 const Pane = memo(({label, content}: PaneProps & {readonly label: string}) => {
-	const {theme, isAscii} = use(Look);
+	const {theme, isAscii} = use(StyleContext);
 	if (!content) return null;
 	const {width, height, title, status, footer, footerRight, rows, borderTone} = content;
 	const {color, dimColor = false} = theme[borderTone];

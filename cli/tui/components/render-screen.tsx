@@ -24,7 +24,7 @@ export const renderScreen = (
 		interactive: true,
 		patchConsole: false,
 		exitOnCtrlC: false,
-		// The alternate keys give the position of each key: see `keyByPlace`.
+		// The alternate keys give the position of each key: see `toBaseLayoutKey`.
 		kittyKeyboard: {mode: 'auto', flags: ['disambiguateEscapeCodes', 'reportAlternateKeys']},
 	});
 

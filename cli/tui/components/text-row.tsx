@@ -5,11 +5,11 @@ import {type Row, type Span, withFillers} from '../text-rows.ts';
 import {themes} from '../theme.ts';
 
 /** The colours and the characters with which everything is drawn. */
-export const Look = createContext({theme: themes.dark, isAscii: false});
+export const StyleContext = createContext({theme: themes.dark, isAscii: false});
 
 /** One row of styled text. */
 export const TextRow = memo(({row}: {readonly row: Row}) => {
-	const {theme, isAscii} = use(Look);
+	const {theme, isAscii} = use(StyleContext);
 	return (
 		<Text wrap="truncate-end">
 			{mergeSpans(row).map(({text, tone}, index) => (

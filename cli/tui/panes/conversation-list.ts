@@ -60,12 +60,12 @@ export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): P
 function listSpans(state: UiState, input: ScreenInput, width: number): Row {
 	const pieces = state.conversations.map(each => ({
 		isShown: each.name === state.conversation,
-		hasNews: each.unreadCount > 0,
+		hasUnread: each.unreadCount > 0,
 		row: conversationSpans(each, state, input),
 	}));
 	const order = pieces.toSorted(
 		(one, other) =>
-			Number(other.isShown) - Number(one.isShown) || Number(other.hasNews) - Number(one.hasNews),
+			Number(other.isShown) - Number(one.isShown) || Number(other.hasUnread) - Number(one.hasUnread),
 	);
 	const fitting = new Set<(typeof pieces)[number]>();
 	let left = width - 3;

@@ -1,6 +1,6 @@
 import {safeLine} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {placesOf} from '../layout.ts';
+import {keyScopesOf} from '../layout.ts';
 import {showsChat} from '../screen-size.ts';
 import {commandOf} from '../slash-commands.ts';
 import type {UiState} from '../state.ts';
@@ -17,9 +17,9 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 		return fitWidth([span(' '), span(text, toast.isError ? 'bad' : 'accent')], columns);
 	}
 
-	const active = placesOf(state);
+	const active = keyScopesOf(state);
 	// Completions hide what is below them; the keys of all panes come before those of one.
-	const places = active.includes('popup')
+	const scopes = active.includes('popup')
 		? ['popup']
 		: active.includes('panes')
 			? ['panes', ...active]
@@ -32,7 +32,7 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 		(!showsChat(state.view) && state.firstUnread !== null);
 	if (state.overlay === null && isUnread) row.push(span(formatKey(unreadKey), 'bold'), span(' unread  '));
 	const shown = new Set<string>();
-	const acting = places.flatMap(here => bindings.filter(({place}) => place === here));
+	const acting = scopes.flatMap(here => bindings.filter(({scope}) => scope === here));
 	for (const {keys, hint: label} of acting) {
 		const hint = typeof label === 'function' ? label(state, input) : label;
 		if (hint === undefined || shown.has(hint)) continue;

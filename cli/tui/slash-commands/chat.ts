@@ -26,7 +26,7 @@ export const chatCommands = {
 				? showError(state, `a nick is ${nickType.expected}`, input)
 				: withEffects(withToast(state, `asks for the name ${nick}`, input), {type: 'rename', nick});
 		},
-		runInLines: ({texts}) => ({state: {nick: texts.name!}}),
+		runInLineMode: ({texts}) => ({state: {nick: texts.name!}}),
 	},
 	me: {
 		description: 'say what you do',
@@ -35,13 +35,13 @@ export const chatCommands = {
 		example: '/me waves',
 		isWrite: true,
 		run: ({state, texts}) => withEffects(state, say(state, `* ${state.nick} ${texts.text ?? ''}`)),
-		runInLines: ({state: {nick}, texts}) => ({message: {text: `* ${nick} ${texts.text}`}}),
+		runInLineMode: ({state: {nick}, texts}) => ({message: {text: `* ${nick} ${texts.text}`}}),
 	},
 	who: {
 		description: 'who is here, writing or not',
 		aliases: ['names'],
 		run: ({state, input}) => showNotice(state, participantsText(input.client, state.conversation), input),
-		runInLines: ({state: {room}, client}) => ({lines: [participantsText(client, room)]}),
+		runInLineMode: ({state: {room}, client}) => ({lines: [participantsText(client, room)]}),
 	},
 	away: {
 		description: 'tell the others that you are away, until you write or repeat it',
@@ -53,7 +53,7 @@ export const chatCommands = {
 			if (isRefused) return showError(state, text, input);
 			return withEffects(withToast({...state, away}, text, input), {type: 'presence'});
 		},
-		runInLines: ({state, texts: {reason}}) => {
+		runInLineMode: ({state, texts: {reason}}) => {
 			const {away, text} = toggleAway(state.away, reason);
 			return {state: {away}, lines: [text]};
 		},
@@ -86,7 +86,7 @@ export const chatCommands = {
 		description: 'remove the text of a message from all logs, such as a password',
 		arguments: [{name: 'number', number: wholeNumber}],
 		example: '/redact 123',
-		asks: true,
+		needsConfirmation: true,
 		isWrite: true,
 		refusal: ({input}) => input.info.faultsDisabledReason,
 		run({state, input, numbers, skipConfirmation}) {
@@ -120,7 +120,7 @@ export const chatCommands = {
 		description: 'the connection, and whether the replicas agree',
 		run: ({state, input: {client, monitor, now}}) =>
 			showNotice(state, `${client.connection.description}; ${monitor.agreement.description}`, {now}),
-		runInLines: ({client, monitorAdvice}) => ({
+		runInLineMode: ({client, monitorAdvice}) => ({
 			lines: [`${client.connection.description}; for all replicas ${monitorAdvice}`],
 		}),
 	},

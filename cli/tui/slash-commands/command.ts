@@ -10,7 +10,7 @@ import type {Completion, UiState, UpdateResult} from '../state.ts';
  * Where a key has a meaning. `line`: views with an input line, where letters write. `panes`: all others, where letters act.
  * `dialog`, `menu` and `search` exclude the rest; otherwise the most specific place comes first.
  */
-export type Place =
+export type KeyScope =
 	| 'anywhere'
 	| 'line'
 	| 'popup'
@@ -61,11 +61,11 @@ export type SlashCommand = {
 	/** Needed if there are arguments. */
 	readonly example?: string;
 	readonly aliases?: readonly string[];
-	readonly keys?: Readonly<Partial<Record<Place, readonly string[]>>>;
+	readonly keys?: Readonly<Partial<Record<KeyScope, readonly string[]>>>;
 	/** What the last line of the screen says beside its key. */
 	readonly hint?: string;
 	/** Asks before it acts. */
-	readonly asks?: true;
+	readonly needsConfirmation?: true;
 	/** Sends a message or injects a fault: refused with --read-only. */
 	readonly isWrite?: true;
 	/** Only those who run the replicas can use it, so members do not see it. */
@@ -74,7 +74,7 @@ export type SlashCommand = {
 	readonly refusal?: (context: CommandContext) => string | null;
 	readonly run: (context: CommandContext) => UpdateResult;
 	/** Without it, the command needs the full screen. */
-	readonly runInLines?: (context: LineContext) => LineResult;
+	readonly runInLineMode?: (context: LineContext) => LineResult;
 };
 
 /** What somebody in line mode has chosen. */

@@ -37,7 +37,7 @@ export const displayCommands = {
 	quit: {
 		description: 'quit; the full screen asks whether replicas that were started here run on',
 		run: ({state, input}) => confirmQuit(state, input),
-		runInLines: () => ({quits: true}),
+		runInLineMode: () => ({quits: true}),
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 

@@ -21,7 +21,7 @@ const share: SlashArgument = {
 
 const faultCommand = (
 	key: string,
-	command: Pick<SlashCommand, 'description' | 'arguments' | 'example' | 'hint' | 'asks'>,
+	command: Pick<SlashCommand, 'description' | 'arguments' | 'example' | 'hint' | 'needsConfirmation'>,
 	faultOf: (context: CommandContext) => Fault,
 ): SlashCommand => ({
 	arguments: [replicas],
@@ -55,7 +55,12 @@ const running = ({input}: CommandContext): readonly ReplicaId[] =>
 export const faultCommands = {
 	kill: faultCommand(
 		'K',
-		{description: 'kill replicas, or the leader', example: '/kill r0 r1', hint: 'kill', asks: true},
+		{
+			description: 'kill replicas, or the leader',
+			example: '/kill r0 r1',
+			hint: 'kill',
+			needsConfirmation: true,
+		},
 		context => ({kind: 'kill', ids: idsOf(context, selected(context))}),
 	),
 	skip: faultCommand(
@@ -65,7 +70,7 @@ export const faultCommands = {
 			arguments: [{name: 'slot', number: wholeNumber, isOptional: true}],
 			example: '/skip',
 			hint: 'skip',
-			asks: true,
+			needsConfirmation: true,
 		},
 		({numbers: {slot = null}}) => ({kind: 'skip', slot}),
 	),
@@ -75,7 +80,7 @@ export const faultCommands = {
 			description: 'start replicas, or all that are down',
 			example: '/restart r1',
 			hint: 'restart',
-			asks: true,
+			needsConfirmation: true,
 		},
 		context => {
 			const {state, input, isTyped} = context;
@@ -90,7 +95,7 @@ export const faultCommands = {
 export const networkCommands = {
 	isolate: faultCommand(
 		'I',
-		{description: 'cut replicas off, or the leader', example: '/isolate r1', asks: true},
+		{description: 'cut replicas off, or the leader', example: '/isolate r1', needsConfirmation: true},
 		context => ({kind: 'isolate', ids: idsOf(context, selected(context))}),
 	),
 	loss: faultCommand(
@@ -99,7 +104,7 @@ export const networkCommands = {
 			description: 'lose a share of the messages between replicas',
 			arguments: [share, replicas],
 			example: '/loss 10%',
-			asks: true,
+			needsConfirmation: true,
 		},
 		context => ({
 			kind: 'loss',

@@ -14,7 +14,7 @@ function machineCommand(
 		description,
 		arguments: [{name: argumentName, rest: 'text'}],
 		example,
-		asks: true,
+		needsConfirmation: true,
 		isWrite: true,
 		needsSecret: true,
 		refusal: ({input}) => input.info.faultsDisabledReason,

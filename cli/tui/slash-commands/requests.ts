@@ -66,7 +66,7 @@ export const requestCommands = {
 		refusal: refusalToCancel,
 		run: ({state, input, numbers: {id}}) => {
 			const isQueued = input.client.pending.some(each => each.key === id && each.state === 'queued');
-			if (isQueued) return withEffects(withToast(state, 'taken back', input), {type: 'unsay', key: id!});
+			if (isQueued) return withEffects(withToast(state, 'taken back', input), {type: 'withdraw', key: id!});
 			const failed = input.client.pending.filter(
 				each => each.state === 'failed' && (id === undefined || each.key === id),
 			);

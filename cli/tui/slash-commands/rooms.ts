@@ -23,14 +23,14 @@ export const roomCommands = {
 			const {room = ''} = context.texts;
 			return open(context, toRoomName(room.startsWith('#') ? room : `#${room}`));
 		},
-		runInLines: ({state, texts: {room = ''}}) => enter(state, room.startsWith('#') ? room : `#${room}`),
+		runInLineMode: ({state, texts: {room = ''}}) => enter(state, room.startsWith('#') ? room : `#${room}`),
 	},
 	part: {
 		description: 'close this room or conversation',
 		aliases: ['leave', 'close'],
 		refusal: ({state, input}) => refusalToLeave(state, input),
 		run: ({state, input}) => leaveConversation(state, input),
-		runInLines: ({state: {room, rooms}}) =>
+		runInLineMode: ({state: {room, rooms}}) =>
 			room === mainRoom
 				? {lines: ['#main stays open: everybody is there']}
 				: showPlace(
@@ -53,7 +53,7 @@ export const roomCommands = {
 			if (text === undefined || opened.state.toast?.isError) return opened;
 			return withEffects(opened.state, ...opened.effects, say(opened.state, text));
 		},
-		runInLines: ({state, texts: {nick = '', text}}) => {
+		runInLineMode: ({state, texts: {nick = '', text}}) => {
 			const room = /^[@#]/.test(nick) ? nick : `@${nick}`;
 			return text === undefined ? enter(state, room) : {message: {text, room}};
 		},
@@ -72,7 +72,7 @@ export const roomCommands = {
 				? withEffects(state, say(state, text === '-' ? ' ' : text, {isTopic: true}))
 				: showError(state, problem, input);
 		},
-		runInLines: ({state: {room}, client, texts: {text}}) =>
+		runInLineMode: ({state: {room}, client, texts: {text}}) =>
 			text === undefined
 				? {lines: [topicText(room, client)]}
 				: {message: {text: text === '-' ? '' : text, kind: {isTopic: true}}},
@@ -83,7 +83,7 @@ export const roomCommands = {
 			const lines = roomLines(input.client, noticeLimit(input) - 1, ': /join and Tab shows them');
 			return lines.reduce((before, line) => showNotice(before.state, line, input), withEffects(state));
 		},
-		runInLines: ({client}) => ({lines: roomLines(client)}),
+		runInLineMode: ({client}) => ({lines: roomLines(client)}),
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 

@@ -36,7 +36,7 @@ const pasteEnd = '\u001b[201~';
  * Ctrl+С on a Russian keyboard is Ctrl+C. Terminals with the kitty keyboard protocol also report which key of a Latin
  * keyboard is in this place.
  */
-const keyByPlace = (sequence: string): string =>
+const toBaseLayoutKey = (sequence: string): string =>
 	sequence.replace(/^\u001b\[(\d+):\d*:(\d+)/, (reported, code, latin) =>
 		Number(code) > 0x7f ? `\u001b[${latin}` : reported,
 	);
@@ -140,7 +140,7 @@ export class TerminalInput {
 			if (button === '64') this.onReport({name: 'wheelup'});
 			else if (button === '65') this.onReport({name: 'wheeldown'});
 			else if (focus !== undefined) this.onReport({name: focus === 'I' ? 'focus' : 'blur'});
-			else if (button === undefined && ignored === undefined) keys += keyByPlace(match[0]);
+			else if (button === undefined && ignored === undefined) keys += toBaseLayoutKey(match[0]);
 		}
 
 		if (keys !== '') this.#keys.write(keys);
@@ -149,7 +149,7 @@ export class TerminalInput {
 		if (rest === '') return;
 		// After a busy moment the timer is late too: first read what has arrived meanwhile.
 		const timeoutMs = this.#isUnmarkedPaste ? unmarkedPasteMs : timeoutOf(rest);
-		this.#timer = setTimeout(() => setImmediate(() => this.#giveUp(rest)), timeoutMs);
+		this.#timer = setTimeout(() => setImmediate(() => this.#onSequenceTimeout(rest)), timeoutMs);
 	}
 
 	#reportStatus(): void {
@@ -159,7 +159,7 @@ export class TerminalInput {
 		this.#read(held);
 	}
 
-	#giveUp(sequence: string): void {
+	#onSequenceTimeout(sequence: string): void {
 		if (this.#pending !== sequence) return;
 		this.#pending = '';
 		this.#isUnmarkedPaste = false;

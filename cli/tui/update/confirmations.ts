@@ -1,5 +1,5 @@
 import {otherClientCount, type ScreenInput, undecidedMessages} from '../cluster-view.ts';
-import {confirmationOf, describeFault, type Fault, possiblePart} from '../fault-dialogs.ts';
+import {applicablePart, confirmationOf, describeFault, type Fault} from '../fault-dialogs.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {insert} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
@@ -16,7 +16,7 @@ import {maxNotices, showError, withEffects, withLine, withNotice, withToast} fro
 
 const quitConfirmMs = 2000;
 
-type Question = Omit<DialogState, 'type' | 'selectedButton'>;
+type DialogContent = Omit<DialogState, 'type' | 'selectedButton'>;
 
 /**
  * Opens a dialog with Cancel selected, so that Enter alone does nothing. `isConfirmed` runs its action at once instead,
@@ -24,7 +24,7 @@ type Question = Omit<DialogState, 'type' | 'selectedButton'>;
  */
 export function ask(
 	state: UiState,
-	question: Question,
+	question: DialogContent,
 	input: ScreenInput,
 	isConfirmed = false,
 ): UpdateResult {
@@ -55,12 +55,12 @@ export function confirmFault(
  * Says in an open question what is true now. If what is asked has changed, Cancel is selected again; if there is nothing
  * left to confirm, the question closes.
  */
-export function followQuestion(state: UiState, input: ScreenInput): UiState {
+export function refreshDialog(state: UiState, input: ScreenInput): UiState {
 	const {overlay} = state;
 	if (overlay?.type !== 'dialog') return state;
 	const {onConfirm, selectedButton} = overlay;
 	if (onConfirm.type === 'quit')
-		return {...state, overlay: {type: 'dialog', selectedButton, ...quitQuestion(state, input)}};
+		return {...state, overlay: {type: 'dialog', selectedButton, ...quitDialog(state, input)}};
 	if (onConfirm.type !== 'fault') return state;
 	const confirmation = confirmationOf(onConfirm.fault, input);
 	if ('refusal' in confirmation)
@@ -85,7 +85,7 @@ export function chooseReplicas(
 }
 
 function startFault(state: UiState, asked: Fault, input: ScreenInput): UpdateResult {
-	const fault = possiblePart(asked, input);
+	const fault = applicablePart(asked, input);
 	const withFault = withNotice(state, `${state.nick}: ${describeFault(fault)}`, input);
 	const event = {at: input.now, replica: null, kind: 'command', text: describeFault(fault)} as const;
 	const localEvents = [...withFault.localEvents, event].slice(-maxNotices);
@@ -103,7 +103,7 @@ export function interrupt(state: UiState, input: ScreenInput): UpdateResult {
 	}
 
 	if (state.quitArmedUntil > input.now)
-		return ask(state, quitQuestion(state, input), input, dependentClientCount(state, input) === 0);
+		return ask(state, quitDialog(state, input), input, dependentClientCount(state, input) === 0);
 	const undecided = undecidedMessages(input.client).length;
 	const stop = input.info.ownsReplicas ? ' and stops the replicas; /quit can leave them running' : '';
 	const warning = undecided === 0 ? stop : ` (${undecided} of your messages not decided yet)`;
@@ -139,12 +139,12 @@ function dependentClientCount({load}: UiState, input: ScreenInput): number {
 export const confirmQuit = (state: UiState, input: ScreenInput): UpdateResult =>
 	ask(
 		state,
-		quitQuestion(state, input),
+		quitDialog(state, input),
 		input,
 		undecidedMessages(input.client).length === 0 && !input.info.ownsReplicas,
 	);
 
-function quitQuestion(state: UiState, input: ScreenInput): Question {
+function quitDialog(state: UiState, input: ScreenInput): DialogContent {
 	const undecided = undecidedMessages(input.client).length;
 	const others = dependentClientCount(state, input);
 	const {ownsReplicas} = input.info;

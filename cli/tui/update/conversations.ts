@@ -8,7 +8,7 @@ import {showsChat} from '../screen-size.ts';
 import {
 	type Conversation,
 	newConversation,
-	ownStateOf,
+	perConversationStateOf,
 	type UiEvent,
 	type UiState,
 	type UpdateResult,
@@ -23,7 +23,7 @@ export function conversationsAfterLeaving(state: UiState, input: ScreenInput): r
 		each.name === state.conversation
 			? {
 					...each,
-					...ownStateOf(state),
+					...perConversationStateOf(state),
 					unreadCount: count,
 					firstUnread: count === 0 ? null : state.firstUnread,
 				}
@@ -38,7 +38,7 @@ const maxIdleMs = 5 * 60_000;
 export const isReading = (state: UiState, input: ScreenInput): boolean =>
 	state.anchor === null &&
 	state.hasTerminalFocus !== false &&
-	input.now - (state.lastUse?.at ?? input.now) < maxIdleMs &&
+	input.now - (state.lastActivity?.at ?? input.now) < maxIdleMs &&
 	showsChat(state.view);
 
 /** Shows a conversation where it was left, and opens it if it is not open. */
@@ -51,7 +51,7 @@ export function showConversation(state: UiState, name: string, input: ScreenInpu
 	const {state: stopped, effects} = stopSearch(visible);
 	const shown: UiState = {
 		...stopped,
-		...ownStateOf(next),
+		...perConversationStateOf(next),
 		// What was cut in one conversation can be pasted in another.
 		line: {...next.line, killRing: state.line.killRing},
 		popup: null,
@@ -136,7 +136,7 @@ export function withUnread(state: UiState, messages: readonly ChatMessage[], inp
 }
 
 /** At the first start of a screen, private messages among so many are unread. */
-const firstCounted = 500;
+const firstStartLookback = 500;
 
 /** Has the messages counted that came while this screen was closed. */
 export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult {
@@ -144,7 +144,8 @@ export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult 
 	const {countedPosition, conversations} = state;
 	// Another chat has this address.
 	const isOther = countedPosition !== null && countedPosition > through;
-	const after = isOther || countedPosition === null ? Math.max(0, through - firstCounted) : countedPosition;
+	const after =
+		isOther || countedPosition === null ? Math.max(0, through - firstStartLookback) : countedPosition;
 	const known = isOther
 		? conversations.map(({name, isMuted}) => ({...newConversation(name), isMuted}))
 		: conversations;
@@ -153,7 +154,7 @@ export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult 
 		conversations: known,
 		countedPosition: after,
 		missedThrough: through,
-		isReturn: countedPosition !== null && !isOther,
+		isReturningUser: countedPosition !== null && !isOther,
 	};
 	return after === through
 		? withEffects({...next, countedPosition: null})
@@ -171,7 +172,7 @@ export function onMissed(
 	const first = messages.find(
 		each => isInMain(each) && each.position > read && !isByUser(each, state, input),
 	);
-	const isMarked = state.isReturn && state.conversation === mainRoom && state.firstUnread === null;
+	const isMarked = state.isReturningUser && state.conversation === mainRoom && state.firstUnread === null;
 	const counted = withUnread(
 		state,
 		messages.filter(each => !isInMain(each)),

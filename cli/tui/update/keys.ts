@@ -1,6 +1,6 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import type {Edit} from '../line-editor.ts';
-import type {Place} from '../slash-commands/command.ts';
+import type {KeyScope} from '../slash-commands/command.ts';
 import {commandOf, isOffered, slashNames} from '../slash-commands.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {confirmQuit, interrupt, isRunning, stopLoad} from './confirmations.ts';
@@ -16,7 +16,7 @@ type KeyHandler = (state: UiState, input: ScreenInput) => UpdateResult;
 /** What the last line of the screen says beside a key; undefined: nothing, because the key does nothing now. */
 type Hint = string | ((...now: Parameters<KeyHandler>) => string | undefined);
 export type Binding = {
-	readonly place: Place;
+	readonly scope: KeyScope;
 	readonly keys: readonly string[];
 	readonly description: string;
 	readonly hint?: Hint | undefined;
@@ -25,15 +25,15 @@ export type Binding = {
 export type KeyTable = Readonly<
 	Partial<
 		Record<
-			Place,
+			KeyScope,
 			ReadonlyArray<readonly [keys: readonly string[], description: string, run: KeyHandler, hint?: Hint]>
 		>
 	>
 >;
 
 export const toBindings = (table: KeyTable): readonly Binding[] =>
-	Object.entries(table).flatMap(([place, rows]) =>
-		rows.map(([keys, description, run, hint]) => ({place: place as Place, keys, description, hint, run})),
+	Object.entries(table).flatMap(([scope, rows]) =>
+		rows.map(([keys, description, run, hint]) => ({scope: scope as KeyScope, keys, description, hint, run})),
 	);
 
 const edit =
@@ -152,8 +152,8 @@ export const commandBindings: readonly Binding[] = slashNames.flatMap(name => {
 	const {keys = {}, description, hint: label} = commandOf(name);
 	const hint: Hint = (_, {info}) => (isOffered(name, info) ? label : undefined);
 	const run: KeyHandler = (state, input) => runCommand(state, name, {numbers: {}, texts: {}}, input);
-	return Object.entries(keys).map(([place, names]) => ({
-		place: place as Place,
+	return Object.entries(keys).map(([scope, names]) => ({
+		scope: scope as KeyScope,
 		keys: names,
 		description,
 		hint,

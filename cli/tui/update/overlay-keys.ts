@@ -1,7 +1,7 @@
 import {idLimitOf, type ScreenInput} from '../cluster-view.ts';
 import {historyMatches} from '../input-history.ts';
 import {entriesOf, isNamed} from '../menu.ts';
-import type {Place} from '../slash-commands/command.ts';
+import type {KeyScope} from '../slash-commands/command.ts';
 import {commandOf, exampleOf, parseInput, slashArgumentsOf} from '../slash-commands.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
@@ -58,12 +58,12 @@ export const overlayBindings: readonly Binding[] = toBindings(keyTable);
 export const bindings: readonly Binding[] = [...commandBindings, ...plainBindings, ...overlayBindings];
 
 const bindingsByKey = new Map(
-	bindings.flatMap(binding => binding.keys.map(key => [`${binding.place} ${key}`, binding] as const)),
+	bindings.flatMap(binding => binding.keys.map(key => [`${binding.scope} ${key}`, binding] as const)),
 );
 
 /** What a key does in the first of these places that binds it. */
-export const bindingOf = (key: string, places: readonly Place[]): Binding | undefined =>
-	places.map(place => bindingsByKey.get(`${place} ${key}`)).find(binding => binding !== undefined);
+export const bindingOf = (key: string, scopes: readonly KeyScope[]): Binding | undefined =>
+	scopes.map(scope => bindingsByKey.get(`${scope} ${key}`)).find(binding => binding !== undefined);
 
 /** Some terminals report Esc and Enter as one key, if little time is between them. */
 function sendWithoutPopup(state: UiState, input: ScreenInput): UpdateResult {
@@ -118,7 +118,7 @@ function runEntry(state: UiState, input: ScreenInput): UpdateResult {
 	if ('binding' in entry.run) return entry.run.binding.run(closed, input);
 	const {name, given} = entry.run;
 	// Somebody who has typed something else did not mean a fault.
-	if (overlay.index === 0 && commandOf(name).asks && !isNamed(overlay.query, name))
+	if (overlay.index === 0 && commandOf(name).needsConfirmation && !isNamed(overlay.query, name))
 		return showError(state, `type ${name} to do that`, input);
 	if (given === '' && slashArgumentsOf(name).some(({isOptional}) => !isOptional)) {
 		const next: UiState = {...state, overlay: {...overlay, query: `${name} `, index: 0}};

@@ -4,7 +4,7 @@ import type {UiState} from '../state.ts';
 import {withNotice} from './results.ts';
 
 /** Changes within this time are one line, unless somebody writes in between. */
-const gatherMs = 60_000;
+const coalesceMs = 60_000;
 
 /** Says who has joined or left the conversation that is shown, or is away. The first list is no news. */
 export function withPeople(state: UiState, {client, now}: ScreenInput): UiState {
@@ -18,7 +18,7 @@ export function withPeople(state: UiState, {client, now}: ScreenInput): UiState 
 		last?.people !== undefined &&
 		last.conversation === conversation &&
 		last.afterPosition === state.lastPosition &&
-		now - last.people.sinceMs < gatherMs;
+		now - last.people.sinceMs < coalesceMs;
 	const {before, sinceMs} = isContinued ? last.people! : {before: state.people, sinceMs: now};
 	const text = describeChanges(
 		before.filter(isIn(conversation)),

@@ -13,7 +13,7 @@ export function readMarksOf(
 	const unreadFrom = new Map(
 		conversations.map(({name, firstUnread}) => [name, firstUnread ?? Number.POSITIVE_INFINITY]),
 	);
-	const used = state.lastUse?.position ?? state.lastPosition;
+	const used = state.lastActivity?.position ?? state.lastPosition;
 	for (const message of input.client.messages) {
 		if (message.position > used) break;
 		const name = conversationOf(message, state.ownNicks);

@@ -19,7 +19,7 @@ import {entriesIn, isByUser, messagesIn} from '../conversations.ts';
 import {showsChat} from '../screen-size.ts';
 import type {Effect, LocalEvent, UiState, UpdateResult} from '../state.ts';
 import {assignNickTones} from '../theme.ts';
-import {followQuestion} from './confirmations.ts';
+import {refreshDialog} from './confirmations.ts';
 import {findMention, isReading, withMissed, withUnread} from './conversations.ts';
 import {withPeople} from './people.ts';
 import {withReadElsewhere} from './read-marks.ts';
@@ -27,7 +27,7 @@ import {andThen, maxNotices, withNotice} from './results.ts';
 import {beginWaitingSearch} from './scrolling.ts';
 
 /** Earlier messages are loaded until they fill the screen, or up to this number, with those of other rooms. */
-const maxFilled = 200_000;
+const maxBackfill = 200_000;
 /** Longest time between a command and the events that report it, of all replicas. */
 const commandEventWindowMs = 5000;
 
@@ -39,14 +39,16 @@ export function onStoreUpdate(state: UiState, input: ScreenInput): UpdateResult 
 	const lastPosition = entries.at(-1)?.position ?? 0;
 	if (lastPosition > state.lastPosition && state.lastPosition === 0) {
 		const missed = withMissed({...state, lastPosition}, input);
-		next = {...missed.state, lastUse: {at: input.now, position: lastPosition}};
+		next = {...missed.state, lastActivity: {at: input.now, position: lastPosition}};
 		effects.push(...missed.effects);
 	} else if (lastPosition > state.lastPosition) {
 		const isSeen = isReading(state, input);
 		const last = Math.max(state.lastPosition, state.missedThrough);
 		const seen = messages.findLastIndex(({position}) => position <= last);
 		const newMessages = messages.slice(seen + 1);
-		const firstUnread = isSeen ? state.firstUnread : (state.firstUnread ?? firstSinceUse(state, input, last));
+		const firstUnread = isSeen
+			? state.firstUnread
+			: (state.firstUnread ?? firstSinceActivity(state, input, last));
 		next = withUnread({...next, lastPosition, firstUnread}, newMessages, input);
 		const mention = findMention(next, newMessages, input, state.hasTerminalFocus === true && isSeen);
 		if (mention) effects.push({type: 'bell', mention});
@@ -66,11 +68,11 @@ export function onStoreUpdate(state: UiState, input: ScreenInput): UpdateResult 
 		gap !== undefined &&
 		next.anchor === null &&
 		!input.client.isLoading &&
-		lastPosition - gap.position < maxFilled
+		lastPosition - gap.position < maxBackfill
 	)
 		effects.push({type: 'loadHistory', position: gap.position + 1, by: -1});
 	if (next.followsLeader) next = {...next, selectedReplica: leaderOrOther(next.selectedReplica, input)};
-	next = withPeople(withConnection(followQuestion(next, input), input), input);
+	next = withPeople(withConnection(refreshDialog(next, input), input), input);
 	return andThen({state: next, effects}, updated => beginWaitingSearch(updated, input));
 }
 
@@ -81,8 +83,8 @@ function leaderOrOther(id: ReplicaId, {monitor}: ScreenInput): ReplicaId {
 }
 
 /** The first message of others in the shown conversation since the user last pressed a key here. */
-function firstSinceUse(state: UiState, input: ScreenInput, lastPosition: number): number | null {
-	const used = state.lastUse?.position ?? lastPosition;
+function firstSinceActivity(state: UiState, input: ScreenInput, lastPosition: number): number | null {
+	const used = state.lastActivity?.position ?? lastPosition;
 	const first = messagesIn(state, input).find(
 		message => message.position > used && !isByUser(message, state, input),
 	);

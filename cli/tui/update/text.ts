@@ -2,7 +2,7 @@ import {maxTextBytes} from '../../../source/chat/protocol/events.ts';
 import {programName} from '../../../source/common/program-name.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {placesOf} from '../layout.ts';
+import {keyScopesOf} from '../layout.ts';
 import {insert} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
 import type {DialogState, UiState, UpdateResult} from '../state.ts';
@@ -30,7 +30,7 @@ export function onText(state: UiState, text: string, input: ScreenInput): Update
 	}
 
 	const [key = '', ...rest] = graphemesOf(text);
-	const first = bindingOf(key, placesOf(state))?.run(state, input) ?? withEffects(state);
+	const first = bindingOf(key, keyScopesOf(state))?.run(state, input) ?? withEffects(state);
 	return rest.length === 0 ? first : andThen(first, next => onText(next, rest.join(''), input));
 }
 

@@ -1,12 +1,12 @@
 import {safeLine} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {placesOf} from '../layout.ts';
+import {keyScopesOf} from '../layout.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
 import type {Effect, UiEvent, UiState, UpdateResult} from '../state.ts';
 import type {Key} from '../terminal/key-names.ts';
 import {graphemesOf} from '../text-rows.ts';
-import {followQuestion} from './confirmations.ts';
+import {refreshDialog} from './confirmations.ts';
 import {onMissed} from './conversations.ts';
 import {lookUpSlot} from './navigation.ts';
 import {bindingOf} from './overlay-keys.ts';
@@ -17,8 +17,8 @@ import {onPaste, onText} from './text.ts';
 
 /** The reducer: returns the new state and the effects to run. Pure. */
 export function update(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
-	const isUse = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
-	const used = isUse ? {...state, lastUse: {at: input.now, position: state.lastPosition}} : state;
+	const isActivity = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
+	const used = isActivity ? {...state, lastActivity: {at: input.now, position: state.lastPosition}} : state;
 	return andThen(react(used, event, input), next => lookUpSlot(next, input));
 }
 
@@ -28,7 +28,7 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			return onKey(state, event.key, input);
 		case 'paste':
 			return onPaste(state, event.text, input);
-		case 'news':
+		case 'storeUpdate':
 			return onStoreUpdate(state, input);
 		case 'outcome': {
 			const {text, isOk} = event;
@@ -76,7 +76,7 @@ function onKey(before: UiState, key: Key, input: ScreenInput): UpdateResult {
 	// Only a second Ctrl+C in a row quits.
 	const isInterrupt = 'name' in key && key.name === 'ctrl+c';
 	const current: UiState = isInterrupt ? before : {...before, toast: null, quitArmedUntil: 0};
-	const state = followQuestion(current, input);
+	const state = refreshDialog(current, input);
 	// What the user has read is not what this key would confirm.
 	if (buttonOf(state) !== buttonOf(current)) return withEffects(state);
 	return 'text' in key ? onText(state, key.text, input) : onNamedKey(state, key.name, input);
@@ -85,7 +85,7 @@ function onKey(before: UiState, key: Key, input: ScreenInput): UpdateResult {
 const buttonOf = ({overlay}: UiState) => (overlay?.type === 'dialog' ? overlay.selectedButton : undefined);
 
 function onNamedKey(state: UiState, name: string, input: ScreenInput): UpdateResult {
-	const binding = bindingOf(name, placesOf(state));
+	const binding = bindingOf(name, keyScopesOf(state));
 	if (binding !== undefined) return binding.run(state, input);
 	// tmux and others report Esc, and a key soon after it, as one key with Alt.
 	if (name.startsWith('alt+')) {

@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
 import {emptyLine} from '../../../cli/tui/line-editor.ts';
-import type {Place} from '../../../cli/tui/slash-commands/command.ts';
+import type {KeyScope} from '../../../cli/tui/slash-commands/command.ts';
 import {exampleOf, slashNames} from '../../../cli/tui/slash-commands.ts';
 import {newConversation, startedLoad, type UiEvent, type UiState} from '../../../cli/tui/state.ts';
 import {bindings} from '../../../cli/tui/update/overlay-keys.ts';
@@ -53,7 +53,7 @@ const load = startedLoad({messages: 9, clients: 2, startedAt: noon});
 const searching = {type: 'search', scope: 'history', query: 'o', index: 0, previousAnchor: null} as const;
 
 /** The state in which the keys of each place are pressed. */
-const statesByPlace: Readonly<Record<Place, UiState>> = {
+const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 	anywhere: fullState,
 	line: fullState,
 	popup: stateAfter(uiStateOf(), "'/s'"),
@@ -75,10 +75,10 @@ const exceptions: Readonly<Record<string, UiState>> = {
 	'line home': {...fullState, line: {...draft, cursor: 12}},
 };
 
-test.each(bindings.map(binding => [binding.place, binding.keys[0]!, binding.description, binding] as const))(
+test.each(bindings.map(binding => [binding.scope, binding.keys[0]!, binding.description, binding] as const))(
 	'%s: %s has an effect (%s)',
-	(place, first, _description, {keys}) => {
-		const uiState = exceptions[`${place} ${first}`] ?? statesByPlace[place];
+	(scope, first, _description, {keys}) => {
+		const uiState = exceptions[`${scope} ${first}`] ?? statesByScope[scope];
 		for (const name of keys) {
 			const event: UiEvent = {type: 'key', key: name.length === 1 ? {text: name} : {name}};
 			const {state: after, effects} = applyEvents(uiState, [event], input);

@@ -18,7 +18,7 @@ import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {statusOf as firstStatusOf} from '../../chat/client/fake-replica.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 
-export const news = {type: 'news'} as const;
+export const news = {type: 'storeUpdate'} as const;
 export const noon = new Date(2026, 10, 23, 12, 0, 0).getTime();
 const ownClient = 'a'.repeat(32);
 const otherClient = 'b'.repeat(32);

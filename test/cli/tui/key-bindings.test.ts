@@ -3,7 +3,7 @@ import {describe, expect, test} from '@jest/globals';
 import type {Key as InkKey} from 'ink';
 import {entriesOf} from '../../../cli/tui/menu.ts';
 import {isTiny, shownView} from '../../../cli/tui/screen-size.ts';
-import type {Place} from '../../../cli/tui/slash-commands/command.ts';
+import type {KeyScope} from '../../../cli/tui/slash-commands/command.ts';
 import {
 	commandOf,
 	exampleOf,
@@ -19,7 +19,7 @@ import {enterLine, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.
 
 describe('key bindings', () => {
 	test('bind a key only once where it is pressed', () => {
-		const places: readonly (readonly Place[])[] = [
+		const scopes: readonly (readonly KeyScope[])[] = [
 			['line', 'anywhere'],
 			...(['monitor', 'log', 'events'] as const).map(view => [view, 'panes', 'anywhere'] as const),
 			['popup'],
@@ -27,8 +27,8 @@ describe('key bindings', () => {
 			['menu'],
 			['search'],
 		];
-		for (const together of places) {
-			const keys = bindings.filter(({place}) => together.includes(place)).flatMap(each => each.keys);
+		for (const together of scopes) {
+			const keys = bindings.filter(({scope}) => together.includes(scope)).flatMap(each => each.keys);
 			expect(keys.filter((key, index) => keys.indexOf(key) !== index)).toEqual([]);
 		}
 	});

@@ -74,9 +74,9 @@ test('maps the bytes of every bound key to its binding', async () => {
 			terminal.keys.write(bytesOf(name));
 			await until(`${name} arrives`, () => arrived.length > 0);
 			const [key] = arrived;
-			const {place} = binding;
-			expect([place, name, bindingOf('name' in key! ? key.name : key!.text, [place])]).toEqual([
-				place,
+			const {scope} = binding;
+			expect([scope, name, bindingOf('name' in key! ? key.name : key!.text, [scope])]).toEqual([
+				scope,
 				name,
 				binding,
 			]);

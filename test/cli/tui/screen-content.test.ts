@@ -357,7 +357,7 @@ describe('an invited member', () => {
 		const connection = {state: 'electing', description: 'electing: view 1 has no leader yet'} as const;
 		const broken = screenInputOf({info: {isMember: true}, connection});
 		const before = {...state, lastConnectionDescription: 'online'};
-		const text = pictureOf(applyEvents(before, [{type: 'news'}], broken).state, broken);
+		const text = pictureOf(applyEvents(before, [{type: 'storeUpdate'}], broken).state, broken);
 		expect(text.match(/the chat is not available/g)).toHaveLength(2);
 		expect(text).not.toContain('view 1');
 	});
@@ -376,7 +376,7 @@ test('gives different colours to nicks, also if their letters would give the sam
 	const input = screenInputOf({
 		client: {messages: nicks.map((nick, index) => chatMessageOf(index + 1, {nick}))},
 	});
-	const {state} = applyEvents(uiStateOf(), [{type: 'news'}], input);
+	const {state} = applyEvents(uiStateOf(), [{type: 'storeUpdate'}], input);
 	const shown = spansOf(state, input).filter(({text}) => ['alice', ...nicks].includes(text.trim()));
 	expect(new Set(shown.map(({tone}) => tone)).size).toBe(4);
 });

@@ -241,7 +241,7 @@ describe('/resend and /cancel by id', () => {
 		]);
 		expect(effects('/resend')).toHaveLength(4);
 		expect(effects('/cancel 3')).toEqual([{type: 'forget', key: 3}]);
-		expect(effects('/cancel 4')).toEqual([{type: 'unsay', key: 4}]);
+		expect(effects('/cancel 4')).toEqual([{type: 'withdraw', key: 4}]);
 	});
 
 	test('complete ids with Tab, and show the texts', () => {
