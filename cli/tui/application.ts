@@ -37,28 +37,28 @@ import {readMarksOf} from './update/read-marks.ts';
 import {isUserAction, UserActions} from './user-actions.ts';
 
 export type TuiOptions = {
-	/** The keys that were typed since the start of the program. */
+	/** Keyboard input, buffered since the program started. */
 	readonly input: TerminalInput;
 	readonly cluster: ClusterConfig;
 	readonly credentials: Credentials;
-	/** The replicas of this machine, which also carry the flags. */
+	/** Local replica processes; also carries the CLI flags. */
 	readonly replicas: LocalReplicas;
 	readonly isAscii: boolean;
-	/** False: bold and dim text only. */
+	/** Whether to use colour. If false, only attributes such as bold and dim are used. */
 	readonly hasColor: boolean;
-	/** The chat starts the replicas after its first frame, if none answers. */
+	/** The first view. `chat` also starts the replicas after the first frame if none is running. */
 	readonly initialView: 'chat' | 'monitor' | 'batch';
-	/** The load to show. The screen closes when it ends, and does not subscribe to the chat. */
+	/** A load run to display. The TUI then does not subscribe to the chat, and exits when the run ends. */
 	readonly load?: RunningLoad;
 };
 
-/** Messages loaded at the start; older ones are loaded when the user scrolls back. */
+/** Number of messages loaded at startup; older ones are loaded as the user scrolls back. */
 const initialMessageCount = 500;
 const missedPageMessages = 500;
-/** How long the screen waits for its own replicas to be online before it shows problems. */
+/** How long to wait for the replicas at startup before showing connection problems. */
 const onlineTimeoutMs = 10_000;
 const onlinePollMs = 20;
-/** A load from the chat gives up if nothing is acknowledged for this time. */
+/** A load started with /batch gives up after this long without an acknowledgement. */
 const loadTimeoutMs = 120_000;
 const saveIntervalMs = 10_000;
 
@@ -66,13 +66,13 @@ const isHistoryUnused = ({conversation, conversations}: UiState): boolean =>
 	conversation === mainRoom &&
 	conversations.every(({name, anchor}) => name === conversation || anchor === null);
 
-/** Gives up after `onlineTimeoutMs`. */
+/** Polls until `isDone` returns true or `onlineTimeoutMs` has passed. */
 async function waitDuringStartup(isDone: () => boolean): Promise<void> {
 	const deadline = performance.now() + onlineTimeoutMs;
 	while (!isDone() && performance.now() < deadline) await sleep(onlinePollMs);
 }
 
-/** The full screen on a real cluster: connects it with the terminal, the client, the monitor and the files. */
+/** Runs the TUI against a real cluster, wiring it to the terminal, client, monitor and state files. */
 export class Application {
 	readonly #options: TuiOptions;
 	readonly #client: Client;
@@ -83,10 +83,10 @@ export class Application {
 	readonly #exit = Promise.withResolvers<void>();
 	readonly #session: Session;
 	readonly #actions: UserActions;
-	/** These two exist when `run` has read the input history. */
+	/** The screen and the terminal are created by `run`, once it has read the input history. */
 	#screen: ScreenController | null = null;
 	#terminal: TerminalSession | null = null;
-	/** For fault commands; null without the cluster secret. */
+	/** Sends fault commands; null without the cluster secret. */
 	#adminClient: AdminClient | null = null;
 	#search: AbortController | null = null;
 
@@ -130,14 +130,14 @@ export class Application {
 		});
 	}
 
-	/** Opens the screen. Resolves with the exit code when the user quits, or on shutdown. */
+	/** Opens the TUI. Resolves with the exit code when the user quits or the process shuts down. */
 	async run(): Promise<number> {
 		const {cluster, replicas, isAscii, hasColor, initialView, load} = this.#options;
 		const {readOnly: isReadOnly, isBuiltIn} = replicas.flags;
 		const isMember =
 			this.#options.credentials.secret === undefined &&
 			(cluster.invitation !== undefined || !this.#isOneMachine);
-		// Typed into the chat, a command for a shell would be a message.
+		// Advise /restart where possible: a shell command typed into the chat would be sent as a message.
 		const canRestart = initialView === 'chat' && !isReadOnly && !isMember && this.#isOneMachine;
 		const saved = this.#settingsFile.read();
 		const chatView = saved.chatView ?? (isMember ? 'chat' : 'split');
@@ -169,7 +169,7 @@ export class Application {
 				...(load === undefined ? {} : {load: startedLoad(load)}),
 			},
 			size: terminalSize,
-			// Whatever fails beside the chat is reported there, and ends neither the screen nor the replicas.
+			// A failed effect is reported in the chat; it must not take down the TUI or the replicas.
 			runEffect: effect => void this.#perform(effect).catch(this.#reportError),
 			readTypedAhead: () => this.#terminal?.readTypedAhead(),
 			onError: error => this.#exit.reject(error),
@@ -180,7 +180,7 @@ export class Application {
 		const quit = () => this.#exit.resolve();
 		shutdownSignal.addEventListener('abort', quit, {once: true});
 		if (shutdownSignal.aborted) quit();
-		// The first message gets the next slot then.
+		// Open the session now, so that the user's first message lands in the next free slot.
 		if (initialView === 'chat' && !isReadOnly) {
 			void this.#session.open();
 			this.#publishPresence(screen);
@@ -188,7 +188,7 @@ export class Application {
 
 		const saveTimer = setInterval(() => {
 			this.#publishReadMarks(screen);
-			// The machine may lose its power.
+			// Save periodically in case of a crash or power loss.
 			this.#saveConversations();
 		}, saveIntervalMs);
 		const terminal = new TerminalSession(screen, this.#options.input);
@@ -207,16 +207,16 @@ export class Application {
 		return screen.state.sawDivergence ? 5 : 0;
 	}
 
-	/** Starts replicas if none answers. Rejects if that fails, which closes the screen. */
+	/** Starts the replicas if none is running. Rejects on failure, which closes the TUI. */
 	async #startReplicas(screen: ScreenController, opened: Promise<void>): Promise<void> {
 		const {replicas, initialView} = this.#options;
 		replicas.onChange(() => screen.updateInfo({ownsReplicas: replicas.stopAtEnd}));
 		let started: readonly ReplicaId[] = [];
-		// Also if another process was faster.
+		// True even if a concurrent process wins the race and `started` stays empty.
 		let isStarting = false;
 		const enableFaults = async () =>
 			screen.updateInfo({faultsDisabledReason: await this.#openAdminClient().catch(messageOf)});
-		// The screen may show a running cluster before the search for replicas has ended.
+		// Enable fault commands early: a running cluster may be on screen before the probe has finished.
 		if (existsSync(secretPath(replicas.flags))) await enableFaults();
 		if (initialView === 'chat') {
 			await opened;
@@ -227,14 +227,14 @@ export class Application {
 			});
 		}
 
-		// The secret of a new cluster exists only now.
+		// A new cluster's secret is created only when its replicas start.
 		if (!this.#adminClient) await enableFaults();
 		if (isStarting) await this.#untilOnline(started);
 		else if (replicas.wereRunning) await this.#untilConnected();
 		screen.updateInfo({startupStatus: null});
 	}
 
-	/** Resolves with the reason why fault commands are not available, or null. */
+	/** Creates the admin client. Resolves with null, or with the reason why fault commands are unavailable. */
 	async #openAdminClient(): Promise<string | null> {
 		const monitor = this.#monitor;
 		const {flags} = this.#options.replicas;
@@ -254,7 +254,7 @@ export class Application {
 	async #untilOnline(started: readonly ReplicaId[]): Promise<void> {
 		for (const id of started) this.#monitor.dial(id);
 		await waitDuringStartup(() => {
-			// Snapshots, not stores: the screen shows snapshots, which lag behind.
+			// Check the snapshots, because they are what the TUI renders and they lag behind the stores.
 			const {replicas} = this.#monitor.store.getSnapshot();
 			const {connection} = this.#client.store.getSnapshot();
 			return (
@@ -263,7 +263,7 @@ export class Application {
 		});
 	}
 
-	/** Waits for any replica, also one without a quorum: then the screen has something true to say. */
+	/** Waits for a connection to any replica, even one without a quorum, so that the status is accurate. */
 	#untilConnected(): Promise<void> {
 		const {store} = this.#client;
 		return waitDuringStartup(() => !['connecting', 'offline'].includes(store.getSnapshot().connection.state));
@@ -275,7 +275,7 @@ export class Application {
 		screen.close();
 		this.#saveConversations();
 		const {sawDivergence} = screen.state;
-		// Drafts are available in the history of the next start.
+		// Save unsent drafts to the input history for the next start.
 		for (const {line} of conversationsAfterLeaving(screen.state, screen.input))
 			if (line.text !== '') this.#inputHistory.add(line.text);
 		await this.#terminal?.close();
@@ -289,7 +289,9 @@ export class Application {
 		await this.#inputHistory.close();
 	}
 
-	/** For other devices of this user. If all replicas are on this machine, there are none. */
+	/**
+	 * Publishes read marks for the user's other devices. A cluster on the loopback interface has no such users.
+	 */
 	#publishReadMarks({state, input}: ScreenController): void {
 		if (!this.#isOneMachine) this.#client.setReadMarks(readMarksOf(state, input));
 	}
@@ -305,7 +307,7 @@ export class Application {
 		const {store} = this.#client;
 		const {replicas} = this.#options;
 		const screen = this.#screen!;
-		// A user who only watches the replicas is listed as present from the first message on.
+		// A user who started in the monitor view appears as present only after sending a message.
 		if (effect.type === 'say') this.#publishPresence(screen);
 		if (isUserAction(effect)) return this.#actions.perform(effect);
 		switch (effect.type) {
@@ -338,7 +340,7 @@ export class Application {
 				return this.#search?.abort();
 			case 'atEnd':
 				this.#search?.abort();
-				// Other rooms would have to load theirs again, and would lose their place.
+				// Keep the history while other conversations use it, or they would lose their scroll position.
 				if (isHistoryUnused(screen.state)) store.releaseHistory();
 				return;
 			case 'forget':
@@ -371,7 +373,7 @@ export class Application {
 		this.#conversationFile.write({...state, conversations: conversationsAfterLeaving(state, input)});
 	}
 
-	/** Reads what came while this screen was closed. */
+	/** Reads the messages that arrived while the TUI was closed, and dispatches them page by page. */
 	async #readMissed({after, through}: Effect & {type: 'readMissed'}): Promise<void> {
 		const wanted = {after, before: through + 1, by: 1, limit: missedPageMessages, text: ''} as const;
 		for await (const {end, messages} of readParts(this.#client.store.read, wanted))
@@ -393,7 +395,7 @@ export class Application {
 		if (!signal.aborted) this.#screen?.dispatch({type: 'found', position});
 	}
 
-	/** Lets another program use the terminal. The chat stays connected. */
+	/** Hands the terminal to another program until it exits. The chat stays connected. */
 	async #lendTerminal(runProgram: () => Promise<UiEvent>): Promise<void> {
 		let event: UiEvent | null = null;
 		await this.#terminal?.suspendWhile(async () => {

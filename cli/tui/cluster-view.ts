@@ -6,40 +6,39 @@ import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
 
 export type SessionInfo = {
 	readonly replicaCount: number;
-	/** Client id of this screen's session, to recognise own messages. */
+	/** Client id of this TUI's session, used to recognise the user's own messages. */
 	readonly client: string;
-	/** The user has no cluster secret, and runs no replicas: the screen leaves out what only an operator needs. */
+	/** The user is an invited member rather than an operator, so the TUI hides operational detail. */
 	readonly isMember: boolean;
-	/** The chat is subscribed: not with --batch. */
+	/** Whether the client subscribes to the chat; false with --batch. */
 	readonly hasChat: boolean;
 	readonly isReadOnly: boolean;
 	readonly isAscii: boolean;
-	/** The replicas were started by this screen, and stop with it. */
+	/** Whether this process started the replicas and will stop them on exit. */
 	readonly ownsReplicas: boolean;
-	/** Whether this program is checking for running replicas, or starting its own; null: neither. */
+	/** Startup phase: probing for running replicas or starting its own; null once startup is complete. */
 	readonly startupStatus: 'looking' | 'starting' | null;
 	/** Why fault commands are not available; null if they are. */
 	readonly faultsDisabledReason: string | null;
-	/** What to do if no replica answers. */
+	/** Advice shown to the user when no replica answers. */
 	readonly startAdvice: string;
 };
 
-/** Everything that is drawn besides `UiState`. */
+/** Everything that rendering and the reducer need in addition to `UiState`. */
 export type ScreenInput = {
 	readonly client: ClientSnapshot;
 	readonly monitor: MonitorSnapshot;
 	readonly info: SessionInfo;
 	readonly columns: number;
 	readonly rows: number;
-	/** Unix milliseconds. */
+	/** The current time, in Unix milliseconds. */
 	readonly now: number;
 };
 
 /**
- * State as shown. A replica that sends nothing to this monitor is one of:
- * `down`: there is no connection to it;
- * `silent`: there is a connection without data, for example to a frozen process;
- * `unseen`: other replicas are connected to it, so only the path from here is broken.
+ * A replica's state as displayed. It refines the monitor's `down` into `down` (no connection), `silent`
+ * (connected but sending nothing, like a frozen process) and `unseen` (unreachable from here, but connected
+ * to other replicas).
  */
 export type ReplicaState = MonitoredReplica['state'] | 'silent' | 'unseen';
 export function stateOf({state, reachedBy, isConnected}: MonitoredReplica): ReplicaState {
@@ -48,7 +47,7 @@ export function stateOf({state, reachedBy, isConnected}: MonitoredReplica): Repl
 	return isConnected ? 'silent' : 'down';
 }
 
-/** Why a replica is not up; empty if it is. */
+/** Describes why a replica is not up; empty if it is. */
 export function describeProblem(replica: MonitoredReplica): string {
 	const {killedBy, description, reachedBy} = replica;
 	if (stateOf(replica) === 'unseen') return `${description}; connected to ${replicaNames(reachedBy)}`;
@@ -56,7 +55,7 @@ export function describeProblem(replica: MonitoredReplica): string {
 	return stateOf(replica) === 'down' && description === 'refused' ? 'is not running' : description;
 }
 
-/** Describes the connection. A member learns only whether the chat works, and not what the replicas are doing. */
+/** Describes the connection. Members are told only whether the chat is available, not about replicas. */
 export function connectionText({client: {connection}, info}: ScreenInput): string {
 	const {state, description, isDenied} = connection;
 	if (!info.isMember || isDenied) return description.replace(/\b(r\d+) refused/g, '$1 is not running');
@@ -66,14 +65,16 @@ export function connectionText({client: {connection}, info}: ScreenInput): strin
 export const isUp = ({state, status}: MonitoredReplica): boolean => state !== 'down' && status !== null;
 export const isIsolated = (replica: MonitoredReplica): boolean =>
 	isUp(replica) && isCutOff(replica.status!.faults);
-/** True if its figures may be out of date: nothing arrives from it, or injected faults cut it off from the others. */
+/**
+ * Whether a replica's status may be stale: it is unreachable, or injected faults cut it off from its peers.
+ */
 export const isOutdated = (replica: MonitoredReplica): boolean => !isUp(replica) || isIsolated(replica);
 export const lastAppliedSlot = ({replicas}: MonitorSnapshot): Slot =>
 	Math.max(0, ...replicas.map(({status}) => status?.appliedSlot ?? 0));
-/** Slots that keep later ones from being applied, as far as its figures are up to date. */
+/** Returns the undecided slots that block later ones on a replica; empty if its status is stale. */
 export const holesOf = (replica: MonitoredReplica): readonly Slot[] =>
 	isOutdated(replica) ? [] : replica.status!.holes;
-/** True if the log gives no vote to the storage that it uses. */
+/** Whether a replica is up but has no vote, because its storage is not in the voter set. */
 export const isNonVoting = (replica: MonitoredReplica): boolean =>
 	isUp(replica) && replica.status!.role === 'nonVoting';
 /** Replicas that can be part of a majority: running, voting and not isolated. `unseen` ones are included. */
@@ -93,11 +94,11 @@ export function hasQuorum(monitor: MonitorSnapshot): boolean | null {
 	return up + unknown < needed ? false : null;
 }
 
-/** Shown until the state of the cluster is known. */
+/** Returns the status text shown until the cluster's state is known. */
 export const waitingText = ({startupStatus}: SessionInfo): string =>
 	startupStatus === 'starting' ? 'starting the replicas' : 'looking for the replicas';
 
-/** Before the replicas are started, a refused connection is expected: such replicas are shown as unknown. */
+/** Shows replicas that were never seen as `unknown`, because refused connections are expected at startup. */
 export const beforeStart = (monitor: MonitorSnapshot): MonitorSnapshot => ({
 	...monitor,
 	replicas: monitor.replicas.map(replica =>
@@ -110,13 +111,13 @@ export const beforeStart = (monitor: MonitorSnapshot): MonitorSnapshot => ({
 export const replicaOf = ({replicas}: Pick<MonitorSnapshot, 'replicas'>, id: ReplicaId) =>
 	replicas.find(replica => replica.id === id);
 
-/** Ids are below this. Some of them may belong to machines that have left. */
+/** Returns the exclusive upper bound of replica ids. Lower ids may belong to removed replicas. */
 export const idLimitOf = ({replicas}: Pick<MonitorSnapshot, 'replicas'>): number =>
 	1 + Math.max(-1, ...replicas.map(({id}) => id));
 
 /**
- * The newest view of the replicas that can vote, and its leader. Null if that is unknown, if there is no quorum, or if
- * the leader is down, silent or isolated: it may still believe that it leads.
+ * Returns the newest view reported by a voting replica, and its leader. `id` is null if the leader is
+ * unknown, has no quorum, or is down, silent or isolated, even though it may still consider itself leader.
  */
 export function currentLeader(monitor: MonitorSnapshot): {
 	readonly id: ReplicaId | null;
@@ -137,11 +138,11 @@ export function currentLeader(monitor: MonitorSnapshot): {
 	return {id: canLead ? id : null, view};
 }
 
-/** Own messages without a result. */
+/** Returns the user's messages that have no outcome yet. */
 export const undecidedMessages = ({pending}: ClientSnapshot): ClientSnapshot['pending'] =>
 	pending.filter(({completedAt}) => completedAt === undefined);
 
-/** Number of clients of all replicas, without this one. */
+/** Number of clients connected to any replica, excluding this one. */
 export function otherClientCount({client, monitor}: ScreenInput): number {
 	const clients = monitor.replicas.reduce((sum, each) => sum + (isUp(each) ? each.status!.clients : 0), 0);
 	// A replica may count this client before the client knows that it is connected.
@@ -152,7 +153,9 @@ export function otherClientCount({client, monitor}: ScreenInput): number {
 export const replicaNames = (ids: readonly ReplicaId[]): string =>
 	ids.map(id => `r${id}`).join(' ') || 'none';
 
-/** The ids of replicas by what they have in common, in order of the first one. Those without a key are left out. */
+/**
+ * Groups replica ids by `keyOf`, in order of first appearance. Replicas with an undefined key are omitted.
+ */
 export function groupReplicas<Key>(
 	{replicas}: MonitorSnapshot,
 	keyOf: (replica: MonitoredReplica) => Key | undefined,
@@ -162,7 +165,7 @@ export function groupReplicas<Key>(
 	);
 }
 
-/** `340ms`, `12s`, `3m`, `2h` */
+/** Formats a duration in its largest unit: `340ms`, `12s`, `3m` or `2h`. */
 export function formatDuration(ms: number): string {
 	if (ms < 1000) return `${Math.max(0, Math.round(ms))}ms`;
 	const seconds = Math.floor(ms / 1000);
@@ -170,7 +173,7 @@ export function formatDuration(ms: number): string {
 	return seconds < 3600 ? `${Math.floor(seconds / 60)}m` : `${Math.floor(seconds / 3600)}h`;
 }
 
-/** Suffix for a hole that a fault command requested; empty for other holes. */
+/** Returns a suffix such as ` (skipped)` for a hole caused by a fault command; empty for other holes. */
 export function requestedSkipText({replicas}: MonitorSnapshot, slot?: Slot): string {
 	for (const replica of replicas) {
 		const skipped = isOutdated(replica) ? null : replica.status!.skippedSlot;
@@ -183,20 +186,20 @@ export function requestedSkipText({replicas}: MonitorSnapshot, slot?: Slot): str
 	return '';
 }
 
-/** Local time. */
+/** Formats a Unix time in milliseconds as local `HH:MM:SS` or `HH:MM`. */
 export const formatTime = (at: number, withSeconds = true): string =>
 	new Date(at).toTimeString().slice(0, withSeconds ? 8 : 5);
 
 export const formatTimeMs = (at: number): string =>
 	`${formatTime(at)}.${String(Math.floor(at) % 1000).padStart(3, '0')}`;
 
-/** `Mon 2 Nov 2026` */
+/** Formats a Unix time in milliseconds as a local date: `Mon 2 Nov 2026`. */
 export function formatDate(at: number): string {
 	const [weekday, month, day, year] = new Date(at).toDateString().split(' ');
 	return `${weekday} ${Number(day)} ${month} ${year}`;
 }
 
-/** Events that the chat shows, too. A replica that has nothing on its disk joins a new cluster. */
+/** Whether an event also appears as a chat notice. Recovery from an empty disk is a normal first start. */
 export const isShownInChat = (event: ReplicaEvent): boolean =>
 	event.type === 'recovered' ? event.ownSlot > 0 : chatEventTypes.has(event.type);
 const chatEventTypes: ReadonlySet<ReplicaEvent['type']> = new Set([

@@ -14,7 +14,7 @@ import {
 } from './slash-commands.ts';
 import type {Completion, Completions, UiState} from './state.ts';
 
-/** Completions of the word at the cursor: a command, an argument or a mention. Null if there are none. */
+/** Returns completions for the command, argument or mention at the cursor, or null if there are none. */
 export function completionsFor(state: UiState, input: ScreenInput): Completions | null {
 	const {text, cursor} = state.line;
 	const before = text.slice(0, cursor);
@@ -47,9 +47,9 @@ export function completionsFor(state: UiState, input: ScreenInput): Completions 
 	);
 }
 
-/** Commands that begin like this, as in the list of all commands. */
+/** Returns the available commands whose name or alias starts with `word`, best match first. */
 const commandsFor = (word: string, {info}: ScreenInput): readonly Completion[] =>
-	// A member comes to chat, so for her those commands come first, as they do in the help.
+	// For members, list the chat commands first, as the help does.
 	(info.isMember ? commandGroups.flatMap(([, names]) => names) : slashNames)
 		.filter(name => distanceToName(word, name) < 3 && isOffered(name, info))
 		.toSorted((one, other) => distanceToName(word, one) - distanceToName(word, other))

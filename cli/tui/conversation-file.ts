@@ -11,20 +11,20 @@ import {type Conversation, newConversation, type UiState} from './state.ts';
 
 type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition'>;
 
-/** The open conversations, their drafts and what is unread in them, from one start of the screen to the next. Errors are ignored. */
+/** Persists open conversations, drafts and unread counts across restarts. I/O errors are ignored. */
 export class ConversationFile {
 	readonly path: string;
-	/** Resolves when `write` can succeed. */
+	/** Resolves once the state directory exists, which `write` requires. */
 	readonly hasDirectory: Promise<void>;
 	#written = '';
 
-	/** Each nick has a file of its own: several screens of one user can run at once. */
+	/** Each nick has its own file, because one OS user can run several TUIs at once. */
 	constructor(cluster: ClusterConfig, nick: string, environment?: Readonly<NodeJS.ProcessEnv>) {
 		this.path = statePathOf('rooms', cluster, nick, environment);
 		this.hasDirectory = createPrivateDirectory(dirname(this.path)).catch(() => {});
 	}
 
-	/** Synchronous, too: the first frame does not wait for it. */
+	/** Returns the saved state, or undefined if the file is missing or invalid. */
 	read(): SavedConversations | undefined {
 		try {
 			const {position, conversations} = JSON.parse(readFileSync(this.path, 'utf8')) as {
@@ -40,8 +40,8 @@ export class ConversationFile {
 	}
 
 	/**
-	 * `lastPosition`: all messages up to it are counted, unless `countedPosition` says otherwise. Synchronous, because the
-	 * process may not live long after its terminal.
+	 * Saves the state atomically. Unread counts are valid up to `countedPosition`, or `lastPosition` if that is
+	 * null. The write is synchronous because the process may be killed soon after its terminal closes.
 	 */
 	write({
 		conversations,

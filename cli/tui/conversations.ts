@@ -14,8 +14,9 @@ import {peopleIn} from './panes/participants.ts';
 import type {UiState} from './state.ts';
 
 /**
- * Where a message is shown to the person with these nicks: `#ops`, or `@bob` for private messages to and from bob. Null
- * if it is between others: several screens of one user have one identity, and receive the private messages of each.
+ * Returns the conversation in which the owner of `ownNicks` sees a message: `#ops`, or `@bob` for private
+ * messages to and from bob. Returns null for a private message between other nicks, which can arrive because
+ * all clients of one OS user share an identity.
  */
 export function conversationOf(
 	message: {readonly nick: string; readonly target?: Target | undefined},
@@ -30,7 +31,7 @@ export function conversationOf(
 const isNickOf = (nick: string, ownNicks: readonly string[]): boolean =>
 	ownNicks.some(own => toRoomName(own) === toRoomName(nick));
 
-/** Whether this user has written a message, here or with another program. */
+/** Whether the user wrote a message, in this TUI or another client. */
 export const isByUser = (
 	{client, nick}: ChatMessage,
 	{ownNicks}: Pick<UiState, 'ownNicks'>,
@@ -39,7 +40,7 @@ export const isByUser = (
 
 type Shown = Pick<UiState, 'conversation' | 'ownNicks'>;
 
-/** The conversation that is shown, for the history. */
+/** Describes the current conversation as a filter for loading history. */
 export const partOf = ({conversation, ownNicks}: Shown): ChatPart => ({
 	name: conversation.startsWith('@') ? [conversation, ...ownNicks].join(' ') : conversation,
 	room: conversation.startsWith('@') ? privately : conversation,
@@ -51,7 +52,7 @@ const cache = new WeakMap<
 	{readonly name: string; readonly entries: readonly HistoryEntry[]}
 >();
 
-/** The history of the conversation that is shown. */
+/** Returns the current conversation's history: its messages, and placeholders for unloaded ranges. */
 export function entriesIn(
 	state: Shown,
 	{client}: {readonly client: Pick<ScreenInput['client'], 'entries'>},
@@ -74,11 +75,14 @@ export function entriesIn(
 	return entries;
 }
 
-/** The loaded messages of the conversation that is shown. */
+/** Returns the loaded messages of the current conversation. */
 export const messagesIn = (state: Shown, input: Parameters<typeof entriesIn>[1]): readonly ChatMessage[] =>
 	entriesIn(state, input).filter(isMessage);
 
-/** What a message says that is no usual line: a new topic, or that its text was removed. `redacted`: by whom. */
+/**
+ * Returns the text shown in place of a topic change or a redacted message; undefined for ordinary messages.
+ * `redacted` maps positions to the nick that redacted them.
+ */
 export function noteOf(message: ChatMessage, redacted: ReadonlyMap<number, string>): string | undefined {
 	const {nick, position, target, text} = message;
 	if (text === '') return `${redacted.get(position) ?? 'an administrator'} removed a message of ${nick}`;
@@ -90,7 +94,7 @@ const describeTopic = ({nick, text}: Pick<ChatMessage, 'nick' | 'text'>): string
 
 const maxNamed = 10;
 
-/** Who is in a room, as far as that is known, and its topic: `ann, bob - release on Friday` */
+/** Describes a room's known occupants and its topic: `ann, bob - release on Friday`. */
 export function describeRoom(name: string, client: ClientSnapshot): string {
 	const people = peopleIn(name, client);
 	const nicks = (people ?? []).map(({nick}) => safeNick(nick));
@@ -102,7 +106,7 @@ export function describeRoom(name: string, client: ClientSnapshot): string {
 		.join(' - ');
 }
 
-/** Rooms in which somebody is or has written, #main first. */
+/** Returns the names of all rooms that have occupants or messages, #main first. */
 export const roomNames = ({rooms, people}: Pick<ClientSnapshot, 'people' | 'rooms'>): readonly string[] => [
 	...new Set([
 		mainRoom,
@@ -110,7 +114,7 @@ export const roomNames = ({rooms, people}: Pick<ClientSnapshot, 'people' | 'room
 	]),
 ];
 
-/** A line for each room; more than `maxListed` are counted. `advice`: how to see those that are not listed. */
+/** Returns a line for each of the first `maxListed` rooms, then a count of the rest followed by `advice`. */
 export function roomLines(client: ClientSnapshot, maxListed = 20, advice = ''): readonly string[] {
 	const names = roomNames(client);
 	const shown = names.slice(0, maxListed).map(name => `${name}: ${describeRoom(name, client)}`);
@@ -118,7 +122,7 @@ export function roomLines(client: ClientSnapshot, maxListed = 20, advice = ''): 
 	return hidden > 0 ? [...shown, `and ${hidden} more${advice}`] : shown;
 }
 
-/** The topic of a room, and who has set it. */
+/** Describes a room's topic and who set it. */
 export function topicText(name: string, client: Pick<ClientSnapshot, 'rooms'>): string {
 	if (name.startsWith('@')) return 'only a room has a topic';
 	const room = client.rooms.find(each => each.name === name);

@@ -9,16 +9,16 @@ import type {UiState} from './state.ts';
 import {justify, type Row, span, truncate} from './text-rows.ts';
 import type {Tone} from './theme.ts';
 
-/** The texts that `paxos-chat demo --watch` shows besides the cluster. */
+/** The narration that `paxos-chat demo --watch` shows alongside the cluster. */
 export type DemoContent = {
-	/** `2 of 6: leader-crash`. */
+	/** The scenario's title, such as `2 of 6: leader-crash`. */
 	readonly title: string;
-	/** Title of the phase. */
+	/** Title of the scenario's current phase. */
 	readonly phase: string;
 	readonly paragraphs: readonly Paragraph[];
-	/** The last line of progress. */
+	/** The most recent progress message. */
 	readonly progress: string;
-	/** Until the next step begins by itself; null while a step runs. */
+	/** Seconds until the next step starts automatically; null while a step is running. */
 	readonly secondsLeft: number | null;
 	readonly isHeld: boolean;
 };
@@ -29,7 +29,7 @@ export type Paragraph = {
 };
 
 const labelWidth = 9;
-/** Two rows for each of three paragraphs, so that the height seldom changes. */
+/** Reserves two rows for each of three paragraphs, so that the box rarely changes height. */
 const minTextRows = 6;
 
 export function drawDemo(content: DemoContent, state: UiState, input: ScreenInput): ScreenContent {
@@ -42,7 +42,7 @@ export function drawDemo(content: DemoContent, state: UiState, input: ScreenInpu
 		title: [span(truncate(safeLine(content.progress), columns - labelMargin), 'dim')],
 		footer: keyHints(content),
 	};
-	// The explanation takes the place of the input line.
+	// The narration replaces the input line.
 	const explanation = createPane(
 		{width: columns, height: boxHeight},
 		text.map(row => [span(' '), ...row]),

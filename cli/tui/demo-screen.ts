@@ -16,24 +16,24 @@ export type DemoScreenOptions = {
 	readonly input: TerminalInput;
 	readonly theme: ThemeName;
 	readonly isAscii: boolean;
-	/** Called when the user ends the demonstration. */
+	/** Called when the user quits the demo. */
 	readonly onQuit: () => void;
-	/** Aborted at the end: nothing is awaited any more. */
+	/** Aborted when the demo ends, which cancels all pauses. */
 	readonly signal: AbortSignal;
-	/** Gets the lines of a recording. */
+	/** Receives each line of the recording, if one is being made. */
 	readonly record?: ((line: string) => void) | undefined;
 };
 
-/** Reading time: so many characters a second, after a look at the cluster. */
+/** A caption stays up for `lookSeconds` plus the time needed to read it at this speed. */
 const charactersPerSecond = 30;
 const lookSeconds = 3;
 
-/** Presents scenarios on the full screen: the cluster, and below it what happens and what it proves. */
+/** Presents demo scenarios in the TUI: the cluster on top, and the narration below it. */
 export class DemoScreen implements Presenter, Screen {
 	readonly #options: DemoScreenOptions;
 	readonly #listeners = new Set<() => void>();
 	readonly #terminal: TerminalSession;
-	/** Draws the current cluster. */
+	/** Renders the current scenario's cluster; null before the first one. */
 	#controller: ScreenController | null = null;
 	#recorder: Recorder | undefined;
 	#content: DemoContent = {
@@ -53,7 +53,7 @@ export class DemoScreen implements Presenter, Screen {
 		options.signal.addEventListener('abort', () => this.#advance(), {once: true});
 	}
 
-	/** Names the scenario that begins. */
+	/** Sets the title for a new scenario and clears the narration. */
 	begin(title: string): void {
 		this.#update({title, paragraphs: []});
 	}
@@ -109,16 +109,16 @@ export class DemoScreen implements Presenter, Screen {
 		]);
 	}
 
-	/** Shows a text for as long as it takes to read it, or until the user goes on. */
+	/** Shows paragraphs for as long as it takes to read them, or until the user advances. */
 	async present(paragraphs: readonly Paragraph[]): Promise<void> {
-		// A text that is held stays.
+		// While the demo is paused, keep the previous text on screen.
 		if (this.#content.isHeld) await this.#pause(0);
 		this.#update({paragraphs});
 		const length = paragraphs.reduce((sum, {text}) => sum + text.length, 0);
 		await this.#pause(lookSeconds + Math.ceil(length / charactersPerSecond));
 	}
 
-	/** Shows a line of progress. */
+	/** Shows a progress message. */
 	readonly log = (progress: string): void => this.#update({progress});
 
 	async close(): Promise<void> {
@@ -142,7 +142,7 @@ export class DemoScreen implements Presenter, Screen {
 		if (event.type === 'key') this.#onKey(event.key);
 	}
 
-	/** It has no dialogs. */
+	/** Does nothing, because the demo has no dialogs. */
 	onTypedAheadRead(): void {}
 
 	refresh(): void {

@@ -6,26 +6,26 @@ import {viewName} from '../../source/consensus/index.ts';
 import {isShownInChat, replicaNames, type ScreenInput} from './cluster-view.ts';
 import type {LocalEvent, UiState} from './state.ts';
 
-/** An event as listed: equal reports of several replicas are one event. */
+/** An entry in the events pane. Identical reports from several replicas are merged into one entry. */
 export type FeedEvent = {
 	/** Time of the first report, in Unix milliseconds. */
 	readonly at: number;
-	/** Replicas that reported it, or that it happened to. Empty for a fault command of the user. */
+	/** The replicas that reported the event or were affected by it; empty for the user's fault commands. */
 	readonly replicas: readonly ReplicaId[];
 	readonly kind: string;
 	/** Short label: `hole 5`, `view 1`. */
 	readonly topic: string;
 	readonly text: string;
 	readonly slot: Slot | null;
-	/** Also listed in the view of a load. */
+	/** Whether the event is also listed in the load view. */
 	readonly isImportant: boolean;
 };
 
-/** Equal reports are merged if they are at most this far apart, in time and in number of events. */
+/** Identical reports are merged if they are within both limits: time and number of intervening events. */
 const mergeWindowMs = 2000;
 const mergeWindowEvents = 30;
 
-/** Events of all replicas and local events that match the filter, oldest first. */
+/** Returns the replica events and local events that match the filter, oldest first. */
 export function eventsOf({localEvents, events}: UiState, {monitor, info}: ScreenInput): readonly FeedEvent[] {
 	const all = combineEvents(monitor.events, localEvents);
 	const filter = searchable(events.filter);
@@ -40,7 +40,7 @@ export function eventsOf({localEvents, events}: UiState, {monitor, info}: Screen
 export const allReplicaEvents = ({monitor}: ScreenInput): readonly FeedEvent[] =>
 	combineEvents(monitor.events, []);
 
-/** `r0 r2`, `r0 +3`, `all`, `you`. At most `maxNamed` replicas are named. */
+/** Labels the source of an event as `r0 r2`, `r0 +3`, `all` or `you`, naming at most `maxNamed` replicas. */
 export function sourceLabel(ids: readonly ReplicaId[], replicaCount: number, maxNamed = 2): string {
 	if (ids.length === 0) return 'you';
 	if (ids.length === replicaCount && replicaCount > 1) return 'all';
@@ -63,7 +63,7 @@ function combineEvents(
 	if (localEvents.length === 0) return merged;
 	const cached = combinedCache.get(merged);
 	if (cached?.localEvents === localEvents) return cached.all;
-	// What this screen observed, and the replica has reported itself: `killed by ta`.
+	// Drop local observations that the replica has also reported itself, such as `killed by ann`.
 	const isReported = ({at, replica, text}: LocalEvent) =>
 		replica !== null &&
 		merged.some(
@@ -92,18 +92,20 @@ const fromLocalEvent = ({at, replica, kind, text}: LocalEvent): FeedEvent => ({
 /** Kinds of events that do not belong to a view. */
 const viewlessKinds: ReadonlySet<string> = new Set(['fault', 'start', 'busy']);
 
-/** Merges equal reports, for example of five replicas that enter the same view. */
+/** Merges identical reports, for example from five replicas that enter the same view. */
 function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
 	const all: Array<FeedEvent & {replicas: ReplicaId[]}> = [];
 	const indexByKey = new Map<string, number>();
-	/** The line of the latest start of each replica. Its events are not merged into earlier lines. */
+	/**
+	 * Index of each replica's latest start entry. Events after a restart are never merged into earlier entries.
+	 */
 	const startIndexes = new Map<ReplicaId, number>();
 	for (const event of events) {
 		const {at, replica, view} = event;
 		const slot = 'slot' in event ? event.slot : null;
 		const kind = eventKind(event);
 		const text = describeEvent(event);
-		// A candidate reports each promise: only the last count is listed.
+		// A candidate reports every promise it receives; list only the latest count.
 		const isCount = event.type === 'promiseReceived';
 		const key = isCount ? `count ${view} ${replica}` : `${kind} ${view} ${slot} ${text}`;
 		const index = indexByKey.get(key) ?? -1;

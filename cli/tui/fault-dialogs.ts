@@ -17,20 +17,20 @@ import {
 export type Fault =
 	| {readonly kind: 'kill' | 'restart' | 'isolate' | 'heal'; readonly ids: readonly ReplicaId[]}
 	| {readonly kind: 'loss'; readonly probability: number; readonly ids: readonly ReplicaId[]}
-	/** `slot` null: the leader's next free slot. */
+	/** A null `slot` means the leader's next free slot. */
 	| {readonly kind: 'skip'; readonly slot: Slot | null};
 type FaultOfReplicas = Exclude<Fault, {kind: 'skip'}>;
 
-/** Content of a confirmation dialog, with the consequences in numbers. */
+/** The content of a confirmation dialog, which spells out the consequences of an action. */
 export type Confirmation = {
 	readonly title: string;
 	readonly lines: readonly string[];
 	readonly confirmLabel: string;
-	/** Set if no quorum would be left. */
+	/** Set if the action would leave the cluster without a quorum. */
 	readonly stopsService?: true;
 };
 
-/** The dialog for a fault, or why the fault cannot be injected. */
+/** Returns the confirmation dialog for a fault, or the reason why it cannot be injected. */
 export function confirmationOf(fault: Fault, input: ScreenInput): Confirmation | {readonly refusal: string} {
 	const refusal = refusalOf(fault, input);
 	if (refusal !== null) return {refusal};
@@ -55,13 +55,13 @@ export function confirmationOf(fault: Fault, input: ScreenInput): Confirmation |
 	};
 }
 
-/** The fault without the replicas that it cannot be injected into. */
+/** Narrows a fault to the replicas into which it can be injected. */
 export const applicablePart = (fault: Fault, input: ScreenInput): Fault =>
 	fault.kind === 'skip'
 		? fault
 		: {...fault, ids: fault.ids.filter(id => refusalForReplica(fault, id, input) === null)};
 
-/** Why a fault cannot be injected now; null if it can. */
+/** Returns why a fault cannot be injected now, or null if it can. */
 export function refusalOf(fault: Fault, input: ScreenInput): string | null {
 	const {info, monitor} = input;
 	if (hasQuorum(monitor) === null) return 'too few replicas have answered yet: wait a moment';
@@ -89,7 +89,7 @@ function refusalForReplica(
 	return reason === null && kind === 'heal' && ids.length === 1 ? skipElsewhereReason(id, monitor) : reason;
 }
 
-/** Healing a replica without faults ends nothing: the chat may wait for a slot that another one skips. */
+/** If `healed` has no faults but another replica is skipping a slot, returns advice to heal that one. */
 function skipElsewhereReason(healed: ReplicaId, {replicas}: ScreenInput['monitor']): string | null {
 	const {faults} = replicas.find(({id}) => id === healed)!.status!;
 	if (faults === null || faults.isIsolated || faults.loss > 0) return null;
@@ -113,7 +113,10 @@ function unreachableReason(id: ReplicaId, monitor: ScreenInput['monitor']): stri
 		: `r${id} is ${state}${state === 'down' ? ' already' : ''}${reason}`;
 }
 
-/** What happens to one replica, or to several; and whether they can be part of a majority afterwards, if that changes. */
+/**
+ * Describes a fault's effect in the singular and the plural. `areUp` says whether the targets count towards a
+ * quorum afterwards; it is undefined if that does not change.
+ */
 function effectOf(
 	fault: FaultOfReplicas,
 	ids: readonly ReplicaId[],
@@ -160,7 +163,7 @@ function effectOf(
 	}
 }
 
-/** The dialog for a fault of replicas, or for its end. */
+/** Builds the confirmation dialog for injecting or healing a fault on specific replicas. */
 function confirmationForReplicas(
 	fault: FaultOfReplicas,
 	input: ScreenInput,
@@ -171,7 +174,7 @@ function confirmationForReplicas(
 	const {one, several, areUp} = effectOf(fault, ids, input);
 	const before = availableVoters(monitor);
 	const leaving = before.filter(id => ids.includes(id));
-	// Running replicas restart one after the other, so only one is missing at a time.
+	// Running replicas are restarted one by one, so only one is unavailable at a time.
 	const missing = fault.kind === 'restart' ? leaving.slice(0, 1) : areUp === false ? leaving : [];
 	const after = [...new Set([...before, ...(areUp ? ids : [])])].filter(id => !missing.includes(id));
 	const needed = neededVoters(monitor.replicas);
@@ -211,7 +214,7 @@ const verbOf = (fault: FaultOfReplicas): string =>
 	fault.kind === 'loss' ? `lose ${formatPercent(fault.probability)} at` : fault.kind;
 
 const formatPercent = (share: number): string => `${Math.round(share * 1000) / 10}%`;
-/** `1 in 5 messages does not arrive`, `9 in 10 messages do not arrive` */
+/** Phrases a loss rate as a ratio: `1 in 5 messages does not arrive`. */
 function lossText(share: number): string {
 	const denominator =
 		[2, 3, 4, 5, 10, 20].find(each => Math.abs(share * each - Math.round(share * each)) < 0.001) ?? 100;
@@ -219,7 +222,7 @@ function lossText(share: number): string {
 	return `${lost} in ${denominator} messages ${lost === 1 ? 'does' : 'do'} not arrive`;
 }
 
-/** Text for notices and events: `kill r0 r1`. */
+/** Describes a fault for notices and events, for example `kill r0 r1`. */
 export const describeFault = (fault: Fault): string =>
 	fault.kind === 'skip'
 		? `skip ${fault.slot === null ? 'the next slot' : `slot ${fault.slot}`}`

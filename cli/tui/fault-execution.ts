@@ -4,7 +4,7 @@ import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
 import {currentLeader, replicaNames} from './cluster-view.ts';
 import type {Fault} from './fault-dialogs.ts';
 
-/** How faults reach the replicas, real or simulated. */
+/** The operations needed to inject faults into a real or simulated cluster. */
 export type FaultAccess = {
 	readonly monitor: MonitorStore;
 	/** Starts replicas that are down. */
@@ -14,7 +14,9 @@ export type FaultAccess = {
 
 const results = {kill: 'killed', isolate: 'isolated', heal: 'healed'} as const;
 
-/** Executes a confirmed fault. Resolves with what was done, and rejects with the reason why it was not. */
+/**
+ * Injects a confirmed fault. Resolves with a description of the result; rejects with the reason on failure.
+ */
 export async function executeFault(
 	fault: Fault,
 	access: FaultAccess,

@@ -1,4 +1,4 @@
-/** Symbols for states and frames. The screen also shows a word for each state. */
+/** Symbols for states and borders. The TUI also spells out each state, so no meaning depends on them. */
 export const glyphs = {
 	up: '●',
 	electing: '◐',
@@ -32,7 +32,7 @@ export const glyphs = {
 	empty: '·',
 } as const;
 
-/** Each symbol that this program draws, and what stands for it where there is only ASCII. */
+/** ASCII fallbacks for the symbols that the TUI draws. */
 const substitutes = new Map(
 	(
 		'●* ◐~ ✗x ◌/ …. ↑^ ↓v ←< →> ↻r ✓+ ▸> ─- ┄- ┊: ' +
@@ -42,9 +42,9 @@ const substitutes = new Map(
 		.map(([symbol = '', ascii = '']) => [symbol, ascii]),
 );
 
-/** Replaces the program's symbols for a terminal that shows only ASCII. Other characters, such as letters, stay. */
+/** Replaces the TUI's symbols with ASCII fallbacks. Other non-ASCII characters, such as letters, are kept. */
 export const toAscii = (text: string): string =>
 	text
-		// Control characters are shown as these pictures.
+		// Sanitized text represents control characters with Unicode Control Pictures.
 		.replace(/[\u2400-\u241f]/g, '?')
 		.replace(/[^ -~]/g, character => substitutes.get(character) ?? character);

@@ -5,13 +5,15 @@ import {maxSearchLength} from '../../source/chat/protocol/events.ts';
 import {searchable} from '../../source/common/searchable.ts';
 import {type HistorySearch, matches, type SearchGoal} from './message-search.ts';
 
-/** What a replica finds may be no match: a nick within a word, or a private message with somebody else. */
+/**
+ * Results fetched per request. The replica's matches can be false positives, such as a nick inside a word.
+ */
 const candidates = 20;
 
 /**
- * Searches the whole chat, and loads the message that was found. Resolves with its position; null if there is none,
- * or after an abort. `onProgress` gets the last position that was searched. Only a certain message may be outside of
- * `part`.
+ * Searches the full history and loads the match. Resolves with its position, or null if there is none or
+ * `signal` was aborted. `onProgress` receives the last position searched. The search is confined to `part`,
+ * unless the goal is a position or a slot.
  */
 export async function searchHistory(
 	store: ClientStore,
@@ -51,7 +53,7 @@ async function findPosition(
 	return null;
 }
 
-/** What a message that matches contains. */
+/** Returns a substring that every match must contain, which the replica uses as a prefilter. */
 function textOf(goal: SearchGoal): string {
 	const text = goal.type === 'text' ? goal.text : goal.type === 'mention' ? searchable(goal.nick) : '';
 	return text
@@ -60,7 +62,7 @@ function textOf(goal: SearchGoal): string {
 		.replace(/\ufffd$/, '');
 }
 
-/** The first message of a slot. Slots grow with the positions, and some have no message. */
+/** Finds the first message of a slot by binary search. Resolves with null if the slot has no message. */
 async function findSlot({lastPosition, read}: ClientStore, slot: number): Promise<number | null> {
 	const first = await findFirst(read, lastPosition, message => message.slot >= slot);
 	const range = {after: first - 1, before: lastPosition + 1, by: 1, limit: 1} as const;

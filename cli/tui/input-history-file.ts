@@ -5,7 +5,7 @@ import {createPrivateDirectory} from '../../source/replication/index.ts';
 
 const maxHistory = 1000;
 
-/** Stores the input history in the user's state directory, a JSON string per line. Errors are ignored. */
+/** Stores the input history in the user's state directory, one JSON string per line. Ignores I/O errors. */
 export class InputHistory {
 	readonly #path: string;
 	#pendingWrite: Promise<void> = Promise.resolve();

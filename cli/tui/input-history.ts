@@ -4,11 +4,11 @@ import type {UiState} from './state.ts';
 
 const maxEntries = 1000;
 
-/** Earlier input that contains a text, newest first. */
+/** Returns the history entries that contain `query`, newest first. */
 export const historyMatches = ({inputHistory}: UiState, query: string): readonly string[] =>
 	inputHistory.filter(text => searchable(text).includes(searchable(query))).toReversed();
 
-/** Empties the input line, and makes its text the newest entry; an equal older one is removed. */
+/** Clears the input line and appends its text to the history, removing any older duplicate. */
 export function withLineInHistory(state: UiState): UiState {
 	const {text, killRing} = state.line;
 	const inputHistory = [...state.inputHistory.filter(each => each !== text), text].slice(-maxEntries);

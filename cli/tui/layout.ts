@@ -10,10 +10,10 @@ export type ClusterPaneName = 'monitor' | 'load' | 'log' | 'events';
 /** The outer size of each pane that is shown. */
 export type PaneSizes = Readonly<Partial<Record<ClusterPaneName | 'rooms' | 'people' | 'chat', Size>>>;
 
-/** Where everything is on the screen. Ink, the browser and scrolling all take their sizes from here. */
+/** The screen layout: the single source of pane sizes for Ink, the browser and scrolling. */
 export type Layout = {
 	readonly sizes: PaneSizes;
-	/** The cluster's panes are above the chat, and not beside it. */
+	/** Whether the cluster panes are above the chat rather than beside it. */
 	readonly isStacked: boolean;
 	/** The wrapped input line; null on screens without one. */
 	readonly input: InputBox | null;
@@ -30,7 +30,7 @@ const minClusterWidth = 52;
 export function layoutOf(state: UiState, input: ScreenInput): Layout {
 	const {columns: width, rows, info} = input;
 	const view = shownView(state.view, input);
-	// The header, the hints, and the warning about logs that differ.
+	// Reserve rows for the header, the hint bar and the divergence warning.
 	const height = rows - 2 - (input.monitor.agreement.state === 'diverged' ? 1 : 0);
 	if (!showsChat(view))
 		return {sizes: clusterSizes(view, {width, height}, info.replicaCount), isStacked: true, input: null};
@@ -41,7 +41,7 @@ export function layoutOf(state: UiState, input: ScreenInput): Layout {
 	return {sizes: splitSizes(body, isStacked, state, info.replicaCount), isStacked, input: line};
 }
 
-/** Returns the space for messages; null on screens without the chat. */
+/** Returns the size of the message area, or null in views without the chat. */
 export function messageArea(state: UiState, input: ScreenInput): Size | null {
 	const {chat} = layoutOf(state, input).sizes;
 	return chat ? {width: innerSize(chat).width - 2, height: Math.max(1, innerSize(chat).height)} : null;
@@ -65,7 +65,7 @@ function splitSizes(
 ): PaneSizes {
 	const hasRoomList = (chatWidth: number) => state.conversations.length > 1 && chatWidth >= 90;
 	if (isStacked) {
-		// Five replicas stay visible if the chat keeps three rows. The table has a heading, and one row of warnings.
+		// Show up to five replicas, a heading and a warning row, provided that the chat keeps three rows.
 		const maxHeight = Math.max(Math.floor(height / 2), Math.min(9, height - 5));
 		const monitor = {width, height: Math.min(replicaCount + 2 + borderRows, maxHeight)};
 		return {monitor, ...chatSizes({width, height: height - monitor.height}, hasRoomList(width))};
@@ -86,7 +86,7 @@ function clusterSizes(
 	const {width, height} = size;
 	if (view === 'monitor') return overviewSizes(size, replicaCount, true);
 	const monitorHeight = replicaCount + 2 + borderRows;
-	// These screens show the replicas as well if their own pane keeps enough rows.
+	// These views also show the replica table if that leaves enough rows for their own pane.
 	const ownHeight = {log: replicaCount + 15, events: 16, batch: 11}[view];
 	const hasMonitor = height - monitorHeight >= ownHeight;
 	const rest = height - (hasMonitor ? monitorHeight : 0);
@@ -107,9 +107,9 @@ function clusterSizes(
 	};
 }
 
-/** Shares a column between the replicas, the log and the events, in this order of need. */
+/** Divides a column among the replica table, the log and the events, in that order of priority. */
 export function overviewSizes({width, height}: Size, replicaCount: number, wantsDetails: boolean): PaneSizes {
-	// The table has a heading, and below it the throughput and warnings. Many replicas scroll.
+	// Allow for the table's heading, throughput and warnings. A long list of replicas scrolls.
 	const wanted = replicaCount + borderRows + (height >= 2 * replicaCount + 18 ? 4 : 3);
 	const monitorHeight = Math.min(wanted, Math.max(10, Math.floor(height / 2)));
 	const rest = height - monitorHeight;
@@ -123,7 +123,7 @@ export function overviewSizes({width, height}: Size, replicaCount: number, wants
 		: {monitor, events: {width, height: rest}};
 }
 
-/** Where the keys are looked up now, the most specific place first. */
+/** Returns the active key scopes in lookup order, most specific first. */
 export function keyScopesOf({overlay, popup, view}: UiState): readonly KeyScope[] {
 	if (overlay !== null) return [overlay.type];
 	if (showsChat(view)) return popup === null ? ['line', 'anywhere'] : ['popup', 'line', 'anywhere'];

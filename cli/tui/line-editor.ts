@@ -1,17 +1,17 @@
 import {graphemesOf} from './text-rows.ts';
 
-/** An editable text. Immutable: every edit returns a new line. */
+/** The immutable state of the input line; every edit returns a new value. */
 export type Line = {
 	readonly text: string;
-	/** Position in UTF-16 units, always between two graphemes. */
+	/** Cursor index in UTF-16 code units, always on a grapheme boundary. */
 	readonly cursor: number;
-	/** Cut texts, newest first. */
+	/** Killed (cut) text, newest first, as in Emacs and readline. */
 	readonly killRing: readonly string[];
-	/** Earlier texts, newest last. */
+	/** Previous states of the line, newest last. */
 	readonly undoStack: ReadonlyArray<{readonly text: string; readonly cursor: number}>;
 	/**
-	 * Consecutive cuts are joined to one entry; consecutive letters are undone together. `refused`: the text was entered
-	 * and refused. It can be corrected, but what is typed next replaces it, unless that begins with a space.
+	 * The kind of the last edit, used to merge consecutive kills and to undo a word at a time. `refused` marks
+	 * rejected input: it can be edited, but typing anything that does not start with whitespace replaces it.
 	 */
 	readonly lastEdit: 'typed' | 'killed' | 'refused' | 'other';
 };
@@ -19,10 +19,10 @@ export type Line = {
 export const emptyLine: Line = {text: '', cursor: 0, killRing: [], undoStack: [], lastEdit: 'other'};
 const maxUndo = 200;
 const maxKillRing = 20;
-/** Above the limit of a message, so that the replica refuses a long message and gives the reason. */
+/** Deliberately above the message size limit, so that the replica rejects long input with an explanation. */
 const maxCharacters = 20_000;
 
-/** Text from a file or another program, without its byte order mark and control characters, except line breaks and tabs. */
+/** Normalizes newlines, and strips a byte order mark and all control characters except newline and tab. */
 export const sanitizeInput = (text: string): string =>
 	text
 		.toWellFormed()
@@ -135,7 +135,7 @@ function killRange(line: Line, from: number, to: number): Line {
 	return {...deleteRange(line, from, to), killRing: killed.slice(0, maxKillRing), lastEdit: 'killed'};
 }
 
-/** Replaces the whole text; it can be undone. */
+/** Replaces the whole text as one undoable edit. */
 export const withText = (line: Line, text: string, cursor = text.length): Line => ({
 	...line,
 	text,
@@ -173,7 +173,7 @@ const wordRight = (text: string, cursor: number): number => {
 	return cursor + (/^[^\p{L}\p{N}_]*[\p{L}\p{N}_\p{M}]*/u.exec(rest)?.[0].length ?? 0);
 };
 
-/** Moves a position inside a grapheme to its end. */
+/** Rounds an index up to the next grapheme boundary. */
 function snapToGrapheme(text: string, cursor: number): number {
 	const row = text.lastIndexOf('\n', cursor - 1) + 1;
 	let at = row;

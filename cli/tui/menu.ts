@@ -17,25 +17,25 @@ import type {UiState} from './state.ts';
 import {formatKey} from './terminal/key-names.ts';
 import {type Binding, plainBindings} from './update/keys.ts';
 
-/** An entry of the list of commands: a command, or a key that writes, edits or moves. */
+/** An entry in the command menu: a slash command, or an editing or navigation key. */
 export type MenuEntry = {
-	/** The heading under which it is listed; null in the results of a filter. */
+	/** The heading under which the entry is listed; null in filtered results. */
 	readonly group: string | null;
-	/** How it is typed; the keys if it is no command. */
+	/** The command's syntax or, for a key entry, its keys. */
 	readonly usage: string;
-	/** The keys of a command that act where the list was opened. */
+	/** The command's shortcuts in the view from which the menu was opened. */
 	readonly keys: string;
 	readonly description: string;
-	/** Why it cannot be done now; null if it can. */
+	/** Why the entry is currently unavailable; null if it is available. */
 	readonly refusal: string | null;
-	/** `given`: arguments that were typed behind the name. */
+	/** The action to run. `given` holds any arguments typed after the command's name. */
 	readonly run: {readonly name: SlashName; readonly given: string} | {readonly binding: Binding};
 };
 
 /**
- * What matches the filter, the best match first: names before descriptions. Without a filter all commands, and the keys of
- * the view behind the list; in views where letters act, what has a key there comes first. What --read-only refuses
- * comes last.
+ * Returns the menu entries that match `filter`, ranking name matches above description matches. An empty
+ * filter lists all commands and the current view's keys. Commands with a shortcut in a cluster view then come
+ * first, and those disabled by --read-only last.
  */
 export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
 	const scopes = keyScopesOf({...state, overlay: null, popup: null});
@@ -97,17 +97,17 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 		.map(entry => ({...entry, group: groupOf(entry)}));
 }
 
-/** Among equal matches, the commands come in the order in which they are completed. */
+/** Tie-breaker for equal matches: the order in which completion offers the commands. */
 const orderOf = ({run}: MenuEntry): number => ('name' in run ? slashNames.indexOf(run.name) : 0);
 
-/** Whether the filter has a part of the name of a command, and not only of its description. */
+/** Whether the filter matches a command's name, as opposed to only its description. */
 export const isNamed = (filter: string, name: SlashName): boolean =>
 	filter
 		.toLowerCase()
 		.split(/\s+/)
 		.some(word => word !== '' && isSubsequence(word, name));
 
-/** How badly a word matches: names come before descriptions, and those before letters that are left out. */
+/** Ranks a match, lower being better: name matches, then description matches, then fuzzy name matches. */
 function distanceOf({usage, keys, description, run}: MenuEntry, word: string): number {
 	const named = 'name' in run ? distanceToName(word, run.name) : Number.POSITIVE_INFINITY;
 	if (named < Number.POSITIVE_INFINITY) return named;
@@ -117,7 +117,7 @@ function distanceOf({usage, keys, description, run}: MenuEntry, word: string): n
 	return 'name' in run && isSubsequence(word, run.name) ? 6 : Number.POSITIVE_INFINITY;
 }
 
-/** Whether a text contains the letters of a word in their order: `rstrt`. */
+/** Whether the letters of `word` appear in `text` in order, as `rstrt` does in `restart`. */
 function isSubsequence(word: string, text: string): boolean {
 	let index = -1;
 	for (const letter of word) {

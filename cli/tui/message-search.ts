@@ -1,7 +1,7 @@
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {searchable} from '../../source/common/searchable.ts';
 
-/** What to look for in the chat. `position` is the number of a message. */
+/** The target of a chat search. `position` is a message number. */
 export type SearchGoal =
 	| {readonly type: 'text'; readonly text: string}
 	| {readonly type: 'mention'; readonly nick: string; readonly ownClient: string}
@@ -10,7 +10,7 @@ export type SearchGoal =
 	| {readonly type: 'position'; readonly position: number}
 	| {readonly type: 'slot'; readonly slot: number};
 
-/** Whether a text contains a nick as a whole word. Case is ignored. */
+/** Whether `text` contains `nick` as a whole word, ignoring case. */
 export const mentions = (text: string, nick: string): boolean =>
 	new RegExp(`(?<![\\p{L}\\p{N}_-])${searchable(nick)}(?![\\p{L}\\p{N}_-])`, 'u').test(searchable(text));
 
@@ -33,7 +33,7 @@ export function matches(goal: SearchGoal, message: ChatMessage): boolean {
 
 export type HistorySearch = {
 	readonly goal: SearchGoal;
-	/** Begins next to this position, and goes back (-1) or on (1) to the end of the chat. */
+	/** The search starts just past this position and runs backwards (`by` is -1) or forwards (1). */
 	readonly from: number;
 	readonly by: -1 | 1;
 };

@@ -9,7 +9,9 @@ import type {DemoScreen, DemoScreenOptions} from './demo-screen.ts';
 import {withLeanInk} from './terminal/lean-ink.ts';
 import {TerminalInput} from './terminal/terminal-input.ts';
 
-/** The full screen of `paxos-chat demo --watch`. It opens with the first cluster. */
+/**
+ * Creates the TUI for `paxos-chat demo --watch`. It takes over the terminal when the first cluster starts.
+ */
 export async function openDemoScreen(
 	flags: Flags,
 	options: Pick<DemoScreenOptions, 'signal' | 'onQuit'>,
@@ -21,7 +23,7 @@ export async function openDemoScreen(
 	return new DemoScreen({record, input, theme: hasColor ? 'dark' : 'mono', isAscii, ...options});
 }
 
-/** Opens the full screen and resolves with the exit code. Ink is loaded here, because it takes long. */
+/** Runs the TUI and resolves with the exit code. Ink is imported lazily because it is slow to load. */
 export async function openTui(
 	cluster: ClusterConfig,
 	flags: Flags,
@@ -33,7 +35,7 @@ export async function openTui(
 	const stored = await credentialsOf(cluster, flags);
 	const credentials = {
 		...stored,
-		// The first start creates the secret while the screen is open.
+		// On the first start, the secret is created after the TUI has opened.
 		get secret() {
 			return stored.secret ?? replicas.newSecret;
 		},
@@ -50,7 +52,7 @@ const displayOf = (flags: Flags) => ({
 	hasColor: shouldUseColor(flags, process.env, process.stdout.isTTY === true),
 });
 
-/** In order of precedence: the flags, FORCE_COLOR, NO_COLOR, and the type of the terminal. */
+/** Decides whether to use colour from, in order of precedence: flags, FORCE_COLOR, NO_COLOR and TERM. */
 export function shouldUseColor(
 	flags: Pick<Flags, 'color' | 'noColor'>,
 	environment: Readonly<NodeJS.ProcessEnv>,
@@ -64,7 +66,9 @@ export function shouldUseColor(
 	return isTerminal && TERM !== 'dumb';
 }
 
-/** False on the Linux console, which has no glyphs for frames and dots, and in locales that are not UTF-8. */
+/**
+ * Whether Unicode symbols are safe: not on the Linux console, which lacks glyphs, nor in non-UTF-8 locales.
+ */
 function canDrawUnicode({TERM, LC_ALL, LC_CTYPE, LANG}: Readonly<NodeJS.ProcessEnv>): boolean {
 	const locale = LC_ALL || LC_CTYPE || LANG;
 	return TERM !== 'linux' && (locale === undefined || locale === '' || /utf-?8/i.test(locale));

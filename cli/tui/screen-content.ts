@@ -18,24 +18,24 @@ import type {ThemeName} from './theme.ts';
 
 type PaneName = keyof PaneSizes | 'input' | 'completions' | 'dialog';
 
-/** Everything that the screen shows, as plain data. `<App>` arranges it in a terminal, and CSS does in a browser. */
+/** One frame as plain data. `<App>` renders it in a terminal, and the web page renders it with CSS. */
 export type ScreenContent = {
 	readonly columns: number;
 	readonly rows: number;
 	readonly theme: ThemeName;
 	readonly isAscii: boolean;
 	readonly header: HeaderContent | null;
-	/** Rows of the full width, below the header. */
+	/** Full-width rows below the header. */
 	readonly banner: readonly Row[];
 	readonly panes: Readonly<Partial<Record<PaneName, PaneContent | undefined>>>;
-	/** See `Layout.isStacked`. */
+	/** Whether the cluster panes are above the chat rather than beside it. */
 	readonly isStacked: boolean;
 	readonly hints: Row | null;
 	/** The position of the text cursor on the screen. */
 	readonly cursor: {readonly x: number; readonly y: number} | null;
 };
 
-/** Returns a screen without any content. */
+/** Returns a blank frame. */
 export const emptyScreen = ({theme}: UiState, {columns, rows, info}: ScreenInput): ScreenContent => ({
 	columns,
 	rows,

@@ -5,7 +5,7 @@ import {drawScreen, type ScreenContent} from './screen-content.ts';
 import {type Effect, refreshHz, type UiEvent, type UiState} from './state.ts';
 import {update} from './update/update.ts';
 
-/** After so many seconds without a change only the clock is left to change: the screen is drawn every few seconds. */
+/** After this many seconds without a change, the idle redraw slows to once every `quietDrawSeconds`. */
 const quietAfterSeconds = 15;
 const quietDrawSeconds = 5;
 
@@ -21,16 +21,16 @@ export type ScreenControllerOptions = {
 	readonly initialState: UiState;
 	readonly size: () => {readonly columns: number; readonly rows: number};
 	readonly runEffect: (effect: Effect) => void;
-	/** Called for each new dialog. Until `onTypedAheadRead`, keys were typed before it was on the terminal. */
+	/** Called when a dialog opens. Keys that arrive before `onTypedAheadRead` is called count as type-ahead. */
 	readonly readTypedAhead?: () => void;
-	/** Receives exceptions, after which the screen cannot continue. Without it they are thrown. */
+	/** Receives fatal exceptions from the reducer or renderer. If omitted, they are rethrown. */
 	readonly onError?: (error: unknown) => void;
 	readonly now?: () => number;
-	/** `drawScreen` by default. */
+	/** Builds a frame; defaults to `drawScreen`. */
 	readonly draw?: (state: UiState, input: ScreenInput) => ScreenContent;
 };
 
-/** What a terminal shows, and sends its events to. */
+/** The interface through which a terminal reads frames and dispatches input events. */
 export type Screen = Pick<
 	ScreenController,
 	'state' | 'getContent' | 'subscribe' | 'dispatch' | 'refresh' | 'onTypedAheadRead'
@@ -47,7 +47,7 @@ export class ScreenController {
 	readonly #listeners = new Set<() => void>();
 	readonly #unsubscribers: ReadonlyArray<() => void>;
 	readonly #secondsTimer: NodeJS.Timeout;
-	/** Since the frame has changed. */
+	/** Seconds since the frame last changed. */
 	#quietSeconds = 0;
 	#refreshTimer: NodeJS.Timeout | undefined;
 	#refreshedAt = Number.NEGATIVE_INFINITY;
@@ -55,7 +55,7 @@ export class ScreenController {
 	#content: ScreenContent;
 	#info: SessionInfo;
 	#pending: ClientSnapshot['pending'] = [];
-	/** No message of the chat has arrived. */
+	/** True until the first chat message arrives. */
 	#isEmpty = true;
 	#isReadingTypedAhead = false;
 
@@ -70,7 +70,7 @@ export class ScreenController {
 			options.client.subscribe(this.#onClientChange),
 			options.monitor.subscribe(this.#scheduleRefresh),
 		];
-		// The screen shows ages in seconds.
+		// Tick once a second, because the TUI shows elapsed times in seconds.
 		this.#secondsTimer = setInterval(() => {
 			if (++this.#quietSeconds < quietAfterSeconds || this.#quietSeconds % quietDrawSeconds === 0)
 				this.dispatch({type: 'storeUpdate'});
@@ -84,7 +84,7 @@ export class ScreenController {
 
 	readonly getContent = (): ScreenContent => this.#content;
 
-	/** Calls `listener` whenever the frame has changed. Returns the function that unsubscribes. */
+	/** Calls `listener` whenever the frame changes. Returns an unsubscribe function. */
 	readonly subscribe = (listener: () => void): (() => void) => {
 		this.#listeners.add(listener);
 		return () => this.#listeners.delete(listener);
@@ -92,7 +92,7 @@ export class ScreenController {
 
 	dispatch(event: UiEvent): void {
 		const wasAsking = this.#state.overlay?.type === 'dialog';
-		// Nobody answers a question that was not shown yet.
+		// Type-ahead must not answer a dialog that the user has not seen yet.
 		if (wasAsking && this.#isReadingTypedAhead && event.type === 'key' && 'name' in event.key) return;
 		this.#guard(() => {
 			const {state, effects} = update(this.#state, event, this.input);
@@ -116,7 +116,7 @@ export class ScreenController {
 		this.refresh();
 	}
 
-	/** Draws again, for example after a resize. */
+	/** Redraws the frame, for example after a resize. */
 	refresh(): void {
 		this.#guard(() => this.#redraw());
 	}
@@ -135,7 +135,7 @@ export class ScreenController {
 		for (const listener of this.#listeners) listener();
 	}
 
-	/** An exception in a timer or stream would end the process without restoring the terminal. */
+	/** Routes exceptions to `onError`; uncaught, they would exit without restoring the terminal. */
 	#guard(work: () => void): void {
 		const {onError} = this.#options;
 		try {
@@ -156,7 +156,7 @@ export class ScreenController {
 		}, waitMs);
 	};
 
-	/** Own messages, and the first ones of the chat, are shown at once, all others at the refresh rate. */
+	/** Redraws immediately for the user's own messages and the initial history; throttles other updates. */
 	readonly #onClientChange = (): void => {
 		const {entries, pending} = this.#options.client.getSnapshot();
 		const isFirst = this.#isEmpty && entries.length > 0;
@@ -167,14 +167,14 @@ export class ScreenController {
 		else this.#scheduleRefresh();
 	};
 
-	/** What the screen shows besides its own state. */
+	/** The current store snapshots, session info, window size and time. */
 	get input(): ScreenInput {
 		const {client, monitor, size} = this.#options;
 		const snapshot = monitor.getSnapshot();
 		return {
 			client: client.getSnapshot(),
 			monitor: this.#info.startupStatus === null ? snapshot : beforeStart(snapshot),
-			// Machines come and go.
+			// Replicas can be added and removed at runtime.
 			info: {...this.#info, replicaCount: snapshot.replicas.length},
 			...size(),
 			now: this.#now(),
@@ -182,7 +182,7 @@ export class ScreenController {
 	}
 }
 
-/** Returns `next` with the objects of `previous` wherever they are equal, so that React skips those panes and rows. */
+/** Structural sharing: reuses the parts of `previous` that equal `next`, so that React can skip them. */
 function reuseUnchanged<Value>(next: Value, previous: unknown): Value {
 	if (next === previous || !isObject(next) || !isObject(previous)) return next;
 	const entries = Object.entries(next).map(

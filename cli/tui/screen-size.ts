@@ -3,12 +3,12 @@ type Size = {readonly columns: number; readonly rows: number};
 
 export const showsChat = (view: ScreenView): view is 'chat' | 'split' => view === 'chat' || view === 'split';
 
-/** The least columns and rows of the split view. */
+/** Minimum columns and rows for the split view. */
 export const splitSize = [60, 20] as const;
 
-/** The view that is shown: instead of a split view that does not fit, the chat. */
+/** Returns the view to render: the split view falls back to the chat if the window is too small. */
 export const shownView = (view: ScreenView, {columns, rows}: Size): ScreenView =>
 	view === 'split' && (columns < splitSize[0] || rows < splitSize[1]) ? 'chat' : view;
 
-/** Only an explanation fits. */
+/** Whether the window is too small to show anything but a request to enlarge it. */
 export const isTiny = ({columns, rows}: Size): boolean => columns < 40 || rows < 10;

@@ -11,7 +11,7 @@ const schema = v.partial(
 type SavedSettings = v.InferOutput<typeof schema>;
 const names = Object.keys(schema.entries) as ReadonlyArray<keyof SavedSettings>;
 
-/** Keeps the layout, the theme and the notices from one start to the next. A file that cannot be used is ignored. */
+/** Persists the layout, theme and notices settings across restarts. An invalid file is ignored. */
 export class SettingsFile {
 	readonly #path = join(userDirectory('STATE'), 'settings.json');
 
@@ -23,7 +23,10 @@ export class SettingsFile {
 		}
 	}
 
-	/** Saves each setting that the user changes on this screen. Defaults are not saved, because they depend on the start. */
+	/**
+	 * Saves each setting when the user changes it. Defaults are not saved, as they depend on how the TUI
+	 * starts.
+	 */
 	saveChangesOf(screen: Screen): void {
 		let before = screen.state;
 		screen.subscribe(() => {

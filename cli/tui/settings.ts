@@ -6,7 +6,7 @@ export type Setting = {
 	readonly description: string;
 	readonly values: readonly string[];
 	readonly get: (state: UiState) => string;
-	/** Expects one of `values`. */
+	/** Returns the state change for `value`, which must be one of `values`. */
 	readonly set: (state: UiState, value: string) => Partial<UiState>;
 };
 

@@ -29,7 +29,7 @@ export async function openInEditor(
 		directory = await mkdtemp(join(tmpdir(), 'paxos-chat-draft-'));
 		const path = join(directory, 'draft.txt');
 		await writeFile(path, text, {mode: 0o600});
-		// Started by a shell, because the variable may contain arguments: EDITOR='code --wait'.
+		// Run through a shell, because the variable may contain arguments: EDITOR='code --wait'.
 		const code = await runInTerminal('/bin/sh', ['-c', `${editor} "$1"`, 'sh', path]);
 		if (code !== 0) throw new Error(`exit code ${code}`);
 		return {type: 'edited', text: await readFile(path, 'utf8')};
@@ -40,7 +40,7 @@ export async function openInEditor(
 	}
 }
 
-/** `paxos-chat demo --watch`, on a cluster of its own. Resolves when the presentation is over. */
+/** Runs `paxos-chat demo --watch` on a separate cluster. Resolves when the demo exits. */
 export async function presentDemo(
 	scenario: string | null,
 	{isAscii, hasColor}: {readonly isAscii: boolean; readonly hasColor: boolean},
@@ -51,13 +51,13 @@ export async function presentDemo(
 		...args,
 		...(scenario === null ? [] : [scenario]),
 	]);
-	// The exit code does not tell FAIL from NOT SHOWN.
+	// The exit code does not distinguish FAIL from NOT SHOWN.
 	const notPassed = 'did not pass; the verdicts are in the terminal when you quit';
 	const result = code === 0 ? 'PASS' : code === 1 ? notPassed : 'ended early';
 	return outcome(code !== 1, `demo ${scenario ?? 'of all cases'}: ${result}`);
 }
 
-/** Resolves with the exit code; null after a signal. */
+/** Runs a program on this terminal. Resolves with its exit code, or null if a signal killed it. */
 const runInTerminal = (program: string, args: readonly string[]): Promise<number | null> =>
 	new Promise((resolve, reject) => {
 		spawn(program, args, {stdio: 'inherit'}).once('error', reject).once('exit', resolve);

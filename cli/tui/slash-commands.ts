@@ -48,8 +48,8 @@ const helpCommands = {
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
 /**
- * All commands, in the order of the help. Of those that begin with the same letters, the first is offered first. To add one,
- * add it to a table in `slash-commands/`.
+ * All slash commands. Their order breaks ties in completion. To add a command, add it to one of the tables in
+ * `slash-commands/`.
  */
 const slashCommands = {
 	...faultCommands,
@@ -73,7 +73,7 @@ export const slashArgumentsOf = (name: SlashName): readonly SlashArgument[] =>
 	commandOf(name).arguments ?? [];
 export const exampleOf = (name: SlashName): string => commandOf(name).example ?? `/${name}`;
 
-/** The groups of the help, in its order. */
+/** The sections of the help, in display order. */
 const groups = {
 	Chat: {...chatCommands, ...requestCommands},
 	Rooms: roomCommands,
@@ -84,12 +84,12 @@ const groups = {
 	General: {...helpCommands, ...displayCommands},
 };
 
-/** Each group of the help, with the names of its commands. */
+/** Each help section with the names of its commands. */
 export const commandGroups = Object.entries(groups).map(
 	([group, commands]) => [group, Object.keys(commands) as readonly SlashName[]] as const,
 );
 
-/** Returns false for a command that this user cannot use at all. */
+/** Whether a command is available to this user at all, given their role and --read-only. */
 export function isOffered(name: SlashName, {isMember, isReadOnly}: SessionInfo): boolean {
 	const {needsSecret, isWrite} = commandOf(name);
 	return !(needsSecret && isMember) && !(isWrite && isReadOnly);
@@ -101,7 +101,7 @@ function commandChoices(_: UiState, {info}: ScreenInput): readonly Completion[] 
 		.map(name => choice(name, commandOf(name).description));
 }
 
-/** The command with this name or alias, with or without a slash. */
+/** Resolves a command name or alias, with or without the leading slash. */
 export function nameOf(text = ''): SlashName | undefined {
 	const word = text.replace(/^\//, '').toLowerCase();
 	return (
@@ -109,7 +109,7 @@ export function nameOf(text = ''): SlashName | undefined {
 	);
 }
 
-/** How badly a word matches a command: 0 is its whole name, 1 and 2 the beginning, 3 a part; infinity nothing. */
+/** Ranks `word` against a command: 0 exact, 1 name prefix, 2 alias prefix, 3 substring, Infinity no match. */
 export function distanceToName(word: string, name: SlashName): number {
 	const typed = word.replace(/^\//, '').toLowerCase();
 	const names: readonly string[] = [name, ...(commandOf(name).aliases ?? [])];
@@ -119,18 +119,18 @@ export function distanceToName(word: string, name: SlashName): number {
 	return names.some(each => each.includes(typed)) ? 3 : Number.POSITIVE_INFINITY;
 }
 
-/** `/kill [replicas]`, `/goto <number>` */
+/** Returns a command's syntax, such as `/kill [replicas]` or `/goto <number>`. */
 export const usageOf = (name: SlashName): string =>
 	[
 		`/${name}`,
 		...slashArgumentsOf(name).map(each => (each.isOptional ? `[${each.name}]` : `<${each.name}>`)),
 	].join(' ');
 
-/** `/goto <number>: the message with this number; for example /goto 12` */
+/** Returns a command's one-line help: syntax, description and example. */
 const describeCommand = (name: SlashName): string =>
 	`${usageOf(name)}: ${commandOf(name).description}; for example ${exampleOf(name)}`;
 
-/** Why a command cannot be done now; null if it can. */
+/** Returns why a command is currently unavailable, or null if it can run. */
 export function refusalOfCommand(name: SlashName, context: CommandContext): string | null {
 	const {isWrite, needsSecret, refusal} = commandOf(name);
 	if (needsSecret && context.input.info.isMember) return onlyForOperators;
@@ -144,13 +144,13 @@ export type ParsedInput =
 	| {readonly type: 'command'; readonly name: SlashName; readonly values: ParsedValues}
 	| {readonly type: 'wrong'; readonly reason: string};
 
-/** Parses an entered line. `//` begins a message that starts with a slash. */
+/** Parses a line as a message or a command. A leading `//` escapes a message that starts with a slash. */
 export function parseInput(line: string, idLimit: number): ParsedInput {
 	if (!line.startsWith('/')) return {type: 'text', text: line};
 	if (line.startsWith('//')) return {type: 'text', text: line.slice(1)};
 	const trimmed = line.trim();
 	const [head = ''] = trimmed.split(/\s/, 1);
-	// `/skip!` is `/skip !`.
+	// Treat `/skip!` as `/skip !`.
 	const word = head.replace(/!$/, '');
 	const name = nameOf(word);
 	if (name === undefined) {

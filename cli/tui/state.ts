@@ -16,47 +16,47 @@ import type {Key} from './terminal/key-names.ts';
 import type {Mention} from './terminal/notification.ts';
 import type {NickTones, ThemeName} from './theme.ts';
 
-/** A line in the chat that only this screen shows. */
+/** A local line in the chat pane, such as an error or a command's answer. It is never sent to the cluster. */
 export type Notice = {
-	/** Position of the last message that was here before it. It stands below that one, in order of time. */
+	/** Position of the last message received before the notice, which is shown below that message. */
 	readonly afterPosition: number;
-	/** The one that was shown. */
+	/** The conversation that was on screen when the notice was created. */
 	readonly conversation: string;
 	readonly at: number;
 	readonly text: string;
-	/** One notice for all `replicas` that have reported the same: `ending` follows their names. */
+	/** Set if the notice merges identical reports from several `replicas`; `ending` follows their names. */
 	readonly report?: {readonly ending: string; readonly replicas: readonly ReplicaId[]};
-	/** Says what has changed since this list of people. */
+	/** Set on a presence notice: the list of people that it compares against, and when it was created. */
 	readonly people?: {readonly before: readonly Presence[]; readonly sinceMs: number};
 	readonly isError: boolean;
-	/** `event`: a replica has reported it, so that the events have it, too. `answer`: the user has asked for it. */
+	/** `event`: reported by a replica, and also listed in the events pane. `answer`: output of a command. */
 	readonly kind?: 'event' | 'answer';
 };
-/** An event that no replica reports: a fault command of the user, or an observed change of a replica. */
+/** An event recorded by the TUI itself: the user's fault command, or a replica state change it observed. */
 export type LocalEvent = {
 	readonly at: number;
-	/** Null for a fault command of the user. */
+	/** The replica whose state changed; null for a fault command. */
 	readonly replica: ReplicaId | null;
 	readonly kind: 'command' | 'down' | 'silent' | 'unseen' | 'back';
 	readonly text: string;
 };
 
-/** A scroll position: the window ends in the message at `position`, without its last `hiddenRows` rows. */
+/** A scroll position: the viewport ends with the message at `position`, minus its last `hiddenRows` rows. */
 export type Anchor = {readonly position: number; readonly hiddenRows: number};
 
 export type DialogState = Confirmation & {
 	readonly type: 'dialog';
 	readonly selectedButton: 'cancel' | 'confirm' | 'alternative';
-	/** Another way to confirm, with the last button. */
+	/** An optional third button with an action of its own. */
 	readonly alternative?: {readonly label: string; readonly onConfirm: ConfirmedAction};
 	readonly onConfirm: ConfirmedAction;
 };
 
-/** The fault that a dialog asks about, if it is injected into replicas: they can be changed in the dialog. */
+/** Returns the dialog's fault if it targets replicas, which the user can then change; otherwise null. */
 export const faultIn = ({onConfirm}: DialogState) =>
 	onConfirm.type === 'fault' && onConfirm.fault.kind !== 'skip' ? onConfirm.fault : null;
 
-/** What can stand in the place of a word of the input line. */
+/** A candidate for completing a word in the input line. */
 export type Completion = {
 	readonly text: string;
 	readonly label: string;
@@ -64,7 +64,7 @@ export type Completion = {
 };
 export type Completions = {
 	readonly title: string;
-	/** Start of the text that a choice replaces; it ends at the cursor. */
+	/** Start index of the text that a choice replaces, which extends to the cursor. */
 	readonly start: number;
 	readonly choices: readonly Completion[];
 };
@@ -77,18 +77,18 @@ export type Overlay =
 			readonly scope: 'history' | 'chat';
 			readonly query: string;
 			readonly index: number;
-			/** Scroll position before the search, restored when it is closed. */
+			/** Scroll position before the search, restored if the search is cancelled. */
 			readonly previousAnchor: Anchor | null;
 	  };
 
 export type LoadState = {
 	readonly messages: number;
 	readonly clients: number;
-	/** Unix milliseconds. */
+	/** Start of the load run, in Unix milliseconds. */
 	readonly startedAt: number;
 	readonly endedAt: number | null;
 	readonly metrics: LoadMetrics;
-	/** No new requests are sent; those in flight are awaited. */
+	/** The load is draining: it sends no new requests and waits for those in flight. */
 	readonly isStopping: boolean;
 	readonly summary: string | null;
 };
@@ -107,82 +107,84 @@ export const startedLoad = ({
 	summary: null,
 });
 
-/** Most frames per second for changes that the user did not cause. */
+/** Maximum frame rate for updates that the user did not cause. */
 export const refreshHz = 5;
 
-/** A room or a private conversation that is open. */
+/** An open room or private conversation. */
 export type Conversation = {
-	/** `#ops`, or `@bob`. */
+	/** A room such as `#ops`, or a private conversation such as `@bob`. */
 	readonly name: string;
-	/** Messages of others from `firstUnread` on, and whether one of them is for this user. 0 while it is shown. */
+	/** Number of other people's messages from `firstUnread` on; 0 while the conversation is on screen. */
 	readonly unreadCount: number;
 	readonly isMentioned: boolean;
 } & PerConversationState;
 
-/** What each conversation has of its own: it is part of `UiState` for the one that is shown. */
+/** State kept per conversation. For the current conversation, the live copy is in `UiState`. */
 type PerConversationState = Pick<
 	UiState,
 	'line' | 'historyCursor' | 'anchor' | 'firstUnread' | 'foundPosition' | 'isMuted'
 >;
 
-/** State of the user interface. The state of the cluster is in the stores of client and monitor. */
+/** The UI state. Cluster state lives in the client and monitor stores. */
 export type UiState = {
 	readonly nick: string;
-	/** This one, and those that the user had before. */
+	/** The user's current and previous nicks. */
 	readonly ownNicks: readonly string[];
-	/** Why the user is away, or an empty text; null: not away. */
+	/** The away message, which may be empty; null if the user is not away. */
 	readonly away: string | null;
-	/** The last list of people that was compared with the one before. */
+	/** The most recent presence list, against which joins and leaves are detected. */
 	readonly people: readonly Presence[] | null;
-	/** Name of the one that is shown. */
+	/** Name of the current conversation. */
 	readonly conversation: string;
 	readonly conversations: readonly Conversation[];
-	/** Unread messages after this position are still to be counted; null: none before `lastPosition`. */
+	/** Position up to which missed messages have been counted as unread; null once counting has caught up. */
 	readonly countedPosition: number | null;
-	/** The last message that was there when this screen was opened. */
+	/** Position of the newest message at the time the TUI started. */
 	readonly missedThrough: number;
-	/** Whether the user has read this chat here before: then what has come to #main since is unread. */
+	/** Whether the user has opened this chat here before; if so, messages missed in #main count as unread. */
 	readonly isReturningUser: boolean;
-	/** When the user last pressed a key, and the last message at that time. Null: the screen has no messages yet. */
+	/**
+	 * Time of the user's last input, and the newest position at that time; null before any input or message.
+	 */
 	readonly lastActivity: {readonly at: number; readonly position: number} | null;
-	/** What other devices of this user have reported as read, as far as it is applied. */
+	/** The read marks from the user's other devices that have already been applied. */
 	readonly readMarks: ClientSnapshot['readMarks'] | null;
 	readonly view: ScreenView;
-	/** The last view with an input line. */
+	/** The most recently used view that has an input line. */
 	readonly chatView: 'chat' | 'split';
 	readonly line: Line;
-	/** The completion popup with its selected entry; null: closed. */
+	/** The completion popup and its selected entry; null while it is closed. */
 	readonly popup: (Completions & {readonly index: number}) | null;
-	/** Earlier input, oldest first. */
+	/** Previously entered lines, oldest first. */
 	readonly inputHistory: readonly string[];
 	readonly historyCursor: {readonly index: number; readonly draft: Line} | null;
 	readonly overlay: Overlay | null;
 	readonly selectedReplica: ReplicaId;
-	/** The user has selected no replica: the leader is selected. */
+	/** Whether the selection tracks the leader, which it does until the user selects a replica. */
 	readonly followsLeader: boolean;
-	/** Mouse reports are on: the wheel scrolls, and the terminal selects text only with Shift. */
+	/** Whether mouse reporting is on: the wheel scrolls, and selecting text requires Shift. */
 	readonly isMouseOn: boolean;
 	readonly isMuted: boolean;
 	readonly showsDetail: boolean;
-	/** Scroll position of the chat; null: the end is followed. */
+	/** Scroll position of the chat; null while it follows new messages. */
 	readonly anchor: Anchor | null;
 	readonly firstUnread: number | null;
 	/** Position of the last message that the reducer has processed. */
 	readonly lastPosition: number;
-	/** Length of the chat that a replica reported, and when; null: this screen has not had all messages yet. */
+	/** The chat length reported by the replicas, and when it was recorded; null until the first catch-up. */
 	readonly logEnd: {readonly position: number; readonly sinceMs: number | null};
 	readonly notices: readonly Notice[];
-	/** Whether notices are shown that are neither errors nor answers. */
+	/** Whether to show informational notices. Errors and command answers are always shown. */
 	readonly hasNotices: boolean;
 	readonly localEvents: readonly LocalEvent[];
-	/** The last event of a replica that was considered for a notice. */
+	/** The newest replica event that has been considered for a notice. */
 	readonly lastNotifiedEvent: ReplicaEvent | null;
 	readonly searchText: string;
-	/** A search for messages which are not here, and the last position that was searched. */
+	/** The running search of messages that are not loaded, with the last position it has reached. */
 	readonly search:
 		| (HistorySearch & {
 				readonly reached: number | null;
-				/** It begins when the chat is here. */
+				/** The search is deferred until the first messages have loaded. */
 				readonly isWaiting?: true;
 		  })
 		| null;
@@ -194,7 +196,7 @@ export type UiState = {
 		/** Show only slots that are a hole or a no-op on some replica. */
 		readonly isIrregularOnly: boolean;
 	};
-	/** The slot that was looked up in the chat log, and what came: see `ReadRequest`. */
+	/** The slot last looked up in the chat log, and the result (see `ReadRequest`); null while in flight. */
 	readonly lookup: {readonly slot: Slot; readonly found: MessageRange | null} | null;
 	readonly events: {readonly filter: string; readonly offset: number};
 	readonly paused: {readonly monitor: MonitorSnapshot; readonly at: number} | null;
@@ -202,12 +204,12 @@ export type UiState = {
 	readonly theme: ThemeName;
 	readonly nickTones: NickTones;
 	readonly toast: {readonly text: string; readonly isError: boolean; readonly expiresAt: number} | null;
-	/** Until this time another Ctrl+C quits. */
+	/** A second Ctrl+C quits until this time, in Unix milliseconds. */
 	readonly quitArmedUntil: number;
 	readonly sawDivergence: boolean;
 	/** Last known state of each replica; null until its first status. */
 	readonly replicaStates: ReadonlyArray<ReplicaState | null>;
-	/** Null: the terminal does not report its focus. */
+	/** Whether the terminal has focus; null if it does not report focus. */
 	readonly hasTerminalFocus: boolean | null;
 	readonly lastConnectionDescription: string;
 };
@@ -215,33 +217,33 @@ export type UiState = {
 export type UiEvent =
 	| {readonly type: 'key'; readonly key: Key}
 	| {readonly type: 'paste'; readonly text: string}
-	/** The stores changed, or time passed. */
+	/** A store changed, or the clock ticked. */
 	| {readonly type: 'storeUpdate'}
 	| {readonly type: 'outcome'; readonly isOk: boolean; readonly text: SafeText}
-	/** A note for a few seconds, in the last line. */
+	/** A message shown in the bottom row for a few seconds. */
 	| {readonly type: 'toast'; readonly text: string}
-	/** `takenNick`: the name that was wanted, if it belongs to somebody else. */
+	/** The user's nick changed. `takenNick` is the requested nick if another user already owns it. */
 	| {readonly type: 'renamed'; readonly nick: string; readonly takenNick: string | null}
-	/** Messages that came while this screen was closed, up to a position; `isLast`: there are no others. */
+	/** A page of messages missed while the TUI was closed, up to `position`. `isLast` marks the final page. */
 	| {
 			readonly type: 'missed';
 			readonly messages: readonly ChatMessage[];
 			readonly position: number;
 			readonly isLast: boolean;
 	  }
-	/** A notice for the chat. */
+	/** A notice to show in the chat pane. */
 	| {readonly type: 'notice'; readonly text: SafeText}
 	| {readonly type: 'batch'; readonly load: Partial<LoadState>}
 	| {readonly type: 'slotFound'; readonly found: MessageRange}
-	/** The chat was searched up to this position. */
+	/** Search progress: the history has been searched as far as position `reached`. */
 	| {readonly type: 'searched'; readonly reached: number}
 	| {readonly type: 'found'; readonly position: number | null}
-	/** The terminal got or lost the focus. */
+	/** The terminal gained or lost focus. */
 	| {readonly type: 'focusChange'; readonly hasFocus: boolean}
 	/** The draft as saved by the external editor. */
 	| {readonly type: 'edited'; readonly text: string};
 
-/** How something has ended that the user has asked for. */
+/** Creates the event that reports the success or failure of a user action. */
 export const outcome = (isOk: boolean, text: string): UiEvent => ({
 	type: 'outcome',
 	isOk,
@@ -252,48 +254,48 @@ export type ConfirmedAction =
 	| {readonly type: 'fault'; readonly fault: Fault}
 	| {readonly type: 'insert'; readonly text: string}
 	| {readonly type: 'machines'; readonly change: MachineChange}
-	/** Removes the text of a message. */
+	/** Redact the message at `position`. */
 	| {readonly type: 'redact'; readonly position: number}
-	/** `leavesReplicas`: those that were started here run on. */
+	/** Quit. With `leavesReplicas`, the replicas started by this process keep running. */
 	| {readonly type: 'quit'; readonly leavesReplicas?: true};
 
 export type Effect =
 	| {readonly type: 'say'; readonly text: string; readonly target: Destination | undefined}
-	/** Tell the others the nick, the rooms, and whether the user is away. */
+	/** Publish the user's nick, rooms and away status. */
 	| {readonly type: 'presence'}
-	/** Results in a `renamed` or an `outcome` event. */
+	/** Change the user's nick; results in a `renamed` or an `outcome` event. */
 	| {readonly type: 'rename'; readonly nick: string}
 	| Exclude<ConfirmedAction, {type: 'insert'}>
-	/** Load messages next to a position: earlier (-1) or later ones. */
+	/** Load the messages before (-1) or after (1) a position. */
 	| {readonly type: 'loadHistory'; readonly position: number; readonly by: -1 | 1}
-	/** Read the messages after one position, up to another; results in `missed` events. */
+	/** Read the messages in the range (`after`, `through`]; results in `missed` events. */
 	| {readonly type: 'readMissed'; readonly after: number; readonly through: number}
 	/** Look up a slot in the chat log; results in a `slotFound` event. */
 	| {readonly type: 'lookUp'; readonly slot: Slot}
-	/** Search the whole chat, instead of the search before; results in `searched` and `found` events. */
+	/** Search the full history, cancelling any running search; results in `searched` and `found` events. */
 	| {readonly type: 'search'; readonly search: HistorySearch}
 	| {readonly type: 'stopSearch'}
-	/** The end of the chat is shown again: no search, and no old messages are needed. */
+	/** The view is back at the newest message: cancel any search and release old history. */
 	| {readonly type: 'atEnd'}
 	| {readonly type: 'forget'; readonly key: number}
-	/** Withdraw a message that was not sent yet. */
+	/** Withdraw a message that is still queued. */
 	| {readonly type: 'withdraw'; readonly key: number}
 	| {readonly type: 'saveInput'; readonly text: string}
 	| {readonly type: 'batch'; readonly messages: number; readonly clients: number; readonly nick: string}
 	| {readonly type: 'stopBatch'}
-	/** Results in a `toast` event. The description ends a sentence: `copied the message`. */
+	/** Copy text to the clipboard. `description`, such as `the message`, goes into the resulting toast. */
 	| {readonly type: 'copy'; readonly text: string; readonly description: string}
-	/** Print a text below the output of the shell, until a key is pressed. */
+	/** Print text on the terminal's normal screen and wait for a key. */
 	| {readonly type: 'plainView'; readonly text: string}
-	/** Open the external editor; it results in an `edited` event. */
+	/** Open the external editor; results in an `edited` event. */
 	| {readonly type: 'edit'; readonly text: string}
-	/** Present a scenario in this terminal, or all cases; it results in an `outcome` event. */
+	/** Run a demo scenario (all cases if null) in this terminal; results in an `outcome` event. */
 	| {readonly type: 'demo'; readonly scenario: string | null}
-	/** Write a new file; it results in an `outcome` event. */
+	/** Write a new file; results in an `outcome` event. */
 	| {readonly type: 'save'; readonly path: string; readonly text: string}
 	| {readonly type: 'connect'; readonly id: ReplicaId}
 	| {readonly type: 'mouse'; readonly isOn: boolean}
-	/** `mention`: the message that is the reason; terminals that can show it as a notification. */
+	/** Ring the bell. Terminals that support it also show `mention` as a desktop notification. */
 	| {readonly type: 'bell'; readonly mention?: Mention}
 	| {readonly type: 'redraw'}
 	| {readonly type: 'suspend'};
@@ -312,7 +314,7 @@ export const newConversation = (name: string): Conversation => ({
 	isMuted: false,
 });
 
-/** What a conversation has of its own. */
+/** Extracts the per-conversation fields from a `UiState` or a `Conversation`. */
 export const perConversationStateOf = (from: PerConversationState): PerConversationState => ({
 	line: from.line,
 	historyCursor: from.historyCursor,

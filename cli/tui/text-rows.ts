@@ -4,7 +4,7 @@ import type {Tone} from './theme.ts';
 export type Span = {readonly text: string; readonly tone: Tone};
 export type Row = readonly Span[];
 
-/** Columns of a text. Terminals may differ: see `fixColumns`. */
+/** Returns the display width of `text` in columns. Terminals may disagree: see `fixColumns`. */
 export const widthOf = (text: string): number =>
 	hasKnownWidth(text) ? text.length : stringWidth(text) + joinedLetters(text);
 export const rowWidth = (row: Row): number => row.reduce((sum, {text}) => sum + widthOf(text), 0);
@@ -12,7 +12,7 @@ export const span = (text: string, tone: Tone = 'plain'): Span => ({text, tone})
 export const textOf = (row: Row): string => row.map(({text}) => text).join('');
 export const fill = (width: number): Span => span(' '.repeat(Math.max(0, width)));
 
-/** Matches texts whose characters are all one column wide: ASCII, and the symbols of frames and states. */
+/** Matches strings made only of single-column characters: ASCII, box drawing and the TUI's own symbols. */
 const singleWidthPattern = /^[ -~─│╭╮╰╯┄┊■█▓▒░▁▂▃▄▅▆▇·○∅⌂●◐✗✓↑↻▸▲…]*$/;
 export const hasKnownWidth = (text: string): boolean => singleWidthPattern.test(text);
 const segmenter = new Intl.Segmenter(undefined, {granularity: 'grapheme'});
@@ -20,8 +20,8 @@ export const graphemesOf = (text: string): readonly string[] =>
 	hasKnownWidth(text) ? text.split('') : Array.from(segmenter.segment(text), ({segment}) => segment);
 
 /**
- * Letters that share a cluster with the letter before them, in Indic scripts, Khmer, Thai and Lao. `string-width`
- * leaves them out, but terminals give them columns of their own.
+ * Counts the letters that share a grapheme cluster with a preceding letter, in Indic scripts, Khmer, Thai and
+ * Lao. `string-width` ignores them, but terminals give each its own column.
  */
 function joinedLetters(text: string): number {
 	if (!/[\u0900-\u109f\u1780-\u17ff]/.test(text)) return 0;
@@ -32,12 +32,12 @@ function joinedLetters(text: string): number {
 }
 
 /**
- * Takes up a column in Ink's layout, and is removed before the text reaches the terminal. Untrusted text never contains
- * it, because private-use characters are replaced there.
+ * A placeholder that occupies one column in Ink's layout and is stripped before output. Untrusted text cannot
+ * contain it, because sanitizing replaces private-use characters.
  */
 export const filler = '\ue000';
 
-/** Adds fillers, so that Ink gives a text as many columns as `widthOf` does, and draws borders in the right place. */
+/** Inserts fillers so that Ink measures `text` the same as `widthOf` and draws borders in the right place. */
 export const withFillers = (text: string): string =>
 	joinedLetters(text) === 0
 		? text
@@ -45,7 +45,7 @@ export const withFillers = (text: string): string =>
 				.map(cluster => cluster + filler.repeat(joinedLetters(cluster)))
 				.join('');
 
-/** Cuts a text to a width; a cut text ends with `more`. */
+/** Truncates `text` to `width` columns, ending it with `more` if anything was cut. */
 export function truncate(text: string, width: number, more = '…'): string {
 	if (widthOf(text) <= width) return text;
 	if (width <= widthOf(more)) return more.slice(0, Math.max(0, width));
@@ -60,17 +60,17 @@ export function truncate(text: string, width: number, more = '…'): string {
 	return cut + more;
 }
 
-/** Cuts or pads a row to exactly `width` columns. */
+/** Truncates or pads a row to exactly `width` columns. */
 export function fitWidth(row: Row, width: number): Row {
 	const {row: cut, used} = sliceRow(row, 0, width);
 	return used === width ? cut : [...cut, fill(width - used)];
 }
 
-/** Cuts or pads a block to exactly `height` rows. */
+/** Truncates or pads a list of rows to exactly `height` rows. */
 export const fitHeight = (rows: readonly Row[], height: number): readonly Row[] =>
 	Array.from({length: height}, (_, index) => rows[index] ?? []);
 
-/** Puts two rows at the left and right end of `width` columns. If they do not fit, the left one is cut. */
+/** Aligns `left` and `right` to the two ends of `width` columns, truncating `left` if both do not fit. */
 export function justify(left: Row, right: Row, width: number): Row {
 	const rightWidth = Math.min(rowWidth(right), width);
 	const leftWidth = Math.min(rowWidth(left), Math.max(0, width - rightWidth - 1));
@@ -78,7 +78,7 @@ export function justify(left: Row, right: Row, width: number): Row {
 	return [...sliceRow(left, 0, leftWidth).row, fill(between), ...sliceRow(right, 0, rightWidth).row];
 }
 
-/** The columns from `from` (inclusive) to `to` (exclusive). Half of a wide character becomes a space. */
+/** Slices a row to the columns [`from`, `to`). A wide character that is cut in half becomes a space. */
 export function sliceRow(row: Row, from: number, to: number): {readonly row: Row; readonly used: number} {
 	const spans: Span[] = [];
 	let at = 0;
@@ -109,7 +109,7 @@ export function sliceRow(row: Row, from: number, to: number): {readonly row: Row
 	return {row: spans, used};
 }
 
-/** Returns a row as a bar of this width. A problem stays visible in it. */
+/** Highlights a row as a selection bar of `width` columns. Errors keep a distinct colour. */
 export const selectedRow = (row: Row, width: number): Row =>
 	fitWidth(row, width).map(({text, tone}) =>
 		span(text, tone === 'bad' || tone === 'alarm' ? 'alarm' : 'selected'),

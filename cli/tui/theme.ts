@@ -1,6 +1,6 @@
 /**
- * The meaning of a text; themes map it to a style. No meaning is shown by colour alone, and the colours of `good`,
- * `warn` and `bad` have no other meaning.
+ * The semantic role of a piece of text, which a theme maps to a style. Colour is never the only cue, and the
+ * colours of `good`, `warn` and `bad` are reserved for those roles.
  */
 export type Tone =
 	| 'plain'
@@ -29,7 +29,9 @@ export type Theme = Readonly<Record<Tone, TextStyle>>;
 export const themeNames = ['dark', 'light', 'contrast', 'mono'] as const;
 export type ThemeName = (typeof themeNames)[number];
 
-/** Uses the sixteen colours of the terminal, which users adjust to be readable. Only nicks need more hues than these. */
+/**
+ * The default theme. It uses the terminal's own 16-colour palette, except for nicks, which need more hues.
+ */
 const dark: Theme = {
 	plain: {},
 	bold: {bold: true},
@@ -50,7 +52,7 @@ const dark: Theme = {
 	nick6: {color: '#d7afaf'},
 };
 
-/** Avoids yellow and bright colours, which are hard to read on white. */
+/** The theme for light backgrounds. It avoids yellow and bright colours, which are hard to read on white. */
 const light: Theme = {
 	...dark,
 	accent: {color: 'blue', bold: true},
@@ -83,17 +85,17 @@ const mono = Object.fromEntries(
 
 export const themes: Readonly<Record<ThemeName, Theme>> = {dark, light, contrast, mono};
 
-/** The colours of the nicks that are on the screen. */
+/** The colours assigned to the nicks currently on screen. */
 export type NickTones = ReadonlyMap<string, Tone>;
 
-/** Returns the colour of a nick. Without an assignment it follows from the letters, as on every other screen. */
+/** Returns a nick's assigned colour, or else one derived from its hash, which is the same on every client. */
 export function nickTone(nick: string, assigned?: NickTones): Tone {
 	let hash = 0;
 	for (const character of nick) hash = (hash * 31 + character.codePointAt(0)!) >>> 0;
 	return assigned?.get(nick) ?? nickTones[hash % nickTones.length]!;
 }
 
-/** Gives these nicks different colours, as long as there are enough. A nick keeps the colour that it has. */
+/** Assigns distinct colours to `nicks` while the palette lasts. Existing assignments are kept. */
 export function assignNickTones(before: NickTones, nicks: readonly string[]): NickTones {
 	if (nicks.every(nick => before.has(nick))) return before;
 	const present = new Set(nicks);

@@ -9,7 +9,7 @@ import {executeFault, type FaultAccess} from './fault-execution.ts';
 import {type Effect, outcome, type UiEvent} from './state.ts';
 
 const actionTypes = ['say', 'withdraw', 'rename', 'fault', 'batch', 'stopBatch', 'connect'] as const;
-/** An effect that may change the log. */
+/** An effect that acts on the cluster rather than on the terminal or local files. */
 export type UserAction = Extract<Effect, {type: (typeof actionTypes)[number]}>;
 export const isUserAction = (effect: Effect): effect is UserAction =>
 	actionTypes.some(type => type === effect.type);
@@ -23,15 +23,19 @@ type UserActionsOptions = {
 };
 
 const loadRefreshMs = 250;
-/** How long a skip waits for the second session. */
+/** How long a skip command waits for its second session to open. */
 const openTimeoutMs = 1000;
 
-/** Does to a cluster what the user of a screen wants: to a real one in the terminal, and to a simulated one in the browser. */
+/**
+ * Performs the user's actions on a cluster: a real one in the terminal, or a simulated one in the browser.
+ */
 export class UserActions {
 	readonly #options: UserActionsOptions;
-	/** Sends the second message behind a skipped slot: the first one waits, and all others of its session with it. */
+	/**
+	 * Sends the second message after a skipped slot, because the first one blocks its session until applied.
+	 */
 	#secondSession: Session | null = null;
-	/** The slot of the last skip from here that a leader has accepted. */
+	/** The slot of the most recent skip that this client requested and a leader accepted. */
 	#skippedSlot: Slot | undefined;
 	#load: RunningLoad | null = null;
 
@@ -43,7 +47,8 @@ export class UserActions {
 		const {client, session, dispatch, faults, startLoad} = this.#options;
 		switch (action.type) {
 			case 'say': {
-				// Only behind the slot that was skipped from here. Any other hole may be the first message, which the second would pass.
+				// Use the second session only for our own skip. Any other hole may be the first message's slot, and
+				// the second message would overtake it.
 				const hole = client.store.getSnapshot().serviceState?.hole;
 				const isBlocked = hole != null && hole === this.#skippedSlot;
 				const second = isBlocked && session.hasPendingMessage ? this.#secondSession : null;
@@ -62,7 +67,7 @@ export class UserActions {
 			case 'fault':
 				if (action.fault.kind === 'skip') {
 					const second = client.session(session.nick);
-					// Above another hole it cannot be opened.
+					// The session cannot open while an earlier hole blocks the log, hence the timeout.
 					await Promise.race([
 						second.open(),
 						new Promise<void>(resolve => setTimeout(resolve, openTimeoutMs)),
@@ -86,7 +91,7 @@ export class UserActions {
 		}
 	}
 
-	/** Resolves when the load has ended. */
+	/** Publishes a load run's metrics periodically. Resolves when the run ends. */
 	async showLoad(load: RunningLoad): Promise<void> {
 		const {dispatch} = this.#options;
 		this.#load = load;

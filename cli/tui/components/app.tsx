@@ -15,7 +15,10 @@ import {
 } from './panes.tsx';
 import {StyleContext, TextRow} from './text-row.tsx';
 
-/** The whole screen. No box sets `overflow`: the content fits exactly, and clipping is a third of Ink's work. */
+/**
+ * The root component. No box sets `overflow`: the content fits exactly, and clipping costs Ink a third of its
+ * rendering time.
+ */
 export function App({content}: {readonly content: ScreenContent}) {
 	const {columns, rows, theme, isAscii, header, banner, panes, isStacked, hints} = content;
 	const style = useMemo(() => ({theme: themes[theme], isAscii}), [theme, isAscii]);

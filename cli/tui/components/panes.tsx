@@ -5,7 +5,7 @@ import type {PaneContent} from '../panes/pane.ts';
 import type {Row} from '../text-rows.ts';
 import {StyleContext, TextRow} from './text-row.tsx';
 
-/** A pane without content is not shown. */
+/** A pane's content; undefined hides the pane. */
 type Content = PaneContent | undefined;
 type PaneProps = {readonly content: Content};
 
@@ -30,7 +30,7 @@ export const LoadPane = ({content}: PaneProps) => <Pane label="Load" content={co
 export const LogPane = ({content}: PaneProps) => <Pane label="Log" content={content} />;
 export const EventsPane = ({content}: PaneProps) => <Pane label="Events" content={content} />;
 
-/** The input line, and above it the completions, which cover the bottom of the other panes. */
+/** The input line and, above it, the completion popup, which overlaps the other panes. */
 export const InputLine = ({input, completions}: {readonly input: Content; readonly completions: Content}) => (
 	<Box>
 		<Pane label="Input" content={input} />
@@ -42,7 +42,7 @@ export const InputLine = ({input, completions}: {readonly input: Content; readon
 	</Box>
 );
 
-/** A pane in the middle of the screen, on top of everything else. */
+/** A centred pane, drawn on top of everything else. */
 export const Dialog = ({
 	content,
 	columns,
@@ -90,7 +90,7 @@ type BorderLabelsProps = {
 	readonly right: Row;
 };
 
-/** Ink's borders have no titles, so these are drawn over them. */
+/** Draws labels over a pane's border, because Ink's borders do not support titles. */
 const BorderLabels = ({top, width, left, right}: BorderLabelsProps) => (
 	<Box position="absolute" top={top} width={width} paddingX={2}>
 		<TextRow row={left} />

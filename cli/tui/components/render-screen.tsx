@@ -11,7 +11,7 @@ type LiveAppProps = {
 	readonly onMount?: (suspendTerminal: SuspendTerminal) => void;
 };
 
-/** Opens the alternate screen of a terminal, and shows `screen` there until it is unmounted. */
+/** Switches the terminal to its alternate screen and renders `screen` there until unmounted. */
 export const renderScreen = (
 	{stdin, stdout}: {readonly stdin: NodeJS.ReadStream; readonly stdout: NodeJS.WriteStream},
 	props: LiveAppProps,
@@ -24,7 +24,7 @@ export const renderScreen = (
 		interactive: true,
 		patchConsole: false,
 		exitOnCtrlC: false,
-		// The alternate keys give the position of each key: see `toBaseLayoutKey`.
+		// Alternate keys identify the physical key on non-Latin layouts: see `toBaseLayoutKey`.
 		kittyKeyboard: {mode: 'auto', flags: ['disambiguateEscapeCodes', 'reportAlternateKeys']},
 	});
 

@@ -4,7 +4,7 @@ import {toAscii} from '../glyphs.ts';
 import {type Row, type Span, withFillers} from '../text-rows.ts';
 import {themes} from '../theme.ts';
 
-/** The colours and the characters with which everything is drawn. */
+/** Provides the theme and the ASCII-only flag to all components. */
 export const StyleContext = createContext({theme: themes.dark, isAscii: false});
 
 /** One row of styled text. */
@@ -22,7 +22,7 @@ export const TextRow = memo(({row}: {readonly row: Row}) => {
 	);
 });
 
-/** Joins adjacent spans of one tone, because every `Text` costs time. */
+/** Merges adjacent spans of the same tone, because every `Text` element adds rendering time. */
 function mergeSpans(row: Row): readonly Span[] {
 	const spans: Span[] = [];
 	for (const {text, tone} of row) {

@@ -4,7 +4,10 @@ import {glyphs} from '../glyphs.ts';
 import {graphemesOf, type Row, span, wrapText} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 
-/** `plain` is for the program's own lines. The others are for text that a person wrote, which folds if it is long. */
+/**
+ * `plain` is for the program's own lines. The others are for text that a person wrote, which folds if it is
+ * long.
+ */
 export type TextFormat = 'plain' | 'folded' | 'expanded';
 
 type TextOptions = {
@@ -17,8 +20,8 @@ type TextOptions = {
 };
 
 /**
- * Sanitizes and lays out the untrusted text of one message. Every line after the first starts with a gutter, so
- * that the text cannot imitate another message.
+ * Sanitizes and lays out the untrusted text of one message. Every line after the first starts with a gutter,
+ * so that the text cannot imitate another message.
  */
 export function renderText(text: string, {width, tone, searchText}: TextOptions): readonly Row[] {
 	return safeText(text.replace(/^\n+|\n+$/g, ''))

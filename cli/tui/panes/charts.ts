@@ -1,6 +1,6 @@
 import {glyphs} from '../glyphs.ts';
 
-/** One character for each of the last `width` values, scaled to the highest. */
+/** Draws the last `width` values as one bar character each, scaled to the maximum. */
 export function sparkline(values: readonly number[], width: number): string {
 	const bars = Array.from(glyphs.bars);
 	const shown = values.slice(-width);
@@ -10,7 +10,7 @@ export function sparkline(values: readonly number[], width: number): string {
 		.join('');
 }
 
-/** Bars over several rows, from top to bottom. A value above 0 always has a visible bar. */
+/** Draws a bar chart `height` rows high, top row first. Every positive value gets a visible bar. */
 export function barChart(
 	values: readonly number[],
 	height: number,
@@ -32,7 +32,7 @@ export function barChart(
 	});
 }
 
-/** Reduces values to at most `width` by averaging `each` neighbours. */
+/** Reduces `values` to at most `width` points by averaging groups of `each` consecutive values. */
 export function downsample(
 	values: readonly number[],
 	width: number,

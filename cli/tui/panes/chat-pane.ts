@@ -11,7 +11,9 @@ import {unreadKey} from './hints.ts';
 import {MessageList, unreadCount} from './messages.ts';
 import {createPane, labelMargin, type PaneContent, type Size} from './pane.ts';
 
-/** The messages, at the bottom of the pane. Without a list of rooms beside it, its title names them. */
+/**
+ * Builds the chat pane, with messages aligned to the bottom. Without a room list, the title lists the rooms.
+ */
 export function chatPane(state: UiState, input: ScreenInput, size: Size, hasRoomList: boolean): PaneContent {
 	const {width, height} = messageArea(state, input)!;
 	const visible = new MessageList(state, input, width).visibleRows(state.anchor, height);
@@ -29,7 +31,9 @@ export function chatPane(state: UiState, input: ScreenInput, size: Size, hasRoom
 	});
 }
 
-/** Says how many messages are below the visible ones, or at the end of the chat, how many unread ones are above. */
+/**
+ * Returns the label that counts messages below the viewport or, when at the end, unread messages above it.
+ */
 function moreLabel(
 	chat: Pick<ReturnType<MessageList['visibleRows']>, 'from' | 'below'>,
 	state: UiState,

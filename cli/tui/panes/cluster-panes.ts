@@ -12,7 +12,7 @@ import {agreementRow, replicaTable, throughputRow, warningRows} from './replicas
 
 const maxWarningRows = 3;
 
-/** Returns those panes about the cluster that have a size. */
+/** Builds each cluster pane to which the layout has assigned a size. */
 export const clusterPanes = (
 	state: UiState,
 	input: ScreenInput,
@@ -26,7 +26,7 @@ export const clusterPanes = (
 
 const titleOf = (text: string): Row => [span(text, 'bold')];
 
-/** The pane that the arrow keys act on has a coloured border. */
+/** The focused pane, which receives the arrow keys, has a coloured border. */
 const borderOf = (isFocused: boolean) => (isFocused ? 'accent' : 'dim');
 
 function monitorPane(state: UiState, input: ScreenInput, size: Size): PaneContent {

@@ -12,7 +12,7 @@ import {participantsText, peopleIn} from './participants.ts';
 
 const minCaptionWidth = 15;
 
-/** Returns the title of the chat: its name, or all open conversations if `listsAll`, and then its caption. */
+/** Builds the chat title: the conversation's name (all open ones if `listsAll`), followed by its caption. */
 export function conversationBar(state: UiState, input: ScreenInput, width: number, listsAll: boolean): Row {
 	const isList = listsAll && state.conversations.length > 1;
 	const list = isList ? listSpans(state, input, width) : [span(state.conversation, 'bold')];
@@ -22,7 +22,7 @@ export function conversationBar(state: UiState, input: ScreenInput, width: numbe
 	return [...list, span('  '), span(truncate(safeLine(caption), left), 'dim')];
 }
 
-/** The topic of a room, or whether the other one of a private conversation is here, if that is known. */
+/** Returns a room's topic or, in a private conversation, the other person's presence; empty if unknown. */
 function captionOf({conversation}: UiState, {client}: ScreenInput): string {
 	if (conversation.startsWith('@'))
 		return peopleIn(conversation, client) === null ? '' : participantsText(client, conversation);
@@ -41,7 +41,7 @@ export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneC
 	return createPane(size, windowOf(rows, shownIndex, height), {title: [span('Rooms', 'bold')]});
 }
 
-/** Returns who is in the shown conversation. */
+/** Builds the pane that lists the people in the current conversation. */
 export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): PaneContent {
 	const people = peopleIn(state.conversation, client);
 	const rows = people?.map(
@@ -56,7 +56,7 @@ export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): P
 	});
 }
 
-/** The shown conversation stays visible, then those with unread messages. */
+/** Lists the conversations that fit in `width`, giving priority to the current one and then unread ones. */
 function listSpans(state: UiState, input: ScreenInput, width: number): Row {
 	const pieces = state.conversations.map(each => ({
 		isShown: each.name === state.conversation,
@@ -98,7 +98,7 @@ function conversationSpans(
 	];
 }
 
-/** What an empty conversation says about itself. */
+/** Returns the placeholder text for an empty conversation. */
 export const introductionOf = ({conversation}: Pick<UiState, 'conversation'>): string =>
 	conversation.startsWith('@')
 		? `Only you and ${conversation.slice(1)} receive what is written here. It stands in the log of every replica, as all messages do: whoever runs one can read it.`

@@ -38,7 +38,7 @@ export function confirmationPane(dialog: DialogState, input: ScreenInput): PaneC
 	];
 	const buttonRow = buttons.flatMap((each, index) => (index === 0 ? each : [span('  '), ...each]));
 	const buttonRows = rowWidth(buttonRow) <= inner ? [buttonRow] : buttons;
-	// In a low window the hint gives way first, and then the beginning of the text: its end has the consequences.
+	// In a short window, drop the hint first and then the start of the text; the end states the consequences.
 	const height = input.rows - 2 - buttonRows.length;
 	const extras = [...(fault === null ? [] : [hint]), []].slice(0, Math.max(0, height - text.length));
 	const rows = [...text.slice(-height), ...extras, ...buttonRows];
@@ -47,7 +47,7 @@ export function confirmationPane(dialog: DialogState, input: ScreenInput): PaneC
 	return createPane({width: inner + 4, height: rows.length + 2}, rows, {title}, tone);
 }
 
-/** Returns everything that the selected replica reports. */
+/** Builds the dialog with the full status of the selected replica. */
 export function detailPane(state: UiState, input: ScreenInput): PaneContent {
 	const rows = windowOf(detailRows(state, input), 0, input.rows - 4);
 	const width = Math.min(input.columns, Math.max(50, ...rows.map(rowWidth)) + 3);
@@ -55,7 +55,7 @@ export function detailPane(state: UiState, input: ScreenInput): PaneContent {
 	return createPane({width, height: rows.length + 2}, rows, labels, 'accent');
 }
 
-/** Returns the list of commands and keys: a filter, and the entries that match it, under their headings. */
+/** Builds the command menu: the filter line and the matching entries, grouped under headings. */
 export function menuPane(
 	menu: Overlay & {type: 'menu'},
 	entries: readonly MenuEntry[],
@@ -80,7 +80,7 @@ export function menuPane(
 	return createPane(size, [filter, ...all.slice(from)], labels, 'accent');
 }
 
-/** The selected entry is wrapped, and all others are cut. */
+/** Renders a menu entry. The description is wrapped if the entry is selected and truncated otherwise. */
 function entryRows(entry: MenuEntry, isSelected: boolean, width: number): readonly Row[] {
 	const usageWidth = Math.min(24, Math.floor(width / 2) - 3);
 	const isPossible = entry.refusal === null;

@@ -18,10 +18,10 @@ const kindTones: Readonly<Record<string, Tone>> = {
 	back: 'good',
 };
 const maxEventRows = 4;
-/** Fits `election v999`. */
+/** Width of the topic column, enough for `election v999`. */
 const topicWidth = 13;
 
-/** The last events that fit, or earlier ones if the user scrolled back. */
+/** Renders the newest events that fit, or older ones if the user has scrolled back. */
 export function eventRows(state: UiState, input: ScreenInput, width: number, height: number): readonly Row[] {
 	const events = eventsOf(state, input);
 	if (events.length === 0)
@@ -38,7 +38,7 @@ export function eventRows(state: UiState, input: ScreenInput, width: number, hei
 	return lastRows(events, events.length - state.events.offset, input, width, height);
 }
 
-/** As many events as fit into `height` rows, ending with the last one before index `end`. */
+/** Renders as many events as fit in `height` rows, ending just before index `end`. */
 export function lastRows(
 	events: readonly FeedEvent[],
 	end: number,
@@ -50,7 +50,7 @@ export function lastRows(
 	for (let index = Math.min(events.length, end) - 1; index >= 0 && rows.length < height; index--)
 		// If the topmost event does not fit, its first rows are shown.
 		rows.unshift(...firstRows(rowsOf(events[index]!, input, width), height - rows.length, width));
-	// Scrolled back to the first events, the rest of the rows shows later ones.
+	// When scrolled to the very top, fill the remaining rows with later events.
 	for (let index = Math.max(0, end); index < events.length && rows.length < height; index++)
 		rows.push(...firstRows(rowsOf(events[index]!, input, width), height - rows.length, width));
 	return rows;
@@ -74,7 +74,7 @@ function rowsOf(
 		span(`${names} `, isOwn ? 'accent' : 'bold'),
 		span(`${topic}${isNarrow ? ':' : ''} `, kindTones[kind] ?? (isOwn ? 'accent' : 'dim')),
 	];
-	// In a narrow pane the text continues below the names, so that it can use the whole width.
+	// In a narrow pane, continuation lines start below the replica names to use the full width.
 	const indent = isNarrow ? time.length + 2 : textOf(head).length;
 	const lead = textOf(head).slice(indent);
 	const [first = '', ...rest] = wrapText(lead + text, Math.max(lead.length + 1, width - indent - 1));

@@ -23,7 +23,7 @@ import {nickTone, type Tone} from '../theme.ts';
 const isStarting = ({client, monitor, info}: ScreenInput): boolean =>
 	client.connection.state !== 'online' && (info.startupStatus !== null || hasQuorum(monitor) === null);
 
-/** The monitor notices a silent replica or a lost quorum before the client does. */
+/** Whether replica `id` can serve requests according to the monitor, which notices before the client does. */
 function isResponsive(monitor: ScreenInput['monitor'], id: ReplicaId | null): boolean {
 	const replica = replicaOf(monitor, id ?? -1);
 	const isSilent = replica !== undefined && ['down', 'silent'].includes(stateOf(replica));
@@ -47,7 +47,7 @@ function connectionSpans(input: ScreenInput): Row {
 			return [span(`${glyphs.electing} electing${ageText}`, 'warn')];
 		case 'waiting':
 			return [span(`! waiting${ageText}`, 'warn')];
-		// Others may have decided more. The monitor says whether there is a quorum.
+		// A majority elsewhere may have decided more, so show how stale this view is.
 		case 'no quorum':
 			return [
 				span(ageText === '' || info.isMember ? `! waiting${ageText}` : `! as of${ageText} ago`, 'warn'),
@@ -65,7 +65,7 @@ function loadSpans(load: LoadState | null): Row {
 	return [span(`  load ${Math.floor((load.metrics.acknowledged / load.messages) * 100)}%`, 'accent')];
 }
 
-/** The first row: the tabs at the left, and the state of the cluster and the nick at the right. */
+/** The header row: tabs on the left, cluster status and nick on the right. */
 export type HeaderContent = {readonly left: Row; readonly right: Row};
 
 const tabs = [
@@ -76,12 +76,12 @@ const tabs = [
 	['batch', 'Load'],
 ] as const;
 
-/** Parts of the header that are left out if it is too long, the first one first. */
+/** The order in which parts of the header are dropped until it fits. */
 const dropOrder = ['time', 'product', 'load', 'via', 'otherTabs', 'up', 'view', 'leader', 'nick'];
 
 export function header(state: UiState, input: ScreenInput): HeaderContent {
 	const {info, columns, now} = input;
-	// A member who chats needs to know only whether the chat works.
+	// In the chat view, a member only needs to know whether the chat is available.
 	const isQuiet = info.isMember && showsChat(state.view);
 	const parts = new Map<string, Row>([
 		['connection', connectionSpans(input)],
@@ -145,12 +145,12 @@ function clusterParts({client, monitor, info}: ScreenInput): ReadonlyArray<reado
 	];
 }
 
-/** What the chat is waiting for, in at most `width` columns; empty if the connection is fine. */
+/** Describes a connection problem in at most `width` columns; empty if the connection is healthy. */
 export function connectionProblemSpans(input: ScreenInput, width: number): Row {
 	const {client, monitor, now} = input;
 	const {state, sinceMs} = client.connection;
 	if (isStarting(input)) return [];
-	// Changing to another replica takes a moment and is not a problem.
+	// Failing over to another replica takes a moment and is not worth reporting.
 	if (state === 'online' || (state === 'connecting' && now - sinceMs < 500)) return [];
 	const tone: Tone = state === 'no quorum' || state === 'offline' ? 'bad' : 'warn';
 	const age = now - sinceMs;

@@ -8,7 +8,7 @@ import {formatKey} from '../terminal/key-names.ts';
 import {fitWidth, type Row, rowWidth, span, truncate} from '../text-rows.ts';
 import {bindings} from '../update/overlay-keys.ts';
 
-/** The last row: a note, or as many of the keys that act now as fit. */
+/** Builds the bottom row: the current toast, or hints for as many active keys as fit. */
 export function hintBar(state: UiState, input: ScreenInput): Row {
 	const {columns, now} = input;
 	const {toast} = state;
@@ -18,7 +18,7 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 	}
 
 	const active = keyScopesOf(state);
-	// Completions hide what is below them; the keys of all panes come before those of one.
+	// An open popup shows only its own keys. Keys common to all panes precede pane-specific ones.
 	const scopes = active.includes('popup')
 		? ['popup']
 		: active.includes('panes')
@@ -44,5 +44,5 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 	return fitWidth([...row, ...last], columns);
 }
 
-/** How to get to what is unread. */
+/** The shortcut that jumps to unread messages. */
 export const [unreadKey = ''] = commandOf('unread').keys?.anywhere ?? [];

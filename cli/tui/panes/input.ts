@@ -18,7 +18,7 @@ import {createPane, type PaneContent} from './pane.ts';
 
 export type InputBox = {
 	readonly rows: readonly Row[];
-	/** Position relative to the first row. */
+	/** Cursor position, relative to the first visible row. */
 	readonly cursor: {readonly x: number; readonly y: number};
 };
 
@@ -68,7 +68,7 @@ export function inputBox(
 	return {rows: shown, cursor: {x: cursor.x, y: cursor.y - top}};
 }
 
-/** Returns the choices for the word at the cursor, in a pane of at most `maxHeight` rows. */
+/** Builds the completion popup, at most `maxHeight` rows high. */
 export function completionsPane(
 	{title, choices, index: selectedIndex}: NonNullable<UiState['popup']>,
 	width: number,

@@ -1,7 +1,7 @@
 import {glyphs} from '../glyphs.ts';
 import {fill, type Row, rowWidth, type Span, sliceRow, span, widthOf, wrapText} from '../text-rows.ts';
 
-/** At most `height` rows with the selected one. If some are left out, the last row counts them. */
+/** Returns at most `height` rows around the selected one. If rows are hidden, the last row counts them. */
 export function windowOf(rows: readonly Row[], selected: number, height: number): readonly Row[] {
 	if (rows.length <= height) return rows;
 	const shown = Math.max(1, height - 1);
@@ -17,7 +17,7 @@ export function windowOf(rows: readonly Row[], selected: number, height: number)
 	);
 }
 
-/** Sets texts one after the other, in as many rows as they need. If `height` is too small, the end is cut. */
+/** Lays out spans left to right, wrapping onto new rows, and truncates the result to `height` rows. */
 export function flow(spans: Row, width: number, height: number): readonly Row[] {
 	const rows: Row[] = [];
 	for (const {text, tone} of spans) {
@@ -30,14 +30,14 @@ export function flow(spans: Row, width: number, height: number): readonly Row[] 
 	return firstRows(rows, height, width);
 }
 
-/** At most `count` rows. If some are left out, the last one ends with `glyphs.more`. */
+/** Returns the first `count` rows, ending the last one with an ellipsis if any were dropped. */
 export function firstRows(rows: readonly Row[], count: number, width: number): readonly Row[] {
 	const last = rows[count - 1];
 	if (rows.length <= count || last === undefined) return rows.slice(0, Math.max(0, count));
 	return [...rows.slice(0, count - 1), [...sliceRow(last, 0, width - 1).row, span(glyphs.more, 'dim')]];
 }
 
-/** A wrapped text behind a label. Its later rows are indented as far. */
+/** Wraps text after a label, with a hanging indent of the label's width. */
 export const labeledRows = (label: Span, {text, tone}: Span, width: number): readonly Row[] =>
 	wrapText(text, Math.max(10, width - label.text.length)).map((line, index) => [
 		index === 0 ? label : fill(label.text.length),

@@ -11,13 +11,13 @@ const maxChartRows = 12;
 const maxBarRows = 6;
 /** Rows for progress, counts, throughput and latency. */
 const fixedRows = 4;
-/** Without an answer for this long, there is no estimate of the time left. */
+/** After this long without an acknowledgement, the load is shown as stalled instead of with an ETA. */
 const stalledMs = 1000;
-/** Columns of a bar of the histogram, and between two bars. */
+/** Width of a histogram bar and of the gap between bars, in columns. */
 const barWidth = 4;
 const barGap = 2;
 
-/** Returns the progress, throughput and latency of a load. */
+/** Renders the progress, throughput and latency of a load run. */
 export function loadRows(
 	state: UiState,
 	load: LoadState,
@@ -28,7 +28,7 @@ export function loadRows(
 	const events = eventsDuringLoad(state, load, input);
 	const summary = load.summary === null ? [] : load.summary.split('\n');
 	const summaryRows = summary.length === 0 ? 0 : summary.length + 1;
-	// The two charts share the rows that the texts leave.
+	// The two charts share the rows left over by the text.
 	const spareRows = height - fixedRows - summaryRows;
 	const hasBars = spareRows >= 4 && width >= latencyBucketsMs.length * (barWidth + barGap) + barWidth + 2;
 	const chartRows = Math.max(
@@ -136,7 +136,7 @@ function throughputRow({metrics, startedAt, endedAt}: LoadState): Row {
 	];
 }
 
-/** Throughput from the start of the load until now, with a mark below each event. */
+/** Charts throughput since the start of the load, with a marker below each event. */
 function throughputChart(
 	{metrics, startedAt}: LoadState,
 	events: readonly FeedEvent[],
@@ -173,7 +173,7 @@ function latencyRow({latency}: LoadMetrics): Row {
 			];
 }
 
-/** Number of answers by latency; the label of a bar is its upper limit. */
+/** Draws the latency histogram. Each bar is labelled with its bucket's upper bound. */
 function histogram({latency}: LoadMetrics, height: number): readonly Row[] {
 	const names = [...latencyBucketsMs.map(ms => (ms < 1000 ? `${ms}ms` : `${ms / 1000}s`)), 'more'];
 	const labels = names.map(name => centered(name, barWidth + barGap)).join('');

@@ -24,7 +24,7 @@ import type {Tone} from '../theme.ts';
 import {flow, labeledRows, windowOf} from './lists.ts';
 import {hashCell, stateMark} from './replicas.ts';
 
-/** What a replica can have in a slot, in the order of the legend. */
+/** Labels for the states of a slot on a replica, in legend order. */
 const stateLabels = {
 	applied: 'applied',
 	decidedSlot: 'decided, waits',
@@ -38,7 +38,7 @@ const stateLabels = {
 const legendLabels = {...stateLabels, hole: 'hole', nothing: 'none'};
 type CellState = keyof typeof stateLabels;
 
-/** A slot of a replica, according to its last status. */
+/** The state of one slot on one replica, according to that replica's last status. */
 type Cell = {
 	readonly state: CellState;
 	/** View in which the replica accepted the value; null if unknown. */
@@ -54,11 +54,13 @@ const stateByLetter: Readonly<Record<string, CellState>> = {
 	'^': 'compacted',
 };
 
-/** Slots after the last status of a replica that is down are `unknown`. */
+/**
+ * Derives a grid cell from a status. For a replica that is down, slots past its last status are `unknown`.
+ */
 function cellOf(status: Status | null, slot: Slot, isDown: boolean): Cell {
 	const {from, states, views} = status?.slotStates ?? {from: 1, states: '', views: []};
 	const index = slot - from;
-	// Older slots are not reported.
+	// A status report covers only recent slots.
 	if (index < 0 && status !== null && slot > status.appliedSlot)
 		return {state: status.holes.includes(slot) ? 'hole' : 'unknown', view: null};
 	const letter = index < 0 ? (status === null ? undefined : '^') : states[index];
@@ -73,7 +75,7 @@ function cellOf(status: Status | null, slot: Slot, isDown: boolean): Cell {
 	return {state: isHole ? 'hole' : state, view: view < 0 ? null : view};
 }
 
-/** The same with what was looked up in the chat log, which has old slots, too. */
+/** Like `cellOf`, but resolves compacted slots with the result of the chat log lookup. */
 function shownCell({lookup}: UiState, replica: MonitoredReplica, slot: Slot): Cell {
 	const cell = cellOf(replica.status, slot, !isUp(replica));
 	const report = lookup?.found?.slot;
@@ -87,15 +89,15 @@ export const lastSlot = ({monitor}: ScreenInput): Slot =>
 const lowestHole = ({monitor}: ScreenInput): Slot | undefined =>
 	monitor.replicas.flatMap(replica => holesOf(replica).slice(0, 1)).sort((one, other) => one - other)[0];
 
-/** The slot under the cursor. While the tail is followed, it is the lowest hole, because execution waits for it. */
+/** Returns the selected slot. While following the tail, this is the lowest hole, as it blocks execution. */
 export const shownSlot = ({log}: UiState, input: ScreenInput): Slot =>
 	log.slot ?? lowestHole(input) ?? lastSlot(input);
 
-/** Slots that are a hole or a no-op on some replica, in order, as far as they are known here. */
+/** Returns the slots known to be a hole or a no-op on any replica, in ascending order. */
 export const irregularSlots = (state: UiState, input: ScreenInput): readonly Slot[] =>
 	slotsIn(['hole', 'noOp'], input, state.lookup?.found?.slot?.noOps);
 
-/** Slots for which some replica reports one of these states, in order. `known` ones are added. */
+/** Returns `known` plus the slots that any replica reports in one of `states`, in ascending order. */
 function slotsIn(states: readonly CellState[], input: ScreenInput, known?: readonly Slot[]): readonly Slot[] {
 	const found = new Set(known);
 	for (const {status} of input.monitor.replicas) {
@@ -123,7 +125,7 @@ export function logRows(
 ): readonly Row[] {
 	const last = lastSlot(input);
 	const cursor = shownSlot(state, input);
-	// The log screen may be the only one that lists the replicas, so there each row ends with what that one reports.
+	// The log view may have no room for the replica table, so each row ends with the replica's status.
 	const hasReports = state.view === 'log' && width >= 76;
 	const gridWidth = width - labelWidth - 1 - (hasReports ? reportWidth : 0);
 	const columns = state.log.isIrregularOnly
@@ -163,7 +165,7 @@ export function logRows(
 		: height - head.length - grid.length === 1
 			? slotStateRows(state, input, cursor, width).slice(0, 1)
 			: [cursorRow, ...slotStateRows(state, input, cursor, width)];
-	// The replicas scroll if there is no room for all of them and the details.
+	// Scroll the replica rows if they do not all fit together with the details.
 	const gridHeight = Math.min(grid.length, Math.max(minGridRows, height - head.length - details.length));
 	return [...head, ...windowOf(grid, state.selectedReplica, gridHeight), ...details].slice(0, height);
 }
@@ -183,7 +185,7 @@ function reportSpans(replica: MonitoredReplica, input: ScreenInput): Row {
 	];
 }
 
-/** A short log gets wider columns, in which each slot has its number. */
+/** Chooses the slots to show. A short log gets wider columns, so that every slot can be numbered. */
 function allColumns(last: Slot, cursor: Slot, width: number): SlotColumns {
 	const columnWidth = [4, 3].find(each => last * each <= width) ?? 2;
 	const count = Math.max(1, Math.floor(width / columnWidth));
@@ -194,7 +196,7 @@ function allColumns(last: Slot, cursor: Slot, width: number): SlotColumns {
 	};
 }
 
-/** As many holes and no-ops around the cursor as fit. Each column is wide enough for its slot number. */
+/** Chooses as many holes and no-ops around the cursor as fit, in columns wide enough for a slot number. */
 function irregularColumns(state: UiState, input: ScreenInput, cursor: Slot, width: number): SlotColumns {
 	const irregular = irregularSlots(state, input);
 	const columnWidth = String(irregular.at(-1) ?? 0).length + 2;
@@ -211,7 +213,7 @@ function slotNumberRow({slots, width}: SlotColumns, cursor: Slot, isIrregularOnl
 	if (slots.length === 0) return [span(isIrregularOnly ? ' slot no hole and no no-op' : ' slot', 'dim')];
 	const digits = String(slots.at(-1)).length;
 	const step = isIrregularOnly ? 1 : ([1, 5].find(each => each * width > digits) ?? 10);
-	// A number that would be cut off at the edge is left out.
+	// Omit a slot number that would be clipped at the right edge.
 	const numbered = slots.filter(
 		(slot, index) => slot % step === 0 && (slots.length - index) * width + 1 >= digits,
 	);
@@ -221,7 +223,7 @@ function slotNumberRow({slots, width}: SlotColumns, cursor: Slot, isIrregularOnl
 	];
 }
 
-/** What the replicas have in a slot: those with the same are named together. */
+/** Describes a slot's state on each replica, grouping replicas that have the same state. */
 function slotStateRows(state: UiState, input: ScreenInput, slot: Slot, width: number): readonly Row[] {
 	if (slot < 1) return [[span(' no slot is used yet', 'dim')]];
 	if (slot > lastSlot(input))
@@ -245,7 +247,7 @@ function slotStateRows(state: UiState, input: ScreenInput, slot: Slot, width: nu
 const indented = (rows: readonly Row[]): readonly Row[] => rows.map(row => [span(' '), ...row]);
 const maxSlotRows = 3;
 
-/** Green: in order. Yellow: waits. Red: missing. */
+/** Colours of the slot states: green is applied, yellow is waiting and red is missing. */
 const cellTones: Readonly<Record<CellState, Tone>> = {
 	applied: 'good',
 	noOp: 'accent',
@@ -257,7 +259,7 @@ const cellTones: Readonly<Record<CellState, Tone>> = {
 	compacted: 'dim',
 };
 
-/** Names the newest view in which each slot was accepted, where it changes, and draws a line for as long as it lasts. */
+/** Builds the row that labels each run of slots with the newest view in which they were accepted. */
 function viewRow({monitor}: ScreenInput, {slots, width}: SlotColumns): Row {
 	const runs: Array<{readonly name: string; width: number}> = [];
 	for (const slot of slots) {
@@ -310,7 +312,7 @@ const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
 	changeReplicas: 'a change of the machines',
 };
 
-/** What was decided in a slot, or why nothing is known about it. */
+/** Describes the value decided in a slot, or why it is not known. */
 function describeValue({lookup, ownNicks}: UiState, input: ScreenInput, slot: Slot): string {
 	if (slot > lastAppliedSlot(input.monitor)) {
 		const states = input.monitor.replicas.map(({status}) => cellOf(status, slot, false).state);
@@ -340,7 +342,7 @@ const eventsOfSlot = (input: ScreenInput, slot: Slot) =>
 const factRows = (name: string, text: string, width: number, tone?: Tone): readonly Row[] =>
 	labeledRows(span(` ${name}`.padEnd(8), 'dim'), span(text, tone), width - 1);
 
-/** Votes by view: a value is decided when a majority has accepted it in one view. */
+/** Describes a slot's votes, grouped by view: a value is decided once a majority accepts it in one view. */
 function votesOf({info, monitor}: ScreenInput, slot: Slot): string {
 	const views = groupReplicas(monitor, ({status}) => cellOf(status, slot, false).view ?? undefined);
 	if (views.length === 0)
@@ -391,7 +393,7 @@ function summaryRows(state: UiState, input: ScreenInput, width: number): readonl
 	];
 }
 
-/** The legend is quiet, except for a hole while there is one. */
+/** Renders legend entries dimmed, except that the hole symbol is highlighted while a hole exists. */
 function legendSpans(input: ScreenInput, states: ReadonlyArray<CellState>): Row {
 	const hasHole = lowestHole(input) !== undefined;
 	return states.map(state =>

@@ -83,7 +83,10 @@ export class MessageList {
 		];
 	}
 
-	/** The rows of a window of `height` rows, the position of its first entry, and the number of entries below it. */
+	/**
+	 * The rows of a window of `height` rows, the position of its first entry, and the number of entries below
+	 * it.
+	 */
 	visibleRows(
 		anchor: Anchor | null,
 		height: number,

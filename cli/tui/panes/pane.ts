@@ -1,13 +1,13 @@
 import {fitHeight, fitWidth, type Row, rowWidth, sliceRow, span} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 
-/** Columns and rows of the terminal. */
+/** A size in terminal columns and rows. */
 export type Size = {readonly width: number; readonly height: number};
 
-/** The texts on the border of a pane, at its corners. */
+/** The labels at the four corners of a pane's border. */
 type Labels = {readonly title: Row; readonly status: Row; readonly footer: Row; readonly footerRight: Row};
 
-/** A box with a border. Its size includes the border, and its rows fill the rest exactly. */
+/** A bordered box. Its size includes the border, and its rows fill the interior exactly. */
 export type PaneContent = Size & Labels & {readonly rows: readonly Row[]; readonly borderTone: Tone};
 
 /** Returns the size of the space inside the border. */
@@ -16,10 +16,10 @@ export const innerSize = ({width, height}: Size): Size => ({
 	height: Math.max(0, height - 2),
 });
 
-/** The columns of a border that no label can use: the corners, a line beside each, and a space on each side of it. */
+/** Border columns unavailable to a label: on each side, a corner, a line segment and a space. */
 export const labelMargin = 6;
 
-/** Cuts or pads the rows and labels to the size of the pane. Where two labels meet, the left one is cut. */
+/** Fits rows and labels to the pane's size. If two labels collide, the left one is truncated. */
 export function createPane(
 	size: Size,
 	rows: readonly Row[],

@@ -5,11 +5,11 @@ import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import {formatDate, formatTime} from '../cluster-view.ts';
 
-/** More are counted, not named. */
+/** People beyond this limit are counted rather than listed by name. */
 const maxListed = 40;
 const maxNamed = 3;
 
-/** Everybody who is present in the conversation, writing or not. */
+/** Describes who is present in a conversation, whether or not they have posted. */
 export function participantsText(client: ClientSnapshot, conversation = mainRoom): string {
 	const people = peopleIn(conversation, client);
 	if (people === null) {
@@ -35,7 +35,9 @@ export function participantsText(client: ClientSnapshot, conversation = mainRoom
 	return `${people.length === 1 ? '1 person is' : `${people.length} people are`} ${place}: ${names.join(', ')}${rest}`;
 }
 
-/** Those in a room, or the other one of a private conversation; null if that is not known. */
+/**
+ * Returns the people in a room, or the other party of a private conversation; null if presence is unknown.
+ */
 export const peopleIn = (
 	conversation: string,
 	{connection, people}: Pick<ClientSnapshot, 'connection' | 'people'>,
@@ -49,7 +51,7 @@ export const isIn =
 	({nick, rooms}: Presence): boolean =>
 		conversation.startsWith('@') ? `@${toRoomName(nick)}` === conversation : rooms.includes(conversation);
 
-/** Who has joined, left, gone away or come back between two lists, in one line. Empty if nobody has. */
+/** Summarizes in one line who joined, left, went away or came back between two lists; empty if no change. */
 export function describeChanges(
 	before: readonly Presence[],
 	after: readonly Presence[],
@@ -84,7 +86,7 @@ function sentence(people: readonly Presence[], predicate: string): string {
 	return `${names.length === 0 ? '' : `${names.join(', ')} and `}${last} ${predicate}`;
 }
 
-/** Messages as plain text, without control characters. */
+/** Formats messages as plain text without control characters. */
 export function transcript(messages: readonly ChatMessage[]): string {
 	return messages
 		.map(({position, slot, nick, text, at}) => {

@@ -44,7 +44,7 @@ const stateTones: Readonly<Record<ReplicaState, Tone>> = {
 const isStarting = (replica: MonitoredReplica, {info}: ScreenInput): boolean =>
 	replica.isStarting || (replica.state === 'unknown' && info.startupStatus === 'starting');
 
-/** The symbol for the state of a replica, with its tone. */
+/** Returns the symbol and tone for a replica's state. */
 export function stateMark(replica: MonitoredReplica, input: ScreenInput): readonly [string, Tone] {
 	if (isNonVoting(replica) || isStarting(replica, input)) return [glyphs.electing, 'warn'];
 	if (isIsolated(replica)) return [glyphs.behind, 'warn'];
@@ -54,12 +54,12 @@ export function stateMark(replica: MonitoredReplica, input: ScreenInput): readon
 
 type Column = {
 	readonly name: string;
-	/** The least width. A column is at least as wide as its name and its longest cell. */
+	/** Minimum width. A column also grows to fit its heading and its longest cell. */
 	readonly width?: number;
 	readonly isLeftAligned?: true;
-	/** Reported by the replica itself, and so out of date if that is cut off: see `isOutdated`. */
+	/** The value is self-reported, so it goes stale when the replica is cut off (see `isOutdated`). */
 	readonly isReported?: true;
-	/** Columns with the highest priority are dropped first if the table is too wide; 0 is never dropped. */
+	/** If the table is too wide, columns with the highest value are dropped first; 0 is never dropped. */
 	readonly dropPriority: number;
 	readonly cell: (replica: MonitoredReplica, input: ScreenInput) => readonly [text: string, tone?: Tone];
 };
@@ -108,7 +108,7 @@ const tableColumns: readonly Column[] = [
 		width: 9,
 		isLeftAligned: true,
 		dropPriority: 3,
-		// An isolated leader believes that it leads, and one of an older view, too.
+		// An isolated leader, or the leader of an older view, still reports itself as leader.
 		cell: (replica, {monitor}) => {
 			if (isOutdated(replica)) return ['unknown', 'dim'];
 			const {role} = replica.status!;
@@ -124,7 +124,7 @@ const tableColumns: readonly Column[] = [
 		name: 'BEHIND',
 		isReported: true,
 		dropPriority: 4,
-		// Replicas report at different times, so under load there is a gap without a delay.
+		// Replicas report at different times, so under load a gap does not necessarily mean lag.
 		cell: ({status, state}, {monitor}) => [
 			status === null ? '-' : String(lastAppliedSlot(monitor) - status.appliedSlot),
 			state === 'behind' ? 'warn' : 'plain',
@@ -171,8 +171,8 @@ export function hashCell(
 }
 
 /**
- * The table of the replicas with its header, in at most `height` rows: it scrolls with the selected replica. Columns
- * that do not fit are dropped.
+ * Builds the replica table and its heading in at most `height` rows, scrolled to the selected replica.
+ * Columns that do not fit are dropped.
  */
 export function replicaTable(
 	state: UiState,
@@ -189,13 +189,13 @@ export function replicaTable(
 		return {...column, cells, width: Math.max(column.width ?? 0, ...widths)};
 	});
 	const total = () => 2 + columns.reduce((sum, column) => sum + column.width + 1, 0);
-	// A column is dropped before the gaps get narrower than two.
+	// Drop columns rather than shrink the gaps below two spaces.
 	while (total() + columns.length - 1 > width && columns.some(({dropPriority}) => dropPriority > 0)) {
 		const first = Math.max(...columns.map(({dropPriority}) => dropPriority));
 		columns = columns.filter(({dropPriority}) => dropPriority !== first);
 	}
 
-	// Spare columns widen the gaps, so that the table fills its pane.
+	// Spread any spare width over the gaps, so that the table fills its pane.
 	const gap = fill(
 		1 + Math.min(maxExtraGap, Math.max(0, Math.floor((width - total() + 1) / columns.length))),
 	);
@@ -213,7 +213,7 @@ export function replicaTable(
 	return [head, ...windowOf(rows, selected, height - 1)];
 }
 
-/** Figures that may be out of date are dim and in parentheses. */
+/** Renders a table cell. Values that may be stale are dimmed and parenthesized. */
 function cellOf(replica: MonitoredReplica, column: Column, input: ScreenInput): Span {
 	const [text, tone = 'plain'] = column.cell(replica, input);
 	const isOld = column.isReported && replica.status !== null && isOutdated(replica);
@@ -225,7 +225,7 @@ export function agreementRow({monitor}: ScreenInput, width: number): Row {
 	const text = truncate(safeLine(agreement.description), width - 2);
 	switch (agreement.state) {
 		case 'identical': {
-			// What proves something is never cut: other words are left out first.
+			// Shorten the wording rather than truncate, so that the slot and the replicas stay visible.
 			const {comparedAt, hashes} = agreement;
 			const names = replicaNames(hashes.map(({id}) => id).sort((one, other) => one - other));
 			const texts = [
@@ -246,7 +246,7 @@ export function agreementRow({monitor}: ScreenInput, width: number): Row {
 	}
 }
 
-/** What is wrong or limited, in at most `height` rows. */
+/** Lists the remaining fault tolerance, holes and replica problems in at most `height` rows. */
 export function warningRows(input: ScreenInput, width: number, height: number): readonly Row[] {
 	const {monitor} = input;
 	const spans = monitor.replicas.flatMap((replica): Row => {
@@ -289,7 +289,7 @@ function capacitySpans({client, monitor, info}: ScreenInput): Row {
 
 const latencyWindowMs = 60_000;
 
-/** Latency of own messages that were decided in the last minute, from Enter on. */
+/** Latency percentiles of the user's messages in the last minute, measured from Enter to the decision. */
 function latencySpans({client, now}: ScreenInput): Row {
 	const times = client.pending
 		.flatMap(({state, sinceMs, completedAt = 0}) =>
@@ -301,7 +301,7 @@ function latencySpans({client, now}: ScreenInput): Row {
 	return [span(`  own p50 ${at(0.5)} p99 ${at(0.99)}`, 'dim')];
 }
 
-/** Fills the chart from the start, so that the frame of an idle cluster does not change every second. */
+/** Zero padding for the throughput chart, so that an idle cluster does not cause a redraw every second. */
 const idleHistory = Array.from({length: 60}, () => 0);
 
 export function throughputRow(input: ScreenInput, width: number): Row {
@@ -315,7 +315,7 @@ export function throughputRow(input: ScreenInput, width: number): Row {
 	];
 }
 
-/** What the symbols and colours mean: green is in order, yellow is limited, and red is missing. */
+/** Builds the legend of state symbols and colours: green is healthy, yellow degraded and red unavailable. */
 function symbolRows(): readonly Row[] {
 	const {up, electing, behind, down, silent, unseen} = glyphs;
 	const label = (text: string) => span(` ${text.padEnd(10)} `, 'dim');

@@ -6,7 +6,7 @@ import {historyMatches} from '../input-history.ts';
 import type {UiState} from '../state.ts';
 import {type Row, span} from '../text-rows.ts';
 
-/** The last row while something is searched: the query and its matches, or how far the search has looked. */
+/** Builds the bottom row during a search: the query and its matches, or the search's progress. */
 export function searchRow(state: UiState, input: ScreenInput): Row {
 	const {overlay, searchText} = state;
 	const progress = searchProgress(state);
@@ -37,7 +37,7 @@ export function searchRow(state: UiState, input: ScreenInput): Row {
 	];
 }
 
-/** How far the present search has looked. */
+/** Describes the progress of the running history search; empty if there is none. */
 function searchProgress({search}: UiState): string {
 	if (search === null) return '';
 	const {goal, by, reached} = search;

@@ -2,7 +2,7 @@ import {type ArgumentType, integer, replicaId} from '../../arguments/argument-ty
 import type {ScreenInput} from '../cluster-view.ts';
 import type {Completion, UiState} from '../state.ts';
 
-/** A slot, a count, or the number of a message, which the chat shows as `#12`. */
+/** Argument type for a slot, a count or a message number, which may be written as `#12`. */
 export const wholeNumber = (): ArgumentType<number> => ({
 	expected: 'a whole number from 1',
 	parse: text => integer(1, Number.MAX_SAFE_INTEGER).parse(text.replace(/^#/, '')),
@@ -13,7 +13,7 @@ export const replicaNumber = (idLimit: number): ArgumentType<number> => ({
 	parse: text => replicaId(idLimit - 1).parse(text.toLowerCase()),
 });
 
-/** A completion that is listed as it is written. */
+/** Creates a completion whose label is the text that it inserts. */
 export const choice = (text: string, description = ''): Completion => ({text, label: text, description});
 
 export const replicaChoices = ({monitor}: ScreenInput): readonly Completion[] =>
@@ -21,7 +21,7 @@ export const replicaChoices = ({monitor}: ScreenInput): readonly Completion[] =>
 
 const maxNicks = 50;
 
-/** The people who have written lately, or are present. */
+/** Returns nick completions: recent authors first, then everyone else who is present. */
 export function nickChoices({ownNicks}: UiState, {client, info}: ScreenInput): readonly Completion[] {
 	const authors = client.messages
 		.slice(-300)

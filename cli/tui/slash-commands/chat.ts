@@ -10,7 +10,7 @@ import {say, showError, showNotice, withEffects, withToast} from '../update/resu
 import {nickChoices, replicaChoices, replicaNumber, wholeNumber} from './arguments.ts';
 import type {SlashCommand} from './command.ts';
 
-/** Characters of a message in a question. */
+/** Maximum number of characters of a message quoted in a dialog. */
 const maxQuoted = 200;
 
 /** Commands about the chat and this client's connection. */
@@ -126,7 +126,7 @@ export const chatCommands = {
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
-/** What `/away` changes, and says to the user. */
+/** Returns the new away status after `/away`, and the feedback to show to the user. */
 function toggleAway(
 	before: string | null,
 	reason = '',

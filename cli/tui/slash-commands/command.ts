@@ -7,8 +7,9 @@ import type {ScreenInput} from '../cluster-view.ts';
 import type {Completion, UiState, UpdateResult} from '../state.ts';
 
 /**
- * Where a key has a meaning. `line`: views with an input line, where letters write. `panes`: all others, where letters act.
- * `dialog`, `menu` and `search` exclude the rest; otherwise the most specific place comes first.
+ * The context in which a key binding applies. `line` covers views with an input line, where letters are text;
+ * `panes` covers all other views, where letters are shortcuts. `dialog`, `menu` and `search` are modal;
+ * otherwise the most specific scope wins.
  */
 export type KeyScope =
 	| 'anywhere'
@@ -26,11 +27,11 @@ export type KeyScope =
 export type SlashArgument = {
 	readonly name: string;
 	readonly isOptional?: true;
-	/** It is the rest of the line, and not one word. `replicas`: several ids, or `all`. */
+	/** The argument takes the rest of the line instead of one word: free text, or replica ids or `all`. */
 	readonly rest?: 'text' | 'replicas';
-	/** Makes it a number. Ids of replicas are below `idLimit`. */
+	/** Parser for a numeric argument. `idLimit` is the exclusive upper bound of replica ids. */
 	readonly number?: (idLimit: number) => ArgumentType<number>;
-	/** What Tab offers. `earlier`: the arguments before this one. */
+	/** Returns the argument's completions. `earlier` holds the arguments typed so far. */
 	readonly choices?: (
 		state: UiState,
 		input: ScreenInput,
@@ -39,59 +40,59 @@ export type SlashArgument = {
 };
 
 export type ParsedValues = {
-	/** Checked values by argument name: ids and slots as numbers, shares from 0 to 1. */
+	/** Validated numeric arguments by name: ids, slots, counts, and fractions from 0 to 1. */
 	readonly numbers: Readonly<Record<string, number>>;
 	readonly texts: Readonly<Record<string, string>>;
 	readonly ids?: readonly ReplicaId[] | 'all';
-	/** `/kill r1!`: no question, unless the service would stop. */
+	/** Set by a trailing `!`, as in `/kill r1!`: skips the dialog unless the service would stop. */
 	readonly skipConfirmation?: true;
-	/** The whole command was typed into the input line, and not chosen by a key or in the list of commands. */
+	/** Set if the command was typed in the input line rather than run by a shortcut or from the menu. */
 	readonly isTyped?: true;
 };
 export type CommandContext = ParsedValues & {readonly state: UiState; readonly input: ScreenInput};
 
 /**
- * Everything about a command: the input line, its completion, keys, the list of commands, line mode and docs/keys.md are
- * made from it.
+ * The definition of a slash command. Parsing, completion, shortcuts, the menu, line mode and docs/keys.md are
+ * all derived from it.
  */
 export type SlashCommand = {
 	readonly description: string;
-	/** None by default. */
+	/** The command's arguments, in order; none by default. */
 	readonly arguments?: readonly SlashArgument[];
-	/** Needed if there are arguments. */
+	/** An example for the help and for error messages; required if the command takes arguments. */
 	readonly example?: string;
 	readonly aliases?: readonly string[];
 	readonly keys?: Readonly<Partial<Record<KeyScope, readonly string[]>>>;
-	/** What the last line of the screen says beside its key. */
+	/** The label shown next to the command's shortcut in the hint bar. */
 	readonly hint?: string;
-	/** Asks before it acts. */
+	/** The command asks for confirmation before it acts. */
 	readonly needsConfirmation?: true;
-	/** Sends a message or injects a fault: refused with --read-only. */
+	/** The command sends a message or injects a fault, so --read-only disables it. */
 	readonly isWrite?: true;
-	/** Only those who run the replicas can use it, so members do not see it. */
+	/** The command requires the cluster secret, so it is hidden from members. */
 	readonly needsSecret?: true;
-	/** Why it cannot be done now; null if it can. */
+	/** Returns why the command is currently unavailable, or null if it can run. */
 	readonly refusal?: (context: CommandContext) => string | null;
 	readonly run: (context: CommandContext) => UpdateResult;
-	/** Without it, the command needs the full screen. */
+	/** Runs the command in line mode. Commands without this handler are available only in the TUI. */
 	readonly runInLineMode?: (context: LineContext) => LineResult;
 };
 
-/** What somebody in line mode has chosen. */
+/** The user's state in line mode. */
 export type LineState = {
 	readonly nick: string;
-	/** Where this person writes: a room, or `@bob`. */
+	/** The destination of the user's messages: a room, or `@bob`. */
 	readonly room: string;
-	/** Those that are printed, beside private messages. */
+	/** The rooms whose messages are printed, in addition to private messages. */
 	readonly rooms: readonly string[];
-	/** See `Presence`. */
+	/** The away message, which may be empty; null if the user is not away. */
 	readonly away: string | null;
 };
 export type LineContext = {
 	readonly state: LineState;
 	readonly client: ClientSnapshot;
 	readonly texts: Readonly<Record<string, string>>;
-	/** How to see the state of all replicas. */
+	/** Advice on how to view the state of all replicas. */
 	readonly monitorAdvice: string;
 };
 type LineMessage = {
@@ -101,11 +102,11 @@ type LineMessage = {
 };
 export type LineResult = {
 	readonly state?: Partial<LineState>;
-	/** To read; undefined if the line is wrong. */
+	/** Messages to read from the history; undefined if the command was invalid. */
 	readonly wanted?: ReadRequest | undefined;
-	/** To say in the chat. */
+	/** A message to send to the chat. */
 	readonly message?: LineMessage;
-	/** To print. */
+	/** Lines to print. */
 	readonly lines?: readonly string[];
 	readonly quits?: true;
 };

@@ -8,7 +8,7 @@ import {showError, showNotice, withEffects, withToast} from '../update/results.t
 import {choice} from './arguments.ts';
 import type {CommandContext, SlashCommand} from './command.ts';
 
-/** Commands about this screen: settings, notices, quitting. */
+/** Commands that control the TUI itself: settings, clearing notices and quitting. */
 export const displayCommands = {
 	set: {
 		description: `show or change settings: ${settingNames.join(', ')}`,
@@ -41,7 +41,7 @@ export const displayCommands = {
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
-/** Changes a setting. Without a value it is shown; without a name all settings are. */
+/** Runs /set: changes a setting, shows it if no value is given, or lists all settings if no name is given. */
 function changeSetting({state, input, texts: {setting: name, value}}: CommandContext): UpdateResult {
 	const show = (each: SettingName) => `${each} ${settingOf(each).get(state)}`;
 	if (name === undefined)

@@ -37,21 +37,21 @@ const faultCommand = (
 	},
 });
 
-/** What is typed needs no question if nothing can break. */
+/** Whether a fault command can only improve things, in which case typing it needs no confirmation. */
 const isRepair = (fault: Fault, {monitor}: ScreenInput): boolean =>
 	fault.kind === 'heal' ||
 	(fault.kind === 'restart' &&
 		monitor.replicas.every(each => !fault.ids.includes(each.id) || stateOf(each) === 'down'));
 
-/** The replicas that are named, or else these. */
+/** Returns the replicas named in the command, or `others` if it names none. */
 const idsOf = ({ids, input}: CommandContext, others: readonly ReplicaId[]): readonly ReplicaId[] =>
 	ids === 'all' ? input.monitor.replicas.map(({id}) => id) : (ids ?? others);
-/** The leader, unless the user has selected another one. */
+/** Returns the selected replica, which is the leader unless the user has picked another. */
 const selected = ({state}: CommandContext): readonly ReplicaId[] => [state.selectedReplica];
 const running = ({input}: CommandContext): readonly ReplicaId[] =>
 	input.monitor.replicas.filter(isUp).map(({id}) => id);
 
-/** Commands that inject faults, and those that end them. */
+/** Commands that kill or restart replicas, or make the leader skip a slot. */
 export const faultCommands = {
 	kill: faultCommand(
 		'K',
@@ -91,7 +91,7 @@ export const faultCommands = {
 	),
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
-/** Faults of the network, and their end. */
+/** Commands that inject and heal network faults. */
 export const networkCommands = {
 	isolate: faultCommand(
 		'I',

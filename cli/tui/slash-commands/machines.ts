@@ -2,7 +2,7 @@ import type {MachineChange} from '../../commands/machines.ts';
 import {ask} from '../update/confirmations.ts';
 import type {SlashCommand} from './command.ts';
 
-/** Asks, and then lets machines come or go; notices tell how far that is. */
+/** Defines a command that changes the replica set after confirmation and reports progress as notices. */
 function machineCommand(
 	description: string,
 	example: string,
@@ -28,7 +28,7 @@ function machineCommand(
 	};
 }
 
-/** Machines that come and go while people chat. */
+/** Commands that add, remove and replace replicas while the chat stays online. */
 export const machineCommands = {
 	add: machineCommand(
 		'add machines as replicas: two at a time, so that one more may fail',
@@ -49,7 +49,7 @@ export const machineCommands = {
 		'/replace r2 dog.example.org:7100',
 		'replica and address',
 		'Replace',
-		// Also as in a shell: r2=dog.example.org:7100
+		// Also accept the CLI's syntax: r2=dog.example.org:7100
 		words => {
 			const parts = words.flatMap(word => word.split('='));
 			const leaving = parts.filter((_, index) => index % 2 === 0);

@@ -10,7 +10,7 @@ const maxLoadMessages = 1_000_000;
 const maxLoadClients = 1000;
 const defaultLoad = {messages: 2000, clients: 8};
 
-/** Generates load. */
+/** Commands that generate load. */
 export const loadCommands = {
 	batch: {
 		description: `send ${defaultLoad.messages} messages from ${defaultLoad.clients} clients, or as many as you say`,
@@ -26,7 +26,7 @@ export const loadCommands = {
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
-/** The id of an own message. Those in one of these states are offered. */
+/** Defines an argument for the id of one of the user's messages; completion offers those in `states`. */
 const messageId = (...states: readonly string[]): SlashArgument => ({
 	name: 'id',
 	isOptional: true,
@@ -37,7 +37,7 @@ const messageId = (...states: readonly string[]): SlashArgument => ({
 			.map(({key, text, state}) => choice(String(key), `${state}: ${safeLine(text).slice(0, 40)}`)),
 });
 
-/** Commands about own messages that wait or have failed. */
+/** Commands for the user's queued and failed messages. */
 export const requestCommands = {
 	resend: {
 		description: 'send a failed message again, or all of them',
@@ -75,7 +75,7 @@ export const requestCommands = {
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
-/** Messages to send again as new requests. One that may already be in the chat is sent only if its id is given. */
+/** Returns the messages to resend as new requests. One whose outcome is unknown must be named by its id. */
 const failedMessages = ({input, numbers: {id}}: CommandContext) =>
 	input.client.pending.filter(
 		each => each.state === 'failed' && (id === undefined ? each.isUnknown !== true : each.key === id),

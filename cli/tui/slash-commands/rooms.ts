@@ -67,7 +67,7 @@ export const roomCommands = {
 			if (text === undefined) return showNotice(state, topicText(conversation, input.client), input);
 			if (input.info.isReadOnly) return showError(state, 'read-only: leave --read-only out to set it', input);
 			const problem = problemOf(conversation, text, {isTopic: true});
-			// A text may not be empty.
+			// Messages cannot be empty, so a single space clears the topic.
 			return problem === undefined
 				? withEffects(state, say(state, text === '-' ? ' ' : text, {isTopic: true}))
 				: showError(state, problem, input);
@@ -106,6 +106,6 @@ const showPlace = (room: string, rooms: readonly string[]): LineResult => ({
 	],
 });
 
-/** Why nobody can write there, or not this topic. */
+/** Returns why `name` is not a valid destination or `text` not a valid topic; undefined if both are valid. */
 const problemOf = (name: string, text = '', kind?: MessageKind): string | undefined =>
 	validateTarget(targetOf(name, kind) ?? {}, text);

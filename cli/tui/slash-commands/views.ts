@@ -23,7 +23,7 @@ const viewCommand = (
 	run: ({state}) => withEffects(showView(state, view)),
 });
 
-/** Commands that show the cluster, or one part of it. */
+/** Commands that switch views. */
 export const viewCommands = {
 	monitor: viewCommand('monitor', 'the state of all replicas', {aliases: ['mon', 'replicas']}),
 	log: {
@@ -82,7 +82,7 @@ export const paneCommands = {
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
-/** Commands that find something in the chat. */
+/** Commands that search the chat or jump to a message. */
 export const searchCommands = {
 	unread: {
 		description: 'the first unread message, or else another conversation with unread ones',

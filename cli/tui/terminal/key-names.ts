@@ -1,6 +1,6 @@
 import type {Key as InkKey} from 'ink';
 
-/** One key by its name (`enter`, `ctrl+g`, `alt+1`), or a run of printable text. */
+/** A named key (`enter`, `ctrl+g`, `alt+1`), or a run of printable text. */
 export type Key = {readonly name: string} | {readonly text: string};
 
 const keyNames: ReadonlyArray<readonly [flag: keyof InkKey, name: string]> = [
@@ -20,8 +20,8 @@ const keyNames: ReadonlyArray<readonly [flag: keyof InkKey, name: string]> = [
 ];
 
 /**
- * Converts input of Ink to keys. Ink passes on what one read of the terminal returned: one key with flags or,
- * on a slow connection or from a script, several characters at once, with Enter as a plain character.
+ * Converts Ink's input to keys. Ink delivers one terminal read at a time: either a single key with flags or,
+ * over a slow link or from a script, several characters at once, with Enter as a plain character.
  */
 export function parseKeys(input: string, key: InkKey): readonly Key[] {
 	if (key.eventType === 'release') return [];
@@ -75,7 +75,7 @@ const keyLabels: Readonly<Record<string, string>> = {
 	' ': 'Space',
 };
 
-/** `ctrl+g` -> `Ctrl+G`; `K` alone stands for Shift and the letter. */
+/** Formats a key for display: `ctrl+g` becomes `Ctrl+G`. A bare capital letter implies Shift. */
 export function formatKey(key: string): string {
 	const parts = key.split('+');
 	const last = parts.at(-1)!;

@@ -3,8 +3,9 @@ import module from 'node:module';
 import {fileURLToPath} from 'node:url';
 
 /**
- * Loads Ink without most of es-toolkit. Ink uses one function of it, but imports all 400 files, which takes as
- * long as everything else together. If that function has moved or Node has no hooks, the whole package is loaded.
+ * Runs `load` with a module hook that skips most of es-toolkit. Ink needs one function from it but imports
+ * all 400 files, which doubles the load time. Falls back to the whole package if that function has moved or
+ * Node lacks module hooks.
  */
 export async function withLeanInk<Loaded>(load: () => Promise<Loaded>): Promise<Loaded> {
 	const hooks = module.registerHooks?.({

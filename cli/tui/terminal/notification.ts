@@ -2,12 +2,12 @@ import {isPrivate} from '../../../source/chat/state/rooms.ts';
 import type {Target} from '../../../source/chat/state/types.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 
-/** What a notification is about. */
+/** The message that triggers a desktop notification. */
 export type Mention = {readonly nick: string; readonly text: string; readonly target?: Target};
 
 const maxCharacters = 200;
 
-/** Each names some terminals. tmux replaces the first two. */
+/** Environment variables that identify the terminal emulator. tmux overwrites the first two. */
 const nameVariables = [
 	'TERM',
 	'TERM_PROGRAM',
@@ -18,14 +18,14 @@ const nameVariables = [
 ];
 
 /**
- * The escape sequence by which this terminal shows a notification of the desktop; '' if it is not known to do that.
- * There are three: kitty's OSC 99, iTerm2's OSC 9, and OSC 777 of rxvt, which others have taken over. tmux passes them on
- * if its option `allow-passthrough` is set.
+ * Returns the escape sequence for a desktop notification, or '' if the terminal is not known to support one:
+ * OSC 99 for kitty, OSC 9 for iTerm2, and OSC 777 for rxvt and those that adopted it. tmux forwards the
+ * sequence only if `allow-passthrough` is set.
  */
 export function notificationOf(mention: Mention, environment: NodeJS.ProcessEnv): string {
 	const {nick, text, target} = mention;
 	const {KITTY_WINDOW_ID, TMUX, VTE_VERSION} = environment;
-	// A semicolon would end the title.
+	// The title must not contain a semicolon, which is the field separator.
 	const room = target?.room;
 	const place = room === undefined ? '' : isPrivate(mention) ? ' to you' : ` in ${safeLine(room)}`;
 	const title = `${safeNick(nick)}${place}`;

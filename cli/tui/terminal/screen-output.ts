@@ -1,24 +1,24 @@
 import {filler, graphemesOf, hasKnownWidth, widthOf} from '../text-rows.ts';
 import {withWrite} from './terminal-output.ts';
 
-/** The sequences by which Ink erases its previous frame and places the cursor. */
+/** The escape sequences that Ink uses to erase its previous frame and position the cursor. */
 const movements = /\u001b\[(?:[\d;]*[A-HJK]|\?25[hl])/g;
 const cursorPlacement = /(?:\u001b\[(\d+)A)?\u001b\[(\d+)G\u001b\[\?25h$/;
 const enterAlternateScreen = '\u001b[?1049h';
 /**
- * Undoes what other programs may have changed: character sets, insert mode, margins, origin mode, styles. Lines do
- * not wrap, so that a text that is wider than expected cannot move the rows below. Starts in the upper left corner,
- * wherever the cursor was.
+ * Resets state that other programs may have left behind (character sets, insert mode, margins, origin mode,
+ * styles), then homes the cursor and clears the screen. Also disables auto-wrap, so that unexpectedly wide
+ * text cannot shift the rows below.
  */
 const resetScreen = '\u000f\u001b(B\u001b[4l\u001b[r\u001b[?6l\u001b[m\u001b[?7l\u001b[H\u001b[J';
 
-/** Ink writes each mode of the terminal by itself: the alternate screen, the cursor, pastes, the keyboard. */
+/** Matches a lone mode switch (alternate screen, cursor, paste, keyboard); Ink writes each separately. */
 const singleMode = /^\u001b\[[?<>][\d;]*[a-z]$/;
 
 /**
- * Wraps the terminal for Ink, which draws rows one after the other and trusts its own table of character widths.
- * Terminals have different tables. Here every changed row is drawn at its absolute position, and goes on at an
- * absolute column after each text that may be narrower or wider than expected.
+ * Wraps the terminal stream that Ink writes to. Ink draws rows sequentially and trusts its own character
+ * widths, but terminals disagree on those. The wrapper therefore draws each changed row at an absolute
+ * position, and repositions the cursor after any text of uncertain width.
  */
 export function screenOutput(terminal: NodeJS.WriteStream): NodeJS.WriteStream {
 	let drawn: readonly string[] = [];
@@ -42,7 +42,7 @@ export function screenOutput(terminal: NodeJS.WriteStream): NodeJS.WriteStream {
 			drawn = lines;
 			lineCount = lines.length;
 		} else if (/[JK]/.test(data)) {
-			// Ink has erased its frame, and draws the next one as a whole.
+			// Ink has erased its frame, so the next one must be drawn in full.
 			drawn = [];
 		}
 
@@ -62,8 +62,8 @@ export function screenOutput(terminal: NodeJS.WriteStream): NodeJS.WriteStream {
 type WidthKind = 'ascii' | 'frame' | 'emoji' | 'other';
 
 /**
- * Adds absolute columns to a styled line, after emoji and after runs of other characters that are not ASCII. The
- * next text overwrites what was drawn too wide, and the rest of the line is erased.
+ * Inserts absolute cursor moves into a styled line after each emoji and each run of other non-ASCII text.
+ * Anything drawn too wide is overwritten by the following text, and the rest of the line is erased.
  */
 function fixColumns(line: string, columns: number): string {
 	if (isAscii(line)) return line;
@@ -86,7 +86,7 @@ function fixColumns(line: string, columns: number): string {
 		}
 	}
 
-	// The space replaces the first half of a wide character, whose second half would be erased alone.
+	// Write a space first, so that the erase cannot leave half of a wide character behind.
 	return column < columns ? `${output}${position()} ${position()}\u001b[K` : output;
 }
 

@@ -1,28 +1,28 @@
 import {once} from 'node:events';
 import {PassThrough} from 'node:stream';
 
-/** The terminal answers it with `status`, behind all keys that it has sent. */
+/** Device Status Report query. The terminal's reply arrives after all keys that it has already sent. */
 export const statusRequest = '\u001b[5n';
 
-/** Events of the terminal that Ink drops: wheel and focus, and Esc alone. */
+/** Terminal input that Ink does not deliver: mouse wheel, focus changes, a lone Esc and status replies. */
 export type TerminalReport = {
 	readonly name: 'wheelup' | 'wheeldown' | 'focus' | 'blur' | 'escape' | 'status';
 };
 
 const reports = /\u001b\[<(?<button>\d+);\d+;\d+[Mm]|\u001b\[(?<focus>[IO])|\u001b\[(?<status>0)n/;
 const ignored = [
-	// Answers to queries (OSC, DCS and others) end with BEL or ST, or where something else begins.
+	// Replies to queries (OSC, DCS and others) end with BEL or ST, or at the start of another sequence.
 	/\u001b[\]PX^_][^\u0007\u0018\u001a\u001b]*(?:[\u0007\u0018\u001a]|\u001b\\|(?=\u001b[^\\]))/,
-	// Mouse events in the encoding of X10.
+	// Mouse events in the legacy X10 encoding.
 	/\u001b\[M[\s\S]{3}/,
-	// Sequences that are broken off.
+	// Truncated escape sequences.
 	/\u001b[[O][ -?]*(?=[^ -~])/,
 ];
 const keysAndPastes = [
 	/\u001b\[200~[\s\S]*?\u001b\[201~/,
 	/\u001b\[(?!200~|M)(?:[2-8]\$|\[?[ -?]*[@-~])/,
 	/\u001bO[ -?]*[@-~]/,
-	// With Alt.
+	// Alt plus a key.
 	/\u001b[^\u001b[O\]PX^_]/,
 	/\u001b(?=\u001b)/,
 	/[^\u001b]+/,
@@ -33,40 +33,40 @@ const pasteStart = '\u001b[200~';
 const pasteEnd = '\u001b[201~';
 
 /**
- * Ctrl+С on a Russian keyboard is Ctrl+C. Terminals with the kitty keyboard protocol also report which key of a Latin
- * keyboard is in this place.
+ * Maps a key from a non-Latin layout to the base layout key that the kitty keyboard protocol reports with it,
+ * so that Ctrl+C also works on a Russian keyboard.
  */
 const toBaseLayoutKey = (sequence: string): string =>
 	sequence.replace(/^\u001b\[(\d+):\d*:(\d+)/, (reported, code, latin) =>
 		Number(code) > 0x7f ? `\u001b[${latin}` : reported,
 	);
 
-/** Time until the rest of a sequence must arrive. A slow connection splits long ones. */
+/** How long to wait for the rest of an escape sequence, in milliseconds. Slow links split long sequences. */
 function timeoutOf(sequence: string): number {
-	// Esc alone is a key, and with one more character it may be a key with Alt.
+	// A lone Esc is a key press, and Esc plus one character may be an Alt combination.
 	if (sequence.length <= 2) return sequence.length === 1 ? 20 : 100;
 	return sequence.startsWith(pasteStart) ? 5000 : 1000;
 }
 
-/** The rest of a paste without marks arrives within this time. */
+/** A paste without bracketed-paste markers ends after this long without further input. */
 const unmarkedPasteMs = 50;
 
-/** Some terminals do not mark a paste. Nobody types several lines between two reads. */
+/** Detects a paste on terminals without bracketed paste: a typist cannot enter several lines in one read. */
 const isUnmarkedPaste = (data: string): boolean =>
 	!/[\0-\b\v\f\u000e-\u001f\u007f]/.test(data) && /\S[^\r]*\r[^\r]*\S[^\r]*\r/.test(data);
 
 /**
- * Reads the keyboard from now on, so that nothing is echoed or lost until the screen opens. Keys that were typed
- * before are translated: the terminal driver has made a newline of Enter.
+ * Captures the keyboard on construction, so that nothing is echoed or lost before the TUI opens. In input
+ * typed earlier, the terminal driver has turned Enter into a newline, which is translated back.
  */
 export class TerminalInput {
-	/** For Ink: keys and pastes, each in one piece, without the answers of the terminal. */
+	/** The stream that Ink reads: complete key sequences and pastes, with terminal replies filtered out. */
 	readonly stream: NodeJS.ReadStream;
 	onReport: (report: TerminalReport) => void = () => {};
 	readonly #terminal: NodeJS.ReadStream;
 	readonly #keys = new PassThrough();
 	#pending = '';
-	/** What came behind a status report, until Ink has read the keys before it. */
+	/** Input that followed a status reply, held back until Ink has consumed the keys that preceded it. */
 	#held: string | null = null;
 	#timer: NodeJS.Timeout | undefined;
 	#isUnmarkedPaste = false;
@@ -84,7 +84,7 @@ export class TerminalInput {
 		this.#setRawMode(true);
 	}
 
-	/** Waits for a key while Ink does not read any. */
+	/** Waits for a key press while Ink is suspended. */
 	async nextKey(): Promise<void> {
 		this.#terminal.setRawMode(true).resume();
 		await once(this.#terminal, 'data');
@@ -92,7 +92,7 @@ export class TerminalInput {
 	}
 
 	#setRawMode(isRaw: boolean): NodeJS.ReadStream {
-		// Ink asks for it again after its first frame.
+		// Ink enables raw mode again after its first frame.
 		if (isRaw && this.#isRaw) return this.stream;
 		this.#isRaw = isRaw;
 		this.#terminal.setRawMode(isRaw);
@@ -100,7 +100,7 @@ export class TerminalInput {
 		if (isRaw) {
 			this.#isTranslated = true;
 			this.#terminal.on('data', this.#onData).resume();
-			// What was typed before has arrived after one turn of the event loop.
+			// Input typed before the switch to raw mode arrives within one turn of the event loop.
 			setImmediate(() =>
 				setImmediate(() => {
 					this.#isTranslated = false;
@@ -147,7 +147,7 @@ export class TerminalInput {
 		const rest = input.slice(end);
 		this.#pending = rest;
 		if (rest === '') return;
-		// After a busy moment the timer is late too: first read what has arrived meanwhile.
+		// If the event loop was blocked, the rest may already be waiting, so read input before timing out.
 		const timeoutMs = this.#isUnmarkedPaste ? unmarkedPasteMs : timeoutOf(rest);
 		this.#timer = setTimeout(() => setImmediate(() => this.#onSequenceTimeout(rest)), timeoutMs);
 	}

@@ -1,9 +1,9 @@
 /**
- * Reserves standard output for the screen. Whatever else is written there or to standard error (warnings of Node,
- * `DEBUG`, `console.log` of a library) goes to standard error if that is a file or a pipe, and is dropped otherwise.
+ * Reserves stdout for the TUI. Any other output to stdout or stderr (Node warnings, `DEBUG`, a library's
+ * `console.log`) goes to stderr if that is a file or a pipe, and is dropped otherwise.
  */
 export class TerminalOutput {
-	/** Standard output, for the screen only. */
+	/** The real stdout, for use by the TUI only. */
 	readonly stream: NodeJS.WriteStream;
 	readonly #release: () => void;
 
@@ -25,7 +25,7 @@ export class TerminalOutput {
 		this.stream.write(data);
 	}
 
-	/** Others may write again. */
+	/** Restores normal writing to stdout and stderr. */
 	release(): void {
 		this.#release();
 	}
@@ -37,7 +37,7 @@ function drop(_data: unknown, encoding?: unknown, done?: unknown): boolean {
 	return true;
 }
 
-/** The same stream with another function that writes. */
+/** Returns a proxy for `stream` with its `write` method replaced. */
 export const withWrite = (
 	stream: NodeJS.WriteStream,
 	write: NodeJS.WriteStream['write'],

@@ -13,15 +13,14 @@ const minBellIntervalMs = 2000;
 const replyTimeoutMs = 500;
 const tmuxTimeoutMs = 1000;
 /**
- * `?1007` off: otherwise terminals send arrow keys for the wheel, which would browse the input history.
- * `?1004` on: the terminal reports when it gets or loses the focus. `?7` on again: lines wrap, as they do not on
- * the screen.
+ * Modes set while the TUI is open. `?1007` (alternate scroll) is turned off, or the wheel would send arrow
+ * keys and browse the input history. `?1004` turns on focus reporting. `?7` restores auto-wrap on exit.
  */
 const terminalModes = {
 	enter: '\u001b[?1007s\u001b[?1007l\u001b[?1004h',
 	restore: '\u001b[?1004l\u001b[?1007r\u001b[?7h',
 } as const;
-/** Buttons and wheel, in SGR encoding, which has no limit of columns. */
+/** Turns button and wheel reporting on or off, in the SGR encoding, which has no column limit. */
 const mouseModes = {on: '\u001b[?1000h\u001b[?1006h', off: '\u001b[?1006l\u001b[?1000l'} as const;
 
 export type TerminalEffect = Extract<
@@ -29,7 +28,7 @@ export type TerminalEffect = Extract<
 	{type: 'copy' | 'plainView' | 'mouse' | 'bell' | 'redraw' | 'suspend'}
 >;
 
-/** Owns the terminal while the screen is open. Restores its modes on close, suspend and exit. */
+/** Owns the terminal while the TUI is open, and restores its modes on close, suspend and exit. */
 export class TerminalSession {
 	readonly #screen: Screen;
 	readonly #input: TerminalInput;
@@ -50,7 +49,7 @@ export class TerminalSession {
 		return this.#ended.promise;
 	}
 
-	/** Opens the screen. Resolves when the first frame is drawn. */
+	/** Opens the TUI. Resolves once the first frame has been drawn. */
 	async open(): Promise<void> {
 		exitWithoutReader();
 		// Registered before Ink's listener, so that Ink never lays out a frame of the old size.
@@ -74,7 +73,7 @@ export class TerminalSession {
 		await this.#instance.waitUntilRenderFlush();
 	}
 
-	/** The terminal puts its reply behind everything that was typed before. Some terminals give none. */
+	/** Finds the end of type-ahead with a status query, falling back to a timeout if there is no reply. */
 	readTypedAhead(): void {
 		this.#output.write(statusRequest);
 		setTimeout(() => this.#screen.onTypedAheadRead(), replyTimeoutMs).unref();
@@ -106,7 +105,7 @@ export class TerminalSession {
 				this.#ringBell(effect.mention);
 				return;
 			case 'redraw':
-				// Ink draws everything when it resumes.
+				// Ink redraws the whole frame when it resumes.
 				return this.suspendWhile(async () => {});
 			case 'suspend':
 				this.#onStop();
@@ -114,7 +113,7 @@ export class TerminalSession {
 		}
 	}
 
-	/** Restores the terminal while `work` uses it, then draws the screen again. */
+	/** Restores the terminal while `work` uses it, then redraws the TUI. */
 	async suspendWhile(work: () => Promise<void>): Promise<void> {
 		if (this.#isSuspended) return;
 		this.#isSuspended = true;
@@ -125,14 +124,16 @@ export class TerminalSession {
 					this.#output.write(terminalModes.enter + (this.#screen.state.isMouseOn ? mouseModes.on : '')),
 				);
 			});
-			// Node reads the size of the window only on this signal, which a job in the background does not get.
+			// Node updates the window size only on SIGWINCH, which background jobs do not receive.
 			if (process.platform !== 'win32') process.kill(process.pid, 'SIGWINCH');
 		} finally {
 			this.#isSuspended = false;
 		}
 	}
 
-	/** Only tmux answers. It ignores the sequence by which other terminals copy, unless its settings allow it. */
+	/**
+	 * Copies text through tmux, which ignores OSC 52 by default, or else with OSC 52, which is unacknowledged.
+	 */
 	async #copy({text, description}: TerminalEffect & {type: 'copy'}): Promise<void> {
 		const isCopied = process.env.TMUX !== undefined && (await copyToTmux(text));
 		if (!isCopied) this.#output.write(`\u001b]52;c;${Buffer.from(text).toString('base64')}\u0007`);
@@ -142,7 +143,9 @@ export class TerminalSession {
 		this.#screen.dispatch({type: 'toast', text: done});
 	}
 
-	/** The terminal wraps the lines itself, so that a selection has them as they are, and scrolls back. */
+	/**
+	 * Prints text for the terminal to wrap, so that native selection and scrollback work, and waits for a key.
+	 */
 	async #showPlain(text: string): Promise<void> {
 		this.#output.write(`${text.replaceAll('\n', '\r\n')}(any key: back to the chat)`);
 		await this.#input.nextKey();
@@ -159,7 +162,7 @@ export class TerminalSession {
 		if (name === 'status') this.#screen.onTypedAheadRead();
 		else if (name === 'focus' || name === 'blur')
 			this.#screen.dispatch({type: 'focusChange', hasFocus: name === 'focus'});
-		// Reports can still arrive after the mouse was turned off.
+		// Wheel reports can still arrive after mouse reporting has been turned off.
 		else if (name === 'escape' || this.#screen.state.isMouseOn)
 			this.#screen.dispatch({type: 'key', key: {name}});
 	};
@@ -170,12 +173,14 @@ export class TerminalSession {
 		this.#output.release();
 	};
 
-	/** Ink restores only the modes that it has set itself. */
+	/** Restores the terminal modes set by this class; Ink restores only its own. */
 	readonly #restoreModes = (): void => {
 		this.#output.write(mouseModes.off + terminalModes.restore);
 	};
 
-	/** Also while another program uses the terminal: Ctrl+Z in an editor stops this process too. */
+	/**
+	 * Handles SIGTSTP, even while another program has the terminal: Ctrl+Z in an editor stops this process too.
+	 */
 	readonly #onStop = (): void => {
 		const stop = async () => {
 			// Without a listener the signal has its default effect: it stops the process.
@@ -186,11 +191,13 @@ export class TerminalSession {
 		void (this.#isSuspended ? stop() : this.suspendWhile(stop));
 	};
 
-	/** After a stop by SIGSTOP the output of the shell is on the screen. */
+	/** Redraws on SIGCONT, because the shell will have written over the screen after a SIGSTOP. */
 	readonly #onContinue = (): void => void this.runEffect({type: 'redraw'});
 }
 
-/** Copies to the buffer of tmux, and to the clipboard if the terminal of tmux allows it. False if it failed. */
+/**
+ * Copies to the tmux paste buffer and, if the outer terminal allows, the clipboard. Resolves with success.
+ */
 const copyToTmux = (text: string): Promise<boolean> =>
 	new Promise(resolve => {
 		const child = execFile('tmux', ['load-buffer', '-w', '-'], {timeout: tmuxTimeoutMs}, error =>
@@ -205,8 +212,8 @@ export function terminalSize(): {readonly columns: number; readonly rows: number
 }
 
 /**
- * Stops this process and those that it was started by (`npm start`), as Ctrl+Z does: the shell waits for all of them.
- * Resolves when it continues; without job control, at once.
+ * Stops the whole process group as Ctrl+Z does, because the shell also waits for parents such as `npm start`.
+ * Resolves when the process continues, or almost immediately without job control.
  */
 async function stopProcessGroup(): Promise<void> {
 	process.kill(0, 'SIGTSTP');

@@ -8,7 +8,7 @@ import {showError, withEffects} from './results.ts';
 
 const maxPlainMessages = 500;
 
-/** The messages down to the end of the window, as text that the terminal can wrap itself. */
+/** Returns the messages up to the bottom of the viewport as plain text, for the terminal to wrap. */
 export function plainChat(state: UiState, input: ScreenInput): string {
 	const {anchor} = state;
 	const messages = messagesIn(state, input);
@@ -16,7 +16,7 @@ export function plainChat(state: UiState, input: ScreenInput): string {
 	return transcript(messages.slice(Math.max(0, end - maxPlainMessages), end));
 }
 
-/** Copies the found or last message; from a view of the cluster the state hash of the selected replica. */
+/** Copies the search match or the last message; in a cluster view, the selected replica's state hash. */
 export function copySelection(state: UiState, input: ScreenInput): UpdateResult {
 	const isMessage = showsChat(state.view);
 	const messages = messagesIn(state, input);

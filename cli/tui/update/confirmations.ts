@@ -19,8 +19,8 @@ const quitConfirmMs = 2000;
 type DialogContent = Omit<DialogState, 'type' | 'selectedButton'>;
 
 /**
- * Opens a dialog with Cancel selected, so that Enter alone does nothing. `isConfirmed` runs its action at once instead,
- * unless the service would stop.
+ * Opens a dialog with Cancel preselected, so that a stray Enter is harmless. If `isConfirmed` is set, the
+ * action runs immediately instead, unless it would stop the service.
  */
 export function ask(
 	state: UiState,
@@ -39,7 +39,7 @@ export function ask(
 export const cancelDialog = (state: UiState, input: ScreenInput): UpdateResult =>
 	withEffects({...withToast(state, 'cancelled', input), overlay: null});
 
-/** Asks about a fault, or says why it cannot be injected. */
+/** Asks the user to confirm a fault, or shows why it cannot be injected. */
 export function confirmFault(
 	state: UiState,
 	fault: Fault,
@@ -52,8 +52,8 @@ export function confirmFault(
 }
 
 /**
- * Says in an open question what is true now. If what is asked has changed, Cancel is selected again; if there is nothing
- * left to confirm, the question closes.
+ * Updates an open dialog to reflect the current cluster state. If the effect of a fault has changed, the
+ * selection returns to Cancel; if the fault is no longer possible, the dialog closes.
  */
 export function refreshDialog(state: UiState, input: ScreenInput): UiState {
 	const {overlay} = state;
@@ -71,7 +71,9 @@ export function refreshDialog(state: UiState, input: ScreenInput): UiState {
 	return {...state, overlay: {type: 'dialog', selectedButton: button, ...confirmation, onConfirm}};
 }
 
-/** Asks about other replicas instead: the one with this number, or all with `a`. Null: the text chooses none. */
+/**
+ * Retargets a fault dialog at the replica whose id was typed, or all for `a`. Returns null for other text.
+ */
 export function chooseReplicas(
 	state: UiState,
 	overlay: DialogState,
@@ -93,9 +95,7 @@ function startFault(state: UiState, asked: Fault, input: ScreenInput): UpdateRes
 	return withEffects(withToast(next, `${describeFault(fault)} …`, input), {type: 'fault', fault});
 }
 
-/**
- * Ctrl+C: moves the input line to the history; if that is empty, quits when pressed twice within `quitConfirmMs`.
- */
+/** Handles Ctrl+C: moves a draft to the history, or else quits if pressed twice within `quitConfirmMs`. */
 export function interrupt(state: UiState, input: ScreenInput): UpdateResult {
 	if (state.line.text !== '' && showsChat(state.view)) {
 		const cleared = withToast(withLineInHistory(state), 'cleared; ↑ brings it back', input);
@@ -115,7 +115,7 @@ export function interrupt(state: UiState, input: ScreenInput): UpdateResult {
 
 export const isRunning = (load: LoadState | null): boolean => load !== null && load.endedAt === null;
 
-/** Sends no new requests and waits for those in flight. Called again, it closes the view at once. */
+/** Stops the load and waits for the requests in flight. A second call closes the view immediately. */
 export function stopLoad(state: UiState, input: ScreenInput): UpdateResult {
 	if (isRunning(state.load) && !state.load!.isStopping) {
 		const load: LoadState = {...state.load!, isStopping: true};
@@ -129,13 +129,13 @@ export function stopLoad(state: UiState, input: ScreenInput): UpdateResult {
 		: withEffects(state, {type: 'quit'});
 }
 
-/** Number of other clients whose replicas would stop with this screen. */
+/** Number of other clients connected to replicas that would stop when this process exits. */
 function dependentClientCount({load}: UiState, input: ScreenInput): number {
 	const ownClients = isRunning(load) ? load!.clients : 0;
 	return input.info.ownsReplicas ? Math.max(0, otherClientCount(input) - ownClients) : 0;
 }
 
-/** Quits. Asks first if own messages are undecided, or if replicas were started here: they can run on. */
+/** Quits, asking first if the user has undecided messages or this process started the replicas. */
 export const confirmQuit = (state: UiState, input: ScreenInput): UpdateResult =>
 	ask(
 		state,

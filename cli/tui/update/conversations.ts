@@ -16,7 +16,7 @@ import {
 import {showChat} from './display.ts';
 import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
 
-/** All conversations, the shown one as it would be after leaving it: what was visible is read. */
+/** Returns all conversations as if the user had just left the current one, with visible messages read. */
 export function conversationsAfterLeaving(state: UiState, input: ScreenInput): readonly Conversation[] {
 	const count = isReading(state, input) ? 0 : unreadCount(state, input);
 	return state.conversations.map(each =>
@@ -31,17 +31,17 @@ export function conversationsAfterLeaving(state: UiState, input: ScreenInput): r
 	);
 }
 
-/** A user who has pressed no key for this time may have left. */
+/** After this long without input, the user is assumed to have stopped reading. */
 const maxIdleMs = 5 * 60_000;
 
-/** Whether the user sees new messages of the conversation that is shown. */
+/** Whether the user is presumably seeing new messages in the current conversation. */
 export const isReading = (state: UiState, input: ScreenInput): boolean =>
 	state.anchor === null &&
 	state.hasTerminalFocus !== false &&
 	input.now - (state.lastActivity?.at ?? input.now) < maxIdleMs &&
 	showsChat(state.view);
 
-/** Shows a conversation where it was left, and opens it if it is not open. */
+/** Switches to a conversation, restoring its draft and scroll position, or opens it if it is new. */
 export function showConversation(state: UiState, name: string, input: ScreenInput): UpdateResult {
 	const visible = showChat(state);
 	if (name === state.conversation) return withEffects(visible);
@@ -52,7 +52,7 @@ export function showConversation(state: UiState, name: string, input: ScreenInpu
 	const shown: UiState = {
 		...stopped,
 		...perConversationStateOf(next),
-		// What was cut in one conversation can be pasted in another.
+		// All conversations share one kill ring.
 		line: {...next.line, killRing: state.line.killRing},
 		popup: null,
 		conversation: name,
@@ -66,7 +66,7 @@ export function showConversation(state: UiState, name: string, input: ScreenInpu
 	return withEffects(told, ...effects, {type: 'presence'});
 }
 
-/** Shows the conversation before (-1) or after (1) this one in the list. */
+/** Switches to the previous (-1) or next (1) conversation in the list, wrapping around. */
 export function showNextConversation(state: UiState, input: ScreenInput, by: -1 | 1): UpdateResult {
 	const names = state.conversations.map(({name}) => name);
 	const index = (names.indexOf(state.conversation) + by + names.length) % names.length;
@@ -75,10 +75,10 @@ export function showNextConversation(state: UiState, input: ScreenInput, by: -1 
 		: showConversation(state, names[index]!, input);
 }
 
-/** Why the conversation that is shown cannot be closed; null if it can. */
+/** Returns why the current conversation cannot be closed, or null if it can. */
 export function refusalToLeave({conversation, ownNicks}: UiState, {client}: ScreenInput): string | null {
 	if (conversation === mainRoom) return '#main stays open: everybody is there';
-	// Nobody would see what becomes of it.
+	// Closing the conversation would hide the outcome of a pending message.
 	const open = client.pending.find(
 		each => each.state !== 'decided' && conversationOf(each, ownNicks) === conversation,
 	);
@@ -88,7 +88,7 @@ export function refusalToLeave({conversation, ownNicks}: UiState, {client}: Scre
 		: 'a message of yours is not decided yet';
 }
 
-/** Closes the conversation that is shown, and shows the one before it. */
+/** Closes the current conversation and switches to the previous one in the list. */
 export function leaveConversation(state: UiState, input: ScreenInput): UpdateResult {
 	const {conversation, conversations} = state;
 	const index = conversations.findIndex(({name}) => name === conversation);
@@ -100,12 +100,12 @@ export function leaveConversation(state: UiState, input: ScreenInput): UpdateRes
 	);
 }
 
-/** With more, the oldest private ones are closed: somebody with many names cannot fill the list. */
+/** Beyond this limit the oldest private conversations are evicted, so a spammer cannot flood the list. */
 const maxConversations = 100;
 
 /**
- * Counts new messages in the conversations that are not shown. A private message opens its conversation. What the user
- * has written there from another program shows that the messages before it were read.
+ * Updates the unread counts of background conversations. A private message opens its conversation, and a
+ * message that the user sent from another client marks everything before it as read.
  */
 export function withUnread(state: UiState, messages: readonly ChatMessage[], input: ScreenInput): UiState {
 	const open = new Map(state.conversations.map(each => [each.name, each]));
@@ -135,14 +135,14 @@ export function withUnread(state: UiState, messages: readonly ChatMessage[], inp
 	return {...state, conversations: [...open.values()]};
 }
 
-/** At the first start of a screen, private messages among so many are unread. */
+/** On the first start, this many recent messages are scanned for unread private messages. */
 const firstStartLookback = 500;
 
-/** Has the messages counted that came while this screen was closed. */
+/** Starts counting the messages that arrived while the TUI was closed. */
 export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult {
 	const through = client.lastPosition;
 	const {countedPosition, conversations} = state;
-	// Another chat has this address.
+	// A saved position beyond the end of the log means that a different chat now runs at this address.
 	const isOther = countedPosition !== null && countedPosition > through;
 	const after =
 		isOther || countedPosition === null ? Math.max(0, through - firstStartLookback) : countedPosition;
@@ -161,7 +161,7 @@ export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult 
 		: withEffects(next, {type: 'readMissed', after, through});
 }
 
-/** Counts messages that came while this screen was closed. At the first start, those in #main are history. */
+/** Counts a page of missed messages as unread. On the first start, #main is treated as already read. */
 export function onMissed(
 	state: UiState,
 	{messages, position, isLast}: Extract<UiEvent, {type: 'missed'}>,
@@ -185,7 +185,7 @@ export function onMissed(
 	});
 }
 
-/** The first message that is for this user in particular: a private one, or one with the nick. */
+/** Returns the first private message or mention that should ring the bell, skipping muted conversations. */
 export const findMention = (
 	state: UiState,
 	messages: readonly ChatMessage[],

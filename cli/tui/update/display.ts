@@ -16,7 +16,7 @@ export const searchOverlay = (scope: 'history' | 'chat', {anchor}: UiState): Ove
 	previousAnchor: anchor,
 });
 
-/** Switches the view. What was visible of the chat is read. A replica is selected only for as long as its view is open. */
+/** Switches the view, marks the visible chat as read when leaving it, and resets the replica selection. */
 export function showView(state: UiState, view: ScreenView): UiState {
 	const hasRead = showsChat(state.view) && !showsChat(view) && state.anchor === null;
 	return {
@@ -33,27 +33,27 @@ export function showView(state: UiState, view: ScreenView): UiState {
 export const showChat = (state: UiState): UiState =>
 	showsChat(state.view) ? state : showView(state, state.chatView);
 
-/** Why there is nothing to show in a view; null if there is. */
+/** Returns why a view is unavailable, or null if it can be shown. */
 export function refusalOfView(view: ScreenView, {load}: UiState, {info}: ScreenInput): string | null {
 	if (view === 'batch' && load === null) return 'no load was started: /batch does';
 	return showsChat(view) && !info.hasChat ? 'no chat is shown with --batch; Ctrl+C stops the load' : null;
 }
 
-/** The chat, the monitor, the log, the events, the load if there is one, and the chat again. */
+/** Cycles through the views: chat, monitor, log, events and, if one was started, the load. */
 export function showNextView(state: UiState, input: ScreenInput): UiState {
 	const views = [state.chatView, 'monitor', 'log', 'events', 'batch'] as const;
 	const shown = views.filter(view => refusalOfView(view, state, input) === null);
 	return showView(state, shown[(shown.indexOf(state.view) + 1) % shown.length]!);
 }
 
-/** Closes the details of a replica, or returns to the chat. A load continues. */
+/** Closes the replica details, or else returns to the chat. A running load continues. */
 export function leaveView(state: UiState, input: ScreenInput): UpdateResult {
 	if (state.showsDetail) return withEffects({...state, showsDetail: false});
 	const refusal = refusalOfView(state.chatView, state, input);
 	return refusal === null ? withEffects(showView(state, state.chatView)) : showError(state, refusal, input);
 }
 
-/** Freezes what the screen shows of the cluster, or resumes. */
+/** Freezes or resumes the display of the cluster state. */
 export const togglePause = (state: UiState, {monitor, now}: ScreenInput): UiState => ({
 	...state,
 	paused: state.paused === null ? {monitor, at: now} : null,

@@ -5,13 +5,13 @@ import {type Edit, edits, moveRow, withText} from '../line-editor.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {withEffects, withLine} from './results.ts';
 
-/** Offers the completions of the word at the cursor, if there are any. */
+/** Opens the completion popup for the word at the cursor, or closes it if there are no completions. */
 export function withPopup(state: UiState, input: ScreenInput): UiState {
 	const completions = completionsFor(state, input);
 	return {...state, popup: completions && {...completions, index: 0}};
 }
 
-/** Edits the input line. The completion popup stays open only while text is changed. */
+/** Applies an edit to the input line. An edit that only moves the cursor closes the completion popup. */
 export function editLine(state: UiState, input: ScreenInput, edit: Edit): UpdateResult {
 	const line = edits[edit](state.line);
 	const isTyping = line.text !== state.line.text;
@@ -20,8 +20,8 @@ export function editLine(state: UiState, input: ScreenInput, edit: Edit): Update
 }
 
 /**
- * Up and down: moves between the rows of a draft first, then through the input history. Only entries that
- * begin with the draft are offered; after the newest entry the draft comes back.
+ * Handles the Up and Down keys: moves within a multi-line draft first, then through the history entries that
+ * start with the draft. Moving past the newest entry restores the draft.
  */
 export function browseHistory(state: UiState, by: -1 | 1): UiState {
 	const moved = moveRow(state.line, by);
@@ -42,7 +42,7 @@ export function browseHistory(state: UiState, by: -1 | 1): UiState {
 	return by > 0 && state.historyCursor !== null ? {...state, historyCursor: null, line: draft} : state;
 }
 
-/** Tab: opens the popup if there are several completions; otherwise accepts the selected or only one. */
+/** Handles Tab: opens the popup if there are several completions, or accepts the selected or only one. */
 export function completeInput(state: UiState, input: ScreenInput): UpdateResult {
 	const {popup} = state.popup === null ? withPopup(state, input) : state;
 	if (popup === null || (state.popup === null && popup.choices.length > 1))

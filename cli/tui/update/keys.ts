@@ -13,7 +13,7 @@ import {scroll, scrollToEnd} from './scrolling.ts';
 import {runCommand, submitInput} from './submit.ts';
 
 type KeyHandler = (state: UiState, input: ScreenInput) => UpdateResult;
-/** What the last line of the screen says beside a key; undefined: nothing, because the key does nothing now. */
+/** A key's label in the hint bar. A function returns undefined to hide a key that currently does nothing. */
 type Hint = string | ((...now: Parameters<KeyHandler>) => string | undefined);
 export type Binding = {
 	readonly scope: KeyScope;
@@ -45,19 +45,19 @@ const move =
 	(state, input) =>
 		moveSelection(state, input, by, isPage);
 const {NEGATIVE_INFINITY: first, POSITIVE_INFINITY: last} = Number;
-/** Rows of the chat that one notch of the wheel scrolls. */
+/** Chat rows scrolled per notch of the mouse wheel. */
 const wheelRows = 3;
 
 const stopHint: Hint = ({load}) => (isRunning(load) && !load?.isStopping ? 'stop' : 'close');
 const chatHint: Hint = (state, input) =>
 	refusalOfView(state.chatView, state, input) === null ? 'chat' : undefined;
-/** A screen that sends no messages has its input line for commands. */
+/** Returns a hint that depends on whether the input line accepts messages or only commands. */
 const lineHint =
 	(forMessages: string, forCommands?: string): Hint =>
 	({line}, {info}) =>
 		info.hasChat && !info.isReadOnly ? forMessages : line.text.startsWith('/') ? forCommands : undefined;
 
-/** Keys that write, edit and move. All others belong to a command. */
+/** Editing and navigation keys. Command shortcuts are declared with their commands. */
 const keyTable: KeyTable = {
 	batch: [
 		[['ctrl+c'], 'stop the load; once more: close it', stopLoad, stopHint],
@@ -132,7 +132,7 @@ const keyTable: KeyTable = {
 	events: [[['enter'], 'the slot of the last event shown', openEvent]],
 };
 
-/** Esc: to the end of the chat, if the user has scrolled or searches. */
+/** Handles Esc in the chat: cancels a running search, or else scrolls to the newest message. */
 function leaveHistory(state: UiState): UpdateResult {
 	if (state.search !== null) return stopSearch(state);
 	return state.anchor === null ? withEffects(state) : scrollToEnd(state);

@@ -8,7 +8,7 @@ import {find, scroll} from './scrolling.ts';
 
 const slotsPerPage = 20;
 
-/** Moves by rows or pages in the view: scrolls, or selects another replica or slot. */
+/** Moves by `by` rows or pages: depending on the view, scrolls or selects another replica or slot. */
 export function moveSelection(
 	state: UiState,
 	input: ScreenInput,
@@ -38,14 +38,14 @@ export function moveSelection(
 	}
 }
 
-/** Selects the replica so many rows further; the first or the last one if there are fewer. */
+/** Moves the replica selection by `by` rows, stopping at the first or last replica. */
 function selectReplica(state: UiState, replicas: ScreenInput['monitor']['replicas'], by: number): UiState {
 	const index = replicas.findIndex(({id}) => id === state.selectedReplica) + by;
 	const selectedReplica = replicas[Math.max(0, Math.min(replicas.length - 1, index))]!.id;
 	return {...state, selectedReplica, followsLeader: false};
 }
 
-/** Moves the slot cursor. Moving to the last slot follows the tail again. */
+/** Moves the slot cursor. Reaching the last slot resumes following the tail of the log. */
 export function moveSlot(state: UiState, input: ScreenInput, by: number): UiState {
 	const last = lastSlot(input);
 	if (state.log.isIrregularOnly && Math.abs(by) === 1) {
@@ -64,7 +64,7 @@ function nextIrregularSlot(state: UiState, input: ScreenInput, by: number): numb
 	return by > 0 ? slots.find(slot => slot > cursor) : slots.findLast(slot => slot < cursor);
 }
 
-/** Shows only holes and no-ops, from the one at the cursor or before it; or all slots again. */
+/** Toggles the filter for holes and no-ops. Turning it on moves the cursor to a slot that passes it. */
 export function toggleIrregularOnly(state: UiState, input: ScreenInput): UiState {
 	const isIrregularOnly = !state.log.isIrregularOnly;
 	if (!isIrregularOnly) return {...state, log: {...state.log, isIrregularOnly}};
@@ -73,11 +73,11 @@ export function toggleIrregularOnly(state: UiState, input: ScreenInput): UiState
 	return {...state, log: {slot: slots.findLast(slot => slot <= cursor) ?? slots[0]!, isIrregularOnly}};
 }
 
-/** Enter in the log: the first message of the slot. */
+/** Handles Enter in the log view: jumps to the first message of the selected slot. */
 export const openSlot = (state: UiState, input: ScreenInput): UpdateResult =>
 	find(state, input, {type: 'slot', slot: state.log.slot ?? lastSlot(input)}, -1);
 
-/** Enter in the events: opens the log view at the slot of the last event shown. */
+/** Handles Enter in the events view: opens the log view at the slot of the last visible event. */
 export function openEvent(state: UiState, input: ScreenInput): UpdateResult {
 	const events = eventsOf(state, input);
 	const {slot = null, text = ''} = events[events.length - 1 - state.events.offset] ?? {};
@@ -86,7 +86,10 @@ export function openEvent(state: UiState, input: ScreenInput): UpdateResult {
 		: withEffects({...showView(state, 'log'), log: {slot, isIrregularOnly: false}});
 }
 
-/** Looks up the slot that the log view shows, one at a time: the replicas report only the latest ones. */
+/**
+ * Fetches the selected slot from the chat log, because status reports cover only recent slots. At most one
+ * lookup is in flight.
+ */
 export function lookUpSlot(state: UiState, input: ScreenInput): UpdateResult {
 	const slot = shownSlot(state, input);
 	const isShown = state.view === 'log' || state.view === 'monitor' || state.log.slot !== null;

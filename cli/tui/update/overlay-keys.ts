@@ -12,7 +12,7 @@ import {showError, stopSearch, withEffects, withToast} from './results.ts';
 import {editQuery, findNext} from './scrolling.ts';
 import {enterPopup, runCommand, submitInput} from './submit.ts';
 
-/** Keys of what is open above a view. */
+/** Key bindings of the overlays: completion popup, dialog, command menu and search. */
 const keyTable: KeyTable = {
 	popup: [
 		[['enter'], 'run the chosen one', enterPopup, 'run'],
@@ -54,18 +54,18 @@ const keyTable: KeyTable = {
 
 export const overlayBindings: readonly Binding[] = toBindings(keyTable);
 
-/** All keys: those of commands, in the order of the commands, and then those that write, edit, move and choose. */
+/** All key bindings: command shortcuts first, then editing and navigation keys, then overlay keys. */
 export const bindings: readonly Binding[] = [...commandBindings, ...plainBindings, ...overlayBindings];
 
 const bindingsByKey = new Map(
 	bindings.flatMap(binding => binding.keys.map(key => [`${binding.scope} ${key}`, binding] as const)),
 );
 
-/** What a key does in the first of these places that binds it. */
+/** Returns the binding for `key` from the first of `scopes` that has one. */
 export const bindingOf = (key: string, scopes: readonly KeyScope[]): Binding | undefined =>
 	scopes.map(scope => bindingsByKey.get(`${scope} ${key}`)).find(binding => binding !== undefined);
 
-/** Some terminals report Esc and Enter as one key, if little time is between them. */
+/** Handles Esc followed quickly by Enter, which some terminals report as Alt+Enter. */
 function sendWithoutPopup(state: UiState, input: ScreenInput): UpdateResult {
 	return submitInput({...state, popup: null}, input);
 }
@@ -75,7 +75,7 @@ function closeSearch(state: UiState): UpdateResult {
 	return stopSearch({...state, overlay: null, searchText: '', foundPosition: null, anchor});
 }
 
-/** Selects the next button of the dialog to the left or right; without `by` the next one, and after the last the first. */
+/** Moves the dialog's selection left (-1) or right (1). Without `by`, moves right and wraps around. */
 function selectButton(state: UiState, by?: -1 | 1): UpdateResult {
 	const {overlay} = state;
 	if (overlay?.type !== 'dialog') return withEffects(state);
@@ -97,7 +97,7 @@ function deleteCharacter(state: UiState, input: ScreenInput): UpdateResult {
 	return editQuery(state, query => graphemesOf(query).slice(0, -1).join(''), input);
 }
 
-/** Chooses a later entry of the list of commands, or an older match of a search; the other way if `by` is negative. */
+/** Moves down the command menu, or to an older search match; a negative `by` moves the other way. */
 function moveInList(state: UiState, input: ScreenInput, by: number): UpdateResult {
 	const {overlay} = state;
 	if (overlay === null || overlay.type === 'dialog') return withEffects(state);
@@ -108,7 +108,7 @@ function moveInList(state: UiState, input: ScreenInput, by: number): UpdateResul
 	return withEffects({...state, overlay: {...overlay, index}});
 }
 
-/** Runs the chosen entry, with the arguments that stand behind its name. */
+/** Runs the selected menu entry with any arguments typed after its name. */
 function runEntry(state: UiState, input: ScreenInput): UpdateResult {
 	const {overlay} = state;
 	if (overlay?.type !== 'menu') return withEffects(state);
@@ -117,7 +117,7 @@ function runEntry(state: UiState, input: ScreenInput): UpdateResult {
 	const closed: UiState = {...state, overlay: null};
 	if ('binding' in entry.run) return entry.run.binding.run(closed, input);
 	const {name, given} = entry.run;
-	// Somebody who has typed something else did not mean a fault.
+	// Do not start a destructive command that is on top only because its description matches the query.
 	if (overlay.index === 0 && commandOf(name).needsConfirmation && !isNamed(overlay.query, name))
 		return showError(state, `type ${name} to do that`, input);
 	if (given === '' && slashArgumentsOf(name).some(({isOptional}) => !isOptional)) {
@@ -127,7 +127,7 @@ function runEntry(state: UiState, input: ScreenInput): UpdateResult {
 
 	const parsed = parseInput(`/${name} ${given}`, idLimitOf(input.monitor));
 	if (parsed.type !== 'command') return showError(state, parsed.type === 'wrong' ? parsed.reason : '', input);
-	// Somebody who was about to write a message may have come here: nothing is skipped.
+	// The user may have opened the menu by accident while typing a message, so never skip the confirmation.
 	const {skipConfirmation: _, isTyped: __, ...values} = parsed.values;
 	const {state: next, effects} = runCommand(closed, name, values, input);
 	return next.toast?.isError && next.overlay === null && next.view === state.view

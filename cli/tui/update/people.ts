@@ -3,10 +3,10 @@ import {describeChanges, isIn} from '../panes/participants.ts';
 import type {UiState} from '../state.ts';
 import {withNotice} from './results.ts';
 
-/** Changes within this time are one line, unless somebody writes in between. */
+/** Presence changes within this window are merged into one notice, unless a message arrives in between. */
 const coalesceMs = 60_000;
 
-/** Says who has joined or left the conversation that is shown, or is away. The first list is no news. */
+/** Adds a notice about joins, leaves and away changes in this conversation, except for the initial list. */
 export function withPeople(state: UiState, {client, now}: ScreenInput): UiState {
 	const {hasAllPeople, people} = client;
 	const {conversation} = state;
@@ -27,7 +27,7 @@ export function withPeople(state: UiState, {client, now}: ScreenInput): UiState 
 	);
 	if (isContinued && text === last.text) return next;
 	const notices = isContinued ? state.notices.slice(0, -1) : state.notices;
-	// Somebody who came and went, or left and returned, needs no line.
+	// The changes cancelled out, for example a join followed by a leave, so no notice is needed.
 	if (text === '') return {...next, notices};
 	return withNotice({...next, notices}, text, {now}, {people: {before, sinceMs}});
 }

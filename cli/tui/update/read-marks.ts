@@ -3,7 +3,7 @@ import {conversationOf, isByUser} from '../conversations.ts';
 import type {UiState} from '../state.ts';
 import {conversationsAfterLeaving} from './conversations.ts';
 
-/** The last message that this user has read in each conversation. What came after the last key may be unseen. */
+/** Returns the last read position per conversation. Messages since the user's last input do not count. */
 export function readMarksOf(
 	state: UiState,
 	input: ScreenInput,
@@ -24,7 +24,7 @@ export function readMarksOf(
 	return [...positions];
 }
 
-/** What was read on another device is not unread here, except in the conversation that is shown. */
+/** Applies read marks from the user's other devices to all conversations except the current one. */
 export function withReadElsewhere(state: UiState, input: ScreenInput): UiState {
 	const {messages, readMarks} = input.client;
 	if (readMarks === state.readMarks) return state;
@@ -47,7 +47,7 @@ export function withReadElsewhere(state: UiState, input: ScreenInput): UiState {
 			isMentioned: each.isMentioned && unread.length > 0,
 		};
 	});
-	// What is counted later may be older than the marks.
+	// Missed messages that are still being counted may predate the marks, so apply the marks again later.
 	const isCounting = state.countedPosition !== null;
 	return {...state, conversations, ...(!isCounting && {readMarks})};
 }

@@ -12,7 +12,7 @@ export const withEffects = (state: UiState, ...effects: readonly Effect[]): Upda
 	effects,
 });
 
-/** Goes on with the state of a result, and keeps its effects. */
+/** Chains reducer steps: applies `step` to a result's state and concatenates the effects. */
 export function andThen(
 	{state, effects}: UpdateResult,
 	step: (state: UiState) => UpdateResult,
@@ -21,7 +21,7 @@ export function andThen(
 	return {state: next.state, effects: [...effects, ...next.effects]};
 }
 
-/** Changes the input line. That ends the browsing of earlier input, and closes the completions. */
+/** Replaces the input line, ends history browsing and closes the completion popup. */
 export const withLine = (state: UiState, line: Line): UiState => ({
 	...state,
 	line,
@@ -32,7 +32,7 @@ export const withLine = (state: UiState, line: Line): UiState => ({
 export const stopSearch = (state: UiState): UpdateResult =>
 	state.search === null ? withEffects(state) : withEffects({...state, search: null}, {type: 'stopSearch'});
 
-/** Sends a text to the conversation that is shown. */
+/** Returns the effect that sends `text` to the current conversation. */
 export const say = ({conversation}: UiState, text: string, kind?: MessageKind): Effect => ({
 	type: 'say',
 	text,
@@ -41,7 +41,7 @@ export const say = ({conversation}: UiState, text: string, kind?: MessageKind): 
 
 type Clock = Pick<ScreenInput, 'now'>;
 
-/** Shows a text in the last line for `toastMs`. */
+/** Shows `text` in the bottom row for `toastMs`. */
 export const withToast = (state: UiState, text: string, {now}: Clock, isError = false): UiState => ({
 	...state,
 	toast: {text, isError, expiresAt: now + toastMs},
@@ -50,7 +50,7 @@ export const withToast = (state: UiState, text: string, {now}: Clock, isError = 
 export const showError = (state: UiState, text: string, clock: Clock): UpdateResult =>
 	withEffects(withToast(state, text, clock, true));
 
-/** Adds a line to the chat that only this screen shows, below the last message. */
+/** Adds a local notice below the newest message of the current conversation. */
 export function withNotice(state: UiState, text: string, {now}: Clock, more?: Partial<Notice>): UiState {
 	const {lastPosition: afterPosition, conversation} = state;
 	const notice = {afterPosition, conversation, at: now, text, isError: false, ...more};

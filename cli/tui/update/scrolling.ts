@@ -9,7 +9,7 @@ import type {UiState, UpdateResult} from '../state.ts';
 import {showConversation} from './conversations.ts';
 import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
 
-/** Scrolls the chat by rows or pages. Messages that are not here are loaded before they would be visible. */
+/** Scrolls the chat by rows or pages, prefetching messages before they scroll into view. */
 export function scroll(state: UiState, input: ScreenInput, by: number, isPage: boolean): UpdateResult {
 	const size = messageArea(state, input);
 	if (size === null) return withEffects(state);
@@ -30,14 +30,14 @@ export function scroll(state: UiState, input: ScreenInput, by: number, isPage: b
 	return withEffects({...state, anchor}, {type: 'loadHistory', position, by: direction});
 }
 
-/** Follows the end of the chat again, and marks everything as read. */
+/** Scrolls to the newest message and marks the conversation as read. */
 export const scrollToEnd = (state: UiState): UpdateResult =>
 	withEffects(
 		{...state, anchor: null, foundPosition: null, firstUnread: null, search: null},
 		{type: 'atEnd'},
 	);
 
-/** Scrolls to a message and marks it as found. Shows its conversation if that is not visible. */
+/** Scrolls to a message and highlights it, switching to its conversation if necessary. */
 function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateResult {
 	const {entries} = input.client;
 	const entry = entries[indexOfPosition(entries, position)];
@@ -53,8 +53,8 @@ export const jumpToMention = (state: UiState, input: ScreenInput): UpdateResult 
 	find(state, input, {type: 'mention', nick: state.nick, ownClient: input.info.client}, -1);
 
 /**
- * The position of the first unread message, if it is not visible; otherwise the name of another conversation with unread
- * ones, of those with a mention first.
+ * Returns the position of the first unread message if it is off screen. Otherwise returns the name of another
+ * conversation with unread messages, preferring one that mentions the user.
  */
 export function nextUnread(state: UiState, input: ScreenInput): number | string | undefined {
 	const {firstUnread, foundPosition, anchor} = state;
@@ -68,13 +68,16 @@ export function nextUnread(state: UiState, input: ScreenInput): number | string 
 	return (unread.find(({isMentioned}) => isMentioned) ?? unread[0])?.name;
 }
 
-/** Scrolls to the next match of `searchText`, up or down from the one that was found, or from the end of the chat. */
+/** Scrolls to the next match of `searchText`, starting from the current match or the end of the chat. */
 export const findNext = (state: UiState, input: ScreenInput, by: -1 | 1): UpdateResult =>
 	state.searchText === ''
 		? showError(state, 'nothing to find: Ctrl+S first', input)
 		: find(state, input, {type: 'text', text: state.searchText}, by);
 
-/** Scrolls to a message. What is not here is searched in the whole chat: that takes a while, and ends with `found`. */
+/**
+ * Scrolls to the next message that matches `goal`. If the scan reaches messages that are not loaded, it
+ * starts an asynchronous search of the full history, which ends with a `found` event.
+ */
 export function find(
 	state: UiState,
 	input: ScreenInput,
@@ -95,9 +98,9 @@ export function find(
 	for (const entry of ordered) {
 		if ((entry.position - start) * by <= 0) continue;
 		if (!isOmission(entry) && matches(goal, entry)) return jumpTo(state, entry.position, input);
-		// Somebody who looks for a certain message finds it also where nothing was sent.
+		// A lookup by position or slot also searches ranges that the replica omitted.
 		if (isUnloaded(entry) || (isExact && isOmission(entry))) {
-			// A key that is pressed again must not restart the search, which would never end.
+			// Key repeat must not restart the search, or it would never finish.
 			if (isSearching(state, goal, by)) return withEffects(state);
 			const search = {goal, by, from: last};
 			return withEffects({...state, search: {...search, reached: null}}, {type: 'search', search});
@@ -115,21 +118,21 @@ const isSearching = ({search}: UiState, goal: SearchGoal, by: -1 | 1): boolean =
 	search.by === by &&
 	JSON.stringify(search.goal) === JSON.stringify(goal);
 
-/** That is an answer and no error: the command stays in the line only if it can be corrected there. */
+/** Reports a search without a match. This is not an error, so the command is cleared from the input line. */
 const showNotFound = (state: UiState, search: HistorySearch, input: ScreenInput): UpdateResult =>
 	withEffects(withToast(state, notFoundText(search, input.client.lastPosition), input));
 
-/** Whether the last messages are here, or the chat is empty. */
+/** Whether the newest messages have loaded, or the chat is known to be empty. */
 const isChatKnown = ({entries, lastPosition, connection}: ScreenInput['client']): boolean =>
 	entries.length > 0 || (lastPosition === 0 && connection.state === 'online');
 
-/** Begins a search that was asked for before the chat was here. */
+/** Starts a search that was deferred until the first messages had loaded. */
 export const beginWaitingSearch = (state: UiState, input: ScreenInput): UpdateResult =>
 	state.search?.isWaiting && isChatKnown(input.client)
 		? find({...state, search: null}, input, state.search.goal, state.search.by)
 		: withEffects(state);
 
-/** What a search that has ended found: a position, or null. */
+/** Handles the result of a history search: jumps to `position`, or reports no match if it is null. */
 export function endSearch(state: UiState, position: number | null, input: ScreenInput): UpdateResult {
 	const {search} = state;
 	if (search === null) return withEffects(state);
@@ -159,7 +162,7 @@ function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
 const privateText = (position: number): string =>
 	`#${position} is a private message between others, or from before this log`;
 
-/** Changes the query of the list of commands, or of a search. The chat is searched on every keystroke. */
+/** Edits the query of the command menu or a search. A chat search reruns on every keystroke. */
 export function editQuery(state: UiState, edit: (query: string) => string, input: ScreenInput): UpdateResult {
 	if (state.overlay === null || state.overlay.type === 'dialog') return withEffects(state);
 	const overlay = {...state.overlay, query: edit(state.overlay.query), index: 0};

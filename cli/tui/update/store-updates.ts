@@ -26,12 +26,12 @@ import {withReadElsewhere} from './read-marks.ts';
 import {andThen, maxNotices, withNotice} from './results.ts';
 import {beginWaitingSearch} from './scrolling.ts';
 
-/** Earlier messages are loaded until they fill the screen, or up to this number, with those of other rooms. */
+/** To fill the screen, history is loaded at most this many messages back, counting all rooms. */
 const maxBackfill = 200_000;
-/** Longest time between a command and the events that report it, of all replicas. */
+/** Maximum expected delay between a fault command and the replicas' events that report it. */
 const commandEventWindowMs = 5000;
 
-/** Applies changes of the stores: messages, mentions, events, divergence and the connection. */
+/** Reacts to store changes: new messages, mentions, replica events, divergence and connection state. */
 export function onStoreUpdate(state: UiState, input: ScreenInput): UpdateResult {
 	const effects: Effect[] = [];
 	let next = state;
@@ -76,13 +76,13 @@ export function onStoreUpdate(state: UiState, input: ScreenInput): UpdateResult 
 	return andThen({state: next, effects}, updated => beginWaitingSearch(updated, input));
 }
 
-/** The leader; without one this replica if it is up, or else another one that is. */
+/** Returns the leader's id. Without a leader, returns `id` if that replica is up, or else any that is. */
 function leaderOrOther(id: ReplicaId, {monitor}: ScreenInput): ReplicaId {
 	const up = monitor.replicas.filter(isUp).map(each => each.id);
 	return currentLeader(monitor).id ?? (up.includes(id) ? id : (up[0] ?? id));
 }
 
-/** The first message of others in the shown conversation since the user last pressed a key here. */
+/** Position of the first message from another user in this conversation since the user's last input. */
 function firstSinceActivity(state: UiState, input: ScreenInput, lastPosition: number): number | null {
 	const used = state.lastActivity?.position ?? lastPosition;
 	const first = messagesIn(state, input).find(
@@ -91,7 +91,7 @@ function firstSinceActivity(state: UiState, input: ScreenInput, lastPosition: nu
 	return first?.position ?? null;
 }
 
-/** Compares the messages that are here with the chat logs of all replicas. */
+/** Tracks the longest chat log reported by any replica, so that the chat can show when it is behind. */
 function withLogEnd(state: UiState, {client, monitor, now}: ScreenInput): UiState {
 	const {lastPosition, logEnd} = state;
 	const reported = monitor.replicas.map(replica => replica.status?.messages ?? 0);
@@ -102,15 +102,15 @@ function withLogEnd(state: UiState, {client, monitor, now}: ScreenInput): UiStat
 }
 
 /**
- * When the terminal loses the focus, the visible chat counts as read, and later messages as unread. When it
- * gets the focus back, the unread line stays until the user submits something.
+ * Records a focus change. Losing focus marks the visible chat as read, so later messages are unread; after
+ * focus returns, the unread marker stays until the user submits a line.
  */
 export function onFocusChange(state: UiState, hasFocus: boolean): UiState {
 	const hasRead = !hasFocus && state.anchor === null && showsChat(state.view);
 	return {...state, hasTerminalFocus: hasFocus, firstUnread: hasRead ? null : state.firstUnread};
 }
 
-/** The authors of this many recent messages get colours that differ. */
+/** The authors of this many recent messages get distinct colours. */
 const recentMessages = 100;
 
 function withNickTones(state: UiState, {client}: ScreenInput): UiState {
@@ -122,14 +122,14 @@ function withNickTones(state: UiState, {client}: ScreenInput): UiState {
 const isGone = (state: ReplicaState): state is 'down' | 'silent' | 'unseen' =>
 	['down', 'silent', 'unseen'].includes(state);
 
-/** Adds events for replicas that went down or came back: no replica reports this, the screen observes it. */
+/** Records local events for replicas that went down or came back, which no replica reports itself. */
 function withReplicaStates(state: UiState, {monitor, now}: ScreenInput): UiState {
 	const replicaStates = monitor.replicas.map(each => (each.lastSeenAt === null ? null : stateOf(each)));
 	if (replicaStates.every((replicaState, id) => replicaState === state.replicaStates[id])) return state;
 	const changes = monitor.replicas.flatMap((replica, index): LocalEvent[] => {
 		const [before, after] = [state.replicaStates[index] ?? null, replicaStates[index]!];
 		if (before === null || after === null || before === after) return [];
-		// A replica that restarts is connected to its peers before it is connected to this screen.
+		// A restarting replica reaches its peers before this monitor, so it briefly appears as `unseen`.
 		if (isGone(before) && isGone(after)) return [];
 		const {id, sinceMs} = replica;
 		const at = Math.min(now, sinceMs);
@@ -140,7 +140,7 @@ function withReplicaStates(state: UiState, {monitor, now}: ScreenInput): UiState
 	return {...state, replicaStates, localEvents: [...state.localEvents, ...changes].slice(-maxNotices)};
 }
 
-/** Shows important events of the replicas in an operator's chat. They are sorted by time, as some arrive late. */
+/** Adds notices for important replica events (operators only), sorted by time because some arrive late. */
 function withReplicaEvents(state: UiState, {monitor, info, now}: ScreenInput): UiState {
 	const {events} = monitor;
 	const newest = events.at(-1);
@@ -151,7 +151,7 @@ function withReplicaEvents(state: UiState, {monitor, info, now}: ScreenInput): U
 		if (!isShownInChat(event) || isOwnCommand(state, event)) continue;
 		const {replica, view} = event;
 		const sentence = describeEvent(event, 'slot' in event ? `slot ${event.slot}` : undefined);
-		// A fault belongs to no view.
+		// Injected faults are not tied to a view.
 		const ending = `${'by' in event ? '' : `, view ${viewName(view)}`}: ${sentence}`;
 		const at = Math.min(event.at, now);
 		const earlier = notices.findIndex(
@@ -179,7 +179,7 @@ function withReplicaEvents(state: UiState, {monitor, info, now}: ScreenInput): U
 	return {...state, lastNotifiedEvent: newest, notices: notices.slice(-maxNotices)};
 }
 
-/** True for a fault that was ordered from this screen: its result is shown already. */
+/** Whether an event reports a fault injected from this TUI, whose outcome has already been shown. */
 const isOwnCommand = ({localEvents, nick}: UiState, event: ReplicaEvent): boolean =>
 	'by' in event &&
 	event.by === nick &&
@@ -193,11 +193,11 @@ function withConnection(state: UiState, input: ScreenInput): UiState {
 	const {state: connectionState, isDenied} = client.connection;
 	const description = connectionText(input);
 	const isOffline = connectionState === 'offline';
-	// Each attempt may fail for other reasons, which the status line shows.
+	// The reason can differ between reconnect attempts, so leave it to the status line and notify once.
 	const changing = isOffline && !isDenied ? connectionState : description;
 	const reported = connectionState === 'connecting' ? state.lastConnectionDescription : changing;
 	if (reported === state.lastConnectionDescription) return state;
-	// Until the client is online for the first time, the status line shows the state.
+	// Before the first successful connection, the status line is enough.
 	const isExpected = info.startupStatus !== null || !isOffline;
 	if (state.lastConnectionDescription === '' && connectionState !== 'online' && isExpected) return state;
 	const next = {...state, lastConnectionDescription: reported};

@@ -7,31 +7,33 @@ import {completeInput} from './input.ts';
 import {say, showError, withEffects} from './results.ts';
 import {scrollToEnd} from './scrolling.ts';
 
-/** Enter with an open popup: submits a complete command, otherwise accepts the selected completion. */
+/** Handles Enter in the popup: submits a complete command, or else accepts the selected completion. */
 export function enterPopup(state: UiState, input: ScreenInput): UpdateResult {
 	const parsed = parseInput(state.line.text, idLimitOf(input.monitor));
 	const isMoved = (state.popup?.index ?? 0) > 0;
-	// A slash alone is no choice.
+	// A lone slash must not run whichever command happens to be listed first.
 	const isChosenByText = parsed.type === 'command' || state.line.text.trim() === '/';
 	if (parsed.type === 'text' || (isChosenByText && !isMoved))
 		return submitInput({...state, popup: null}, input);
 	const completed = completeInput(state, input);
 	const command = parseInput(completed.state.line.text, idLimitOf(input.monitor));
-	// With a name the command is chosen, and otherwise with its last argument.
+	// Completing a command's name or its last argument also runs the command.
 	const isChosen = !/\s/.test(state.line.text) || completed.state.popup === null;
 	return command.type === 'command' && isChosen
 		? submitInput({...completed.state, popup: null}, input)
 		: completed;
 }
 
-/** Sends the line as a message, or runs it as a command. If it is refused, it stays in the line to be corrected. */
+/**
+ * Sends the input line as a message or runs it as a command. Rejected input stays in the line for editing.
+ */
 export function submitInput(state: UiState, input: ScreenInput): UpdateResult {
 	const {text} = state.line;
 	const cleared = withLineInHistory(state);
 	const refused: UiState = {...cleared, line: {...state.line, lastEdit: 'refused'}, popup: state.popup};
 	if (text.trim() === '')
 		return state.anchor === null ? withEffects({...state, firstUnread: null}) : scrollToEnd(state);
-	// Readers see no empty rows above or below a message.
+	// Strip leading and trailing blank lines.
 	const parsed = parseInput(text.trimEnd().replace(/^(?:[^\S\n]*\n)+/, ''), idLimitOf(input.monitor));
 	if (parsed.type === 'wrong') return showError(refused, parsed.reason, input);
 	if (parsed.type === 'text' && !input.info.hasChat)
@@ -56,7 +58,7 @@ export function submitInput(state: UiState, input: ScreenInput): UpdateResult {
 	};
 }
 
-/** Runs a command, or shows why it cannot be done now. */
+/** Runs a slash command, or shows why it is unavailable. */
 export function runCommand(
 	state: UiState,
 	name: SlashName,

@@ -13,11 +13,11 @@ import {bindingOf} from './overlay-keys.ts';
 import {andThen, withEffects, withLine, withToast} from './results.ts';
 import {editQuery} from './scrolling.ts';
 
-/** A larger paste needs confirmation. */
+/** A paste that exceeds either of these limits needs confirmation. */
 const maxPasteLines = 5;
 const maxPasteCharacters = 1000;
 
-/** Printable characters that one read of the terminal returned. Where there is no input line, each of them is a key. */
+/** Handles a run of printable characters. In views without an input line, each character is a shortcut. */
 export function onText(state: UiState, text: string, input: ScreenInput): UpdateResult {
 	const {overlay} = state;
 	if (overlay?.type === 'dialog') return onDialogText(state, overlay, text, input);
@@ -54,11 +54,11 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 		onConfirm: {type: 'insert', text: pasted} as const,
 	};
 	const isSmall = lines <= maxPasteLines && pasted.length <= maxPasteCharacters;
-	// A paste closes a dialog, and never confirms it.
+	// A paste dismisses an open dialog; it must never confirm one.
 	return ask({...state, overlay: null}, question, input, isSmall);
 }
 
-/** Letters never confirm. In a question about replicas, a number chooses one of them. */
+/** Handles text typed in a dialog. It never confirms, but in a fault dialog a digit selects a replica. */
 const onDialogText = (state: UiState, overlay: DialogState, text: string, input: ScreenInput): UpdateResult =>
 	chooseReplicas(state, overlay, text, input) ??
 	withEffects({

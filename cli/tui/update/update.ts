@@ -15,7 +15,7 @@ import {endSearch} from './scrolling.ts';
 import {onFocusChange, onStoreUpdate} from './store-updates.ts';
 import {onPaste, onText} from './text.ts';
 
-/** The reducer: returns the new state and the effects to run. Pure. */
+/** The TUI's pure reducer: returns the next state and the effects to run. */
 export function update(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
 	const isActivity = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
 	const used = isActivity ? {...state, lastActivity: {at: input.now, position: state.lastPosition}} : state;
@@ -49,11 +49,11 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			return onMissed(state, event, input);
 		case 'notice': {
 			const next = withNotice(state, event.text, input);
-			// A toast as well if the chat is not visible.
+			// Also show the notice as a toast if the chat is not visible.
 			return withEffects(showsChat(state.view) ? next : withToast(next, event.text, input));
 		}
 		case 'edited': {
-			// Editors add a line break at the end.
+			// Editors usually append a trailing newline.
 			const text = sanitizeInput(event.text).replace(/\n$/, '');
 			return withEffects(withLine(state, withText(state.line, text)));
 		}
@@ -77,7 +77,7 @@ function onKey(before: UiState, key: Key, input: ScreenInput): UpdateResult {
 	const isInterrupt = 'name' in key && key.name === 'ctrl+c';
 	const current: UiState = isInterrupt ? before : {...before, toast: null, quitArmedUntil: 0};
 	const state = refreshDialog(current, input);
-	// What the user has read is not what this key would confirm.
+	// The dialog changed since it was drawn, so ignore the key rather than confirm something unseen.
 	if (buttonOf(state) !== buttonOf(current)) return withEffects(state);
 	return 'text' in key ? onText(state, key.text, input) : onNamedKey(state, key.name, input);
 }
@@ -87,7 +87,7 @@ const buttonOf = ({overlay}: UiState) => (overlay?.type === 'dialog' ? overlay.s
 function onNamedKey(state: UiState, name: string, input: ScreenInput): UpdateResult {
 	const binding = bindingOf(name, keyScopesOf(state));
 	if (binding !== undefined) return binding.run(state, input);
-	// tmux and others report Esc, and a key soon after it, as one key with Alt.
+	// tmux and some terminals report Esc followed quickly by a key as Alt plus that key.
 	if (name.startsWith('alt+')) {
 		const key = name.slice(4).replace('space', ' ');
 		const onRest = graphemesOf(key).length === 1 ? onText : onNamedKey;
@@ -96,7 +96,7 @@ function onNamedKey(state: UiState, name: string, input: ScreenInput): UpdateRes
 		);
 	}
 
-	// Any other key than those of a question selects Cancel again.
+	// In a dialog, any unbound key moves the selection back to Cancel.
 	const {overlay} = state;
 	return withEffects(
 		overlay?.type === 'dialog' ? {...state, overlay: {...overlay, selectedButton: 'cancel'}} : state,
