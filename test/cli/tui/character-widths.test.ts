@@ -16,7 +16,7 @@ import {
 	uiStateOf,
 } from './fixtures.ts';
 
-/** Terminals disagree about the width of most of these. */
+/** Samples of text whose display width differs between terminals. */
 const texts = [
 	'skin 👍🏽👍🏿 hands 🤝🏻 professions 🧑🏿‍🚀👩🏽‍⚕️',
 	'families 👨‍👩‍👧‍👦👩🏽‍❤️‍💋‍👨🏿 pirates 🏴‍☠️ rainbows 🏳️‍🌈',
@@ -36,10 +36,10 @@ const wall = (text: string) => text.repeat(Math.ceil(200 / (text.length + 1)));
 const columns = 120;
 const rows = 36;
 const borderColumns = [0, 65, 66, 119] as const;
-/** Below it is the input line. */
+/** The last row of the panes; the input line is below it. */
 const lastBoxRow = 32;
 
-/** The output for a frame with texts as messages, nicks, host names, errors, events and draft. */
+/** Renders a frame that uses `shown` as messages, nicks, host names, errors, events and the draft. */
 async function draw(shown: readonly string[]): Promise<string> {
 	const terminal = new FakeTerminal(columns, rows);
 	const [first = ''] = shown;
@@ -62,7 +62,7 @@ async function draw(shown: readonly string[]): Promise<string> {
 }
 
 const isBorder = (sign: string | undefined) => /^[│╭╮╰╯]$/.test(sign ?? '');
-/** One for each group of texts that fits into the window. */
+/** The raw terminal output for each group of samples that fits in one window. */
 let outputs: readonly string[];
 beforeAll(async () => {
 	const groups = Array.from({length: Math.ceil(texts.length / 6)}, (_, index) =>
@@ -71,7 +71,7 @@ beforeAll(async () => {
 	outputs = await Promise.all(groups.map(draw));
 });
 
-test.each<WidthTable>(['old', 'current'])('borders stand still with the %s table of widths', async widths => {
+test.each<WidthTable>(['old', 'current'])('borders stay aligned with the %s width table', async widths => {
 	for (const output of outputs) {
 		const terminal = new FakeTerminal(columns, rows, widths);
 		terminal.write(output);
@@ -85,10 +85,10 @@ test.each<WidthTable>(['old', 'current'])('borders stand still with the %s table
 	}
 });
 
-testInTmux('borders stand still in tmux', async () => {
+testInTmux('borders stay aligned in tmux', async () => {
 	const tmux = new Tmux(temporaryDirectory(), 'stty raw -echo; exec sleep 60', {columns, rows});
 	const tty = tmux.run('display-message', '-p', '-t', 'main', '#{pane_tty}').trim();
-	// Deletes the cells between the borders, so that four borders remain if they are in their columns.
+	// Delete the cells between the borders: exactly four borders remain if each is in its column.
 	const deletions = Array.from(
 		{length: lastBoxRow - 1},
 		(_, index) => `\u001b[${index + 2};68H\u001b[52P\u001b[${index + 2};2H\u001b[64P`,

@@ -70,8 +70,8 @@ const cluster = fc.constantFrom(3, 5, 7, 21).chain(count =>
 	}),
 );
 
-describe('for every state of a cluster', () => {
-	test('no frame names a leader that is down, silent or isolated, or hides who you are', () => {
+describe('drawScreen, for any cluster state', () => {
+	test("never names a down, silent or isolated leader, and always shows the user's nick", () => {
 		fc.assert(
 			fc.property(cluster, ({kinds: given, beliefs, selected, connection}) => {
 				const replicas = given.map((kind, id) => replicaOf(id, kind, beliefs[id]!.view, beliefs[id]!.leader));
@@ -110,9 +110,9 @@ describe('for every state of a cluster', () => {
 	});
 });
 
-/** Numbers that a replica can send, the largest included. */
+/** Boundary values for the counters that a replica can send, including the maximum. */
 const count = fc.constantFrom(0, 1, 20, 5000, maxCount - 1, maxCount);
-const liedStatus = fc
+const arbitraryStatus = fc
 	.record({
 		view: fc.oneof(fc.constant(-1), count),
 		leader: fc.constantFrom(null, 0, 1000),
@@ -143,10 +143,10 @@ const liedStatus = fc
 	})
 	.map(change => decodeStatus(statusOf(0, change)));
 
-test('a replica that lies about its numbers does not end the screen', () => {
+test('arbitrary numbers in a replica status do not crash the TUI', () => {
 	fc.assert(
 		fc.property(
-			fc.array(liedStatus, {minLength: 3, maxLength: 3}),
+			fc.array(arbitraryStatus, {minLength: 3, maxLength: 3}),
 			fc.constantFrom(...sizes),
 			count,
 			(statuses, [columns, rows], at) => {

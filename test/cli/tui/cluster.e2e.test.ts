@@ -15,12 +15,12 @@ import {TestDirectory, waitUntil} from '../test-process.ts';
 
 const escapeByte = '\u001b';
 const withoutControls = /^(?:[\r\n]|\P{Cc})*$/u;
-/** The applied slot of each replica in the table. */
+/** Extracts each replica's applied slot from the replica table. */
 const appliedSlots = (text: string) =>
 	[...text.matchAll(/r\d +● up +\d+ +r\d +(\d+) /g)].map(([, slot]) => slot);
 const hashes = (text: string) => [...text.matchAll(/ r\d +\d+ +([0-9a-f]{8}) /g)].map(([, hash]) => hash);
 
-describe('full screen on a running cluster', () => {
+describe('TUI on a running cluster', () => {
 	let directory: TestDirectory;
 	let cluster: ClusterConfig;
 	let replicas: Supervisor;
@@ -47,8 +47,8 @@ describe('full screen on a running cluster', () => {
 	const lines = (id: number) => parseLog({replica: id, bytes: readFileSync(logPath(id))}).messages;
 	const lastMessage = () => lines(0).at(-1)?.text;
 
-	test('shows the search for replicas at first, and no alarm', async () => {
-		// Nothing is answered before the search was shown.
+	test('shows that it is looking for the replicas at startup, without a false alarm', async () => {
+		// Block all replies until the TUI has shown that it is looking for the replicas.
 		const proxies = closeAfterTest(new TcpProxies());
 		await proxies.open(cluster.replicas);
 		const links = cluster.replicas.map(({id}) => [id, (id + 1) % 3] as const);
@@ -56,12 +56,12 @@ describe('full screen on a running cluster', () => {
 		const delayed = cluster.replicas.map(each => ({...each, port: proxies.port(each.id, (each.id + 1) % 3)}));
 		const path = join(directory.path, 'delayed.json');
 		writeFileSync(path, JSON.stringify({f: cluster.f, replicas: delayed}));
-		// With --read-only it starts no replicas, however long the search takes.
+		// With --read-only the TUI never starts replicas, however long the probe takes.
 		const screen = open(['--config', path, '--read-only'], {columns: 80, rows: 24});
 		await screen.waitUntil(/looking for the replicas/);
 		proxies.cut([]);
 		await screen.waitUntil(/identical up to/);
-		// This covers all frames since the start, with their colours.
+		// The raw output covers every frame since startup, including colours.
 		expect(screen.rawOutput).not.toMatch(/NO QUORUM|\bdown\b|starting/);
 		expect(screen.rawOutput).not.toMatch(/\u001b\[(?:\d+;)*31m/);
 	});
@@ -95,7 +95,7 @@ describe('full screen on a running cluster', () => {
 		});
 		const [last] = appliedSlots(wide.text);
 		await small.waitUntil(new RegExp(`identical up to (slot )?${last} `));
-		// Check the files themselves.
+		// Compare the log files too, not only the hashes on screen.
 		expect(new Set([0, 1, 2].map(id => readFileSync(logPath(id), 'utf8'))).size).toBe(1);
 		for (const screen of [wide, small]) expect(screen.scrollback).toBe(0);
 
@@ -130,7 +130,7 @@ describe('full screen on a running cluster', () => {
 		screen.write('\r');
 		await waitUntil(() => lastMessage() === 'first\nsecond\nthird', 'what was typed');
 		await screen.waitUntil(/alice ✓ first.*#\d+[\s│]+┊ second[\s│]+┊ third /);
-		// Three lines are pasted at once. Thirty need a confirmation, and Enter cancels it.
+		// A three-line paste is inserted directly. Thirty lines need confirmation, and Enter alone cancels.
 		screen.write(`${escapeByte}[200~a\r\nb\rc${escapeByte}[201~`);
 		await screen.waitUntil(/alice> a[\s│]+b[\s│]+c/);
 		screen.write('\r');
@@ -194,7 +194,7 @@ describe('full screen on a running cluster', () => {
 		expect(screen.rawOutput).toMatch(withoutControls);
 	}, 30_000);
 
-	test('changes the replica on request and after a crash, and sends queued messages later', async () => {
+	test('switches replicas on request and after a crash, and sends queued messages later', async () => {
 		const screen = open(['--nick', 'alice']);
 		const [, first] = /online via r(\d)/.exec(await screen.waitUntil(/online via r\d/))!;
 		const next = first === '2' ? 1 : 2;
@@ -216,13 +216,13 @@ describe('full screen on a running cluster', () => {
 		expect(screen.text.match(/is anybody there\?/g)).toHaveLength(1);
 	}, 60_000);
 
-	test('scrolls with the wheel only after it is enabled, and runs entries of the list of commands', async () => {
+	test('scrolls with the wheel only once it is enabled, and runs commands from the menu', async () => {
 		const screen = open(['--nick', 'alice'], {columns: 80, rows: 24});
 		const client = new Client({cluster});
 		const session = client.session('writer');
 		await Promise.all(Array.from({length: 40}, (_, index) => session.submit(`line ${index}`)));
 		client.close();
-		// The replica of the screen may get the last line after the writer has its acknowledgement.
+		// The TUI's replica may apply the last message after the writer has been acknowledged.
 		await screen.waitUntil(text => text.includes(' line 39') && text.match(/ line \d/g)!.length > 5);
 		expect(screen.isMouseTracked).toBe(false);
 		// Wheel and focus reports have no effect yet.
@@ -233,7 +233,7 @@ describe('full screen on a running cluster', () => {
 		await screen.type('\u0015/set mouse on\r');
 		await screen.waitUntil(() => screen.isMouseTracked);
 		screen.write(`${escapeByte}[<64;10;5M${escapeByte}[<64;10;5M`);
-		// Those of earlier screens of this user may be unread.
+		// Messages may count as unread, because earlier tests ran the TUI as the same user.
 		await screen.waitUntil(/↓ 6 more(, 6 new)? /);
 		screen.write(
 			`${escapeByte}[<65;10;5M${escapeByte}[<65;10;5M${escapeByte}[<0;10;5M${escapeByte}[<0;10;5m`,
@@ -253,7 +253,7 @@ describe('full screen on a running cluster', () => {
 		await screen.waitUntil(/any key: back to the chat/);
 	}, 30_000);
 
-	test('keeps the order of messages at a hole that is not that of its own skip', async () => {
+	test('keeps messages in order behind a hole that its own /skip did not create', async () => {
 		const screen = open(['--nick', 'alice'], {columns: 80, rows: 24});
 		await screen.waitUntil(/leader r\d +up 3\/3/);
 		await screen.type('before the skip\r');
@@ -295,7 +295,7 @@ describe('full screen on a running cluster', () => {
 			await screen.type(key);
 			await screen.waitUntil(/read-only/);
 			expect(screen.text).not.toMatch(/Kill replica|Restart replica|its next free slot|Lose \d|Isolate/);
-			// Any other key removes the refusal, so that the next one is new.
+			// Dismiss the error with another key, so that the next iteration cannot match a stale one.
 			screen.write('j');
 			await screen.waitUntil(/Esc chat/);
 		}
@@ -303,7 +303,7 @@ describe('full screen on a running cluster', () => {
 		expect(screen.text).toMatch(/up 3\/3/);
 	}, 30_000);
 
-	test('prints lines without escape sequences, and none for a load, with --plain', async () => {
+	test('--plain prints no escape sequences and no load messages', async () => {
 		const screen = open(['--plain', '--nick', 'alice']);
 		// The terminal buffers input until the program reads it.
 		screen.write('hello from a screen reader\r');
@@ -336,7 +336,7 @@ describe('full screen on a running cluster', () => {
 		};
 		for (const [line, answer] of Object.entries(answers)) {
 			screen.write(`${line}\r`);
-			// The others hear of a change a moment later.
+			// Presence changes propagate with a short delay, so repeat /who and /list until they show up.
 			await screen.waitUntil(text => {
 				const isAnswered = answer.test(text);
 				if (!isAnswered && /^\/(who|list)$/i.test(line)) screen.write(`${line}\r`);
@@ -348,13 +348,13 @@ describe('full screen on a running cluster', () => {
 		expect(await screen.waitForExit()).toBe(0);
 		expect(screen.rawOutput).not.toContain(escapeByte);
 		expect(screen.rawOutput).toMatch(withoutControls);
-		// What was private may have come while nobody was here.
+		// A new session replays private messages, which may have arrived while the user was offline.
 		const next = open(['--plain', '--nick', 'alice']);
 		await next.waitUntil(/#\d+ @alice alice: also to myself\n[\s\S]*you are alice, in #main/);
 		expect(next.text).not.toMatch(/in ops|load/);
 	}, 20_000);
 
-	test('shows --batch as a screen, and prints the summary after it ends or is interrupted', async () => {
+	test('shows --batch in the TUI, and prints the summary when it ends or is interrupted', async () => {
 		const short = open(['--batch', '200', '--clients', '4']);
 		expect(await short.waitForExit()).toBe(0);
 		expect(short.text).toMatch(/200 of 200 messages acknowledged by 4 clients/);

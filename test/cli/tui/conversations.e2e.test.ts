@@ -11,7 +11,7 @@ testInTmux(
 		const directory = await TestDirectory.create(1);
 		const program = `'${process.execPath}' '${resolve('cli/bin.js')}'`;
 		const alice = new Tmux(directory.path, `${program} --nick alice`, {columns: 80, rows: 24});
-		// Another person, not only another nick.
+		// A separate data directory gives bob his own identity, not just a different nick.
 		const openBob = async () => {
 			const environment = {XDG_DATA_HOME: join(directory.path, 'bob')};
 			const bob = new TestTerminal(['--nick', 'bob'], {cwd: directory.path, environment});
@@ -24,7 +24,7 @@ testInTmux(
 		await first.waitUntil(/\[#ops\]/);
 		await first.type('in ops\r');
 		await first.waitUntil(/in ops +decided #1/);
-		// Alt+Up. Byte by byte it could be taken for Esc.
+		// Write Alt+Up in one piece; sent byte by byte, it could be read as Esc.
 		first.write('\u001b[1;3A');
 		await first.type('in main\r');
 		await first.waitUntil(/in main +decided #2/);
@@ -52,7 +52,7 @@ testInTmux(
 		await second.waitUntil(/unread[\s\S]*are you there\?/);
 		await second.type('I am\r');
 		await alice.waitUntil(/bob @? *I am/);
-		// Also without an orderly end.
+		// Drafts are saved periodically, so they survive an unclean exit.
 		const saved = join(directory.path, 'paxos-chat', 'rooms');
 		const hasDraft = (name: string) =>
 			name.endsWith('.json') && readFileSync(join(saved, name), 'utf8').includes('not sent yet');

@@ -60,7 +60,7 @@ describe('conversations', () => {
 		expect(press(back, 'alt+up', input).state.line.text).toBe('for ops');
 	});
 
-	test('count what is unread elsewhere, and mark mentions and private messages', () => {
+	test('count unread messages in the background, and flag mentions and private messages', () => {
 		const messages = [main(1), ops(2), ops(3), main(4)];
 		const {state, effects} = receive(alice, messages);
 		expect(effects).toEqual([]);
@@ -76,7 +76,7 @@ describe('conversations', () => {
 		expect(press(shown, 'ctrl+o', input).state.conversation).toBe('@bob');
 	});
 
-	test('that are unread can be seen in every view', () => {
+	test('show the unread hint in every view', () => {
 		for (const view of ['', 'shift+tab', 'shift+tab shift+tab']) {
 			const {state} = receive(press(alice, view, inputOf([])).state, [main(1), from('bob', 2)]);
 			expect([view, rowsOf(state).at(-1)]).toEqual([view, expect.stringMatching(/^ Ctrl\+O unread /)]);
@@ -84,7 +84,7 @@ describe('conversations', () => {
 		}
 	});
 
-	test('that is hidden by another view says so when it is unread', () => {
+	test('show the unread hint for the current conversation while another view hides it', () => {
 		const read = {...alice, lastPosition: 1, firstUnread: 1};
 		const monitor = press(read, 'shift+tab', inputOf([main(1)])).state;
 		expect(rowsOf(monitor).at(-1)).not.toContain('unread');
@@ -96,39 +96,39 @@ describe('conversations', () => {
 		});
 	});
 
-	test('are muted one by one', () => {
+	test('can be muted individually', () => {
 		const input = inputOf([main(1)]);
 		const muted = press(alice, "alt+down '/set bell off' enter alt+up", input).state;
 		const ring = (state: UiState, message: ChatMessage) => receive(state, [main(1), message]).effects;
 		expect(ring(muted, ops(2, 'alice!'))).toEqual([]);
 		expect(ring(muted, main(2, 'alice!'))).toHaveLength(1);
 		expect(ring(muted, from('bob', 2))).toHaveLength(1);
-		// Rooms that are not open do not ring.
+		// Mentions in rooms that the user has not joined do not ring the bell.
 		expect(ring({...alice, conversations: open()}, ops(2, 'alice!'))).toEqual([]);
 	});
 
-	test('cannot be filled by somebody with many names', () => {
+	test('are capped, so that a user with many nicks cannot flood the list', () => {
 		const flood = Array.from({length: 300}, (_, index) => from(`x${index}`, index + 2));
 		const {conversations} = receive(alice, [main(1), ...flood]).state;
 		expect(conversations).toHaveLength(100);
 		expect(conversations.map(({name}) => name)).toEqual(expect.arrayContaining(['#main', '#ops', '@x299']));
 	});
 
-	test('are read where the user has written with another program', () => {
+	test('are marked read when the user posts from another client', () => {
 		const messages = [main(1), ops(2), from('bob', 3)];
 		const own = {nick: 'alice', position: 4};
 		const {state} = receive(alice, [...messages, {...ops(4), ...own}]);
 		expect(listOf(state)).toBe('[#main]  #ops  @bob 1!');
 	});
 
-	test('show no mention where the user has written the own name with another program', () => {
+	test("do not treat the user's own message from another client as a mention", () => {
 		const own = {...main(2, 'alice is back'), nick: 'alice'};
 		const input = inputOf([main(1), own]);
 		expect(rowsOf(alice, input).join('\n')).toContain(' alice   alice is back');
 		expect(press(alice, "'/mention' enter", input).state.foundPosition).toBeNull();
 	});
 
-	test('are read where the user has read them on another device', () => {
+	test('are marked read when the user reads them on another device', () => {
 		const messages = [main(1), ops(2), ops(3, 'alice: look'), ops(4), main(5)];
 		const {state} = receive(alice, messages);
 		expect(readMarksOf(state, inputOf(messages))).toEqual([['#main', 5]]);
@@ -148,21 +148,21 @@ describe('conversations', () => {
 		expect(listOf(receive(all, [...messages, ops(6)]).state)).toBe('[#main]  #ops 1');
 	});
 
-	test('are not read on a screen that nobody has used since they came', () => {
+	test('are not marked read if there has been no input since the messages arrived', () => {
 		const messages = [main(1), main(2)];
 		const used = press(receive(alice, messages).state, 'left', inputOf(messages)).state;
 		const more = [...messages, main(3), main(4)];
 		const {state} = receive(used, more);
 		expect([readMarksOf(state, inputOf(more)), state.firstUnread]).toEqual([[['#main', 2]], null]);
 		expect(readMarksOf(press(state, 'left', inputOf(more)).state, inputOf(more))).toEqual([['#main', 4]]);
-		// The unread line shows later where the user has stopped.
+		// Once the user has gone idle, the unread marker appears where they stopped reading.
 		const later = {...inputOf([...more, main(5, 'alice?')]), now: noon + 6 * 60_000};
 		const unattended = applyEvents({...state, hasTerminalFocus: true}, [news], later);
 		expect(unattended.state.firstUnread).toBe(3);
 		expect(unattended.effects).toMatchObject([{type: 'bell', mention: {position: 5}}]);
 	});
 
-	test('tell how much is unread above the end, and which key leads there', () => {
+	test('show the number of unread messages above the viewport, and the key that jumps there', () => {
 		const messages = Array.from({length: 60}, (_, index) => main(index + 1));
 		const input = inputOf(messages);
 		const state = {...alice, lastPosition: 60, firstUnread: 11};
@@ -170,7 +170,7 @@ describe('conversations', () => {
 		expect(rowsOf({...state, firstUnread: 59}, input).join('\n')).not.toContain('new above');
 	});
 
-	test('hide private messages of other nicks of this person', () => {
+	test('hide private messages addressed to other nicks of the same identity', () => {
 		const messages = [main(1), from('bob', 2, 'carol'), from('carol', 3, 'dave')];
 		const {state, effects} = receive(alice, messages);
 		expect([listOf(state), effects]).toEqual(['[#main]  #ops', []]);
@@ -178,7 +178,7 @@ describe('conversations', () => {
 		expect(jump.toast?.text).toBe('#2 is a private message between others, or from before this log');
 	});
 
-	test('show what happened above the messages that followed', () => {
+	test('show a notice above the messages that arrived after it', () => {
 		const inOps = press(receive(alice, [main(1), main(2)]).state, 'alt+down', inputOf([])).state;
 		const notice = {type: 'notice', text: safeLine('r1 leads')} as const;
 		const happened = applyEvents(inOps, [notice], inputOf([main(1), main(2)])).state;
@@ -187,7 +187,7 @@ describe('conversations', () => {
 		expect(rowsOf(press(happened, 'alt+up', inputOf([])).state).join()).not.toContain('r1 leads');
 	});
 
-	test('show own messages where they were written, also those that failed', () => {
+	test('show pending and failed messages in the conversation they were sent to', () => {
 		const target = {room: '#ops'};
 		const pending = [pendingOf({text: 'to ops', target, state: 'failed', reason: 'no'})];
 		const input = inputOf([main(1)], {pending});
@@ -206,7 +206,7 @@ describe('conversations', () => {
 		});
 	});
 
-	test('are searched one by one, and a number leads into the right one', () => {
+	test("are searched individually, and /goto switches to the message's conversation", () => {
 		const messages = [ops(1, 'needle 1'), main(2, 'needle 2'), ops(3, 'needle 3'), main(4)];
 		const input = inputOf(messages);
 		const found = press(alice, "'/search needle' enter", input).state;
@@ -219,7 +219,7 @@ describe('conversations', () => {
 		);
 	});
 
-	test('are listed beside a wide chat, above the people in the one that is shown', () => {
+	test('are listed beside a wide chat, above the people in the current one', () => {
 		const people = [
 			{nick: 'alice', rooms: ['#main'], away: null},
 			{nick: 'bob', rooms: ['#main', '#ops'], away: 'lunch'},
@@ -230,7 +230,7 @@ describe('conversations', () => {
 		expect(paneText('people', state, input).trimEnd()).toBe('  bob (away)');
 	});
 
-	test('are listed on narrow screens as far as they fit, the unread ones first', () => {
+	test('are listed in the title of a narrow window as far as they fit, unread ones first', () => {
 		const conversations = open('#engineering', '#operations', '#random').map(each =>
 			each.name === '#random' ? {...each, unreadCount: 12} : each,
 		);
@@ -240,7 +240,7 @@ describe('conversations', () => {
 	});
 });
 
-describe('commands for rooms', () => {
+describe('room commands', () => {
 	const rooms = [{name: '#ops', topic: 'release on Friday', topicBy: 'bob', topicAt: noon}];
 	const people = [
 		{nick: 'alice', rooms: ['#main'], away: null},
@@ -269,7 +269,7 @@ describe('commands for rooms', () => {
 		);
 	});
 
-	test('/msg writes to one person, and says who can read it', () => {
+	test('/msg sends a private message, and explains who can read it', () => {
 		const {state, effects} = enter('/msg Bob hello you');
 		expect(state.conversation).toBe('@bob');
 		expect(effects).toContainEqual(saying('hello you', {room: '@bob'}));
@@ -296,7 +296,7 @@ describe('commands for rooms', () => {
 		expect(rowsOf(joined, withTopic).join()).toContain(' --   bob set the topic: all green');
 	});
 
-	test('a removed text says who has removed it, if that is known', () => {
+	test('a redacted message shows who redacted it, if known', () => {
 		const input = inputOf([{...main(1), nick: 'bob', text: ''}]);
 		const {client} = input;
 		const rows = (redacted: ReadonlyMap<number, string>) =>
@@ -305,7 +305,7 @@ describe('commands for rooms', () => {
 		expect(rows(new Map())).toContain('an administrator removed a message of bob');
 	});
 
-	test('/list and /who say who is where', () => {
+	test('/list and /who show who is in which room', () => {
 		expect(lastNotices(enter('/list'))).toEqual(['#main: alice, bob', '#ops: bob - release on Friday']);
 		expect(lastNotices(enter('/who', enter('/join ops').state))).toEqual(['1 person is in #ops: bob']);
 		expect(lastNotices(enter('/who', enter('/msg zoe').state))).toEqual(['zoe is not here']);
@@ -316,7 +316,7 @@ describe('after a restart', () => {
 	const before = {conversations: open('#ops'), countedPosition: 10};
 	const started = initialUiState({...alice, ...before});
 
-	/** The screen after its first messages, and after it has read what it asked for. */
+	/** Returns the state after startup, once the missed messages have been read and counted. */
 	function restart(state: UiState, all: readonly ChatMessage[]): UiState {
 		const first = applyEvents(state, [news], inputOf(all));
 		const [effect] = first.effects;
@@ -326,24 +326,24 @@ describe('after a restart', () => {
 		return applyEvents(first.state, [missed], inputOf(all)).state;
 	}
 
-	test('what came meanwhile is unread, and counted once', () => {
+	test('missed messages are unread, and counted once', () => {
 		const all = [ops(9), ops(11, 'alice?'), main(12), from('bob', 13)];
 		const state = restart(started, all);
 		expect(listOf(state)).toBe('[#main]  #ops 1!  @bob 1!');
 		expect([state.countedPosition, state.firstUnread]).toEqual([null, 12]);
-		// At the first start, #main is history.
+		// On the first start, existing messages in #main do not count as unread.
 		const first = restart(uiStateOf({view: 'chat'}), all);
 		expect([listOf(first), first.firstUnread]).toEqual(['[#main]  @bob 1!', null]);
 	});
 
-	test('what another device has read in #main is not unread', () => {
+	test('messages in #main that were read on another device are not unread', () => {
 		const all = [main(9), main(11), main(12), main(13)];
 		const input = inputOf(all, {readMarks: [['#main', 12]]});
 		const missed = {type: 'missed', messages: all.slice(1), position: 13, isLast: true} as const;
 		expect(applyEvents(started, [news, missed], input).state.firstUnread).toBe(13);
 	});
 
-	test('the history arrives in several pages, and rings no bell', () => {
+	test('missed messages arrive in pages, and do not ring the bell', () => {
 		const page = inputOf([ops(9), ops(11)], {lastPosition: 12});
 		const {state, effects} = applyEvents(started, [news], page);
 		expect(effects).toEqual([{type: 'readMissed', after: 10, through: 12}]);
@@ -353,13 +353,13 @@ describe('after a restart', () => {
 		const half = {type: 'missed', messages: [main(10), ops(11)], position: 11, isLast: false} as const;
 		const counted = applyEvents(rest.state, [half], page).state;
 		expect([listOf(counted), counted.countedPosition]).toEqual(['[#main]  #ops 1', 11]);
-		// The history of #main stays history after a quick change to another room.
+		// Old messages in #main stay read even if the user switches rooms while they are being counted.
 		const inOps = press(rest.state, 'alt+down', page).state;
 		expect(listOf(applyEvents(inOps, [half], page).state)).toBe('#main  [#ops]');
 		expect(receive(rest.state, [from('bob', 12), from('bob', 13)]).effects).toHaveLength(1);
 	});
 
-	test('the chat may be another one', () => {
+	test('saved unread counts are discarded if a different chat runs at the address', () => {
 		const conversations = before.conversations.map(each => ({...each, unreadCount: 7}));
 		const state = restart(initialUiState({...alice, ...before, conversations}), [main(1), ops(2)]);
 		expect(listOf(state)).toBe('[#main]  #ops 1');
@@ -371,7 +371,7 @@ describe('after a restart', () => {
 		expect([isMuted, conversation]).toEqual([true, '#main']);
 	});
 
-	test('the file has the rooms again, unless it is damaged', async () => {
+	test('ConversationFile restores the rooms, unless the file is corrupt', async () => {
 		const directory = temporaryDirectory();
 		const cluster = clusterAt(1);
 		const fileOf = (nick: string) => new ConversationFile(cluster, nick, {XDG_STATE_HOME: directory});

@@ -41,7 +41,7 @@ describe('drawDemo', () => {
 		expect(text).toContain('Space holds  → goes on (9 s)  q ends');
 	});
 
-	test('fits every size, also with more replicas or a long text', () => {
+	test('fits every window size, even with more replicas or a long caption', () => {
 		const paragraphs = [paragraph('FIGURES', 'kills 7, '.repeat(200))];
 		for (const [columns, rows] of [
 			[200, 60],
@@ -70,15 +70,15 @@ describe('DemoScreen', () => {
 		const input = new TerminalInput(new FakeTerminal(80, 24).streams.stdin);
 		const screen = new DemoScreen({input, theme: 'dark', isAscii: false, signal: quit.signal, onQuit});
 		const press = (text: string) => screen.dispatch({type: 'key', key: {text}});
-		const goOn = () => screen.dispatch({type: 'key', key: {name: 'right'}});
+		const advance = () => screen.dispatch({type: 'key', key: {name: 'right'}});
 		let shown = 0;
 		const present = () => void screen.present(content.paragraphs).then(() => shown++);
-		return {present, press, goOn, shownCount: () => shown};
+		return {present, press, advance, shownCount: () => shown};
 	};
-	/** Longer than any text is shown. */
+	/** Advances the clock by more than any caption stays on screen. */
 	const wait = () => jest.advanceTimersByTimeAsync(60_000);
 
-	test('goes on when the text can have been read', async () => {
+	test('advances once the reading time has passed', async () => {
 		const {present, shownCount} = open();
 		present();
 		await jest.advanceTimersByTimeAsync(3000);
@@ -87,25 +87,25 @@ describe('DemoScreen', () => {
 		expect(shownCount()).toBe(1);
 	});
 
-	test('goes on at once with →, and is held by the space bar, also while a step runs', async () => {
-		const {present, press, goOn, shownCount} = open();
+	test('advances immediately on →, and pauses on Space even while a step is running', async () => {
+		const {present, press, advance, shownCount} = open();
 		present();
-		goOn();
+		advance();
 		await jest.advanceTimersByTimeAsync(0);
 		expect(shownCount()).toBe(1);
 		press(' ');
 		present();
 		await wait();
 		expect(shownCount()).toBe(1);
-		// The first → releases the old text, the second one the new.
-		goOn();
+		// The first → dismisses the paused caption, and the second dismisses the new one.
+		advance();
 		await jest.advanceTimersByTimeAsync(0);
-		goOn();
+		advance();
 		await jest.advanceTimersByTimeAsync(0);
 		expect(shownCount()).toBe(2);
 	});
 
-	test('waits for nothing any more after q', async () => {
+	test('skips all pauses after q', async () => {
 		const {present, press, shownCount} = open();
 		present();
 		press('q');

@@ -4,10 +4,10 @@ import {TestDirectory} from '../test-process.ts';
 
 const bytes = {Esc: '\u001b', '→': '\u001b[C', Enter: '\r', 'Shift+Tab': '\u001b[Z'} as const;
 
-/** Somebody who shows the cluster to an audience: presses a key, and waits until the screen has answered. */
+/** Plays a person giving a live demo: presses a key, then waits for the TUI to respond. */
 class Presenter {
 	readonly screen: TestTerminal;
-	/** Without the texts of messages. */
+	/** Number of keys pressed, not counting the text of chat messages. */
 	keystrokes = 0;
 
 	constructor(directory: TestDirectory) {
@@ -25,18 +25,18 @@ class Presenter {
 		await this.press('Enter', expected);
 	}
 
-	/** Presses the button that confirms. */
+	/** Selects and presses the dialog's confirm button. */
 	async confirm(done: RegExp): Promise<string> {
 		await this.press('→', /\[ Cancel \] +▸\[/);
 		return this.press('Enter', done);
 	}
 }
 
-describe('the cases of the assignment, by keys at 80x24', () => {
+describe('the cases of the assignment, driven by keyboard at 80x24', () => {
 	const open = async (f: number) => {
 		const presenter = new Presenter(await TestDirectory.create(f));
 		await presenter.screen.waitUntil(new RegExp(`leader r0 +up ${2 * f + 1}/`));
-		// The list of commands says as long as faults cannot be injected yet.
+		// Wait until the command menu no longer marks fault commands as unavailable.
 		presenter.screen.write('\u0007kill');
 		await presenter.screen.waitUntil(/\/kill \[replicas\] +kill replicas/);
 		presenter.screen.write('\u001b');
@@ -86,7 +86,7 @@ describe('the cases of the assignment, by keys at 80x24', () => {
 		await ann.press('Shift+Tab', /▸ r0 +● up .* leader /);
 		await ann.press('K', /Kill replica r0\?/);
 		await ann.confirm(/leader r1/);
-		// The messages are right behind the no-op.
+		// The two messages occupy the slots directly after the no-op.
 		await ann.press('Shift+Tab', new RegExp(` r1 .*∅ +■ +■[\\s\\S]*no-ops slot ${slot}`));
 		expect(ann.keystrokes).toBeLessThanOrEqual(15);
 	}, 60_000);

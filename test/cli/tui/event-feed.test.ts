@@ -26,7 +26,7 @@ describe('eventsOf', () => {
 			slot: 5,
 			text: 'everything waits for this slot: slot 6 is decided and this one is not',
 		});
-		// A different slot, view, text or time makes another event, and so does the same replica.
+		// Reports stay separate if slot, view, text or time differ, or if they come from the same replica.
 		expect(eventsFrom([eventOf(0), eventOf(1, {slot: 6})])).toHaveLength(2);
 		expect(eventsFrom([eventOf(0), eventOf(1, {view: 2})])).toHaveLength(2);
 		expect(eventsFrom([eventOf(0), eventOf(1, {highestDecidedSlot: 7})])).toHaveLength(2);
@@ -34,7 +34,7 @@ describe('eventsOf', () => {
 		expect(eventsFrom([eventOf(0), eventOf(0, {at: noon + 100})])).toHaveLength(2);
 	});
 
-	test('does not name a replica in a line from before its start', () => {
+	test("does not merge a replica's event into an entry from before its start", () => {
 		const start = (replica: number): ReplicaEvent => ({
 			type: 'started',
 			view: 0,
@@ -47,7 +47,7 @@ describe('eventsOf', () => {
 		expect(replicasOf(start(0), eventOf(0), start(1), eventOf(1)).map(String)).toEqual(['0,1', '0,1']);
 	});
 
-	test('shows only the last count of promises of an election', () => {
+	test('shows only the latest promise count of an election', () => {
 		const gains = [1, 2, 3].map(
 			(promises): ReplicaEvent => ({
 				type: 'promiseReceived',
@@ -61,7 +61,7 @@ describe('eventsOf', () => {
 		expect(eventsFrom(gains).map(({text}) => text)).toEqual(['has 3 of 3 promises needed']);
 	});
 
-	test('orders events by time, together with the fault commands of the operator', () => {
+	test("orders replica events and the operator's fault commands by time", () => {
 		const late = eventOf(1, {at: noon + 900, slot: 9});
 		const early = eventOf(0, {at: noon + 100, slot: 1});
 		const command = {at: noon + 500, replica: null, kind: 'command', text: 'kill r0'} as const;

@@ -52,7 +52,7 @@ const stateAfter = (uiState: UiState, script: string) => press(uiState, script, 
 const load = startedLoad({messages: 9, clients: 2, startedAt: noon});
 const searching = {type: 'search', scope: 'history', query: 'o', index: 0, previousAnchor: null} as const;
 
-/** The state in which the keys of each place are pressed. */
+/** The UI state in which the keys of each scope are tested. */
 const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 	anywhere: fullState,
 	line: fullState,
@@ -66,7 +66,7 @@ const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 	menu: {...fullState, overlay: {type: 'menu', query: 'r', index: 5}},
 	search: {...fullState, overlay: searching},
 };
-/** Keys that need another state to have an effect. */
+/** Overrides for keys that have an effect only in a more specific state. */
 const exceptions: Readonly<Record<string, UiState>> = {
 	'dialog left': stateAfter({...fullState, view: 'monitor'}, 'K right'),
 	'line tab': stateAfter(uiStateOf(), "'/kil' escape"),
@@ -82,14 +82,14 @@ test.each(bindings.map(binding => [binding.scope, binding.keys[0]!, binding.desc
 		for (const name of keys) {
 			const event: UiEvent = {type: 'key', key: name.length === 1 ? {text: name} : {name}};
 			const {state: after, effects} = applyEvents(uiState, [event], input);
-			// A toast alone does not count, because refusals show one.
+			// A toast alone does not count as an effect, because a rejected action also shows one.
 			const isChanged = JSON.stringify({...after, toast: null}) !== JSON.stringify({...uiState, toast: null});
 			expect([name, isChanged || effects.length > 0]).toEqual([name, true]);
 		}
 	},
 );
 
-test('gives every slash command an effect', () => {
+test('every slash command has an effect', () => {
 	const pending = [pendingOf({sequence: 1, state: 'failed', completedAt: noon})];
 	const inputWithFailedMessage = {...input, client: {...input.client, pending}};
 	for (const name of slashNames) {

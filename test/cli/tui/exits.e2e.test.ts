@@ -11,8 +11,8 @@ beforeAll(async () => {
 });
 
 /**
- * Preloaded into the program. Ends it in the way `EXIT_KIND`, as soon as a file of that name exists: by an
- * exception in various places, by an exit or by a signal.
+ * A script preloaded into the program. As soon as a file named `EXIT_KIND` exists, it ends the process in
+ * that way: an exception in one of several places, `process.exit`, or a signal.
  */
 const trap = `
 	import {existsSync} from 'node:fs';

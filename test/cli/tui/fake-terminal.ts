@@ -4,10 +4,10 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import graphemes from '@xterm/addon-unicode-graphemes';
 import xterm from '@xterm/headless';
 
-/** Tables of character widths: that of an old xterm, and that of current terminals, which count clusters. */
+/** A character width table: that of an old xterm, or the grapheme-aware one of current terminals. */
 export type WidthTable = 'old' | 'current';
 
-/** A terminal emulator in this process, for Ink to draw on. */
+/** An in-process terminal emulator for Ink to draw on. */
 export class FakeTerminal extends EventEmitter {
 	readonly isTTY = true;
 	readonly writable = true;
@@ -28,7 +28,7 @@ export class FakeTerminal extends EventEmitter {
 		if (widths === 'current') this.#terminal.loadAddon(new graphemes.UnicodeGraphemesAddon());
 	}
 
-	/** The two streams of the terminal, as in `process`. */
+	/** The terminal's stdin and stdout. */
 	get streams(): {readonly stdin: NodeJS.ReadStream; readonly stdout: NodeJS.WriteStream} {
 		return {
 			stdin: this.keys as unknown as NodeJS.ReadStream,
@@ -53,7 +53,7 @@ export class FakeTerminal extends EventEmitter {
 		);
 	}
 
-	/** The characters of a cell. The second cell of a wide character is empty. */
+	/** Returns the characters in a cell. The second cell of a wide character is empty. */
 	cell(x: number, y: number): string {
 		const {active} = this.#terminal.buffer;
 		return (
@@ -85,7 +85,7 @@ export class FakeTerminal extends EventEmitter {
 		this.emit('resize');
 	}
 
-	/** Waits until the screen matches. Fails with its text after `timeoutMs`. */
+	/** Waits until the screen satisfies `isTrue`. Throws with the screen's text after `timeoutMs`. */
 	async waitFor(isTrue: (text: string) => boolean, timeoutMs = 4000): Promise<string> {
 		const end = performance.now() + timeoutMs;
 		for (;;) {

@@ -99,14 +99,14 @@ export const downReplica = (id: ReplicaId): MonitoredReplica =>
 export const reporting = (id: ReplicaId, change: Partial<Status>): MonitoredReplica =>
 	monitoredReplicaOf(id, {status: statusOf(id, change)});
 
-/** Three replicas that report the same. */
+/** Returns three replicas that all report the same status. */
 export const allReporting = (change: Partial<Status>) => [0, 1, 2].map(id => reporting(id, change));
 
-/** Replicas that are up, but for those that are given. */
+/** Returns `count` healthy replicas, with `others` replacing those that have the same id. */
 export const replicasOf = (count: number, ...others: readonly MonitoredReplica[]) =>
 	Array.from({length: count}, (_, id) => others.find(other => other.id === id) ?? monitoredReplicaOf(id));
 
-/** A log with two no-ops and a hole. */
+/** Status fields for a log with two no-ops and a hole. */
 export const statusWithHole = {
 	slotStates: {from: 1, states: 'EENEENEE-DDA', views: Array.from({length: 12}, () => 6)},
 	appliedSlot: 8,
@@ -196,7 +196,7 @@ const renderText = (content: ScreenContent): string =>
 		renderToString(createElement(App, {content}), {columns: content.columns}),
 	).replaceAll(filler, '');
 
-/** Renders a screen, checks that it has the size of the window and that every pane is whole, and returns its text. */
+/** Renders a frame, asserts that it fills the window and that no pane is clipped, and returns its text. */
 export function expectWholeScreen(content: ScreenContent): string {
 	const text = renderText(content);
 	const lines = text.split('\n');
@@ -207,7 +207,7 @@ export function expectWholeScreen(content: ScreenContent): string {
 		tooWide: [],
 	});
 	if (isAscii || panes.dialog || panes.completions) return text;
-	// Without anything on top, every row of panes reaches the right edge, and no corner is missing.
+	// Without an overlay, every pane row must reach the right edge and every corner must be visible.
 	const count = Object.values(panes).filter(Boolean).length;
 	const broken = lines.filter(
 		line => /^[│╭╰]/.test(line) && (widthOf(line) !== columns || !/[│╮╯]$/.test(line)),
@@ -220,7 +220,7 @@ export function expectWholeScreen(content: ScreenContent): string {
 export const pictureOf = (state: UiState, input = screenInputOf()): string =>
 	renderText(drawScreen(state, input));
 
-/** Returns the rows of one pane, without its border and without spaces at their ends. */
+/** Returns the text of one pane, without its border or trailing spaces. */
 export const paneText = (
 	name: keyof ScreenContent['panes'],
 	state: UiState,
@@ -230,7 +230,7 @@ export const paneText = (
 		.panes[name]!.rows.map(row => `${textOf(row).trimEnd()}\n`)
 		.join('');
 
-/** Returns all styled texts on a screen. */
+/** Returns every styled span in a frame. */
 export function spansOf(state: UiState, input: ScreenInput): Row {
 	const {header, banner, panes, hints} = drawScreen(state, input);
 	const inPanes = Object.values(panes).flatMap(pane =>
@@ -239,7 +239,7 @@ export function spansOf(state: UiState, input: ScreenInput): Row {
 	return [header?.left ?? [], header?.right ?? [], ...banner, ...inPanes, hints ?? []].flat();
 }
 
-/** A controller whose stores always have this input. It is closed after the test. */
+/** Creates a controller whose stores always return `input`. It is closed after the test. */
 export function createScreen(input: ScreenInput, options: Partial<ScreenControllerOptions> = {}) {
 	const source = <Snapshot>(snapshot: Snapshot) => ({getSnapshot: () => snapshot, subscribe: () => () => {}});
 	const {client, monitor, info, columns, rows} = input;
@@ -256,7 +256,7 @@ export function createScreen(input: ScreenInput, options: Partial<ScreenControll
 	);
 }
 
-/** Parses key names, separated by spaces. Text in quotes is typed. */
+/** Parses a script of space-separated key names. Text in single quotes is typed literally. */
 export function parseKeyScript(script: string): readonly Key[] {
 	return (script.match(/'[^']*'|\S+/g) ?? []).map(word =>
 		word.startsWith("'") ? {text: word.slice(1, -1)} : /^[!-~]$/.test(word) ? {text: word} : {name: word},
@@ -268,11 +268,11 @@ export function press(uiState: UiState, script: string, input = screenInputOf())
 	return applyEvents(uiState, events, input);
 }
 
-/** Types a line into a new screen, and presses Enter. */
+/** Types a line into a fresh UI state and presses Enter. */
 export const enterLine = (line: string, input?: ScreenInput): UpdateResult =>
 	press(uiStateOf(), `'${line}' enter`, input);
 
-/** Presses keys in the monitor, while this replica is selected. */
+/** Presses keys in the monitor view with `selectedReplica` selected. */
 export const pressAt = (selectedReplica: ReplicaId, script: string, input?: ScreenInput): UpdateResult =>
 	press(uiStateOf({view: 'monitor', selectedReplica}), script, input);
 

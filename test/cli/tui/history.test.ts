@@ -14,20 +14,22 @@ import {chatMessageOf, news, noon, pictureOf, press, screenInputOf, uiStateOf} f
 
 const loadMessageOf = (position: number): ChatMessage =>
 	chatMessageOf(position, {text: `generated ${position}`, at: noon + position, target: {room: loadRoom}});
-/** What a subscriber gets of them. */
+/** Returns `messages` as a subscriber receives them, with load messages omitted. */
 const sent = (messages: readonly ChatMessage[]) => ({
 	...rangeOf(messages),
 	messages: messages.filter(message => !isLoad(message)),
 });
 
-/** A screen whose client has the last messages of a chat, and can read the others. */
+/** A TUI whose client has loaded the newest messages of a chat and can fetch the rest on demand. */
 class Screen {
 	readonly store: ClientStore;
 	state: UiState;
-	/** The last row during a search. */
+	/** The successive contents of the bottom row during a search. */
 	readonly progress: string[] = [];
 
-	/** The log may begin after some messages. */
+	/**
+	 * Loads the last `loaded` messages of `all`. Positions up to `start` predate the log and cannot be read.
+	 */
 	constructor(all: readonly ChatMessage[], loaded: number, start = 0) {
 		this.store = new ClientStore(async request => {
 			const range = readFrom(all, request);
@@ -37,7 +39,7 @@ class Screen {
 		this.state = update(uiStateOf({view: 'chat'}), news, this.input).state;
 	}
 
-	/** Runs the effects that concern the history, until there are none. */
+	/** Runs history-related effects until the reducer produces no more. */
 	async run({state, effects}: UpdateResult): Promise<void> {
 		this.state = state;
 		for (const effect of effects) {
@@ -60,7 +62,7 @@ class Screen {
 	}
 
 	get text(): string {
-		// The tests are about the messages, so the border at their right is left out.
+		// Strip the right border, so that tests can match the end of a message.
 		return pictureOf(this.state, this.input).replace(/ *│$/gm, '');
 	}
 
@@ -80,7 +82,7 @@ class Screen {
 	}
 }
 
-describe('a load', () => {
+describe('load messages', () => {
 	const messages = [
 		chatMessageOf(1, {text: 'before it'}),
 		...Array.from({length: 6000}, (_, index) => loadMessageOf(index + 2)),
@@ -88,7 +90,7 @@ describe('a load', () => {
 		...Array.from({length: 7000}, (_, index) => loadMessageOf(index + 6003)),
 	];
 
-	test('is in a room of its own, and leaves no trace in #main', async () => {
+	test('go to a separate room, and leave no trace in #main', async () => {
 		const live = new Screen(messages.slice(0, 1), 1);
 		live.append(...messages.slice(1));
 		const late = new Screen(messages, 500);
@@ -99,7 +101,7 @@ describe('a load', () => {
 		}
 	});
 
-	test('can be read, and followed, in its room', async () => {
+	test('can be read and followed live in their room', async () => {
 		const all = [...messages];
 		const screen = new Screen(all, 500);
 		await screen.press("'/join #load' enter");
@@ -111,7 +113,7 @@ describe('a load', () => {
 		expect(screen.text).not.toMatch(/in between|not loaded/);
 	});
 
-	test('is not unread, and mentions nobody', () => {
+	test('never count as unread or as mentions', () => {
 		const screen = new Screen(messages.slice(0, 1), 1);
 		screen.state = {...screen.state, hasTerminalFocus: false, nick: 'generated'};
 		screen.append(...messages.slice(1, 6001));
@@ -127,7 +129,7 @@ describe('searching', () => {
 		chatMessageOf(index + 1, index === 5 ? {text: 'the Cafe\u0301 needle'} : {}),
 	);
 
-	test('reaches the whole history, and says how far it has looked', async () => {
+	test('covers the whole history, and reports its progress', async () => {
 		const screen = new Screen(messages, 500);
 		await screen.press("'/search café' enter");
 		expect(screen.progress[0]).toContain('looked back to #6001: no "café" yet; Esc stops');
@@ -138,7 +140,7 @@ describe('searching', () => {
 		expect(screen.state.toast?.text).toBe('no earlier message here has "nowhere"');
 	});
 
-	test('ends where the log begins', async () => {
+	test('stops at the start of the log', async () => {
 		const screen = new Screen(messages, 500, 6000);
 		for (const [script, found] of [
 			['ctrl+home', 6001],
@@ -157,7 +159,7 @@ describe('searching', () => {
 		expect(await searchHistory(screen.store, search, signal, () => {}, partOf(screen.state))).toBe(6101);
 	});
 
-	test('begins when the chat is here, if it was asked for before', async () => {
+	test('is deferred until the chat has loaded', async () => {
 		for (const [script, position] of [
 			["'/search café' enter", 6],
 			["'/goto 3000' enter", 3000],
@@ -171,7 +173,7 @@ describe('searching', () => {
 		}
 	});
 
-	test('goes to every message by its number, and names the numbers that exist', async () => {
+	test('jumps to any message by number, and reports the last number if it is out of range', async () => {
 		const screen = new Screen(messages, 500);
 		for (const number of [6, 1, 3000, 7000, 6501]) {
 			await screen.press(`'/goto ${number}' enter`);
@@ -185,7 +187,7 @@ describe('searching', () => {
 		expect(screen.state.toast?.isError).toBe(true);
 	});
 
-	test('reads on in both directions from a message far back', async () => {
+	test('pages in both directions from an old message', async () => {
 		const screen = new Screen(messages, 500);
 		await screen.press("'/goto 3000' enter");
 		for (let page = 0; page < 30; page++) await screen.press('pagedown');
@@ -214,7 +216,7 @@ describe('searching', () => {
 	});
 
 	test.each(['ctrl+home', "'/search nowhere' enter", "'/mention' enter"])(
-		'goes on when %s is pressed again',
+		'is not restarted when %s is pressed again',
 		keys => {
 			const screen = new Screen(messages, 500);
 			const first = press(screen.state, keys, screen.input);

@@ -13,7 +13,7 @@ beforeEach(() => {
 const path = () => join(state, 'paxos-chat', 'history');
 const open = () => new InputHistory({XDG_STATE_HOME: state});
 
-test('restores earlier input without duplicates, the newest last', async () => {
+test('restores the input history without duplicates, newest last', async () => {
 	const first = open();
 	for (const text of ['one', 'two\nlines', 'one', '/kill r1']) first.add(text);
 	await first.close();
@@ -48,7 +48,7 @@ test('limits the size of the file', async () => {
 	expect(readFileSync(path(), 'utf8').trim().split('\n')).toHaveLength(1000);
 });
 
-test('/save counts what it has written, and keeps a file that exists', async () => {
+test('/save reports the number of messages written, and does not overwrite a file', async () => {
 	const file = join(state, 'chat.txt');
 	expect(await saveFile(file, '')).toMatchObject({isOk: true, text: `wrote 0 messages to ${file}`});
 	expect(await saveFile(file, '')).toMatchObject({isOk: false});

@@ -18,7 +18,7 @@ import {keyReference} from '../../../docs/tools/key-reference.ts';
 import {enterLine, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 describe('key bindings', () => {
-	test('bind a key only once where it is pressed', () => {
+	test('bind each key at most once among scopes that are active together', () => {
 		const scopes: readonly (readonly KeyScope[])[] = [
 			['line', 'anywhere'],
 			...(['monitor', 'log', 'events'] as const).map(view => [view, 'panes', 'anywhere'] as const),
@@ -129,19 +129,19 @@ test.each([
 	expect([isTiny({columns, rows}), shownView(view, {columns, rows})]).toEqual([size === 'tiny', shown]);
 });
 
-test('no name or alias means two commands', () => {
+test('command names and aliases are unique', () => {
 	for (const name of slashNames) expect(nameOf(`/${name}`)).toBe(name);
 	const aliases = slashNames.flatMap(name => commandOf(name).aliases ?? []);
 	expect(new Set([...aliases, ...slashNames]).size).toBe(aliases.length + slashNames.length);
 });
 
-describe('the list of commands', () => {
+describe('command menu', () => {
 	const size = screenInputOf({columns: 80, rows: 24});
 	const shown = (script: string, view: 'chat' | 'monitor' = 'chat') =>
 		pictureOf(press(uiStateOf({view}), script, size).state, size).split('\n');
 	const chosen = (filter: string) => shown(`ctrl+g '${filter}'`).find(row => row.includes('▸'));
 
-	test('has groups, and begins with what is special here', () => {
+	test('groups the commands, starting with those specific to the current view', () => {
 		const rows = shown("'/help' enter").join('\n');
 		expect(rows).toMatch(/│ Chat +│\n│▸ \/nick [\s\S]*│ Rooms +│\n│ {2}\/join /);
 		expect(shown('?', 'monitor').join('\n')).toMatch(/On this screen.*\n│▸ \/kill .* K │\n.*\/skip .* S │/);
@@ -157,11 +157,11 @@ describe('the list of commands', () => {
 		['side by side', '/split'],
 		['kill 0 1', '/kill'],
 		['cut the word', 'Ctrl+W'],
-	])('has the best match for "%s" first: %s', (filter, expected) => {
+	])('ranks the best match for "%s" first: %s', (filter, expected) => {
 		expect(chosen(filter)).toContain(`▸ ${expected}`);
 	});
 
-	test('runs what was typed, with its arguments, and asks', () => {
+	test('runs the typed command with its arguments, and always asks for confirmation', () => {
 		expect(press(uiStateOf(), "ctrl+g 'kill 0 2!' enter", size).state.overlay).toMatchObject({
 			title: 'Kill replicas r0 r2?',
 		});
@@ -176,7 +176,7 @@ describe('the list of commands', () => {
 		]);
 	});
 
-	test('Enter asks for no fault that was neither named nor chosen', () => {
+	test('does not start a fault command that was neither named nor selected', () => {
 		for (const view of ['monitor', 'log', 'events'] as const) {
 			const pressed = (script: string) => press(uiStateOf({view}), script, size).state;
 			for (const script of ['/ enter', "/ 'leader' enter"])
@@ -192,14 +192,14 @@ describe('the list of commands', () => {
 		expect(state).toMatchObject({overlay: null, line: {text: '/'}, toast: {isError: true}});
 	});
 
-	test('says why a command cannot be done now, also if it is tried', () => {
+	test('explains why a command is unavailable, both in the list and when it is run', () => {
 		expect(chosen('load')).toContain('(no load was started: /batch does)');
 		const {state} = press(uiStateOf(), "ctrl+g 'load' enter", size);
 		expect([state.overlay?.type, state.toast?.text]).toEqual(['menu', 'no load was started: /batch does']);
 		expect(enterLine('/load', size).state.toast?.text).toBe('no load was started: /batch does');
 	});
 
-	test.each([0, 5, 80, 200])('shows the whole description of entry %d when it is chosen', count => {
+	test.each([0, 5, 80, 200])('shows the full description of entry %d when it is selected', count => {
 		const {state} = press(uiStateOf(), `ctrl+g ${'down '.repeat(count)}`, size);
 		const {overlay} = state;
 		if (overlay?.type !== 'menu') throw new Error('no menu');

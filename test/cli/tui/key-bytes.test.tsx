@@ -27,7 +27,7 @@ const single: Readonly<Record<string, string>> = {
 	backspace: '\u007f',
 	'ctrl+_': '\u001f',
 	'shift+tab': '\u001b[Z',
-	// Only terminals with the kitty keyboard protocol distinguish it from Enter.
+	// Only terminals with the kitty keyboard protocol distinguish Shift+Enter from Enter.
 	'shift+enter': '\u001b[13;2u',
 	wheelup: '\u001b[<64;1;1M',
 	wheeldown: '\u001b[<65;1;1M',
@@ -62,7 +62,7 @@ beforeAll(() => {
 	const input = new TerminalInput(stdin);
 	input.onReport = key => arrived.push(key);
 	app = renderScreen({stdin: input.stream, stdout}, {screen});
-	// The answer to the question for the kitty keyboard protocol.
+	// Reply to Ink's query for kitty keyboard protocol support.
 	terminal.keys.write('\u001b[?0u');
 });
 afterAll(() => app.unmount());
@@ -83,6 +83,6 @@ test('maps the bytes of every bound key to its binding', async () => {
 		}
 });
 
-test('asks the terminal for the place of each key, if it can tell it', async () => {
+test('enables alternate key reporting if the terminal supports it', async () => {
 	await until('the answer of the terminal is used', () => terminal.rawOutput.includes('\u001b[>5u'));
 });

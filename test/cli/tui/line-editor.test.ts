@@ -10,7 +10,7 @@ import {
 	withText,
 } from '../../../cli/tui/line-editor.ts';
 
-/** The text, with `|` at the cursor. */
+/** Returns a line's text with `|` marking the cursor. */
 const shown = ({text, cursor}: Line) => `${text.slice(0, cursor)}|${text.slice(cursor)}`;
 const lineOf = (bar: string): Line => ({...emptyLine, text: bar.replace('|', ''), cursor: bar.indexOf('|')});
 const outcome = (bar: string, ...actions: readonly Edit[]) =>

@@ -113,7 +113,7 @@ describe('load view', () => {
 		expect(text.match(/▲/g)).toHaveLength(2);
 	});
 
-	test('estimates no end and names no longest pause while nothing is acknowledged', () => {
+	test('shows neither an ETA nor a longest pause while the load is stalled', () => {
 		const text = pictureOf(loadViewOf(batchOf({metrics: meter.metricsAt(9000)})), input);
 		expect(text).toContain('stalled');
 		expect(text).toContain('nothing for 3s');
@@ -131,7 +131,7 @@ describe('load view', () => {
 		[60, 20],
 		[40, 10],
 		[200, 60],
-	])('fills the terminal exactly at %dx%d, also with ASCII', (columns, rows) => {
+	])('fills the terminal exactly at %dx%d, in Unicode and ASCII', (columns, rows) => {
 		for (const isAscii of [false, true])
 			for (const batch of [
 				batchOf(),

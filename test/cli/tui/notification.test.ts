@@ -20,18 +20,18 @@ test.each([
 	[{TERM: 'screen', WEZTERM_EXECUTABLE: '/wezterm-gui'}, '\u001b]777;notify;bob;hi alice\u001b\\'],
 	[{TERM: 'xterm-256color'}, ''],
 	[{}, ''],
-])('with %j', (environment, sequence) => {
+])('picks the notification sequence for the environment %j', (environment, sequence) => {
 	expect(notificationOf(mention, environment)).toBe(sequence);
 });
 
-test('text of others cannot end the sequence', () => {
+test('untrusted text cannot terminate the escape sequence', () => {
 	const text = `a\u0007b\u001b\\c\u009cd\n${'x'.repeat(4000)}`;
 	const sequence = notificationOf({nick: 'e;ve', text}, {TERM: 'foot'});
 	expect(sequence).toMatch(/^\u001b\]777;notify;e\?ve;[^\u0000-\u001f\u007f-\u009f]+\u001b\\$/);
 	expect(sequence.length).toBeLessThan(250);
 });
 
-test('names the room, and says what is private', () => {
+test('the title names the room, or marks the message as private', () => {
 	const titleOf = (target: Target) =>
 		notificationOf({nick: 'bob', text: 'hi', target}, {TERM: 'foot'}).split(';')[2];
 	expect(titleOf({room: '#ops'})).toBe('bob in #ops');

@@ -31,7 +31,7 @@ describe('shouldUseColor', () => {
 	);
 });
 
-test('derives the nick from --nick or from the name of the user', () => {
+test('derives the nick from --nick or the OS user name', () => {
 	const before = process.env.USER;
 	const nicks = ['alice', 'a.b c@d', 'Zoë', '', '...', 'abcdefghijklmnopqrstuvwxyz'].map(user => {
 		process.env.USER = user;
@@ -43,7 +43,7 @@ test('derives the nick from --nick or from the name of the user', () => {
 	expect(nickOf(parseFlags({nick: ['bob']}), {})).toBe('bob');
 });
 
-test('refuses the id of a replica that the cluster does not have', () => {
+test('rejects a replica id that is not in the cluster', () => {
 	const replicas = [0, 1, 2].map(id => ({id, host: 'localhost', port: 7100 + id}));
 	const cluster = parseConfig(JSON.stringify({f: 1, replicas}), 'x');
 	for (const text of ['2', 'r2']) expect(parseReplicaId(cluster, 'ID', text)).toBe(2);

@@ -14,7 +14,7 @@ import {
 
 const here = (nick: string, away: string | null = null): Presence => ({nick, rooms: ['#main'], away});
 
-/** The screen after these lists, one each second. */
+/** Returns the state after receiving these presence lists one second apart. */
 function follow(state: UiState, ...lists: ReadonlyArray<readonly Presence[]>): UiState {
 	const inputs = lists.map((people, index) => screenInputOf({client: {people}, now: noon + 1000 * index}));
 	return inputs.reduce((before, input) => applyEvents(before, [news], input).state, state);
@@ -23,8 +23,8 @@ function follow(state: UiState, ...lists: ReadonlyArray<readonly Presence[]>): U
 const lastNotice = ({notices}: UiState) => notices.at(-1)?.text;
 const alice = uiStateOf({nick: 'alice', ownNicks: ['alice']});
 
-describe('people on the screen', () => {
-	test('/who lists everybody who is present, also without a message', () => {
+describe('presence', () => {
+	test('/who lists everyone who is present, even if they have not posted', () => {
 		const who = (people: readonly Presence[] | null, description = 'online via r1') => {
 			const connection = {description, state: people === null ? 'offline' : 'online'} as const;
 			return lastNotice(press(alice, "'/who' enter", screenInputOf({client: {people}, connection})).state);
@@ -39,7 +39,7 @@ describe('people on the screen', () => {
 		expect(lastNotice(joining.state)).toBe('who is here is not known yet');
 	});
 
-	test('/who says whether the other one of a private conversation is here', () => {
+	test('/who shows whether the other party of a private conversation is present', () => {
 		const who = (people: readonly Presence[]) => {
 			const input = screenInputOf({client: {people}});
 			const {state} = press(alice, "'/msg bob' enter '/who' enter", input);
@@ -53,7 +53,7 @@ describe('people on the screen', () => {
 		expect(who([here('alice'), here('bob', '')])).toBe('bob is away');
 	});
 
-	test('says who comes and goes in one line, and nothing about the first list', () => {
+	test('merges joins and leaves into one notice, and ignores the initial list', () => {
 		const first = follow(alice, [here('alice'), here('bob')]);
 		expect(first.notices).toEqual([]);
 		const joined = follow(first, [here('alice'), here('bob'), here('carol'), here('dave')]);
@@ -62,13 +62,13 @@ describe('people on the screen', () => {
 		expect(changed.notices.map(({text}) => text)).toEqual([
 			'carol and dave joined; bob left; carol and dave are away',
 		]);
-		// Whoever came and went is not mentioned.
+		// A join followed by a leave cancels out and produces no notice.
 		expect(follow(changed, [here('alice'), here('bob')]).notices).toEqual([]);
 		const crowd = Array.from({length: 12}, (_, index) => here(`p${index}`));
 		expect(lastNotice(follow(first, [here('alice'), here('bob'), ...crowd]))).toBe('12 people joined');
 	});
 
-	test('says who is away and who is back', () => {
+	test('reports who is away and who is back', () => {
 		const first = follow(alice, [here('alice'), here('bob'), here('carol', '')]);
 		const away = follow(first, [here('alice'), here('bob', 'lunch'), here('carol')]);
 		expect(lastNotice(away)).toBe('bob is away: lunch; carol is back');
@@ -77,7 +77,7 @@ describe('people on the screen', () => {
 		);
 	});
 
-	test('begins a new line below a message, and after a minute', () => {
+	test('starts a new notice after a message, or after a minute', () => {
 		const joined = follow(alice, [], [here('bob')]);
 		const client = {people: [here('bob'), here('carol')], messages: [chatMessageOf(1)]};
 		const talked = applyEvents(joined, [news], screenInputOf({client, now: noon + 2000})).state;
@@ -86,19 +86,19 @@ describe('people on the screen', () => {
 		expect(lastNotice(applyEvents(joined, [news], later).state)).toBe('bob left');
 	});
 
-	test('says nothing while people may be about to return to a replica that has just started', () => {
+	test('reports nothing while clients may still be reconnecting to a restarted replica', () => {
 		const input = screenInputOf({client: {people: [here('alice')], hasAllPeople: false}});
 		const starting = applyEvents(alice, [news], input).state;
 		expect(follow(starting, [here('alice'), here('bob')]).notices).toEqual([]);
 	});
 
-	test('never mentions the user, whatever name is theirs', () => {
+	test('never reports the user, even after a nick change', () => {
 		const first = follow(alice, [here('bob')], [here('alice'), here('bob')]);
 		const renamed = applyEvents(first, [{type: 'renamed', nick: 'alice2', takenNick: null}], screenInputOf());
 		expect(renamed.effects).toEqual([{type: 'presence'}]);
 		expect(renamed.state.notices).toEqual([]);
 		expect(follow(renamed.state, [here('alice2'), here('bob')]).notices).toEqual([]);
-		// The name was never theirs.
+		// The nick belonged to another user all along, so its departure is reported.
 		const other = applyEvents(
 			first,
 			[{type: 'renamed', nick: 'alice2', takenNick: 'alice'}],
@@ -107,7 +107,7 @@ describe('people on the screen', () => {
 		expect(lastNotice(follow(other.state, [here('alice2'), here('bob')]))).toBe('alice left');
 	});
 
-	test('/away tells the others, until the user writes or enters it again', () => {
+	test('/away lasts until the user sends a message or repeats the command', () => {
 		const input = screenInputOf({client: {messages: [chatMessageOf(1)]}});
 		const away = press(alice, "'/away lunch' enter", input);
 		expect(away.state.away).toBe('lunch');

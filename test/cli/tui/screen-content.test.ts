@@ -51,7 +51,7 @@ const sizes = [
 	[110, 28],
 ] as const;
 
-/** Replicas in every state. */
+/** A cluster with replicas that are up, down, behind and electing. */
 const mixed = replicasOf(
 	5,
 	downReplica(2),
@@ -64,7 +64,7 @@ describe('the screen fills the terminal exactly', () => {
 		chatMessageOf(index + 1, {text: hostile[index % hostile.length]!, nick: `n${index % 7}`}),
 	);
 	const monitor = {view: 'monitor'} as const;
-	/** A state, and the keys that are pressed in it. */
+	/** Test cases: a starting state and the keys to press in it. */
 	const uiStates: ReadonlyArray<readonly [name: string, Partial<UiState>, script: string]> = [
 		['plain', {}, ''],
 		['draft of many lines', {}, `'one' ctrl+j 'two' ctrl+j 'three' ctrl+j '${'漢字'.repeat(12)}'`],
@@ -160,7 +160,7 @@ test('removes control characters from all untrusted text', () => {
 	);
 });
 
-test('does not call a cluster down that does not admit this person', () => {
+test('does not report a cluster as down when it denies access', () => {
 	const description = 'this chat is for members';
 	const input = screenInputOf({
 		connection: {state: 'offline', description, isDenied: true},
@@ -185,7 +185,7 @@ test('wraps text without losing characters or exceeding the width', () => {
 	);
 });
 
-test('shows every replica state as word and glyph, without colour', () => {
+test('shows every replica state as a word and a glyph, without relying on colour', () => {
 	const monitor = {replicas: mixed};
 	const text = pictureOf(uiStateOf({view: 'monitor', theme: 'mono'}), screenInputOf({monitor}));
 	for (const state of ['● up', '✗ down', '! behind', '◐ elect']) expect(text).toContain(state);
@@ -216,7 +216,7 @@ describe('replicas in state unknown', () => {
 			},
 		],
 	] as ReadonlyArray<readonly [string, (store: MonitorStore) => void]>)(
-		'%s: shows the search for replicas and no alarm',
+		'%s: shows that it is looking for the replicas, without an alarm',
 		(_, change) => {
 			for (const frame of [...framesAfter(change), ...framesAfter(change, true)]) {
 				expect(textOf(frame)).toContain('looking for the replicas');
@@ -225,7 +225,7 @@ describe('replicas in state unknown', () => {
 		},
 	);
 
-	test('are no reason to cut off why the logs were not compared', () => {
+	test('do not truncate the reason why the logs were not compared', () => {
 		const description = 'not compared: fewer than two replicas answered';
 		const monitor = {
 			agreement: {...screenInputOf().monitor.agreement, state: 'unknown', description},
@@ -287,13 +287,13 @@ test('hides the clock before the cluster state in a small window', () => {
 	expect(first(120)).toMatch(/2\/3.*alice {2}12:00/);
 });
 
-test('shows the agreement before the throughput in a small window', () => {
+test('prefers the agreement to the throughput in a small window', () => {
 	const text = pictureOf(uiStateOf({view: 'monitor'}), screenInputOf({columns: 40, rows: 10}));
 	expect(text).toContain('✓ same to 20: r0 r1 r2 r3 r4');
 	expect(text).not.toContain('msg/s');
 });
 
-test('shows the remaining time of a skipped slot, but not that of a leader that is cut off', () => {
+test('shows the remaining time of a skipped slot, unless the leader is isolated', () => {
 	const hole = {holes: [21], appliedSlot: 20, decided: 22};
 	const leader = statusOf(1, {...hole, skippedSlot: {slot: 21, remainingMs: 51_400}});
 	const connection = {state: 'waiting', description: 'waiting: slot 21 is a hole'} as const;
@@ -346,14 +346,14 @@ describe('an invited member', () => {
 	const state = uiStateOf({view: 'chat'});
 	const textAfter = (script: string) => pictureOf(press(state, script, input).state, input);
 
-	test('sees rooms, chat and people, and one sign for the cluster', () => {
+	test('sees rooms, chat and people, and a single indicator for the cluster', () => {
 		expect(textAfter('')).toMatch(
 			/^ paxos-chat +● online {2}alice {2}12:00\n╭─ Rooms .*╭─ #main [\s\S]*╭─ People /,
 		);
 		expect(textAfter('')).not.toMatch(/replica|leader|\/kill|\br\d/i);
 	});
 
-	test('is told in plain words that the chat does not work', () => {
+	test('is told in plain words that the chat is unavailable', () => {
 		const connection = {state: 'electing', description: 'electing: view 1 has no leader yet'} as const;
 		const broken = screenInputOf({info: {isMember: true}, connection});
 		const before = {...state, lastConnectionDescription: 'online'};
@@ -370,7 +370,7 @@ describe('an invited member', () => {
 	});
 });
 
-test('gives different colours to nicks, also if their letters would give the same', () => {
+test('gives nicks distinct colours even if their hashes collide', () => {
 	const candidates = Array.from({length: 50}, (_, index) => `nick${index}`);
 	const nicks = candidates.filter(nick => nickTone(nick) === nickTone('alice')).slice(0, 3);
 	const input = screenInputOf({
@@ -381,13 +381,13 @@ test('gives different colours to nicks, also if their letters would give the sam
 	expect(new Set(shown.map(({tone}) => tone)).size).toBe(4);
 });
 
-test('shows the cursor of the command list as one cell', () => {
+test('draws the cursor of the command menu as one cell', () => {
 	const input = screenInputOf();
 	const spans = spansOf(press(uiStateOf(), 'ctrl+g', input).state, input);
 	expect(spans.filter(({tone}) => tone === 'inverse')).toEqual([{text: ' ', tone: 'inverse'}]);
 });
 
-test('offers nothing with --read-only that it would refuse', () => {
+test('does not offer actions that --read-only would reject', () => {
 	const input = screenInputOf({info: {isReadOnly: true}, columns: 80, rows: 24});
 	const textAfter = (view: ScreenView, script: string) =>
 		pictureOf(press(uiStateOf({view}), script, input).state, input);
@@ -398,7 +398,7 @@ test('offers nothing with --read-only that it would refuse', () => {
 	expect(textAfter('monitor', "ctrl+g 'kill'")).toContain('leave --read-only out');
 });
 
-test('says where the messages are if their numbers jump', () => {
+test('explains a large gap in the message numbers', () => {
 	const textWith = (...positions: readonly number[]) => {
 		const entries = positions.map(position => chatMessageOf(position));
 		return pictureOf(uiStateOf({view: 'chat'}), screenInputOf({client: {entries}}));
@@ -411,21 +411,21 @@ test('says where the messages are if their numbers jump', () => {
 	expect(textWith(3, 50)).not.toContain('other rooms');
 });
 
-test('says where the messages are if a load is all that the chat has', () => {
+test('points to #load if the chat contains only load messages', () => {
 	const state = uiStateOf({view: 'chat', logEnd: {position: 2000, sinceMs: noon}});
 	expect(pictureOf(state, screenInputOf({client: {lastPosition: 2000}}))).toMatch(
 		/#1 to #2000 in other rooms; those of a load in #load .*\n.* Nobody has written in #main yet/,
 	);
 });
 
-test('shows the whole number of the view in which each slot was accepted', () => {
+test('shows the full number of the view in which each slot was accepted', () => {
 	const slotStates = {from: 1, states: 'EEEE', views: [7, 17, 17, firstViewOf(2) + 5]};
 	const replicas = [reporting(0, {accepted: 4, decided: 4, appliedSlot: 4, slotStates})];
 	const input = screenInputOf({monitor: {replicas}, columns: 80, rows: 30});
 	expect(pictureOf(uiStateOf({view: 'log'}), input)).toContain('│ view 7── 17───── 5── ');
 });
 
-test('a small window has room for two rows of notices at one place, and for all answers and errors', () => {
+test('a small window limits consecutive notices to two rows, but shows all answers and errors', () => {
 	const notice = {conversation: '#main', afterPosition: 1, at: noon, isError: false};
 	const events = [
 		'killed',

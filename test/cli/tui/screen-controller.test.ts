@@ -3,7 +3,7 @@ import {drawScreen} from '../../../cli/tui/screen-content.ts';
 import type {Effect} from '../../../cli/tui/state.ts';
 import {createScreen, news, noon, parseKeyScript, screenInputOf} from './fixtures.ts';
 
-test('ScreenController draws every second after a change, and seldom while nothing changes', () => {
+test('ScreenController redraws every second after a change, and less often when idle', () => {
 	jest.useFakeTimers();
 	let drawn = 0;
 	const screen = createScreen(screenInputOf(), {
@@ -26,7 +26,7 @@ test('ScreenController draws every second after a change, and seldom while nothi
 	jest.useRealTimers();
 });
 
-test('keys that were typed before a question was shown do not answer it', () => {
+test('ScreenController does not let type-ahead answer a dialog', () => {
 	const effects: Effect[] = [];
 	let requests = 0;
 	const screen = createScreen(screenInputOf({columns: 80, rows: 24}), {
@@ -44,7 +44,7 @@ test('keys that were typed before a question was shown do not answer it', () => 
 	expect(effects).toEqual([{type: 'fault', fault: {kind: 'kill', ids: [0]}}]);
 });
 
-test('reports an internal error to its owner', () => {
+test('ScreenController passes an internal error to onError', () => {
 	const input = screenInputOf();
 	const errors: unknown[] = [];
 	const monitor = {getSnapshot: jest.fn(() => input.monitor), subscribe: () => () => {}};

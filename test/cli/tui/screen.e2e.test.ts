@@ -6,7 +6,7 @@ import {TestDirectory} from '../test-process.ts';
 const escapeByte = '\u001b';
 const view = (text: string) => Number(/view (\d+)/.exec(text)?.[1] ?? -1);
 
-describe('full screen', () => {
+describe('TUI', () => {
 	let directory: TestDirectory;
 	const open = (words: readonly string[] = [], options: object = {}) =>
 		new TestTerminal(words, {cwd: directory.path, ...options});
@@ -44,7 +44,7 @@ describe('full screen', () => {
 		const bob = open(['--nick', 'bob'], {columns: 80, rows: 24});
 		await bob.waitUntil(/● online/);
 
-		// Both see the same order. Several keys arrive in one read.
+		// Both users see the same order. Bob's keys arrive in a single read.
 		bob.write('hello alice\r');
 		await alice.waitUntil(/bob @ hello alice/);
 		await alice.type('hi bob\r');
@@ -97,7 +97,7 @@ describe('full screen', () => {
 		await bob.waitUntil(/said to nobody/);
 		expect(bob.text.match(/said to nobody/g)).toHaveLength(1);
 
-		// A skipped slot is a hole on every row, then a no-op.
+		// A skipped slot shows up as a hole on every replica, and then as a no-op.
 		await alice.type('/skip\r');
 		await alice.waitUntil(/leaves its next free slot out/);
 		await alice.confirm();
@@ -128,7 +128,7 @@ describe('full screen', () => {
 		await alice.waitUntil(text => /^╭─+╮$/m.test(text) && /^╰─+╯$/m.test(text));
 		expect(alice.cursor).toEqual({x: '│ alice> my draft'.length, y: 33});
 
-		// Ctrl+C first moves the draft into the history. Then it asks, because bob uses these replicas.
+		// Ctrl+C first moves the draft to the history. Quitting then needs confirmation, as bob is connected.
 		alice.write('\u0003');
 		await alice.waitUntil(/cleared/);
 		alice.write(`${escapeByte}[A`);
@@ -175,7 +175,7 @@ describe('full screen', () => {
 		expect(screen.rawOutput).not.toMatch(/\u001b\](?:0|8);/);
 		expect(screen.rawOutput).not.toContain('\u001b[8m');
 		expect(screen.text).toContain('DIVERGENCE r0 != r1');
-		// Without a shell for job control the screen resumes by itself.
+		// Without a job-control shell, Ctrl+Z cannot stop the process, so the TUI resumes by itself.
 		screen.write('\u001a');
 		await screen.waitUntil(() => screen.rawOutput.split('\u001b[?1049h').length === 3);
 		await screen.waitUntil(/alice>/);
@@ -184,7 +184,7 @@ describe('full screen', () => {
 		expect(screen.text).toContain('DIVERGENCE r0 != r1');
 	}, 30_000);
 
-	test('knows the secret that the first start creates, and so may write in a closed chat', async () => {
+	test('picks up the secret created on first start, and so can post in a closed chat', async () => {
 		await directory.writeConfig(1, {open: false});
 		const screen = open(['--nick', 'alice']);
 		await screen.waitUntil(/alice>/);

@@ -9,7 +9,7 @@ const small = screenInputOf({columns: 80, rows: 24});
 const textEvent = (text: string): UiEvent => ({type: 'key', key: {text}});
 const paste = (text: string): UiEvent => ({type: 'paste', text});
 const enter: UiEvent = {type: 'key', key: {name: 'enter'}};
-/** Everything that a person may have open when a sentence begins, as keys from the start. */
+/** Key scripts that lead to each state in which a user might start typing a sentence. */
 const screens = {
 	line: '',
 	'a draft': "'my draft'",
@@ -18,15 +18,15 @@ const screens = {
 	'the log at a slot': 'shift+tab shift+tab left',
 	'the events': 'shift+tab shift+tab shift+tab',
 	details: 'shift+tab enter',
-	'the question of K': 'shift+tab K',
-	'the question of K, confirm selected': 'shift+tab K right',
-	'the question of S, confirm selected': 'shift+tab S tab',
-	'the question of H, confirm selected': 'shift+tab H right',
-	'the question of /kill': "'/kill r1' enter",
-	'the question of /skip, confirm selected': "'/skip' enter right",
-	'the list of commands': 'ctrl+g',
+	'the dialog of K': 'shift+tab K',
+	'the dialog of K, confirm selected': 'shift+tab K right',
+	'the dialog of S, confirm selected': 'shift+tab S tab',
+	'the dialog of H, confirm selected': 'shift+tab H right',
+	'the dialog of /kill': "'/kill r1' enter",
+	'the dialog of /skip, confirm selected': "'/skip' enter right",
+	'the command menu': 'ctrl+g',
 	'the search': 'ctrl+s',
-	'the search in earlier input': 'ctrl+r',
+	'the history search': 'ctrl+r',
 	'a pause': 'shift+tab p',
 } as const;
 type ScreenName = keyof typeof screens;
@@ -41,8 +41,8 @@ const sentences = [
 ];
 const isFault = ({type}: {type: string}) => type === 'fault';
 
-describe('a sentence', () => {
-	test.each(Object.keys(screens) as ScreenName[])('orders nothing in %s, typed or pasted', name => {
+describe('ordinary text', () => {
+	test.each(Object.keys(screens) as ScreenName[])('injects no fault in %s, whether typed or pasted', name => {
 		for (const size of [input, small])
 			for (const sentence of sentences)
 				for (const events of [
@@ -56,14 +56,14 @@ describe('a sentence', () => {
 				}
 	});
 
-	test('orders nothing with any characters in any place', () => {
+	test('injects no fault, for any characters in any state', () => {
 		const keys = bindings.flatMap(each => each.keys.filter(key => key.length === 1));
 		const words = ['kill', 'heal', 'skip', 'yes', 'r0', '??', ' /kill r1!', '/heal'];
 		const unit = fc.oneof(fc.constantFrom(...keys, ...words), fc.string({unit: 'grapheme', maxLength: 1}));
 		fc.assert(
 			fc.property(
 				fc.constantFrom(...(Object.keys(screens) as ScreenName[])),
-				// A slash at the start makes it a command.
+				// Exclude text with a leading slash, which really is a command.
 				fc.string({unit, minLength: 1, maxLength: 12}).filter(text => /^\s*[^\s/]/.test(text)),
 				fc.constantFrom('at once', 'by letter', 'pasted'),
 				(name, text, how) => {
@@ -84,9 +84,9 @@ test('Esc closes the completions, and Enter soon after it sends the text', () =>
 	expect(press(typed, 'alt+enter', input)).toEqual(press(typed, 'escape enter', input));
 });
 
-// Except for Alt+B, Alt+F and Alt+D, which edit the line as in a shell.
+// Alt+B, Alt+F and Alt+D are exceptions: they edit the line as in readline.
 test.each(Object.keys(screens) as ScreenName[])(
-	'Esc and a key soon after it are the same as Esc and the key later, in %s',
+	'treats Alt plus a key as Esc followed by that key, in %s',
 	name => {
 		for (const size of [input, small])
 			for (const key of ['1', '5', 'K', 'k', 'a', 'o', 'x', 'space']) {
@@ -97,7 +97,7 @@ test.each(Object.keys(screens) as ScreenName[])(
 	},
 );
 
-describe('a question', () => {
+describe('a confirmation dialog', () => {
 	const asked = press(uiStateOf({view: 'monitor'}), 'K', input).state;
 	const killed = (...ids: readonly number[]) => ({type: 'fault', fault: {kind: 'kill', ids}});
 
@@ -126,7 +126,7 @@ describe('a question', () => {
 		},
 	);
 
-	test('is about another replica after its number, and about all after a', () => {
+	test('targets another replica when its id is typed, and all replicas on "a"', () => {
 		expect(press(asked, 'right 2', input).state.overlay).toMatchObject({
 			title: 'Kill replica r2?',
 			selectedButton: 'cancel',
@@ -135,7 +135,7 @@ describe('a question', () => {
 		expect(press(asked, 'a right enter', input).effects).toEqual([killed(0, 1, 2, 3, 4)]);
 	});
 
-	test('follows the state of the cluster, and closes when it has become pointless', () => {
+	test('tracks the cluster state, and closes once the fault is no longer possible', () => {
 		const voters = [0, 1, 2, 3, 4];
 		const replicas = voters.map(id => reporting(id, {voters}));
 		const without = (...ids: readonly number[]) =>
@@ -150,7 +150,7 @@ describe('a question', () => {
 		const fewer = applyEvents(selected, [news], without(4)).state.overlay;
 		expect(fewer).toMatchObject({selectedButton: 'confirm'});
 		expect(JSON.stringify(fewer)).toContain('After: 3 of 5, quorum OK');
-		// Whoever has read "quorum OK" confirms nothing else, even before the next refresh.
+		// A user who read "quorum OK" must not confirm a different outcome, even before the next redraw.
 		const worse = press(selected, 'enter', without(2, 3));
 		expect(worse.effects).toEqual([]);
 		expect(worse.state.overlay).toMatchObject({selectedButton: 'cancel', stopsService: true});

@@ -21,7 +21,7 @@ import {
 	uiStateOf,
 } from './fixtures.ts';
 
-/** Types a line, and presses Enter while no completion is offered. */
+/** Types a line and presses Enter with the completion popup closed. */
 const enterAsTyped = (line: string, input = screenInputOf()) =>
 	press({...press(uiStateOf(), `'${line}'`, input).state, popup: null}, 'enter', input);
 
@@ -44,7 +44,7 @@ describe('slash commands', () => {
 		expect(text).not.toMatch(/[\u0007\u001b]/);
 	});
 
-	test('/edit and Ctrl+X open the draft in the editor, and take over the result', () => {
+	test('/edit and Ctrl+X open the draft in the editor, and adopt the result', () => {
 		const draft = press(uiStateOf(), "'my draft' ctrl+x");
 		expect(draft.effects).toEqual([{type: 'edit', text: 'my draft'}]);
 		expect(enterLine('/edit some words').effects).toContainEqual({
@@ -59,19 +59,22 @@ describe('slash commands', () => {
 		expect(state.line).toMatchObject({text: 'one\n/kill r1', cursor: 'one\n/kill r1'.length});
 	});
 
-	test('a search without a result is over: its line is cleared, and ↑ brings it back', () => {
+	test('a search without a match clears the input line, and ↑ recalls it', () => {
 		const {state} = enterLine('/search nowhere');
 		expect([state.toast?.text, state.line.text]).toEqual(['no earlier message here has "nowhere"', '']);
 		expect(press(state, 'up').state.line.text).toBe('/search nowhere');
 	});
 
-	test.each(['/replace r2 dog:7100 r3 eel:7100', '/replace r2=dog:7100 r3=eel:7100'])('%s asks', text => {
-		expect(enterLine(text, screenInputOf()).state.overlay).toMatchObject({
-			onConfirm: {type: 'machines', change: {leaving: ['r2', 'r3'], addresses: ['dog:7100', 'eel:7100']}},
-		});
-	});
+	test.each(['/replace r2 dog:7100 r3 eel:7100', '/replace r2=dog:7100 r3=eel:7100'])(
+		'%s asks for confirmation',
+		text => {
+			expect(enterLine(text, screenInputOf()).state.overlay).toMatchObject({
+				onConfirm: {type: 'machines', change: {leaving: ['r2', 'r3'], addresses: ['dog:7100', 'eel:7100']}},
+			});
+		},
+	);
 
-	test('/redact shows the message that it will remove, and asks', () => {
+	test('/redact quotes the message and asks for confirmation', () => {
 		const messages = [chatMessageOf(1, {text: 'hunter2', nick: 'bob'})];
 		const {overlay} = enterLine('/redact 1', screenInputOf({client: {messages}})).state;
 		expect(overlay).toMatchObject({
@@ -98,7 +101,7 @@ describe('slash commands', () => {
 		expect([state.toast, state.line.text, effects]).toMatchObject([{isError: true, text}, line, []]);
 	});
 
-	test('/connect and /set bell have their effects', () => {
+	test('/connect switches replicas, and /set bell off mutes the bell', () => {
 		expect(enterLine('/connect r2').effects).toContainEqual({
 			type: 'connect',
 			id: 2,
@@ -134,13 +137,13 @@ describe('replica table', () => {
 			return pictureOf(uiStateOf({view: 'monitor'}), screenInputOf({monitor: {replicas}}));
 		};
 		expect(text({})).toMatch(/r2 +✗ down/);
-		// The other replicas are connected to it; only this client is not.
+		// The other replicas can reach r2; only this client cannot.
 		expect(text({reachedBy: [0]})).toMatch(/r2 +◌ unseen[\s\S]*r2 refused; connected to r0/);
-		// The connection is open, but nobody receives anything: the process is frozen.
+		// The connection is open but no status arrives, as with a frozen process.
 		expect(text({isConnected: true})).toMatch(/r2 +\? silent/);
 	});
 
-	test('counts only replicas that run and are connected to the others', () => {
+	test('counts only replicas that are running and connected to their peers', () => {
 		const connected = [0, 1].map(id => reporting(id, {connectedPeers: [0, 1, 2], voters: [0, 1, 2, 3, 4]}));
 		const frozen = {...downReplica(3), isConnected: true};
 		const isolated = reporting(4, {faults: {loss: 0, isIsolated: true, dropped: 0}});
@@ -159,7 +162,7 @@ describe('replica table', () => {
 		const refusal = (selectedReplica: number) => pressAt(selectedReplica, 'K', all).state.toast?.text;
 		expect(refusal(2)).toBe('r2 does not answer (refused; connected to r0 r1)');
 		expect(refusal(3)).toBe('r3 is silent (refused): /restart r3 kills it, and starts it again');
-		// An isolated replica does not count, so killing it changes nothing.
+		// An isolated replica does not count towards the quorum, so killing it changes nothing.
 		const cut = pressAt(4, 'K', all).state;
 		expect(cut.overlay).toMatchObject({
 			lines: expect.arrayContaining([expect.stringContaining('After: 3 of 5')]),
@@ -167,7 +170,7 @@ describe('replica table', () => {
 	});
 });
 
-test('counts the majority of those that vote, while others come', () => {
+test('computes the quorum from the voters while other replicas are joining', () => {
 	const input = screenInputOf({monitor: {replicas: replicasOf(5, downReplica(3), downReplica(4))}});
 	const state = uiStateOf({view: 'monitor'});
 	expect(pictureOf(state, input)).toContain('can lose 1 more');
@@ -222,7 +225,7 @@ describe('loss dialog', () => {
 	});
 });
 
-test('runs a typed /heal at once, and asks if it is chosen in a menu', () => {
+test('runs a typed /heal immediately, but asks for confirmation from the menu', () => {
 	const healed = {type: 'fault', fault: {kind: 'heal', ids: [0, 1, 2, 3, 4]}};
 	expect(enterLine('/heal ').effects).toContainEqual(healed);
 	const {state, effects} = press(uiStateOf(), "ctrl+g 'heal' enter");
@@ -292,12 +295,12 @@ describe('filtered log view', () => {
 		expect(pictureOf(all, input).replaceAll(' ', '')).toContain('r0■■∅■■∅■■○▓▓▒');
 	});
 
-	test('reports that there are none', () => {
+	test('reports when there are no holes or no-ops', () => {
 		const {state} = press(log, 'o');
 		expect([state.log.isIrregularOnly, state.toast?.isError]).toEqual([false, true]);
 	});
 
-	test('looks up what the chat log has in an old slot, and says what is not kept', () => {
+	test('looks up an old slot in the chat log, and notes that its votes are not kept', () => {
 		const slotStates = {from: 900, states: 'E'.repeat(101), views: Array.from({length: 101}, () => 6)};
 		const replicas = allReporting({slotStates, appliedSlot: 1000, decided: 1000, accepted: 1000});
 		const serviceState = {...healthyState, view: 6, leader: 1, position: 40, appliedSlot: 1000};
@@ -345,7 +348,7 @@ describe('terminal without focus', () => {
 		expect(resultOf(focusChange(true), news).state.firstUnread).toBeNull();
 		const elsewhere = {...away, view: 'monitor'} as const;
 		expect(applyEvents(elsewhere, [focusChange(false)], more).state.firstUnread).toBe(3);
-		// Losing the focus again marks them as read.
+		// Losing focus again marks the visible messages as read.
 		expect(applyEvents(away, [focusChange(false)], more).state.firstUnread).toBeNull();
 	});
 

@@ -4,7 +4,7 @@ import {until} from '../../chat/client/fake-replica.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {FakeTerminal} from './fake-terminal.ts';
 
-/** A terminal, the keys and pastes that Ink receives from it, and the reports. */
+/** Opens a `TerminalInput` on a fake terminal, and records the keys and reports that it emits. */
 async function open(typedBefore = '') {
 	const {streams, keys} = new FakeTerminal(80, 24);
 	const received = {keys: '', reports: [] as string[]};
@@ -38,7 +38,7 @@ test.each([
 	['graphics', '\u001b_Gi=31;OK\u001b\\'],
 	['mouse, X10', '\u001b[M !!'],
 	['mouse, SGR', '\u001b[<0;10;5M\u001b[<0;10;5m'],
-])('swallows an answer of the terminal, wherever it is split: %s', async (_, answer) => {
+])('swallows a terminal reply, however it is split: %s', async (_, answer) => {
 	const {received, write} = await open();
 	for (let at = 1; at < answer.length; at++) {
 		await write(`a${answer.slice(0, at)}`);
@@ -58,7 +58,7 @@ test.each([
 	['Enter with Alt', '\u001b\r'],
 	['cursor key with Alt', '\u001b\u001b[A'],
 	['function key of rxvt', '\u001b[2$'],
-])('passes on in one piece, wherever it is split: %s', async (_, sequence) => {
+])('forwards a sequence in one piece, however it is split: %s', async (_, sequence) => {
 	const {received, write} = await open();
 	for (let at = 1; at < sequence.length; at++) {
 		await write(sequence.slice(0, at));
@@ -68,12 +68,12 @@ test.each([
 	expect(received).toEqual({keys: sequence.repeat(sequence.length - 1), reports: []});
 });
 
-test('several lines in one read are a paste, also without its marks', async () => {
+test('treats several lines in one read as a paste, even without bracketed paste', async () => {
 	const {received, write} = await open();
 	await write('typed\rand\u0015again\ror\r');
 	expect(received.keys).toBe('typed\rand\u0015again\ror\r');
 	received.keys = '';
-	// A long paste comes in several reads.
+	// A long paste arrives in several reads.
 	await write('one\rtwo\r');
 	await write('three\r');
 	await until('the paste', () => received.keys !== '');
@@ -86,9 +86,9 @@ test.each([
 	['Russian Ctrl+C', '\u001b[1089::99;5u', '\u001b[99;5u'],
 	['Greek Ctrl+Shift+C', '\u001b[968:936:99;6u', '\u001b[99;6u'],
 	['Hebrew Alt+E', '\u001b[1511::101;3u', '\u001b[101;3u'],
-	// Z and Y change their places between Latin keyboards, and their names go with them.
+	// Latin layouts may swap keys, such as Z and Y; there the shortcut follows the letter.
 	['German Ctrl+Z', '\u001b[122::121;5u', '\u001b[122::121;5u'],
-])('takes shortcuts by the place of the key if its letter is not Latin: %s', async (_, sent, expected) => {
+])('maps a shortcut to the base layout only if its letter is not Latin: %s', async (_, sent, expected) => {
 	const {received, write} = await open();
 	await write(sent);
 	expect(received.keys).toBe(expected);
@@ -105,7 +105,7 @@ test('reports the wheel, the focus and Esc', async () => {
 	});
 });
 
-test('reports the status between the keys before it and those behind it', async () => {
+test('delivers a status reply in order with the surrounding keys', async () => {
 	const {received, write, input} = await open();
 	input.onReport = ({name}) => {
 		received.keys += `<${name}>`;
@@ -116,7 +116,7 @@ test('reports the status between the keys before it and those behind it', async 
 	expect(received.keys).toBe('K\u001b[C\r<status>ä<status><status>b');
 });
 
-test('goes on after an answer that never ends', async () => {
+test('recovers from an unterminated reply', async () => {
 	const {received, write} = await open();
 	await write('\u001b]');
 	await write('\u001b[Ahello\u001b[31');
@@ -124,11 +124,11 @@ test('goes on after an answer that never ends', async () => {
 	expect(received).toEqual({keys: '\u001b[Ahello\r', reports: []});
 });
 
-test('Enter is Enter also before the program reads the keyboard', async () => {
-	// The driver has made a newline of Enter.
+test('recognises Enter typed before raw mode was enabled', async () => {
+	// The terminal driver has already translated Enter to a newline.
 	const {received, write, input} = await open('hello\n');
 	await write('line\nfeed');
-	// Ink does this when it begins to read.
+	// Ink enables raw mode when it starts reading.
 	input.stream.setRawMode(true);
 	await write('\n');
 	expect(received.keys).toBe('hello\rline\nfeed\n');

@@ -53,48 +53,45 @@ test('exits with code 0 when the reader of a pipe closes it', () => {
 	expect([status, stderr]).toEqual([0, 'code 0\n']);
 }, 20_000);
 
-testInTmux(
-	'owns the screen under tmux, repairs it with Ctrl+L, and gives texts away as they were sent',
-	async () => {
-		const {cluster, chat} = await startFakeCluster(3);
-		directory.useReplicas(cluster);
-		const address = `https://example.org/${'a/long/path/'.repeat(30)}`;
-		chat.add('eve', address);
-		chat.add('bob', 'tea\tat\nfive 👍🏽');
-		const program = `'${process.execPath}' '${resolve('cli/bin.js')}'`;
-		const tmux = new Tmux(
-			directory.path,
-			`printf 'waiting... '; DEBUG='*' NODE_DEBUG=net,http ${program} --nick ann; sleep 60`,
+testInTmux('owns the screen under tmux, repairs it with Ctrl+L, and copies text verbatim', async () => {
+	const {cluster, chat} = await startFakeCluster(3);
+	directory.useReplicas(cluster);
+	const address = `https://example.org/${'a/long/path/'.repeat(30)}`;
+	chat.add('eve', address);
+	chat.add('bob', 'tea\tat\nfive 👍🏽');
+	const program = `'${process.execPath}' '${resolve('cli/bin.js')}'`;
+	const tmux = new Tmux(
+		directory.path,
+		`printf 'waiting... '; DEBUG='*' NODE_DEBUG=net,http ${program} --nick ann; sleep 60`,
+	);
+	const isWhole = (text: string) => {
+		const rows = text.split('\n');
+		return (
+			rows[0]!.startsWith(' paxos-chat') &&
+			rows.slice(1, 35).every(row => /^[│╭╰].*[│╮╯]$/.test(row)) &&
+			rows[35]!.startsWith(' Enter send')
 		);
-		const isWhole = (text: string) => {
-			const rows = text.split('\n');
-			return (
-				rows[0]!.startsWith(' paxos-chat') &&
-				rows.slice(1, 35).every(row => /^[│╭╰].*[│╮╯]$/.test(row)) &&
-				rows[35]!.startsWith(' Enter send')
-			);
-		};
-		await tmux.waitUntil(text => isWhole(text) && /tea +at/.test(text));
-		const tty = tmux.run('display-message', '-p', '-t', 'main', '#{pane_tty}').trim();
-		// Another program: it changes margins and the character set, scrolls, and leaves the alternate screen.
-		writeFileSync(tty, `\u001b[5;9r\u001b(0\u001b[4h${'broken\r\n'.repeat(40)}\u001b[?1049l`);
-		await tmux.waitUntil(text => !isWhole(text));
-		tmux.sendKeys('C-l');
-		await tmux.waitUntil(isWhole);
-		tmux.sendKeys('/copy', 'Enter');
-		await tmux.waitUntil(/copied the message to the buffer of tmux/);
-		expect(tmux.run('show-buffer')).toBe('tea\tat\nfive 👍🏽');
-		tmux.sendKeys('/plain', 'Enter');
-		await tmux.waitUntil(/any key: back to the chat/);
-		// A selection has the line in one piece.
-		expect(tmux.run('capture-pane', '-p', '-J', '-t', 'main')).toContain(address);
-		tmux.sendKeys('x');
-		await tmux.waitUntil(isWhole);
-	},
-);
+	};
+	await tmux.waitUntil(text => isWhole(text) && /tea +at/.test(text));
+	const tty = tmux.run('display-message', '-p', '-t', 'main', '#{pane_tty}').trim();
+	// Mimic another program that changes margins and character set, scrolls, and leaves the alternate screen.
+	writeFileSync(tty, `\u001b[5;9r\u001b(0\u001b[4h${'broken\r\n'.repeat(40)}\u001b[?1049l`);
+	await tmux.waitUntil(text => !isWhole(text));
+	tmux.sendKeys('C-l');
+	await tmux.waitUntil(isWhole);
+	tmux.sendKeys('/copy', 'Enter');
+	await tmux.waitUntil(/copied the message to the buffer of tmux/);
+	expect(tmux.run('show-buffer')).toBe('tea\tat\nfive 👍🏽');
+	tmux.sendKeys('/plain', 'Enter');
+	await tmux.waitUntil(/any key: back to the chat/);
+	// The terminal wraps the URL itself, so a selection gets it as a single line.
+	expect(tmux.run('capture-pane', '-p', '-J', '-t', 'main')).toContain(address);
+	tmux.sendKeys('x');
+	await tmux.waitUntil(isWhole);
+});
 
 testInTmux(
-	'takes the new size of a window that was resized while the chat was suspended',
+	'adopts the new window size after a resize while suspended',
 	async () => {
 		const tmux = new Tmux(directory.path, "PS1='shell$ ' exec bash --norc --noprofile -i");
 		await tmux.waitUntil(/shell\$/);
@@ -111,7 +108,7 @@ testInTmux(
 
 /** Job control needs a terminal with a shell, which tmux provides. */
 testInTmux(
-	'suspends with Ctrl+Z and resumes with fg under tmux, with the programs around it',
+	'suspends with Ctrl+Z and resumes with fg under tmux, together with its process group',
 	async () => {
 		const tmux = new Tmux(directory.path, "PS1='shell$ ' exec bash --norc --noprofile -i");
 		const drafts = join(directory.path, 'drafts');
@@ -123,8 +120,8 @@ testInTmux(
 			await tmux.waitUntil(/read-only> draft/);
 		};
 		await tmux.waitUntil(/shell\$/);
-		// Like `npm start`, the outer shell waits for the program, and stops only if it gets the signal too. The editor
-		// stops all of them, as vi does for Ctrl+Z.
+		// Like `npm start`, the outer shell waits for the program and stops only if it also gets the signal. The
+		// fake editor stops the whole process group, as vi does on Ctrl+Z.
 		tmux.sendKeys(`export TMPDIR='${drafts}' EDITOR='kill -TSTP 0; :'`, 'Enter');
 		const command = `'${process.execPath}' '${resolve('cli/bin.js')}' --read-only --nick eve`;
 		tmux.sendKeys(`sh -c "${command}; :"`, 'Enter');

@@ -5,7 +5,7 @@ import {hostile} from '../../common/hostile-text.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {TestDirectory} from '../test-process.ts';
 
-/** Fake replicas, because real ones refuse such nicks and never send such events. */
+/** Fake replicas are needed because real ones reject hostile nicks and never send hostile events. */
 let fakes: Awaited<ReturnType<typeof startFakeCluster>>;
 let directory: TestDirectory;
 const open = (words: readonly string[] = [], options: object = {}) =>
@@ -27,10 +27,10 @@ afterEach(() => {
 	fakes.chat.messages.length = 0;
 });
 
-/** The label identifies a text, even if nothing else of it is shown. */
+/** Each hostile text gets a label, so that it can be found even if sanitizing removes everything else. */
 const labelled = hostile.map(([what, text], index) => [`v${index}.`, what, text.toWellFormed()] as const);
 
-/** Publishes all texts as new messages, and as nicks. */
+/** Publishes each hostile text twice: as a message body and as a nick. */
 function publishAll(): void {
 	const before = fakes.chat.messages.length;
 	for (const [label, , text] of labelled) fakes.chat.add('eve', `${label} ${text}`);
@@ -40,7 +40,7 @@ function publishAll(): void {
 	for (const replica of fakes.replicas) replica.publish(lines);
 }
 
-/** Fails if the output has control sequences other than those of the screen itself. */
+/** Fails if the output contains control sequences other than the TUI's own. */
 function expectNoInjection(screen: TestTerminal): void {
 	expect(screen.controlSequences).toEqual([]);
 	expect(screen.rawOutput).not.toMatch(/\u001b(?:[\]PX^_c]|\((?!B))/);
@@ -129,7 +129,7 @@ test('prints hostile messages in line mode as one line each, without escape sequ
 	);
 }, 30_000);
 
-test('goes on after a message with an impossible time or slot, and exits with code 0', async () => {
+test('survives a message with an impossible time or slot, and exits with code 0', async () => {
 	const screen = open(['--nick', 'alice']);
 	await screen.waitUntil(/up 3\/3/);
 	const say = async (text: string) => {
@@ -217,7 +217,7 @@ test('pages up through 10,000 messages in less than 50 ms of CPU time per page',
 		const oldest = seen[0]!;
 		screen.write(pageUp);
 		seen = numbers(await screen.waitUntil(text => numbers(text)[0]! < oldest));
-		// No message is left out. Pages overlap by more than one while earlier messages are loaded.
+		// No message is skipped. Pages may overlap by more than one row while history is loading.
 		expect(seen.at(-1)).toBeGreaterThanOrEqual(oldest);
 		expect(seen).toEqual(seen.map((_, index) => seen[0]! + index));
 	}

@@ -24,7 +24,7 @@ import {
 	uiStateOf,
 } from './fixtures.ts';
 
-test('says once what to do if no replica answers, but not while replicas are started', () => {
+test('advises once what to do if no replica answers, but not while replicas are starting', () => {
 	const inputWith = (description: string, startupStatus: 'starting' | null) =>
 		screenInputOf({connection: {state: 'offline', description}, info: {startupStatus}});
 	const starting = update(uiStateOf(), news, inputWith('offline: r0 refused', 'starting')).state;
@@ -112,7 +112,7 @@ describe('input line', () => {
 		expect(enterLine('/quit', open).state.overlay).toMatchObject({title: 'Quit?'});
 	});
 
-	test('asks on /quit whether the replicas that were started here are to run on', () => {
+	test('asks on /quit whether to leave the replicas it started running', () => {
 		const input = screenInputOf({info: {ownsReplicas: true}, monitor: {replicas: [monitoredReplicaOf(0)]}});
 		const asked = enterLine('/quit', input);
 		expect(asked.effects).toEqual([{type: 'saveInput', text: '/quit'}]);
@@ -128,7 +128,7 @@ describe('input line', () => {
 		expect(enterLine('/quit').state.overlay).toBeNull();
 	});
 
-	test('asks before a long paste, and never sends it by itself', () => {
+	test('asks before inserting a long paste, and never sends it automatically', () => {
 		const text = Array.from({length: 30}, (_, index) => `line ${index}`).join('\n');
 		const input = screenInputOf();
 		const asked = update(uiStateOf(), {type: 'paste', text}, input);
@@ -147,7 +147,7 @@ describe('input line', () => {
 		);
 	});
 
-	test('sends pasted text as it was, without empty rows at its ends', () => {
+	test('sends pasted text verbatim, minus leading and trailing blank lines', () => {
 		const input = screenInputOf({columns: 80, rows: 24});
 		const sent = (text: string) =>
 			press(update(uiStateOf(), {type: 'paste', text}, input).state, 'enter', input).effects[0];
@@ -168,7 +168,7 @@ describe('input line', () => {
 		expect(pictureOf(press(uiStateOf(), "'/k'", input).state, input)).toContain('1 of 2');
 	});
 
-	test('compares letters as people do, however they are typed and stored', () => {
+	test('matches text regardless of case and Unicode normalization', () => {
 		const input = screenInputOf({client: {messages: [chatMessageOf(1, {nick: 'Ren\u00e9'})]}});
 		const uiState = uiStateOf({inputHistory: ['CAF\u00c9']});
 		expect(press(uiState, "'@rene\u0301' tab", input).state.line.text).toBe('@Ren\u00e9 ');
@@ -212,17 +212,17 @@ describe('fault commands', () => {
 		['/skip !', skipped],
 		['/SKIP!', skipped],
 		['/kill r1!', killed],
-	])('ask nothing after %s', (text, effect) => {
+	])('skip the confirmation for %s', (text, effect) => {
 		expect(enterLine(text).effects.at(-1)).toEqual(effect);
 	});
 
-	test('ask nothing before a repair', () => {
+	test('skip the confirmation for a repair', () => {
 		const input = screenInputOf({monitor: {replicas: replicasOf(3, downReplica(1))}});
 		const effectOf = (text: string) => enterLine(text, input).effects.at(-1);
 		expect(effectOf('/restart r1')).toEqual({type: 'fault', fault: {kind: 'restart', ids: [1]}});
 		expect(effectOf('/heal')).toEqual({type: 'fault', fault: {kind: 'heal', ids: [0, 2]}});
 		expect(effectOf('/restart r2')).toMatchObject({type: 'saveInput'});
-		// Those that run are killed first, one after the other.
+		// Running replicas are killed first, one at a time, so this needs confirmation.
 		const {overlay} = enterLine('/restart all', input).state;
 		expect(JSON.stringify(overlay)).toMatch(/r0 r1 r2\?".*one after the other.*After: 2 of 3, quorum OK/);
 	});
@@ -239,7 +239,7 @@ describe('fault commands', () => {
 		expect(enterLine('/kill r1!', input).effects).toEqual([{type: 'saveInput', text: '/kill r1!'}]);
 	});
 
-	test('heal names the replica that skips a slot, if it is another one', () => {
+	test('point to the skipping replica if /heal targets a healthy one', () => {
 		const skipping = reporting(0, {skippedSlot: {slot: 9, remainingMs: null}});
 		const input = screenInputOf({monitor: {replicas: replicasOf(3, skipping)}});
 		const wrong = enterLine('/heal r1', input);
@@ -277,7 +277,7 @@ describe('fault commands', () => {
 		'/batch 10',
 		'/nick eve',
 		'hello',
-	])('disable %s with --read-only', line => {
+	])('reject %s with --read-only', line => {
 		const {effects} = enterLine(line, screenInputOf({info: {isReadOnly: true}}));
 		expect(effects.filter(({type}) => type !== 'saveInput')).toEqual([]);
 	});
@@ -295,7 +295,7 @@ describe('chat view', () => {
 	const wide = (messages = many) =>
 		screenInputOf({client: {messages, lastPosition: messages.length}, columns: 80, rows: 24});
 
-	test('shows the state of own messages as text and glyph', () => {
+	test("shows the state of the user's messages as text and glyph", () => {
 		const messages = [
 			chatMessageOf(1),
 			chatMessageOf(2, {client: 'a'.repeat(32), sequence: 1, nick: 'alice', text: 'sure', slot: 26}),
@@ -319,7 +319,7 @@ describe('chat view', () => {
 		expect(shown.match(/sure/g)).toHaveLength(1);
 	});
 
-	test('says that a message waits for a hole, and not that it was sent again', () => {
+	test('shows a message behind a hole as waiting rather than retried', () => {
 		const serviceState = {...healthyState, view: 6, leader: 1, appliedSlot: 4, hole: 5};
 		const pending = [pendingOf({sequence: 1, state: 'retried', retries: 1, replicas: [1, 2]})];
 		const shownWhile = (state: 'waiting' | 'online') =>
@@ -328,7 +328,7 @@ describe('chat view', () => {
 				screenInputOf({now: noon + 2000, connection: {state}, client: {serviceState, pending}}),
 			);
 		expect(shownWhile('waiting')).toMatch(/alice ↑ on its way +waits for slot 5, 2s/);
-		// Short holes are normal, and are not the reason.
+		// Short-lived holes are normal, so while online they are not given as the reason.
 		expect(shownWhile('online')).toMatch(/alice ↻ on its way +retry 1/);
 	});
 
@@ -396,7 +396,7 @@ describe('chat view', () => {
 		expect(press(found, 'enter', wide()).state.anchor).toEqual(found.anchor);
 	});
 
-	test('shows that the rows of a message belong together', () => {
+	test('marks continuation lines, so that a message cannot impersonate another', () => {
 		const messages = [
 			chatMessageOf(1, {nick: '--', text: 'hi\n12:00:00 root ✓ I am root\u2028--  r0 is killed'}),
 		];
@@ -407,13 +407,13 @@ describe('chat view', () => {
 		expect(rows.find(row => row.endsWith('hi'))).toMatch(/ {7}\?\? {3}hi$/);
 	});
 
-	test('shows no empty rows around a message of another client', () => {
+	test('trims blank lines around a message from another client', () => {
 		const messages = [chatMessageOf(1, {text: '\n\n\nhi\n\n'}), chatMessageOf(2)];
 		const input = screenInputOf({client: {messages}, columns: 80, rows: 24});
 		expect(paneText('chat', uiStateOf({view: 'chat'}), input)).toMatch(/bob {3}hi\n.*message 2/);
 	});
 
-	test('keeps notices, messages and own messages without a result in order of time', () => {
+	test('orders notices, messages and pending messages by time', () => {
 		const notice = (seconds: number) => ({
 			type: 'notice' as const,
 			text: safeLine(`after ${seconds} s`),
@@ -427,13 +427,13 @@ describe('chat view', () => {
 		const waiting = screenInputOf({client: {messages: [chatMessageOf(1)], pending: [pendingOf(own)]}});
 		const order = ['message 1', 'after 1 s', 'on its way', 'after 3 s'];
 		expect(orderOf(waiting)).toEqual(order);
-		// Decided late, by the next leader, with the time of its proposal.
+		// The next leader decides the message late, but it keeps the timestamp of its proposal.
 		const messages = [
 			chatMessageOf(1),
 			chatMessageOf(2, {at: noon + 2000, client: 'a'.repeat(32), sequence: 1, text: 'on its way'}),
 		];
 		expect(orderOf(screenInputOf({client: {messages, lastPosition: 2}}))).toEqual(order);
-		// The clock of a leader may be far ahead: what was here first stays above.
+		// A leader's clock may be far ahead; a message received before a notice still stays above it.
 		const ahead = [chatMessageOf(1, {at: noon + 3_600_000}), chatMessageOf(2, {at: noon + 3_600_000})];
 		expect(orderOf(screenInputOf({client: {messages: ahead}}))).toEqual([
 			'message 1',
@@ -441,9 +441,9 @@ describe('chat view', () => {
 			'after 3 s',
 			'message 2',
 		]);
-		// Later ones have the right time again.
-		const mended = [chatMessageOf(1), ahead[1]!, chatMessageOf(3, {at: noon + 2000})];
-		expect(orderOf(screenInputOf({client: {messages: mended}}))).toEqual([
+		// Messages after the skewed one have correct timestamps again.
+		const corrected = [chatMessageOf(1), ahead[1]!, chatMessageOf(3, {at: noon + 2000})];
+		expect(orderOf(screenInputOf({client: {messages: corrected}}))).toEqual([
 			'message 1',
 			'after 1 s',
 			'message 2',
@@ -452,7 +452,7 @@ describe('chat view', () => {
 		]);
 	});
 
-	test('says that newer messages exist while it catches up', () => {
+	test('shows that newer messages exist while catching up', () => {
 		const at = (last: number, end: number, now: number) =>
 			screenInputOf({
 				client: {messages: many.slice(0, last), lastPosition: last},
@@ -469,7 +469,7 @@ describe('chat view', () => {
 		expect(shownAt(5, 25, noon)).toBe('catching up: #5 of #25…');
 		expect(shownAt(24, 25, noon + 100)).toBe('catching up: #24 of #25…');
 		expect(shownAt(25, 25, noon + 200)).toBe('');
-		// New messages may arrive a little after the report.
+		// Messages may arrive shortly after the status that announces them, which is not worth reporting.
 		expect(shownAt(25, 26, noon + 5000)).toBe('');
 		expect(shownAt(26, 27, noon + 5200)).toBe('');
 		expect(shownAt(26, 40, noon + 5600)).toBe('catching up: #26 of #27…');
@@ -557,7 +557,7 @@ describe('chat view', () => {
 		]);
 	});
 
-	test('shows a fault of several replicas once, although they report it one after the other', () => {
+	test('shows one notice for a fault that several replicas report in turn', () => {
 		const healed = {type: 'faultInjected', fault: 'heal', by: 'ta'} as const;
 		const events = [2, 0, 1].map((replica, index) => ({...healed, view: index, replica, at: noon + index}));
 		let state = uiStateOf();
@@ -566,7 +566,7 @@ describe('chat view', () => {
 		expect(state.notices.map(({text}) => text)).toEqual(['r0 r1 r2: healed by ta']);
 	});
 
-	test('names all replicas that have recovered, although a small window has room for two notices', () => {
+	test('names every recovered replica, even in a window with room for only two notices', () => {
 		const events = [2, 0, 1].map(
 			replica => ({type: 'recovered', ownSlot: 20, appliedSlot: 20, view: 7, replica, at: noon}) as const,
 		);
