@@ -869,7 +869,7 @@ describe('the IRC gateway of a cluster', () => {
 		await again.waitFor(/NOTICE #main :1 message may be repeated\r[\s\S]* PRIVMSG #main :lost/);
 		await again.waitFor(/NOTICE ann :the connection was lost: anything you wrote after .* did not arrive/);
 		expect(again.text).not.toMatch(/confirmed| 433 /);
-		await ann.waitFor(/ERROR :another connection/);
+		await ann.waitFor(/ERROR :replaced by another connection/);
 	});
 
 	test.concurrent('gives the nick of a dead connection to the next one, also if the device has no name', async () => {
@@ -877,7 +877,7 @@ describe('the IRC gateway of a cluster', () => {
 		const dead = await open().join('amy');
 		dead.answersPings = false;
 		expect((await open().join('amy')).text).not.toContain(' 433 ');
-		await dead.waitFor(/ERROR :another connection/);
+		await dead.waitFor(/ERROR :replaced by another connection/);
 	});
 
 	test('sends no line twice after it was killed while a client got old messages', async () => {
