@@ -7,7 +7,7 @@ import {TestTerminal} from '../support/terminal.ts';
 import {failure, success} from './results.ts';
 import {runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';
 
-/** These tests start real replicas, which takes long on a busy machine. */
+/** These tests start real replicas, which is slow on a busy machine. */
 jest.setTimeout(60_000);
 
 let directory: TestDirectory;
@@ -21,7 +21,9 @@ async function openScreen(args: readonly string[]): Promise<TestTerminal> {
 	return screen;
 }
 
-/** Replicas are up before they have told the screen so. Until then, the list of commands says that faults have to wait. */
+/**
+ * Waits until the TUI offers /kill. Replicas show as up before they report that their startup is complete.
+ */
 async function untilStarted(screen: TestTerminal): Promise<void> {
 	const isOffered = (text: string) => /\/kill \[replicas\] +kill replicas/.test(text);
 	await screen.waitUntil(/leader r\d/);
@@ -44,7 +46,10 @@ const untilRunning = (count: number) =>
 		`${count} replicas to run`,
 	);
 
-/** Resolves with the process ids of its replicas when a process has started so many: as a rule, long before they listen. */
+/**
+ * Waits until process `pid` has spawned `count` replicas, usually well before they listen. Resolves with
+ * their pids.
+ */
 async function untilStarting(pid: number, count: number): Promise<readonly number[]> {
 	let replicas: readonly number[] = [];
 	await waitUntil(() => {
@@ -60,14 +65,14 @@ async function untilStarting(pid: number, count: number): Promise<readonly numbe
 test.each<[how: string, end: (screen: TestTerminal) => void]>([
 	['is killed', screen => screen.kill('SIGKILL')],
 	['loses its terminal', screen => screen.hangUp()],
-])('the replicas stop when the screen that has started them %s', async (_how, end) => {
+])('replicas stop when the TUI that started them %s', async (_how, end) => {
 	const screen = await openScreen(['--nick', 'alice']);
 	expect(await directory.hasReplicas()).toBe(true);
 	end(screen);
 	await untilStopped();
 });
 
-test('the replicas run on if /quit is answered so, and somebody else can restart and stop them', async () => {
+test('replicas can be left running at /quit, and another user can restart and stop them', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
 	const bob = await openScreen(['--nick', 'bob']);
 	expect(await directory.run(['restart', '0'])).toMatchObject({code: 0});
@@ -106,7 +111,7 @@ test('the replicas run on if /quit is answered so, and somebody else can restart
 	await bob.waitUntil(/up 3\/3/);
 	await bob.type('once more\r');
 	await bob.waitUntil(/bob ✓ once more/);
-	// The replicas belong to the cluster command now.
+	// The cluster command now owns the replicas.
 	bob.write('\u0003');
 	expect(await bob.waitUntil(/Ctrl\+C again quits/)).not.toContain('stops the replicas');
 	bob.write('\u0003');
@@ -116,10 +121,11 @@ test('the replicas run on if /quit is answered so, and somebody else can restart
 	expect(await directory.hasReplicas()).toBe(false);
 });
 
-test('replicas that a command has restarted stop with the screen that has started them', async () => {
+test('replicas restarted by a command stop with the TUI that first started them', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
 	await untilStarted(alice);
-	// First, while the leader stays: if its question changes, Cancel is selected again.
+	// Do this first, while the leader is stable: if the confirmation text changes, the selection resets to
+	// Cancel.
 	await alice.type('/restart r1\r');
 	await alice.waitUntil(/\[ restart r1 \]/);
 	await alice.confirm(/▸\[ restart r1 \]/);
@@ -133,7 +139,7 @@ test('replicas that a command has restarted stop with the screen that has starte
 	expect(await directory.hasReplicas()).toBe(false);
 });
 
-test('replicas that a command has restarted stop also if the screen that has started them is killed', async () => {
+test('replicas restarted by a command stop even if the TUI that first started them is killed', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
 	expect(await directory.run(['kill', 'all'])).toMatchObject({code: 0});
 	expect(await directory.run(['restart', 'all'])).toMatchObject({code: 0});
@@ -142,7 +148,7 @@ test('replicas that a command has restarted stop also if the screen that has sta
 	await untilStopped();
 });
 
-test('none is started again when the screen that has started the replicas ends meanwhile', async () => {
+test('restart gives up if the TUI that owns the replicas exits in the meantime', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
 	const restart = directory.start(['restart', 'all']);
 	await waitUntil(() => restart.stdout.startsWith('r0 runs'), 'the restart of r0');
@@ -151,14 +157,14 @@ test('none is started again when the screen that has started the replicas ends m
 	await untilStopped();
 });
 
-test('the replicas stop when their screen is killed before they listen', async () => {
+test('replicas stop if their TUI is killed before they listen', async () => {
 	const screen = new TestTerminal(['--nick', 'alice'], {cwd: directory.path});
 	const pids = await untilStarting(screen.pid, 3);
 	screen.kill('SIGKILL');
 	await waitUntil(() => !pids.some(isAlive), 'all replicas to exit');
 });
 
-test('a replica runs on if the command that restarts it is killed meanwhile, and stops with the others', async () => {
+test('a replica survives if the restart command is killed midway, and later stops with the others', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
 	const restart = directory.start(['restart', '1']);
 	await untilStarting(restart.process.pid!, 1);
@@ -170,7 +176,7 @@ test('a replica runs on if the command that restarts it is killed meanwhile, and
 	await untilStopped();
 });
 
-test('replicas that are added on a screen stop with the others', async () => {
+test('replicas added from the TUI stop with the others', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
 	await untilStarted(alice);
 	const addresses = (await freePorts(2)).map(port => `127.0.0.1:${port}`);
@@ -181,7 +187,7 @@ test('replicas that are added on a screen stop with the others', async () => {
 	await untilRunning(0);
 });
 
-test('replicas that a command has restarted stop with the cluster command', async () => {
+test('replicas restarted by a command stop with the cluster command', async () => {
 	const cluster = await startCluster();
 	expect(await directory.run(['restart', 'all'])).toMatchObject({code: 0});
 	expect(await directory.run(['--nick', 'ann'], 'hello\n')).toMatchObject({code: 0});
@@ -189,7 +195,7 @@ test('replicas that a command has restarted stop with the cluster command', asyn
 	expect(await directory.hasReplicas()).toBe(false);
 });
 
-test('the cluster command ends with stop, and not before, whoever has restarted its replicas', async () => {
+test('the cluster command runs until stop, even if other commands restarted its replicas', async () => {
 	const cluster = await startCluster();
 	expect(await directory.run(['restart', '0', '1'])).toMatchObject({code: 0});
 	const [, , lastChild] = await runningReplicas(join(directory.path, 'data'));
@@ -208,19 +214,19 @@ test('stop also ends a cluster command whose replicas were all killed', async ()
 	expect((await cluster.exited).code).toBe(0);
 });
 
-test('--leave-running outlives a screen that is killed at once, and restart needs none of them', async () => {
+test('--leave-running survives a TUI that is killed during startup, and restart works with no replica running', async () => {
 	const screen = new TestTerminal(['--nick', 'alice', '--leave-running'], {cwd: directory.path});
 	const pids = await untilStarting(screen.pid, 3);
 	screen.kill('SIGKILL');
 	await screen.exited;
 	await untilRunning(3);
 	expect(await directory.run(['--nick', 'bob'], 'hello\n')).toEqual(success('#1 bob: hello\n'));
-	// Otherwise bob has started his own.
+	// The original replicas are still alive, so bob did not start his own.
 	expect(pids.filter(isAlive)).toEqual(pids);
 	await directory.run(['stop']);
 	for (const ids of [['2'], ['0', '1']]) {
 		const {code, stdout} = await directory.run(['restart', ...ids]);
-		// Those that start together are printed in the order in which they are ready.
+		// Replicas that start in parallel are printed in the order they become ready.
 		expect({code, lines: stdout.trim().split('\n').sort()}).toEqual({
 			code: 0,
 			lines: ids.map(id => expect.stringMatching(`^r${id} runs as process \\d+$`)),
@@ -230,12 +236,12 @@ test('--leave-running outlives a screen that is killed at once, and restart need
 	expect(await directory.run(['--nick', 'bob'], 'again\n')).toEqual(success('#2 bob: again\n'));
 });
 
-test('two screens that open together share their replicas, and are not told that they are offline', async () => {
+test('two TUIs opened together share the replicas, and never show as offline', async () => {
 	const both = await Promise.all(['ann', 'ben'].map(nick => openScreen(['--nick', nick])));
 	for (const screen of both) expect(screen.text).not.toContain('offline');
 });
 
-test('a screen that opens before slow replicas listen is not told that it is offline', async () => {
+test('a TUI opened before slow replicas listen never shows as offline', async () => {
 	const preload = join(directory.path, 'slow-start.mjs');
 	writeFileSync(
 		preload,
@@ -250,7 +256,7 @@ test('a screen that opens before slow replicas listen is not told that it is off
 	expect(ben.rawOutput).not.toContain('offline');
 });
 
-test('nobody chats in another cluster by mistake, if it runs at the same addresses', async () => {
+test('refuses to chat in a different cluster that runs at the same addresses', async () => {
 	expect(await directory.run(['--nick', 'bob'], 'mine\n')).toMatchObject({code: 0});
 	await directory.start(['cluster', '--data', 'other']).waitForLog(/Ctrl\+C stops them$/m);
 	expect(await directory.run(['--nick', 'bob'], 'again\n')).toEqual(
@@ -261,7 +267,7 @@ test('nobody chats in another cluster by mistake, if it runs at the same address
 	);
 	expect(await directory.run(['restart', '0'])).toMatchObject({
 		code: 1,
-		// Nothing runs on.
+		// The error is the only line: no replica is left running.
 		stderr: expect.stringMatching(/^paxos-chat: r0 did not start: .* another program uses the port; .*\n$/),
 	});
 	expect(await directory.run(['--nick', 'bob', '--data', 'new'], 'hello\n')).toEqual(
@@ -269,7 +275,7 @@ test('nobody chats in another cluster by mistake, if it runs at the same address
 	);
 });
 
-test('a chat that is joined from another folder says where its replicas run, and can restart them', async () => {
+test('joining from another directory reports the data directory of the replicas, and can restart them', async () => {
 	const cwd = join(directory.path, 'elsewhere');
 	const data = join(directory.path, 'data');
 	mkdirSync(cwd);
@@ -294,7 +300,7 @@ test('a chat that is joined from another folder says where its replicas run, and
 	await bob.waitUntil(/alice . hello/);
 });
 
-test('restart names the machine of the replica, and starts none without its storage', async () => {
+test('restart names the machine of a remote replica, and refuses to start one without storage', async () => {
 	expect(await directory.run(['restart', '0'])).toEqual(
 		failure(1, 'r0 has no storage in data; start the replicas, or name their directory with --data'),
 	);

@@ -11,7 +11,7 @@ import {closeAfterTest} from '../support/cleanup.ts';
 import {failure, success} from './results.ts';
 import {isListening, runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';
 
-/** These tests start real replicas, which takes long on a busy machine. */
+/** These tests start real replicas, which is slow on a busy machine. */
 jest.setTimeout(120_000);
 
 const logOf = (directory: TestDirectory, id: number) =>
@@ -80,7 +80,7 @@ describe('paxos-chat cluster', () => {
 		return found!;
 	};
 
-	test('serves line mode, and a client with --read-only that sends nothing', async () => {
+	test('serves line mode, including a --read-only client that sends nothing', async () => {
 		const reader = directory.start(['--read-only']);
 		reader.process.stdin!.end('one\ntwo\n');
 		await reader.waitForLog(/^input is ignored: --read-only sends nothing$/m);
@@ -114,7 +114,7 @@ describe('paxos-chat cluster', () => {
 			expect(line).toMatch(/^\d{4}-\d\d-\d\dT[\d:.]{12}Z (?:INFO |WARN ) r\d /);
 	});
 
-	test('prints a room for people to read', async () => {
+	test('exports a room as readable text', async () => {
 		const line = /^\d{4}-\d\d-\d\d \d\d:\d\d alice: hello\n$/;
 		expect(await directory.run(['export'])).toMatchObject({code: 0, stdout: expect.stringMatching(line)});
 		expect(await directory.run(['export', 'ops'])).toMatchObject({code: 0, stdout: ''});
@@ -123,7 +123,7 @@ describe('paxos-chat cluster', () => {
 		);
 	});
 
-	test('refuses a second process of a replica', async () => {
+	test('refuses to start a replica twice', async () => {
 		expect(await directory.run(['cluster'])).toEqual(
 			failure(1, 'r0 r1 r2 run already; to stop them: npx paxos-chat stop'),
 		);
@@ -136,7 +136,7 @@ describe('paxos-chat cluster', () => {
 		expect(existsSync(join(directory.path, 'elsewhere'))).toBe(false);
 	});
 
-	test('makes a backup with one log while it runs, which also starts as a cluster of its own', async () => {
+	test('makes a live backup with a single log, which can start as a separate cluster', async () => {
 		const copy = await directory.run(['backup', 'copy']);
 		expect(copy).toMatchObject({code: 0, stderr: ''});
 		expect(copy.stdout).toMatch(/^copy has the chat of data up to message \d+\n/);
@@ -186,7 +186,7 @@ describe('paxos-chat cluster', () => {
 		expect(state).toBe('degraded');
 		expect(stdout).toContain(`r${leader}: is isolated from its peers\n`);
 		expect(stdout).toMatch(new RegExp(`^r${leader} +\\S+ +up +\\d+ +(-|follower) `, 'm'));
-		// Another one leads soon, and gets the next command.
+		// A new leader is elected soon, and the skip command must go to it.
 		expect((await directory.run(['skip'])).stderr).not.toContain(`r${leader} `);
 		expect(await directory.run(['heal'])).toEqual(success(/^(r[012] .*\n){3}$/));
 		expect((await readMonitor()).replicas[leader]!.faults).toMatchObject({loss: 0, isIsolated: false});
@@ -205,7 +205,7 @@ describe('paxos-chat cluster', () => {
 		]);
 	});
 
-	test('prints the skipped slot, and refuses one that is proposed already', async () => {
+	test('prints the skipped slot, and refuses a slot that was already proposed', async () => {
 		await findLeader();
 		const {code, stdout} = await directory.run(['skip']);
 		expect(code).toBe(0);
@@ -253,7 +253,7 @@ describe('paxos-chat cluster', () => {
 		);
 	});
 
-	test('line mode reports lines that it did not send, and prints no control characters', async () => {
+	test('line mode reports unsent lines, and prints no control characters', async () => {
 		const input = Buffer.concat([
 			Buffer.from(`\u001b[31mred\n${'x'.repeat(4097)}\n`),
 			Buffer.from([0xff, 0x0a]),
@@ -269,7 +269,7 @@ describe('paxos-chat cluster', () => {
 		expect(logOf(directory, 0)).toContain('"text":"\\u001b[31mred"');
 	});
 
-	test('lets nobody write under the name of somebody else', async () => {
+	test("prevents writing under a lookalike of another user's name", async () => {
 		const environment = {XDG_DATA_HOME: join(directory.path, 'another-person')};
 		const {code, stdout, stderr} = await runCommand(['--nick', 'аlice'], {
 			cwd: directory.path,
@@ -280,7 +280,7 @@ describe('paxos-chat cluster', () => {
 		expect(stderr).toContain('аlice belongs to somebody else: you are аlice2\n');
 	});
 
-	test('line mode sends all lines, even if nobody reads its output or it cannot be written', async () => {
+	test('line mode sends all lines, even if its output is closed or cannot be written', async () => {
 		const bob = directory.start(['--nick', 'bob']);
 		bob.process.stdin!.end('again\n'.repeat(100));
 		await waitUntil(() => bob.stdout.includes('again'), 'a line');
@@ -308,7 +308,7 @@ describe('paxos-chat cluster', () => {
 		expect(await monitor.exited).toMatchObject({code: 0, stderr: ''});
 	});
 
-	test('says after a batch that the logs agree', async () => {
+	test('reports that the logs agree after a batch', async () => {
 		const {code, stdout} = await directory.run(['--batch', '50', '--clients', '2']);
 		expect(code).toBe(0);
 		expect(stdout).toMatch(/^logs identical on r0 r1 r2 up to slot \d+, hash [0-9a-f]{8}$/m);
@@ -316,7 +316,7 @@ describe('paxos-chat cluster', () => {
 		expect(JSON.parse(json.stdout)).toMatchObject({acknowledged: 1, agreement: 'identical'});
 	});
 
-	test('stops on Ctrl+C within two seconds, with equal logs', async () => {
+	test('stops within two seconds of Ctrl+C, with identical logs', async () => {
 		const {length} = logOf(directory, 0);
 		const batch = directory.start(['--batch', '100000', '--clients', '8', '--json']);
 		await waitUntil(() => logOf(directory, 0).length > length + 10_000, 'a busy cluster');
@@ -332,7 +332,7 @@ describe('paxos-chat cluster', () => {
 	test('reports a replica with damaged storage, and runs the others', async () => {
 		writeFileSync(join(directory.path, 'data/replica-2/meta'), 'nonsense');
 		const third = directory.start(['cluster']);
-		// The others write to the same stream.
+		// The other replicas' log lines may be interleaved.
 		await third.waitForLog(
 			/ ERROR r2 did not start: .+\n(?:\S+ \w+ +r[01] .*\n)*.* r0 r1 running: Ctrl\+C stops them$/m,
 		);
@@ -354,7 +354,7 @@ describe('without a majority', () => {
 			directory.run(['--batch', '1', '--timeout', '1']),
 		]);
 		expect([reader.code, monitor.code, batch.code, reader.stdout]).toEqual([3, 3, 3, '']);
-		// Somebody who only reads starts no replicas.
+		// A read-only client starts no replicas.
 		expect(reader.stderr).toMatch(
 			/^paxos-chat: no replica was reached within 1 s \(.*\); start one: npx paxos-chat cluster$/m,
 		);
@@ -362,7 +362,7 @@ describe('without a majority', () => {
 	});
 
 	test.each([[['--batch', '1']], [['export']], [['--read-only']]])(
-		'%j says how to start a replica without waiting for its timeout',
+		'%j explains how to start a replica without waiting for the timeout',
 		async args => {
 			const command = directory.start([...args, '--timeout', '1000']);
 			await command.waitForLog(/^waiting for a replica; start one: npx paxos-chat cluster$/m, 20_000);
@@ -370,7 +370,7 @@ describe('without a majority', () => {
 		},
 	);
 
-	test('starts the other replicas if another program uses a port, and names it', async () => {
+	test('reports a port conflict, and starts the other replicas', async () => {
 		const [port] = directory.ports;
 		const otherServer = closeAfterTest(createServer(socket => socket.destroy()));
 		await new Promise<void>(listening => otherServer.listen(port, '127.0.0.1', listening));
@@ -381,7 +381,7 @@ describe('without a majority', () => {
 		);
 	});
 
-	test('monitor says that a replica is another program, if a web or SSH server answers', async () => {
+	test('monitor reports another program if a web or SSH server answers at a replica address', async () => {
 		const answers = ['HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n', 'SSH-2.0-OpenSSH_9.2\r\n'];
 		const servers = answers.map((answer, id) =>
 			createServer(socket => socket.on('error', () => {}).once('data', () => socket.end(answer))).listen(

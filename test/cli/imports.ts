@@ -1,7 +1,9 @@
 import {dirname, join} from 'node:path';
 import {textOf} from '../source-files.ts';
 
-/** The packages that a file loads, directly or not. Types and `import()` do not count. */
+/**
+ * Returns the packages that a file imports, directly or transitively, ignoring type-only and dynamic imports.
+ */
 export function packagesOf(start: string): readonly string[] {
 	const files = new Set([start]);
 	const packages = new Set<string>();

@@ -19,11 +19,11 @@ describe('installed package', () => {
 	const script = join(modules, '.bin', 'paxos-chat');
 	let shipped = '';
 
-	/** Does the same as `npm install FILE`, but links the dependencies of this checkout. */
+	/** Emulates `npm install FILE`, but symlinks the dependencies from this checkout. */
 	beforeAll(async () => {
 		for (const path of [program, folder, join(modules, '.bin')]) mkdirSync(path, {recursive: true});
 		const {NODE_OPTIONS: _, ...env} = process.env;
-		// `npm test` has built dist already, and other tests are using it.
+		// Skip the build script: `npm test` has already built dist, and other tests are using it.
 		const args = ['pack', '--ignore-scripts', '--silent', '--pack-destination', prefix];
 		const file = execFileSync('npm', args, {
 			env: {...env, NO_UPDATE_NOTIFIER: '1'},
@@ -46,7 +46,7 @@ describe('installed package', () => {
 		writeFileSync(config, withFreePorts);
 	}, 20_000);
 
-	test('contains its license, and no script that npm runs at the installation', () => {
+	test('contains the license, and has no install scripts', () => {
 		const {scripts, license} = JSON.parse(textOf(join(program, 'package.json')));
 		expect(textOf(join(program, 'LICENSE'))).toMatch(new RegExp(`^${license} License`));
 		expect(Object.keys(scripts)).not.toEqual(
@@ -54,12 +54,12 @@ describe('installed package', () => {
 		);
 	});
 
-	test('brings the playground', async () => {
+	test('includes the playground', async () => {
 		const {stdout} = await runCommand(['playground'], {cwd: folder, script});
 		expect(textOf(fileURLToPath(stdout.trim()))).toContain('<title>Paxos playground</title>');
 	});
 
-	test('starts the built-in cluster in an empty folder', async () => {
+	test('starts the built-in cluster in an empty directory', async () => {
 		expect(shipped).toBe(textOf('cluster.json'));
 		const {code, stdout, stderr} = await runCommand(['--nick', 'ann'], {
 			cwd: folder,
@@ -87,7 +87,7 @@ describe('installed package', () => {
 		expect(await run('stop')).toMatchObject({code: 0, stderr: ''});
 	}, 20_000);
 
-	test('shows on the screen that the cluster is the built-in one', async () => {
+	test('shows in the TUI that the built-in cluster is used', async () => {
 		const program = [process.execPath, script] as const;
 		for (const args of [['--read-only'], ['monitor']]) {
 			const screen = new TestTerminal(args, {cwd: folder, program});
@@ -112,7 +112,7 @@ const client = await start();
 const result = await client.session('bob').submit('from a program');
 client.close();
 const later = await start();
-// It is the same person, so that the name is not taken.
+// The second client has the same identity, so it can reuse the name.
 console.log(view, result.status, await later.session('bob').open());
 later.close();
 `,

@@ -27,7 +27,7 @@ const known = (slot: number, id: number) => ({
 	nextId: id + 1,
 });
 
-/** The flags for a cluster of one replica. */
+/** Writes the configuration of a single-replica cluster, and returns flags that select it. */
 function flagsFor(name: string, more: object = {}): Flags {
 	const config = join(home, `${name}.json`);
 	writeFileSync(config, JSON.stringify({f: 0, replicas: [{id: 0, host: '127.0.0.1', port: 7100}], ...more}));
@@ -36,7 +36,7 @@ function flagsFor(name: string, more: object = {}): Flags {
 
 const idsOf = (flags: Flags) => loadCluster(flags).replicas.map(({id}) => id);
 
-test('a replica that catches up does not undo later changes', () => {
+test('a replica that is catching up does not overwrite a newer replica list', () => {
 	const path = knownReplicasPath(join(home, 'data'));
 	writeKnownReplicas(path, known(8, 4));
 	writeKnownReplicas(path, known(5, 3));
@@ -45,12 +45,12 @@ test('a replica that catches up does not undo later changes', () => {
 	expect(readKnownReplicas(path)).toEqual(known(9, 5));
 });
 
-test('a new chat has nothing to do with an earlier one at the same addresses', () => {
+test('a new chat ignores the replica list of an earlier chat at the same addresses', () => {
 	rememberReplicas(loadCluster(flagsFor('earlier')), known(8, 4));
 	expect(idsOf(flagsFor('new'))).toEqual([0]);
 });
 
-test('whoever has joined finds the replicas that there were last, and those of no other cluster', () => {
+test('a joined cluster uses its own last known replica list', () => {
 	const joined = (name: string, digit: string) =>
 		flagsFor(name, {invitation: {cluster: digit.repeat(32), word: newWord()}});
 	rememberReplicas(loadCluster(joined('one', '1')), known(8, 4));
@@ -58,7 +58,7 @@ test('whoever has joined finds the replicas that there were last, and those of n
 	expect(idsOf(joined('two', '2'))).toEqual([0]);
 });
 
-test('--replicas N begins a chat with N replicas, also beside a cluster.json of this machine', () => {
+test('--replicas N creates a chat with N replicas, even with a local cluster.json', () => {
 	const five = flagsFor('five');
 	expect(idsOf({...five, replicas: '5'} as Flags)).toEqual([0, 1, 2, 3, 4]);
 	expect(idsOf(five)).toEqual([0, 1, 2, 3, 4]);

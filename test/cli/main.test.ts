@@ -8,7 +8,7 @@ import {packagesOf} from './imports.ts';
 import {failure} from './results.ts';
 import {mainScript, runCommand, TestDirectory} from './test-process.ts';
 
-/** These tests start many processes, which takes long on a busy machine. */
+/** These tests start many processes, which is slow on a busy machine. */
 jest.setTimeout(30_000);
 
 const cwd = temporaryDirectory();
@@ -53,12 +53,12 @@ describe('paxos-chat', () => {
 		expect((await bin('kill', '-h')).stdout).toMatch(/^paxos-chat kill ID…: /);
 	});
 
-	test('lists all scenarios in the help of demo, in order', async () => {
+	test('lists all scenarios in order in `demo --help`', async () => {
 		const {stdout} = await bin('demo', '--help');
 		expect(stdout.replaceAll(/\s+/g, ' ')).toContain(`: ${scenarios.map(({name}) => name).join(', ')}`);
 	});
 
-	test('reports wrong usage in one line on standard error', async () => {
+	test('reports invalid usage in one line on standard error', async () => {
 		expect(await bin('--bathc', '3')).toEqual(failure(2, 'unknown flag --bathc; did you mean --batch?'));
 		expect(await bin('kil')).toMatchObject({code: 2, stdout: ''});
 	});
@@ -74,14 +74,14 @@ describe('paxos-chat', () => {
 			);
 	});
 
-	test('says that an IRC gateway without replicas lets nobody in', async () => {
+	test('warns that an IRC gateway without replicas cannot accept logins', async () => {
 		const directory = await TestDirectory.create(1);
 		const gateway = directory.start(['irc', '--listen', '127.0.0.1:0']);
 		await gateway.waitForLog(/no replica answers, .*; start one: .* cluster\n/);
 		await gateway.stop('SIGTERM');
 	});
 
-	test('reports a full disk behind standard output', () => {
+	test('reports a full disk when writing to standard output', () => {
 		if (!existsSync('/dev/full')) return;
 		const {NODE_OPTIONS: _, ...env} = process.env;
 		const stdio = ['ignore', openSync('/dev/full', 'w'), 'pipe'] as const;
@@ -104,7 +104,7 @@ describe('imports', () => {
 		expect(packagesOf('cli/main.ts').filter(name => !name.startsWith('node:'))).toEqual(['meow']);
 	});
 
-	test('load Ink only for the full screen', () => {
+	test('load Ink only for the TUI', () => {
 		for (const file of readdirSync('cli/commands').filter(name => name.endsWith('.ts'))) {
 			expect(packagesOf(`cli/commands/${file}`)).not.toContain('ink');
 			expect(packagesOf(`cli/commands/${file}`)).not.toContain('react');

@@ -87,14 +87,14 @@ async function invite(machine: Machine): Promise<void> {
 	await succeed(machine, '', `hello from ${machine}\n`);
 }
 
-/** Moves a replica to a new machine, on which `cluster` waits until it is added. */
+/** Replaces a replica with one on a new machine, where `cluster` is already waiting to be added. */
 async function move(id: number, machine: Machine, newId: number): Promise<void> {
 	copyFromAnt(machine);
 	await start(machine, `cluster ${newId}`).waitForLog(/waits to be added/);
 	await succeed('ant', `replace ${id}=${machine}:7100`);
 }
 
-test('behind NAT, an id or the storage says which replica a machine runs', async () => {
+test('behind NAT, an id or existing storage determines which replica a machine runs', async () => {
 	publishNames(names.map((_, machine) => network!.addPublicAddress(machine)));
 	await createSecret();
 	expect(await run('bee', 'cluster')).toMatchObject({
@@ -142,7 +142,7 @@ test('a wrong address is refused, and a forced one can be cancelled', async () =
 	await untilHealthy();
 });
 
-test('replace starts the replica if it is typed on the new machine, and can be repeated', async () => {
+test('replace starts the replica when run on the new machine, and can be rerun', async () => {
 	await startCluster();
 	expect(await run('ant', 'replace 2=dog:7100 --timeout 2')).toMatchObject(failure('paxos-chat cluster 3'));
 	copyFromAnt('dog');
@@ -155,7 +155,7 @@ test('replace starts the replica if it is typed on the new machine, and can be r
 	);
 });
 
-test('a stranger is told of a refusal, and a member keeps the addresses that work for him after a change', async () => {
+test('a non-member is told that access is denied, and a member keeps custom addresses after a membership change', async () => {
 	await startCluster();
 	await invite('bob');
 	cpSync(pathOn('ant', 'cluster.json'), pathOn('eve', 'cluster.json'));
@@ -192,7 +192,7 @@ test('roll on all machines at once restarts one replica at a time', async () => 
 	expect(third!.from).toBeGreaterThanOrEqual(second!.until);
 });
 
-test('a cluster that never changed can be restored from its log alone, and then take a new machine', async () => {
+test('a cluster with no membership changes can be restored from its log alone, and then accept a new machine', async () => {
 	await startCluster();
 	await succeed('ant', '', 'one\n');
 	for (const machine of founders) await succeed(machine, 'stop');
@@ -216,7 +216,7 @@ test('a cluster that never changed can be restored from its log alone, and then 
 	await untilHealthy();
 });
 
-test('a restored cluster has the replicas and members of the backup, and takes new machines', async () => {
+test('a restored cluster has the replicas and members of the backup, and accepts new machines', async () => {
 	await startCluster();
 	await invite('bob');
 	await invite('eve');

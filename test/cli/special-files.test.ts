@@ -20,7 +20,9 @@ const kinds = {
 };
 type Kind = keyof typeof kinds;
 
-/** Replaces a file of DATA, or the first one that matches a pattern. Returns how an error names it. */
+/**
+ * Replaces the first file in DATA that matches `name` with a special file. Returns the expected error text.
+ */
 function plant(name: string, kind: Kind): string {
 	const pattern = join(directory.path, 'data', name);
 	const [path = pattern] = globSync(pattern);
@@ -29,7 +31,7 @@ function plant(name: string, kind: Kind): string {
 	return `${path.slice(directory.path.length + 1)} is ${kind}`;
 }
 
-/** Runs a command, and ends it if it starts a replica after all. */
+/** Runs a command, and kills it if it unexpectedly starts a replica. */
 async function run(...args: readonly string[]) {
 	const command = directory.start(args);
 	command.process.stdin!.end();
@@ -43,7 +45,7 @@ const withEachKind = (...names: readonly string[]) =>
 const ofReplica = (...names: readonly string[]) => names.map(name => `replica-0/${name}`);
 
 describe('a special file in the data directory', () => {
-	// The cleanup looks for running replicas, and would refuse a special lock file.
+	// Remove the lock files first, because the cleanup would reject a special one while looking for replicas.
 	afterEach(() => {
 		for (const path of globSync(join(directory.path, 'data/**/lock'))) rmSync(path);
 	});
@@ -55,7 +57,7 @@ describe('a special file in the data directory', () => {
 			'replicas',
 			...ofReplica('meta', 'chat.log', 'journal/*', 'lock', 'process', 'lease', 'snapshot', 'read-marks'),
 		),
-	)('stops a replica with one line: %s as %s', async (kind, name) => {
+	)('stops a replica with a one-line error: %s as %s', async (kind, name) => {
 		const problem = plant(name, kind);
 		const {code, stderr} = await run('replica', '0');
 		expect(stderr.trimEnd().split('\n')).toEqual([expect.stringContaining(problem)]);
@@ -73,7 +75,7 @@ describe('a special file in the data directory', () => {
 	);
 
 	test.each(withEachKind(...ofReplica('meta', 'chat.log', 'journal/*')))(
-		'is named by verify, backup and restore: %s as %s',
+		'is reported by verify, backup and restore: %s as %s',
 		async (kind, name) => {
 			const problem = plant(name, kind);
 			expect(await run('verify')).toMatchObject({code: 1, stdout: expect.stringContaining(problem)});
@@ -84,7 +86,7 @@ describe('a special file in the data directory', () => {
 	);
 });
 
-test('restore follows a symbolic link that is named as its source', async () => {
+test('restore follows a symbolic link given as its source', async () => {
 	renameSync(join(directory.path, 'data/replica-0/chat.log'), target);
 	symlinkSync(target, join(directory.path, 'latest.log'));
 	expect(await run('restore', 'latest.log', '--data', 'copy')).toMatchObject({code: 0});

@@ -9,7 +9,7 @@ import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
 import {onCleanup} from '../support/cleanup.ts';
 
-/** The program in dist, which `npm test` builds first. */
+/** The executable. It runs the code in dist, which `npm test` builds first. */
 const binScript = resolve('cli/bin.js');
 export const mainScript = resolve('cli/main.ts');
 
@@ -32,7 +32,7 @@ export class TestProcess {
 			cwd: string;
 			script?: string;
 			environment?: NodeJS.ProcessEnv;
-			/** A command that runs the program. */
+			/** A wrapper command that the program is run under, such as one that enters a network namespace. */
 			prefix?: readonly string[];
 		},
 	) {
@@ -59,7 +59,7 @@ export class TestProcess {
 		return this;
 	}
 
-	/** Sends a signal. Resolves with the result, and with the time until the exit. */
+	/** Sends a signal, and resolves with the result and the milliseconds until exit. */
 	async stop(signal: NodeJS.Signals): Promise<ExitResult & {readonly ms: number}> {
 		const start = performance.now();
 		this.process.kill(signal);
@@ -68,7 +68,7 @@ export class TestProcess {
 	}
 }
 
-/** Waits for a condition, by default for at most 30 seconds: machines may be busy. */
+/** Polls until a condition holds. The default timeout is a generous 30 seconds, for busy machines. */
 export async function waitUntil(
 	isTrue: () => boolean | Promise<boolean>,
 	what: string,
@@ -98,7 +98,9 @@ export function runCommand(
 	return running.exited;
 }
 
-/** A directory with a cluster.json for this machine. The cleanup ends its processes and removes it. */
+/**
+ * A temporary directory with a cluster.json for local replicas. Cleanup kills its processes and deletes it.
+ */
 export class TestDirectory {
 	readonly path = mkdtempSync(join(tmpdir(), 'paxos-chat-'));
 	readonly #processes: TestProcess[] = [];
@@ -120,7 +122,7 @@ export class TestDirectory {
 		writeFileSync(join(this.path, 'cluster.json'), JSON.stringify({f, replicas, ...more}));
 	}
 
-	/** Names replicas that run elsewhere, such as fake ones. */
+	/** Writes a cluster.json that points to externally managed replicas, such as fakes. */
 	useReplicas({f, replicas}: ClusterConfig): void {
 		const addresses = replicas.map(({id, host, port}) => ({id, host, port}));
 		writeFileSync(join(this.path, 'cluster.json'), JSON.stringify({f, replicas: addresses}));
@@ -130,7 +132,7 @@ export class TestDirectory {
 		return runCommand(args, {cwd: this.path, input});
 	}
 
-	/** Whether anything listens at an address in cluster.json. */
+	/** Whether anything is listening on any of the cluster's ports. */
 	async hasReplicas(): Promise<boolean> {
 		return (await Promise.all(this.ports.map(isListening))).includes(true);
 	}

@@ -67,7 +67,7 @@ describe('parseArguments', () => {
 		expect(run('demo a b c').args).toEqual(['a', 'b', 'c']);
 	});
 
-	test('shows help even if arguments are missing or surplus', () => {
+	test('shows help even with missing or extra arguments', () => {
 		expect(parseArguments(['--help'])).toEqual({type: 'help', command: null});
 		expect(parseArguments(['-h'])).toEqual({type: 'help', command: null});
 		expect(parseArguments(['help'])).toEqual({type: 'help', command: null});
@@ -76,7 +76,7 @@ describe('parseArguments', () => {
 		expect(parseArguments(split('help kill'))).toEqual({type: 'help', command: 'kill'});
 	});
 
-	test('returns the version of the package', () => {
+	test('returns the package version', () => {
 		expect(parseArguments(['--version'])).toEqual({
 			type: 'version',
 			version: expect.stringMatching(/^\d+\.\d+\.\d+/),
@@ -84,7 +84,7 @@ describe('parseArguments', () => {
 	});
 });
 
-describe('parseArguments refuses with exit code 2', () => {
+describe('parseArguments rejects with exit code 2', () => {
 	const noNick = 'must be 1 to 16 letters and digits, also with _ or -, and not system';
 	const noF =
 		'f is not a flag; set "f" and list the replicas in cluster.json, or start a new local cluster with --replicas N (5 for f = 2)';
@@ -162,7 +162,7 @@ describe('parseArguments refuses with exit code 2', () => {
 describe('help', () => {
 	const names = Object.keys(commands) as Array<keyof typeof commands>;
 
-	test('lists every command in groups, on at most 60 lines', () => {
+	test('lists every command by group, in at most 60 lines', () => {
 		const lines = mainHelp().trimEnd().split('\n');
 		expect(lines.length).toBeLessThanOrEqual(60);
 		expect(lines.filter(line => line.length > 80)).toEqual([]);
@@ -176,13 +176,13 @@ describe('help', () => {
 		for (const name of names) expect(lines).toContainEqual(expect.stringMatching(`^  ${name} `));
 	});
 
-	test('says how to set f', () => {
+	test('explains how to set f', () => {
 		expect(mainHelp().replaceAll('\n', ' ')).toMatch(
 			/To choose f, set "f" .* in cluster.json, .* --replicas N/,
 		);
 	});
 
-	test.each(names)('of %s fits a terminal and has valid examples', name => {
+	test.each(names)('for %s fits a terminal and has valid examples', name => {
 		const text = helpOf(name);
 		const command: Command = commands[name];
 		for (const flag of [...commonFlags, ...command.flags]) expect(text).toContain(spellingOf(flag));
@@ -194,7 +194,7 @@ describe('help', () => {
 		}
 	});
 
-	test('has no flag without a command', () => {
+	test('has no flag that no command uses', () => {
 		const used = new Set([
 			...commonFlags,
 			...names.flatMap(name => commands[name].flags as readonly string[]),

@@ -5,7 +5,7 @@ import {createSampleReplica} from '../../chat/log/sample-replica.ts';
 import {failure} from '../results.ts';
 import {TestDirectory} from '../test-process.ts';
 
-describe('paxos-chat backup, while the other replicas do not answer', () => {
+describe('paxos-chat backup while the other replicas are down', () => {
 	let directory: TestDirectory;
 	let chatLog: string;
 	beforeEach(async () => {
@@ -21,7 +21,7 @@ describe('paxos-chat backup, while the other replicas do not answer', () => {
 		expect(existsSync(join(directory.path, 'copy'))).toBe(true);
 	});
 
-	test('fails and creates nothing if a part of the log is zeroed', async () => {
+	test('fails and creates nothing if part of the log is zeroed', async () => {
 		const log = readFileSync(chatLog);
 		const at = log.indexOf('{"position":4,');
 		writeFileSync(chatLog, log.fill(0, at, at + 200));

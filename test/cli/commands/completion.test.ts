@@ -39,7 +39,7 @@ test('completes commands, their flags and their arguments', async () => {
 	expect(await wordsFor('kil', '')).toEqual([]);
 });
 
-test('completes the values of flags, in both spellings', async () => {
+test('completes flag values, with and without an equals sign', async () => {
 	expect(await wordsFor('--color', 'a')).toEqual(['auto', 'always']);
 	expect(await wordsFor('--color=a')).toEqual(['--color=auto', '--color=always']);
 	expect(await wordsFor('--color', '=', 'a')).toEqual(['auto', 'always']);
@@ -48,7 +48,7 @@ test('completes the values of flags, in both spellings', async () => {
 	expect(await wordsFor('--nick', '')).toEqual([]);
 });
 
-test('completes the replicas of the cluster that the command line names', async () => {
+test('completes the replica ids of the cluster selected on the command line', async () => {
 	const five = join(directory.path, 'cluster.json');
 	expect(await wordsFor('kill', '')).toEqual(['0', '1', '2']);
 	expect(await wordsFor('kill', '--config', five, '')).toEqual(['0', '1', '2', '3', '4']);

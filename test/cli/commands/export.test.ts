@@ -3,7 +3,7 @@ import {TestDirectory} from '../test-process.ts';
 
 jest.setTimeout(60_000);
 
-describe('paxos-chat export, at a replica that is cut off and behind', () => {
+describe('paxos-chat export via an isolated, lagging replica', () => {
 	const directory = new TestDirectory();
 	const run = async (args: readonly string[], input?: string) =>
 		expect(await directory.run(args, input)).toMatchObject({code: 0});
@@ -24,7 +24,7 @@ describe('paxos-chat export, at a replica that is cut off and behind', () => {
 		expect(await exportTexts()).toMatchObject({code: 0, texts: ['one', 'two', 'three', 'four']});
 	});
 
-	test('prints what it can get, warns and exits with 4 without a majority', async () => {
+	test('prints the available messages, warns and exits with 4 without a majority', async () => {
 		await run(['kill', '1', '2']);
 		expect(await exportTexts()).toEqual({
 			code: 4,

@@ -4,20 +4,20 @@ import {TestDirectory, waitUntil} from '../test-process.ts';
 
 const directory = new TestDirectory();
 
-test('a chat starts again after all replicas were killed in the middle of `remove`', async () => {
+test('the chat recovers after all replicas are killed in the middle of `remove`', async () => {
 	await directory.writeConfig(1);
 	const start = async (id: number) => {
 		const replica = directory.start(['replica', `${id}`, '--faults']);
 		await replica.untilListening();
 		return replica;
 	};
-	// Replica 0 starts last, so that another one leads.
+	// Start replica 0 last, so that it is not the leader.
 	const leavers = await Promise.all([1, 2].map(start));
 	expect(await directory.run(['--nick', 'ann'], 'before\n')).toMatchObject({code: 0});
 	const successor = await start(0);
 	expect(await directory.run(['--nick', 'ann', '--via', '0'], 'seen by all\n')).toMatchObject({code: 0});
 
-	// Replicas 1 and 2 decide that they leave, and replica 0 does not hear it.
+	// Replicas 1 and 2 commit their own removal, and replica 0 misses the decision.
 	expect(await directory.run(['loss', '1', '0'])).toMatchObject({code: 0});
 	const removal = await directory.run(['remove', '1', '2', '--via', '1', '--timeout', '3']);
 	expect(removal).toMatchObject({code: 4, stdout: ''});

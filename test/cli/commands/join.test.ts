@@ -10,10 +10,10 @@ import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {failure, success} from '../results.ts';
 import {runCommand, TestDirectory} from '../test-process.ts';
 
-/** These tests start real replicas, which takes long on a busy machine. */
+/** These tests start real replicas, which is slow on a busy machine. */
 jest.setTimeout(60_000);
 
-describe('in a folder without cluster.json, whoever has joined a cluster', () => {
+describe('a user who has joined a cluster, in a directory without cluster.json', () => {
 	const home = temporaryDirectory();
 	const folder = join(home, 'folder');
 	const run = (...args: readonly string[]) =>
@@ -27,7 +27,7 @@ describe('in a folder without cluster.json, whoever has joined a cluster', () =>
 		writeFileSync(join(home, 'paxos-chat', 'cluster.json'), JSON.stringify(config));
 	});
 
-	test('connects to it, and starts none of its replicas', async () => {
+	test('connects to the joined cluster, and starts none of its replicas', async () => {
 		const {code, stderr} = await run('--timeout', '1');
 		expect(code).toBe(3);
 		expect(stderr).toMatch(
@@ -54,10 +54,10 @@ describe('a closed chat', () => {
 		await directory.start(['cluster']).waitForLog(/leads from slot 2/);
 	});
 
-	test('lets in who has an invitation, once, under a name that is free', async () => {
+	test('accepts an invitation once, and assigns an unused name', async () => {
 		const line = await invite('bob');
 		expect(line).toMatch(/^paxos-chat-1-[\w-]+\n$/);
-		// Mail programs break long lines.
+		// Simulate a mail client that wraps long lines.
 		const joined = await run('bob', ['join'], line.replaceAll(/.{70}/g, '$&\r\n'));
 		expect(joined).toEqual({
 			code: 0,
@@ -74,20 +74,20 @@ describe('a closed chat', () => {
 		});
 	});
 
-	test('knows whoever has used an invitation in an IRC client', async () => {
+	test('recognizes a user who redeemed the invitation in an IRC client', async () => {
 		const line = await invite('iris');
 		const {cluster, invitation} = decodeInvitation(line.trim());
 		const password = `invitation-${invitation.word}`;
 		const client = new Client({cluster, credentials: credentialsOfPassword(password)!});
 		expect(await client.session('iris').open()).toBeUndefined();
 		client.close();
-		// On this machine she is somebody already, in other chats.
+		// Give iris a stored identity on this machine, as if she already used other chats.
 		await run('iris', ['join'], 'no invitation');
 		expect(await run('iris', ['join'], line)).toMatchObject({stdout: expect.stringContaining(', as iris;')});
 		expect(await run('iris', ['monitor', '--once'])).toMatchObject({code: 0});
 	});
 
-	test('gives its metrics to whoever has the token that `secret` prints', async () => {
+	test('serves its metrics only with the token that `secret` prints', async () => {
 		const {port} = decodeInvitation((await invite('tom')).trim()).cluster.replicas[0]!;
 		const {stdout} = await directory.run(['secret', '--metrics']);
 		const statusWith = async (token: string) => {
@@ -97,7 +97,7 @@ describe('a closed chat', () => {
 		expect([await statusWith(stdout.trim()), await statusWith('0'.repeat(64))]).toEqual([200, 401]);
 	});
 
-	test('can be read, and not written, with an invitation for reading', async () => {
+	test('allows reading but not writing with a read-only invitation', async () => {
 		const line = await invite('guests', '--read-only');
 		for (const person of ['ann', 'ben'])
 			expect(await run(person, ['join'], line)).toMatchObject({
@@ -107,7 +107,7 @@ describe('a closed chat', () => {
 		expect(await run('ann', ['monitor', '--once'])).toMatchObject({code: 0});
 	});
 
-	test('is closed again for somebody who was revoked', async () => {
+	test('denies access to a revoked member', async () => {
 		await run('joe', ['join'], await invite('joe'));
 		expect(await directory.run(['revoke', 'joe'])).toEqual(
 			success('joe is no member any more, and the name is free\n'),
@@ -122,7 +122,7 @@ describe('a closed chat', () => {
 		expect(await directory.run(['revoke', 'joe'])).toEqual(failure(1, 'nobody has this name'));
 	});
 
-	test('says what is wrong with an invitation', async () => {
+	test('explains why an invitation is invalid', async () => {
 		const line = await invite('tim');
 		const {cluster, invitation} = decodeInvitation(line.trim());
 		const [port] = await freePorts(1);
@@ -143,7 +143,7 @@ describe('a closed chat', () => {
 			expect(await run('tim', ['join'], input)).toEqual(failure(code, reason));
 	});
 
-	test('has the same members and names in a cluster that was restored from it', async () => {
+	test('keeps its members and names after a restore', async () => {
 		expect(await directory.run(['stop'])).toMatchObject({code: 0});
 		renameSync(join(directory.path, 'data'), join(directory.path, 'old'));
 		expect(await directory.run(['restore', 'old'])).toMatchObject({code: 0, stderr: ''});
@@ -155,7 +155,7 @@ describe('a closed chat', () => {
 		expect(await run('joe', [], 'let me in\n')).toMatchObject({code: 1});
 	});
 
-	test('invites and revokes only with the secret', async () => {
+	test('requires the secret to invite and revoke', async () => {
 		expect(await run('bob', ['revoke', 'joe'])).toEqual(
 			failure(
 				2,

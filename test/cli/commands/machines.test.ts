@@ -8,13 +8,13 @@ import {longestLog, parseLog} from '../../../source/load/history-checker.ts';
 import {failure, success} from '../results.ts';
 import {TestDirectory, waitUntil} from '../test-process.ts';
 
-/** These tests start real replicas, which takes long on a busy machine. */
+/** These tests start real replicas, which is slow on a busy machine. */
 jest.setTimeout(180_000);
 
 const directory = new TestDirectory();
 beforeAll(async () => {
 	await directory.writeConfig(1);
-	// Otherwise the client might start the replicas, and stop them at its end.
+	// Wait for the cluster, or the client might start the replicas itself and stop them when it exits.
 	await directory.start(['cluster']).waitForLog(/Ctrl\+C stops them$/m);
 	expect(await directory.run(['--nick', 'ann'], 'one\n')).toMatchObject({code: 0});
 });
@@ -30,8 +30,8 @@ async function replicas(): Promise<readonly ReplicaRow[]> {
 const voterIds = async () =>
 	(await replicas()).flatMap(({id, state, role}) => (state === 'up' && role !== 'nonVoting' ? [id] : []));
 
-test('refuses a change that would leave no majority, and others that do harm', async () => {
-	// The commands run together, and each tries to listen at its address.
+test('refuses unsafe or invalid membership changes', async () => {
+	// The commands run concurrently, and each one probes its address by listening on it.
 	const [address = '', other = ''] = await newAddresses(2);
 	const stranger = createServer().listen(0, '127.0.0.1');
 	await once(stranger, 'listening');
@@ -58,7 +58,7 @@ test('refuses a change that would leave no majority, and others that do harm', a
 	expect(await voterIds()).toEqual([0, 1, 2]);
 });
 
-test('changes nothing without a quorum, also not later', async () => {
+test('without a quorum, changes nothing, even after the quorum returns', async () => {
 	expect(await directory.run(['kill', '1', '2'])).toMatchObject({code: 0});
 	expect(await directory.run(['remove', '1', '2'])).toEqual(
 		failure(4, /^[^\n]*no quorum[^\n]*; nothing was changed\n$/),
@@ -68,7 +68,7 @@ test('changes nothing without a quorum, also not later', async () => {
 	expect(await voterIds()).toEqual([0, 1, 2]);
 });
 
-test('people chat on while machines come, are replaced and go, until all have new addresses', async () => {
+test('the chat stays available while replicas are added, replaced and removed until no original is left', async () => {
 	const bob = directory.start(['--nick', 'bob']);
 	let count = 0;
 	const timer = setInterval(() => bob.process.stdin!.write(`${++count}\n`), 50);
@@ -96,7 +96,7 @@ test('people chat on while machines come, are replaced and go, until all have ne
 	bob.process.stdin!.end();
 	expect((await bob.exited).code).toBe(0);
 
-	// cluster.json names only those that have left.
+	// By now, cluster.json lists only removed replicas.
 	expect(await directory.run(['--nick', 'cyd'], 'who is there?\n')).toMatchObject({code: 0});
 	const {stdout} = await directory.run(['monitor', '--once']);
 	expect(stdout).toMatch(/^epoch [1-9]: r3 r4 r5 vote$/m);

@@ -5,7 +5,7 @@ import {filesWith} from '../../support/files-with.ts';
 import {failure, success} from '../results.ts';
 import {TestDirectory, type TestProcess, waitUntil} from '../test-process.ts';
 
-/** These tests start real replicas, which takes long on a busy machine. */
+/** These tests start real replicas, which is slow on a busy machine. */
 jest.setTimeout(120_000);
 
 const ids = [0, 1, 2];
@@ -16,7 +16,7 @@ beforeEach(async () => {
 	await startReplicas();
 });
 
-/** Until they answer, a client would start others. */
+/** Starts the replicas and waits until they listen, so that a client does not start its own. */
 async function startReplicas(): Promise<void> {
 	replicas = ids.map(id => directory.start(['replica', `${id}`]));
 	await Promise.all(replicas.map(replica => replica.waitForLog(/ listens on /)));
@@ -24,7 +24,7 @@ async function startReplicas(): Promise<void> {
 
 const found = () => filesWith(directory.path, 'hunter2');
 const chatLog = (id: number) => readFileSync(join(directory.path, `data/replica-${id}/chat.log`));
-test('a password is in no file any more, also if all replicas are killed just then', async () => {
+test('erases a password from every file, even if all replicas are killed right afterwards', async () => {
 	expect(await directory.run(['--nick', 'ann'], 'hello\nhunter2\nbye\n')).toMatchObject({code: 0});
 	await waitUntil(() => chatLog(0).includes('"logVersion"'), 'the version of the log');
 	const bot = directory.start(['--json', '--nick', 'bot']);

@@ -4,7 +4,7 @@ import {beforeAll, expect, jest, test} from '@jest/globals';
 import {success} from '../results.ts';
 import {TestDirectory, type TestProcess} from '../test-process.ts';
 
-/** These tests start real replicas, which takes long on a busy machine. */
+/** These tests start real replicas, which is slow on a busy machine. */
 jest.setTimeout(120_000);
 
 const directory = new TestDirectory();
@@ -12,7 +12,7 @@ let cluster: TestProcess;
 beforeAll(async () => {
 	await directory.writeConfig(1);
 	cluster = directory.start(['cluster']);
-	// Otherwise the client might start the replicas, and stop them at its end.
+	// Wait for the cluster, or the client might start the replicas itself and stop them when it exits.
 	await cluster.waitForLog(/Ctrl\+C stops them$/m);
 	await say('one');
 });
@@ -23,12 +23,12 @@ async function say(text: string): Promise<void> {
 	expect(await directory.run(['--nick', 'ann'], `${text}\n`)).toMatchObject({code: 0});
 }
 
-test('refuses what is no replica', async () => {
+test('rejects an unknown or missing replica id', async () => {
 	const refused = [['replace', '7'], ['replace']].map(args => directory.run(args));
 	expect(await Promise.all(refused)).toMatchObject([{code: 2}, {code: 2}]);
 });
 
-test('gives a replica a vote for new storage, while the others go on', async () => {
+test('restores the vote of a replica with new storage, while the chat stays available', async () => {
 	expect(await directory.run(['kill', '2'])).toMatchObject({code: 0});
 	rmSync(pathOf('replica-2'), {recursive: true});
 	const {code, stderr} = await directory.run(['restart', '2']);
@@ -39,18 +39,18 @@ test('gives a replica a vote for new storage, while the others go on', async () 
 		stdout: 'r2 has a vote with its new storage\n',
 		stderr: expect.stringContaining('r2 has new storage'),
 	});
-	// Now its vote is needed.
+	// With replica 1 down, the majority needs the vote of replica 2.
 	expect(await directory.run(['kill', '1'])).toMatchObject({code: 0});
 	await say('three');
 	expect(await directory.run(['replace', '2'])).toEqual(success('r2 has a vote already, and runs with it\n'));
 	expect(existsSync(pathOf('replica-2.lost-1'))).toBe(false);
 });
 
-test('names the way out if a majority has lost its storage, and that works', async () => {
-	// Replica 1 was killed before.
+test('suggests a working restore command if a majority has lost its storage', async () => {
+	// Replica 1 was killed in the previous test.
 	rmSync(pathOf('replica-1'), {recursive: true});
 	expect(await directory.run(['kill', '2'])).toMatchObject({code: 0});
-	// What is left of replica 2 may be needed.
+	// Without a majority, replica 2's storage must stay in place, because a restore may need it.
 	expect(await directory.run(['replace', '2', '--timeout', '3'])).toMatchObject({code: 4});
 	expect(existsSync(pathOf('replica-2.lost-1'))).toBe(false);
 	rmSync(pathOf('replica-2'), {recursive: true});

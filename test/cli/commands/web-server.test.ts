@@ -11,7 +11,7 @@ async function start(options: Partial<WebServerOptions> = {}) {
 	);
 	const port = await server.listen('127.0.0.1', 0);
 	const get = (path: string, init?: RequestInit) => fetch(`http://127.0.0.1:${port}${path}`, init);
-	/** Reads events until there are so many characters. */
+	/** Opens the event stream. Returns a function that reads at least `length` characters from it. */
 	const follow = async (path = '/events') => {
 		const {body} = await get(path);
 		const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
@@ -25,13 +25,13 @@ async function start(options: Partial<WebServerOptions> = {}) {
 	return {server, port, get, follow};
 }
 
-test('shows the same page live, and as the playground', async () => {
+test('serves the same page as the live view and as the playground', async () => {
 	const {get} = await start();
 	expect(await (await get('/')).text()).toBe('<html data-events="events" lang="en">');
 	expect(await (await get('/playground')).text()).toBe('<html lang="en">');
 });
 
-test('sends everybody what is there, and then each line', async () => {
+test('sends every viewer the initial state, then each update', async () => {
 	const {server, follow} = await start();
 	const readers = [await follow(), await follow()];
 	for (const read of readers) expect(await read(13)).toBe('data: "now"\n\n');
@@ -39,7 +39,7 @@ test('sends everybody what is there, and then each line', async () => {
 	for (const read of readers) expect(await read(14)).toBe('data: "next"\n\n');
 });
 
-test('accepts nothing, and answers only by its address', async () => {
+test('rejects other methods, unknown paths, foreign hosts and oversized headers', async () => {
 	const {get, port} = await start();
 	for (const method of ['POST', 'PUT', 'DELETE', 'OPTIONS', 'HEAD'])
 		expect((await get('/events', {method})).status).toBe(405);
@@ -53,21 +53,21 @@ test('accepts nothing, and answers only by its address', async () => {
 		return answer.toString('latin1').split(' ')[1];
 	};
 	const statusFor = (host: string) => answerTo(`GET /events HTTP/1.1\r\nHost: ${host}\r\n\r\n`);
-	// Its name may have been changed to this address after its page was loaded.
+	// DNS rebinding: an attacker's host name may have been pointed at this address after the page loaded.
 	expect(await statusFor('stranger.example.org')).toBe('421');
 	for (const host of ['localhost:8080', '192.168.1.2', '[::1]:8080', 'laptop.local:80'])
 		expect([host, await statusFor(host)]).toEqual([host, '200']);
 	expect(await answerTo(`GET /${'x'.repeat(20_000)} HTTP/1.1\r\n\r\n`)).toBe('431');
 });
 
-test('shows a closed chat only to those who have the whole link', async () => {
+test('shows a closed chat only to viewers with the full link', async () => {
 	const {get, follow} = await start({key: 'word'});
 	for (const path of ['/events', '/events?', '/events?wor', '/events?word2'])
 		expect([path, (await get(path)).status]).toEqual([path, 403]);
 	expect(await (await follow('/events?word'))(5)).toContain('now');
 });
 
-test('disconnects a viewer who does not read, and keeps the others', async () => {
+test('disconnects a viewer that stops reading, and keeps the others', async () => {
 	const {server, port, follow} = await start();
 	const read = await follow();
 	await read(13);
@@ -76,7 +76,7 @@ test('disconnects a viewer who does not read, and keeps the others', async () =>
 	silent.write('GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n');
 	await once(silent, 'readable');
 	const line = JSON.stringify('x'.repeat(1_000_000));
-	// More than the system keeps for a connection, and the server besides.
+	// Send more than the kernel's socket buffers and the server's own limit can hold.
 	for (let count = 0; count < 30; count++) {
 		server.send(line);
 		await read(line.length);

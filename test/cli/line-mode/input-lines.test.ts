@@ -1,17 +1,17 @@
 import {expect, test} from '@jest/globals';
 import {type ReadLine, readLines} from '../../../cli/line-mode/input-lines.ts';
 
-async function linesIn(chunks: ReadonlyArray<string | Uint8Array>, mostBytes = 10): Promise<ReadLine[]> {
+async function linesIn(chunks: ReadonlyArray<string | Uint8Array>, maxBytes = 10): Promise<ReadLine[]> {
 	async function* stream() {
 		yield* chunks;
 	}
 
 	const lines: ReadLine[] = [];
-	for await (const line of readLines(stream(), mostBytes)) lines.push(line);
+	for await (const line of readLines(stream(), maxBytes)) lines.push(line);
 	return lines;
 }
 
-test('splits lines across any chunks', async () => {
+test('splits lines regardless of chunk boundaries', async () => {
 	const expected = [
 		{number: 1, text: 'one'},
 		{number: 2, text: ''},
@@ -36,10 +36,10 @@ const zero = {problem: 'has a zero byte, like UTF-16 and binary files'};
 
 test.each<[string, Array<string | Uint8Array>, Array<string | object>]>([
 	['accepts a last line without a newline', ['a\nb'], ['a', 'b']],
-	['finds no line in nothing', [], []],
-	['finds one line in a newline', ['\n'], ['']],
+	['yields no line for empty input', [], []],
+	['yields one empty line for a lone newline', ['\n'], ['']],
 	['removes a carriage return only at the end of a line', ['a\rb\r\n', '\r\n'], ['a\rb', '']],
-	['does not count that carriage return', ['1234567890\r\n'], ['1234567890']],
+	['does not count a trailing carriage return toward the limit', ['1234567890\r\n'], ['1234567890']],
 	[
 		'refuses a line that is one byte too long',
 		['1234567890\n12345', '678901\n', 'ok\n'],

@@ -13,13 +13,13 @@ beforeAll(async () => {
 	await directory.start(['cluster']).waitForLog(/r2 running/);
 });
 
-/** The events of one type among the complete lines of an output. */
+/** Parses the complete lines of `stdout`, and returns the events of the given type. */
 function eventsOf<Event>(stdout: string, type: string): readonly Event[] {
 	const lines = stdout.split('\n').slice(0, -1);
 	return lines.map(line => JSON.parse(line)).filter(event => event.type === type);
 }
 
-test('prints events as JSON, and says what it gets as JSON', async () => {
+test('sends JSON input, and prints events and results as JSON', async () => {
 	const input = ['{"text":"one\\ntwo"}', 'three', '{"text":4}', '{"text":"five"}'].join('\n');
 	const {code, stdout} = await directory.run(['--json', '--nick', 'robot'], input);
 	expect(code).toBe(1);
@@ -38,7 +38,7 @@ test('prints events as JSON, and says what it gets as JSON', async () => {
 	]);
 });
 
-test('prints who is present, whenever that changes', async () => {
+test('prints the presence list whenever it changes', async () => {
 	const first = directory.start(['--json', '--nick', 'alice']);
 	const lists = () =>
 		eventsOf<{people: ReadonlyArray<{nick: string}>}>(first.stdout, 'people').map(({people}) =>
@@ -48,7 +48,7 @@ test('prints who is present, whenever that changes', async () => {
 				.join(' '),
 		);
 	await waitUntil(() => lists().at(-1) === 'alice', 'alice');
-	// Without --json these are lines of a script.
+	// A script without --json must not appear in the presence list.
 	const script = directory.start(['--nick', 'script']);
 	const second = directory.start(['--json', '--nick', 'bob']);
 	await waitUntil(() => lists().at(-1) === 'alice bob', 'bob');
@@ -60,7 +60,7 @@ test('prints who is present, whenever that changes', async () => {
 	await Promise.all([first.exited, second.exited, script.exited]);
 });
 
-test('reads what was said in a room, and privately, by place and text', async () => {
+test('reads room and private history by position and text', async () => {
 	const reader = directory.start(['--json', '--nick', 'reader']);
 	const send = async (line: string, pattern: RegExp) => {
 		reader.process.stdin!.write(`${line}\n`);
@@ -84,7 +84,7 @@ test('reads what was said in a room, and privately, by place and text', async ()
 	await reader.exited;
 });
 
-test('says who is away, and sets topics', async () => {
+test('reports away status, and sets topics', async () => {
 	const robot = directory.start(['--json', '--nick', 'robot']);
 	const answers = {
 		'{"away":"lunch"}': /"nick":"robot","rooms":\["#main"\],"away":"lunch"/,
@@ -102,7 +102,7 @@ test('says who is away, and sets topics', async () => {
 	await robot.exited;
 });
 
-test('shows where a message was written, and writes there', async () => {
+test('reports the room of each message, and sends to a given room', async () => {
 	const bob = directory.start(['--json', '--nick', 'bob']);
 	const messages = () => eventsOf(bob.stdout, 'message');
 	const say = (text: string, room?: string) => bob.process.stdin!.write(`${JSON.stringify({text, room})}\n`);
@@ -128,7 +128,7 @@ test('shows where a message was written, and writes there', async () => {
 		{text: 'bye', room: '#main'},
 	]);
 	expect(bob.stdout).not.toContain('readers');
-	// Another nick of the same person sees neither side of it, and lines of text name the room.
+	// Another nick with the same identity sees none of the private messages, and text output includes the room.
 	const dave = directory.start(['--nick', 'dave']);
 	await waitUntil(() => {
 		say('again', '#ops');
@@ -144,7 +144,7 @@ testWithTools(['python3'])('the bot in docs/json.md answers', async () => {
 	const [, bot = ''] = /^```python\n([\s\S]*?)^```$/m.exec(textOf('docs/json.md')) ?? [];
 	const folder = join(directory.path, 'bin');
 	mkdirSync(folder);
-	// The name of the program, as if it were installed.
+	// Put a `paxos-chat` wrapper on the PATH, as if the package were installed.
 	const program = join(folder, 'paxos-chat');
 	writeFileSync(program, `#!/bin/sh\nexec '${process.execPath}' '${resolve('cli/bin.js')}' "$@"\n`);
 	chmodSync(program, 0o755);
@@ -155,7 +155,7 @@ testWithTools(['python3'])('the bot in docs/json.md answers', async () => {
 		stdio: 'ignore',
 	});
 	const alice = directory.start(['--nick', 'alice']);
-	// The bot answers only what is said after it has connected.
+	// Retry, because the bot only answers messages sent after it has connected.
 	await waitUntil(async () => {
 		alice.process.stdin!.write('!time\n');
 		return /^#\d+ clock: \w+ \w+ +\d+ /m.test(alice.stdout);
@@ -165,11 +165,11 @@ testWithTools(['python3'])('the bot in docs/json.md answers', async () => {
 	expect((await alice.exited).code).toBe(0);
 });
 
-test('a program without input listens until SIGTERM', async () => {
+test('keeps listening until SIGTERM when stdin is /dev/null', async () => {
 	const {NODE_OPTIONS: _, ...env} = process.env;
 	const listener = spawn(process.execPath, [resolve('cli/bin.js'), '--json', '--nick', 'ear'], {
 		cwd: directory.path,
-		// /dev/null, as service managers do it.
+		// Connect stdin to /dev/null, as service managers do.
 		stdio: ['ignore', 'pipe', 'inherit'],
 		env,
 	});
@@ -195,7 +195,7 @@ test('escapes characters that a terminal would interpret or hide, without changi
 test.each([
 	['as JSON', ['--json']],
 	['as text', []],
-])('escapes such characters in what other commands print %s', async (_, flags) => {
+])('escapes unsafe characters in the output of other commands %s', async (_, flags) => {
 	const data = 'data\u202e\u009b';
 	mkdirSync(join(directory.path, data, 'replica-0'), {recursive: true});
 	writeFileSync(join(directory.path, data, 'replica-0', 'meta'), 'damaged');
