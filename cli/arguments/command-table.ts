@@ -2,7 +2,7 @@ import {scenarioNames} from '../../source/demo/scenario-names.ts';
 import type {Command} from './command.ts';
 
 const faultRequirements =
-	'Requires DATA/secret, and replicas that run with --faults, which `paxos-chat` and `cluster` turn on.';
+	'Requires DATA/secret, and replicas running with --faults (the default for `paxos-chat` and `cluster`).';
 
 /** All commands, in the order of `--help`. `chat` is the default, so its name may be omitted. */
 export const commands = {
@@ -21,7 +21,7 @@ export const commands = {
 		notes: [
 			'Without a terminal, or with --plain, it runs in line mode: each input line is a message, and each new',
 			'message is printed as `#POSITION nick: text`. With --json, input and output are JSON, for bots.',
-			'Replicas that this command starts stop when it exits, unless you leave them running (/quit asks); line',
+			'Replicas started by this command stop when it exits, unless you leave them running (/quit asks); line',
 			'mode first waits for the other clients to disconnect.',
 		],
 		run: async (_, flags) =>
@@ -48,11 +48,11 @@ export const commands = {
 		flags: ['listen', 'expires', 'readOnly'],
 		examples: [
 			['paxos-chat web', 'print a link for browsers on this machine'],
-			['paxos-chat web --listen 0.0.0.0:8080', 'for a class on the same network; also prints a QR code'],
+			['paxos-chat web --listen 0.0.0.0:8080', 'for viewers on the same network; also prints a QR code'],
 		],
 		notes: [
 			'Runs until Ctrl+C. Private messages are never shown. For a closed chat it requires DATA/secret, or a',
-			'read-only invitation that was used with `join`. Anyone who has the link can read the chat.',
+			'read-only invitation accepted with `join`. Anyone with the link can read the chat.',
 		],
 		run: async (_, flags) => (await import('../commands/web.ts')).web(flags),
 	},
@@ -62,8 +62,8 @@ export const commands = {
 		arguments: '[ROOM]',
 		flags: ['readOnly'],
 		examples: [
-			['paxos-chat export', 'the room #main'],
-			['paxos-chat export ops', 'the room #ops'],
+			['paxos-chat export', 'export #main'],
+			['paxos-chat export ops', 'export #ops'],
 		],
 		notes: ['Exits with 4 if no majority confirms that the output is complete.'],
 		run: async (args, flags) => (await import('../commands/export.ts')).exportRoom(args, flags),
@@ -77,7 +77,7 @@ export const commands = {
 			['source <(paxos-chat completion bash)', 'in ~/.bashrc; for zsh, in ~/.zshrc after compinit'],
 			['paxos-chat completion fish | source', 'in ~/.config/fish/config.fish'],
 		],
-		notes: ['With words, it prints the candidates for the last one. The scripts call it that way.'],
+		notes: ['Given WORDs, prints the completions for the last one. The scripts use this internally.'],
 		run: async (args): Promise<number> =>
 			(await import('../commands/completion.ts')).completion(args, commands),
 	},
@@ -93,7 +93,7 @@ export const commands = {
 			['paxos-chat demo kill-loop:20 failover', 'two scenarios, the first with 20 kills'],
 		],
 		notes: [
-			'Each scenario runs on a cluster of its own. A number after a colon sets the repetitions. All scenarios:',
+			'Each scenario runs on its own cluster. SCENARIO:N sets the number of repetitions. All scenarios:',
 			`  ${scenarioNames.join(', ')}`,
 		],
 		run: async (args, flags) => (await import('../commands/demo.ts')).demo(args, flags),
@@ -106,10 +106,11 @@ export const commands = {
 		examples: [
 			['paxos-chat monitor', 'live, in the TUI'],
 			['paxos-chat monitor --once', 'print one report as a table'],
-			[
-				'paxos-chat monitor --once --json',
-				'print one report for scripts; exits with 5 if the logs diverge, 3 if no replica answers',
-			],
+			['paxos-chat monitor --once --json', 'print one report as JSON, for scripts'],
+		],
+		notes: [
+			'With --once, exits with 0 if the cluster is healthy, 1 if it is degraded, 3 if no replica is reachable,',
+			'4 without a quorum, and 5 if the logs have diverged.',
 		],
 		run: async (_, flags) => (await import('../commands/monitor.ts')).monitor(flags),
 	},
@@ -137,7 +138,7 @@ export const commands = {
 		flags: ['json'],
 		examples: [
 			['paxos-chat replay r0.trace', 'check a trace from `paxos-chat replica 0 --trace r0.trace`'],
-			['paxos-chat replay r0.trace --json', 'on a difference, report its line and exit with 1'],
+			['paxos-chat replay r0.trace --json', 'report the first differing line, if any, and exit with 1'],
 		],
 		run: async (args, flags) => (await import('../commands/replay.ts')).replay(args, flags),
 	},
@@ -155,7 +156,7 @@ export const commands = {
 	},
 	restart: {
 		group: 'Inject faults',
-		description: 'start replicas again, killing any that still run',
+		description: 'restart replicas, killing any that are still running',
 		arguments: 'ID…',
 		flags: [],
 		examples: [
@@ -175,9 +176,9 @@ export const commands = {
 		flags: [],
 		examples: [
 			['paxos-chat skip', 'skip the next free slot, and print its number'],
-			['paxos-chat skip 12', 'skip slot 12, unless it is already proposed'],
+			['paxos-chat skip 12', 'skip slot 12, unless it was already proposed'],
 		],
-		notes: [faultRequirements, 'If another replica leads when the slot comes up, nothing is skipped.'],
+		notes: [faultRequirements, 'Nothing is skipped if the leader changes before the slot comes up.'],
 		run: async (args, flags) => (await import('../commands/skip.ts')).skip(args, flags),
 	},
 	loss: {
@@ -203,7 +204,7 @@ export const commands = {
 	},
 	heal: {
 		group: 'Inject faults',
-		description: 'end isolation, message loss and skips',
+		description: 'clear isolation, message loss and skips',
 		arguments: '[ID…]',
 		flags: [],
 		examples: [
@@ -215,7 +216,7 @@ export const commands = {
 	},
 	secret: {
 		group: 'Operate',
-		description: 'create the secret of a cluster on several machines',
+		description: 'create the secret for a multi-machine cluster',
 		arguments: '',
 		flags: ['metrics'],
 		examples: [
@@ -224,18 +225,18 @@ export const commands = {
 			['paxos-chat secret --metrics', 'print the token for a remote Prometheus'],
 		],
 		notes: [
-			'Creates DATA/secret, writes a certificate into cluster.json, and founds the cluster with replica 0,',
-			'or the one that --id names, on this machine. With --secret-file it founds nothing.',
+			'Creates DATA/secret, writes a certificate into cluster.json, and bootstraps the cluster on this',
+			'machine with replica 0, or the one given by --id. With --secret-file, bootstrap with `found` instead.',
 		],
 		run: async (_, flags) => (await import('../commands/secret.ts')).secret(flags),
 	},
 	found: {
 		group: 'Operate',
-		description: 'found a cluster whose replicas all run empty',
+		description: 'bootstrap a cluster of running, empty replicas',
 		arguments: '',
 		flags: [],
 		examples: [['paxos-chat found', 'run once, after the first start of replicas that use --secret-file']],
-		notes: ['Requires the secret, and an answer from every replica. Fails if any of them has a log.'],
+		notes: ['Requires the secret. Every replica must be reachable, and none may have a log yet.'],
 		run: async (_, flags) => (await import('../commands/found.ts')).foundRunningCluster(flags),
 	},
 	cluster: {
@@ -244,8 +245,8 @@ export const commands = {
 		arguments: '[ID…]',
 		flags: ['noFaults', 'replicas'],
 		examples: [
-			['paxos-chat cluster', 'until Ctrl+C'],
-			['paxos-chat cluster 1', 'on the machine of replica 1; the id is needed only at its first start'],
+			['paxos-chat cluster', 'run until Ctrl+C'],
+			['paxos-chat cluster 1', 'on the machine of replica 1; the id is only needed the first time'],
 			['paxos-chat cluster --no-faults', 'the same, but refuse kill, skip, loss and isolate'],
 		],
 		notes: ['If some of them are already running, it starts the others and exits.'],
@@ -257,7 +258,7 @@ export const commands = {
 		arguments: '[ID]',
 		flags: ['skip', 'loss', 'faults', 'trace'],
 		examples: [
-			['paxos-chat replica 0', 'replica 0 of cluster.json'],
+			['paxos-chat replica 0', 'run replica 0 from cluster.json'],
 			['paxos-chat replica 0 --skip 12', 'leave slot 12 empty and continue with slot 13'],
 			['paxos-chat replica 0 --trace r0.trace', 'record every input of the consensus core, for `replay`'],
 		],
@@ -266,7 +267,7 @@ export const commands = {
 	},
 	stop: {
 		group: 'Operate',
-		description: 'stop the replicas that run from DATA',
+		description: 'stop the replicas running from DATA',
 		arguments: '',
 		flags: [],
 		examples: [['paxos-chat stop', 'for example after `paxos-chat --leave-running`']],
@@ -289,7 +290,7 @@ export const commands = {
 			['paxos-chat add dog.example.org:7100 eel.example.org:7100', 'grow from three replicas to five'],
 		],
 		notes: [
-			'Requires DATA/secret. Prints what to do on the new machines, and waits until their replicas vote.',
+			'Requires DATA/secret. Prints instructions for the new machines, and waits until the new replicas vote.',
 		],
 		run: async (args, flags) => (await import('../commands/machines.ts')).add(args, flags),
 	},
@@ -299,7 +300,7 @@ export const commands = {
 		arguments: 'ID…',
 		flags: [],
 		examples: [['paxos-chat remove 3 4', 'shrink from five replicas to three']],
-		notes: ['Requires DATA/secret. Reports when the machines can be switched off.'],
+		notes: ['Requires DATA/secret. Reports when the machines can be shut down.'],
 		run: async (args, flags) => (await import('../commands/machines.ts')).remove(args, flags),
 	},
 	replace: {
@@ -318,7 +319,7 @@ export const commands = {
 		notes: [
 			'Requires DATA/secret, and a majority of replicas with intact storage. To replace storage, run it on',
 			'the machine of the replica.',
-			'The old directory is kept beside the new one. A replica that starts from it has no vote.',
+			'The old directory is kept next to the new one. A replica started from it cannot vote.',
 		],
 		run: async (args, flags) =>
 			args.some(arg => arg.includes('='))
@@ -327,11 +328,11 @@ export const commands = {
 	},
 	cancel: {
 		group: 'Operate',
-		description: 'take back an unfinished add or replace',
+		description: 'cancel an unfinished add or replace',
 		arguments: '',
 		flags: [],
 		examples: [['paxos-chat cancel', 'for example after a typo in an address']],
-		notes: ['Requires DATA/secret. Replicas that have no vote yet are dropped, and leaving ones stay.'],
+		notes: ['Requires DATA/secret. Drops new replicas that do not vote yet, and keeps those being replaced.'],
 		run: async (_, flags) => (await import('../commands/machines.ts')).cancel(flags),
 	},
 	verify: {
@@ -344,14 +345,14 @@ export const commands = {
 	},
 	backup: {
 		group: 'Operate',
-		description: 'copy the chat, even while the replicas run',
+		description: 'copy the chat, even while it is running',
 		arguments: 'DIRECTORY',
 		flags: ['readOnly'],
 		examples: [
 			['paxos-chat backup monday', '`paxos-chat restore monday --data new` starts a cluster from the copy'],
 		],
 		notes: [
-			'DIRECTORY must be empty or missing. The copy includes the members. Exits with 4 if no majority confirms',
+			'DIRECTORY must be empty or not exist. The copy includes the members. Exits with 4 if no majority confirms',
 			'that it is complete.',
 		],
 		run: async (args, flags) => (await import('../commands/backup.ts')).backup(args, flags),
@@ -367,8 +368,8 @@ export const commands = {
 			['paxos-chat restore chat.log --data new', 'from a single file: messages, rooms and topics only'],
 		],
 		notes: [
-			'DATA must be empty or missing, and SOURCE is not changed. Reports what is missing, and exits with 6',
-			'if the cause is damage. On several machines, run it on one: the others fetch the log from there.',
+			'DATA must be empty or not exist; SOURCE is never modified. Reports any missing data, and exits with 6',
+			'if SOURCE is damaged. In a multi-machine cluster, run it on one machine; the others fetch the log.',
 		],
 		run: async (args, flags) => (await import('../commands/restore.ts')).restore(args, flags),
 	},
@@ -381,13 +382,13 @@ export const commands = {
 			['paxos-chat invite bob', 'send the printed line to bob, who runs `paxos-chat join`'],
 			[
 				'paxos-chat invite guests --read-only --expires 30',
-				'anyone who has the line can read the chat for 30 days',
+				'anyone with the invitation can read the chat for 30 days',
 			],
 			['paxos-chat invite team-irc --gateway', "for the machine that runs a team's `paxos-chat irc`"],
 		],
 		notes: [
-			'Requires DATA/secret. NAME is the suggested nick, and the name to give to `revoke`. An invitation',
-			'admits only the first person who uses it, unless it is read-only.',
+			'Requires DATA/secret. NAME is the suggested nick, and the name to pass to `revoke`. An invitation',
+			'can be used only once, unless it is read-only.',
 		],
 		run: async (args, flags) => (await import('../commands/invite.ts')).invite(args, flags),
 	},
@@ -417,7 +418,7 @@ export const commands = {
 		description: "erase a message's text from all logs",
 		arguments: 'POSITION',
 		flags: [],
-		examples: [['paxos-chat redact 123', 'the message shown as #123']],
+		examples: [['paxos-chat redact 123', 'erase the message shown as #123']],
 		notes: [
 			'Requires DATA/secret. Connected clients drop the text too. Backups and personal copies keep it, so',
 			'change a leaked password anyway.',

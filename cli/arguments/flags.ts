@@ -39,22 +39,22 @@ export const flagTable = {
 	config: valueFlag(
 		'FILE',
 		path,
-		'cluster configuration (cluster.json, else the cluster you joined, else three local replicas)',
+		'cluster configuration (default: cluster.json, else the cluster you joined, else three local replicas)',
 	),
-	data: valueFlag('DATA', path, 'directory for the secret, journals and logs (data)'),
-	secretFile: valueFlag('FILE', path, 'the cluster secret, if it is kept outside DATA (DATA/secret)'),
-	id: valueFlag('ID', anyReplicaId, 'the replica of this machine (the one that has storage in DATA)'),
-	nick: valueFlag('NAME', nick, 'your nick in the chat ($USER)'),
+	data: valueFlag('DATA', path, 'directory for the secret, journals and logs (default: data)'),
+	secretFile: valueFlag('FILE', path, 'path of the cluster secret (default: DATA/secret)'),
+	id: valueFlag('ID', anyReplicaId, "this machine's replica (default: the one with storage in DATA)"),
+	nick: valueFlag('NAME', nick, 'your nick in the chat (default: $USER)'),
 	via: valueFlag('ID', anyReplicaId, 'the replica to connect to first'),
 	timeout: valueFlag(
 		'SECONDS',
 		seconds,
-		'give up after this long without an acknowledgement (30; 120 with --batch; never with --json)',
+		'give up after this long without an acknowledgement (default: 30; 120 with --batch; none for a chat with --json)',
 	),
 	readOnly: booleanFlag('send no messages and no fault commands'),
 	plain: booleanFlag('use line mode instead of the TUI, even on a terminal'),
 	ascii: booleanFlag('draw with ASCII characters only'),
-	color: valueFlag('WHEN', oneOf('auto', 'always', 'never'), 'auto, always or never (auto)'),
+	color: valueFlag('WHEN', oneOf('auto', 'always', 'never'), 'auto, always or never (default: auto)'),
 	noColor: booleanFlag('same as --color=never'),
 
 	batch: valueFlag(
@@ -65,15 +65,15 @@ export const flagTable = {
 	clients: valueFlag(
 		'C',
 		integer(1, 100_000),
-		'clients that share the batch, each with one request in flight (1)',
+		'number of concurrent clients, each with one request in flight (default: 1)',
 	),
-	size: valueFlag('BYTES', integer(16, 4096), 'size of each message in the batch (100)'),
+	size: valueFlag('BYTES', integer(16, 4096), 'size of each message in the batch (default: 100)'),
 	history: valueFlag('FILE', path, 'write the outcome of every request to FILE, one JSON object per line'),
 	json: booleanFlag('print JSON'),
 	replicas: valueFlag(
 		'N',
 		oneOf('1', '3', '5', '7', '9'),
-		'number of replicas, 2f+1, for a new local cluster (3)',
+		'number of replicas, 2f+1, for a new local cluster (default: 3)',
 	),
 	leaveRunning: booleanFlag('keep the replicas running after exit, until `stop`'),
 
@@ -82,8 +82,8 @@ export const flagTable = {
 		integer(0, 1_000_000_000),
 		'restore only the last N messages, with all members, names, rooms and topics',
 	),
-	asConfigured: booleanFlag('use the replicas of cluster.json instead of those in the backup'),
-	force: booleanFlag('add an address even though its machine does not answer'),
+	asConfigured: booleanFlag('use the replicas in cluster.json instead of those in the backup'),
+	force: booleanFlag('add an address even if its machine is unreachable'),
 	once: booleanFlag('print one report and exit'),
 	skip: repeatedFlag(
 		'SLOT',
@@ -95,15 +95,15 @@ export const flagTable = {
 	noFaults: booleanFlag('refuse fault commands'),
 	watch: booleanFlag('present the scenarios in the TUI; space pauses, → continues'),
 	record: valueFlag('FILE', path, 'also record the presentation to FILE, for the playground'),
-	trace: valueFlag('PATH', path, 'record every input of the core in this file, for `replay`'),
+	trace: valueFlag('PATH', path, 'record every input to the consensus core in PATH, for `replay`'),
 
 	listen: valueFlag(
 		'ADDRESS',
 		listenAddress,
-		'address to listen on (127.0.0.1; port 6667 for irc, 8080 for web)',
+		'address to listen on (default: 127.0.0.1, port 6667 for irc, 8080 for web)',
 	),
-	gateway: booleanFlag('invite a gateway that many people share'),
-	expires: valueFlag('DAYS', integer(1, 3650), 'how long the invitation stays valid (7)'),
+	gateway: booleanFlag('invite a gateway that is shared by many users'),
+	expires: valueFlag('DAYS', integer(1, 3650), 'how long the invitation stays valid (default: 7)'),
 	metrics: booleanFlag('only print the token that Prometheus needs to read the metrics'),
 
 	help: booleanFlag('show help'),
@@ -178,7 +178,8 @@ export function parseFlags(given: FlagTexts): Flags {
 			return [name, parseValue(variable, valueType, process.env[variable])] as const;
 		if (texts.includes(''))
 			throw new UserError(`${spelling}: ${valueName} is missing: must be ${valueType.expected}`, 2);
-		if (flag.type === 'value' && texts.length > 1) throw new UserError(`${spelling}: is given twice`, 2);
+		if (flag.type === 'value' && texts.length > 1)
+			throw new UserError(`${spelling}: can only be given once`, 2);
 		const values = texts.map(text => parseValue(spelling, valueType, text));
 		return [name, flag.type === 'repeated' ? values : values[0]] as const;
 	});

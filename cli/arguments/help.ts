@@ -48,10 +48,10 @@ const exitCodes = [
 	['1', 'failure'],
 	['2', 'invalid usage or cluster.json'],
 	['3', 'no replica could be reached'],
-	['4', 'replicas were reached, but they had no quorum'],
+	['4', 'replicas were reached, but there was no quorum'],
 	['5', 'the logs have diverged'],
 	['6', 'storage is lost, damaged or out of date'],
-	['130, 143', 'ended by SIGINT, SIGTERM'],
+	['130, 143', 'terminated by SIGINT, SIGTERM'],
 ] as const;
 
 const usageOf = (name: CommandName): string => `${name} ${commands[name].arguments}`.trimEnd();

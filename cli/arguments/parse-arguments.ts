@@ -50,7 +50,7 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 	// Check for an invitation first: the other usage errors would echo it.
 	if (input.some(text => /^paxos-chat-\d+-/.test(text)))
 		throw new UserError(
-			`an invitation is secret, and other users can see arguments: type ${programName} join, then paste it`,
+			`an invitation is secret, and other users can see arguments: run ${programName} join, then paste it`,
 			2,
 		);
 	if (word !== undefined && !isCommand(word)) throw unknown('command', word, Object.keys(commands));
@@ -122,15 +122,12 @@ function checkFlags(name: CommandName, command: Command, given: FlagTexts): void
 			const owners = Object.entries<Command>(commands)
 				.filter(([, {flags}]) => flags.includes(flag))
 				.map(([owner]) => owner);
-			throw new UserError(
-				`${spellingOf(flag)}: does not go with ${name}, it goes with ${owners.join(', ')}`,
-				2,
-			);
+			throw new UserError(`${spellingOf(flag)}: not valid for ${name}, only for ${owners.join(', ')}`, 2);
 		}
 
 		const other = command.needs?.[flag];
 		if (other !== undefined && given[other] === undefined)
-			throw new UserError(`${spellingOf(flag)}: goes with ${spellingOf(other)}`, 2);
+			throw new UserError(`${spellingOf(flag)}: requires ${spellingOf(other)}`, 2);
 	}
 }
 

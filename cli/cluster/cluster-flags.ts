@@ -41,13 +41,13 @@ export function loadCluster(flags: Flags, isTui = false): ClusterConfig {
 function applyReplicaCount(cluster: ClusterConfig, {replicas: count, config, data}: Flags): ClusterConfig {
 	if (count === undefined) return cluster;
 	if (cluster.invitation || !cluster.replicas.every(({host}) => isLoopback(host)))
-		throw new UserError(`--replicas is for this machine alone, and ${config} names others`, 2);
+		throw new UserError(`--replicas only applies to a local cluster, but ${config} lists other machines`, 2);
 	const path = knownReplicasPath(data);
 	const known = readKnownReplicas(path)?.places ?? cluster.replicas;
 	const existing = known.some(({id}) => hasStorage(data, id)) ? known : undefined;
 	if (existing && existing.length !== Number(count))
 		throw new UserError(
-			`the cluster in ${data} has ${existing.length} replicas: \`${programName} add\` and \`remove\` change that, and another --data begins a new one`,
+			`the cluster in ${data} has ${existing.length} replicas: change that with \`${programName} add\` or \`remove\`, or start a new cluster with another --data`,
 			2,
 		);
 	const {host, port} = cluster.replicas[0]!;
@@ -92,7 +92,7 @@ export const builtInNotice = 'no cluster.json here: using the built-in one, thre
 
 /** Returns advice for when no replica responds. A user who joined by invitation cannot start the replicas. */
 export function startAdvice({invitation, replicas}: ClusterConfig, flags: ClusterSelection): string {
-	if (invitation !== undefined) return 'ask whoever has invited you';
+	if (invitation !== undefined) return 'ask the person who invited you';
 	const where = replicas.some(({host}) => isLoopback(host)) ? '' : ' on its machine';
 	return `start one${where}: ${programName} cluster${clusterFlags(flags)}`;
 }

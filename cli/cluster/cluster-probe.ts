@@ -37,7 +37,7 @@ export function refuseOtherCluster(
 	const [directory] = running.values();
 	const flag = directory === undefined ? 'its --data' : `--data ${shellQuote(directory)}`;
 	throw new UserError(
-		`another cluster than the one in ${data} runs at these addresses: use ${flag} to chat there or to stop it; a second cluster needs a cluster.json with other ports`,
+		`the cluster at these addresses is not the one in ${data}: use ${flag} to chat there or to stop it; a second cluster needs a cluster.json with other ports`,
 	);
 }
 
@@ -45,7 +45,7 @@ export function refuseOtherCluster(
 export async function dataAdvice(cluster: ClusterConfig): Promise<string> {
 	const [directory] = (await findRunningClusters(cluster)).values();
 	return directory === undefined
-		? 'start the replicas, or name their directory with --data'
+		? 'start the replicas, or pass their directory with --data'
 		: `the replicas run with --data ${shellQuote(directory)}`;
 }
 

@@ -106,7 +106,7 @@ export class LocalReplicas {
 	/** Switches to the data directory of the running cluster, and returns a log line that names it. */
 	async #join(running: RunningClusters): Promise<string> {
 		const [[id, data] = []] = running;
-		if (data === undefined) return 'joined the chat that runs on this machine';
+		if (data === undefined) return 'joined the chat running on this machine';
 		// Verify the directory against the cluster id, because the listener could have reported any path.
 		const secret = await readSecret({data}).catch(() => undefined);
 		if (secret && clusterIdOf(secret) === id) {
@@ -115,7 +115,7 @@ export class LocalReplicas {
 			this.#supervisor = this.#newSupervisor();
 		}
 
-		return `joined the chat that runs on this machine, with --data ${shellQuote(data)}`;
+		return `joined the chat running on this machine, with --data ${shellQuote(data)}`;
 	}
 
 	/** Restarts a replica, regardless of which process started it. Resolves with its process id. */
@@ -126,7 +126,7 @@ export class LocalReplicas {
 		const {host} = addressOf(loadCluster(this.#flags, true), id)!;
 		if (!isLoopback(host))
 			throw new UserError(
-				`r${id} lives on ${host}: type there: ${programName} restart ${id}${fullClusterFlags(this.#flags)}`,
+				`r${id} is on ${host}; run this there: ${programName} restart ${id}${fullClusterFlags(this.#flags)}`,
 			);
 		// Do not create storage here: if the directory is wrong, the new replica would not be the missing one.
 		throw new UserError(`r${id} has no storage in ${data}; ${await dataAdvice(this.#cluster)}`);
@@ -145,9 +145,7 @@ export class LocalReplicas {
 		const restart = async (id: ReplicaId) => {
 			const refuseWithoutOwner = () => {
 				if (owner && !isAlive(owner))
-					throw new UserError(
-						`r${id} was not restarted: the command that had started the replicas has ended`,
-					);
+					throw new UserError(`r${id} was not restarted: the command that started the replicas has ended`);
 			};
 			refuseWithoutOwner();
 			const pid = await this.restart(id, owner).catch((error: unknown) => {
@@ -177,7 +175,7 @@ export class LocalReplicas {
 		if (!this.#isLeftRunning) return this.#supervisor.stop(quiesceTimeoutMs);
 		await this.#supervisor.leaveRunning();
 		if (this.#hasStarted)
-			log(`the replicas run on; to stop them: ${programName} stop${clusterFlags(this.#flags)}`);
+			log(`the replicas are still running; to stop them: ${programName} stop${clusterFlags(this.#flags)}`);
 	}
 
 	get #logPath(): string {

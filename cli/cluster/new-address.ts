@@ -48,7 +48,7 @@ export async function checkNewAddress(
 		throw new UserError(
 			`${name}: ${problem}; nothing was changed: correct it, or repeat the command with --force`,
 		);
-	report(`${name}: ${problem}; it is added anyway`);
+	report(`${name}: ${problem}; adding it anyway`);
 }
 
 /**

@@ -27,7 +27,7 @@ export function untilAdded(
 		await monitor.once();
 		if (findMissing() !== undefined)
 			log(
-				`waits to be added; type on a machine of the cluster: ${programName} add ${hostname()}:${config.replicas[0]!.port}`,
+				`waiting to be added; run this on a cluster machine: ${programName} add ${hostname()}:${config.replicas[0]!.port}`,
 			);
 		for (let id = findMissing(); id !== undefined; id = findMissing()) {
 			const {nextId} = monitor.known;

@@ -52,7 +52,7 @@ export async function findOwnReplicas(
 function unknownId(command: string, {replicas}: ClusterConfig, flags: Flags): UserError {
 	const choices = replicas.map(({id, host, port}) => `${id} for ${host}:${port}`).join(', ');
 	return new UserError(
-		`${flags.data} does not say which replica this is: type ${programName} ${command} ID${clusterFlags(flags)}, or set PAXOS_CHAT_ID (${choices}, or the id that \`add\` has printed)`,
+		`${flags.data} does not identify this replica: run ${programName} ${command} ID${clusterFlags(flags)}, or set PAXOS_CHAT_ID (${choices}, or the id that \`add\` printed)`,
 		2,
 	);
 }

@@ -31,7 +31,7 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 		check: found => requireWholeChat(found, lengths, cluster, flags),
 	});
 	print(`${directory} has the chat of ${flags.data} up to message ${messages}\n`);
-	print(`to begin a new cluster with it: ${restoreCommand(directory, flags)}\n`);
+	print(`to start a new cluster from it: ${restoreCommand(directory, flags)}\n`);
 	// Having the journals of a majority in DATA is as good as a confirmation from a majority.
 	if (absentReplicas.length === 0 || (report && confirmedLength(report) !== null)) return 0;
 	throw new UserError(
@@ -73,7 +73,7 @@ function requireWholeChat(
 		);
 	if (gaps.length > 0)
 		throw new UserError(
-			`${data} does not have the whole chat: ${gaps.join('; ')}; to begin a new cluster with what is left: ${restoreCommand(data, flags)}`,
+			`${data} does not have the whole chat: ${gaps.join('; ')}; to start a new cluster from what is left: ${restoreCommand(data, flags)}`,
 			storageLostCode,
 		);
 }

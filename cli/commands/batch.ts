@@ -136,7 +136,7 @@ async function openOperationLog(path: string): Promise<OperationLog> {
 	} catch (error) {
 		const {code, message} = error as NodeJS.ErrnoException;
 		throw new UserError(
-			`--history: cannot write ${path}: ${code ?? message}; name a file in an existing directory`,
+			`--history: cannot write ${path}: ${code ?? message}; choose a file in an existing directory`,
 			2,
 		);
 	}

@@ -93,10 +93,10 @@ async function joinOthers(config: ClusterConfig, ids: readonly ReplicaId[], flag
 	const running = (await runningReplicas(flags.data)).map(({id}) => id);
 	const down = ids.filter(id => !running.includes(id));
 	const stop = `to stop them: ${programName} stop${clusterFlags(flags)}`;
-	if (down.length === 0) throw new UserError(`${namesOf(ids)} run already; ${stop}`);
+	if (down.length === 0) throw new UserError(`already running: ${namesOf(ids)}; ${stop}`);
 	const {LocalReplicas} = await import('../cluster/local-replicas.ts');
 	await new LocalReplicas(config, {...flags, leaveRunning: true}).restartAll(down, () => {});
-	log(`started ${namesOf(down)}, beside those that ran already; ${stop}`);
+	log(`started ${namesOf(down)} (the others were already running); ${stop}`);
 	return 0;
 }
 

@@ -18,7 +18,7 @@ const sigintCode = 130;
  */
 export async function demo(args: readonly string[], flags: Flags): Promise<number> {
 	if (flags.watch && !isTerminal())
-		throw new UserError('--watch needs a terminal: without it, progress is logged', 2);
+		throw new UserError('--watch needs a terminal: omit it to log the progress instead', 2);
 	// Scenarios create their own clusters, so their processes must not inherit variables that select another
 	// one.
 	for (const variable of Object.values(flagVariables)) delete process.env[variable];
@@ -69,7 +69,7 @@ function parseScenario(text: string): TourStop {
 		count === undefined ? scenario.repetitions.defaultCount : Number(/^\d{1,6}$/.test(count) ? count : 0);
 	if (repetitions < 1 || more.length > 0)
 		throw new UserError(
-			`${text}: behind the colon stands a number from 1 on: ${scenario.repetitions.unit} (${scenario.repetitions.defaultCount})`,
+			`${text}: expected a positive number after the colon: ${scenario.repetitions.unit} (${scenario.repetitions.defaultCount})`,
 			2,
 		);
 	return {title: name, scenario, repetitions};

@@ -52,7 +52,7 @@ export async function exportRoom([name = mainRoom]: readonly string[], flags: Fl
 				cluster,
 				flags,
 			);
-		log(count === 0 ? `nobody has written in ${room}` : summary);
+		log(count === 0 ? `no messages in ${room}` : summary);
 		return 0;
 	});
 }

@@ -23,11 +23,11 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
 	const cluster = loadCluster(flags);
 	const secret = await requireSecret(flags, 'invite');
 	const {expires: days = defaultDays, gateway, readOnly} = flags;
-	if (gateway && readOnly) throw new UserError('--gateway and --read-only exclude each other', 2);
+	if (gateway && readOnly) throw new UserError('--gateway and --read-only are mutually exclusive', 2);
 	const word = await newInvitation(cluster, flags, nick, readOnly ? 'read' : gateway ? 'gateway' : 'write');
 	print(`${encodeInvitation(cluster, {cluster: clusterIdOf(secret), word, nick})}\n`);
 	log(
-		`send this line to ${nick}, who types: paxos-chat join; ${readOnly ? 'everybody who has it can read the chat' : 'the first who uses it becomes a member'}, within ${countOf(days, 'day')}`,
+		`send this line to ${nick}, who runs: paxos-chat join; ${readOnly ? 'anyone who has it can read the chat' : 'the first person to use it becomes a member'}; it expires in ${countOf(days, 'day')}`,
 	);
 	if (!readOnly && !gateway)
 		log(`in an IRC client that uses a gateway of this chat, the password is ${shortPasswordOf(word)}`);
@@ -56,6 +56,6 @@ export async function revoke([name = '']: readonly string[], flags: Flags): Prom
 	const cluster = loadCluster(flags);
 	await requireSecret(flags, 'revoke');
 	await changeMembers(cluster, flags, nick, {type: 'revoke'});
-	print(`${nick} is no member any more, and the name is free\n`);
+	print(`${nick} is no longer a member, and the name is free\n`);
 	return 0;
 }

@@ -44,7 +44,7 @@ export async function irc(flags: Flags): Promise<number> {
 			serviceLog(`fingerprint of the certificate: ${new X509Certificate(certificate.cert).fingerprint256}`);
 		void findRunningClusters(cluster).then(({size}) => {
 			if (size === 0)
-				serviceLog(`no replica answers, so that nobody can log in; ${startAdvice(cluster, flags)}`, 'warn');
+				serviceLog(`no replica answers, so nobody can log in; ${startAdvice(cluster, flags)}`, 'warn');
 		});
 		runAsService();
 		const end = await Promise.race([untilShutdown(), denial.promise]);

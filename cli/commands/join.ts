@@ -48,8 +48,8 @@ export async function join(_: readonly string[], flags: Flags): Promise<number> 
 	const command = `${programName}${clusterFlags({...flags, config: path, data: 'data'})}`;
 	print(
 		isReader
-			? `you can read the chat; to open it, type: ${command} --read-only\n`
-			: `you are a member of the chat, as ${nick}; to open it, type: ${command}\n`,
+			? `you can read the chat; to open it, run: ${command} --read-only\n`
+			: `you are a member of the chat, as ${nick}; to open it, run: ${command}\n`,
 	);
 	return 0;
 }
@@ -117,7 +117,7 @@ async function checkInvitation(
 }
 
 const unreachableCode = 3;
-const otherCluster = 'the replicas belong to another cluster than this invitation: ask for a new one';
+const otherCluster = 'the replicas belong to a different cluster than this invitation: ask for a new one';
 
 function connectOnce(
 	address: ReplicaAddress,

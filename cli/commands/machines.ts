@@ -59,7 +59,7 @@ export function changeMachines(
 		for (const place of added) await startNew(monitor, place, flags, report);
 		await untilVoting(monitor, flags, added, leaving, report);
 		return [
-			...(added.length > 0 ? [`${namesOf(added.map(({id}) => id))}: now with a vote`] : []),
+			...(added.length > 0 ? [`${namesOf(added.map(({id}) => id))}: now voting`] : []),
 			...(leaving.length > 0 ? [describeReleased(leaving)] : []),
 		].join('; ');
 	});
@@ -173,7 +173,7 @@ async function startNew(
 	if (seen?.status && seen.state !== 'down') return;
 	if (!(await isOwnAddress(place))) {
 		report(
-			`r${id} is to run on ${host}: put copies of ${secretPath(flags)} and ${flags.config} there, and type: ${programName} cluster ${id}`,
+			`to start r${id} on ${host}, copy ${secretPath(flags)} and ${flags.config} there, and run: ${programName} cluster ${id}`,
 		);
 		return;
 	}
@@ -196,7 +196,7 @@ function newPlaces(
 		const {host, port} = parseValue('HOST:PORT', hostAndPort, text);
 		if (!isLoopback(host) && replicas[0]?.certificate === undefined)
 			throw new UserError(
-				`${text}: the replicas of this cluster are on one machine, and do not encrypt; to use several, found a cluster with their addresses, and restore this chat there`,
+				`${text}: this is a single-machine cluster without encryption; to use several machines, create a cluster with their addresses and restore this chat into it`,
 				2,
 			);
 		return {id: firstId + index, host, port};
@@ -214,7 +214,7 @@ function refuseLossOfMajority(
 	const up = replicas.filter(({id, state}) => state !== 'down' && !leaving.includes(id)).length;
 	if (added === 0 && 2 * up <= kept)
 		throw new UserError(
-			`only ${up} of the ${kept} that would be left answer, and they could decide nothing: start the others first`,
+			`only ${up} of the ${kept} remaining replicas would be up, which is not a majority: start the others first`,
 		);
 }
 
@@ -242,20 +242,20 @@ async function untilVoting(
 			const why = state === 'down' ? ` (${description})` : '';
 			if (!status) return `r${place.id} at ${formatAddress(place)} does not answer yet${why}`;
 			const share = all === 0 ? 100 : Math.floor((100 * status.messages) / all);
-			return `r${place.id} has ${share} % of the chat`;
+			return `r${place.id} has ${share}% of the chat`;
 		});
-		return progress.join(', ') || 'waiting for the others to decide without them';
+		return progress.join(', ') || 'waiting for the remaining replicas to take over';
 	};
 	const obstacle = await pollUntilClear(flags, findObstacle, {report, intervalMs: 100});
 	if (obstacle === undefined) return;
-	const undoAdvice = added.length > 0 ? `, or take it back: ${programName} cancel${clusterFlags(flags)}` : '';
+	const undoAdvice = added.length > 0 ? `, or undo it: ${programName} cancel${clusterFlags(flags)}` : '';
 	throw new UserError(
-		`${obstacle}: this goes on without this command, and is done when they run; ${monitorAdvice(flags)}${undoAdvice}`,
+		`${obstacle}: the change stays pending, and completes once the replicas are running; ${monitorAdvice(flags)}${undoAdvice}`,
 		4,
 	);
 }
 
 const describeReleased = (ids: readonly ReplicaId[]): string =>
-	`${namesOf(ids)}: not in the cluster any more, may be switched off`;
+	`${namesOf(ids)}: no longer in the cluster, may be switched off`;
 
 const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');

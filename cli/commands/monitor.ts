@@ -85,7 +85,7 @@ function formatReport({replicas, agreement, comparedAt, freshThrough, leftOut, w
 				'has no vote yet: it gets one when it answers and has caught up',
 			role === 'nonVoting' &&
 				currentVoters.includes(id) &&
-				`has no vote, as other storage of it has one; to use this one: ${programName} replace ${id}`,
+				`has no vote, because the vote belongs to its previous storage; to transfer it: ${programName} replace ${id}`,
 			faults?.isIsolated && 'is isolated from its peers',
 			faults?.loss && `drops ${Math.round(faults.loss * 100)}% of the messages from its peers`,
 		].flatMap(remark => (remark ? [`r${id}: ${remark}\n`] : [])),
@@ -96,7 +96,7 @@ function formatReport({replicas, agreement, comparedAt, freshThrough, leftOut, w
 			: `epoch ${newest.epoch}: ${currentVoters.map(id => `r${id}`).join(' ')} vote\n`;
 	const where = comparedAt === null ? '' : ` at slot ${comparedAt}`;
 	const missing = leftOut.length === 0 ? '' : `, without ${leftOut.map(id => `r${id}`).join(' ')}`;
-	const freshness = freshThrough === null ? 'perhaps out of date: no majority has confirmed it\n' : '';
+	const freshness = freshThrough === null ? 'possibly stale: not confirmed by a majority\n' : '';
 	return `${formatTable([tableHeader, ...rows])}${remarks.join('')}${voters}agreement ${agreement}${where}${missing}\n${freshness}${why === null ? '' : `${why}\n`}`;
 }
 

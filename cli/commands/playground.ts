@@ -20,7 +20,7 @@ export async function playground(): Promise<number> {
 	browser.unref();
 	await new Promise<void>(resolve => {
 		browser.once('spawn', resolve).once('error', () => {
-			log('no browser was found here: open this address in one, or copy the file to another machine');
+			log('no browser found: open this address manually, or copy the file to another machine');
 			resolve();
 		});
 	});

@@ -19,10 +19,10 @@ export async function redact([text = '']: readonly string[], flags: Flags): Prom
 		await monitor.once();
 		return findLeftovers(monitor, flags.data);
 	});
-	print(`the text of #${position} is not in this chat any more\n`);
+	print(`the text of #${position} was erased from this chat\n`);
 	if (leftovers.length > 0)
-		log(`these are not updated, and may still have it; delete them: ${leftovers.join(', ')}`);
-	log('somebody may have read or copied it: change a password in any case');
+		log(`these unused directories may still contain it; delete them: ${leftovers.join(', ')}`);
+	log('it may already have been read or copied: if it was a password, change it');
 	return 0;
 }
 

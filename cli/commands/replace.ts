@@ -52,13 +52,11 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 	});
 	if (obstacle !== undefined)
 		throw new UserError(
-			`${obstacle}. If a majority has lost its storage, begin a new cluster with the messages of this one: ${restoreCommand(flags.data, flags)}`,
+			`${obstacle}. If a majority has lost its storage, start a new cluster from the messages in this one: ${restoreCommand(flags.data, flags)}`,
 			4,
 		);
 	const subject = ids.length === 1 ? names : `each of ${names}`;
-	print(
-		`${subject} ${hadVote ? 'has a vote already, and runs with it' : 'has a vote with its new storage'}\n`,
-	);
+	print(`${subject} ${hadVote ? 'is already running and voting' : 'now votes with its new storage'}\n`);
 	return 0;
 }
 
@@ -72,7 +70,7 @@ async function renewStorage(cluster: ClusterConfig, ids: readonly ReplicaId[], f
 		if (!localIds.includes(id)) {
 			const {host} = addressOf(cluster, id)!;
 			log(
-				`if r${id} does not run, type on ${host}: ${programName} replace ${id} --id ${id}${fullClusterFlags(flags)}`,
+				`if r${id} is not running, run this on ${host}: ${programName} replace ${id} --id ${id}${fullClusterFlags(flags)}`,
 			);
 			continue;
 		}
@@ -92,5 +90,5 @@ function describeProgress(monitor: Monitor, ids: readonly ReplicaId[]): string {
 	const statuses = monitor.store.getSnapshot().replicas.flatMap(({status}) => status ?? []);
 	const all = Math.max(...statuses.map(({messages}) => messages));
 	const own = Math.min(...statuses.filter(({id}) => ids.includes(id)).map(({messages}) => messages));
-	return own < all ? `: ${Math.floor((100 * own) / all)} % of ${all} messages` : '';
+	return own < all ? `: ${Math.floor((100 * own) / all)}% of ${all} messages` : '';
 }

@@ -14,7 +14,7 @@ export async function replay([path = '']: readonly string[], flags: Flags): Prom
 }
 
 function formatReplay({lives, steps, torn, replica, broken, difference}: Replay): string {
-	const lines = torn.map(line => `line ${line} is unfinished, its process was killed: it is left out`);
+	const lines = torn.map(line => `line ${line} is incomplete because its process was killed: skipped`);
 	if (broken) lines.push(`line ${broken.line}: ${broken.text}, as recorded`);
 	const {id, role, view, delivered} = replica;
 	lines.push(`r${id}: ${role} in view ${fullViewName(view)}, delivered up to slot ${delivered}`);

@@ -37,7 +37,7 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 	}
 
 	print(
-		`whatever was revoked or redacted after ${source} was written is back: repeat \`revoke\` and \`redact\`\n`,
+		`anything revoked or redacted after ${source} was written is back: repeat \`revoke\` and \`redact\`\n`,
 	);
 	if (members.length > 0) print(`members: ${members.join(', ')}\n`);
 	for (const step of await nextSteps(restored, cluster, flags)) print(`${step}\n`);
@@ -67,7 +67,7 @@ async function nextSteps(
 	const {certificate} = cluster.replicas[0]!;
 	if (certificate !== undefined && !(await findServerKey(certificate, {data})))
 		steps.push(
-			`the backup lacks the key of the certificate: delete "certificate" from ${flags.config}, type ${programName} secret${clusterFlags(flags)}, and invite everybody again`,
+			`the backup lacks the key of the certificate: delete "certificate" from ${flags.config}, run ${programName} secret${clusterFlags(flags)}, and invite everyone again`,
 		);
 	const others = replicas.filter(({id}) => !founders.includes(id));
 	const files = [secretPath({data}), ...(areReplicasLogged ? [knownReplicasPath(data)] : [])].join(' and ');
@@ -75,7 +75,7 @@ async function nextSteps(
 		const {id, host} = addressOf(cluster, place.id) ?? place;
 		steps.push(
 			secretFile === undefined
-				? `on ${host}: move the old DATA away, copy ${files} there, and type: ${programName} cluster ${id}`
+				? `on ${host}: move the old DATA away, copy ${files} there, and run: ${programName} cluster ${id}`
 				: `on ${host}: start r${id} with an empty DATA`,
 		);
 	}

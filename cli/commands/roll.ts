@@ -30,16 +30,16 @@ export async function roll(flags: Flags): Promise<number> {
 			const id = [...waiting].find(each => each !== leader) ?? leader!;
 			await reserveRestart(id, admin, monitor, flags);
 			waiting.delete(id);
-			log(`restarts r${id}`);
+			log(`restarting r${id}`);
 			await local.restart(id);
 		}
 
 		await untilAllVote(monitor, flags);
-		print('all replicas of this machine were restarted, and vote\n');
+		print('all replicas on this machine were restarted and are voting\n');
 		const raised = await raisedLogVersion(monitor, flags);
 		if (raised && raised.slot > startSlot)
 			print(
-				`the log needs protocol ${raised.version} from slot ${raised.slot} on: earlier releases cannot take part any more\n`,
+				`the log needs protocol ${raised.version} from slot ${raised.slot} on: earlier releases can no longer take part\n`,
 			);
 		return 0;
 	});
@@ -48,7 +48,7 @@ export async function roll(flags: Flags): Promise<number> {
 /** Waits until the leader permits the restart, which it does for one replica at a time. */
 function reserveRestart(id: ReplicaId, admin: AdminClient, monitor: Monitor, flags: Flags): Promise<void> {
 	return waitOrGiveUp(flags, async () => {
-		if (!monitor.leader) return 'nobody leads';
+		if (!monitor.leader) return 'no leader';
 		const outcome = await admin.execute(monitor.leader.id, {kind: 'reserveRestart', id});
 		return outcome.ok ? undefined : outcome.reason;
 	});
@@ -63,14 +63,14 @@ function untilAllVote(monitor: Monitor, flags: Flags): Promise<void> {
 			.replicas.filter(({id}) => !leader || leader.voters.includes(id))
 			.filter(({state, status}) => state !== 'up' || status?.role === 'nonVoting')
 			.map(({id, description}) => `r${id} (${description || 'does not vote'})`);
-		return missing.join(', ') || (leader ? undefined : 'nobody leads');
+		return missing.join(', ') || (leader ? undefined : 'no leader');
 	});
 }
 
 async function waitOrGiveUp(flags: Flags, findObstacle: Parameters<typeof pollUntilClear>[1]): Promise<void> {
 	const obstacle = await pollUntilClear(flags, findObstacle, {intervalMs: 100});
 	if (obstacle !== undefined)
-		throw new UserError(`${obstacle}: restarts no other replica meanwhile; ${monitorAdvice(flags)}`, 4);
+		throw new UserError(`${obstacle}: the rolling restart was aborted; ${monitorAdvice(flags)}`, 4);
 }
 
 /**

@@ -32,7 +32,7 @@ export async function secret(flags: Flags): Promise<number> {
 
 	const isNewCluster = (await readSecret(flags)) === undefined;
 	if (isNewCluster) await createSecret(flags);
-	else print(`${secretPath(flags)}: exists already, and is unchanged\n`);
+	else print(`${secretPath(flags)}: already exists, and was not changed\n`);
 	if (await ensureCertificate(config, flags, isNewCluster))
 		print(`${config}: has a new certificate; copy it to the other machines of the cluster\n`);
 	return 0;
@@ -53,13 +53,13 @@ async function createSecret(flags: Flags): Promise<void> {
 	if (secretFile !== undefined) {
 		if (cluster.replicas[0]!.certificate !== undefined || (await replicaIds(systemDisk, data)).length > 0)
 			throw new UserError(
-				`there is no ${secretFile}, but this cluster has had a secret: put that file back, or, for a new cluster, use an empty --data and a ${config} without "certificate"`,
+				`there is no ${secretFile}, but this cluster already had a secret: put that file back, or, for a new cluster, use an empty --data and a ${config} without "certificate"`,
 				2,
 			);
 		await writeSecretFile(flags, {secret: newSecret(systemHost)}).catch((error: unknown) => {
 			throw toUserError(secretFile, error);
 		});
-		print(`${secretFile}: created; start all replicas with it, then type once: ${programName} found\n`);
+		print(`${secretFile}: created; start all replicas with it, then run once: ${programName} found\n`);
 		return;
 	}
 
@@ -67,7 +67,7 @@ async function createSecret(flags: Flags): Promise<void> {
 	if (!founder) throw new UserError(`--id: ${config} has no replica ${flags.id}`, 2);
 	await found(data, [founder.id]);
 	print(`${secretPath(flags)}: created; copy it to the other machines of the cluster\n`);
-	print(`${data}: has the storage of r${founder.id}, which is to run on ${founder.host}\n`);
+	print(`${data}: has the storage of r${founder.id}, which must run on ${founder.host}\n`);
 }
 
 /**

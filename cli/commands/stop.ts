@@ -7,10 +7,10 @@ import {quiesceTimeoutMs} from '../shutdown.ts';
 /** `paxos-chat stop`: stops the replicas running from DATA, regardless of which process started them. */
 export async function stop(flags: Flags): Promise<number> {
 	const stopped = await stopCluster(flags.data, quiesceTimeoutMs);
-	if (!stopped) throw new UserError(`no replica runs from ${flags.data}; is it the right --data?`);
+	if (!stopped) throw new UserError(`no replica is running from ${flags.data}; is it the right --data?`);
 	print(
 		stopped.length === 0
-			? 'all replicas were down already\n'
+			? 'all replicas were already down\n'
 			: `stopped: ${stopped.map(id => `r${id}`).join(' ')}\n`,
 	);
 	return 0;

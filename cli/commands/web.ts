@@ -45,7 +45,7 @@ export async function web(flags: Flags): Promise<number> {
 			);
 		else printCode(links[0]!);
 		return await ended.catch(error => {
-			throw new UserError(`the link to a closed chat needs an invitation for reading: ${messageOf(error)}`);
+			throw new UserError(`the link to a closed chat needs a read-only invitation: ${messageOf(error)}`);
 		});
 	} catch (error) {
 		throw toListenError(error, {host, port});
@@ -77,7 +77,7 @@ async function inviteViewers(cluster: ClusterConfig, flags: Flags): Promise<stri
 	await requireSecret(flags, 'web');
 	const word = await newInvitation(cluster, flags, viewersName, 'read');
 	log(
-		`whoever has this link can read the chat; to end that: ${programName} revoke ${viewersName}${clusterFlags(flags)}`,
+		`anyone with this link can read the chat; to revoke it: ${programName} revoke ${viewersName}${clusterFlags(flags)}`,
 	);
 	return word;
 }

@@ -49,7 +49,7 @@ function decodeLine(number: number, parts: readonly Buffer[], bytes: number, max
 	const hasReturn = bytes === line.length && line.at(-1) === carriageReturn;
 	const length = hasReturn ? bytes - 1 : bytes;
 	if (length > maxBytes) return {number, problem: `has ${length} bytes, the limit is ${maxBytes}`};
-	if (line.includes(0)) return {number, problem: 'has a zero byte, like UTF-16 and binary files'};
+	if (line.includes(0)) return {number, problem: 'contains a NUL byte, as UTF-16 and binary files do'};
 	try {
 		return {number, text: utf8Decoder.decode(line.subarray(0, length))};
 	} catch {

@@ -16,7 +16,7 @@ export function runLine(
 	const {name, values} = parsed;
 	return (
 		commandOf(name).runInLineMode?.({state, client, texts: values.texts, monitorAdvice}) ?? {
-			lines: [`/${name} needs the full screen; /help lists the commands of this one`],
+			lines: [`/${name} is only available in the TUI; /help lists the line mode commands`],
 		}
 	);
 }

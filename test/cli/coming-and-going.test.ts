@@ -80,7 +80,7 @@ test('replicas can be left running at /quit, and another user can restart and st
 	await alice.waitUntil(/\[ Cancel \] +\[ stop them \] +\[ leave running \]/);
 	await alice.confirm(/▸\[ leave running \]/);
 	expect(await alice.waitForExit()).toBe(0);
-	expect(alice.text).toContain('the replicas run on; to stop them: npx paxos-chat stop');
+	expect(alice.text).toContain('the replicas are still running; to stop them: npx paxos-chat stop');
 	const running = await runningReplicas(join(directory.path, 'data'));
 	expect(running.map(({owner}) => owner)).toEqual([null, null, null]);
 	await bob.type('still here\r');
@@ -89,7 +89,7 @@ test('replicas can be left running at /quit, and another user can restart and st
 	expect(await directory.run(['stop'])).toEqual(success('stopped: r0 r1 r2\n'));
 	expect(await directory.hasReplicas()).toBe(false);
 	expect(await directory.run(['stop'])).toEqual(
-		failure(1, 'no replica runs from data; is it the right --data?'),
+		failure(1, 'no replica is running from data; is it the right --data?'),
 	);
 	await bob.waitUntil(/up 0\/3/);
 	await bob.waitUntil(/\/restart[\s│]+starts[\s│]+them[\s│]+again/);
@@ -106,7 +106,7 @@ test('replicas can be left running at /quit, and another user can restart and st
 	await cluster.waitForLog(/ r1 running: Ctrl\+C stops them$/m);
 	expect(await directory.run(advice.split(' '))).toMatchObject({
 		code: 0,
-		stderr: 'started r0 r2, beside those that ran already; to stop them: npx paxos-chat stop\n',
+		stderr: 'started r0 r2 (the others were already running); to stop them: npx paxos-chat stop\n',
 	});
 	await bob.waitUntil(/up 3\/3/);
 	await bob.type('once more\r');
@@ -210,7 +210,7 @@ test('stop also ends a cluster command whose replicas were all killed', async ()
 	const cluster = await startCluster();
 	for (const {pid} of await runningReplicas(join(directory.path, 'data'))) process.kill(pid, 'SIGKILL');
 	await cluster.waitForLog(/(exited \(SIGKILL\).*){3}/s);
-	expect(await directory.run(['stop'])).toMatchObject({code: 0, stdout: 'all replicas were down already\n'});
+	expect(await directory.run(['stop'])).toMatchObject({code: 0, stdout: 'all replicas were already down\n'});
 	expect((await cluster.exited).code).toBe(0);
 });
 
@@ -262,7 +262,7 @@ test('refuses to chat in a different cluster that runs at the same addresses', a
 	expect(await directory.run(['--nick', 'bob'], 'again\n')).toEqual(
 		failure(
 			1,
-			`another cluster than the one in data runs at these addresses: use --data ${join(directory.path, 'other')} to chat there or to stop it; a second cluster needs a cluster.json with other ports`,
+			`the cluster at these addresses is not the one in data: use --data ${join(directory.path, 'other')} to chat there or to stop it; a second cluster needs a cluster.json with other ports`,
 		),
 	);
 	expect(await directory.run(['restart', '0'])).toMatchObject({
@@ -282,7 +282,7 @@ test('joining from another directory reports the data directory of the replicas,
 	copyFileSync(join(directory.path, 'cluster.json'), join(cwd, 'cluster.json'));
 	const alice = await openScreen(['--nick', 'alice']);
 	const bob = new TestTerminal(['--nick', 'bob'], {cwd, columns: 200, rows: 30});
-	await bob.waitUntil(new RegExp(`joined the chat that runs on this machine, with --data ${data} `), 30_000);
+	await bob.waitUntil(new RegExp(`joined the chat running on this machine, with --data ${data} `), 30_000);
 	await bob.waitUntil(/up 3\/3/);
 	await bob.type('/restart r1\r');
 	await bob.waitUntil(/\[ restart r1 \]/);
@@ -302,7 +302,7 @@ test('joining from another directory reports the data directory of the replicas,
 
 test('restart names the machine of a remote replica, and refuses to start one without storage', async () => {
 	expect(await directory.run(['restart', '0'])).toEqual(
-		failure(1, 'r0 has no storage in data; start the replicas, or name their directory with --data'),
+		failure(1, 'r0 has no storage in data; start the replicas, or pass their directory with --data'),
 	);
 	const hosts = ['ant.invalid', '127.0.0.1', '127.0.0.1'];
 	const replicas = hosts.map((host, id) => ({id, host, port: directory.ports[id]}));
@@ -312,7 +312,7 @@ test('restart names the machine of a remote replica, and refuses to start one wi
 	expect(await directory.run(['restart', '0', '--config', 'other.json', '--data', 'its own'])).toEqual(
 		failure(
 			1,
-			"r0 lives on ant.invalid: type there: npx paxos-chat restart 0 --config other.json --data 'its own'",
+			"r0 is on ant.invalid; run this there: npx paxos-chat restart 0 --config other.json --data 'its own'",
 		),
 	);
 });

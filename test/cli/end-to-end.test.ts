@@ -125,7 +125,7 @@ describe('paxos-chat cluster', () => {
 
 	test('refuses to start a replica twice', async () => {
 		expect(await directory.run(['cluster'])).toEqual(
-			failure(1, 'r0 r1 r2 run already; to stop them: npx paxos-chat stop'),
+			failure(1, 'already running: r0 r1 r2; to stop them: npx paxos-chat stop'),
 		);
 		expect(await directory.run(['replica', '1'])).toEqual(
 			failure(1, 'data/replica-1 is in use by another process: replica 1 runs already'),

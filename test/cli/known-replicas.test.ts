@@ -63,5 +63,5 @@ test('--replicas N creates a chat with N replicas, even with a local cluster.jso
 	expect(idsOf({...five, replicas: '5'} as Flags)).toEqual([0, 1, 2, 3, 4]);
 	expect(idsOf(five)).toEqual([0, 1, 2, 3, 4]);
 	const joined = flagsFor('joined', {invitation: {cluster: '1'.repeat(32), word: newWord()}});
-	expect(() => idsOf({...joined, replicas: '5'} as Flags)).toThrow('names others');
+	expect(() => idsOf({...joined, replicas: '5'} as Flags)).toThrow('lists other machines');
 });

@@ -90,7 +90,7 @@ async function invite(machine: Machine): Promise<void> {
 /** Replaces a replica with one on a new machine, where `cluster` is already waiting to be added. */
 async function move(id: number, machine: Machine, newId: number): Promise<void> {
 	copyFromAnt(machine);
-	await start(machine, `cluster ${newId}`).waitForLog(/waits to be added/);
+	await start(machine, `cluster ${newId}`).waitForLog(/waiting to be added/);
 	await succeed('ant', `replace ${id}=${machine}:7100`);
 }
 
@@ -132,9 +132,7 @@ test('a wrong address is refused, and a forced one can be cancelled', async () =
 		failure('paxos-chat cancel'),
 	);
 	await succeed('ant', 'roll');
-	expect(await succeed('ant', 'cancel')).toMatch(
-		/^the replicas are r0 r1 r2; r3: not in the cluster any more/,
-	);
+	expect(await succeed('ant', 'cancel')).toMatch(/^the replicas are r0 r1 r2; r3: no longer in the cluster/);
 	await untilHealthy();
 	copyFromAnt('dog');
 	expect(await run('dog', 'cluster 3')).toMatchObject(failure('the next new replica is r4'));
@@ -146,9 +144,9 @@ test('replace starts the replica when run on the new machine, and can be rerun',
 	await startCluster();
 	expect(await run('ant', 'replace 2=dog:7100 --timeout 2')).toMatchObject(failure('paxos-chat cluster 3'));
 	copyFromAnt('dog');
-	expect(await succeed('dog', 'replace 2=dog:7100')).toMatch(/^r3: now with a vote; r2: not in the cluster/);
+	expect(await succeed('dog', 'replace 2=dog:7100')).toMatch(/^r3: now voting; r2: no longer in the cluster/);
 	copyFromAnt('eel');
-	expect(await succeed('eel', 'replace 1=eel:7100')).toMatch(/^r4: now with a vote/);
+	expect(await succeed('eel', 'replace 1=eel:7100')).toMatch(/^r4: now voting/);
 	await succeed('ant', '', 'the password is tiger\n');
 	expect((await run('bee', 'redact 1')).stderr).toContain(
 		'delete them: data/replica-1, replica-2 where r2 ran',
@@ -164,7 +162,7 @@ test('a non-member is told that access is denied, and a member keeps custom addr
 	);
 	mkdirSync(pathOn('eve', 'data'), {mode: 0o700});
 	writeFileSync(pathOn('eve', 'data/secret'), '0'.repeat(64), {mode: 0o600});
-	expect(await run('eve', 'monitor --once')).toMatchObject(failure('name their directory with --data'));
+	expect(await run('eve', 'monitor --once')).toMatchObject(failure('pass their directory with --data'));
 	const path = pathOn('bob', 'paxos-chat/cluster.json');
 	writeFileSync(path, readFileSync(path, 'utf8').replace(/"(ant|bee|cat)"/g, '"tunnel-$1"'));
 	const tunnels = founders.map((name, machine) => [`tunnel-${name}`, network!.addresses[machine]!]);
@@ -179,7 +177,7 @@ test('roll on all machines at once restarts one replica at a time', async () => 
 	const outages = await Promise.all(
 		founders.map(async machine => {
 			const roll = start(machine, 'roll');
-			await roll.waitForLog(/restarts r\d/, 90_000);
+			await roll.waitForLog(/restarting r\d/, 90_000);
 			const from = Date.now();
 			expect(await roll.exited).toMatchObject({code: 0});
 			const [time = ''] =
@@ -232,7 +230,7 @@ test('a restored cluster has the replicas and members of the backup, and accepts
 	const advice = await succeed('ant', 'restore monday');
 	expect(advice).toMatch(/revoked or redacted after monday was written is back.*\nmembers: bob, eve\n/);
 	expect(advice).toContain('r0 at ant:7100, r1 at bee:7100, r3 at dog:7100');
-	const steps = [...advice.matchAll(/^on (\w+): .* copy (.+) there, and type: .*paxos-chat (.+)$/gm)];
+	const steps = [...advice.matchAll(/^on (\w+): .* copy (.+) there, and run: .*paxos-chat (.+)$/gm)];
 	expect(steps.map(([, machine]) => machine)).toEqual(['bee', 'dog']);
 	for (const [, machine, files, line] of steps) {
 		copyFromAnt(machine as Machine, files!.split(' and '));

@@ -97,8 +97,8 @@ describe('paxos-chat demo', () => {
 	test.each([
 		[['failovr'], '"failovr"; did you mean failover?'],
 		[['slow-disk'], '"slow-disk"'],
-		[['kill-loop:0'], 'kill-loop:0: behind the colon stands a number from 1 on: kills'],
-		[['normal-operation:1:2'], 'behind the colon stands a number'],
+		[['kill-loop:0'], 'kill-loop:0: expected a positive number after the colon: kills'],
+		[['normal-operation:1:2'], 'expected a positive number after the colon'],
 	])(
 		'refuses %j in one line',
 		async (args, reason) => {

@@ -74,10 +74,10 @@ testWithTools(['ip'], machines ? undefined : 'this user must not create network 
 
 		copySecret(spareMachine);
 		const spare = start(spareMachine, ['cluster', '3']);
-		await spare.waitForLog(/waits to be added/);
+		await spare.waitForLog(/waiting to be added/);
 		expect(await run(1, ['replace', `0=${addresses[spareMachine]}:7100`])).toMatchObject({
 			code: 0,
-			stdout: 'r3: now with a vote; r0: not in the cluster any more, may be switched off\n',
+			stdout: 'r3: now voting; r0: no longer in the cluster, may be switched off\n',
 		});
 		expect((await load.stop('SIGINT')).code).toBe(130);
 		for (const server of [servers[1]!, servers[2]!, spare]) await server.stop('SIGTERM');

@@ -8,7 +8,7 @@ export function createRecording(path: string): (line: string) => void {
 		const file = openSync(path, 'wx', 0o600);
 		return line => appendFileSync(file, `${line}\n`);
 	} catch (error) {
-		if (codeOf(error) === 'EEXIST') throw new UserError(`${path} exists already: choose another name`);
+		if (codeOf(error) === 'EEXIST') throw new UserError(`${path} already exists: choose another name`);
 		throw toUserError(path, error);
 	}
 }

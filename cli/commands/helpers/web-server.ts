@@ -80,9 +80,8 @@ export class WebServer {
 				.end(`${reason}\n`);
 		const [path = '', key = ''] = url.split('?');
 		const page = Object.hasOwn(this.#pages, path) ? this.#pages[path] : undefined;
-		if (method !== 'GET') refuse(405, 'Here you can only watch.');
-		else if (!localHost.test(host))
-			refuse(421, 'Open this page by the address of the machine, such as 127.0.0.1.');
+		if (method !== 'GET') refuse(405, 'This server is read-only.');
+		else if (!localHost.test(host)) refuse(421, 'Open this page by IP address, such as 127.0.0.1.');
 		else if (page)
 			response
 				.writeHead(200, {
@@ -92,8 +91,8 @@ export class WebServer {
 					'cache-control': 'no-cache',
 				})
 				.end(page);
-		else if (path !== '/events') refuse(404, 'There is nothing at this address.');
-		else if (!this.#isAllowed(key)) refuse(403, 'This chat is closed: open the whole link.');
+		else if (path !== '/events') refuse(404, 'Not found.');
+		else if (!this.#isAllowed(key)) refuse(403, 'This chat is closed: open the full link.');
 		else this.#follow(response);
 	}
 

@@ -9,7 +9,7 @@ import {UserError} from '../../../source/common/errors.ts';
 const split = (line: string) => line.split(' ').filter(word => word !== '');
 
 const secretArgument =
-	'an invitation is secret, and other users can see arguments: type npx paxos-chat join, then paste it';
+	'an invitation is secret, and other users can see arguments: run npx paxos-chat join, then paste it';
 
 describe('parseArguments', () => {
 	const run = (line: string) => {
@@ -115,7 +115,7 @@ describe('parseArguments rejects with exit code 2', () => {
 		['--batch 0', '--batch: must be a whole number from 1 to 1000000000, is "0"'],
 		['--batch 1e3', '--batch: must be a whole number from 1 to 1000000000, is "1e3"'],
 		['--batch 1.5', '--batch: must be a whole number from 1 to 1000000000, is "1.5"'],
-		['--batch 1 --batch 2', '--batch: is given twice'],
+		['--batch 1 --batch 2', '--batch: can only be given once'],
 		['--batch 1 --size 4097', '--size: must be a whole number from 16 to 4096, is "4097"'],
 		['--timeout 0', '--timeout: must be a number of seconds above 0, at most 1000000, is "0"'],
 		['--timeout soon', '--timeout: must be a number of seconds above 0, at most 1000000, is "soon"'],
@@ -130,13 +130,13 @@ describe('parseArguments rejects with exit code 2', () => {
 		['replica 0 --loss 1.5', '--loss: must be from 0 to 1, or from 0% to 100%, is "1.5"'],
 		['replica 0 --loss 101%', '--loss: must be from 0 to 1, or from 0% to 100%, is "101%"'],
 		['replica 0 --skip 0', '--skip: must be a whole number from 1 to 9007199254740990, is "0"'],
-		['replica 0 --no-faults', '--no-faults: does not go with replica, it goes with cluster'],
-		['kill 1 --json', '--json: does not go with kill, it goes with chat, demo, monitor, replay, verify'],
+		['replica 0 --no-faults', '--no-faults: not valid for replica, only for cluster'],
+		['kill 1 --json', '--json: not valid for kill, only for chat, demo, monitor, replay, verify'],
 		[
 			'remove 2 --read-only',
-			'--read-only: does not go with remove, it goes with chat, web, export, monitor, record, verify, backup, invite',
+			'--read-only: not valid for remove, only for chat, web, export, monitor, record, verify, backup, invite',
 		],
-		['--clients 4', '--clients: goes with --batch'],
+		['--clients 4', '--clients: requires --batch'],
 		['kill', 'kill: ID is missing; usage: paxos-chat kill ID…'],
 		['loss', 'loss: P is missing; usage: paxos-chat loss P [ID…]'],
 		['skip 1 2', 'skip: unexpected argument "2"; usage: paxos-chat skip [SLOT]'],

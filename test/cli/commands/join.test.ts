@@ -31,7 +31,7 @@ describe('a user who has joined a cluster, in a directory without cluster.json',
 		const {code, stderr} = await run('--timeout', '1');
 		expect(code).toBe(3);
 		expect(stderr).toMatch(
-			/^paxos-chat: no replica was reached .* \(r0 refused\)\); ask whoever has invited you$/m,
+			/^paxos-chat: no replica was reached .* \(r0 refused\)\); ask the person who invited you$/m,
 		);
 		expect(stderr).not.toMatch(/built-in|starting/);
 		expect((await run('cluster')).stderr).toContain('no replica belongs to this machine');
@@ -61,7 +61,7 @@ describe('a closed chat', () => {
 		const joined = await run('bob', ['join'], line.replaceAll(/.{70}/g, '$&\r\n'));
 		expect(joined).toEqual({
 			code: 0,
-			stdout: 'you are a member of the chat, as bob; to open it, type: npx paxos-chat\n',
+			stdout: 'you are a member of the chat, as bob; to open it, run: npx paxos-chat\n',
 			stderr: '',
 		});
 		expect(await run('bob', [], 'hello\n')).toMatchObject({code: 0, stdout: '#1 bob: hello\n'});
@@ -70,7 +70,7 @@ describe('a closed chat', () => {
 		);
 		expect(existsSync(join(directory.path, 'eve', 'paxos-chat', 'cluster.json'))).toBe(false);
 		expect(await run('eve', ['join', '--nick', 'bob'], await invite('eve'))).toMatchObject({
-			stdout: 'you are a member of the chat, as bob2; to open it, type: npx paxos-chat\n',
+			stdout: 'you are a member of the chat, as bob2; to open it, run: npx paxos-chat\n',
 		});
 	});
 
@@ -101,7 +101,7 @@ describe('a closed chat', () => {
 		const line = await invite('guests', '--read-only');
 		for (const person of ['ann', 'ben'])
 			expect(await run(person, ['join'], line)).toMatchObject({
-				stdout: 'you can read the chat; to open it, type: npx paxos-chat --read-only\n',
+				stdout: 'you can read the chat; to open it, run: npx paxos-chat --read-only\n',
 			});
 		expect(await run('ann', [], 'hello\n')).toEqual(failure(1, /reading only/));
 		expect(await run('ann', ['monitor', '--once'])).toMatchObject({code: 0});
@@ -110,7 +110,7 @@ describe('a closed chat', () => {
 	test('denies access to a revoked member', async () => {
 		await run('joe', ['join'], await invite('joe'));
 		expect(await directory.run(['revoke', 'joe'])).toEqual(
-			success('joe is no member any more, and the name is free\n'),
+			success('joe is no longer a member, and the name is free\n'),
 		);
 		for (const args of [[], ['--batch', '5']])
 			expect(await run('joe', args, 'hello\n')).toMatchObject({
@@ -132,12 +132,12 @@ describe('a closed chat', () => {
 			[
 				encodeInvitation(cluster, {...invitation, cluster: '0'.repeat(32)}),
 				1,
-				'the replicas belong to another cluster than this invitation: ask for a new one',
+				'the replicas belong to a different cluster than this invitation: ask for a new one',
 			],
 			[
 				encodeInvitation({...cluster, f: 0, replicas}, invitation),
 				3,
-				`no replica answers (127.0.0.1:${port} refused); ask whoever has invited you`,
+				`no replica answers (127.0.0.1:${port} refused); ask the person who invited you`,
 			],
 		] as const)
 			expect(await run('tim', ['join'], input)).toEqual(failure(code, reason));

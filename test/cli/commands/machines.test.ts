@@ -79,14 +79,14 @@ test('the chat stays available while replicas are added, replaced and removed un
 
 	await untilAnswered();
 	const added = await newAddresses(2);
-	expect(await directory.run(['add', ...added])).toEqual(success('r3 r4: now with a vote\n'));
+	expect(await directory.run(['add', ...added])).toEqual(success('r3 r4: now voting\n'));
 	await untilAnswered();
 	const rows = await replicas();
 	expect(rows.map(({id, state}) => [id, state])).toEqual([0, 1, 2, 3, 4].map(id => [id, 'up']));
 	const leader = rows.find(({role}) => role === 'leader')!.id;
 	const [address = ''] = await newAddresses(1);
 	expect(await directory.run(['replace', `${leader}=${address}`])).toEqual(
-		success(`r5: now with a vote; r${leader}: not in the cluster any more, may be switched off\n`),
+		success(`r5: now voting; r${leader}: no longer in the cluster, may be switched off\n`),
 	);
 	await untilAnswered();
 	const old = [0, 1, 2].filter(id => id !== leader);

@@ -30,9 +30,7 @@ test('erases a password from every file, even if all replicas are killed right a
 	const bot = directory.start(['--json', '--nick', 'bot']);
 	await waitUntil(() => bot.stdout.includes('"people"'), 'the bot');
 	const redact = (...args: readonly string[]) => directory.run(['redact', ...args]);
-	expect(await redact('#2', '--nick', 'root')).toEqual(
-		success('the text of #2 is not in this chat any more\n'),
-	);
+	expect(await redact('#2', '--nick', 'root')).toEqual(success('the text of #2 was erased from this chat\n'));
 	for (const replica of replicas) await replica.stop('SIGKILL');
 	const verify = () => directory.run(['verify']);
 	expect(await verify()).toMatchObject({code: 0});

@@ -36,13 +36,13 @@ test('restores the vote of a replica with new storage, while the chat stays avai
 	await say('two');
 	expect(await directory.run(['replace', '2'])).toMatchObject({
 		code: 0,
-		stdout: 'r2 has a vote with its new storage\n',
+		stdout: 'r2 now votes with its new storage\n',
 		stderr: expect.stringContaining('r2 has new storage'),
 	});
 	// With replica 1 down, the majority needs the vote of replica 2.
 	expect(await directory.run(['kill', '1'])).toMatchObject({code: 0});
 	await say('three');
-	expect(await directory.run(['replace', '2'])).toEqual(success('r2 has a vote already, and runs with it\n'));
+	expect(await directory.run(['replace', '2'])).toEqual(success('r2 is already running and voting\n'));
 	expect(existsSync(pathOf('replica-2.lost-1'))).toBe(false);
 });
 
@@ -57,7 +57,7 @@ test('suggests a working restore command if a majority has lost its storage', as
 	const {code, stderr} = await directory.run(['replace', '1', '2', '--timeout', '3']);
 	expect(code).toBe(4);
 	expect(stderr).toContain(
-		'begin a new cluster with the messages of this one: npx paxos-chat restore data --data data-new',
+		'start a new cluster from the messages in this one: npx paxos-chat restore data --data data-new',
 	);
 	expect((await cluster.stop('SIGTERM')).code).toBe(0);
 	expect(await directory.run(['restore', 'data', '--data', 'data-new'])).toMatchObject({code: 0});

@@ -32,7 +32,7 @@ test('does not buffer an endless line', async () => {
 });
 
 const tooLong = (bytes: number) => ({problem: `has ${bytes} bytes, the limit is 10`});
-const zero = {problem: 'has a zero byte, like UTF-16 and binary files'};
+const zero = {problem: 'contains a NUL byte, as UTF-16 and binary files do'};
 
 test.each<[string, Array<string | Uint8Array>, Array<string | object>]>([
 	['accepts a last line without a newline', ['a\nb'], ['a', 'b']],

@@ -332,7 +332,7 @@ describe('TUI on a running cluster', () => {
 			'/msg nobody hello': /^your message: nobody has this name$/m,
 			'/help away': /^\/away \[reason\]: tell the others/m,
 			'/laeve': /laeve is no command; /,
-			'/kill r0': /\/kill needs the full screen/,
+			'/kill r0': /\/kill is only available in the TUI/,
 		};
 		for (const [line, answer] of Object.entries(answers)) {
 			screen.write(`${line}\r`);

@@ -185,7 +185,7 @@ test('replays a replica process that was killed and restarted', async () => {
 	const {code, stdout} = await testDirectory.run(['replay', 'r0.trace']);
 	expect(code).toBe(0);
 	expect(stdout).toMatch(
-		/^line \d+ is unfinished, its process was killed: it is left out\nr0: leader in view 1/,
+		/^line \d+ is incomplete because its process was killed: skipped\nr0: leader in view 1/,
 	);
 	expect(stdout).toMatch(/ok: \d+ inputs in 2 runs, every output as recorded\n$/);
 	expect(await testDirectory.run(['replay', 'cluster.json'])).toMatchObject({
