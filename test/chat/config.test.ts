@@ -42,7 +42,7 @@ describe('parseConfig with a valid file', () => {
 		});
 	});
 
-	test('keeps the values of the file, sorts replicas by id, and uses bind', () => {
+	test('keeps configured values, sorts replicas by id, and uses bind', () => {
 		const text = JSON.stringify({
 			...validFile,
 			electionTimeoutMs: 700,
@@ -63,7 +63,7 @@ describe('parseConfig with a valid file', () => {
 		]);
 	});
 
-	test('accepts constants only in tests', () => {
+	test('allows overriding constants only in tests', () => {
 		const text = JSON.stringify({...validFile, tickMs: 5});
 		expect(parseConfig(text, 'cluster.json').tickMs).toBe(5);
 		expect(() => parseConfig(text, 'cluster.json', false)).toThrow('cluster.json: tickMs: unknown key');
@@ -84,7 +84,7 @@ describe('parseConfig with a valid file', () => {
 	});
 });
 
-describe('parseConfig refuses an invalid file in one line with the path of the value', () => {
+describe('parseConfig rejects an invalid file with a one-line error that locates the value', () => {
 	const wholePort = 'must be a whole number from 1 to 65535';
 	const table: ReadonlyArray<readonly [file: unknown, line: string]> = [
 		[[], 'must be an object, is []'],
@@ -154,7 +154,7 @@ describe('parseConfig refuses an invalid file in one line with the path of the v
 		});
 });
 
-test('readConfig reads a file, and names one that is missing, a directory or too long', () => {
+test('readConfig reads a file, and reports one that is missing, a directory or too long', () => {
 	const directory = temporaryDirectory();
 	const path = join(directory, 'cluster.json');
 	const advice = 'name the file with --config FILE';
@@ -166,7 +166,7 @@ test('readConfig reads a file, and names one that is missing, a directory or too
 	expect(readConfig(path).f).toBe(1);
 });
 
-test('rulesHash changes only with settings that change the replicated state', () => {
+test('rulesHash depends only on settings that affect the replicated state', () => {
 	const rules = (change: object) => rulesHash(parseConfig(JSON.stringify({...validFile, ...change}), 'x'));
 	expect(rules({electionTimeoutMs: 900})).toBe(rules({}));
 	expect(rules({sessions: 9})).not.toBe(rules({}));

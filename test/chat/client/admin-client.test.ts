@@ -42,7 +42,7 @@ describe('AdminClient', () => {
 		expect(commands).toEqual([{by: 'ta', kind: 'skip', slot: null}]);
 	});
 
-	test('returns the reason of a refused command, and the next free slot of a skip', async () => {
+	test('returns the reason for a refused command, and the next free slot for a refused skip', async () => {
 		const reason = 'slot 3 is proposed already; the next free one is 9';
 		const {cluster} = await startReplica({execute: () => Promise.resolve({ok: false, reason, slot: 9})});
 		const result = await createAdminClient(cluster).execute(0, {kind: 'skip', slot: 3});
@@ -56,12 +56,12 @@ describe('AdminClient', () => {
 			'isolate',
 			expect.objectContaining({ok: false, reason: expect.stringContaining('connection lost')}),
 		],
-	] as const)('takes a lost connection as %s', async (_what, kind, result) => {
+	] as const)('treats a lost connection as %s', async (_what, kind, result) => {
 		const gateway = await startReplica({execute: () => new Promise(() => void gateway.close())});
 		expect(await createAdminClient(gateway.cluster).execute(0, {kind})).toEqual(result);
 	});
 
-	test('is rejected with another secret, and executes nothing', async () => {
+	test('is rejected with the wrong secret, and executes nothing', async () => {
 		const {cluster, commands} = await startReplica();
 		const result = await createAdminClient(cluster, {secret: Buffer.alloc(32, 8)}).execute(0, {kind: 'kill'});
 		expect(result).toMatchObject(unreached('the secret differs from that of replica 0'));
@@ -82,7 +82,7 @@ describe('AdminClient', () => {
 		expect(commands).toEqual([]);
 	});
 
-	test('fails for an unknown id, after the timeout, and without a replica', async () => {
+	test('fails for an unknown id, on timeout, and if the replica is down', async () => {
 		const {cluster, close} = await startReplica({execute: () => new Promise(() => {})});
 		const client = createAdminClient(cluster, {timeoutMs: 500});
 		expect(await client.execute(1, {kind: 'heal'})).toMatchObject({ok: false, isReached: false});

@@ -6,14 +6,14 @@ import type {Presence} from '../../../source/chat/protocol/events.ts';
 const alice: Presence = {nick: 'alice', rooms: ['#main'], away: null};
 const bob: Presence = {...alice, nick: 'bob'};
 
-/** A connection that records what is sent on it. */
+/** Creates a fake connection that records the events sent on it. */
 function createConnection() {
 	const sent: unknown[] = [];
 	const emit = (name: string, people: unknown) => sent.push([name, people]) > 0;
 	return {sent, connection: {emit} as unknown as ReplicaConnection};
 }
 
-test('people are sent again to every replica, and at most once a second', () => {
+test('presence is resent on every new connection, and otherwise at most once per second', () => {
 	const presence = announcePresence();
 	const [first, second] = [createConnection(), createConnection()];
 	presence.onConnected(first.connection, 0);
@@ -34,7 +34,7 @@ test('people are sent again to every replica, and at most once a second', () => 
 	expect(second.sent).toEqual([['presence', [alice, bob]]]);
 });
 
-test('a name that nobody can have does not hide the others', () => {
+test('an invalid nick or room does not suppress the valid entries', () => {
 	const presence = announcePresence();
 	const {connection, sent} = createConnection();
 	presence.set([{...alice, nick: 'system'}, {...alice, rooms: ['main']}, bob]);
@@ -42,7 +42,7 @@ test('a name that nobody can have does not hide the others', () => {
 	expect(sent).toEqual([['presence', [{...alice, rooms: []}, bob]]]);
 });
 
-test('what was read is sent at the end, however recently something was sent', () => {
+test('read marks can be flushed on exit, regardless of the rate limit', () => {
 	const readMarks = announceReadMarks();
 	const {connection, sent} = createConnection();
 	readMarks.set([['#main', 1]]);

@@ -16,7 +16,10 @@ import {createClient} from './fixtures.ts';
 
 const down = {isDown: true} as const;
 
-/** Fake replicas, a client with a session of alice, and what the client reports. It connects in a later turn. */
+/**
+ * Starts fake replicas and a client with a session for alice, and records the client's status changes and
+ * timeouts. The client does not connect until a later event loop turn.
+ */
 async function startClient(count: number, options: Partial<ClientOptions> = {}, behaviors?: FakeBehavior[]) {
 	const fakes = await startFakeCluster(count, behaviors);
 	const descriptions: string[] = [];
@@ -55,7 +58,7 @@ describe('Session', () => {
 				claimsName: true,
 			},
 		]);
-		// One request at a time, each by itself: two openings, because the name changes, and three messages.
+		// Requests are sent one at a time: two session openings (because the nick changes) and three messages.
 		expect(replicas.map(({submissions}) => submissions.map(requests => requests.length))).toEqual([
 			[1, 1, 1, 1, 1],
 			[],
@@ -63,13 +66,13 @@ describe('Session', () => {
 		]);
 	});
 
-	test('is opened in advance, so that the first message is the next request', async () => {
+	test('can be opened in advance, so that the first message needs no extra request', async () => {
 		const {r0, client, session, timeouts} = await startClient(1, {timeoutMs: 500});
 		await Promise.all([session.open(), session.open()]);
 		expect(r0.submissions.flat().map(({type}) => type)).toEqual(['openSession']);
 		expect(await session.submit('one')).toMatchObject({status: 'ok', sequence: 1});
 		await session.open();
-		// A message does not wait for another opening.
+		// A message sent while the session is opening does not trigger a second opening.
 		const eager = client.session('bob');
 		void eager.open();
 		expect(await eager.submit('two')).toMatchObject({status: 'ok', sequence: 1});
@@ -82,7 +85,7 @@ describe('Session', () => {
 		expect(timeouts).toEqual([]);
 	});
 
-	test('is not overdue while it is only opened in advance', async () => {
+	test('does not time out while only an advance opening is pending', async () => {
 		const {r0, session, timeouts} = await startClient(1, {timeoutMs: 50});
 		r0.behavior.submit = () => {};
 		void session.open();
@@ -92,7 +95,7 @@ describe('Session', () => {
 		await until('the timeout', () => timeouts.length === 1);
 	});
 
-	test('sends the requests of all sessions of one turn in one event', async () => {
+	test('batches the requests of all sessions in one event loop turn into one event', async () => {
 		const {r0, client} = await startClient(1, {requestTimeoutMs: 10_000});
 		const sessions = Array.from({length: 500}, (_, index) => client.session(`n${index}`));
 		await new Promise<void>(resolve => {
@@ -103,7 +106,8 @@ describe('Session', () => {
 					if (--left === 0) resolve();
 				});
 		});
-		// All openings, then all messages, because the results of the openings arrived in one event.
+		// One batch of openings, then one batch of messages, because all openings were answered in a single
+		// event.
 		expect(r0.submissions.map(requests => requests.length)).toEqual([500, 500]);
 	});
 
@@ -117,7 +121,7 @@ describe('Session', () => {
 		expect(Math.max(...sizes)).toBeLessThan(500_000);
 	});
 
-	test('takes a similar name if its own belongs to somebody else, and keeps it if a new one does', async () => {
+	test('picks a similar nick if the initial one is taken, and keeps its nick if a requested one is taken', async () => {
 		const {replicas, chat, client} = await startClient(1);
 		const [replica] = replicas;
 		replica!.behavior.submit = (requests, socket) => {
@@ -146,7 +150,7 @@ describe('Session', () => {
 		expect(strict).toMatchObject({status: 'failed', sequence: null, denial: 'nameTaken'});
 	});
 
-	test('fails invalid messages without sending them, and without using a sequence', async () => {
+	test('fails invalid messages without sending them or consuming a sequence number', async () => {
 		const {r0, client, session} = await startClient(1);
 		const [tooLong, noNick, fine] = await Promise.all([
 			session.submit('é'.repeat(2049)),
@@ -164,7 +168,7 @@ describe('Session', () => {
 		expect(r0.messageRequests).toHaveLength(1);
 	});
 
-	test('continues after the last sequence if it is created with the same secret', async () => {
+	test('resumes after the last sequence number when recreated with the same secret', async () => {
 		const {cluster, client: first, session} = await startClient(1);
 		await session.submit('one');
 		await session.submit('two');
@@ -176,7 +180,7 @@ describe('Session', () => {
 });
 
 describe('Client, retries', () => {
-	test('sends the same sequence to the next replica after a lost connection', async () => {
+	test('resends with the same sequence number to the next replica after a lost connection', async () => {
 		const {r0, r1, chat, client, session} = await startClient(3);
 		r0.onMessage(() => void r0.stop());
 		const result = await session.submit('hello');
@@ -219,7 +223,7 @@ describe('Client, retries', () => {
 	test.each([
 		['falls silent', false],
 		['sends no result for a message', true],
-	])('leaves a replica that %s', async (_how, answersRequests) => {
+	])('fails over from a replica that %s', async (_how, answersRequests) => {
 		const {r0, r1, session} = await startClient(3);
 		r0.onMessage(() => {});
 		r0.behavior.answersRequests = answersRequests;
@@ -228,7 +232,7 @@ describe('Client, retries', () => {
 		expect(r1.messageRequests).toEqual(r0.messageRequests);
 	});
 
-	test('says of no other replica that it does not answer', async () => {
+	test('reports only the silent replica as not answering', async () => {
 		const {descriptions} = await startClient(3, {}, [{answersRequests: false}]);
 		await until('it uses another one', () => /online via r[12]/.test(descriptions.at(-1) ?? ''));
 		expect(descriptions.filter(text => text.includes('does not answer'))).toEqual([
@@ -247,7 +251,7 @@ describe('Client, retries', () => {
 		expect(r0.hellos).toHaveLength(1);
 	});
 
-	test('continues after a pause if no replica can be reached', async () => {
+	test('backs off and retries if no replica can be reached', async () => {
 		const {replicas, client, session, descriptions} = await startClient(3, {}, [down, down, down]);
 		const result = session.submit('hello');
 		await until('the client is offline, and pauses', () => {
@@ -258,7 +262,7 @@ describe('Client, retries', () => {
 		expect(client.store.getSnapshot().pending).toMatchObject([
 			{state: 'queued', text: 'hello', sequence: null},
 		]);
-		// The description is reported once, not in every round.
+		// The offline status is reported once, not after every round of attempts.
 		const rounds = new Set<number | null>();
 		await until(
 			'more rounds have failed',
@@ -271,7 +275,7 @@ describe('Client, retries', () => {
 		expect(await result).toMatchObject({status: 'ok', retries: 0});
 	});
 
-	test('repeats a busy request later on the same connection', async () => {
+	test('retries a request on the same connection after a busy response', async () => {
 		const {r0, session} = await startClient(3, {requestTimeoutMs: 1000});
 		let times = 0;
 		r0.onMessage((request, socket) => {
@@ -289,7 +293,7 @@ describe('Client, retries', () => {
 });
 
 describe('Session, results', () => {
-	test('returns one result per message, even if results arrive repeatedly and in any order', async () => {
+	test('returns one result per message, even if results are duplicated or reordered', async () => {
 		const {r0, session} = await startClient(1);
 		const answers: FakeResult[] = [];
 		r0.onMessage((request, socket) => {
@@ -302,7 +306,7 @@ describe('Session, results', () => {
 				{status: 'expired', client, session: session + 1, sequence, unknownThrough: 0},
 				{status: 'opened', client, nonce: '0'.repeat(32), session, sequence: 7},
 			];
-			// Then all results so far, in both orders.
+			// Send unrelated results first, then all results so far in both orders.
 			r0.sendResults(socket, unrelated);
 			r0.sendResults(socket, [...answers].reverse());
 			r0.sendResults(socket, answers);
@@ -328,7 +332,7 @@ describe('Session, results', () => {
 		);
 	});
 
-	test('sends a message again after its session has ended, if it cannot be in the log', async () => {
+	test('resends a message after its session expired, if it cannot have been applied', async () => {
 		const {r0, chat, client, session} = await startClient(1);
 		await session.submit('one');
 		chat.expire(session.client);
@@ -340,14 +344,14 @@ describe('Session, results', () => {
 		await until('the client knows the slot', () => client.store.appliedSlot === 500);
 		await session.submit('three');
 		expect(chat.messages.map(({text}) => text)).toEqual(['one', 'two', 'three']);
-		// The numbers begin again when the name changes, too, so the client id must differ.
+		// Sequence numbers also restart if the session expired before a rename, so the client id must change.
 		chat.expire(session.client);
 		expect(await session.open('bob')).toBeUndefined();
 		await session.submit('four');
 		expect(new Set(chat.messages.map(({client}) => client)).size).toBe(4);
 	});
 
-	test('returns unknown after it expired, and opens a new session for the next message', async () => {
+	test('returns unknown after the session expires, and opens a new session for the next message', async () => {
 		const {r0, chat, session} = await startClient(1);
 		chat.unknownThrough = 1000;
 		await session.submit('one');
@@ -359,18 +363,19 @@ describe('Session, results', () => {
 		expect(r0.messageRequests.map(({text}) => text)).toEqual(['one', 'two', 'three']);
 		expect(r0.messageRequests[2]!.session).toBeGreaterThan(r0.messageRequests[1]!.session);
 		expect(chat.messages.map(({text}) => text)).toEqual(['one', 'three']);
-		// Sequences begin at 1 again, so the client id must differ.
+		// Sequence numbers restart at 1, so the client id must change.
 		expect(chat.messages.map(({sequence}) => sequence)).toEqual([1, 1]);
 		expect(chat.messages[0]!.client).toBe(client);
 		expect(chat.messages[1]!.client).toBe(session.client);
 		expect(session.client).not.toBe(client);
-		// Private messages come only for people with an attached session, also before they write again.
+		// The new id must be attached before the next write, because private messages require an attached
+		// session.
 		chat.expire(session.client);
 		expect(await session.submit('four')).toMatchObject({status: 'unknown'});
 		await until('the new id is attached', () => r0.hasClient(session.client));
 	});
 
-	test('ignores a late result of the opening of an expired session', async () => {
+	test('ignores a late opening result for an expired session', async () => {
 		const {r0, chat, session} = await startClient(1);
 		chat.unknownThrough = 1000;
 		await session.submit('one');
@@ -388,7 +393,7 @@ describe('Session, results', () => {
 		expect(await session.submit('three')).toMatchObject({status: 'ok', sequence: 1});
 	});
 
-	test('returns failed after a gap, and finds its sequence again', async () => {
+	test('returns failed after a gap, and resynchronizes its sequence number', async () => {
 		const {chat, session} = await startClient(1);
 		await session.submit('one');
 		await session.submit('two');
@@ -400,7 +405,7 @@ describe('Session, results', () => {
 		expect(await session.submit('four')).toMatchObject({status: 'ok', sequence: 2});
 	});
 
-	test('returns failed after a refusal, and gives the sequence to the next message', async () => {
+	test('returns failed after a refusal, and reuses the sequence number', async () => {
 		const {r0, session} = await startClient(1);
 		r0.onMessage((request, socket) => {
 			if (request.text === 'fine') r0.applyRequests([request], socket);
@@ -410,7 +415,7 @@ describe('Session, results', () => {
 		expect(await session.submit('fine')).toMatchObject({status: 'ok', sequence: 1});
 	});
 
-	test('returns unknown after the refusal of a retry, and does not use the sequence again', async () => {
+	test('returns unknown if a retry is refused, and does not reuse the sequence number', async () => {
 		const {r0, r1, chat, session} = await startClient(3);
 		r0.onMessage(request => {
 			chat.apply(request);
@@ -498,7 +503,7 @@ describe('Client, validation', () => {
 		},
 	);
 
-	test('closes the connection to a replica that sends more than any replica queues', async () => {
+	test('disconnects from a replica that sends an oversized frame', async () => {
 		const {r0, r1, session} = await startClient(3, {requestTimeoutMs: 10_000});
 		await session.submit('one');
 		for (const socket of r0.sockets) socket.conn.write(`2["x","${'x'.repeat(4_200_000)}"]`);
@@ -506,7 +511,7 @@ describe('Client, validation', () => {
 		expect(r1.hellos).toHaveLength(1);
 	});
 
-	test('rejects a replica with another id or cluster', async () => {
+	test('rejects a replica with the wrong id or cluster', async () => {
 		const {cluster, replicas} = await startFakeCluster(5);
 		const other = await startFakeCluster(5, [], 'other');
 		const descriptions: string[] = [];
@@ -530,13 +535,13 @@ describe('Client, validation', () => {
 describe('Client', () => {
 	const connectionOf = (client: Client) => client.store.getSnapshot().connection;
 
-	test('uses replicas of the version before its own, and says what to update if all are older', async () => {
+	test('accepts replicas one protocol version behind, and advises an upgrade if all are older', async () => {
 		const older = {version: protocolVersion - 2};
 		const previous = {version: protocolVersion - 1};
 		const updated = await startFakeCluster(3, [older, previous, previous]);
 		const session = createClient({cluster: updated.cluster}).session('alice');
 		expect(await session.submit('hello')).toMatchObject({status: 'ok'});
-		// One alone may lie, or be another program.
+		// One outdated replica is not enough to give up: it may be lying, or be a different program.
 		for (const replica of updated.replicas.slice(1)) await replica.stop();
 		const waiting = createClient({cluster: updated.cluster});
 		await until('it has tried all', () => connectionOf(waiting).state === 'offline');
@@ -560,7 +565,7 @@ describe('Client', () => {
 		await until('r0 is disconnected', () => r0.sockets.size === 0);
 	});
 
-	test('stays without any quorum, reports how many replicas are up, and continues later', async () => {
+	test('stays connected without a quorum, reports how many replicas are up, and recovers later', async () => {
 		const {replicas, r0, r1, client, session} = await startClient(3, {requestTimeoutMs: 10_000});
 		await session.submit('one');
 		await Promise.all(replicas.slice(1).map(replica => replica.stop()));
@@ -622,13 +627,13 @@ describe('Client', () => {
 
 	test.concurrent('waits longer for the welcome after a failed round', async () => {
 		const {r0, session} = await startClient(1);
-		// With a constant timeout of a second it would never connect.
+		// A fixed one-second handshake timeout would never succeed.
 		r0.behavior.challengeDelayMs = 1200;
 		await session.submit('hello');
 		expect(r0.messageRequests).toHaveLength(1);
 	}, 15_000);
 
-	test('notices that the log shows another message than the one that was acknowledged', async () => {
+	test('detects a logged message that differs from the acknowledged one', async () => {
 		const mismatches: string[] = [];
 		const onMismatch = (reason: string) => mismatches.push(reason);
 		const {r0, chat, session} = await startClient(1, {subscribeFrom: 'now', onMismatch});
@@ -638,7 +643,7 @@ describe('Client', () => {
 		r0.behavior.submit = (requests, socket) => {
 			const [{client: id, session: slot, sequence}] = requests as [ClientMessage];
 			const position = chat.add('alice', 'forged', id, sequence);
-			// First the message, then the result, and the other way round.
+			// Cover both orders: the message before its result, and after it.
 			if (sequence === 2) publishLast();
 			r0.sendResults(socket, [{status: 'ok', client: id, session: slot, sequence, position, slot: 9}]);
 		};
@@ -650,7 +655,7 @@ describe('Client', () => {
 		expect(mismatches).toEqual([expect.stringMatching(/^#2 is not/), expect.stringMatching(/^#3 is not/)]);
 	});
 
-	test.concurrent('learns from the answer to a probe that the log has grown, and requests what was lost', async () => {
+	test.concurrent('learns from a probe response that the log has grown, and requests the missed messages', async () => {
 		const {r0, chat, client} = await startClient(1, {requestTimeoutMs: 200, subscribeFrom: 'now'});
 		const {store} = client;
 		await until('it follows the chat', () => r0.subscriptions.length === 1);
@@ -695,7 +700,7 @@ describe('Client', () => {
 		expect(client.store.getSnapshot().pending).toEqual([]);
 	});
 
-	test('withdraws a message that was not sent yet', async () => {
+	test('withdraws a message that has not been sent yet', async () => {
 		const {r0, client, session} = await startClient(1, {requestTimeoutMs: 10_000});
 		const delayed: Array<() => void> = [];
 		r0.onMessage((request, socket) => delayed.push(() => r0.applyRequests([request], socket)));
@@ -738,11 +743,11 @@ describe('Client', () => {
 		expect(connectionOf(client).roundTripMs).toBeGreaterThan(0);
 	});
 
-	test('moves to a replica on request, and back if that one fails at once', async () => {
+	test('moves to a replica on request, and moves back if that replica fails right away', async () => {
 		const {replicas, client} = await startClient(3, {}, [{}, {sendsChallenge: false}]);
 		const at = () => connectionOf(client).state === 'online' && connectionOf(client).replica;
 		await until('it is online', () => at() === 0);
-		// Replica 1 accepts nobody. Meanwhile the old connection is used.
+		// Replica 1 never completes the handshake, so the client keeps using the old connection.
 		client.moveTo(1);
 		await client.session('alice').submit('to the old replica');
 		expect(replicas.map(({messageRequests}) => messageRequests.length)).toEqual([1, 0, 0]);
@@ -754,7 +759,7 @@ describe('Client', () => {
 		await until('it is back', () => at() === 0);
 	}, 10_000);
 
-	test('connects first to the replica of `via`', async () => {
+	test('connects to the `via` replica first', async () => {
 		const {replicas, session} = await startClient(3, {via: 2});
 		await session.submit('hello');
 		expect(replicas.map(({messageRequests}) => messageRequests.length)).toEqual([0, 0, 1]);

@@ -5,7 +5,10 @@ import {clusterAt} from './fixtures.ts';
 
 type Facts = Parameters<typeof describeConnection>[0];
 
-/** `answers`: by replica, why the attempt to use it has failed. */
+/**
+ * Describes a connection. `answers` maps each replica tried to its failure reason, or to null if it
+ * responded.
+ */
 const describeAfter = (answers: Record<number, string | null>, change: Partial<Facts>) =>
 	describeConnection(
 		{
@@ -26,7 +29,7 @@ const describeAfter = (answers: Record<number, string | null>, change: Partial<F
 		0,
 	);
 
-test('says advice once that is the same for all replicas', () => {
+test('gives advice only once if it is the same for all replicas', () => {
 	const describeAll = (reason: string) =>
 		describeAfter({0: reason, 1: reason, 2: reason}, {hasTriedAll: true}).description;
 	expect(describeAll('has another certificate: use the same')).toBe(
@@ -37,7 +40,7 @@ test('says advice once that is the same for all replicas', () => {
 	);
 });
 
-test('says that there is no quorum only after all replicas were tried: the others may have one', () => {
+test('reports no quorum only after trying all replicas, because the others may have one', () => {
 	const connected = {connectedTo: 0, serviceState: {...healthyState, view: 1, hasQuorum: false}};
 	expect(describeAfter({1: 'refused'}, connected)).toMatchObject({
 		state: 'waiting',
@@ -47,7 +50,7 @@ test('says that there is no quorum only after all replicas were tried: the other
 		state: 'no quorum',
 		description: 'no quorum: 1 of 3 replicas up; 2 must reach each other; messages wait',
 	});
-	// For example they have lost their storage.
+	// All replicas respond but there is no quorum, for example because two have lost their storage.
 	expect(describeAfter({1: null, 2: null}, connected)).toMatchObject({
 		description: 'no quorum: 3 of 3 replicas up, but too few reach each other and have a vote; messages wait',
 	});

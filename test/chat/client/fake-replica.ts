@@ -49,11 +49,11 @@ export const okOf = ({client, session, sequence}: ClientMessage, position = 1) =
 export const refusedOf = ({client, session, sequence}: ClientMessage, reason: string) =>
 	({status: 'refused', client, session, sequence, reason}) as const;
 
-/** The chat that all fake replicas of a test share, in place of consensus. */
+/** The chat state shared by all fake replicas of a test, in place of consensus. */
 export class FakeChat {
 	readonly messages: ChatMessage[] = [];
 	slot = 0;
-	/** What it says about requests of sessions that have ended. */
+	/** The `unknownThrough` slot reported for requests of expired sessions. */
 	unknownThrough = 0;
 	readonly #sessions = new Map<string, {session: number; sequence: number; ok: FakeResult | null}>();
 
@@ -97,27 +97,27 @@ export class FakeChat {
 	}
 }
 
-/** Replaces parts of the behavior of a fake replica. */
+/** Overrides for a fake replica's default behavior. */
 export type FakeBehavior = {
-	/** Default: the shared chat applies the requests. */
+	/** Handles submitted requests. By default, the shared chat applies them. */
 	submit?: (requests: readonly ClientRequest[], socket: FakeSocket) => void;
 	subscribe?: (request: Subscribe, socket: FakeSocket) => void;
 	read?: (request: ReadRequest, socket: FakeSocket) => void;
-	/** It has an address, and refuses connections until it is started. */
+	/** The replica has a port, but refuses connections until it is started. */
 	isDown?: true;
-	/** False: it accepts connections and sends nothing, like a stopped process. */
+	/** If false, the replica accepts connections but sends nothing, like a suspended process. */
 	sendsChallenge?: boolean;
-	/** The version of the protocol that it claims to use. */
+	/** The protocol version that the replica announces. */
 	version?: number;
-	/** Replaces the challenge, for example by a recorded one. */
+	/** Replaces the handshake challenge, for example with a recorded one. */
 	challenge?: (socket: FakeSocket) => Promise<Challenge>;
 	challengeDelayMs?: number;
-	/** False: it sends no hashes and statuses. */
+	/** If false, the replica sends no hashes, confirmations or status reports. */
 	answersRequests?: boolean;
 	hash?: (slot: number) => string | null;
-	/** The result of a linearizable read; null: it does not complete. Default: the applied slot. */
+	/** Returns the slot for a linearizable read, or null to never respond. Defaults to the applied slot. */
 	confirm?: () => number | null;
-	/** End of its log. Default: the end of the shared chat. */
+	/** Returns the replica's last message position. Defaults to the end of the shared chat. */
 	lastPosition?: () => number;
 };
 
@@ -156,7 +156,7 @@ export class FakeReplica {
 		this.status = statusOf(id);
 	}
 
-	/** Listens, after a restart on the same port as before. */
+	/** Starts listening. A restarted replica reuses its port. */
 	async start(): Promise<void> {
 		const http = createServer();
 		const server = new Server<ClientToServer, ServerToClient>(http, {
@@ -171,7 +171,7 @@ export class FakeReplica {
 		this.#server = server;
 	}
 
-	/** Ends all connections and refuses new ones, like a killed process. */
+	/** Closes all connections and refuses new ones, like a killed process. */
 	async stop(): Promise<void> {
 		const http = this.#http;
 		if (http === null) return;
@@ -196,13 +196,13 @@ export class FakeReplica {
 			socket.emit('messages', encodeMessagePage({...rangeOf(messages), isLive: true}));
 	}
 
-	/** Adds a message of somebody else to the chat, and sends it to all connections. */
+	/** Adds a message from bob to the chat, and sends it to all connections. */
 	say(text: string): void {
 		this.chat.add('bob', text);
 		this.publish(this.chat.messages.slice(-1));
 	}
 
-	/** All requests received, without session openings. */
+	/** All message requests received, excluding session openings. */
 	get messageRequests(): readonly ClientMessage[] {
 		return this.submissions.flat().filter(request => request.type === 'message');
 	}
@@ -298,7 +298,7 @@ export class FakeReplica {
 		return [...this.#clients.values()].some(clients => clients.includes(client));
 	}
 
-	/** Clients that are not attached to the connection get an unused index. */
+	/** Sends results on a connection. Clients that are not attached to it get an unused index. */
 	sendResults(socket: FakeSocket, results: readonly FakeResult[]): void {
 		const clients = this.#clients.get(socket)!;
 		const indexOf = (client: string) => (clients.includes(client) ? clients.lastIndexOf(client) : 4000);

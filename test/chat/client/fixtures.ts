@@ -9,7 +9,7 @@ export function createClient(options: ClientOptions): Client {
 	return closeAfterTest(new Client({requestTimeoutMs: 450, ...options}));
 }
 
-/** `a b`: replica 0 at a:1, and replica 1 at b:2. */
+/** Builds replica addresses from host names: `a b` puts replica 0 at a:1 and replica 1 at b:2. */
 export const placesOf = (hosts: string): readonly ReplicaPlace[] =>
 	hosts.split(' ').map((host, id) => ({id, host, port: id + 1}));
 

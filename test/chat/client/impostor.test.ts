@@ -16,7 +16,9 @@ function challengeOf(cluster: InProcessCluster, id: number, query: object): Prom
 	return new Promise<Challenge>(resolve => socket.once('challenge', resolve)).finally(() => socket.close());
 }
 
-/** How an impostor at the port of replica 0 makes its challenge. `recorded` came from the real replica. */
+/**
+ * A way for an impostor on replica 0's port to forge its challenge. `recorded` came from the real replica.
+ */
 type Forgery = (cluster: InProcessCluster, recorded: Challenge) => NonNullable<FakeBehavior['challenge']>;
 
 const withoutProof = ({cluster, id, nonce, rules, version}: Challenge) => ({
@@ -53,12 +55,12 @@ async function startWithImpostor(forgery: Forgery) {
 	impostor.port = cluster.config.replicas[0]!.port;
 	await impostor.start();
 	onCleanup(() => impostor.stop());
-	/** Hellos that name a person. That of an administrator has only a nonce and a proof. */
+	/** Returns the hellos that identify a user. An administrator's hello contains only a nonce and a proof. */
 	const personalHellos = () => impostor.hellos.filter(({role}) => role !== 'administrator');
 	return {cluster, impostor, personalHellos};
 }
 
-describe('an impostor at the port of a replica, without TLS', () => {
+describe("an impostor on a replica's port, without TLS", () => {
 	test.each(Object.entries(forgeries))(
 		'gets nothing from a client with the secret if it %s',
 		async (_, forgery) => {

@@ -23,7 +23,7 @@ const line = encodeInvitation(cluster, invitation);
 const incomplete = 'this invitation is incomplete or mistyped: copy the whole line';
 
 describe('an invitation', () => {
-	test('is a short line with all that a client needs', () => {
+	test('is a short line with everything a client needs', () => {
 		expect(line).toMatch(/^[\w-]{100,700}$/);
 		const decoded = decodeInvitation(line);
 		expect(decoded.invitation).toEqual(invitation);
@@ -33,7 +33,7 @@ describe('an invitation', () => {
 		expect(parseConfig(decoded.text, 'cluster.json')).toEqual(decoded.cluster);
 	});
 
-	test('names the replicas that there are, also after machines were replaced', () => {
+	test('lists the current replicas after machines were replaced', () => {
 		const places = hosts.map((host, index) => ({id: index + 5, host, port: 7100}));
 		const changed = withReplicas(cluster, {
 			places: [{...places[0]!, id: 2, port: 7101, isLeaving: true}, ...places],
@@ -42,7 +42,7 @@ describe('an invitation', () => {
 		expect(replicas.map(({id, host, port}) => ({id, host, port}))).toEqual(places);
 	});
 
-	test('keeps an encrypted cluster on one machine encrypted', () => {
+	test('preserves the TLS setting of a single-machine cluster', () => {
 		const replicas = [{id: 0, host: '127.0.0.1', port: 7100}];
 		const local = (more: object) => parseConfig(JSON.stringify({f: 0, replicas, ...more}), 'cluster.json');
 		for (const config of [local({}), local({tls: true, certificate})])
@@ -51,7 +51,7 @@ describe('an invitation', () => {
 			);
 	});
 
-	test('is recognized as incomplete or mistyped, wherever that is', () => {
+	test('is rejected if truncated or mistyped at any position', () => {
 		for (let index = 0; index < line.length; index++) {
 			const wrong = line[index] === '7' ? '8' : '7';
 			for (const text of [
@@ -70,11 +70,7 @@ describe('an invitation', () => {
 	});
 
 	test.each<[string, {replicas?: unknown; invitation?: unknown}, string]>([
-		[
-			'an address that is none',
-			{replicas: [{id: 0, host: '$(reboot)', port: 1}]},
-			'replicas[0].host: must be',
-		],
+		['an invalid address', {replicas: [{id: 0, host: '$(reboot)', port: 1}]}, 'replicas[0].host: must be'],
 		['no word', {invitation: undefined}, 'has no word'],
 		['a wrong word', {invitation: {...invitation, word: 'secret'}}, 'invitation.word: is damaged'],
 		['a wrong name', {invitation: {...invitation, nick: '\u001B[31m'}}, 'invitation.nick: must be 1 to 16'],

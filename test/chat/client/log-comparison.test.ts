@@ -2,7 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import {type ComparableReplica, compareLogs} from '../../../source/chat/client/log-comparison.ts';
 import type {HashResponse} from '../../../source/chat/protocol/events.ts';
 
-/** A replica with hashes of the slots from `from` to `appliedSlot`, all beginning with `letter`. */
+/** A fake replica log with hashes for the slots `from` to `appliedSlot`, each starting with `letter`. */
 type FakeLog = {
 	readonly appliedSlot: number;
 	readonly from?: number;
@@ -24,7 +24,7 @@ function requestHashOf(logs: readonly FakeLog[], requests: string[] = []) {
 
 const at = (...slots: number[]): ComparableReplica[] => slots.map((appliedSlot, id) => ({id, appliedSlot}));
 
-/** Compares replicas that are where they have reported to be. */
+/** Compares fake logs whose reported applied slots are accurate. */
 const compare = (...logs: readonly FakeLog[]) =>
 	compareLogs(at(...logs.map(({appliedSlot}) => appliedSlot)), requestHashOf(logs));
 
@@ -40,7 +40,7 @@ describe('compareLogs', () => {
 		});
 	});
 
-	test('names a replica with another chat', async () => {
+	test('identifies a replica whose log has diverged', async () => {
 		const agreement = await compare({appliedSlot: 50}, {appliedSlot: 50}, {appliedSlot: 50, letter: 'b'});
 		expect(agreement).toMatchObject({
 			state: 'diverged',
@@ -49,7 +49,7 @@ describe('compareLogs', () => {
 		});
 	});
 
-	test('leaves out a replica that is too far behind', async () => {
+	test('excludes a replica that is too far behind', async () => {
 		expect(await compare(farAhead, {appliedSlot: 400}, {appliedSlot: 19_990, from: 9_991})).toMatchObject({
 			state: 'identical',
 			comparedAt: 19_990,
@@ -58,7 +58,7 @@ describe('compareLogs', () => {
 		});
 	});
 
-	test('compares a lower slot after the restart of a replica', async () => {
+	test('compares a lower slot after a replica restarts', async () => {
 		const logs = [{appliedSlot: 50}, {appliedSlot: 30}, {appliedSlot: 50}];
 		expect(await compareLogs(at(50, 50, 50), requestHashOf(logs))).toMatchObject({
 			state: 'identical',
@@ -87,7 +87,7 @@ describe('compareLogs', () => {
 		expect(requests).toEqual([]);
 	});
 
-	test('ends even if a replica always reports a lower slot', async () => {
+	test('terminates even if a replica keeps reporting a lower slot', async () => {
 		let appliedSlot = 1000;
 		const agreement = await compareLogs(at(1000, 1000), (id, slot) =>
 			Promise.resolve(

@@ -18,14 +18,14 @@ const progress = (slot: number) => ({
 	hashSlot: slot,
 });
 
-/** Fake replicas that have applied all slots up to this one. */
+/** Starts fake replicas that have applied all slots up to `slot`. */
 async function startAt(slot: number, count = 3, behaviors?: readonly FakeBehavior[], identity?: string) {
 	const fakes = await startFakeCluster(count, behaviors, identity);
 	for (const replica of fakes.replicas) replica.setStatus(progress(slot));
 	return fakes;
 }
 
-/** The report about a cluster in which a replica of another one uses the address of r2. */
+/** Returns the report for a cluster in which a replica of another cluster occupies r2's address. */
 async function reportWithForeigner(...behaviors: readonly FakeBehavior[]) {
 	const {cluster} = await startAt(7, 3, behaviors);
 	const foreign = await startAt(7, 3, [{}, {}, {hash: () => 'b'.repeat(64)}], 'other');
@@ -65,9 +65,9 @@ describe('Monitor.once', () => {
 		});
 	}, 10_000);
 
-	test('includes everything that a replica has confirmed by a linearizable read', async () => {
+	test('includes everything that a linearizable read has confirmed', async () => {
 		const {cluster, replicas} = await startAt(40);
-		// Acknowledged, and not yet in any status.
+		// Slot 41 is acknowledged, but no status report includes it yet.
 		const asked = new Set<number>();
 		for (const {behavior, id} of replicas) {
 			behavior.confirm = () => {
@@ -85,7 +85,7 @@ describe('Monitor.once', () => {
 		});
 	});
 
-	test('says that it may be out of date if the slot stays undecided, or too few voters answer', async () => {
+	test('reports possibly stale data if the slot stays undecided or too few voters answer', async () => {
 		const hole = await startFakeCluster(3);
 		for (const {behavior} of hole.replicas) behavior.confirm = () => null;
 		for (const replica of hole.replicas) replica.setStatus({...progress(40), accepted: 42});
@@ -148,8 +148,8 @@ describe('Monitor.once', () => {
 		['unavailable', /^no space: the disks of r0 and r2 are nearly full; /, {fullDisks: [0, 2]}, {}],
 		['unavailable', /^a hole: all messages wait until slot 8 is decided$/, {hole: 8}, {}],
 	];
-	test('says whether messages are accepted', async () => {
-		// Some of them wait for two seconds, all at the same time.
+	test('reports whether messages are accepted', async () => {
+		// Run the cases concurrently, because some of them wait for two seconds.
 		const reports = healthCases.map(async ([, , service, changes]) => {
 			const {cluster, replicas} = await startFakeCluster(3);
 			for (const [id, replica] of replicas.entries()) {
@@ -168,7 +168,7 @@ describe('Monitor.once', () => {
 		}
 	}, 10_000);
 
-	test('does not take a short hole for a problem', async () => {
+	test('does not report a short-lived hole as a problem', async () => {
 		const {cluster, replicas} = await startFakeCluster(3);
 		replicas[0]!.setServiceState({hole: 8});
 		const monitor = createMonitor({cluster});
@@ -178,7 +178,7 @@ describe('Monitor.once', () => {
 		expect(await report).toMatchObject({state: 'ok', why: null});
 	});
 
-	test('reports a replica as up although each of its answers takes 700 ms', async () => {
+	test('reports a replica as up even if each response takes 700 ms', async () => {
 		const {cluster} = await startFakeCluster(1);
 		const {port} = cluster.replicas[0]!;
 		const slowLink = createServer(incoming => {
@@ -202,14 +202,14 @@ describe('Monitor.once', () => {
 		expect(report.replicas).toMatchObject([{state: 'up', why: null}]);
 	}, 10_000);
 
-	test('does not compare a replica of another cluster that uses the address of one', async () => {
-		// The foreign one answers first.
+	test('does not compare a replica of another cluster at a configured address', async () => {
+		// Delay the real replicas, so that the foreign one answers first.
 		const report = await reportWithForeigner({challengeDelayMs: 100}, {challengeDelayMs: 100});
 		expect(report).toMatchObject({state: 'degraded', agreement: 'identical'});
 		expect(report.replicas[2]).toMatchObject({state: 'down', why: 'belongs to another cluster'});
 	});
 
-	test('does not take the answer of another cluster for a vote', async () => {
+	test('does not count a replica of another cluster toward the majority', async () => {
 		const report = await reportWithForeigner({}, {isDown: true});
 		expect(report).toMatchObject({freshThrough: null, agreement: 'unknown'});
 	});
@@ -221,7 +221,7 @@ describe('Monitor.once', () => {
 		expect(report.replicas.map(({state}) => state)).toEqual(['down', 'down', 'down']);
 	});
 
-	test('distinguishes electing from behind by many slots and behind for two seconds', async () => {
+	test('distinguishes electing, many slots behind, and two seconds behind', async () => {
 		const {cluster, replicas} = await startFakeCluster(5);
 		const [r0, r1, r2, r3, r4] = replicas;
 		r0!.setStatus(progress(5000));
@@ -245,7 +245,7 @@ describe('Monitor.once', () => {
 		expect(report).toMatchObject({agreement: 'identical', comparedAt: 3999});
 	}, 10_000);
 
-	test('leaves a replica that is too far behind out of the comparison', async () => {
+	test('excludes a replica that is too far behind from the comparison', async () => {
 		const {cluster, replicas} = await startFakeCluster(3);
 		for (const replica of replicas) {
 			replica.setStatus(progress(replica.id === 2 ? 10 : 30_000));
@@ -287,7 +287,7 @@ describe('Monitor', () => {
 		);
 		await r0.stop();
 		await until('it is down', () => states()[0] === 'down');
-		// Its last status is kept.
+		// The store keeps the last status of a replica that is down.
 		expect(store.getSnapshot().replicas[0]!.status?.appliedSlot).toBe(3);
 		await r0.start();
 		await until('it is up', () => states()[0] === 'up');
@@ -296,9 +296,9 @@ describe('Monitor', () => {
 		expect(store.getSnapshot().events).toMatchObject([{view: 1, replica: 0}]);
 	}, 10_000);
 
-	test('dial connects at once, and only once', async () => {
+	test('dial connects immediately, and only once', async () => {
 		const {cluster, r0} = await startFakeCluster(3);
-		// This monitor never reconnects on its own.
+		// Disable the monitor's timer, so that it never reconnects on its own.
 		const clock = jest.spyOn(globalThis, 'setInterval').mockReturnValueOnce(setTimeout(() => {}, 0));
 		const monitor = createMonitor({cluster});
 		clock.mockRestore();
@@ -388,14 +388,14 @@ describe('MonitorStore', () => {
 		expect(stateAfter(0, 1000, 0)).toBe('up');
 		expect(stateAfter(200, 1001, 0)).toBe('behind');
 		expect(stateAfter(400, 1001, 900)).toBe('up');
-		// Slot 1001 was applied at 200 ms: a replica without it at 2200 ms is two seconds behind.
+		// Slot 1001 was applied at 200 ms, so a replica that lacks it at 2200 ms is two seconds behind.
 		expect(stateAfter(2100, 1500, 1000)).toBe('up');
 		expect(stateAfter(2200, 1500, 1000)).toBe('behind');
 		expect(stateAfter(2300, 1500, 1001)).toBe('up');
 		expect(stateAfter(4100, 1500, 1499)).toBe('behind');
 	});
 
-	test('names who killed a replica until it answers again', () => {
+	test('reports who killed a replica until it answers again', () => {
 		store.onStatus(statusOf(0), start);
 		store.onEvents([{type: 'faultInjected', fault: 'kill', by: 'ta', view: 0, replica: 0, at: start}], start);
 		expect(store.replica(0)).toMatchObject({state: 'down', killedBy: 'ta'});
@@ -410,17 +410,17 @@ describe('MonitorStore', () => {
 		expect(store.replica(0)).toMatchObject({state: 'down', killedBy: null, isStarting: false});
 	});
 
-	test('names peers that reach a replica only if an attempt from here has failed since', () => {
+	test('lists peers that reach a replica only after a later local attempt has failed', () => {
 		const reachedBy = () => store.replica(0)!.reachedBy;
 		const onPeerStatus = (at: number) => store.onStatus(statusOf(1, {connectedPeers: [0]}), at);
 		store.onStatus(statusOf(0), start);
 		onPeerStatus(start);
 		store.onDisconnected(0, 'connection lost', start + 1);
-		// For a while, the peer has not noticed yet.
+		// The peer has not yet noticed that replica 0 is down.
 		onPeerStatus(start + 1000);
 		store.onDisconnected(0, 'refused', start + 1001);
 		expect(reachedBy()).toEqual([]);
-		// The replica has restarted. The next attempt from here will show whether it can be reached.
+		// The replica has restarted, and the monitor has not tried to reconnect yet.
 		onPeerStatus(start + 5000);
 		expect(reachedBy()).toEqual([]);
 		store.onDisconnected(0, 'refused', start + 5001);
@@ -429,7 +429,7 @@ describe('MonitorStore', () => {
 		expect(reachedBy()).toEqual([]);
 	});
 
-	test('does not report a replica as down that has only not answered yet', () => {
+	test('does not report a replica as down while its first answer may still arrive', () => {
 		store.onDisconnected(0, 'no answer', start + 1000);
 		store.onDisconnected(1, 'refused', start + 1000);
 		expect(store.getSnapshot().replicas.map(({state}) => state)).toEqual(['unknown', 'down']);
@@ -437,14 +437,14 @@ describe('MonitorStore', () => {
 		expect(store.replica(0)).toMatchObject({state: 'down', description: 'no answer'});
 	});
 
-	test('does not take its own pause for the silence of the replicas', () => {
+	test('does not mistake its own suspension for silent replicas', () => {
 		store.onStatus(statusOf(0), start);
 		store.onResumed(start + 60_000);
 		store.refresh(start + 60_000);
 		expect(store.replica(0)!.state).toBe('up');
 		store.refresh(start + 61_001);
 		expect(store.replica(0)!.state).toBe('down');
-		// Its connections may have ended meanwhile.
+		// The connections may have been closed while the monitor was suspended.
 		store.onStatus(statusOf(0), start + 62_000);
 		store.onResumed(start + 90_000);
 		store.onDisconnected(0, 'connection lost', start + 90_000);
@@ -453,7 +453,7 @@ describe('MonitorStore', () => {
 		expect(store.replica(0)!.state).toBe('down');
 	});
 
-	test('does not count old messages of a replica that answers later as new', () => {
+	test('does not count the backlog of a late replica as throughput', () => {
 		store.onStatus(statusOf(0, {messages: 10}), start);
 		store.onStatus(statusOf(1, {messages: 9000}), start + 100);
 		store.refresh(start + 1000);
@@ -462,14 +462,14 @@ describe('MonitorStore', () => {
 		expect(store.getSnapshot().throughput.perSecond).toBe(5);
 	});
 
-	test('keeps the messages per second of the last minute', () => {
+	test('keeps one minute of throughput history', () => {
 		for (let second = 0; second <= 90; second++)
 			store.onStatus(statusOf(0, {messages: 500 + second * 10}), start + second * 1000);
 		expect(store.getSnapshot().throughput.perSecond).toBe(10);
 		expect(store.getSnapshot().throughput.history).toEqual(Array.from({length: 60}, () => 10));
 	});
 
-	test('keeps an event once that is received again', () => {
+	test('deduplicates events', () => {
 		const event = (replica: number, at: number) => viewEntered(1, replica, at);
 		store.onEvents([event(0, 1), event(0, 2)], start);
 		const before = store.getSnapshot();

@@ -3,7 +3,7 @@ import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {startGateway} from '../gateway/fixtures.ts';
 import {clusterAt, createClient} from './fixtures.ts';
 
-test('a client uses any number of sessions one after the other', async () => {
+test('a client can use any number of sessions in sequence', async () => {
 	const chat = new ReplicatedState({sessions: 100});
 	const {gateway, port} = await startGateway({
 		id: 0,
@@ -23,7 +23,7 @@ test('a client uses any number of sessions one after the other', async () => {
 		for (const result of await Promise.all([session.submit('hi'), lasting.submit('still here')]))
 			expect(result.status).toBe('ok');
 		client.remove(session);
-		// Removed before it is sent.
+		// Also remove a session before its opening is sent.
 		const unused = client.session('unused');
 		void unused.open();
 		client.remove(unused);

@@ -18,7 +18,7 @@ const replicas = placesOf('a b c');
 const message = (position: number, text: string, target?: Target) =>
 	messageAt(position, {text, ...(target && {target})});
 
-/** Stores of a screen, and those of whoever reads the recording. */
+/** Creates a client store and a monitor store, and a `RecordedCluster` that replays their recording. */
 function record() {
 	const client = new ClientStore();
 	const monitor = new MonitorStore(replicas, now);
@@ -35,7 +35,7 @@ function record() {
 }
 
 describe('a recording', () => {
-	test('leads to what the screen has, change by change', () => {
+	test('reproduces the stores after each change', () => {
 		const {client, monitor, cluster, lines, write} = record();
 		const compare = () => {
 			write();
@@ -61,11 +61,11 @@ describe('a recording', () => {
 		const {length} = lines;
 		write();
 		expect(lines).toHaveLength(length);
-		// What has not changed is not repeated.
+		// Unchanged state is not recorded again.
 		expect(lines.at(-1)).not.toContain('topic');
 	});
 
-	test('has no private message', () => {
+	test('contains no private messages', () => {
 		const {client, cluster, lines, write} = record();
 		const secret = {room: '@bob', readers: ['b'.repeat(32)]};
 		client.append(rangeOf([message(1, 'public'), message(2, 'for bob', secret)]));
@@ -90,7 +90,7 @@ describe('a recording', () => {
 		]);
 	});
 
-	test('is refused where it is damaged, and where another version or program has written it', () => {
+	test('is rejected if damaged, or written by another version or program', () => {
 		const {lines, write} = record();
 		write();
 		const [line = ''] = lines;
@@ -109,7 +109,7 @@ describe('a recording', () => {
 	});
 });
 
-test('the recorder follows a cluster, and says to whoever comes later what is there', async () => {
+test('the recorder follows a cluster, and gives late viewers the current state', async () => {
 	const {cluster, chat, replicas} = await startFakeCluster(3);
 	chat.add('alice', 'before');
 	const lines: string[] = [];

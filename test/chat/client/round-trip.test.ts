@@ -10,7 +10,7 @@ test.each([
 	[[20, 31, 31, 31], 31],
 	[[20, 11], 20],
 	[[20, 9], 9],
-])('RoundTrip shows, after round trips of %j ms, %p', (times, expected) => {
+])('RoundTrip after samples of %j ms shows %p', (times, expected) => {
 	const roundTrip = new RoundTrip();
 	for (const ms of times) roundTrip.add(ms);
 	expect(roundTrip.ms).toBe(expected);

@@ -43,7 +43,7 @@ describe('Store', () => {
 		expect(store.getSnapshot().lastPosition).toBe(450);
 	});
 
-	test('calls the listeners once at the end of a turn with user actions', () => {
+	test('notifies listeners of user actions once, at the end of the event loop turn', () => {
 		const store = new ClientStore();
 		let callCount = 0;
 		store.subscribe(() => callCount++);
@@ -55,7 +55,7 @@ describe('Store', () => {
 		jest.runAllTicks();
 		expect(callCount).toBe(1);
 		expect(store.getSnapshot()).toMatchObject({pending: [{state: 'decided', position: 1}], lastPosition: 1});
-		// That call included the appended message.
+		// The first notification already covered the appended message, so no second one follows.
 		jest.runAllTimers();
 		expect(callCount).toBe(1);
 	});
@@ -72,7 +72,7 @@ describe('Store', () => {
 });
 
 describe('ClientStore', () => {
-	test('keeps about the last 5,000 messages, and says what is missing', () => {
+	test('keeps about the last 5,000 messages, and marks the omitted range', () => {
 		const store = new ClientStore();
 		for (let page = 0; page < 130; page++) store.append(rangeOf(messagesFrom(1 + page * 100, 100)));
 		const {messages, entries} = store.getSnapshot();
@@ -92,7 +92,7 @@ describe('ClientStore', () => {
 		expect(store.getSnapshot().isLoading).toBe(true);
 		await loading;
 		expect(store.getSnapshot()).toMatchObject({isLoading: false, messages: {length: 1000}});
-		// Far back: the messages between are not loaded.
+		// Jumping far back leaves the messages in between unloaded.
 		expect(await store.reveal(1000)).toBe(true);
 		const gapsIn = ({entries}: ClientSnapshot) =>
 			entries.filter(isUnloaded).map(({first, position}) => [first, position]);
@@ -120,7 +120,7 @@ describe('ClientStore', () => {
 		expect(store.getSnapshot().isLoading).toBe(false);
 	});
 
-	test('loads the history of one room without that of the others', async () => {
+	test('loads the history of one room without loading other rooms', async () => {
 		// One message in a hundred is in #ops.
 		const all = messagesFrom(1, 30_000).map(message =>
 			message.position % 100 === 0 ? {...message, target: {room: '#ops'}} : message,
@@ -138,14 +138,14 @@ describe('ClientStore', () => {
 		await store.loadHistory(positionsOf(ops)[0]!, -1, ops);
 		expect(positionsOf(ops)).toEqual(Array.from({length: 105}, (_, index) => 19_600 + 100 * index));
 		expect(store.getSnapshot().messages).toHaveLength(500 + 100);
-		// What was left out can be loaded, and takes nothing away.
+		// Loading the skipped #main messages keeps the #ops messages.
 		const main = {name: '#main', room: '#main', includes: (message: ChatMessage) => !ops.includes(message)};
 		await store.loadHistory(29_501, -1, main);
 		expect(positionsOf(main)).toHaveLength(2 * 495);
 		expect(positionsOf(ops)).toHaveLength(105);
 	});
 
-	test('has the messages of loads only if somebody reads their room', async () => {
+	test('loads load-test messages only when their room is read', async () => {
 		const load = messagesFrom(3, 12_998).map(message => ({...message, target: {room: loadRoom}}));
 		const all = [...messagesFrom(1, 2), ...load, ...messagesFrom(13_001, 1)];
 		const store = new ClientStore(async request => readFrom(all, request));
@@ -166,7 +166,7 @@ describe('ClientStore', () => {
 		expect(store.getSnapshot().messages).toHaveLength(3 + 500 + 499);
 	});
 
-	test('keeps all messages without a result, and the last 200 that were decided or failed', () => {
+	test('keeps all unresolved messages, and the last 200 each of decided and failed ones', () => {
 		const store = new ClientStore();
 		const waiting = store.addPending('a'.repeat(32), 'alice', 'waits');
 		for (let count = 0; count < 500; count++) {
@@ -186,7 +186,7 @@ describe('ClientStore', () => {
 		expect(store.getSnapshot().pending[1]!.text).toBe('m300');
 	});
 
-	test('keeps the people that a replica may miss because it has just started', () => {
+	test('keeps known users that are missing from an incomplete presence list', () => {
 		const store = new ClientStore();
 		const nicksAfter = (nicks: string, isComplete: boolean) => {
 			const people = Array.from(nicks, nick => ({nick, rooms: [], away: null}));

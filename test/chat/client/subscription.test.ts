@@ -10,21 +10,21 @@ import {createClient, messagesFrom} from './fixtures.ts';
 const upTo = (last: number): number[] => Array.from({length: last}, (_, index) => index + 1);
 const positions = (messages: readonly ChatMessage[]): number[] => messages.map(({position}) => position);
 
-/** Fake replicas whose chat has so many messages. */
+/** Starts fake replicas whose chat already has the given number of messages. */
 async function startWithHistory(replicas: number, messages: number, behaviors?: readonly FakeBehavior[]) {
 	const fakes = await startFakeCluster(replicas, behaviors);
 	for (let count = 0; count < messages; count++) fakes.chat.add('alice', `m${count}`);
 	return fakes;
 }
 
-/** A client that has the last five messages. */
+/** Creates a client, and waits until it has the last five messages. */
 async function followEnd(cluster: ClusterConfig) {
 	const client = createClient({cluster, subscribeFrom: {last: 5}});
 	await until('the end is here', () => client.store.getSnapshot().messages.length === 5);
 	return client;
 }
 
-/** Returns the positions that a new client receives. */
+/** Subscribes a new client. Returns an array that collects the positions it receives. */
 function follow(cluster: ClusterConfig, subscribeFrom: SubscriptionStart): readonly number[] {
 	const received: number[] = [];
 	createClient({cluster, subscribeFrom, onMessages: messages => received.push(...positions(messages))});
@@ -32,7 +32,7 @@ function follow(cluster: ClusterConfig, subscribeFrom: SubscriptionStart): reado
 }
 
 describe('Client with a subscription', () => {
-	test('continues after the last message at the next replica', async () => {
+	test('resumes after the last message when it fails over', async () => {
 		const {cluster, r0, r1, chat} = await startWithHistory(3, 25);
 		const received = follow(cluster, {after: 0});
 		await until('all history is here', () => received.length === 25);
@@ -70,14 +70,14 @@ describe('Client with a subscription', () => {
 		r0.publish(chat.messages.slice(2));
 		await until('all is here', () => received.length === 3);
 		expect(received).toEqual(upTo(3));
-		// The last message is lost and no other follows: the service state shows its position.
+		// The last message is lost and no other follows, so only the service state reveals it.
 		chat.add('alice', 'four');
 		r0.setServiceState({position: 4});
 		await until('the last is here', () => received.length === 4);
 		expect(r0.subscriptions).toEqual([0, 1, 3]);
 	});
 
-	test('begins with the next message, with the last ones, or does not subscribe', async () => {
+	test('starts at the next message, at the last N messages, or not at all', async () => {
 		const {cluster, r0} = await startWithHistory(1, 8);
 		const now = follow(cluster, 'now');
 		const last = follow(cluster, {last: 3});
@@ -103,7 +103,7 @@ describe('Client with a subscription', () => {
 		await until('the newer one is here', () => store.getSnapshot().messages.length === 42);
 	});
 
-	test('continues to read older messages at the next replica', async () => {
+	test('resumes reading older messages when it fails over', async () => {
 		const {cluster, r0} = await startWithHistory(3, 40);
 		const client = await followEnd(cluster);
 		r0.behavior.read = () => void r0.stop();
@@ -114,7 +114,7 @@ describe('Client with a subscription', () => {
 		expect(pages.map(positions)).toEqual([upTo(35), [11]]);
 	});
 
-	test('asks again for messages that its replica does not have yet', async () => {
+	test('retries a read for messages that its replica does not have yet', async () => {
 		let lastPosition = 4;
 		const {cluster, r0} = await startWithHistory(1, 8, [{lastPosition: () => lastPosition}]);
 		r0.behavior.read = (request, socket) => {
@@ -177,7 +177,7 @@ describe('Client with a subscription', () => {
 });
 
 describe('Subscription', () => {
-	test('passes each message on once, in order and without gaps', () => {
+	test('delivers each message once, in order and without gaps', () => {
 		const arrival = fc.record({
 			first: fc.integer({min: 1, max: 30}),
 			length: fc.integer({min: 0, max: 8}),
@@ -197,7 +197,7 @@ describe('Subscription', () => {
 				for (const {first, length, isLive} of arrivals) {
 					const hasGap = first > subscription.position + 1 && length > 0;
 					subscription.onMessages({...rangeOf(messagesFrom(first, length)), isLive});
-					// It never waits for a message without a request.
+					// After a gap, a request for the missing messages must be outstanding.
 					if (hasGap)
 						expect(subscription.isRequesting && requests.at(-1) === subscription.position).toBe(true);
 				}

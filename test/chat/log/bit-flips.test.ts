@@ -18,18 +18,21 @@ jest.setTimeout(60_000 + flipCount * 100);
 const peers = [1, 2].map(peer => ({storageId: String(peer).repeat(32), durableRecords: 5}));
 
 type StartResult = {
-	/** All but the votes. */
+	/** Everything that was recovered, except the votes. */
 	readonly state: readonly unknown[];
 	readonly votes: readonly string[];
 	readonly entries: readonly string[];
-	/** Number of records in the journal of each peer. */
+	/** The recorded journal length of each peer, in records. */
 	readonly lengths: readonly number[];
-	/** The journal ended with an unfinished write. */
+	/** True if the journal ended with a torn write. */
 	readonly isTorn: boolean;
 	readonly warnings: readonly string[];
 };
 
-/** Does all that a replica does before it serves messages. Throws a UserError if the start is refused. */
+/**
+ * Runs a replica's recovery, up to the point where it would serve messages. Throws a UserError if it refuses
+ * to start.
+ */
 async function start(dataDirectory: string): Promise<StartResult> {
 	let replica!: Replica<Request>;
 	const storage = await startStorage(dataDirectory, 0, async ({entries, chat, chatLog}) => {
@@ -60,7 +63,10 @@ async function start(dataDirectory: string): Promise<StartResult> {
 	};
 }
 
-/** The files of a replica in `data`, the names of those with content, and a start with them. `restore` undoes all changes. */
+/**
+ * Creates a replica's files in `data`. Returns the names of the non-empty ones, the result of an undamaged
+ * start, and `restore`, which undoes all changes.
+ */
 async function createFiles(isKilled: boolean) {
 	const [original, data] = [temporaryDirectory(), temporaryDirectory()];
 	const {journalLengths} = await createSampleReplica(original, 0, 40, [10, 20], isKilled);
@@ -77,10 +83,11 @@ async function createFiles(isKilled: boolean) {
 }
 
 /**
- * Effect of damage on a start. 'silent' is the bug: the replica starts with less or
- * other data and no warning. 'warned' means that it warns and has all data. 'rewritten'
- * means that the chat log was cut and written again from the journal. 'forgotten' means
- * that only the lengths of other journals are lost, which the peers report again.
+ * The effect of damage on startup:
+ * - 'silent' is the bug: the replica starts with missing or wrong data, and no warning.
+ * - 'warned': the replica warns, and has all its data.
+ * - 'rewritten': the chat log was truncated and rebuilt from the journal.
+ * - 'forgotten': only the peers' journal lengths were lost, and the peers will report them again.
  */
 type Outcome = 'refused' | 'warned' | 'harmless' | 'rewritten' | 'forgotten' | 'cut as a torn end' | 'silent';
 
@@ -116,7 +123,7 @@ async function outcomeOf(data: string, name: string, healthy: StartResult): Prom
 	}
 }
 
-test('a missing file is refused, unless another one holds the same data', async () => {
+test('a missing file prevents startup, unless its data can be recovered', async () => {
 	const {data, names, restore, healthy} = await createFiles(false);
 	const outcomes: Record<string, Outcome> = {};
 	for (const name of names) {
@@ -124,8 +131,8 @@ test('a missing file is refused, unless another one holds the same data', async 
 		rmSync(join(data, name));
 		outcomes[name] = await outcomeOf(data, name, healthy);
 	}
-	// The state follows from the chat log without its cache. The peers report their lengths again. Who ran the replica before
-	// does not matter.
+	// The snapshot is only a cache of the chat log, the peers report their journal lengths again, and the
+	// record of the previous process is not needed.
 	const {
 		'replica-0/snapshot': withoutCache,
 		'replica-0/peers': withoutLengths,
@@ -141,7 +148,7 @@ test.each([
 	{how: 'closed', isKilled: false},
 	{how: 'killed', isKilled: true},
 ])(
-	`no flipped bit in the files of a replica that was $how is overlooked, in ${flipCount / 2} trials`,
+	`no flipped bit goes undetected in the files of a $how replica, in ${flipCount / 2} trials`,
 	async ({isKilled}) => {
 		const {data, names, restore, healthy} = await createFiles(isKilled);
 		for (const file of ['secret', 'meta', 'peers', 'snapshot', 'chat.log', '.segment'])

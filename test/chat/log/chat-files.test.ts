@@ -9,7 +9,7 @@ const voters = [0, 1, 2].map(id => ({id, storageId: String(id).repeat(32)}));
 const values = [{...noOp, next: {epoch: 0, voters}}, noOp];
 
 describe('a checkpoint of ChatFiles', () => {
-	test('collects the entries of the new journal only when that can begin, and no vote waits for it', async () => {
+	test("collects the new journal's entries only once it can be started, without delaying votes", async () => {
 		const disk = await createDisk();
 		const promised: number[] = [];
 		const lone = await LoneReplica.start(disk, {
@@ -20,7 +20,7 @@ describe('a checkpoint of ChatFiles', () => {
 		const {replica, state} = lone.chat;
 		lone.receive(0, {type: 'logEntries', fromSlot: 1, values: values.slice(0, 1), deliveredSlot: 1});
 		await lone.settle();
-		/** Further segments are created once this is called. */
+		/** Creating new segments blocks until `allow` is called. */
 		const {promise: isAllowed, resolve: allow} = Promise.withResolvers<void>();
 		const {create} = disk;
 		disk.create = path => (path.includes('.segment') ? isAllowed.then(() => create(path)) : create(path));
@@ -29,7 +29,8 @@ describe('a checkpoint of ChatFiles', () => {
 		await lone.settle();
 		expect(toEntries).toHaveBeenCalledTimes(1);
 
-		// The second one has no segment yet. Meanwhile a promise is appended to the current segment.
+		// The second checkpoint has no segment yet, so a promise is appended to the current segment in the
+		// meantime.
 		lone.receive(0, {type: 'logEntries', fromSlot: 2, values: values.slice(1), deliveredSlot: 2});
 		replica.requestCheckpoint();
 		await lone.settle();
@@ -46,7 +47,7 @@ describe('a checkpoint of ChatFiles', () => {
 		});
 	});
 
-	test('does not call back or begin a new journal after the replica has stopped', async () => {
+	test('does not call back or start a new journal after the replica has stopped', async () => {
 		const disk = await createDisk();
 		const {replica, state} = (await LoneReplica.start(disk)).chat;
 		const done = jest.fn();

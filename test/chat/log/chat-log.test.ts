@@ -15,7 +15,7 @@ import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
-// The real disk may be busy.
+// These tests use the real disk, which may be busy.
 jest.setTimeout(30_000);
 
 let directory = '';
@@ -31,7 +31,7 @@ const rethrow = (error: Error): void => {
 const empty = {marks: [logStart], end: logStart};
 const open = (to: Parameters<typeof ChatLog.open>[1] = empty) => ChatLog.open(path, to, rethrow, systemDisk);
 
-/** Slots with a message each, after the one that opens the session. */
+/** Builds a slot that opens a session, followed by one slot per message. */
 function slotsOf(texts: readonly string[]) {
 	const chat = new ReplicatedState({sessions: 1});
 	return ['', ...texts].map((text, sequence) => {
@@ -41,7 +41,7 @@ function slotsOf(texts: readonly string[]) {
 	});
 }
 
-/** Number 0 opens the session of the others. */
+/** Builds a message request, or for sequence 0 the request that opens the session. */
 function requestOf(sequence: number, text: string): Request {
 	if (sequence === 0) return {type: 'openSession', client: 'c', nonce: '', nick: 'alice'};
 	return {type: 'message', client: 'c', session: 1, sequence, nick: 'alice', text};
@@ -56,7 +56,7 @@ async function logOf(slots: Slots): Promise<ChatLog> {
 	const log = await open();
 	for (const {logText, end} of slots) {
 		log.append(logText, end, () => {});
-		// Several slots are written at once.
+		// Sync only every fifth slot, so that writes are batched.
 		if (end.slot % 5 === 0) await log.sync();
 	}
 
@@ -64,7 +64,7 @@ async function logOf(slots: Slots): Promise<ChatLog> {
 	return log;
 }
 
-test('opens a file that only its owner can read, up to the end of the state, and appends from there', async () => {
+test('opens the file with mode 0600, truncates it to the end of the state, and appends from there', async () => {
 	const slots = slotsOf(['one', 'two', 'three']);
 	writeFileSync(path, textOf(slots).slice(0, -10), {mode: 0o644});
 	const {end} = slots[2]!;
@@ -83,7 +83,7 @@ test('opens a file that only its owner can read, up to the end of the state, and
 });
 
 describe('ChatLog.append', () => {
-	test('calls back in order, when the lines are in the file, and before a later sync resolves', async () => {
+	test('calls back in order, after the lines are written and before a later sync resolves', async () => {
 		const log = await open();
 		const done: number[] = [];
 		const slots = slotsOf(Array.from({length: 300}, (_, index) => 'ü'.repeat(index)));
@@ -99,7 +99,7 @@ describe('ChatLog.append', () => {
 		await log.close();
 	});
 
-	test('is finished before close resolves, and impossible afterwards', async () => {
+	test('completes before close resolves, and is ignored afterwards', async () => {
 		const log = await open();
 		const [first, second] = slotsOf(['one']);
 		log.append(first!.logText, first!.end, () => {});
@@ -119,7 +119,7 @@ describe('ChatLog.read', () => {
 		.tuple(texts, character)
 		.map(([lengths, unit]) => slotsOf(lengths.map(length => unit.repeat(Math.ceil(length / unit.length)))));
 
-	test('returns the same pages as a list in memory, for messages of any length and content', async () => {
+	test('returns the same pages as an in-memory list, for messages of any length and content', async () => {
 		const requests = fc.array(fc.tuple(fc.nat(160), fc.nat(200), fc.constantFrom(2000, 262_144)), {
 			minLength: 5,
 			maxLength: 20,
@@ -145,7 +145,7 @@ describe('ChatLog.read', () => {
 		);
 	});
 
-	test('says that the log has nothing before its first message', async () => {
+	test('reports an empty range before the first message of a trimmed log', async () => {
 		const all = slotsOf(Array.from({length: 200}, () => 'x'.repeat(1000)));
 		const {end: _, ...state} = new ReplicatedState({sessions: 1}).state();
 		const walk = new LogWalk(logStart);
@@ -169,7 +169,7 @@ describe('ChatLog.read', () => {
 		await log.close();
 	});
 
-	test('gives peers the log in parts that they can check, from any byte on', async () => {
+	test('serves the log to peers in verifiable parts, starting at any byte', async () => {
 		await fc.assert(
 			fc.asyncProperty(
 				slots,
@@ -179,7 +179,7 @@ describe('ChatLog.read', () => {
 					const log = await logOf(all);
 					const whole = Buffer.from(textOf(all));
 					const first = start % whole.length;
-					// A peer has the beginning of a slot from another one.
+					// Simulate a peer that received the start of a slot from another replica.
 					let end: LogPoint = all.findLast(each => each.end.bytes <= first)?.end ?? logStart;
 					let received = whole.subarray(end.bytes, first);
 					while (end.bytes + received.length < whole.length) {
@@ -223,7 +223,7 @@ describe('ChatLog.read', () => {
 	});
 });
 
-test('a flipped bit is noticed by whoever reads that part, and by the check of all parts, and nobody else', async () => {
+test('a flipped bit fails reads of that part and the full scrub, but not other reads', async () => {
 	const all = slotsOf(Array.from({length: 300}, (_, index) => 'z'.repeat(1000 + index)));
 	const log = await logOf(all);
 	const intact = readFileSync(path);
@@ -244,7 +244,7 @@ test('a flipped bit is noticed by whoever reads that part, and by the check of a
 		await log.read((position + 150) % 300, 1);
 		await expect(checkAll()).rejects.toBeInstanceOf(UserError);
 		writeFileSync(path, intact);
-		// Goes on with the part that was damaged.
+		// The scrub resumes at the part that was damaged.
 		await checkAll();
 	}
 
@@ -254,7 +254,9 @@ test('a flipped bit is noticed by whoever reads that part, and by the check of a
 describe('ChatLog on a failing disk', () => {
 	const [first, second] = slotsOf(['ü'.repeat(99)]) as [Slots[number], Slots[number]];
 
-	/** `outcomes` of the first writes: the most bytes that one takes, or its error. */
+	/**
+	 * Opens a log on a faulty disk. `outcomes` scripts the first writes: a byte limit for each, or an error.
+	 */
 	async function openOn(outcomes: Array<number | Error>) {
 		const errors: Error[] = [];
 		const disk = {writes: 0, errors};
@@ -271,7 +273,7 @@ describe('ChatLog on a failing disk', () => {
 		return {disk, log: await ChatLog.open(path, empty, error => errors.push(error), files)};
 	}
 
-	test('writes what is appended in one turn of the event loop at once, and continues a partial write', async () => {
+	test('batches the appends of one event loop turn, and resumes a partial write', async () => {
 		const {disk, log} = await openOn([100, 1, 50]);
 		let done = 0;
 		for (const {logText, end} of [first, second]) log.append(logText, end, () => done++);
@@ -304,7 +306,7 @@ describe('ChatLog on a failing disk', () => {
 	);
 });
 
-test('finds any slot of a long log, and the no-ops around it, without reading the rest', async () => {
+test('finds any slot of a long log, and the no-ops around it, without a full scan', async () => {
 	const chat = new ReplicatedState({sessions: 1});
 	const log = await open();
 	const next = {epoch: 1, voters: [{id: 0, storageId: '0'.repeat(32)}]};

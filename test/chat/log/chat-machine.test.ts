@@ -16,7 +16,7 @@ const log: readonly ChatValue[] = [
 ];
 const valueIn = (slot: Slot): ChatValue => log[slot - 1] ?? noOp;
 
-/** Lets a state apply that log up to a slot. Returns its lines. */
+/** Applies the sample log to `chat` up to a slot, and returns the resulting log text. */
 function applyLog(chat: ReplicatedState, through: Slot): string {
 	let text = '';
 	while (chat.appliedSlot < through)
@@ -24,13 +24,13 @@ function applyLog(chat: ReplicatedState, through: Slot): string {
 	return text;
 }
 
-/** The chat log up to this slot. */
+/** Returns the text of the chat log up to a slot. */
 const logThrough = (slot: Slot): string => applyLog(new ReplicatedState({sessions: 10}), slot);
 
 /** A replica whose checkpoints do not make the chat log durable until `finishCheckpoint` is called. */
 class TestReplica {
 	readonly lone: LoneReplica;
-	/** The longest text that was appended at once. */
+	/** The length of the longest single append. */
 	longest = 0;
 	readonly results: RequestResult[] = [];
 	readonly #disk: SimulatedDisk;
@@ -58,7 +58,7 @@ class TestReplica {
 		return new TestReplica(await LoneReplica.start(disk, {settings}), disk);
 	}
 
-	/** Learns the log up to this slot from a peer. */
+	/** Learns the decided values up to a slot from a peer. */
 	learn(through: Slot): this {
 		const fromSlot = this.lone.chat.replica.core.learner.deliveredSlot + 1;
 		const values = Array.from({length: through - fromSlot + 1}, (_, index) => valueIn(fromSlot + index));
@@ -66,7 +66,7 @@ class TestReplica {
 		return this;
 	}
 
-	/** Fetches the chat log up to this slot from a peer that has compacted its journal up to there. */
+	/** Fetches the chat log up to `slot` from a peer that has compacted its journal that far. */
 	fetch(slot: Slot): this {
 		const ahead = new ReplicatedState({sessions: 10});
 		const fromByte = this.lone.chat.state.end.bytes;
@@ -96,7 +96,7 @@ class TestReplica {
 }
 
 describe('a fetched log', () => {
-	test('is applied at once, and known to the core when it is durable', async () => {
+	test('is applied immediately, and reported to the core once it is durable', async () => {
 		const replica = (await TestReplica.start()).learn(1).fetch(7);
 		await replica.lone.settle();
 		expect(replica.slots).toEqual([7, 1, 0]);
@@ -105,7 +105,7 @@ describe('a fetched log', () => {
 	});
 
 	test.each([5, 7, 9])(
-		'and what the core learns meanwhile, up to slot %d, are written once',
+		'and slots up to %d that the core learns meanwhile are written only once',
 		async through => {
 			const replica = await TestReplica.start();
 			await replica.fetch(7).learn(through).finishCheckpoint();
@@ -117,7 +117,7 @@ describe('a fetched log', () => {
 	);
 
 	test.each([1, 7])(
-		'answers requests that are in it, and the core forgets them: it knows slot %d',
+		'answers the requests it contains, and the core drops them (core at slot %d)',
 		async through => {
 			const replica = (await TestReplica.start()).learn(1);
 			const {chat} = replica.lone;
@@ -134,7 +134,7 @@ describe('a fetched log', () => {
 });
 
 test.each(['learn', 'fetch'] as const)(
-	'a long part of the log is appended in pieces, as messages are found by their ends: %s',
+	'a long stretch of the log is appended in chunks, because reads seek to chunk boundaries: %s',
 	async how => {
 		const replica = (await TestReplica.start())[how](4000);
 		const text = await replica.readLog();
@@ -144,10 +144,10 @@ test.each(['learn', 'fetch'] as const)(
 	},
 );
 
-test('the core drops what the chat log covers when that is durable, and not before', async () => {
+test('the core compacts slots only after the chat log is durable', async () => {
 	const replica = (await TestReplica.start()).learn(5);
 	replica.lone.chat.replica.requestCheckpoint();
-	// This one waits for the first.
+	// The second checkpoint waits for the first.
 	replica.lone.chat.replica.requestCheckpoint();
 	await replica.learn(8).lone.settle();
 	expect(replica.slots).toEqual([8, 8, 0]);
@@ -157,7 +157,7 @@ test('the core drops what the chat log covers when that is durable, and not befo
 	expect(replica.slots).toEqual([8, 8, 8]);
 });
 
-test('a replica that finds itself diverged does not apply the rest of the packet', async () => {
+test('a replica that detects its own divergence does not apply the rest of the packet', async () => {
 	const {lone} = await TestReplica.start();
 	const {replica, state} = lone.chat;
 	const [one, other] = [0, 1, 2].filter(id => id !== replica.core.options.id);

@@ -10,11 +10,11 @@ import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {FlowControl} from '../../../source/replication/peers/flow-control.ts';
 import {EventQueue} from '../../../source/simulation/event-queue.ts';
 
-/** Virtual time. */
+/** The network latency, in virtual milliseconds. */
 const latencyMs = 5;
 const heartbeatMs = 100;
 
-/** A replica without a core: its state, its log, and where that has marks. */
+/** A replica without a consensus core: only its state, its log and the log's marks. */
 class TestReplica {
 	readonly chat = new ReplicatedState({sessions: 10});
 	log = '';
@@ -27,7 +27,7 @@ class TestReplica {
 		this.marks.push(this.chat.end);
 	}
 
-	/** Applies more slots, with a message in each. */
+	/** Applies more slots, each with one request. */
 	applySlots(slots: number, {textBytes = 10} = {}): void {
 		for (let count = 0; count < slots; count++) {
 			const {appliedSlot, position} = this.chat;
@@ -48,15 +48,18 @@ class TestReplica {
 
 type Options = {readonly slots?: number; readonly textBytes?: number; readonly leader?: ReplicaId | null};
 
-/** Replica 0 has three slots, and receives a heartbeat from each of two others, which have more. */
+/**
+ * A network in which replica 0 has three slots, and receives heartbeats from two peers that are further
+ * ahead.
+ */
 class TestNetwork {
 	readonly events = new EventQueue();
 	readonly replicas = [0, 1, 2].map(() => new TestReplica());
-	/** Returns the message to deliver, or null to lose it. */
+	/** Returns the message to deliver, or null to drop it. */
 	intercept: (from: ReplicaId, message: ChatPeerMessage) => ChatPeerMessage | null = (_from, message) =>
 		message;
 	maxPartBytes = 300;
-	/** Time that r0 needs for a part, and the sum of it. */
+	/** The time that r0 takes to process one part. `workedMs` is the running total. */
 	msPerPart = 0;
 	workedMs = 0;
 	readonly requests: Array<readonly [peer: ReplicaId, fromByte: number]> = [];
@@ -161,7 +164,7 @@ test('fetches a long log in parts, and each byte once', () => {
 	expect(new Set(requests.map(([, fromByte]) => fromByte)).size).toBe(requests.length);
 });
 
-test('takes a slot that is larger than a part when all of it is there', () => {
+test('applies a slot that spans several parts only once it is complete', () => {
 	const network = new TestNetwork({slots: 20, textBytes: 1000});
 	const lengths = new Set<number>();
 	network.intercept = (_from, message) => {
@@ -174,7 +177,7 @@ test('takes a slot that is larger than a part when all of it is there', () => {
 	for (const length of lengths) expect(ends).toContain(length);
 });
 
-describe('parts that are lost, late or repeated', () => {
+describe('lost, late or duplicated parts', () => {
 	test.each(['logBytesRequest', 'logBytes'])('a lost %s is sent again', type => {
 		const network = new TestNetwork();
 		let count = 0;
@@ -198,7 +201,7 @@ describe('parts that are lost, late or repeated', () => {
 		expect(network.mismatches).toEqual([]);
 	});
 
-	test('a part for which it has not asked is ignored', () => {
+	test('an unsolicited part is ignored', () => {
 		const network = new TestNetwork();
 		const {log, chat} = network.behind;
 		const part = {fromByte: log.length, data: 'rubbish\n', hash: chat.hash, logBytes: 10_000};
@@ -212,7 +215,7 @@ describe('parts that are lost, late or repeated', () => {
 		expect(network.mismatches).toEqual([]);
 	});
 
-	test('empty parts cause no loop', () => {
+	test('empty parts cause no busy loop', () => {
 		const network = new TestNetwork();
 		network.intercept = (_from, message) => (isPart(message) ? {...message, data: '', hash: null} : message);
 		expect(network.run(5000)).toBe(false);
@@ -226,8 +229,8 @@ test('a peer that never answers is not always asked first', () => {
 	expect(network.run(2000)).toBe(true);
 });
 
-describe('a peer that stops in the middle', () => {
-	test('is replaced by another one, which continues at the same byte', () => {
+describe('a peer that stops mid-transfer', () => {
+	test('is replaced by another peer, which resumes at the same byte', () => {
 		const network = new TestNetwork({slots: 20, textBytes: 1000});
 		let parts = 0;
 		network.intercept = (from, message) => {
@@ -238,11 +241,11 @@ describe('a peer that stops in the middle', () => {
 		const last = network.requests.findLast(([peer]) => peer === 1)!;
 		const next = network.requests.find(([peer]) => peer === 2)!;
 		expect(next[1]).toBe(last[1]);
-		// In the middle of a slot.
+		// The transfer resumed in the middle of a slot.
 		expect(network.replicas[1]!.marks.map(({bytes}) => bytes)).not.toContain(next[1]);
 	});
 
-	test('is to blame for damage that it has sent, not the one that continues', () => {
+	test('does not get its successor blamed for the corrupt bytes it sent', () => {
 		const network = new TestNetwork({slots: 20, textBytes: 1000});
 		network.intercept = (from, message) => {
 			if (!isPart(message) || from !== 1) return message;
@@ -271,7 +274,7 @@ describe('a peer that sends invalid bytes', () => {
 		expect(network.requests.filter(([peer]) => peer === 1)).toHaveLength(1);
 	});
 
-	test('is asked again later, if it is the only one', () => {
+	test('is retried later if it is the only peer', () => {
 		const network = new TestNetwork();
 		network.replicas[2]!.isRunning = false;
 		network.intercept = (_from, message) =>
@@ -281,14 +284,14 @@ describe('a peer that sends invalid bytes', () => {
 	});
 });
 
-test('finds that the own log is another one than those of all peers, and applies nothing', () => {
+test("detects that its own log differs from all its peers' logs, and applies nothing", () => {
 	const network = new TestNetwork();
 	network.behind.applySlots(1, {textBytes: 11});
 	expect(network.run(5000)).toBe(false);
 	expect([network.mismatches.sort(), network.behind.chat.appliedSlot]).toEqual([[1, 2], 4]);
 });
 
-test('goes on from the new end at once if the replica learns slots in another way', () => {
+test('resumes from the new end immediately if the replica learns slots by other means', () => {
 	const network = new TestNetwork({slots: 20, textBytes: 1000});
 	let parts = 0;
 	network.intercept = (_from, message) => {
@@ -299,8 +302,8 @@ test('goes on from the new end at once if the replica learns slots in another wa
 	expect(network.mismatches).toEqual([]);
 });
 
-describe('while a leader is active', () => {
-	test('the other peer is asked, and the leader only if that does not answer', () => {
+describe('protecting an active leader', () => {
+	test('a follower is asked first, and the leader only if the follower does not answer', () => {
 		const network = new TestNetwork({leader: 1});
 		expect(network.run(1000)).toBe(true);
 		expect(new Set(network.requests.map(([peer]) => peer))).toEqual(new Set([2]));
@@ -311,7 +314,7 @@ describe('while a leader is active', () => {
 		expect(silent.requests[0]![0]).toBe(2);
 	});
 
-	/** Until r0 has caught up, without the time of its own work. */
+	/** Returns how long r0 takes to catch up, excluding its own processing time. */
 	const durationOf = (leader: ReplicaId | null, msPerPart: number): number => {
 		const network = new TestNetwork({leader});
 		network.msPerPart = msPerPart;
@@ -319,22 +322,22 @@ describe('while a leader is active', () => {
 		return network.events.now;
 	};
 
-	test('the replica rests after each part, but for no more than five seconds', () => {
+	test('the replica pauses after each part, but for no more than five seconds', () => {
 		const withoutRests = durationOf(1, 0);
 		const parts = new TestNetwork({leader: 1});
 		parts.run(1000);
 		expect(durationOf(1, 2) - withoutRests).toBe((parts.requests.length - 1) * 8 * 2);
 		expect(durationOf(1, 200)).toBeLessThan(5000 + withoutRests);
-		// The process was suspended in the middle of a part.
+		// Simulate a process that was suspended for an hour while applying a part.
 		expect(durationOf(1, 3_600_000)).toBeLessThan(5000 + withoutRests);
 	});
 
-	test('and not without one, because this replica may be the next', () => {
+	test('the replica does not pause without a leader, because it may become the next one', () => {
 		expect(durationOf(null, 2)).toBe(durationOf(null, 0));
 	});
 });
 
-test('delays other messages on a link of 1 Mbit/s by less than 100 ms, and sends nothing twice', () => {
+test('delays other messages on a 1 Mbit/s link by less than 100 ms, and sends nothing twice', () => {
 	const network = new TestNetwork({slots: 3000});
 	network.maxPartBytes = Number.POSITIVE_INFINITY;
 	const link = {freeAt: 0, maxDelayMs: 0, bytes: 0};

@@ -36,7 +36,7 @@ export async function createDisk(): Promise<SimulatedDisk> {
 	return disk;
 }
 
-/** Replica 1 of three, as production starts it. The test plays its peers, and advances its clock. */
+/** Replica 1 of three, started by the production code. The test acts as its peers and controls its clock. */
 export class LoneReplica {
 	readonly chat: ChatReplica;
 	readonly #timers: EventQueue;
@@ -84,7 +84,7 @@ export class LoneReplica {
 		while (this.#timers.runNext(end));
 	}
 
-	/** Waits for a disk that takes no time. Rejects if the replica has failed. */
+	/** Lets pending operations on the simulated disk finish. Rejects if the replica has failed. */
 	async settle(): Promise<void> {
 		const error = await Promise.race([this.chat.replica.failure, turn()]);
 		if (error) throw error;

@@ -29,27 +29,27 @@ const timeoutMs = 60_000 + stateCount * 10;
 
 const {id, storageId} = identity;
 const marker = basename(markerPath(data, id));
-/** The most that a peer sends of its log at once. */
+/** The maximum number of log bytes that a peer sends in one part. */
 const partBytes = 500;
 const sessions = 10;
 const voters = [0, 1, 2].map(voter => ({id: voter, storageId: String(voter).repeat(32)}));
-/** The first slot of each log. Storage is created with it. */
+/** The value of slot 1, which is written when the storage is created. */
 const founding: ChatValue = {at: 0, requests: [], next: {epoch: 0, voters}};
 
-/** What a crash must not lose, because others may rely on it already. */
+/** The facts that must survive a crash, because other replicas may already rely on them. */
 type Guarantees = {
 	readonly isCreated: boolean;
-	/** There is an empty file beside the storage, so that nothing replaces the storage unasked. */
+	/** Whether the marker file exists. It keeps lost storage from being recreated silently. */
 	readonly isMarked: boolean;
-	/** The highest view in a message that was sent. */
+	/** The highest view in any message that the replica has sent. */
 	readonly view: View;
-	/** Votes that were sent for slots after `compactedThrough`: the highest view of each. */
+	/** The highest view in which a vote was sent, for each slot after `compactedThrough`. */
 	readonly votes: ReadonlyMap<Slot, View>;
-	/** The journal has begun anew after this slot. */
+	/** The slot after which the current journal starts. */
 	readonly compactedThrough: Slot;
-	/** Texts that were removed up to this slot are in no file. */
+	/** Texts redacted up to this slot must not appear in any file. */
 	readonly redactedThrough: Slot;
-	/** The last saved length of the journal of each peer. */
+	/** The last saved journal length of each peer. */
 	readonly journalLengths: ReadonlyMap<ReplicaId, number>;
 	readonly proposed: Slot;
 };
@@ -84,12 +84,12 @@ class ReferenceLog {
 		return this.#states[slot]!;
 	}
 
-	/** The messages whose texts are removed, up to this slot. */
+	/** Returns the positions of the messages redacted up to `slot`. */
 	redacted(slot = this.#values.length): readonly number[] {
 		return this.state(slot).redacted.map(([position]) => position);
 	}
 
-	/** Removes the text of a recent message, perhaps once more. */
+	/** Builds a request that redacts a recent message, which may already be redacted. */
 	#redaction(slot: Slot): Request {
 		const position = Math.max(1, this.#chat.position - (slot % 4));
 		return {
@@ -102,7 +102,7 @@ class ReferenceLog {
 		};
 	}
 
-	/** The chat log after this slot, with all texts. */
+	/** Returns the unredacted chat log up to `slot`. */
 	log(slot: Slot): Buffer {
 		const {end} = this.state(slot);
 		return this.#log.subarray(0, end.bytes);
@@ -141,7 +141,7 @@ class ReferenceLog {
 const referenceLog = new ReferenceLog();
 
 test(
-	`a replica directory keeps all that others rely on, in ${stateCount} states after a power cut`,
+	`a replica directory keeps everything that peers rely on, across ${stateCount} power cut states`,
 	async () => {
 		for (let seed = 1; counts.states < stateCount; seed++) {
 			const history = new CrashHistory(seed);
@@ -179,7 +179,7 @@ class CrashHistory {
 		proposed: 1,
 	};
 	#pendingSteps: (() => void)[] = [];
-	/** States that a power cut would leave, to be checked. */
+	/** Disk images that a power cut could leave behind, waiting to be checked. */
 	#images: {readonly image: Image; readonly guarantees: Guarantees}[] = [];
 
 	constructor(seed: number) {
@@ -214,7 +214,7 @@ class CrashHistory {
 		}
 	}
 
-	/** Runs the disk until this promise settles. */
+	/** Steps the simulated disk until `work` settles. */
 	async complete<Result>(work: Promise<Result>): Promise<Result> {
 		let isSettled = false;
 		const settle = () => {
@@ -249,7 +249,7 @@ class CrashHistory {
 		}
 	}
 
-	/** Does what openReplicaDirectory does, on the simulated disk. */
+	/** Emulates `openReplicaDirectory` on the simulated disk. */
 	async #openDirectory(): Promise<void> {
 		const {files} = this;
 		if (!(await files.list(data)).includes(`replica-${id}`)) {
@@ -257,7 +257,7 @@ class CrashHistory {
 			await this.complete(createStorage(files, chatValues, path, identity, start));
 		}
 
-		// The name of the directory is durable as soon as a start can see it.
+		// Once a start has seen the directory, its name must be durable.
 		this.guarantee({isCreated: true});
 		const isMarked = (await files.list(data)).includes(marker);
 		if (!isMarked) await this.complete(writeAtomically(markerPath(data, id), '', files));
@@ -295,7 +295,7 @@ class CrashHistory {
 
 		const {state, journalLengths, logged} = await this.#start(files, guarantees);
 		if (logged.some(line => line.startsWith('discarded a torn write'))) counts.torn++;
-		// On a busy machine a start may also say how far it is.
+		// On a busy machine, recovery may also log its progress.
 		const warning = logged.find(line => !/^(?:discarded a torn write|reads) /.test(line));
 		if (warning !== undefined) throw new Error(`the start warns: ${warning}`);
 		for (const [peer, length] of guarantees.journalLengths)
@@ -350,7 +350,7 @@ class CrashHistory {
 	}
 }
 
-/** The time that passes with each step of a run. */
+/** The virtual time that passes with each step of a run. */
 const stepMs = 500;
 const settings: Partial<ClusterConfig> = {
 	sessions,
@@ -373,15 +373,15 @@ const createCore = (chat: ReplicatedState, entries: readonly ChatJournalEntry[])
 		configuration: chat.configuration,
 	});
 
-/** A replica between start and crash, on simulated files, with the messages of two simulated peers. */
+/** One run of a replica, from start to crash, on a simulated disk and with two simulated peers. */
 class ReplicaWithPeers {
 	readonly #history: CrashHistory;
 	readonly #random: Random;
 	#lone!: LoneReplica;
 	#journalLengths!: JournalLengths;
-	/** Until here a peer has the log. */
+	/** The last slot in the simulated peer's log. */
 	#peerSlot: Slot = 0;
-	/** The journal of this run has begun after this slot. */
+	/** The slot of the latest compaction in this run. */
 	#compactedSlot: Slot = 0;
 
 	constructor(history: CrashHistory) {
@@ -416,7 +416,7 @@ class ReplicaWithPeers {
 		};
 	}
 
-	/** Throws the first error of the disk. */
+	/** Runs random steps, then kills the replica. Throws the first disk error. */
 	async run(steps: number): Promise<void> {
 		const replica = this.#replica;
 		for (let step = 0; step < steps && !replica.isStopped; step++) {
@@ -438,7 +438,7 @@ class ReplicaWithPeers {
 		else if (choice < 0.85) this.#fetchLog();
 	}
 
-	/** The leader proposes the next slot or one that is still open, and usually sends its vote with it. */
+	/** Simulates the leader proposing a new or undecided slot, usually along with its own vote. */
 	#propose(): void {
 		const {view, learner} = this.#replica.core;
 		if (view === noView) {
@@ -464,7 +464,7 @@ class ReplicaWithPeers {
 		this.#lone.receive(leader, {type: 'prepare', view: next, fromSlot: 1});
 	}
 
-	/** A peer reports a longer journal. */
+	/** Simulates a peer reporting that its journal has grown. */
 	#saveLength(peer: ReplicaId): void {
 		const journalLengths = this.#journalLengths;
 		const {storageId: peerStorageId} = voters[peer]!;
@@ -482,11 +482,11 @@ class ReplicaWithPeers {
 		const next = this.#replica.machine.appliedSlot + this.#random.between(1, 12);
 		this.#peerSlot = Math.max(this.#peerSlot, next);
 		this.#history.guarantee({proposed: Math.max(this.#history.guarantees.proposed, this.#peerSlot)});
-		// The replica would hesitate to ask the leader.
+		// Fetch from a follower, because the replica delays requests to the leader.
 		this.#replica.machine.fetchState(this.#replica.core.leader === 0 ? 2 : 0);
 	}
 
-	/** The peer sends what it has after this byte, up to the end of a slot if possible. */
+	/** Simulates the peer sending a part of its log from `fromByte`, ending at a slot boundary if possible. */
 	#sendLog(fromByte: number): void {
 		const {log, slots} = redactLog(referenceLog.log(this.#peerSlot), referenceLog.redacted(this.#peerSlot));
 		let last: Slot = this.#peerSlot;
@@ -508,7 +508,7 @@ class ReplicaWithPeers {
 		setImmediate(() => this.#lone.receive(0, message));
 	}
 
-	/** From here on the replica may have dropped its votes up to this slot. */
+	/** Records a compaction, after which the replica may have dropped its votes up to `slot`. */
 	#onCompacted(slot: Slot): void {
 		const {guarantees} = this.#history;
 		counts.compactions++;

@@ -9,7 +9,7 @@ import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {createSampleReplica, openJournalLengths, sampleValue, startStorage} from './sample-replica.ts';
 
-test('a missing, damaged, older, later or foreign snapshot never changes the state, and a cut journal is refused', async () => {
+test('a missing, damaged, stale, newer or foreign snapshot never changes the state, and a truncated journal is refused', async () => {
 	const data = temporaryDirectory();
 	const snapshotAfter = async (slot: number, decide = sampleValue) => {
 		const name = join(data, `${slot}${decide.name}`);
@@ -25,7 +25,7 @@ test('a missing, damaged, older, later or foreign snapshot never changes the sta
 	const start = async () => {
 		const {chat, logged} = await startStorage(data, 0);
 		expect(chat.state()).toEqual(cache.state);
-		// So the next start does not read the whole log again.
+		// Recovery rewrites the snapshot, so that the next start does not read the whole log again.
 		expect(readFileSync(paths.snapshot)).toEqual(own);
 		return logged;
 	};
@@ -52,7 +52,7 @@ test('a missing, damaged, older, later or foreign snapshot never changes the sta
 	await expect(start()).rejects.toThrow('record 999 was durable but is now missing');
 	rmSync(paths.journalLengths);
 
-	// No part of the log shows that it is not the one of this state.
+	// A foreign snapshot without intermediate marks, so that only its end reveals the mismatch.
 	await writeStateCache(
 		paths.snapshot,
 		{...foreign.cache, marks: [logStart, foreign.cache.state.end]},
@@ -61,7 +61,7 @@ test('a missing, damaged, older, later or foreign snapshot never changes the sta
 	expect(await start()).toHaveLength(1);
 });
 
-test('refuses a log of a newer version in one line, and leaves it unchanged', async () => {
+test('refuses a log of a newer version with a one-line error, and leaves it unchanged', async () => {
 	const data = temporaryDirectory();
 	const newer = latestLogVersion + 1;
 	const decide = (slot: number): ChatValue =>

@@ -20,7 +20,10 @@ export const replicas = [0, 1, 2].map(id => ({id, host: '127.0.0.1', port: 7100 
 const storageIdOf = (id: number) => String(id).repeat(32);
 const voters = replicas.map(({id}) => ({id, storageId: storageIdOf(id)}));
 
-/** Slot 1 opens a session, slot 4 names the voters, every fourth one after it is a no-op, and the others hold two messages. */
+/**
+ * Returns the sample value of a slot. Slot 1 opens a session, slot 4 sets the voters, every later multiple of
+ * four is a no-op, and all other slots hold two messages.
+ */
 export function sampleValue(slot: number): ChatValue {
 	if (slot === 1) {
 		const opening = {type: 'openSession', client: 'ada', nonce: '', nick: 'ada'} as const;
@@ -45,14 +48,14 @@ export function sampleValue(slot: number): ChatValue {
 	return {at: 1000 + slot, requests};
 }
 
-/** With a secret alone, each replica begins with an empty log. */
+/** Creates a secret without founding the cluster, so that each replica starts with an empty log. */
 export async function ensureSecret(dataDirectory: string): Promise<void> {
 	await ensureDataDirectory(dataDirectory);
 	if (!(await readSecret({data: dataDirectory})))
 		await writeSecretFile({data: dataDirectory}, {secret: newSecret(systemHost)});
 }
 
-/** The real disk with timers that never fire, so that the journal writes nothing of its own accord. */
+/** A host with the real disk and timers that never fire, so that the journal does no background writes. */
 export const hostWithoutTimers: Host = {
 	...systemHost,
 	clock: {...systemHost.clock, schedule: () => () => {}},
@@ -80,7 +83,10 @@ export async function openStorage(directory: string, options: StorageOptions = {
 
 type RecoveredStorage = Awaited<ReturnType<typeof openStorage>>;
 
-/** Writes the directory of a replica that applied `slots` slots, and let its journal begin anew after `compactedSlots`. */
+/**
+ * Writes the directory of a replica that has applied `slots` slots and compacted after each of
+ * `compactedSlots`.
+ */
 export async function createSampleReplica(
 	dataDirectory: string,
 	id: number,
@@ -120,7 +126,10 @@ export async function createSampleReplica(
 	return {chat, ...directory};
 }
 
-/** Opens the storage of a replica as a start does, lets `use` work with it, and closes it. Throws a UserError if it is refused. */
+/**
+ * Recovers a replica's storage as startup does, passes it to `use`, and closes it. Throws a UserError if
+ * recovery is refused.
+ */
 export async function startStorage(
 	dataDirectory: string,
 	id: number,

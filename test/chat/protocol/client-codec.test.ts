@@ -21,7 +21,7 @@ const view = fc.oneof(count, fc.constant(-1));
 const id = fc.nat({max: 8});
 const nick = fc.constantFrom('ta', 'Jörg_2');
 const text = fc.string({unit: 'binary', maxLength: 40});
-/** A reason is made safe for terminals when it is decoded. */
+/** Decoding sanitizes reasons for terminals, so generate only reasons that are already safe. */
 const reason = text.map(each => safeLine(each));
 const identity = {cluster: fc.string({minLength: 1, maxLength: 64}), rules: digest};
 const version = fc.constant(1);
@@ -97,7 +97,7 @@ const people = fc.array(
 	{maxLength: 5},
 );
 
-/** Encode what was decoded, to compare it with the input. */
+/** Sample message targets: a room, a private conversation, a topic and a notice. */
 const target = fc.constantFrom(
 	{room: '#ops'},
 	{room: '@bob', readers: ['a0'.repeat(16), 'b0'.repeat(16)], salt: 'c0'.repeat(16)},
@@ -286,7 +286,7 @@ const events: Record<
 	],
 };
 
-/** The value as the other side receives it. */
+/** Round-trips a value through JSON, as the wire does. */
 const viaJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
 /** Adds unknown keys to every object in a value. */
@@ -295,11 +295,11 @@ function addUnknownKeys(value: unknown): unknown {
 	if (typeof value !== 'object' || value === null) return value;
 	const entries = Object.entries(value).map(([key, inner]) => [key, addUnknownKeys(inner)]);
 	const extended = {...Object.fromEntries(entries), extra: {deep: [[[1]]]}, constructor: 1};
-	// JSON.parse creates an own property of that name.
+	// Define `__proto__` as an own property, as JSON.parse does.
 	return Object.defineProperty(extended, '__proto__', {value: {isAdmin: true}, enumerable: true});
 }
 
-/** Paths of all parts of a value, as lists of keys. */
+/** Returns the key path of every node in a value. */
 function pathsIn(value: unknown, path: ReadonlyArray<string> = []): ReadonlyArray<ReadonlyArray<string>> {
 	if (typeof value !== 'object' || value === null) return [path];
 	return [path, ...Object.entries(value).flatMap(([key, inner]) => pathsIn(inner, [...path, key]))];
@@ -346,7 +346,7 @@ describe.each(Object.entries(events))('%s', (_name, [decode, valid, encode = ide
 		);
 	});
 
-	test('refuses an invalid value in any place, or accepts it as a valid event', () => {
+	test('either rejects a corrupted payload or decodes it to a valid event', () => {
 		const anything = fc.oneof(
 			fc.constantFrom(undefined, null, -2, 0.5, 2 ** 53, '', [], {}, true, '1'),
 			fc.anything({withNullPrototype: true, withBigInt: true, withDate: true, withMap: true}),
@@ -356,7 +356,7 @@ describe.each(Object.entries(events))('%s', (_name, [decode, valid, encode = ide
 				const received = viaJson(value);
 				const paths = pathsIn(received);
 				const decoded = decode(replaceAt(received, paths[index % paths.length]!, other));
-				// What was accepted has to be accepted again. JSON turns -0 into 0.
+				// Anything accepted must survive a round trip. Compare via JSON, which turns -0 into 0.
 				if (decoded !== undefined) expect(decode(viaJson(encode(decoded)))).toEqual(viaJson(decoded));
 			}),
 		);
@@ -385,7 +385,7 @@ test('ignores inherited keys', () => {
 	).toBeUndefined();
 });
 
-test('refuses rows of another length, and rows of clients that are not attached', () => {
+test('rejects rows of the wrong length, and rows of clients that are not attached', () => {
 	const row = [2, 7, 1, 'alice', 'hi'];
 	expect(wire.decodeRequests([row], attached)).toEqual([
 		{type: 'message', client: clients[2], session: 7, sequence: 1, nick: 'alice', text: 'hi'},
@@ -416,13 +416,13 @@ test('refuses rows of another length, and rows of clients that are not attached'
 	).toBeUndefined();
 });
 
-test('refuses fault commands by somebody who has no valid nick', () => {
+test('rejects fault commands without a valid nick', () => {
 	expect(wire.decodeFaultCommand({kind: 'kill', by: 'ta'})).toEqual({kind: 'kill', by: 'ta'});
 	for (const by of [undefined, '', 'two words', 'a'.repeat(17), '\u001b[31m'])
 		expect(wire.decodeFaultCommand({kind: 'kill', by})).toBeUndefined();
 });
 
-test('refuses messages that are not in order, or outside of the range of the page', () => {
+test('rejects messages that are out of order or outside the range of the page', () => {
 	const [first, second, third] = [1, 2, 3].map(position => [
 		position,
 		1,
@@ -455,20 +455,20 @@ test('stops at the first of a million invalid items', () => {
 	expect(performance.now() - before).toBeLessThan(10_000);
 });
 
-test('somebody in too many rooms is listed in the first ones', () => {
+test('the presence of a user in too many rooms is truncated to the first rooms', () => {
 	const rooms = Array.from({length: 51}, (_, index) => `#${index}`);
 	const people = [{nick: 'ann', rooms, away: null}];
 	expect(decodePresence(people)).toEqual([{nick: 'ann', rooms: rooms.slice(0, 50), away: null}]);
 });
 
-test('names with letters of a later version of Unicode hide nobody', () => {
-	// Not assigned yet.
+test('names with letters from a newer Unicode version do not invalidate a list', () => {
+	// An unassigned code point.
 	const later = '\u0378';
 	const [ann, eve] = ['ann', later].map(nick => ({nick, rooms: ['#main', `#${later}`], away: null}));
 	const people = [ann, eve];
 	expect(decodePeerPeople({connected: people, lost: []})).toEqual({connected: people, lost: []});
 	expect(decodePeople({people, isComplete: true})).toEqual({people, isComplete: true});
-	// Here it is not known whose name it looks like.
+	// A replica drops such names from its own clients, because it cannot check them for lookalikes.
 	expect(decodePresence(people)).toEqual([{nick: 'ann', rooms: ['#main'], away: null}]);
 	const room = {name: `#${later}`, topic: '', topicBy: '', topicAt: 0};
 	expect(wire.decodeRooms([room])).toEqual([room]);
@@ -505,8 +505,8 @@ describe('validateRequest', () => {
 
 	test.each([
 		['an empty text', {...request, text: ''}, 'the text is empty'],
-		['a text too long', {...request, text: 'x'.repeat(maxTextBytes + 1)}, 'longer than 4096 bytes'],
-		['a text too long in bytes', {...request, text: '王'.repeat(1366)}, 'longer than 4096 bytes'],
+		['an overlong text', {...request, text: 'x'.repeat(maxTextBytes + 1)}, 'longer than 4096 bytes'],
+		['a text that is too long in bytes', {...request, text: '王'.repeat(1366)}, 'longer than 4096 bytes'],
 		['half a surrogate pair', {...request, text: 'a\uD83E'}, 'not well-formed'],
 		['an opening without a nonce', {...opening, nonce: ''}, 'has a nonce'],
 		['an opening with a malformed nonce', {...opening, nonce: 'hi'}, 'has a nonce'],
@@ -517,14 +517,14 @@ describe('validateRequest', () => {
 		['a long nick', {...request, nick: 'a'.repeat(17)}, 'a nick is'],
 		['a nick with a space', {...request, nick: 'al ice'}, 'a nick is'],
 		['an opening with a bad nick', {...opening, nick: 'al\u001Bice'}, 'a nick is'],
-		['the nick of the user interface', {...request, nick: 'system'}, 'taken'],
-		['the dashes of the user interface', {...request, nick: '--'}, 'a nick is'],
+		['the system nick', {...request, nick: 'system'}, 'taken'],
+		['a nick of only dashes', {...request, nick: '--'}, 'a nick is'],
 	])('refuses %s', (_what, invalid, reason) => {
 		expect(wire.validateRequest(invalid)).toContain(reason);
 	});
 });
 
-test('a replica that lies can neither control a terminal nor make a client count for ever', () => {
+test('a malicious replica cannot inject terminal escapes or out-of-range numbers', () => {
 	const client = '0'.repeat(32);
 	const decodeRow = (...row: readonly unknown[]) =>
 		wire.decodeMessagePage({after: 0, end: 1, isLive: true, messages: [row]})?.messages.length;
@@ -532,7 +532,7 @@ test('a replica that lies can neither control a terminal nor make a client count
 	const lies = [
 		[1, 1, client, 1, 'bob', 'in a room', 1, {room: '#\u001b]0;owned\u0007'}],
 		[1, 1, client, 1, 'bob', 'x'.repeat(maxTextBytes + 1), 1],
-		// No date.
+		// A timestamp beyond the range of Date.
 		[1, 1, client, 1, 'bob', 'in the far future', 9e15],
 		[1, 9e15, client, 1, 'bob', 'in a far slot', 1],
 	];

@@ -10,7 +10,7 @@ import {isWord} from '../../../source/chat/protocol/nonce.ts';
 
 const hello = {version: 16, cluster: 'chat', rules: 'r', server: 1, serverNonce: 'ab'.repeat(16)};
 
-test('a word always gives the same key', () => {
+test('the same word always derives the same key', () => {
 	const identity = createIdentity('a'.repeat(32));
 	expect(createIdentity(identity.word).publicKey).toBe(identity.publicKey);
 	expect(identity.publicKey).toMatch(/^[\w-]{43}$/);

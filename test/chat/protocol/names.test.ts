@@ -15,7 +15,7 @@ test.each([
 	['henry', 'Henry', 'Ηenry', 'Неnrу'],
 	['system', 'ѕystem', 'SYSTEM'],
 	['Zoë', 'ZOË'],
-])('%s has the same key as names that look like it', (name, ...others) => {
+])('%s has the same key as its lookalikes', (name, ...others) => {
 	for (const other of others) expect([other, nameKeyOf(other)]).toEqual([other, nameKeyOf(name)]);
 });
 
@@ -28,7 +28,7 @@ test('every name has a key that replicas accept', () => {
 			expect(nameKeyOf(letters.join('')).length).toBeLessThanOrEqual(maxNameKeyLength);
 		}),
 	);
-	// The longest: one letter for a blessing of eighteen.
+	// The worst case: the ligature U+FDFA expands to eighteen characters.
 	const nameKey = nameKeyOf('\ufdfa'.repeat(16));
 	const opener = {isTrusted: true, invitation: null, nameKey, person: 'ab'.repeat(16), claimsName: true};
 	const given = {type: 'openSession', client: 'c', nick: 'n', nonce: 'n', opener} as const;
@@ -38,12 +38,12 @@ test('every name has a key that replicas accept', () => {
 	expect(JSON.stringify(given)).not.toBe(JSON.stringify(request));
 });
 
-test('other names have other keys', () => {
+test('distinct names have distinct keys', () => {
 	const names = ['alice', 'alice2', 'alicia', 'bob', 'rob', 'Zoe', '日本', '日光', 'иван', 'a-b', 'a_b'];
 	expect(new Set(names.map(nameKeyOf)).size).toBe(names.length);
 });
 
-test('a letter that looks like one without an accent has its key', () => {
+test('a homoglyph of an ASCII letter or digit has the same key', () => {
 	const skeletonOf = (text: string) => unhomoglyph(text.normalize('NFD')).normalize('NFD');
 	const plain = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 	const letters = new Map(Array.from(plain, letter => [skeletonOf(letter), letter]));
@@ -57,7 +57,7 @@ test('a letter that looks like one without an accent has its key', () => {
 	expect(wrong).toEqual([]);
 });
 
-test('a name has a letter or digit, no letter that is not shown, and is not that of the program', () => {
+test('a nick needs a letter or digit, has no invisible characters, and is not the system nick', () => {
 	for (const nick of ['alice', '_a_', '-1', 'иван', '日本', 'systems', 'Zoë'])
 		expect([nick, validateNick(nick)]).toEqual([nick, undefined]);
 	for (const nick of ['-', '--', '__', 'alice\u3164', '\u115f', 'a\u1160b', 'a\u200db', '\uffa0', 'a b', ''])

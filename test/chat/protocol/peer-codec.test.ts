@@ -29,7 +29,7 @@ const ending: ChatValue = {
 	next: {epoch: 3, voters: [{id: 2, storageId: '0f'.repeat(16)}]},
 };
 
-test('a value is not much larger than its size says, whatever is in it', () => {
+test('an encoded value is not much larger than its estimated size, whatever it contains', () => {
 	const opener = {
 		...{claimsName: false, person: '0'.repeat(32), nameKey: '王'.repeat(128), isTrusted: true},
 		invitation: '0'.repeat(32),
@@ -43,7 +43,7 @@ test('a value is not much larger than its size says, whatever is in it', () => {
 	}
 });
 
-/** Each type of message, with the limits of its fields. */
+/** A sample of each message type, including boundary values. */
 const messages: readonly ChatPeerMessage[] = [
 	{type: 'heartbeat', view: 4, deliveredSlot: 17, isLeading: true, isSuspecting: false, skippedSlot: 18},
 	{type: 'heartbeat', view: -1, deliveredSlot: 0, isLeading: false, isSuspecting: true, skippedSlot: 0},
@@ -83,7 +83,7 @@ const messages: readonly ChatPeerMessage[] = [
 	{type: 'logHash', slot: 9, hash: 'ab'.repeat(32)},
 ];
 
-/** The data as the other side receives it. */
+/** Round-trips data through JSON, as the wire does. */
 const viaJson = (data: unknown) => JSON.parse(JSON.stringify(data)) as unknown;
 
 describe('encodePacket and decodePacket', () => {
@@ -91,7 +91,7 @@ describe('encodePacket and decodePacket', () => {
 		expect(decodePacket(viaJson(encodePacket([message])))).toEqual([message]);
 	});
 
-	test('preserve what is known of slots that have lost texts', () => {
+	test('preserve the metadata of redacted slots', () => {
 		const slot = {slot: 3, texts: [[15, 17]], hash: 'ab'.repeat(32), redactedHash: 'cd'.repeat(32)} as const;
 		const part = {
 			type: 'logBytes',
@@ -121,7 +121,7 @@ describe('encodePacket and decodePacket', () => {
 	});
 });
 
-test('a value with control characters does not keep its text, which is six times as long', () => {
+test('the encoding of a value with control characters is not cached, because it is six times as long', () => {
 	const encode = jest.fn((command: unknown) => command);
 	const codec = createValueCodec({encode, decode: command => command});
 	const requests = ['\u0001'];
@@ -236,16 +236,16 @@ describe('decodePacket', () => {
 				const decoded = decodePacket(packet);
 				if (decoded !== undefined) expect(decodePacket(viaJson(encodePacket(decoded)))).toEqual(decoded);
 			}),
-			// Found by this test: -0 was accepted and encoded as 0.
+			// A regression found by this test: -0 was accepted, and then encoded as 0.
 			{numRuns: 3000, examples: [[[['logBytesRequest', -0]]]]},
 		);
 	});
 
-	/** Whether the value is valid for that field after all. */
+	/** Whether a supposedly invalid value happens to be valid for this field. */
 	function isValidField(row: readonly unknown[], index: number, invalid: unknown): boolean {
 		const [type] = row;
 		if (type === 'promise' && index === 3 && invalid === null) return true;
-		// The receiver checks the bytes.
+		// Any string is valid data here, because the receiver verifies the bytes later.
 		if (type === 'logBytes' && index === 2) return typeof invalid === 'string';
 		if (type === 'logBytes' && index === 3) return invalid === null;
 		return (type === 'promise' || type === 'logEntries') &&
@@ -256,7 +256,7 @@ describe('decodePacket', () => {
 	}
 });
 
-test('decodePacket returns objects of its own', () => {
+test('decodePacket returns objects that do not alias its input', () => {
 	const packet = viaJson(encodePacket(messages)) as unknown[][];
 	const decoded = decodePacket(packet)!;
 	for (const row of packet) row.fill('overwritten');
@@ -276,7 +276,7 @@ describe('splitIntoPackets', () => {
 		expect(splitIntoPackets([])).toEqual([[]]);
 	});
 
-	test('completes a packet when it holds a megabyte of values', () => {
+	test('starts a new packet after a megabyte of values', () => {
 		const sent = Array.from({length: 8}, (_, index) => big(index + 1));
 		const packets = splitIntoPackets(sent);
 		expect(packets.map(packet => packet.length)).toEqual([3, 3, 2]);

@@ -31,7 +31,7 @@ const state: StateContent = {
 	redacted: [[3, 'ann']],
 };
 
-test('each kind of line is decoded as it was encoded, on one line of visible characters', () => {
+test('each kind of line round-trips, as one line of printable characters', () => {
 	const lines: LogLine[] = [
 		{...head, client: 'c', sequence: 1, nick: 'n', text: 'a\nb', at: 5, target: {room: '#ops'}},
 		{...head, at: 5, request: {...sender, type: 'openSession', opener}},
@@ -67,7 +67,7 @@ test('each kind of line is decoded as it was encoded, on one line of visible cha
 	expect(decodeLogLines(text)).toEqual(lines);
 });
 
-test('the topic of a message that is older than the log can be removed from its state', () => {
+test('a topic set before the log begins can be redacted in the state line', () => {
 	const topic = 'say "topic":"hunter2\\","topicBy":"eve", größer';
 	const rooms = [
 		{...state.rooms[0]!, topic},

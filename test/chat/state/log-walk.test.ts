@@ -40,7 +40,7 @@ const target: fc.Arbitrary<Target> = fc.constantFrom(
 	{room: '@bob', readers: [hashOf('ann'), hashOf('bob')], salt: hashOf('salt')},
 	{room: '#ops', isNotice: true},
 );
-/** What a client sends. Its number is that of its last request, and `step` more. */
+/** A request that a client intends to send. Its sequence number is the client's last one plus `step`. */
 const intent = fc.record({
 	client: fc.constantFrom('c1', 'c2', 'c3', 'c4', 'c5'),
 	step: fc.constantFrom(0, 1, 1, 1, 1, 2),
@@ -75,7 +75,7 @@ function requestOf({client, step, text, target: to, opening}: Intent, chat: Repl
 	return normalizeRequest(change ? {...head, ...change, ...admin} : {...head, type: 'openSession', opener});
 }
 
-test('the log leads to the same state, whatever was decided, and from any slot on', () => {
+test('replaying the log yields the same state, for any decisions and from any starting slot', () => {
 	const seen: Record<string, number> = {};
 	fc.assert(
 		fc.property(
@@ -87,7 +87,7 @@ test('the log leads to the same state, whatever was decided, and from any slot o
 				const chat = new ReplicatedState({sessions});
 				let restarted = new ReplicatedState({sessions});
 				let log = '';
-				/** Begins with the state at `restartAt`. */
+				/** A second log, which starts with a state line at `restartAt`. */
 				let later = '';
 				for (const [index, {at, intents, epoch}] of slots.entries()) {
 					const next =
@@ -109,7 +109,7 @@ test('the log leads to the same state, whatever was decided, and from any slot o
 					later = encodeLogLine({position: end.position, slot: end.slot, state});
 				}
 
-				// The limit of sessions may have been another one.
+				// Replay with a different session limit, which must not affect the result.
 				const replay = (text: string | Buffer, redacted?: RedactedSlots) => {
 					const replayed = new ReplicatedState({sessions: 9 - sessions});
 					for (const {end, lines} of walk(Buffer.from(text), portions, redacted).slots)
@@ -141,7 +141,7 @@ function throughJson({end, ...content}: StateSnapshot): StateSnapshot {
 	return {...decodeState(JSON.parse(JSON.stringify(encodeState(content))))!, end};
 }
 
-/** Walks along a log in portions of these sizes. */
+/** Feeds a log to a `LogWalk` in chunks of the given sizes. */
 function walk(log: Buffer, portions: readonly number[], redacted?: RedactedSlots) {
 	const along = new LogWalk(logStart, redacted);
 	const slots = [];
@@ -155,7 +155,7 @@ function walk(log: Buffer, portions: readonly number[], redacted?: RedactedSlots
 	return {slots, along};
 }
 
-test('only a line with a state begins a log at any slot and position', () => {
+test('only a state line can start a log at an arbitrary slot and position', () => {
 	const {end: _, ...state} = new ReplicatedState({sessions: 1}).state();
 	const first = encodeLogLine({position: 700, slot: 900, state});
 	const next = encodeLogLine({position: 700, slot: 901, noOp: true});
@@ -164,14 +164,14 @@ test('only a line with a state begins a log at any slot and position', () => {
 		expect(walk(log, [size]).along.end).toMatchObject({position: 700, slot: 901, bytes: log.length});
 	for (const [text, damagedAt] of [
 		[next, 0],
-		// A later line goes on where the log is.
+		// A state line that is not the first line must continue from the current slot and position.
 		[next.replace('700', '0') + first, next.length - 2],
 		[first + next.replace('700', '702'), first.length],
 	] as const)
 		expect(walk(Buffer.from(text), [50]).along.damagedAt).toBe(damagedAt);
 });
 
-test('no flipped bit, and no missing, repeated or moved line leads to the same hash', () => {
+test('a flipped bit, or a missing, repeated or moved line, always changes the hash', () => {
 	const chat = new ReplicatedState({sessions: 3});
 	const request = {client: 'c', nick: 'ann', text: 'hi'};
 	const lines = Array.from({length: 9}, (_, index) => {
@@ -207,7 +207,7 @@ test('no flipped bit, and no missing, repeated or moved line leads to the same h
 	}
 });
 
-/** A log in which somebody has posted a password, in a slot with other messages. */
+/** Builds a log with a password in a slot that also holds other messages. */
 function logWithPassword(): {readonly log: Buffer; readonly end: LogPoint} {
 	const chat = new ReplicatedState({sessions: 3});
 	const request = {type: 'message', client: 'c', session: 1, nick: 'ann'} as const;
@@ -225,14 +225,14 @@ function logWithPassword(): {readonly log: Buffer; readonly end: LogPoint} {
 	return {log: Buffer.from(log), end: chat.end};
 }
 
-test('without the text of a message the log has the same length and hash, and a hash protects the rest', () => {
+test('redaction preserves the length and hash of the log, and the remaining bytes stay protected', () => {
 	const {log, end} = logWithPassword();
 	const redacted = redactLog(log, [3]);
 	expect(redacted.log.length).toBe(log.length);
 	const texts = decodeLogLines(redacted.log.toString())!.flatMap(line => ('text' in line ? line.text : []));
 	expect(texts.map(text => text.trim())).toEqual(['hi', 'one', '', 'three', 'on']);
 	expect(walk(redacted.log, [50], redacted.slots).along.end).toEqual(end);
-	// A crash has come before, or in the middle of overwriting.
+	// The result is the same if a crash prevented the text from being overwritten.
 	expect(walk(log, [50], redacted.slots)).toEqual(walk(redacted.log, [50], redacted.slots));
 
 	expect(walk(redacted.log, [50]).along.end.hash).not.toBe(end.hash);

@@ -18,7 +18,7 @@ const invite = (word: string, access: Access = 'write', validForMs = 1000): Invi
 	access,
 	validForMs,
 });
-/** Goes through plain data, as replicas do that install a snapshot. */
+/** Round-trips the members through JSON, as installing a snapshot does. */
 const reopened = (members: Members): Members => new Members(JSON.parse(JSON.stringify(members.state())));
 
 describe('names', () => {
@@ -36,7 +36,7 @@ describe('names', () => {
 		expect(members.open(alice, 0)).toBe('nameTaken');
 	});
 
-	test('that look like that of the program belong to nobody, even if a state says otherwise', () => {
+	test('that look like the system nick cannot be claimed, even if a stored state says otherwise', () => {
 		const members = new Members({...noMembers, members: [['alice', 0, programNameKey]]});
 		for (const person of ['alice', 'eve']) {
 			const claim = opener(person, {isTrusted: true, nameKey: programNameKey});
@@ -46,7 +46,7 @@ describe('names', () => {
 		}
 	});
 
-	test('of load tests belong to nobody, and cannot be those of others', () => {
+	test("of load tests are not claimed, and cannot be another user's name", () => {
 		const members = new Members();
 		const load = (person: string) => opener(person, {nameKey: 'load', isTrusted: true, claimsName: false});
 		for (const person of ['a', 'b']) expect(members.open(load(person), 0)).toBeUndefined();
@@ -54,7 +54,7 @@ describe('names', () => {
 		expect(members.open(load('a'), 0)).toBe('nameTaken');
 	});
 
-	test('are four at a time: the oldest is free again', () => {
+	test('are limited to four per person, releasing the least recently used', () => {
 		const members = new Members();
 		for (const nameKey of ['a', 'b', 'c', 'd', 'a', 'e'])
 			expect(members.open(opener('x', {nameKey, isTrusted: true}), 0)).toBeUndefined();
@@ -63,7 +63,7 @@ describe('names', () => {
 		expect(['a', 'b', 'c', 'd', 'e'].filter(isFree)).toEqual(['b']);
 	});
 
-	test('of strangers are limited, and never push out those of members', () => {
+	test('of strangers are limited, and never evict those of members', () => {
 		const members = new Members();
 		members.invite(invite('word'), 'operator', 0);
 		members.open(opener('bob', {invitation: hash('word')}), 0);
@@ -81,7 +81,7 @@ describe('people who have written', () => {
 		for (; count > 0; count--) members.countMessage(hash(person));
 	};
 
-	test('are regulars after eight messages, and members are from the beginning', () => {
+	test('become regulars after eight messages, while members are regulars from the start', () => {
 		const members = new Members();
 		members.invite(invite('word'), 'operator', 0);
 		members.open(opener('member', {invitation: hash('word')}), 0);
@@ -96,7 +96,7 @@ describe('people who have written', () => {
 		}
 	});
 
-	test('are forgotten last, and newcomers have time to write', () => {
+	test('are evicted last, and newcomers get time to write first', () => {
 		let members = new Members();
 		for (const person of ['regular', 'new', 'silent']) come(members, person);
 		write(members, 'regular', 8);
@@ -115,14 +115,14 @@ describe('people who have written', () => {
 });
 
 describe('a closed chat', () => {
-	test('is for members: an invitation makes one, and expires by the time of the log', () => {
+	test('admits members by invitation, and invitations expire by log time', () => {
 		const members = new Members();
 		expect(members.open(opener('bob'), 0)).toBe('notMember');
 		expect(members.open(opener('bob', {invitation: hash('word')}), 0)).toBe('invitationUnknown');
 		members.invite(invite('word'), 'operator', 5000);
 		expect(members.readDenial(hash('bob'), hash('word'), 6001)).toBe('invitationExpired');
 		expect(members.readDenial(hash('bob'), hash('word'), 6000)).toBeUndefined();
-		// All clocks were a year ahead when it was made.
+		// An invitation created while the clocks were far ahead is also rejected.
 		expect(members.readDenial(hash('bob'), hash('word'), 3999)).toBe('invitationExpired');
 		expect(members.open(opener('bob', {invitation: hash('word')}), 6000)).toBeUndefined();
 		expect(members.open(opener('eve', {invitation: hash('word')}), 6000)).toBe('invitationUsed');
@@ -144,7 +144,7 @@ describe('a closed chat', () => {
 		expect(members.open({...bob, nameKey: 'bob'}, 0)).toBeUndefined();
 	});
 
-	test('an invitation for reading can be used by many, and not for writing', () => {
+	test('a read-only invitation can be shared, and does not allow writing', () => {
 		const members = new Members();
 		members.invite(invite('word', 'read'), 'operator', 0);
 		for (const person of ['a', 'b']) {
@@ -153,7 +153,7 @@ describe('a closed chat', () => {
 		}
 	});
 
-	test('an invitation for a gateway makes a member who may bring many people, until it is revoked', () => {
+	test('a gateway invitation grants gateway status until it is revoked', () => {
 		const members = new Members();
 		members.invite(invite('word', 'gateway'), 'operator', 0);
 		members.open(opener('team', {invitation: hash('word')}), 0);
@@ -163,7 +163,7 @@ describe('a closed chat', () => {
 		expect(members.isGateway(hash('team'))).toBe(false);
 	});
 
-	test('who is revoked is no member any more', () => {
+	test('a revoked user is no longer a member', () => {
 		const members = new Members();
 		members.invite(invite('word'), 'operator', 0);
 		members.open(opener('bob', {invitation: hash('word'), claimsName: false}), 0);
@@ -171,7 +171,7 @@ describe('a closed chat', () => {
 		expect(members.readDenial(hash('bob'), hash('word'), 0)).toBe('invitationUnknown');
 	});
 
-	test('the name of an invitation ends it, and the membership of whoever has used it', () => {
+	test('revoking an invited name cancels the invitation, and the membership of the user who redeemed it', () => {
 		const isMember = (members: Members, person: string) =>
 			members.readDenial(hash(person), null, 0) === undefined;
 		for (const access of ['write', 'read'] as const) {
@@ -182,7 +182,7 @@ describe('a closed chat', () => {
 			expect(members.revoke('bob')).toBe('nameUnknown');
 		}
 
-		// Robert was invited as bob. Later somebody else has that name.
+		// Robert was invited as bob, and later another user takes that name.
 		const members = new Members();
 		for (const word of ['one', 'two']) members.invite(invite(word), 'bob', 0);
 		members.open(opener('robert', {invitation: hash('one')}), 0);
@@ -195,7 +195,7 @@ describe('a closed chat', () => {
 	});
 });
 
-describe('a right that ends', () => {
+describe('revocation', () => {
 	const secret = {isTrusted: true} as const;
 	const request = (client: string, session: number, sequence: number, text = 'x'): Request => ({
 		type: 'message',
@@ -210,7 +210,7 @@ describe('a right that ends', () => {
 	const operator = {client: 'c0', nonce: 'x', nick: 'eve', person: hash('operator'), nameKey: 'operator'};
 	const revoke: Request = {...operator, type: 'revoke', nameKey: 'eve'};
 	const join = (word: string, nonce?: string) => open('c1', opener('eve', {invitation: hash(word)}), nonce);
-	/** Eve is a member with a session. */
+	/** Creates a chat in which Eve is a member with an open session. */
 	const createChat = () => {
 		const chat = new ReplicatedState({sessions: 9});
 		const apply = (...requests: Request[]) => chat.apply(chat.appliedSlot + 1, {at: 1, requests}).results;
@@ -218,23 +218,23 @@ describe('a right that ends', () => {
 		return {chat, apply};
 	};
 
-	test('ends the sessions of whoever is revoked, in that slot', () => {
+	test('ends the sessions of the revoked user within the same slot', () => {
 		const {chat, apply} = createChat();
 		const results = apply(request('c1', 1, 1), revoke, request('c1', 1, 2));
 		expect(results.map(({status}) => status)).toEqual(['ok', 'opened', 'expired']);
-		// A message that was applied before has its result.
+		// A message applied before the revocation keeps its result.
 		expect(apply(request('c1', 1, 1), request('c1', 1, 2))).toMatchObject([
 			{status: 'ok', position: 1},
 			{status: 'expired', unknownThrough: 1},
 		]);
 		expect(apply(join('one', 'y'))).toMatchObject([{status: 'denied', denial: 'invitationUnknown'}]);
-		// The old session stays closed, as the client has given up this message.
+		// The old session stays closed after rejoining, because the client has given up on this message.
 		apply({...join('two'), client: 'c2'});
 		expect(apply(request('c1', 1, 2))).toMatchObject([{status: 'expired'}]);
 		expect(chat.position).toBe(1);
 	});
 
-	test('is revoked once, however often the request is decided', () => {
+	test('is applied once, even if the request is decided repeatedly', () => {
 		const {chat, apply} = createChat();
 		const [first] = apply(revoke);
 		apply(join('two', 'y'));
@@ -242,7 +242,7 @@ describe('a right that ends', () => {
 		expect(chat.members.isMember(hash('eve'))).toBe(true);
 	});
 
-	test('ends the sessions under a name that belongs to somebody else by now, also of those who know the secret', () => {
+	test('ends sessions whose name now belongs to another user, even trusted ones', () => {
 		const {apply} = createChat();
 		const owner = open('c3', opener('other', {nameKey: 'eve', ...secret}));
 		apply(open('c2', opener('load', {nameKey: 'eve2', claimsName: false, ...secret})));
@@ -256,7 +256,7 @@ describe('a right that ends', () => {
 	});
 });
 
-test('the replicated state denies sessions, and messages under another name than that of their session', () => {
+test('the replicated state denies a session with a taken name, and a message whose nick differs from its session', () => {
 	const chat = new ReplicatedState({sessions: 9});
 	const request = (client: string, session: number, sequence: number, nick: string): Request => ({
 		type: 'message',

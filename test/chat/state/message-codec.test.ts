@@ -53,9 +53,7 @@ test('decodes any text unchanged, and keeps it on one line', () => {
 });
 
 test('escapes exactly the characters that are not printable', () => {
-	/**
-	 * Unicode properties of this Node: invisible, reordering, control, private-use and surrogate characters.
-	 */
+	/** Matches invisible, bidi, control, private-use and surrogate characters, using Node's Unicode tables. */
 	const unprintable =
 		/[\p{Cc}\p{Cs}\p{Co}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\p{Bidi_Control}\u202f\u205f\ufff9-\ufffb\ufffe\uffff\u{ffffe}\u{fffff}\u{10fffe}\u{10ffff}]/u;
 	const codes = Array.from({length: 0x11_00_00}, (_, code) => code);

@@ -23,7 +23,7 @@ const messageOf = (text: string, target?: Target): ChatMessage => ({
 	...(target && {target}),
 });
 
-/** Whether the lines may match, and whether they do. */
+/** Returns whether the filter matches the encoded lines, and whether it matches the decoded messages. */
 function find(filter: MessageFilter, ...messages: readonly ChatMessage[]) {
 	const lines = [
 		encodeLogLine({position: 6, slot: 8, noOp: true}),
@@ -37,7 +37,7 @@ function find(filter: MessageFilter, ...messages: readonly ChatMessage[]) {
 	];
 }
 
-test('a search in bytes finds what a search in messages finds', () => {
+test('searching the raw bytes agrees with searching decoded messages', () => {
 	const pieces = [
 		'a',
 		'A',
@@ -99,13 +99,13 @@ test.each([
 	expect(find(filter, messageOf(text))).toEqual([isFound, isFound]);
 });
 
-test('messages of loads are found only in their room', () => {
+test('load-test messages are found only in their own room', () => {
 	const load = messageOf('hello', {room: '#load'});
 	expect(find({text: 'hello'}, load)).toEqual([false, false]);
 	expect(find({text: 'hello', room: '#load'}, load)).toEqual([true, true]);
 });
 
-test('a line that is damaged or cut off counts as a match, so that it is read and noticed', () => {
+test('a damaged or truncated line counts as a match, so that reading it reveals the damage', () => {
 	const line = encodeChatMessage(messageOf('hello'));
 	for (const lines of [line.slice(0, -1), line.replace('"at":', '"at"-')])
 		expect(hasMatch(lines, createPattern({text: 'hello'})!, () => false)).toBe(true);

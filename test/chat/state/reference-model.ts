@@ -3,9 +3,11 @@ import type {ChatMessage, RequestResult, SubmittedRequest} from '../../../source
 
 type Row = {
 	client: string;
-	/** Empty if nobody is known. */
+	/** The id of the session's owner, or '' if unknown. */
 	person: string;
-	/** The person, if it had written eight messages when the session was used last; otherwise empty. */
+	/**
+	 * The eviction group: the owner if they had written eight messages when the session was last used, else ''.
+	 */
 	group: string;
 	session: number;
 	nonce: string;
@@ -15,9 +17,9 @@ type Row = {
 };
 
 /**
- * The simplest correct implementation of ReplicatedState: a list of sessions that is searched linearly, a
- * counter for the order of their use, and hashes over whole buffers. Takes one request at a time. Every opener is
- * trusted and has a name of its own.
+ * The simplest correct implementation of ReplicatedState: a linearly searched list of sessions, a counter for
+ * LRU order, and hashes over whole buffers. Applies one request at a time, and assumes that every opener is
+ * trusted and has a unique name.
  */
 export class ReferenceModel {
 	readonly capacity: number;
@@ -28,7 +30,7 @@ export class ReferenceModel {
 	retries = 0;
 	evictedThrough = 0;
 	#useCount = 0;
-	/** When the size of a group has changed. */
+	/** The use count at which each group last changed size. */
 	readonly #changes = new Map<string, number>();
 	readonly #messageCounts = new Map<string, number>();
 	#text = '';
@@ -121,7 +123,7 @@ export class ReferenceModel {
 		row.lastUsed = ++this.#useCount;
 	}
 
-	/** The smallest first; of the same size, the one that has not changed for the longest time. */
+	/** The eviction groups, smallest first. Ties are ordered by least recently changed. */
 	get groups(): ReadonlyArray<readonly Row[]> {
 		const rows = this.rows.toSorted((one, other) => one.lastUsed - other.lastUsed);
 		const changeOf = ([row]: readonly Row[]) => this.#changes.get(row!.group)!;

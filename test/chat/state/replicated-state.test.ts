@@ -35,7 +35,7 @@ const messageRequest = (
 	nick: client,
 	text,
 });
-test('keeps the rooms and their topics, also in a snapshot', () => {
+test('tracks rooms and their topics, including across a snapshot', () => {
 	const chat = new ReplicatedState({sessions: 3});
 	applyNext(chat, openRequest('ann'));
 	const say = (sequence: number, text: string, target: Target) =>
@@ -69,7 +69,7 @@ const applyNext = (chat: ReplicatedState, ...requests: Request[]): readonly Requ
 	chat.apply(chat.appliedSlot + 1, slotOf(1000, ...requests)).results;
 const statuses = (results: readonly RequestResult[]): string[] => results.map(({status}) => status);
 
-/** What a client tries. It becomes a request when the session of the client is known. */
+/** An abstract client action, which `requestOf` turns into a request using the client's current session. */
 type Intent = {
 	client: number;
 	kind: 'open' | 'next' | 'retry' | 'old' | 'gap' | 'unknownSession' | 'wrongSession';
@@ -110,7 +110,7 @@ function requestOf({client: index, kind, back}: Intent, model: ReferenceModel): 
 		unknownSession: back,
 		wrongSession: last + 1,
 	};
-	// The first client has no known person, the others share two.
+	// Client 0 has no known owner; the other clients are split between two owners.
 	if (kind === 'open')
 		return openRequest(client, `${back % 2}`, ['', 'ann', 'bob'][index && 1 + (index % 2)]);
 	const sessions = {unknownSession: back, wrongSession: session + 1};
@@ -168,7 +168,7 @@ describe('ReplicatedState', () => {
 		);
 	});
 
-	test('has another hash for any other log', () => {
+	test('has a different hash for any different log', () => {
 		const run = (steps: readonly Step[]) => {
 			const chat = new ReplicatedState({sessions: 4});
 			const log = runModel(new ReferenceModel(4), steps).map(
@@ -208,7 +208,7 @@ describe('exactly once', () => {
 		});
 	});
 
-	test('ignores requests before the last one of the session', () => {
+	test('ignores requests older than the latest one of the session', () => {
 		const chat = new ReplicatedState({sessions: 10});
 		applyNext(chat, openRequest('a'));
 		applyNext(chat, messageRequest('a', 1, 1), messageRequest('a', 1, 2));
@@ -228,7 +228,7 @@ describe('exactly once', () => {
 		]);
 	});
 
-	test('applies the new requests of a batch with a repeated one', () => {
+	test('applies the new requests of a batch that also contains a duplicate', () => {
 		const chat = new ReplicatedState({sessions: 10});
 		applyNext(chat, openRequest('a'), openRequest('b'));
 		applyNext(chat, messageRequest('a', 1, 1));
@@ -252,7 +252,7 @@ describe('sessions', () => {
 		expect(chat.position).toBe(2);
 	});
 
-	test('ends the earlier session of a client, so that its late requests use no numbers of the new one', () => {
+	test("ends a client's previous session, so that late requests cannot consume the new session's sequence numbers", () => {
 		const chat = new ReplicatedState({sessions: 10});
 		applyNext(chat, openRequest('a'), messageRequest('a', 1, 1));
 		expect(applyNext(chat, openRequest('a', 'second'))).toEqual([
@@ -264,7 +264,7 @@ describe('sessions', () => {
 			),
 		).toEqual(['expired', 'ok']);
 		expect(chat.resultOf(messageRequest('a', 2, 2))).toMatchObject({status: 'ok', position: 2});
-		// The numbers continue, so that a client and a number identify one message.
+		// Sequence numbers continue across sessions, so that client id and sequence number identify one message.
 		expect(chat.state().sessions).toMatchObject([{client: 'a', session: 2, sequence: 2}]);
 	});
 
@@ -288,7 +288,7 @@ describe('sessions', () => {
 		]);
 	});
 
-	/** Opens a session and writes in it. */
+	/** Opens a session, sends `messages` messages in it, and returns the session's slot. */
 	const write = (chat: ReplicatedState, client: string, person: string, messages: number) => {
 		applyNext(chat, openRequest(client, 'first', person));
 		const session = chat.appliedSlot;
@@ -297,13 +297,13 @@ describe('sessions', () => {
 		return session;
 	};
 
-	test('keeps the sessions of regulars when strangers open many, and when one regular does', () => {
+	test('keeps the sessions of regulars when strangers or a single regular open many sessions', () => {
 		let chat = new ReplicatedState({sessions: 8});
 		const ann = write(chat, 'a', 'ann', 8);
 		for (let index = 0; index < 100; index++) {
 			write(chat, `stranger-${index}`, `stranger-${index}`, 7);
 			write(chat, `eve-${index}`, 'eve', 8);
-			// A replica that continues from a snapshot evicts the same ones.
+			// A replica that restarts from a snapshot must evict the same sessions.
 			if (index === 50) chat = new ReplicatedState({sessions: 8}, chat.state());
 		}
 
@@ -315,7 +315,7 @@ describe('sessions', () => {
 		expect(statuses(applyNext(chat, messageRequest('a', ann, 9)))).toEqual(['ok']);
 	});
 
-	test('says up to which slot a request may have been applied in a session that has ended', () => {
+	test('reports up to which slot a request of an expired session may have been applied', () => {
 		const chat = new ReplicatedState({sessions: 2});
 		applyNext(chat, openRequest('a'), openRequest('b'));
 		applyNext(chat, messageRequest('b', 1, 1));
@@ -335,7 +335,7 @@ describe('sessions', () => {
 		);
 	});
 
-	test('lets new clients in when all sessions belong to writers', () => {
+	test('admits new clients even if every session has written', () => {
 		const chat = new ReplicatedState({sessions: 2});
 		applyNext(chat, openRequest('a'), openRequest('b'));
 		applyNext(chat, messageRequest('a', 1, 1), messageRequest('b', 1, 1));
@@ -355,7 +355,7 @@ describe('sessions', () => {
 		expect(statuses(applyNext(chat, messageRequest('a', 1, 2)))).toEqual(['expired']);
 	});
 
-	test('applies a number once if its session is evicted and opened again within one slot', () => {
+	test('applies a sequence number once if its session is evicted and reopened within one slot', () => {
 		const chat = new ReplicatedState({sessions: 1});
 		const {messages} = chat.apply(
 			1,
@@ -404,7 +404,7 @@ describe('results from the session table', () => {
 		expect(chat.isObsolete(messageRequest('a', 1, 1))).toBe(true);
 	});
 
-	test('decides nothing about requests that may be applied later', () => {
+	test('gives no verdict on requests that may still be applied', () => {
 		for (const request of [
 			messageRequest('a', 1, 3),
 			messageRequest('a', 1, 9),
@@ -457,8 +457,8 @@ describe('results from the session table', () => {
 	});
 });
 
-describe('times and hashes', () => {
-	test('gives each message the time of its leader, so that a wrong clock changes no later message', () => {
+describe('timestamps and hashes', () => {
+	test("stamps each message with its leader's time, so that a wrong clock affects no later message", () => {
 		const chat = new ReplicatedState({sessions: 1});
 		chat.apply(1, slotOf(500, openRequest('a')));
 		const stamps = [300, 200, 900, 0, 901];
@@ -522,7 +522,7 @@ describe('determinism', () => {
 		),
 	];
 
-	test('keeps the bytes and the hash of a log in all versions', () => {
+	test('produces the same log bytes and hash in every release', () => {
 		const chat = new ReplicatedState({sessions: 10});
 		const log = values.map((value, index) => chat.apply(index + 1, value).logText).join('');
 		expect(log).toBe(
@@ -558,8 +558,8 @@ describe('determinism', () => {
 	});
 });
 
-describe('the version of the log', () => {
-	test('is raised once, from the slot after the request on', () => {
+describe('the log version', () => {
+	test('is raised once, taking effect after the slot of the request', () => {
 		const chat = new ReplicatedState({sessions: 3});
 		chat.apply(1, noOp);
 		expect(chat.logVersion).toEqual({version: 16, slot: 0});
@@ -582,7 +582,7 @@ describe('the version of the log', () => {
 	});
 });
 
-test('has the voters of the latest epoch in its state', () => {
+test('stores the voters of the latest epoch in its state', () => {
 	const next = {epoch: 0, voters: [{id: 2, storageId: 'a'.repeat(32)}]};
 	const chat = new ReplicatedState({sessions: 3});
 	chat.apply(1, {at: 1, requests: [], next});

@@ -3,7 +3,7 @@ import {runInNewContext} from 'node:vm';
 import {expect, test} from '@jest/globals';
 import {SessionTable} from '../../../source/chat/state/session-table.ts';
 
-test('takes no memory for sessions that are used again and again', () => {
+test('does not leak memory when a session is reused', () => {
 	const sessions = new SessionTable(10);
 	const session = {session: 1, nonce: '', nick: 'ann', person: 'ann', nameKey: 'ann', isTrusted: true};
 	const writeOften = () => {
