@@ -1,6 +1,6 @@
 /**
- * Names of all scenarios of `paxos-chat demo`, in its order. The first six show the cases of the
- * assignment and its bonus. Apart from the scenarios, which take long to load.
+ * The names of all `paxos-chat demo` scenarios, in order. The first six cover the assignment's cases and its
+ * bonus. They are listed separately because the scenario modules are slow to load.
  */
 export const scenarioNames = [
 	'normal-operation',

@@ -8,14 +8,16 @@ import {normalOperation} from './scenarios/normal-operation.ts';
 import {skipSlot} from './scenarios/skip-slot.ts';
 import {successiveLeaderCrashes} from './scenarios/successive-leader-crashes.ts';
 
-/** A scenario as `paxos-chat demo` runs it without arguments. */
+/** One step of the tour that `paxos-chat demo` runs when given no arguments. */
 export type TourStop<Cluster extends ScenarioCluster = TestCluster> = {
 	readonly title: string;
 	readonly scenario: Scenario<Cluster>;
 	readonly repetitions: number;
 };
 
-/** The four cases of the assignment and its bonus, with few repetitions: together they take under two minutes. */
+/**
+ * The four cases of the assignment and its bonus, with few repetitions: together they take under two minutes.
+ */
 export const tour: readonly TourStop<ScenarioCluster>[] = [
 	{title: 'Case 1: many clients, identical logs', scenario: normalOperation, repetitions: 20},
 	{title: 'Case 2: the leader crashes', scenario: leaderCrash, repetitions: 4},

@@ -13,14 +13,14 @@ import type {Operation} from './operation-log.ts';
 
 export type ReplicaLog = {readonly replica: ReplicaId; readonly bytes: Buffer};
 
-/** A read of the first `length` positions, between `start` and `end`. */
+/** A read that returned the first `length` positions of the log, at some time between `start` and `end`. */
 export type Read = {
-	/** The reads of one reader must never shrink. */
+	/** Identifies the reader. Successive reads by one reader must be monotonic. */
 	readonly reader: string;
 	readonly start: number;
 	readonly end: number;
 	readonly length: number;
-	/** It must include all that was acknowledged before `start`. False for reads of a replica that may lag. */
+	/** True if the read must include everything acknowledged before `start`; false if it may be stale. */
 	readonly isFresh: boolean;
 };
 
@@ -33,25 +33,25 @@ export type HistoryReport = {
 	readonly unknown: number;
 	readonly failed: number;
 	readonly logLength: number;
-	/** At most `maxViolationsPerRule` for each rule. */
+	/** The first violations found, at most `maxViolationsPerRule` per rule. */
 	readonly violations: readonly Violation[];
 	readonly violationCount: number;
 };
 
-/** A damaged log can violate a rule a million times. */
+/** Limits the size of the report, because a corrupt log can violate a rule millions of times. */
 const maxViolationsPerRule = 5;
 
 type CheckInput = {
 	readonly operations: readonly Operation[];
-	/** Operations with the client and sequence of an earlier one, although both may be in the log. */
+	/** Operations that did not fail and reuse the client and sequence number of an earlier such operation. */
 	readonly duplicates: readonly Operation[];
 	readonly logs: readonly ReplicaLog[];
 	readonly reads: readonly Read[];
 	/** Messages in the longest log, up to its first damaged line. */
 	readonly messages: readonly ChatMessage[];
-	/** Names the first damaged line of the longest log. */
+	/** Describes the first corrupt line of the longest log, if there is one. */
 	readonly parseError: string | undefined;
-	/** Operations that may be in the log, and the others, by `keyOf`. */
+	/** The operations that may be in the log, indexed by `keyOf`. `failed` holds the rest. */
 	readonly submitted: ReadonlyMap<string, Operation>;
 	readonly failed: ReadonlyMap<string, Operation>;
 };
@@ -75,7 +75,10 @@ const rules = [
 	check: (input: CheckInput, report: ReportViolation) => void;
 }>;
 
-/** `histories` must include every client that sent a request. */
+/**
+ * Checks client histories, replica logs and reads against every rule. `histories` must include every client
+ * that sent a request.
+ */
 export function checkHistories(
 	histories: ReadonlyArray<readonly Operation[]>,
 	logs: readonly ReplicaLog[],
@@ -189,7 +192,7 @@ function checkFailedAreAbsent({messages, failed}: CheckInput, report: ReportViol
 	}
 }
 
-/** (5) No operation is before one that had returned when it was started. */
+/** (5) An operation that was acknowledged before another one started precedes it in the log. */
 function checkRealTimeOrder({messages, submitted}: CheckInput, report: ReportViolation): void {
 	let latest: Operation | undefined;
 	for (const message of messages) {
@@ -198,12 +201,12 @@ function checkRealTimeOrder({messages, submitted}: CheckInput, report: ReportVio
 		if (latest === undefined || operation.start > latest.start) latest = operation;
 		if (endOf(operation) < latest.start)
 			report(
-				`${describeOperation(latest)} is before ${describeOperation(operation)}, but was started after the acknowledgement of that`,
+				`${describeOperation(latest)} is before ${describeOperation(operation)}, but was started after the latter was acknowledged`,
 			);
 	}
 }
 
-/** (6) The sequences of each client are 1, 2, 3… in the order of the log. */
+/** (6) The sequence numbers of each client appear in the log as 1, 2, 3… */
 function checkSessionOrder({messages}: CheckInput, report: ReportViolation): void {
 	const last = new Map<string, number>();
 	for (const [index, {client, sequence}] of messages.entries()) {
@@ -246,7 +249,7 @@ function checkFutureReads({messages, reads, submitted}: CheckInput, report: Repo
 	}
 }
 
-/** (7) The reads of one reader never shrink. */
+/** (7) Successive reads by one reader are monotonic. */
 function checkMonotonicReads({reads}: CheckInput, report: ReportViolation): void {
 	const last = new Map<string, number>();
 	for (const {reader, length} of [...reads].sort((a, b) => a.start - b.start)) {
@@ -275,7 +278,7 @@ function prepareInput(
 
 const keyOf = ({client, sequence}: Pick<Operation, 'client' | 'sequence'>): string => `${client} ${sequence}`;
 
-/** The messages of a log, up to the first damaged line. Its other lines say who wrote, and who decided. */
+/** Parses the chat messages of a log up to its first corrupt line, and skips all other kinds of line. */
 export function parseLog(log: ReplicaLog | undefined): Pick<CheckInput, 'messages' | 'parseError'> {
 	const messages: ChatMessage[] = [];
 	if (log === undefined) return {messages, parseError: undefined};
@@ -293,7 +296,7 @@ export function parseLog(log: ReplicaLog | undefined): Pick<CheckInput, 'message
 	return {messages, parseError: undefined};
 }
 
-/** Killed replicas have shorter ones. */
+/** Returns the longest log. Logs differ in length when a replica was killed. */
 export const longestLog = (logs: readonly ReplicaLog[]): ReplicaLog | undefined =>
 	logs.reduce<ReplicaLog | undefined>(
 		(longest, log) => (longest === undefined || log.bytes.length > longest.bytes.length ? log : longest),

@@ -2,7 +2,7 @@ import {createHistogram} from 'node:perf_hooks';
 
 const microsecondsPerMs = 1000;
 
-/** Latencies in milliseconds with a resolution of a microsecond, or of five digits if that is coarser. */
+/** A histogram of latencies in milliseconds, accurate to a microsecond or five significant digits. */
 export class LatencyHistogram {
 	readonly #histogram = createHistogram({figures: 5});
 
@@ -10,11 +10,14 @@ export class LatencyHistogram {
 		this.#histogram.record(Math.max(1, Math.round(ms * microsecondsPerMs)));
 	}
 
-	/** The smallest latency that `share` (0 to 1) of all latencies do not exceed; null if there are none. */
+	/**
+	 * Returns the nearest-rank quantile for `share` (0 to 1) in milliseconds, or null if nothing was recorded.
+	 */
 	quantile(share: number): number | null {
 		const {count} = this.#histogram;
 		if (count === 0) return null;
-		// The histogram rounds the rank. Nearest rank means that it is rounded up.
+		// The nearest-rank method rounds the rank up, whereas the histogram would round it to the nearest
+		// integer.
 		const rank = Math.max(1, Math.ceil(share * count));
 		return this.#histogram.percentile((100 * rank) / count) / microsecondsPerMs;
 	}

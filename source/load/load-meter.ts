@@ -8,10 +8,10 @@ import {
 	type RequestTiming,
 } from './load-metrics.ts';
 
-/** With more intervals, each one becomes twice as long, so that the chart shows the whole load. */
+/** At this many intervals, adjacent pairs are merged, so that the chart always covers the whole run. */
 const maxIntervals = 480;
 
-/** Collects the metrics of a load. All times are on the clock of its operations. */
+/** Collects throughput and latency metrics. All times must come from the clock that times the operations. */
 export class LoadMeter {
 	readonly #startedAt: number;
 	readonly #bucketCounts = Array.from({length: latencyBucketsMs.length + 1}, () => 0);

@@ -10,20 +10,20 @@ export type Latency = {
 	readonly counts: readonly number[];
 };
 
-/** Submission and result of a message, on one clock. `end` is null unless it was acknowledged. */
+/** The start and end time of a request, on the same clock. `end` is null unless it was acknowledged. */
 export type RequestTiming = {
 	readonly start: number;
 	readonly end: number | null;
 	readonly status: 'ok' | 'unknown' | 'failed';
 };
 
-/** What the clients of a load know now. */
+/** The current state of the clients of a running load. */
 export type LoadProgress = {
 	readonly view: View | null;
-	/** State of the first connection, for people. */
+	/** Human-readable state of the first connection. */
 	readonly description: string;
 	readonly inFlight: number;
-	/** Messages with a result that were sent more than once. */
+	/** The number of completed messages that were sent more than once. */
 	readonly retried: number;
 };
 
@@ -31,12 +31,12 @@ export type LoadMetrics = {
 	readonly acknowledged: number;
 	readonly unknown: number;
 	readonly failed: number;
-	/** Acknowledged messages per second in each interval of `intervalMs`, from the start on. */
+	/** Acknowledged messages per second, for each interval of `intervalMs` since the start. */
 	readonly rates: readonly number[];
 	readonly intervalMs: number;
 	readonly currentRate: number;
 	readonly latency: Latency;
-	/** The longest finished time without an acknowledgement. */
+	/** The longest gap that ended with an acknowledgement; null before the first one. */
 	readonly longestPause: {readonly durationMs: number; readonly startedAfterMs: number} | null;
 	readonly elapsedMs: number;
 	/** Time since the last acknowledgement, or since the start. */

@@ -6,18 +6,23 @@ import * as v from 'valibot';
 const operationSchema = v.strictObject({
 	client: v.string(),
 	/**
-	 * 1, 2, 3… for each client; null if the request failed before it had a number. After a failure the number
-	 * can be used again.
+	 * The client's sequence number, counting from 1; null if the request failed before it was assigned one. The
+	 * number of a failed request may be reused.
 	 */
 	sequence: v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
 	text: v.string(),
-	/** Milliseconds of the monotonic clock of the machine: comparable between its processes. */
+	/** Submission time in milliseconds on the machine's monotonic clock, which all its processes share. */
 	start: v.pipe(v.number(), v.finite()),
-	/** Null unless ok: an operation without an answer may take effect at any time. */
+	/**
+	 * Acknowledgement time. Null unless the status is `ok`: an unacknowledged operation may take effect at any
+	 * time.
+	 */
 	end: v.nullable(v.pipe(v.number(), v.finite())),
 	position: v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
 	slot: v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
-	/** `unknown`: it may be in the log, now or later. `failed`: it is not and never will be. */
+	/**
+	 * `unknown`: the message may be in the log, now or later. `failed`: it is not in the log and never will be.
+	 */
 	status: v.picklist(['ok', 'unknown', 'failed']),
 });
 
@@ -25,12 +30,14 @@ const operationSchema = v.strictObject({
 export type Operation = Readonly<v.InferOutput<typeof operationSchema>>;
 
 /**
- * Follows a `--history` file, which need not exist yet. Each call returns the operations added since the last one. An incomplete last
- * line is read later, unless the file `isFinished`.
- * @throws Error with file and line if a line is not an operation, because an incomplete history proves nothing.
+ * Tails a `--history` file, which need not exist yet. Each call of the returned function yields the
+ * operations appended since the previous call. A partial last line is left for the next call, unless
+ * `isFinished` is set.
+ * @throws Error with the path and line number if a line is malformed, because an incomplete history proves
+ * nothing.
  */
 export function tailOperations(path: string): (isFinished?: boolean) => Operation[] {
-	// Longer than the longest line: a message of full size with all characters escaped.
+	// Larger than the longest possible line: a maximum-size message with every character escaped.
 	const buffer = Buffer.alloc(1 << 16);
 	let offset = 0;
 	let number = 0;
@@ -57,7 +64,7 @@ export function tailOperations(path: string): (isFinished?: boolean) => Operatio
 	};
 }
 
-/** All operations of a finished file. */
+/** Reads all operations from a complete `--history` file. */
 export const readOperations = (path: string): Operation[] => tailOperations(path)(true);
 
 function parseOperation(line: string): Operation | undefined {
@@ -74,11 +81,14 @@ export class OperationLog {
 	readonly #stream: WriteStream;
 
 	private constructor(stream: WriteStream) {
-		// `close` throws this error.
+		// Ignore write errors here, because `close` reports them.
 		this.#stream = stream.on('error', () => {});
 	}
 
-	/** Replaces an existing file. @throws the error of the file system. */
+	/**
+	 * Creates the file, overwriting any existing one. Rejects with the file system error if it cannot be
+	 * opened.
+	 */
 	static async create(path: string): Promise<OperationLog> {
 		const stream = createWriteStream(path, {mode: 0o600});
 		await once(stream, 'open');
@@ -89,7 +99,10 @@ export class OperationLog {
 		this.#stream.write(`${JSON.stringify({client, sequence, text, start, end, position, slot, status})}\n`);
 	}
 
-	/** @throws the first error of the file system. */
+	/**
+	 * Flushes and closes the file. Rejects with the first file system error, including that of an earlier
+	 * write.
+	 */
 	async close(): Promise<void> {
 		if (this.#stream.errored !== null) throw this.#stream.errored;
 		this.#stream.end();

@@ -12,7 +12,7 @@ import type {Operation} from './operation-log.ts';
 
 export type LoadOptions = {
 	readonly cluster: ClusterConfig;
-	/** Identity and rights of the writers. Default: a new identity. */
+	/** The identity and permissions of the clients. Default: a new identity. */
 	readonly credentials?: Credentials;
 	/** Total number of messages. */
 	readonly messages: number;
@@ -21,15 +21,15 @@ export type LoadOptions = {
 	readonly messageBytes: number;
 	readonly nick: string;
 	/**
-	 * The replica to try first. Default 0. Clients of the leader need a quarter less CPU of the
-	 * cluster than clients of all three replicas, whose requests are forwarded (64 sockets).
+	 * The replica to try first. Default: 0. Connecting to the leader avoids forwarding, which saved the cluster
+	 * a quarter of its CPU time compared with spreading 64 connections over three replicas.
 	 */
 	readonly via?: ReplicaId;
 	/** Ends the load if no message is acknowledged for this long. */
 	readonly timeoutMs: number;
-	/** Default 1. */
+	/** The number of sessions that share one connection. Default: 1. */
 	readonly sessionsPerConnection?: number;
-	/** How long messages in flight have to get their results after `stop`. */
+	/** How long `stop` waits for in-flight messages to complete. Default: 1500. */
 	readonly drainMs?: number;
 	/** Called when the status of any connection changes. */
 	readonly onConnectionStatus?: ClientOptions['onConnectionStatus'];
@@ -47,17 +47,20 @@ export type LoadReport = {
 	readonly clients: number;
 	/** Messages that were sent more than once. */
 	readonly retried: number;
-	/** From the start to the last acknowledgement. */
+	/** Time from the start of the load to the last acknowledgement. */
 	readonly seconds: number;
 	readonly throughput: number;
-	/** From submission to acknowledgement. The first message of a session includes opening the session. */
+	/**
+	 * Time from submission to acknowledgement. For the first message of a session, this includes opening the
+	 * session.
+	 */
 	readonly latencyMs: {
 		readonly p50: number | null;
 		readonly p95: number | null;
 		readonly p99: number | null;
 		readonly max: number | null;
 	};
-	/** By how much the view grew during the load. */
+	/** The number of view changes since the first acknowledgement. */
 	readonly viewChanges: number;
 };
 export type LoadResult = {
@@ -67,37 +70,37 @@ export type LoadResult = {
 	/** At least one replica accepted a connection. */
 	readonly wasReached: boolean;
 	readonly firstError: string | null;
-	/** Final state of the first connection, for people. */
+	/** Human-readable final state of the first connection. */
 	readonly description: string;
 };
 
 const target = {room: loadRoom};
 const defaultDrainMs = 1500;
 /**
- * Connections that are opened at the same time. A thousand at once would wait for each other until they give up, and try
- * other replicas than the leader.
+ * Limit on concurrent connection attempts. A thousand at once would queue until they time out, and then fail
+ * over to replicas other than the leader.
  */
 const maxConnecting = 64;
 
-/** What a load needs of its connections. */
+/** The subset of `Client` that a load uses. */
 export type LoadClient = Pick<Client, 'close' | 'remove' | 'session' | 'wasReached'> & {
 	readonly store: Pick<Client['store'], 'getSnapshot'>;
 };
 
-/** Sends messages in a closed loop per session, the next one after the result of the last, and measures them. */
+/** A closed-loop load generator: each session sends its next message when the previous one has completed. */
 export class RunningLoad {
 	readonly messages: number;
 	readonly clients: number;
-	/** In Unix milliseconds. */
+	/** Start time of the load, in Unix milliseconds. */
 	readonly startedAt = Date.now();
-	/** Never rejects. */
+	/** Resolves with the result when the load ends. Never rejects. */
 	readonly ended: Promise<LoadResult>;
 	readonly #options: LoadOptions;
 	readonly #connect: (options: ClientOptions) => LoadClient;
 	readonly #clients: LoadClient[] = [];
-	/** Those without a result yet. */
+	/** The connections that have not received their first result yet. */
 	readonly #connecting = new Set<LoadClient>();
-	/** Sessions that will be opened. Each sends at least one message. */
+	/** The number of sessions still to be opened. One message is reserved for each. */
 	#unopened: number;
 	readonly #meter = new LoadMeter(monotonicMs());
 	#submitted = 0;
@@ -118,7 +121,7 @@ export class RunningLoad {
 		this.ended = this.#run();
 	}
 
-	/** Sends no new messages; `ended` resolves when those in flight have their results. */
+	/** Stops sending. `ended` resolves once the in-flight messages have completed, or after `drainMs`. */
 	readonly stop = (): void => {
 		if (this.#isStopping) return;
 		this.#isStopping = true;
@@ -150,7 +153,7 @@ export class RunningLoad {
 		clearTimeout(this.#drain);
 		const description = this.#description();
 		const wasReached = this.#clients.some(client => client.wasReached);
-		// Messages in flight end as unknown now, and are part of the report.
+		// Closing completes the in-flight messages as `unknown`, so it must precede the report.
 		for (const client of this.#clients) client.close();
 		return {report: this.#createReport(), reason, wasReached, firstError: this.#firstError, description};
 	}
@@ -176,7 +179,7 @@ export class RunningLoad {
 		for (let count = 0; count < own; count++) this.#submitNext(client, this.#newSession(client));
 	}
 
-	/** Many clients share the name, which belongs to nobody afterwards. */
+	/** Opens a session without claiming the nick, so that all clients can share it and it stays available. */
 	#newSession(client: LoadClient): Session {
 		return client.session(this.#options.nick, {claimsName: false});
 	}
@@ -184,14 +187,14 @@ export class RunningLoad {
 	#submitNext(client: LoadClient, session: Session): void {
 		const {messages, messageBytes} = this.#options;
 		if (this.#isStopping || this.#submitted + this.#unopened >= messages) return;
-		// Each text is another one, for those who compare what was sent with the log.
+		// Make each text unique, so that the history checker can match it against the log.
 		const text = `${(this.#submitted++).toString(36)} ${session.client} `
 			.padEnd(messageBytes, 'x')
 			.slice(0, messageBytes);
 		const start = monotonicMs();
 		const onResult = (result: SubmitResult) => {
 			this.#onResult({client: session.client, text, start}, result);
-			// After an error the next sequence is uncertain: continue with a new session.
+			// After an error the next sequence number is uncertain, so continue with a new session.
 			if (result.status !== 'ok') client.remove(session);
 			if (this.#connecting.delete(client) && this.#unopened > 0 && !this.#isStopping) this.#openConnection();
 			this.#submitNext(client, result.status === 'ok' ? session : this.#newSession(client));

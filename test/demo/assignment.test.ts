@@ -8,7 +8,7 @@ import {Shell} from '../support/shell.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {testWithTools} from '../support/tools.ts';
 
-/** Follows the plain commands of docs/assignment.md, as printed, in six interactive shells. */
+/** The tests run the commands of this page verbatim, in six interactive shells. */
 const page = textOf('docs/assignment.md');
 const ids = [0, 1, 2, 3, 4];
 const shellNames = [...ids.map(id => `r${id}`), 'client'];
@@ -16,11 +16,11 @@ const hostNames = [...ids.map(id => `host${id}`), 'laptop'];
 const machines = createNamespaces(hostNames);
 const test = testWithTools(
 	['ip', 'bash'],
-	machines ? undefined : 'this user must not create network namespaces',
+	machines ? undefined : 'this user is not allowed to create network namespaces',
 );
 const timeoutMs = 180_000;
 
-/** The code blocks under a heading of the page. */
+/** Returns the code blocks under a heading of docs/assignment.md. */
 function blocksOf(heading: string): ReadonlyArray<{readonly language: string; readonly text: string}> {
 	const section = page.split(/^#{2,3} /m).find(text => text.startsWith(`${heading}\n`)) ?? '';
 	const blocks = [...section.matchAll(/^```(\w+)\n(.*?)\n```$/gms)];
@@ -28,16 +28,17 @@ function blocksOf(heading: string): ReadonlyArray<{readonly language: string; re
 	return blocks.map(([, language = '', text = '']) => ({language, text}));
 }
 
-/** A reader of the page, with six shells. */
+/** Acts as a reader who follows docs/assignment.md in six shells. */
 class Reader {
 	readonly #directory = temporaryDirectory();
 	readonly #machineOf: (shell: number) => number;
 	readonly #shells: ReadonlyMap<string, Shell>;
 
-	/** Even a single machine is a namespace, because the page has fixed ports. */
+	/** Even a single machine gets a network namespace, because the documented commands use fixed ports. */
 	constructor(machineOf: (shell: number) => number) {
 		this.#machineOf = machineOf;
-		// The machines share a file system, so `ssh HOST COMMAND` only has to change to the home directory of HOST.
+		// The machines share a file system, so `ssh HOST COMMAND` only has to change to the home directory of
+		// HOST.
 		const bin = join(this.#directory, 'bin');
 		mkdirSync(bin);
 		writeFileSync(join(bin, 'ssh'), `#!/bin/sh\ncd "${this.#directory}/$1" && shift && exec "$@"\n`, {
@@ -59,12 +60,12 @@ class Reader {
 		}
 	}
 
-	/** Follows a transcript in the notation of the page. */
+	/** Replays a transcript in the notation of docs/assignment.md. */
 	async type(transcript: string): Promise<void> {
 		for (const step of transcript.split(/\n(?=\w+\$)/)) await this.#followStep(step);
 	}
 
-	/** Resolves with the lines of the chat log, once it is the same on these replicas, byte for byte. */
+	/** Waits until the chat logs of these replicas are byte-identical, and resolves with the parsed lines. */
 	async commonLog(replicas: readonly number[]): Promise<ReadonlyArray<Record<string, unknown>>> {
 		const logOf = (id: number) =>
 			readFileSync(join(this.#homeOf(id), `assignment/data/replica-${id}/chat.log`), 'utf8');
@@ -75,7 +76,7 @@ class Reader {
 			.map(line => JSON.parse(line));
 	}
 
-	/** A step is a prompt, perhaps with a command, and the output to wait for. */
+	/** Runs one step of a transcript: a prompt with an optional command, followed by the expected output. */
 	async #followStep(step: string): Promise<void> {
 		const [first = '', ...output] = step.split('\n');
 		const [, name = '', command = ''] = /^(\w+)\$ ?(.*)$/.exec(first)!;
@@ -141,7 +142,7 @@ describe.each([
 });
 
 test(
-	'three of five new replicas ask for one more, and then begin in view 0',
+	'a new cluster with three of five replicas asks for a fourth, and then starts in view 0',
 	async () => {
 		const reader = new Reader(shell => shell);
 		await reader.follow('With plain commands', 'Set up five machines');

@@ -18,10 +18,13 @@ const commands = Array.from(section.matchAll(/^(\w+)\$ (.+)$/gm), ([, machine, l
 
 const machines = ['ant', 'bee', 'cat', 'bob', 'eve'];
 const network = createNamespaces(machines.map(name => `${name}.example.org`));
-/** Contains the home directories. */
+/** The parent of the machines' home directories. */
 const root = temporaryDirectory();
 
-/** Runs a line of a shell on a machine. `ip` and the shell replace themselves by the program. */
+/**
+ * Starts a shell command on a machine. Both `ip` and the shell exec the program, so signals reach it
+ * directly.
+ */
 function start(machine: string, line: string) {
 	const command = `exec ${line.replace(/ssh (\w+) tar x$/, 'tar x -C ../$1')}`;
 	const [program = '', ...args] = [...network!.commandPrefix(machines.indexOf(machine)), 'sh', '-c', command];
@@ -45,7 +48,7 @@ async function run(machine: string, line: string, input = '') {
 	return {line, code: child.exitCode, stdout, stderr};
 }
 
-testWithTools(['ip'], network ? undefined : 'this user must not create network namespaces')(
+testWithTools(['ip'], network ? undefined : 'this user is not allowed to create network namespaces')(
 	'people join and chat from their own machines with the commands in docs/operating.md',
 	async () => {
 		for (const name of [...machines, 'bin']) mkdirSync(join(root, name));
@@ -74,7 +77,7 @@ testWithTools(['ip'], network ? undefined : 'this user must not create network n
 
 		expect([...invitations.keys()]).toEqual(['bob', 'eve']);
 		expect(await run('eve', 'paxos-chat', 'still here\n')).toMatchObject({code: 0});
-		// Somebody whose membership was revoked.
+		// Bob's membership has been revoked.
 		expect(await run('bob', 'paxos-chat', 'and I?\n')).toMatchObject({
 			code: 1,
 			stderr: expect.stringContaining('ask for a new one'),

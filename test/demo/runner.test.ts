@@ -29,7 +29,7 @@ async function runWithoutPass(scenario: Scenario, isBusy = false) {
 const singleReplicaScenario = (run: (cluster: TestCluster) => Promise<string>): Scenario =>
 	singleClusterScenario({...definition, options: {f: 0}, run});
 
-test('the last lines of a demonstration are the verdicts, each with one sentence', () => {
+test('formatVerdicts prints one line per scenario, after the directories of failed runs', () => {
 	const verdicts = formatVerdicts([
 		{scenario: 'kill-loop', outcome: 'PASS', seen: '8 kills', directory: null},
 		{scenario: 'leader-crash', outcome: 'FAIL', seen: 'a lost message', directory: 'DIRECTORY'},
@@ -44,7 +44,7 @@ test('the last lines of a demonstration are the verdicts, each with one sentence
 });
 
 describe('runScenario', () => {
-	test('tells a violated guarantee from a situation that did not occur', async () => {
+	test('distinguishes a violated guarantee from an unmet precondition', async () => {
 		const run = (check: () => void) => runWithoutPass({...definition, run: async () => `${check()}`});
 		expect(await run(() => expectOfReplicas('replica 1 leads', false, 'replica 2'))).toEqual({
 			outcome: 'FAIL',
@@ -60,7 +60,7 @@ describe('runScenario', () => {
 		[false, 'FAIL', 'timeout after 0.1 s, waiting until the condition holds'],
 		[true, 'NOT SHOWN', 'timeout after 0.1 s, waiting until the condition holds; the machine was too busy'],
 	])(
-		'ends the cluster of a phase that times out (on a busy machine: %s)',
+		'stops the cluster of a phase that times out (on a busy machine: %s)',
 		async (isBusy, outcome, seen) => {
 			const scenario = singleReplicaScenario(cluster =>
 				cluster.waitUntil('the condition holds', () => false, {seconds: 0.1}).then(String),
@@ -83,7 +83,7 @@ describe('runScenario', () => {
 });
 
 testWithTools(['ii'])(
-	'the verdict about an IRC client does not depend on which replicas are alive',
+	'the IRC witness check does not depend on which replicas are alive',
 	async () => {
 		const scenario = singleClusterScenario<TestCluster>({
 			...definition,
@@ -96,7 +96,7 @@ testWithTools(['ii'])(
 				await cluster.waitForMessages(10);
 				const operations = await cluster.stopClients();
 				await witness.expectMessages(cluster, operations);
-				// A message that nobody has written is still noticed.
+				// The check still detects a received message that no client sent.
 				await expect(witness.expectMessages(cluster, operations.toSpliced(-5, 1))).rejects.toThrow(
 					'expected: the IRC client has received the messages of the log',
 				);
@@ -111,7 +111,9 @@ testWithTools(['ii'])(
 	60_000,
 );
 
-/** Each scenario passes with the replicas as they are. Here something is wrong with them. */
+/**
+ * The scenarios pass on a healthy cluster. These tests sabotage the cluster to prove that they can also fail.
+ */
 describe('scenarios fail', () => {
 	const change = (scenario: Scenario, changePhase: (runPhase: RunPhase) => RunPhase): Scenario => ({
 		...scenario,
@@ -125,7 +127,7 @@ describe('scenarios fail', () => {
 			runPhase => (phase, run) =>
 				runPhase({...phase, tunables}, cluster => {
 					const kill = cluster.kill.bind(cluster);
-					// Connections stay open, so that the others have to wait for heartbeats.
+					// Pausing keeps the connections open, so the other replicas must wait for a heartbeat timeout.
 					cluster.kill = async id => {
 						const stoppedAt = await cluster.pause(id, 2 * tunables.electionTimeoutMs);
 						await kill(id);
@@ -140,7 +142,7 @@ describe('scenarios fail', () => {
 		});
 	}, 60_000);
 
-	test('if the view changes without need', async () => {
+	test('if the view changes unnecessarily', async () => {
 		const scenario = change(
 			isolatedRejoin,
 			runPhase => (phase, run) =>
@@ -165,7 +167,7 @@ describe('scenarios fail', () => {
 	test('if one byte of one log is different', async () => {
 		const scenario = singleClusterScenario<TestCluster>({
 			...definition,
-			// Without `scrubMs` the replica does not notice it itself.
+			// Disable scrubbing, so that the replica does not detect the corruption itself.
 			options: {f: 1, tunables: {scrubMs: 0}},
 			async run(cluster) {
 				cluster.startClients({processes: 1, clients: 1});

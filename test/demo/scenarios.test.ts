@@ -6,7 +6,7 @@ import {scenarios} from '../../source/demo/index.ts';
 import {runCommand, TestProcess} from '../cli/test-process.ts';
 import {soakScenarios} from '../soak/index.ts';
 
-/** Fewer repetitions than the default. */
+/** Reduced repetition counts, to keep the tests fast. */
 const repetitionsOf: Record<string, number> = {
 	'kill-loop': 10,
 	failover: 3,
@@ -16,7 +16,10 @@ const repetitionsOf: Record<string, number> = {
 	'reconnect-storm': 150,
 	'slow-link': 1,
 };
-/** Slow scenarios, and a faster test of the same guarantee. They run only with SCENARIOS=all. */
+/**
+ * Maps each slow scenario to a faster test of the same guarantee. These scenarios run only with
+ * SCENARIOS=all.
+ */
 const coveredElsewhere: Record<string, string> = {
 	'normal-operation': 'the verdict below',
 	failover: 'kill-loop',
@@ -53,7 +56,7 @@ const runningProcesses = (scenario: string): string[] =>
 		.filter(line => line.includes(`paxos-chat-${scenario}-`));
 
 describe('paxos-chat demo', () => {
-	test('passes normal-operation, and ends with a verdict and with what was seen', async () => {
+	test('passes normal-operation, and prints a verdict with a summary', async () => {
 		const {code, stdout} = await demo(['normal-operation:5']);
 		expect(stdout).toMatch(
 			/^PASS {7}normal-operation: 16 clients sent \d+ messages at once, and all replicas have the same log\n$/,
@@ -68,7 +71,7 @@ describe('paxos-chat demo', () => {
 			const argument = repetitions === undefined ? name : `${name}:${repetitions}`;
 			const {code, stdout, stderr} = await demo([argument, '--json']);
 			const {ok, stories} = JSON.parse(stdout) as DemoOutput;
-			// First, so that a failure shows its reason and the progress.
+			// Assert this first, so that a failure prints its reason and the progress log.
 			expect({...stories[0], progress: ok ? '' : stderr}).toMatchObject({
 				story: name,
 				outcome: 'PASS',
@@ -81,7 +84,7 @@ describe('paxos-chat demo', () => {
 		300_000,
 	);
 
-	test('ends within three seconds after Ctrl+C, with all its processes', async () => {
+	test('exits within three seconds of Ctrl+C and leaves no processes behind', async () => {
 		// An earlier failure may have left a directory.
 		const directories = () => readdirSync(tmpdir()).filter(name => name.startsWith('paxos-chat-kill-loop-'));
 		const before = directories();

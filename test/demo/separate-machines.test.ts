@@ -11,8 +11,9 @@ import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {testWithTools} from '../support/tools.ts';
 
 /**
- * Each replica runs on its own machine, with its own address, DATA and copy of the secret. The clients run on another machine.
- * Then the machine of the leader fails: its connections are not closed, but carry nothing any more.
+ * Each replica runs on its own machine, with its own address, data directory and copy of the secret, and the
+ * clients run on another. The leader's machine is then unplugged: its connections stay open but carry no
+ * traffic.
  */
 const machines = createNamespaces(['r0', 'r1', 'r2', 'clients', 'spare']);
 const clientMachine = 3;
@@ -20,7 +21,10 @@ const spareMachine = 4;
 
 const directory = temporaryDirectory();
 
-/** `data` belongs to the machine, unless two machines have the same files. */
+/**
+ * Starts `paxos-chat` on a machine. `data` selects whose data directory it uses; by default the machine's
+ * own.
+ */
 function start(machine: number, args: readonly string[], data = machine): TestProcess {
 	const program = new TestProcess([...args, '--data', `machine-${data}`], {
 		cwd: directory,
@@ -36,14 +40,14 @@ function run(machine: number, args: readonly string[], input = '') {
 	return program.exited;
 }
 
-/** As docs/operating.md says: a machine gets a copy of the secret. */
+/** Copies the secret to a machine, as docs/operating.md describes. */
 function copySecret(machine: number): void {
 	mkdirSync(join(directory, `machine-${machine}`), {mode: 0o700});
 	cpSync(join(directory, 'machine-0', 'secret'), join(directory, `machine-${machine}`, 'secret'));
 }
 
-testWithTools(['ip'], machines ? undefined : 'this user must not create network namespaces')(
-	'replicas on separate machines go on when the machine of the leader fails, and another one takes its place',
+testWithTools(['ip'], machines ? undefined : 'this user is not allowed to create network namespaces')(
+	'replicas on separate machines survive the failure and replacement of the machine of the leader',
 	async () => {
 		const ids = [0, 1, 2];
 		const {addresses} = machines!;
@@ -60,7 +64,7 @@ testWithTools(['ip'], machines ? undefined : 'this user must not create network 
 		expect(JSON.parse(monitor.stdout)).toMatchObject({
 			replicas: ids.map(id => ({id, state: 'up', role: id === 0 ? 'leader' : 'follower'})),
 		});
-		// As a container that was started twice: it has the files of the leader, and a network of its own.
+		// Mimic a container that was started twice: the same files as the leader, but a separate network.
 		expect(await start(1, ['replica', '0'], 0).exited).toMatchObject({
 			code: 1,
 			stderr: expect.stringMatching(/replica-0 is in use by another process: /),

@@ -7,10 +7,10 @@ import {ensureFounded} from '../../chat/directory/founding.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {ensureDataDirectory} from '../../replication/index.ts';
 
-/** The connections between replicas go through them. */
+/** Proxies that carry the connections between replicas, so that a scenario can inject network faults. */
 export type Proxies = {
 	open(replicas: readonly ReplicaAddress[]): Promise<void>;
-	/** The port that the receiver dials instead of that of the sender. */
+	/** Returns the proxy port that `receiver` dials instead of the real port of `sender`. */
 	port(sender: ReplicaId, receiver: ReplicaId): number;
 	close(): void;
 };
@@ -18,14 +18,14 @@ export type Proxies = {
 export type ClusterFilesOptions = {
 	/** The cluster has 2f + 1 replicas. */
 	readonly f: number;
-	/** More keys of cluster.json. */
+	/** Additional numeric settings for cluster.json. */
 	readonly tunables?: Readonly<Partial<Record<keyof ClusterConfig, number>>>;
 	readonly proxies?: Proxies;
-	/** Each replica has its own DATA, as on a machine of its own. */
+	/** Gives each replica its own data directory, as if it ran on a separate machine. */
 	readonly hasSeparateData?: boolean;
 };
 
-/** The directory of a test cluster. */
+/** The configuration files, secret and data directories of a test cluster. */
 export class ClusterFiles {
 	readonly directory: string;
 	readonly cluster: ClusterConfig;
@@ -75,17 +75,17 @@ export class ClusterFiles {
 		this.secret = secret;
 	}
 
-	/** cluster.json for clients, with the real addresses. */
+	/** Path of the cluster.json for clients, which lists the real addresses of the replicas. */
 	get configPath(): string {
 		return join(this.directory, 'cluster.json');
 	}
 
-	/** cluster.json for a replica, which may dial the others through proxies. */
+	/** Returns the path of a replica's cluster.json, which lists proxy addresses if proxies are in use. */
 	replicaConfigPath(id: ReplicaId): string {
 		return this.#options.proxies ? join(this.directory, `cluster-${id}.json`) : this.configPath;
 	}
 
-	/** The common DATA. Only clients use it if each replica has its own. */
+	/** The shared data directory. With `hasSeparateData`, only clients use it. */
 	get dataDirectory(): string {
 		return join(this.directory, 'data');
 	}
@@ -103,8 +103,8 @@ export class ClusterFiles {
 	}
 
 	/**
-	 * Removes the storage of a replica, or its whole DATA if it has its own, to which the secret is copied
-	 * again. Returns the removed path.
+	 * Deletes the storage of a replica and returns the deleted path. With `hasSeparateData`, deletes the
+	 * replica's whole data directory and recreates it with only the secret.
 	 */
 	async wipe(id: ReplicaId): Promise<string> {
 		const path = this.#options.hasSeparateData ? this.replicaDataDirectory(id) : this.replicaDirectory(id);
@@ -120,8 +120,8 @@ export class ClusterFiles {
 }
 
 /**
- * Free ports below the range that the system uses for outgoing connections. So the port of a stopped replica
- * stays free until its restart, and a client that dials it meanwhile cannot be connected to itself.
+ * Finds free ports below the ephemeral range. An outgoing connection therefore cannot take the port of a
+ * stopped replica, and a client that dials the port cannot end up connected to itself.
  */
 export async function freePorts(count: number): Promise<number[]> {
 	const ports = new Set<number>();

@@ -1,13 +1,13 @@
 import {monotonicMs} from '../../common/monotonic.ts';
 import {NoVerdictError} from './expectations.ts';
 
-/** The returned function tells whether the machine has had hardly any time for the replicas since this call. */
+/** Starts measuring CPU usage. The returned function reports whether the CPUs have been saturated since. */
 export type WatchProcessors = () => () => boolean;
 
-/** A longer pause between two checks means that this process was stopped, for example by Ctrl+Z. */
+/** A longer gap between two checks means that this process was suspended, for example by Ctrl+Z. */
 const maxPauseMs = 1000;
 
-/** For something that the replicas have to do in time. */
+/** A timeout for a scenario step. It restarts if this process is suspended. */
 export class Deadline {
 	readonly #seconds: number;
 	readonly #watchProcessors: WatchProcessors;
@@ -27,7 +27,9 @@ export class Deadline {
 		this.#wasMachineBusy = this.#watchProcessors();
 	}
 
-	/** @throws Error when it is over: a `NoVerdictError` if a busy machine may be the reason. */
+	/**
+	 * @throws Error if the deadline has passed, or `NoVerdictError` if an overloaded machine may be the cause.
+	 */
 	check(what: string): void {
 		const now = monotonicMs();
 		if (now - this.#checkedAt > maxPauseMs) this.restart();

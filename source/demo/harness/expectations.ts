@@ -1,16 +1,19 @@
-/** Scenarios check where they act. The first violation ends the scenario. */
+/** The verdict of a scenario. The first failed check ends the scenario and determines the verdict. */
 
 export type ScenarioOutcome = 'PASS' | 'FAIL' | 'NOT SHOWN';
 
-/** Ends a scenario that says nothing about the replicas: NOT SHOWN. All other errors are a FAIL. */
+/** Ends a scenario as inconclusive (NOT SHOWN). Any other error ends it as a FAIL. */
 export class NoVerdictError extends Error {}
 
-/** Checks what the replicas guarantee. */
+/** Asserts a guarantee of the cluster. A violation fails the scenario. */
 export function expect(what: string, isTrue: boolean, seen: string | number): asserts isTrue {
 	if (!isTrue) throw new Error(`expected: ${what}; seen: ${seen}`);
 }
 
-/** Checks that the situation occurred that the scenario is about. Without it a pass would prove nothing. */
+/**
+ * Asserts a precondition without which a pass would prove nothing. A violation makes the scenario
+ * inconclusive.
+ */
 export function assume(what: string, isTrue: boolean, seen: string | number): asserts isTrue {
 	if (!isTrue) throw new NoVerdictError(`needed: ${what}; seen: ${seen}`);
 }

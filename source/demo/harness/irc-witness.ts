@@ -11,14 +11,17 @@ import type {ScenarioCluster, Witness} from './scenario-cluster.ts';
 const host = '127.0.0.1';
 
 /**
- * An IRC client that is not part of this project: ii, which writes what it receives into files. It is connected through
- * `paxos-chat irc`, and shows what people with any client see while replicas fail.
+ * Observes the chat through ii, a third-party IRC client that logs everything it receives to files. It
+ * connects through `paxos-chat irc`, and so shows what users of an ordinary client see while replicas fail.
  */
 export class IrcWitness implements Witness {
 	readonly #directory: string;
 	#hasJoined = false;
 
-	/** Undefined if ii is not installed. */
+	/**
+	 * Starts the IRC gateway and ii, and waits until ii has joined. Resolves with undefined if ii is not
+	 * installed.
+	 */
 	static async start(
 		cluster: ScenarioCluster & {readonly files: ClusterFiles; readonly programs: Programs},
 	): Promise<IrcWitness | undefined> {
@@ -27,7 +30,7 @@ export class IrcWitness implements Witness {
 			.some(folder => existsSync(join(folder, 'ii')));
 		if (!isInstalled) return undefined;
 		const witness = new IrcWitness(join(cluster.files.directory, 'irc'), cluster.programs);
-		await cluster.waitUntil('an IRC client listens', () => witness.#isListening, {seconds: 30});
+		await cluster.waitUntil('an IRC client has joined', () => witness.#isListening, {seconds: 30});
 		return witness;
 	}
 
@@ -35,7 +38,7 @@ export class IrcWitness implements Witness {
 		this.#directory = directory;
 		let isStarted = false;
 		programs.startCommand(['irc', '--listen', `${host}:0`], {
-			// Its state ends with the cluster.
+			// Keep the gateway's state in the cluster's directory, so that it is deleted with the cluster.
 			environment: {XDG_STATE_HOME: directory},
 			onLine(line) {
 				const port = /port (\d+)/.exec(line)?.[1];
@@ -46,7 +49,10 @@ export class IrcWitness implements Witness {
 		});
 	}
 
-	/** Whether it receives the messages. To be called until it does. */
+	/**
+	 * True once ii has joined the load room. Poll this getter: it also sends the join command after the
+	 * welcome.
+	 */
 	get #isListening(): boolean {
 		if (!this.#hasJoined && this.#read('out').includes('Welcome')) {
 			appendFileSync(join(this.#directory, host, 'in'), `/j ${loadRoom}\n`);
@@ -56,7 +62,9 @@ export class IrcWitness implements Witness {
 		return this.#read(loadRoom, 'out').includes('joined');
 	}
 
-	/** Expects that it has received what the clients have written: each message once, in the order of the log. */
+	/**
+	 * Asserts that ii has received every message acknowledged since it joined, exactly once and in log order.
+	 */
 	async expectMessages(cluster: ScenarioCluster, operations: readonly Operation[]): Promise<void> {
 		const written = operations
 			.filter(({status}) => status === 'ok')
@@ -68,7 +76,7 @@ export class IrcWitness implements Witness {
 			() => read().includes(`> ${written.at(-1)}\n`),
 			{progress: () => read().length},
 		);
-		// Nothing more comes.
+		// Wait until the output stops growing, so that late duplicates are noticed.
 		for (let length = -1; length !== read().length; await sleep(1000)) length = read().length;
 		const received = Array.from(read().matchAll(/^\d+ <client-\d+> (.*)$/gm), match => match[1]!);
 		const expected = written.slice(written.indexOf(received[0]!));
@@ -76,7 +84,7 @@ export class IrcWitness implements Witness {
 		expect(
 			'the IRC client has received the messages of the log, each once and in the same order',
 			difference === -1 && received.length === expected.length,
-			`${received.length} messages, not ${expected.length}, or another one after ${difference}`,
+			`${received.length} messages, not ${expected.length}, or a mismatch at index ${difference}`,
 		);
 	}
 

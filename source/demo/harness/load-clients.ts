@@ -4,39 +4,39 @@ import {type Operation, tailOperations} from '../../load/operation-log.ts';
 import type {Program, Programs} from './programs.ts';
 
 export type LoadClientsOptions = {
-	/** 2 by default. */
+	/** Number of client processes. Default: 2. */
 	readonly processes?: number;
-	/** Sessions in each process; 4 by default. */
+	/** Number of sessions per process. Default: 4. */
 	readonly clients?: number;
 	/** The replica that all clients connect to first. By default they are spread over all. */
 	readonly via?: ReplicaId;
-	/** Bytes of each message; 100 by default. */
+	/** Message size in bytes. Default: 100. */
 	readonly size?: number;
 };
 type LoadContext = {
 	readonly programs: Programs;
 	readonly replicaCount: number;
-	/** The clients exit if nothing was acknowledged for this time. */
+	/** The clients exit if no request is acknowledged for this many seconds. */
 	readonly timeoutSeconds: number;
 	historyPath(index: number): string;
 };
 
-/** An acknowledged request. All times are milliseconds of the monotonic clock of the machine. */
+/** An acknowledged request. Times are in milliseconds on the machine's monotonic clock. */
 export type Answer = {readonly client: string; readonly start: number; readonly end: number};
 
-/** The longest time from a request to its acknowledgement. */
+/** Returns the highest latency among the acknowledged requests, in milliseconds. */
 export const longestWaitMs = (answers: readonly Answer[]): number =>
 	Math.round(answers.reduce((most, {start, end}) => Math.max(most, end - start), 0));
 
-/** More than a client can send: it runs until it is stopped. */
+/** A message count that is never reached, so that a client runs until it is stopped. */
 const unlimitedMessages = 1_000_000_000;
 
-/** Client processes: `paxos-chat --batch … --history FILE`. */
+/** A group of load-generating client processes, each running `paxos-chat --batch … --history FILE`. */
 export class LoadClients {
 	readonly #processes: ReadonlyArray<
 		Program & {readonly readNewOperations: ReturnType<typeof tailOperations>}
 	>;
-	/** In order of time. */
+	/** The operations read from the history files so far, oldest batch first. */
 	readonly #batches: Array<{readonly readAt: number; readonly operations: readonly Operation[]}> = [];
 
 	constructor({processes = 2, clients = 4, via, size = 100}: LoadClientsOptions, context: LoadContext) {
@@ -60,7 +60,7 @@ export class LoadClients {
 		return this.#processes.length;
 	}
 
-	/** Answers that have come after this moment, whenever their requests were sent. */
+	/** Returns the requests acknowledged after `moment`, regardless of when they were sent. */
 	answersSince(moment: number): readonly Answer[] {
 		this.#readHistories(false);
 		const first = this.#batches.findLastIndex(({readAt}) => readAt <= moment) + 1;
@@ -71,12 +71,14 @@ export class LoadClients {
 			);
 	}
 
-	/** How many clients have had an answer since this moment. */
+	/** Returns the number of clients that have received an acknowledgement after `since`. */
 	answeredClients(since = 0): number {
 		return new Set(this.answersSince(since).map(({client}) => client)).size;
 	}
 
-	/** Sends no more requests, and waits for answers to those in flight, as after Ctrl+C. Returns all requests. */
+	/**
+	 * Stops the clients with SIGINT, which lets in-flight requests finish. Resolves with all their operations.
+	 */
 	async stop(): Promise<readonly Operation[]> {
 		this.signal('SIGINT');
 		for (const client of this.#processes) await client.expectExit(130);

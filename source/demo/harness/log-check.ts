@@ -7,7 +7,7 @@ import {expect} from './expectations.ts';
 
 type Run = {
 	readonly files: ClusterFiles;
-	/** All replicas that have ever belonged to the cluster, and those that ran in the end. */
+	/** All replicas that have ever belonged to the cluster. `alive` lists those still running at the end. */
 	readonly ids: readonly ReplicaId[];
 	readonly alive: readonly ReplicaId[];
 	/** All requests of all clients. */
@@ -15,10 +15,10 @@ type Run = {
 	readonly reads: readonly Read[];
 };
 
-/** Compares the logs of stopped replicas with each other, and with what the clients know. */
+/** Checks the logs of the stopped replicas against each other and against the client histories. */
 export function checkLogs({files, ids, alive, operations, reads}: Run): HistoryReport {
 	const logs = ids
-		// A replica that has lost its storage, and does not run, has no log.
+		// A replica that was wiped and never restarted has no log.
 		.filter(id => alive.includes(id) || existsSync(files.chatLogPath(id)))
 		.map(replica => {
 			const bytes = readFileSync(files.chatLogPath(replica));
@@ -31,7 +31,7 @@ export function checkLogs({files, ids, alive, operations, reads}: Run): HistoryR
 	const report = checkHistories([operations], logs, reads);
 	const {ok, violations, violationCount, acknowledged} = report;
 	const seen = `${violations.map(({text}) => text).join('; ')} (violations: ${violationCount})`;
-	expect('each acknowledged message is in all logs, once and in its place', ok, seen);
+	expect('each acknowledged message is in all logs, exactly once and at its position', ok, seen);
 	expect('messages are acknowledged', acknowledged > 0, 'none');
 	return report;
 }

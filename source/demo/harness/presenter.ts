@@ -1,17 +1,17 @@
 import type {MonitorStore} from '../../chat/client/monitor-store.ts';
 import type {ClusterConfig} from '../../chat/cluster.ts';
 
-/** Explains one step of a scenario to people who have never seen Paxos. */
+/** Explains one step of a scenario to an audience that is new to Paxos. */
 export type Caption = {
-	/** What happens now. */
+	/** The action that this step performs. */
 	readonly now: string;
-	/** What to look at. */
+	/** The part of the screen to watch. */
 	readonly look: string;
-	/** What it proves. */
+	/** The guarantee that this step demonstrates. */
 	readonly proves: string;
 };
 
-/** Shows running scenarios to people. */
+/** Displays running scenarios to an audience. */
 export type Presenter = {
 	/** Shows the cluster of the next phase. */
 	show(cluster: ClusterConfig, monitor: MonitorStore, phase: string): Promise<void>;

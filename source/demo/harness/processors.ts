@@ -1,14 +1,17 @@
 import {cpus} from 'node:os';
 import {monotonicMs} from '../../common/monotonic.ts';
 
-/** With less idle time, a delay tells nothing about the replicas: the machine had no time for them. */
+/**
+ * Below this fraction of idle CPU time, the machine counts as overloaded and delays are not blamed on the
+ * replicas.
+ */
 const minIdleShare = 0.05;
 
-/** The returned function tells whether the processors had hardly any idle time since this call. */
+/** Starts measuring CPU usage. The returned function reports whether the CPUs have been saturated since. */
 export function watchProcessors(): () => boolean {
 	const startedAt = monotonicMs();
 	const before = idleMs();
-	// Waiting for a disk is not idle time.
+	// I/O wait does not count as idle time.
 	return () => idleMs() - before < minIdleShare * cpus().length * (monotonicMs() - startedAt);
 }
 

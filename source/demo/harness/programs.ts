@@ -7,17 +7,19 @@ import type {ClusterFiles} from './cluster-files.ts';
 
 type ProgramOptions = {
 	readonly environment?: Readonly<Record<string, string>>;
-	/** Gets what it prints on stderr. */
+	/** Called with each line that the program writes to stderr. */
 	readonly onLine?: (line: string) => void;
 };
 
 export type Program = {
 	readonly process: ChildProcess;
-	/** Waits for its end, and throws with its last line unless it has this exit code. */
+	/**
+	 * Waits for the program to exit. Rejects with its last stderr line if the exit code differs from `code`.
+	 */
 	expectExit(code: number): Promise<void>;
 };
 
-/** The processes of a scenario besides the replicas: clients, and the commands that people type. */
+/** Starts and tracks the processes of a scenario other than replicas: clients and admin commands. */
 export class Programs {
 	readonly #files: ClusterFiles;
 	readonly #processes: ChildProcess[] = [];
@@ -26,13 +28,13 @@ export class Programs {
 		this.#files = files;
 	}
 
-	/** `paxos-chat ARGS`, for this cluster. */
+	/** Runs `paxos-chat ARGS` against this cluster. */
 	startCommand(args: readonly string[], options?: ProgramOptions): Program {
 		const paths = ['--config', this.#files.configPath, '--data', this.#files.dataDirectory];
 		return this.start(args[0]!, [process.execPath, cliScript, ...args, ...paths], options);
 	}
 
-	/** `name`: for errors. */
+	/** Spawns a program. `name` identifies it in error messages. */
 	start(
 		name: string,
 		[file, ...args]: readonly string[],
@@ -55,7 +57,7 @@ export class Programs {
 				const [code, signal] = await closed;
 				if (code !== expected)
 					throw new Error(
-						`${name} ended by ${signal ?? `exit code ${code}`}, not by exit code ${expected}: ${lastLine}`,
+						`${name} exited with ${signal ?? `exit code ${code}`} instead of exit code ${expected}: ${lastLine}`,
 					);
 			},
 		};

@@ -9,17 +9,17 @@ import {type PhaseFacts, TestCluster, type TestClusterContext} from './test-clus
 export type ScenarioResult = {
 	readonly scenario: string;
 	readonly outcome: ScenarioOutcome;
-	/** One sentence. If the scenario did not pass, the reason. */
+	/** A one-sentence summary of the run, or the reason why the scenario did not pass. */
 	readonly seen: string;
-	/** The phases that were run to their end. */
+	/** The phases that ran to completion. */
 	readonly phases: ReadonlyArray<{readonly title: string; readonly facts: PhaseFacts}>;
 	readonly durationSeconds: number;
-	/** Files of a scenario that did not pass. Null if it passed or was aborted. */
+	/** The directory kept for debugging a scenario that did not pass. Null if it passed or was aborted. */
 	readonly directory: string | null;
 };
 
 export type RunnerOptions = TestClusterContext & {
-	/** Aborts the scenario and ends its processes. */
+	/** Aborts the scenario and kills its processes. */
 	readonly signal?: AbortSignal;
 };
 

@@ -8,27 +8,29 @@ import type {Answer, LoadClientsOptions} from './load-clients.ts';
 import type {Caption} from './presenter.ts';
 
 type WaitOptions = {
-	/** 20 by default. */
+	/** Timeout in seconds. Default: 20. */
 	readonly seconds?: number;
-	/** The time starts again whenever this has a new value, as machines differ in speed. */
+	/**
+	 * A progress indicator. The timeout restarts whenever its value changes, which accommodates slow machines.
+	 */
 	readonly progress?: () => unknown;
 };
 
 const pollMs = 20;
 
-/** The clients of a load, as scenarios see them. */
+/** A group of load-generating clients, as seen by a scenario. */
 export type ClientGroup = {
-	/** How many clients have had an answer since this moment. */
+	/** Returns the number of clients that have received an acknowledgement after `since`. */
 	answeredClients(since?: number): number;
 };
 
-/** Another program that takes part in the chat, and writes down what it gets. */
+/** An independent chat client that records the messages it receives. */
 export type Witness = {
-	/** Compares its notes with what the clients know. */
+	/** Asserts that the recorded messages match the acknowledged `operations`. */
 	expectMessages(cluster: ScenarioCluster, operations: readonly Operation[]): Promise<void>;
 };
 
-/** What a scenario does to a cluster, waits for and expects from it. The replicas are processes, or simulated. */
+/** The actions, waits and assertions available to a scenario. Subclasses run real or simulated replicas. */
 export abstract class ScenarioCluster {
 	readonly #outagesMs: number[] = [];
 	readonly #watchProcessors: WatchProcessors;
@@ -39,51 +41,53 @@ export abstract class ScenarioCluster {
 		this.#wasMachineBusy = watchProcessors();
 	}
 
-	/** At the start: machines may come and go. */
+	/** The initial number of replicas. Membership changes do not update it. */
 	abstract readonly replicaCount: number;
-	/** The replicas that run, in order of id. */
+	/** The running replicas, sorted by id. */
 	abstract get alive(): readonly ReplicaId[];
 	abstract get down(): readonly ReplicaId[];
-	/** Undefined while the replica does not run. */
+	/** Returns the latest status of a replica, or undefined while the replica is down. */
 	abstract status(id: ReplicaId): Status | undefined;
 	/** The highest view that a replica has reported. */
 	abstract get view(): View;
-	/** The longest log that a replica has reported. */
+	/** The highest message count that any replica has reported. */
 	abstract get messages(): number;
-	/** What the replicas have reported, in order of arrival. */
+	/** The events that the replicas have reported, in order of arrival. */
 	abstract get events(): readonly ReplicaEvent[];
-	/** Acknowledgements that have come after this moment. */
+	/** Returns the requests acknowledged after `moment`, a monotonic time in milliseconds. */
 	abstract answersSince(moment: number): readonly Answer[];
 	abstract chatLog(id: ReplicaId): string;
 	/** Starts clients that send requests until the phase ends. */
 	abstract startClients(options?: LoadClientsOptions): ClientGroup;
-	/** Stops all clients, and returns all that they have sent. */
+	/** Stops all clients and resolves with every operation they submitted. */
 	abstract stopClients(): Promise<readonly Operation[]>;
-	/** Undefined if there is none here. */
+	/** Starts a witness. Resolves with undefined if none is available in this environment. */
 	abstract startWitness(): Promise<Witness | undefined>;
-	/** Returns the moment. */
+	/** Kills a replica and resolves with the monotonic time of the kill, in milliseconds. */
 	abstract kill(id: ReplicaId): Promise<number>;
 	/** Starts a replica and waits for its first status. */
 	abstract restart(id: ReplicaId): Promise<void>;
-	/** Makes the leader leave out its next free slot. */
+	/** Makes the leader skip its next free slot, and resolves with that slot. */
 	abstract skip(leader: ReplicaId): Promise<Slot>;
-	/** Makes replicas drop this share of the messages from their peers. */
+	/** Makes the given replicas (default: all running ones) drop each peer message with this probability. */
 	abstract setLoss(probability: number, ids?: readonly ReplicaId[]): Promise<void>;
 	/**
-	 * Explains the next step to the audience, if there is one, and waits until it may begin. With `keepsStill`
-	 * the clients send nothing from then on until the next explanation is over, so that the log stands still.
+	 * Explains the next step to the audience, if there is one, and waits until the step may begin. `keepsStill`
+	 * then pauses the clients until the next explanation ends, so that the log does not grow.
 	 */
 	abstract explain(caption: Caption, options?: {readonly keepsStill?: boolean}): Promise<void>;
 	abstract log(line: string): void;
-	/** Throws if the phase cannot go on. */
+	/** Throws if a background error has made it impossible to continue the phase. */
 	protected abstract checkErrors(): void;
 
-	/** See `outageAfter`. */
+	/** The outages that `outageAfter` has measured, in milliseconds. */
 	get outagesMs(): readonly number[] {
 		return this.#outagesMs;
 	}
 
-	/** The replica that leads in the highest view of all running ones. */
+	/**
+	 * The leader of the highest view among the running replicas, or undefined if that view has no leader yet.
+	 */
 	get leader(): ReplicaId | undefined {
 		const statuses = this.alive.map(id => this.status(id));
 		const highest = Math.max(...statuses.map(status => status?.view ?? 0));
@@ -91,8 +95,8 @@ export abstract class ScenarioCluster {
 	}
 
 	/**
-	 * Waits until `condition` returns anything but false and undefined, and returns that value.
-	 * @throws Error on a timeout.
+	 * Polls `condition` until it returns a value other than false or undefined, and resolves with that value.
+	 * @throws Error on timeout.
 	 */
 	async waitUntil<Value>(
 		what: string,
@@ -117,8 +121,8 @@ export abstract class ScenarioCluster {
 	}
 
 	/**
-	 * Waits until this many requests that are sent from now on are acknowledged, and a replica has reported as
-	 * many new messages. Both, because statuses are up to 200 ms old, and later steps read them.
+	 * Waits until `messages` newly sent requests are acknowledged and a replica reports as many new messages.
+	 * The second condition is needed because later steps read statuses, which can be up to 200 ms old.
 	 */
 	async waitForMessages(messages: number): Promise<void> {
 		const since = monotonicMs();
@@ -131,14 +135,14 @@ export abstract class ScenarioCluster {
 		);
 	}
 
-	/** Waits until a replica has all messages that a replica has reported by now. */
+	/** Waits until replica `id` reaches the highest message count reported at the time of the call. */
 	async waitForCatchUp(id: ReplicaId, seconds = 20): Promise<void> {
 		const goal = this.messages;
 		const progress = () => this.status(id)?.messages ?? 0;
 		await this.waitUntil(`replica ${id} has caught up`, () => progress() >= goal, {seconds, progress});
 	}
 
-	/** For what must not happen for a while. */
+	/** Lets the cluster run for a fixed time, in order to verify that something does not happen. */
 	async runFor(durationMs: number): Promise<void> {
 		const end = monotonicMs() + durationMs;
 		const seconds = durationMs / 1000 + 1;
@@ -146,8 +150,8 @@ export abstract class ScenarioCluster {
 	}
 
 	/**
-	 * Waits until a request that was sent after a fault is acknowledged, and returns the time from the fault until then. The
-	 * fault must have met requests in flight.
+	 * Measures an outage: the milliseconds from `faultAt` to the first acknowledgement of a request sent after
+	 * it. The scenario is inconclusive unless requests were in flight at the time of the fault.
 	 */
 	async outageAfter(faultAt: number): Promise<number> {
 		const end = await this.waitUntil('a request that was sent after the fault is acknowledged', () =>
@@ -163,13 +167,15 @@ export abstract class ScenarioCluster {
 		return outageMs;
 	}
 
-	/** Like `expect`, for what needs a machine that has time for the replicas. */
+	/** Like `expect`, for timing-dependent guarantees: on an overloaded machine a violation is inconclusive. */
 	expectInTime(what: string, isTrue: boolean, seen: string | number): void {
 		if (this.#wasMachineBusy()) assume(what, isTrue, `${seen}; the machine was too busy`);
 		else expect(what, isTrue, seen);
 	}
 
-	/** Returns how many views there were after this one. */
+	/**
+	 * Asserts that at most `atMost` view changes have occurred after view `since`, and returns their number.
+	 */
 	expectViewChanges(since: View, atMost = 0): number {
 		const count = viewsBetween(since, this.view);
 		this.expectInTime(`at most ${atMost} view changes after view ${viewName(since)}`, count <= atMost, count);

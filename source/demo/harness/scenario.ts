@@ -1,20 +1,20 @@
 import type {ScenarioCluster} from './scenario-cluster.ts';
 import type {TestCluster, TestClusterOptions} from './test-cluster.ts';
 
-/** An end-to-end test, which acts and checks in one sequence of steps: on real processes, or on any `ScenarioCluster`. */
+/** An end-to-end test written as a sequence of actions and checks. It runs on real processes by default. */
 export type Scenario<Cluster extends ScenarioCluster = TestCluster> = {
 	readonly name: string;
-	/** One sentence, for help and README. */
+	/** A one-sentence description for the help text and the documentation. */
 	readonly description: string;
-	/** What the number behind the name (`kill-loop:20`) counts, and its default. */
+	/** The unit and default of the count that may follow the name, as in `kill-loop:20`. */
 	readonly repetitions: {readonly unit: string; readonly defaultCount: number};
-	/** Returns what was seen, in one sentence. An error is why the scenario does not pass. */
+	/** Resolves with a one-sentence summary, or rejects with the reason why the scenario did not pass. */
 	run(runPhase: RunPhase<Cluster>, repetitions: number): Promise<string>;
 };
 
 /**
- * Runs a part of a scenario on a new cluster. In the end the clients are stopped, and what was acknowledged to them is compared
- * with the logs of all replicas.
+ * Runs one phase of a scenario on a fresh cluster. Afterwards, stops the clients and checks their
+ * acknowledged messages against the logs of all replicas.
  */
 export type RunPhase<Cluster extends ScenarioCluster = TestCluster> = (
 	options: TestClusterOptions,
@@ -22,13 +22,13 @@ export type RunPhase<Cluster extends ScenarioCluster = TestCluster> = (
 ) => Promise<string>;
 
 type SingleClusterDefinition<Cluster extends ScenarioCluster> = Omit<Scenario, 'run'> & {
-	/** Three replicas by default. */
+	/** Cluster options. The default is a cluster of three replicas. */
 	readonly options?: Partial<TestClusterOptions>;
-	/** Called when the replicas run. */
+	/** Runs the steps of the scenario once the cluster has started. */
 	run(cluster: Cluster, repetitions: number): Promise<string>;
 };
 
-/** A scenario that needs only one cluster. */
+/** Defines a scenario with a single phase. */
 export const singleClusterScenario = <Cluster extends ScenarioCluster = TestCluster>({
 	run,
 	options,

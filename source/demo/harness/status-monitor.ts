@@ -6,17 +6,20 @@ import {monotonicMs} from '../../common/monotonic.ts';
 import {fullViewName, type ReplicaId, type View} from '../../consensus/index.ts';
 import type {Read} from '../../load/history-checker.ts';
 
-/** Receives the statuses of all replicas, and checks in each of them what must always hold. */
+/** Collects the statuses of all replicas and checks the invariants on each one. */
 export class StatusMonitor {
-	/** A status is a read of a log that may lag. */
+	/** Each status, recorded as a possibly stale read for the history checker. */
 	readonly reads: Read[] = [];
-	/** The longest log that a replica has reported. */
+	/** The highest message count that any replica has reported. */
 	highestMessageCount = 0;
 	highestView: View = 0;
 	readonly #monitor: Monitor;
 	readonly #onViolation: (error: Error) => void;
 	readonly #lastSeenAt = new Map<ReplicaId, number>();
-	/** Counts the processes of each replica: a killed one may have had a longer log than the next. */
+	/**
+	 * The number of starts of each replica. A restarted replica may report a shorter log than before it was
+	 * killed.
+	 */
 	readonly #runs = new Map<ReplicaId, number>();
 	readonly #views = new Map<ReplicaId, View>();
 	readonly #unsubscribe: () => void;
@@ -27,7 +30,7 @@ export class StatusMonitor {
 		this.#unsubscribe = this.store.subscribe(() => this.#readStatuses());
 	}
 
-	/** With the replicas that there are now. */
+	/** The cluster configuration with the current membership. */
 	get cluster(): ClusterConfig {
 		return this.#monitor.cluster;
 	}
@@ -41,19 +44,19 @@ export class StatusMonitor {
 		this.#monitor.close();
 	}
 
-	/** The last status of the process that runs now. */
+	/** Returns the latest status of a replica's current process, or undefined if it is disconnected. */
 	status(id: ReplicaId): Status | undefined {
 		const replica = this.store.replica(id);
 		return replica?.isConnected ? (replica.status ?? undefined) : undefined;
 	}
 
-	/** Connects at once to a replica that has begun to listen. */
+	/** Connects immediately to a replica that has just started listening. */
 	onStarted(id: ReplicaId): void {
 		this.#beginRun(id);
 		this.#monitor.dial(id);
 	}
 
-	/** Other storage has another log and other views. */
+	/** Forgets a replica's log length and view, because its storage has been replaced. */
 	onStorageChanged(id: ReplicaId): void {
 		// The store may not have announced the last status of the old storage yet.
 		this.#readStatuses();
@@ -81,7 +84,7 @@ export class StatusMonitor {
 		}
 	}
 
-	/** Rule R1. */
+	/** Checks that the view of a replica never decreases (rule R1). */
 	#checkView(id: ReplicaId, view: View): void {
 		const before = this.#views.get(id) ?? view;
 		this.#views.set(id, view);

@@ -24,9 +24,9 @@ import {StatusMonitor} from './status-monitor.ts';
 export type TestClusterOptions = ClusterFilesOptions & {
 	/** Environment variables of each replica. */
 	readonly environment?: Readonly<Record<string, string>>;
-	/** Heap limit of each replica; by default that of Node. */
+	/** Heap limit of each replica. Default: Node's own limit. */
 	readonly heapMegabytes?: number;
-	/** For a scenario with several phases: in which situation this one is. */
+	/** The name of this phase, if the scenario has several. */
 	readonly title?: string;
 };
 export type TestClusterContext = {
@@ -36,7 +36,7 @@ export type TestClusterContext = {
 	readonly watchProcessors?: WatchProcessors;
 };
 
-/** What the clients and the logs have in the end. */
+/** Summary of the client histories and the replica logs at the end of a phase. */
 export type PhaseFacts = {
 	readonly messages: number;
 	readonly acknowledged: number;
@@ -44,42 +44,42 @@ export type PhaseFacts = {
 	readonly view: View;
 	readonly hash: string;
 	readonly comparedReplicas: number;
-	/** See `outageAfter`. */
+	/** The outages that `outageAfter` has measured, in milliseconds. */
 	readonly outagesMs: readonly number[];
 };
 
-/** A replica that has exited by itself. */
+/** The outcome of a replica process that exited on its own. */
 export type Exit = {
-	/** `exit code 1` or `SIGKILL` */
+	/** How the process ended, for example `exit code 1` or `SIGKILL`. */
 	readonly exitStatus: string;
-	/** What it has printed since its start. */
+	/** The lines that the process has printed. */
 	readonly lines: readonly string[];
 };
 
-/** A longer explanation stops the clients meanwhile. */
+/** The clients are suspended if a caption stays on screen for longer than this. */
 const maxExplanationMs = 20_000;
-/** Clients that are stopped for longer give up. */
+/** The client timeout during a presentation, where clients may be suspended for a long time. */
 const maxPresentationSeconds = 3600;
-/** More than the interval between two statuses, which is 200 ms. */
+/** Long enough for every replica to send a fresh status, which it does every 200 ms. */
 const stableStatusMs = 250;
 
-/** A cluster of real processes, with what a scenario does to it, waits for and expects from it. */
+/** A `ScenarioCluster` whose replicas and clients are real processes. */
 export class TestCluster extends ScenarioCluster {
 	readonly title: string;
-	/** At the start: machines may come and go. */
+	/** The initial number of replicas. Membership changes do not update it. */
 	readonly replicaCount: number;
 	readonly files: ClusterFiles;
 	readonly context: TestClusterContext;
 	readonly programs: Programs;
 	readonly #options: TestClusterOptions;
 	readonly #statusMonitor: StatusMonitor;
-	/** The last process of each replica that was ever started, and what it has printed. */
+	/** The most recent process of each replica, with its output. */
 	readonly #replicas = new Map<ReplicaId, {readonly process: ReplicaProcess; readonly lines: string[]}>();
-	/** Replicas that listen, and have neither been killed nor exited. */
+	/** The replicas that are listening and have neither been killed nor exited. */
 	readonly #alive = new Set<ReplicaId>();
 	readonly #adminClient: AdminClient;
 	readonly #loadClients: LoadClients[] = [];
-	/** Why the phase cannot go on: a status is wrong, a replica exited unexpectedly, or the scenario was aborted. */
+	/** The first error that ends the phase: an invariant violation, an unexpected replica exit, or an abort. */
 	#unexpectedError: Error | undefined;
 
 	constructor(options: TestClusterOptions, files: ClusterFiles, context: TestClusterContext) {
@@ -105,15 +105,15 @@ export class TestCluster extends ScenarioCluster {
 	}
 
 	async start(): Promise<void> {
-		this.log(`starts ${this.replicaCount} replicas`);
+		this.log(`starting ${this.replicaCount} replicas`);
 		await this.context.presenter?.show(this.cluster, this.#statusMonitor.store, this.title);
 		await Promise.all(this.cluster.replicas.map(({id}) => this.restart(id)));
 		await this.waitForLeader();
 	}
 
-	// What a scenario sees
+	// Observations
 
-	/** With the replicas that there are now. */
+	/** The cluster configuration with the current membership. */
 	get cluster(): ClusterConfig {
 		return this.#statusMonitor.cluster;
 	}
@@ -146,7 +146,7 @@ export class TestCluster extends ScenarioCluster {
 		return this.#loadClients.flatMap(each => each.answersSince(moment));
 	}
 
-	/** What a replica has printed since its start. */
+	/** Returns the lines that a replica has printed since its last start. */
 	linesOf(id: ReplicaId): readonly string[] {
 		return this.#replicas.get(id)?.lines ?? [];
 	}
@@ -155,13 +155,13 @@ export class TestCluster extends ScenarioCluster {
 		return readFileSync(this.files.chatLogPath(id), 'utf8');
 	}
 
-	/** @throws Error if the replica does not run. */
+	/** @throws Error if the replica is not running. */
 	pidOf(id: ReplicaId): number {
-		if (!this.#alive.has(id)) throw new Error(`replica ${id} does not run`);
+		if (!this.#alive.has(id)) throw new Error(`replica ${id} is not running`);
 		return this.#replicas.get(id)!.process.pid!;
 	}
 
-	// What it does
+	// Actions
 
 	startClients(options: LoadClientsOptions = {}): LoadClients {
 		const group = this.#loadClients.length;
@@ -171,7 +171,7 @@ export class TestCluster extends ScenarioCluster {
 			timeoutSeconds: this.context.presenter === undefined ? 120 : maxPresentationSeconds,
 			historyPath: index => join(this.files.directory, `history-${group}-${index}.jsonl`),
 		});
-		this.log(`starts ${loadClients.processCount} client processes`);
+		this.log(`starting ${loadClients.processCount} client processes`);
 		this.#loadClients.push(loadClients);
 		return loadClients;
 	}
@@ -180,14 +180,14 @@ export class TestCluster extends ScenarioCluster {
 		return (await Promise.all(this.#loadClients.map(each => each.stop()))).flat();
 	}
 
-	/** An IRC client, if there is an audience. */
+	/** Starts an IRC client as a witness, but only during a presentation. */
 	async startWitness(): Promise<IrcWitness | undefined> {
 		return this.context.presenter && IrcWitness.start(this);
 	}
 
-	/** kill -9. */
+	/** Kills a replica with SIGKILL and resolves with the monotonic time of the kill. */
 	async kill(id: ReplicaId): Promise<number> {
-		expect(`replica ${id} runs`, this.#alive.has(id), 'it does not');
+		expect(`replica ${id} is running`, this.#alive.has(id), 'it is down');
 		const status = this.status(id);
 		this.#alive.delete(id);
 		const exited = this.#replicas.get(id)!.process.kill('SIGKILL');
@@ -212,11 +212,12 @@ export class TestCluster extends ScenarioCluster {
 		await this.waitUntil(`replica ${id} reports its status`, () => this.status(id));
 	}
 
-	/** Changes the machines with `paxos-chat add`, `remove` or `replace`, as people do. */
+	/** Changes the membership by running `paxos-chat add`, `remove` or `replace`, as an operator would. */
 	async changeMachines(command: 'add' | 'remove' | 'replace', ...args: readonly string[]): Promise<void> {
 		this.log(`paxos-chat ${command} ${args.join(' ')}`);
 		await this.programs.startCommand([command, ...args], {onLine: line => this.log(line)}).expectExit(0);
-		// Replicas that the command has started would run on without this process, so they are started again.
+		// The command starts new replicas detached. Restart them as child processes, so that they cannot outlive
+		// us.
 		const isOther = ({id}: {readonly id: ReplicaId}) => !this.#alive.has(id);
 		const ids = await stopReplicas(this.files.dataDirectory, 0, isOther);
 		await Promise.all(ids.map(id => this.restart(id)));
@@ -229,11 +230,11 @@ export class TestCluster extends ScenarioCluster {
 	}
 
 	async setLoss(probability: number, ids = this.alive): Promise<void> {
-		this.log(`replicas ${ids.join(', ')} drop ${probability * 100} % of the messages they get`);
+		this.log(`replicas ${ids.join(', ')} drop ${probability * 100} % of incoming messages`);
 		await Promise.all(ids.map(id => this.#sendFaultCommand(id, {kind: 'loss', probability})));
 	}
 
-	/** Cuts a replica off from its peers with a fault command. The returned function heals it. */
+	/** Isolates a replica from its peers with a fault command. Resolves with a function that reconnects it. */
 	async isolate(id: ReplicaId): Promise<() => Promise<void>> {
 		this.log(`replica ${id} is isolated`);
 		await this.#sendFaultCommand(id, {kind: 'isolate'});
@@ -242,18 +243,21 @@ export class TestCluster extends ScenarioCluster {
 			() => this.status(id)?.faults?.isIsolated,
 		);
 		return async () => {
-			this.log(`replica ${id} is connected again`);
+			this.log(`replica ${id} is reconnected`);
 			await this.#sendFaultCommand(id, {kind: 'heal'});
 		};
 	}
 
-	/** SIGSTOP, and SIGCONT after the pause. Connections stay open, but the process does not react. Returns the moment. */
+	/**
+	 * Suspends a replica with SIGSTOP for `durationMs`, during which its connections stay open. Resolves with
+	 * the monotonic time at which the pause began.
+	 */
 	async pause(id: ReplicaId, durationMs: number): Promise<number> {
 		const pid = this.pidOf(id);
-		this.log(`replica ${id} is stopped for ${durationMs} ms`);
+		this.log(`replica ${id} is paused for ${durationMs} ms`);
 		process.kill(pid, 'SIGSTOP');
 		const at = monotonicMs();
-		// `close` kills a replica that is still stopped after an error.
+		// If this throws, `close` kills the suspended replica.
 		await this.runFor(durationMs);
 		process.kill(pid, 'SIGCONT');
 		return at;
@@ -262,12 +266,12 @@ export class TestCluster extends ScenarioCluster {
 	/** Removes the storage of a replica that is down. */
 	async wipeStorage(id: ReplicaId): Promise<void> {
 		this.#statusMonitor.onStorageChanged(id);
-		this.log(`removes ${await this.files.wipe(id)}`);
+		this.log(`removed ${await this.files.wipe(id)}`);
 	}
 
 	/** Starts a replica that must refuse to run, and waits for its exit. */
 	async startExpectingExit(id: ReplicaId): Promise<Exit> {
-		this.log(`starts replica ${id}, which must refuse to run`);
+		this.log(`starting replica ${id}, which must refuse to run`);
 		let exitStatus: string | undefined;
 		void this.#launch(id).exited.then(status => {
 			exitStatus = status;
@@ -280,7 +284,7 @@ export class TestCluster extends ScenarioCluster {
 	async explain(caption: Caption, {keepsStill = false} = {}): Promise<void> {
 		const {presenter} = this.context;
 		if (presenter === undefined) return;
-		// While the audience discusses, the clients must not fill the disk.
+		// Keep the clients from filling the disk during a long discussion.
 		const timer = setTimeout(() => this.#signalClients('SIGSTOP'), maxExplanationMs);
 		await presenter.explain(caption).finally(() => clearTimeout(timer));
 		this.checkErrors();
@@ -295,9 +299,11 @@ export class TestCluster extends ScenarioCluster {
 		this.context.log(line);
 	}
 
-	// Its end
+	// Shutdown
 
-	/** Stops the clients, waits until all running replicas have the same log, and compares it with what the clients know. */
+	/**
+	 * Stops the clients, waits for the running replicas to converge, and checks the logs against the histories.
+	 */
 	async finish(): Promise<PhaseFacts> {
 		const operations = await this.stopClients();
 		await Promise.all(this.alive.map(id => this.#sendFaultCommand(id, {kind: 'heal'})));
@@ -329,14 +335,14 @@ export class TestCluster extends ScenarioCluster {
 		};
 	}
 
-	/** Makes everything that waits for this cluster throw, and kills its processes. */
+	/** Kills the processes of the cluster and makes every pending wait reject with `error`. */
 	abort(error: Error): void {
 		this.#unexpectedError ??= error;
 		this.programs.killAll();
 		void this.#stopReplicas('SIGKILL');
 	}
 
-	/** Ends all processes. May be called at any time, and more than once. */
+	/** Stops all processes. Idempotent, and safe to call at any time. */
 	async close(): Promise<void> {
 		this.#statusMonitor.close();
 		this.programs.killAll();
@@ -359,7 +365,7 @@ export class TestCluster extends ScenarioCluster {
 			environment: {...environment, [testSettings]: '1', ...(heapMegabytes && {NODE_OPTIONS: nodeOptions})},
 			output: line => {
 				lines.push(line);
-				// Kept in the directory of a scenario that fails.
+				// Save the output for debugging: the directory is kept if the scenario fails.
 				appendFileSync(join(this.files.directory, `replica-${id}.txt`), `${line}\n`);
 			},
 		});
@@ -380,7 +386,10 @@ export class TestCluster extends ScenarioCluster {
 		for (const loadClients of this.#loadClients) loadClients.signal(signal);
 	}
 
-	/** After that, each status comes from the next process of the replica. */
+	/**
+	 * Waits for the monitor to lose its connection, so that any later status comes from the replica's next
+	 * process.
+	 */
 	async #waitUntilDisconnected(id: ReplicaId): Promise<void> {
 		await this.waitUntil(
 			`the connection to replica ${id} is closed`,

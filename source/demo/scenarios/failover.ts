@@ -1,13 +1,13 @@
 import {singleClusterScenario} from '../harness/scenario.ts';
 
-/** After 99 of 100 kills, a request that was sent after the kill must be acknowledged within this. */
+/** Upper bound on the 99th percentile of the time from a kill until a new request is acknowledged. */
 const maxOutageMs = 1000;
 
-/** Measures for how long the service is unavailable when the leader crashes. */
+/** Measures how long the service is unavailable after a leader crash. */
 export const failover = singleClusterScenario({
 	name: 'failover',
 	description:
-		'the leader is killed under load, again and again: after 99 of 100 kills the service is back within a second',
+		'the leader is killed repeatedly under load; the service is back within a second after 99 of 100 kills',
 	repetitions: {unit: 'killed leaders', defaultCount: 10},
 
 	async run(cluster, kills) {
@@ -20,7 +20,7 @@ export const failover = singleClusterScenario({
 			outagesMs.push(await cluster.outageAfter(await cluster.kill(leader)));
 			await cluster.waitForLeader();
 			await cluster.waitForMessages(20);
-			// The next leader must not have to catch up first: other scenarios test that.
+			// Let the restarted replica catch up, so that catch-up time is not counted as part of the next outage.
 			await cluster.restart(leader);
 			await cluster.waitForCatchUp(leader);
 		}
@@ -29,6 +29,6 @@ export const failover = singleClusterScenario({
 		const quantile = (share: number) => outagesMs[Math.ceil(kills * share) - 1]!;
 		const p99 = quantile(0.99);
 		cluster.expectInTime(`99 of 100 outages are shorter than ${maxOutageMs} ms`, p99 <= maxOutageMs, p99);
-		return `${kills} leaders were killed; the next answer came after ${quantile(0.5)} ms (p50), and ${quantile(1)} ms at most`;
+		return `${kills} leaders were killed; the next answer came after ${quantile(0.5)} ms (p50) and ${quantile(1)} ms at most`;
 	},
 });

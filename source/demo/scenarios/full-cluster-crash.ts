@@ -1,9 +1,9 @@
 import {singleClusterScenario} from '../harness/scenario.ts';
 
-/** A power failure of all replicas: only what is on disk survives. */
+/** Crashes all replicas at once, so that only the state on disk survives. */
 export const fullClusterCrash = singleClusterScenario({
 	name: 'full-cluster-crash',
-	description: 'all replicas are killed at once under load and started again',
+	description: 'all replicas are killed at once under load and restarted',
 	repetitions: {unit: 'crashes', defaultCount: 3},
 
 	async run(cluster, crashes) {
@@ -18,6 +18,6 @@ export const fullClusterCrash = singleClusterScenario({
 		}
 
 		await cluster.waitForMessages(200);
-		return `all replicas were killed at once, answered again after ${outagesMs.join(', ')} ms, and had lost nothing`;
+		return `all replicas were killed at once, recovered after ${outagesMs.join(', ')} ms, and lost nothing`;
 	},
 });

@@ -1,14 +1,16 @@
 import {assume} from '../harness/expectations.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 
-/** Length of an isolation, in suspicion timeouts: the follower suspects the leader for most of it. */
+/**
+ * Duration of each isolation, in election timeouts. The follower suspects the leader for most of that time.
+ */
 const isolationTimeouts = 3;
 
-/** A follower that returns from isolation has suspected the leader, and must not cause a view change. */
+/** Checks that a follower that suspected the leader while isolated causes no view change when it rejoins. */
 export const isolatedRejoin = singleClusterScenario({
 	name: 'isolated-rejoin',
 	description:
-		'a follower is isolated for three suspicion timeouts under load and comes back; the view does not change',
+		'a follower is isolated for three election timeouts under load and rejoins; the view does not change',
 	repetitions: {unit: 'isolations', defaultCount: 2},
 
 	async run(cluster, repetitions) {
@@ -33,6 +35,6 @@ export const isolatedRejoin = singleClusterScenario({
 			cluster.expectViewChanges(view);
 		}
 
-		return `a follower came back ${missed.join(', ')} messages behind, caught up, and the view did not change`;
+		return `a follower rejoined ${missed.join(', ')} messages behind, caught up, and the view did not change`;
 	},
 });

@@ -1,27 +1,27 @@
 import {singleClusterScenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
 
-/** Kills random replicas and starts them again. A majority always runs. */
+/** Repeatedly kills and restarts a random replica, while a majority stays up. */
 export const killLoop = singleClusterScenario<ScenarioCluster>({
 	name: 'kill-loop',
 	description: 'random kill -9 and restarts under load, with f + 1 replicas up at all times',
 	repetitions: {unit: 'kills', defaultCount: 100},
-	// Small, so that some kills hit replicas during checkpoints.
+	// Small limits, so that some kills land during a checkpoint.
 	options: {tunables: {checkpointBytes: 1_048_576, retainBytes: 1_048_576, segmentBytes: 1_048_576}},
 
 	async run(cluster, kills) {
 		cluster.startClients({clients: 2});
 		await cluster.waitForMessages(50);
 		await cluster.explain({
-			now: `${kills} times a replica is killed, at random, and started again.`,
-			look: 'Who comes back reads its disk, and soon catches up: its APPLIED is that of the others.',
-			proves: 'What a replica has promised or accepted is on its disk before it answers: no crash undoes it.',
+			now: `A random replica is killed and restarted, ${kills} times.`,
+			look: 'A restarted replica reads its disk and soon catches up: its APPLIED matches the others.',
+			proves: 'A replica writes each promise and vote to disk before it replies, so no crash can undo them.',
 		});
 		let killedLeaders = 0;
 		let longestMs = 0;
 		for (let kill = 1; kill <= kills; kill++) {
 			const leader = await cluster.waitForLeader();
-			// The last kill hits the leader, unless a random one did.
+			// Make sure that a leader is killed at least once.
 			const mustBeLeader = kill === kills && killedLeaders === 0;
 			const victim = mustBeLeader ? leader : Math.floor(Math.random() * cluster.replicaCount);
 			if (victim === leader) killedLeaders++;
@@ -32,6 +32,6 @@ export const killLoop = singleClusterScenario<ScenarioCluster>({
 			await cluster.waitForMessages(20);
 		}
 
-		return `${kills} kills, ${killedLeaders} of them of leaders: answers again within ${longestMs} ms, and nothing was lost`;
+		return `${kills} kills, ${killedLeaders} of them leaders: service resumed within ${longestMs} ms, and nothing was lost`;
 	},
 });

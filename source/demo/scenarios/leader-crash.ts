@@ -7,7 +7,7 @@ export const leaderCrash = singleClusterScenario<ScenarioCluster>({
 	description:
 		'kill -9 of the leader under load; replica 1 takes over, retries are answered from the session table',
 	repetitions: {
-		unit: 'most further kills, until a retry was answered from the session table',
+		unit: 'maximum extra kills until a retry is answered from the session table',
 		defaultCount: 4,
 	},
 
@@ -17,14 +17,14 @@ export const leaderCrash = singleClusterScenario<ScenarioCluster>({
 		const ircClient = await cluster.startWitness();
 		if (ircClient)
 			await cluster.explain({
-				now: 'ii has joined, an IRC client that others wrote. It knows nothing of Paxos.',
-				look: 'It writes down every message that it gets, also while a replica dies.',
-				proves: 'In the end its notes are compared with the log: each message once, in the same order.',
+				now: 'ii, a third-party IRC client, has joined. It knows nothing about Paxos.',
+				look: 'It records every message it receives, even while a replica crashes.',
+				proves: 'At the end its record is compared with the log: each message once, in the same order.',
 			});
 		await cluster.explain({
-			now: 'r0 leads: it alone proposes what comes into which slot. In a moment it is killed, under load.',
+			now: 'r0 leads: it alone proposes what goes into each slot. In a moment it is killed, under load.',
 			look: 'r0 goes down. LEADER changes to r1, and VIEW, which counts the leaders, becomes 1.',
-			proves: 'The others notice it by themselves. Two of three replicas, a majority, are enough to go on.',
+			proves: 'The others detect the crash on their own. A majority, two of three, is enough to continue.',
 		});
 		await cluster.waitForMessages(100);
 		const leader = await cluster.waitForLeader();
@@ -37,9 +37,9 @@ export const leaderCrash = singleClusterScenario<ScenarioCluster>({
 		for (let kill = 1; kill <= maxFurtherKills && answeredRetries(cluster) === 0; kill++) {
 			cluster.log(`no retry was answered from a session table yet: attempt ${kill}`);
 			await cluster.explain({
-				now: 'Once more, but harder: the leader can still send, but hears nobody. Then it is killed.',
-				look: 'Its clients got no answers, so they send the same messages again, to the next leader.',
-				proves: 'A message that is sent twice is in the chat only once.',
+				now: 'Now a harder case: the leader can still send, but receives nothing. Then it is killed.',
+				look: 'Its clients got no replies, so they resend the same messages to the next leader.',
+				proves: 'A message that is sent twice appears in the chat only once.',
 			});
 			await killLeaderWithoutVotes(cluster);
 		}
@@ -47,7 +47,7 @@ export const leaderCrash = singleClusterScenario<ScenarioCluster>({
 		const retries = answeredRetries(cluster);
 		assume('a retry is answered from a session table', retries > 0, 'none');
 		await ircClient?.expectMessages(cluster, await cluster.stopClients());
-		return `r1 took over from r0 within ${outageMs} ms, and no message that was sent twice is there twice`;
+		return `r1 took over from r0 within ${outageMs} ms, and no retried message was duplicated`;
 	},
 });
 
@@ -55,9 +55,9 @@ const answeredRetries = (cluster: ScenarioCluster): number =>
 	cluster.alive.reduce((sum, id) => sum + (cluster.status(id)?.counts.retriesAnswered ?? 0), 0);
 
 /**
- * Makes a retry find its answer in a session table. The leader keeps proposing but receives no votes, so the
- * others apply requests that its own clients still wait for. Then it is killed, and the clients retry
- * elsewhere.
+ * Forces a retry to be answered from the session table. The leader keeps proposing but receives no votes, so
+ * the other replicas apply requests that its clients are still waiting for. The leader is then killed, and
+ * the clients retry on another replica.
  */
 async function killLeaderWithoutVotes(cluster: ScenarioCluster): Promise<void> {
 	await cluster.restartAll();

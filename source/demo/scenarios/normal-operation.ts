@@ -8,7 +8,7 @@ const processes = 16;
 export const normalOperation = singleClusterScenario<ScenarioCluster>({
 	name: 'normal-operation',
 	description: '16 client processes send at once; every replica holds the same log, byte for byte',
-	repetitions: {unit: 'messages of each client, on average', defaultCount: 200},
+	repetitions: {unit: 'messages per client, on average', defaultCount: 200},
 
 	async run(cluster, messagesOfEach) {
 		await cluster.explain({

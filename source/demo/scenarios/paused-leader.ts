@@ -1,14 +1,16 @@
 import {assume} from '../harness/expectations.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 
-/** Lengths of the pauses, in suspicion timeouts. */
+/** Durations of the pauses, in election timeouts. */
 const pauseTimeouts = [1, 3, 10];
 
-/** A process that was stopped does not notice it: when it continues, it still considers itself the leader. */
+/**
+ * Suspends the leader, which does not notice the pause and still considers itself the leader when it resumes.
+ */
 export const pausedLeader = singleClusterScenario({
 	name: 'paused-leader',
 	description:
-		'the leader is stopped by SIGSTOP for one, three and ten suspicion timeouts, and continues as if it still led',
+		'the leader is paused with SIGSTOP for one, three and ten election timeouts, and resumes as a stale leader',
 	repetitions: {unit: 'pauses of each length', defaultCount: 1},
 
 	async run(cluster, repetitions) {
@@ -28,6 +30,6 @@ export const pausedLeader = singleClusterScenario({
 		}
 
 		assume('another replica takes over during a pause', Math.max(...viewChanges) === 1, 'none');
-		return `pauses of ${pauseTimeouts.join(', ')} suspicion timeouts cost ${viewChanges.join(', ')} view changes, and no message`;
+		return `pauses of ${pauseTimeouts.join(', ')} election timeouts caused ${viewChanges.join(', ')} view changes, and no message was lost`;
 	},
 });

@@ -4,7 +4,7 @@ import {expect} from '../harness/expectations.ts';
 import {type Scenario, singleClusterScenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
 
-/** How many statuses of each replica must show the hole. */
+/** The number of statuses in which each replica must report the hole. */
 const minHoleStatuses = 3;
 
 /** The leader proposed nothing in the skipped slot, so only a no-op of a later view can fill it. */
@@ -12,7 +12,7 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 	name: 'skip-slot',
 	description: 'the leader skips a slot and dies; the next one fills the hole with a no-op',
 	repetitions: {unit: 'skipped slots', defaultCount: 1},
-	// The hole stays until the leader is killed, also if somebody explains it for long.
+	// Keep the hole open until the leader is killed, however long the presenter talks.
 	options: {tunables: {skipHoldMs: 3_600_000}},
 
 	async run(cluster, repetitions) {
@@ -20,7 +20,7 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 		cluster.startClients();
 		for (let round = 1; round <= repetitions; round++) {
 			await cluster.restartAll();
-			// A replica that still catches up would not show the hole.
+			// A replica that is still catching up would not report the hole.
 			await cluster.waitForMessages(200);
 			for (const id of cluster.alive) await cluster.waitForCatchUp(id);
 			await cluster.explain({
@@ -78,7 +78,7 @@ export const abandonedHole: Scenario = {
 	repetitions: {unit: 'skipped slots in each phase', defaultCount: 1},
 
 	async run(runPhase, repetitions) {
-		// Short, so that the view changes soon.
+		// A short hold time, so that the view changes soon.
 		const tunables = {skipHoldMs: 3000};
 		const skipAndWait = async (cluster: ScenarioCluster) => {
 			let seen = '';
@@ -107,7 +107,7 @@ export const abandonedHole: Scenario = {
 	},
 };
 
-/** Waits until several statuses of every replica show that later slots are decided, and none of them is applied. */
+/** Waits until every replica repeatedly reports slots that are decided beyond the hole but not applied. */
 async function waitForHole(cluster: ScenarioCluster, slot: Slot): Promise<void> {
 	const statusTimes = new Map(cluster.alive.map(id => [id, new Set<number>()]));
 	await cluster.waitUntil(`every replica shows the hole ${slot}, and waits behind it`, () => {
@@ -123,7 +123,7 @@ async function waitForHole(cluster: ScenarioCluster, slot: Slot): Promise<void> 
 	});
 }
 
-/** Waits until every log has a no-op in the slot that this leader has skipped. Another leader must have proposed it. */
+/** Waits until every log has a no-op in the skipped slot, and asserts that a different leader proposed it. */
 async function expectNoOp(cluster: ScenarioCluster, skippedBy: ReplicaId, slot: Slot): Promise<string> {
 	await cluster.waitUntil(`every replica has a no-op in slot ${slot}`, () =>
 		cluster.alive.every(id => cluster.chatLog(id).includes(`"slot":${slot},"noOp":true}`)),

@@ -5,7 +5,7 @@ import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
 /** Kills as many leaders as the cluster tolerates, each shortly after it took over. */
 export const successiveLeaderCrashes: Scenario<ScenarioCluster> = {
 	name: 'successive-leader-crashes',
-	description: 'each new leader is killed too, f times; the service goes on',
+	description: 'each new leader is killed too, f times; the service keeps running',
 	repetitions: {unit: 'f', defaultCount: 2},
 
 	run: (runPhase, f) =>
@@ -22,8 +22,8 @@ export const successiveLeaderCrashes: Scenario<ScenarioCluster> = {
 						killed.length === 0
 							? `This time there are ${replicaCount} replicas. In a moment the leader, r${leader}, is killed.`
 							: `r${leader} has taken over. In a moment it is killed too.`,
-					look: 'The next replica becomes the leader. The number behind "can lose" goes down.',
-					proves: `A decided message is on ${(replicaCount + 1) / 2} of ${replicaCount} replicas or more. If ${f} die, one that has it is left.`,
+					look: 'The next replica becomes the leader. The number after "can lose" goes down.',
+					proves: `A decided message is on at least ${(replicaCount + 1) / 2} of ${replicaCount} replicas. If ${f} die, at least one copy survives.`,
 				});
 				await cluster.waitForMessages(100);
 				killed.push(await cluster.waitForLeader());
@@ -33,6 +33,6 @@ export const successiveLeaderCrashes: Scenario<ScenarioCluster> = {
 			const leader = await cluster.waitForLeader();
 			await cluster.waitForMessages(200);
 			const names = killed.map(id => `r${id}`).join(', ');
-			return `${names} were killed; after ${outagesMs.join(', ')} ms there were answers again; r${leader} leads ${cluster.alive.length} of ${replicaCount}`;
+			return `${names} were killed; service resumed after ${outagesMs.join(', ')} ms; r${leader} leads ${cluster.alive.length} of ${replicaCount}`;
 		}),
 };

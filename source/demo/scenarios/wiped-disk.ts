@@ -3,16 +3,16 @@ import {assume, expect} from '../harness/expectations.ts';
 import type {Scenario} from '../harness/scenario.ts';
 import type {TestCluster} from '../harness/test-cluster.ts';
 
-/** For how long nothing may be acknowledged, in suspicion timeouts. */
+/** How long to verify that nothing is acknowledged, in election timeouts. */
 const silenceTimeouts = 2;
-/** An answer may still be on its way to the client when the replica is killed. */
+/** Grace period for an acknowledgement that is still in flight when its replica is killed. */
 const inFlightAnswerMs = 100;
 
-/** A replica that lost its storage must not vote as before: it may have voted for values that it lost. */
+/** Checks that a replica with wiped storage does not vote, because it has forgotten its earlier votes. */
 export const wipedDisk: Scenario = {
 	name: 'wiped-disk',
 	description:
-		'rm -rf of a replica: it does not start, or has no vote; a decision of two, one of them wiped, is not outvoted by the third',
+		'rm -rf of a replica: it refuses to start or has no vote, so it cannot help overturn an earlier decision',
 	repetitions: {unit: 'starts with a wiped directory in the first phase', defaultCount: 1},
 
 	async run(runPhase, starts) {
@@ -27,7 +27,9 @@ export const wipedDisk: Scenario = {
 	},
 };
 
-/** A replica with lost storage stays down. So there is one per phase, as f = 1. */
+/**
+ * Wipes one replica's directory and checks that it refuses to start. It stays down, so f = 1 allows only one.
+ */
 async function wipeDirectory(cluster: TestCluster, starts: number): Promise<string> {
 	cluster.startClients();
 	await cluster.waitForMessages(100);
@@ -44,8 +46,8 @@ async function wipeDirectory(cluster: TestCluster, starts: number): Promise<stri
 }
 
 /**
- * Replicas 0 and 1 decide without replica 2. Both are killed, 1 is wiped, and 1 and 2 are started: they would be a
- * majority that has none of the decided values, if the new storage of 1 had a vote.
+ * Lets replicas 0 and 1 decide without replica 2, kills both, wipes replica 1, and starts 1 and 2. If the new
+ * storage of replica 1 could vote, those two would form a majority that has none of the decided values.
  */
 async function wipeMachine(cluster: TestCluster): Promise<string> {
 	cluster.startClients();
@@ -63,5 +65,5 @@ async function wipeMachine(cluster: TestCluster): Promise<string> {
 	assume('replica 2 runs meanwhile', cluster.status(2) !== undefined, 'it does not');
 	await cluster.restart(0);
 	await cluster.waitForMessages(100);
-	return 'one without its data had no vote, and nothing was acknowledged until the third one was back';
+	return 'a replica without its data had no vote, and nothing was acknowledged until the third was back';
 }
