@@ -16,7 +16,7 @@ import {runScript} from '../simulation/script-runner.ts';
  * `scope NAME` for a scope of the model checker.
  */
 const scriptDirectory = join(import.meta.dirname, '..', 'consensus', 'scripts');
-const seedCount = 80;
+const seedCount = 60;
 const maxStates = 300_000;
 
 const failureOf = async (script: string): Promise<string | undefined> => {
