@@ -170,7 +170,7 @@ function returningReplicas(n: number): DirectedRun[] {
 			expectThat(machines[1]!.core?.view === 1, 'no campaign');
 			await chat(simulation, 15 * unitsPerSecond);
 			expectThat(machines[0]!.core?.view === 0, 'view 0 was left without a reason');
-			links.mendAll();
+			links.restoreAll();
 			await chat(simulation, 2 * unitsPerSecond);
 			await expectSameLogsWhenQuiet(simulation);
 			expectView(simulation, 1);
@@ -201,7 +201,7 @@ function pendingWork(n: number): DirectedRun[] {
 			await chat(simulation, 5 * unitsPerSecond);
 			for (const client of clientsOf(simulation)) client.stopChatting();
 			await simulation.advance(2 * unitsPerSecond);
-			links.mendAll();
+			links.restoreAll();
 			links.cut(ids, [0]);
 			await simulation.advance(10 * unitsPerSecond);
 			expectSameLogs(simulation, ids);
@@ -218,7 +218,7 @@ function pendingWork(n: number): DirectedRun[] {
 				links.cut([0], [n - 1]);
 				clientsOf(simulation)[0]!.submit();
 				await simulation.advance(25);
-				links.mendAll();
+				links.restoreAll();
 				links.cut(ids, [0]);
 				expectThat(machines[0]!.currentRun!.state.position === 1, 'the leader does not know the message');
 				await simulation.advance(10 * unitsPerSecond);
@@ -231,7 +231,7 @@ function pendingWork(n: number): DirectedRun[] {
 			for (const id of ids.slice(f)) if (id > 0) links.isolate(id);
 			await chat(simulation, 20 * unitsPerSecond);
 			expectThat(simulation.rejectedCount > 0, 'no request is rejected');
-			links.mendAll();
+			links.restoreAll();
 			await simulation.advance(10 * unitsPerSecond);
 			expectThat(!clientsOf(simulation).some(({answeredCount}) => answeredCount < 5), 'no recovery');
 		}),
@@ -269,7 +269,7 @@ function brokenLinks(n: number): DirectedRun[] {
 			for (let round = 0; round < 15; round++) {
 				simulation.links.disconnect(a, b);
 				await chat(simulation, 0.3 * unitsPerSecond);
-				simulation.links.mendAll();
+				simulation.links.restoreAll();
 				await chat(simulation, 0.7 * unitsPerSecond);
 			}
 		}),
@@ -313,7 +313,7 @@ function partiallyConnected(): DirectedRun[] {
 		linked('ring', 5, {at: five, views: 3, wait: 150}, chain([0, 1, 2, 3, 4, 0])),
 		directedRun('one-way ring, and a hub', 5, {at: five, views: 3, wait: 150}, async simulation => {
 			simulation.links.connectOnly(...star(2, five));
-			for (const [from, to] of chain([0, 1, 3, 4, 0])) simulation.links.mend([from], [to]);
+			for (const [from, to] of chain([0, 1, 3, 4, 0])) simulation.links.restore([from], [to]);
 			await chat(simulation, 40 * unitsPerSecond);
 		}),
 	];

@@ -150,7 +150,7 @@ const faultActions: Readonly<
 		const link = `${before.id}>${machine.id}`;
 		links.slowdowns.set(link, 30);
 		return scheduleFault(simulation, random.between(100, 400), () => {
-			links.mend(others, [machine.id]);
+			links.restore(others, [machine.id]);
 			links.slowdowns.delete(link);
 		});
 	},
@@ -192,7 +192,7 @@ const faultActions: Readonly<
 			while (others.length > missing) others.splice(random.below(others.length), 1);
 			const group = [voter, subject.id, ...others];
 			links.connectOnly(...group.flatMap(one => group.map(other => [one, other] as const)));
-			mendLater(simulation);
+			restoreLinksLater(simulation);
 		});
 	},
 
@@ -235,7 +235,7 @@ const faultActions: Readonly<
 	},
 
 	mend({links}) {
-		links.mendAll();
+		links.restoreAll();
 		return undefined;
 	},
 
@@ -273,18 +273,18 @@ const faultActions: Readonly<
 	'inbound cut'(simulation, {id}) {
 		const {links, ids, random} = simulation;
 		links.cut(ids, [id]);
-		return scheduleFault(simulation, random.between(100, 1000), () => links.mend(ids, [id]));
+		return scheduleFault(simulation, random.between(100, 1000), () => links.restore(ids, [id]));
 	},
 
 	'outbound cut'(simulation, {id}) {
 		const {links, ids, random} = simulation;
 		links.cut([id], ids);
-		return scheduleFault(simulation, random.between(100, 1000), () => links.mend([id], ids));
+		return scheduleFault(simulation, random.between(100, 1000), () => links.restore([id], ids));
 	},
 
 	'quorum loss'(simulation, {id}) {
 		simulation.links.connectOnly(...simulation.ids.map(peer => [id, peer] as const));
-		return mendLater(simulation);
+		return restoreLinksLater(simulation);
 	},
 
 	constrained(simulation, {id}) {
@@ -294,7 +294,7 @@ const faultActions: Readonly<
 		return scheduleFault(simulation, random.between(50, 300), () => {
 			const others = ids.filter(peer => peer !== leader);
 			links.connectOnly(...others.map(peer => [id, peer] as const));
-			mendLater(simulation);
+			restoreLinksLater(simulation);
 		});
 	},
 
@@ -304,7 +304,7 @@ const faultActions: Readonly<
 			.sort((a, b) => a.at - b.at)
 			.map(({id}) => id);
 		simulation.links.connectOnly(...order.slice(1).map((id, index) => [order[index]!, id] as const));
-		return mendLater(simulation);
+		return restoreLinksLater(simulation);
 	},
 
 	'interrupted transfer'(simulation) {
@@ -313,7 +313,7 @@ const faultActions: Readonly<
 		if (!fetching) return false;
 		const [from, to] = [[fetching.currentRun!.fetchingFrom!], [fetching.id]];
 		links.cut(from, to);
-		return scheduleFault(simulation, random.between(50, 1000), () => links.mend(from, to));
+		return scheduleFault(simulation, random.between(50, 1000), () => links.restore(from, to));
 	},
 
 	'compaction in election'({machines}, {currentRun}) {
@@ -336,8 +336,8 @@ const faultActions: Readonly<
 	},
 };
 
-function mendLater(simulation: Simulation): undefined {
-	return scheduleFault(simulation, simulation.random.between(200, 1500), () => simulation.links.mendAll());
+function restoreLinksLater(simulation: Simulation): undefined {
+	return scheduleFault(simulation, simulation.random.between(200, 1500), () => simulation.links.restoreAll());
 }
 
 /** Restores the previous storage, or the later one again. */

@@ -68,15 +68,15 @@ export class FaultyLinks implements Links {
 		for (const a of from) for (const b of to) this.#links[a]![b]!.isCut = a !== b;
 	}
 
-	mend(from: readonly ReplicaId[], to: readonly ReplicaId[]): void {
+	restore(from: readonly ReplicaId[], to: readonly ReplicaId[]): void {
 		for (const link of from.flatMap(a => to.map(b => this.#links[a]![b]!))) {
 			link.isCut = false;
 			for (const attempt of link.waiting.splice(0)) this.#world.eventQueue.schedule(1, attempt);
 		}
 	}
 
-	mendAll(): void {
-		this.mend(this.#world.ids, this.#world.ids);
+	restoreAll(): void {
+		this.restore(this.#world.ids, this.#world.ids);
 	}
 
 	/** Cuts a link in both directions. */
@@ -86,8 +86,8 @@ export class FaultyLinks implements Links {
 	}
 
 	connect(a: ReplicaId, b: ReplicaId): void {
-		this.mend([a], [b]);
-		this.mend([b], [a]);
+		this.restore([a], [b]);
+		this.restore([b], [a]);
 	}
 
 	isolate(id: ReplicaId): void {
@@ -96,8 +96,8 @@ export class FaultyLinks implements Links {
 	}
 
 	rejoin(id: ReplicaId): void {
-		this.mend([id], this.#world.ids);
-		this.mend(this.#world.ids, [id]);
+		this.restore([id], this.#world.ids);
+		this.restore(this.#world.ids, [id]);
 	}
 
 	/** Cuts all links except these, which work in both directions. */
@@ -108,7 +108,7 @@ export class FaultyLinks implements Links {
 
 	/** Ends all faults of single links. */
 	heal(): void {
-		this.mendAll();
+		this.restoreAll();
 		this.slowdowns.clear();
 		this.bandwidths.clear();
 	}

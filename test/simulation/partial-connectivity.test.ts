@@ -24,7 +24,7 @@ async function runPartiallyConnected(seed: number, n: number, density: number): 
 	await simulation.advance(1000);
 	const hub = star[0]!;
 	links.connectOnly(...star.slice(1).map(id => [hub, id] as const));
-	for (const a of ids) for (const b of ids) if (random.chance(density)) links.mend([a], [b]);
+	for (const a of ids) for (const b of ids) if (random.chance(density)) links.restore([a], [b]);
 
 	await simulation.advance(6000);
 	for (const client of clients) client.longestAnsweredWait = 0;
