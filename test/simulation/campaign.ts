@@ -11,7 +11,7 @@ const emptyReport = (mix: ProfileName) => ({
 	mix,
 	ok: true,
 	runs: 0,
-	/** The first failures, with their seeds. */
+	/** The first `maxFailuresShown` failures, each with its seed. */
 	failures: [] as string[],
 	failed: 0,
 	/** The smallest number of events in a run. */
@@ -20,7 +20,7 @@ const emptyReport = (mix: ProfileName) => ({
 	messages: 0,
 	slots: 0,
 	lines: 0,
-	/** Maxima: views during recovery and afterwards, and the slowest result in ticks. */
+	/** Maxima over all runs: view changes during and after recovery, and the longest client wait in ticks. */
 	viewsToHeal: 0,
 	viewsLater: 0,
 	slowestTicks: 0,
@@ -34,23 +34,23 @@ export type CampaignReport = {
 	readonly mixes: readonly ProfileReport[];
 	/** How often each kind of fault occurred. */
 	readonly faults: Readonly<Record<string, number>>;
-	/** Number of runs that reached each coverage point and had each fault. */
+	/** For each coverage point and fault, the number of runs in which it occurred. */
 	readonly sights: Readonly<Record<string, number>>;
 	/**
-	 * Coverage points and faults that no run had. A campaign of `fullCoverageRuns` or more fails if there is
-	 * one.
+	 * The coverage points and faults that occurred in no run. Any entry fails a campaign of `fullCoverageRuns`
+	 * or more.
 	 */
 	readonly missing: readonly string[];
 	readonly failedSeed: number | null;
 };
 
 export type CampaignOptions = {
-	/** The first seed; the other runs have the next ones. */
+	/** The first seed. Later runs use consecutive seeds. */
 	readonly seed: number;
-	/** An endless campaign ends with the first failure. */
+	/** The number of runs. With Infinity, the campaign stops at the first failure. */
 	readonly runs: number;
 	readonly minutes?: number | undefined;
-	/** Called after the first run, and then every ten seconds. */
+	/** Called with an interim report after the first run, and then every ten seconds. */
 	readonly onProgress?: (report: CampaignReport) => void;
 };
 

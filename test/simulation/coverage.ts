@@ -6,7 +6,7 @@ import type {ReplicaMachine} from './replica-machine.ts';
 import type {ReplicaRun} from './replica-run.ts';
 import type {Simulation} from './simulation.ts';
 
-/** Rare situations that a campaign must reach, because bugs appear where two of them meet. */
+/** Rare situations that a campaign must reach, because bugs tend to hide where two of them coincide. */
 export const coveragePoints = [
 	'a view changed while a log was being fetched',
 	'the journal was truncated during a view change',
@@ -80,15 +80,15 @@ export const coveragePoints = [
 ] as const;
 export type CoveragePoint = (typeof coveragePoints)[number];
 
-/** Recognises coverage points. It changes nothing and draws no random numbers. */
+/** Detects coverage points. It only observes and draws no random numbers, so it cannot affect a run. */
 export class CoverageTracker {
 	readonly #simulation: Simulation;
-	/** Replicas that collect promises. */
+	/** The replicas that are currently collecting promises. */
 	readonly #candidates = new Set<ReplicaId>();
-	/** Number of the run in which each replica led last. */
+	/** For each replica, the number of the last run in which it was the leader. */
 	readonly #lastLeadingRun = new Map<ReplicaId, number>();
 	readonly #skippedSlots = new Set<Slot>();
-	/** The view in which each end of an epoch was first proposed. */
+	/** The view in which each change of voters was first proposed. */
 	readonly #firstEndingViews = new Map<string, View>();
 
 	constructor(simulation: Simulation) {
@@ -186,7 +186,10 @@ export class CoverageTracker {
 			this.#simulation.cover('a crash tore a line of the chat log');
 	}
 
-	/** A run has recovered the chat up to `slot`, with the help of a cached state if `cachedSlot` is given. */
+	/**
+	 * Called when a replica has recovered the chat up to `slot`. `cachedSlot` is the slot of the state cache it
+	 * used, if any.
+	 */
 	onStarted(slot: Slot, cachedSlot: Slot | undefined): void {
 		if (cachedSlot !== undefined)
 			this.#simulation.cover(`started from ${cachedSlot < slot ? 'an older cache' : 'the cached state'}`);

@@ -2,7 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import {directedRuns, runDirected} from './directed-runs.ts';
 import {runInterruptedHandOver} from './membership/interrupted-hand-over.ts';
 
-/** `RUN_SEEDS=10` tries more seeds, after changes to the core. */
+/** Set `RUN_SEEDS=10` to try more seeds, for example after a change to the core. */
 const seeds = Array.from({length: Number(process.env.RUN_SEEDS ?? 1)}, (_, index) => index + 1);
 
 describe('directed runs', () => {

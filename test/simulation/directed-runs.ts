@@ -5,13 +5,13 @@ import {SimulatedClient} from './simulated-client.ts';
 import {type Settings, Simulation} from './simulation.ts';
 
 /**
- * A short run with a given fault, tried with several seeds. It fails if a client waits too long for a
- * result, or if the view changes more often than necessary. Crashes and isolation are in `test/consensus/scripts`.
+ * A short simulation of one specific fault. It fails if a client waits too long for a result, or if the view
+ * changes more often than necessary. Crashes and isolation are covered by `test/consensus/scripts`.
  */
 export type DirectedRun = {
 	readonly name: string;
 	readonly n: number;
-	/** The replica of each client. */
+	/** For each client, the replica that it connects to. */
 	readonly at?: readonly ReplicaId[];
 	readonly options?: Partial<Settings>;
 	readonly faults?: Partial<FaultProfile>;
@@ -20,12 +20,14 @@ export type DirectedRun = {
 	/** Upper bounds: the longest wait of a client in ticks, and the final view. */
 	readonly wait?: number;
 	readonly views?: number;
-	/** Throws an error if the result is not as expected. */
+	/** Injects the fault and drives the simulation. Throws if the outcome is not as expected. */
 	readonly run: (simulation: Simulation) => void | Promise<void>;
 };
 type Bounds = Omit<DirectedRun, 'name' | 'n' | 'run'>;
 
-/** 100 ticks. A heartbeat takes 3, the suspicion timeout 12, a stagger 8. */
+/**
+ * Time units per 100 ticks. The heartbeat interval is 3 ticks, the suspicion timeout 12 and the stagger 8.
+ */
 const unitsPerSecond = 1000;
 
 const chat = async (simulation: Simulation, time: number, pause = 300) => {
@@ -54,7 +56,7 @@ const allIds = (n: number) => Array.from({length: n}, (_, id) => id);
 export const directedRuns: readonly DirectedRun[] = [
 	...[3, 5].flatMap(n => [
 		...[0, 1, n - 1].flatMap(at => unresponsiveLeader(n, at)),
-		// The next in line, and the last one.
+		// The next replica in line to lead, and the last one.
 		...(n === 3 ? [1, 2] : [4]).flatMap(id => weakFollower(n, id)),
 		...suspicions(n),
 		...returningReplicas(n),
@@ -68,7 +70,7 @@ function directedRun(name: string, n: number, bounds: Bounds, run: DirectedRun['
 	return {name, n, run, ...bounds};
 }
 
-/** A leader that runs but does not do its work, with all clients at one replica. */
+/** Runs in which the leader is alive but makes no progress, with all clients on one replica. */
 function unresponsiveLeader(n: number, at: ReplicaId): DirectedRun[] {
 	const f = (n - 1) / 2;
 	const bounds = {at: [at], ...(at === 0 ? {} : {wait: 50, views: 1})};
@@ -85,7 +87,7 @@ function unresponsiveLeader(n: number, at: ReplicaId): DirectedRun[] {
 	];
 }
 
-/** A leader that works, and a follower whose return or weakness must not disturb it. */
+/** Runs in which a faulty or returning follower must not disturb a healthy leader. */
 function weakFollower(n: number, id: ReplicaId): DirectedRun[] {
 	const elsewhere: [string, ReplicaId[]] = ['clients elsewhere', [0, n === 3 ? 3 - id : 2]];
 	const clientLocations: [string, ReplicaId[]][] = [['no clients', []], ['clients at it', [id]], elsewhere];
@@ -142,8 +144,8 @@ function suspicions(n: number): DirectedRun[] {
 			await chat(simulation, 5 * unitsPerSecond);
 		}),
 		directedRun('suspicions that ended do not count', n, undisturbed, async simulation => {
-			// Two heartbeats after a suspicion all peers know that it has ended. Two ticks later it would have
-			// expired.
+			// After two heartbeats every peer knows that the suspicion was withdrawn, two ticks before it would
+			// have expired.
 			for (let round = 0; round < 10; round++) {
 				for (const id of simulation.ids.slice(1)) {
 					reportDisconnected(simulation, id, 0);
@@ -189,7 +191,7 @@ function pendingWork(n: number): DirectedRun[] {
 			expectView(simulation, 0);
 			simulation.crash(0);
 			await simulation.advance(2 * unitsPerSecond);
-			// What is decided just now may not have arrived everywhere.
+			// Let the most recent decisions reach every replica.
 			for (const client of clientsOf(simulation)) client.stopChatting();
 			await simulation.advance(unitsPerSecond);
 			expectSameLogs(simulation, simulation.ids.slice(1));
@@ -211,7 +213,7 @@ function pendingWork(n: number): DirectedRun[] {
 			n,
 			{at: [0], views: 1},
 			async simulation => {
-				// The others do not receive each other's votes: they have voted, and do not know the decision.
+				// The followers do not receive each other's votes, so they vote but never learn the decision.
 				const {links, ids, machines} = simulation;
 				const others = ids.slice(1);
 				for (const id of others) links.cut([id], others);
@@ -239,7 +241,7 @@ function pendingWork(n: number): DirectedRun[] {
 }
 
 /**
- * One link is broken in one or both directions. All clients must be served, and the view must be stable.
+ * Runs in which one link is broken in one or both directions. All clients must be served in a stable view.
  */
 function brokenLinks(n: number): DirectedRun[] {
 	const pairs: [ReplicaId, ReplicaId][] = [
@@ -319,7 +321,7 @@ function partiallyConnected(): DirectedRun[] {
 	];
 }
 
-/** Returns the reason of a failure. */
+/** Executes a directed run. Resolves with the reason for its failure, or with undefined if it passes. */
 export async function runDirected(
 	{n, at = [], options = {}, faults = {}, skip = [], wait, views, run}: DirectedRun,
 	seed: number,

@@ -7,7 +7,7 @@ const sectorBytes = 512;
 /** Changes the bytes of a journal in place. */
 export type Corruption = (image: Image, random: Random) => void;
 
-/** Flips a bit. Spares the payload of the last record, because damage there cannot be told from an incomplete write. */
+/** Flips one journal bit. Spares the payload of the last record, where corruption looks like a torn write. */
 export const flippedBit: Corruption = (image, random) => {
 	const files = filesOf(image);
 	if (files.length === 0) return;
@@ -16,7 +16,7 @@ export const flippedBit: Corruption = (image, random) => {
 };
 
 /**
- * A synced sector holds data that belongs elsewhere, or was never written. Spares the last record like
+ * Overwrites a synced sector with zeros or with another sector's data. Spares the last record, like
  * `flippedBit`.
  */
 export const misdirectedWrite: Corruption = (image, random) => {
@@ -34,7 +34,10 @@ export const misdirectedWrite: Corruption = (image, random) => {
 	if (random.chance(0.5)) misplaced.copy(content, at, 0, to - at);
 };
 
-/** Each segment with the end of the range that may be corrupted. None if there is only the last record. */
+/**
+ * Returns each journal segment with the end of its corruptible range. Segments without such a range are
+ * omitted.
+ */
 function filesOf(image: Image): {readonly content: Buffer; readonly end: number}[] {
 	const segments = [...image].filter(([path]) => path.endsWith('.segment')).sort();
 	const files = segments.map(([, content]) => {

@@ -13,11 +13,14 @@ type DiskFault = {
 	readonly description: string;
 	/** Probability per event in the fault profiles of `run.ts`. */
 	readonly chances: {readonly crashes: number; readonly all: number};
-	/** Returns false if it cannot happen now. */
+	/** Injects the fault. Returns false if it does not apply in the current state. */
 	readonly inject: (simulation: Simulation, machine: ReplicaMachine) => boolean | undefined;
 };
 
-/** Faults that change the files of a replica. It starts with what it finds there, and the checker detects lost votes. */
+/**
+ * Faults that alter the files of a replica. The replica restarts from whatever is left, and the checker
+ * detects lost votes.
+ */
 const diskFaults = {
 	'power cut': {
 		description: 'power fails during a write; any of its sectors survive, and the last may hold random bytes',
@@ -50,7 +53,7 @@ const diskFaults = {
 			const {random} = simulation;
 			machine.failDisk({syncsUntilError: 0}, () => {
 				startLater(simulation, machine);
-				// Data that was only in the cache is lost with the power, before the next start or after it.
+				// The power cut loses data that was only in the page cache. It may come before or after the restart.
 				scheduleFault(simulation, random.between(1, 1500), () => {
 					if (!machine.currentRun) simulation.cover('the power went while a write was only in the cache');
 					cutPower(simulation, machine);
@@ -85,7 +88,8 @@ const diskFaults = {
 				return false;
 			}
 
-			// New storage has no records of peers and would accept the older copy, also if its replica has no vote.
+			// New storage has no record of its peers and would accept the older copy, even if its replica has no
+			// vote.
 			if (simulation.machines.some(each => each.isStorageUnusable)) return false;
 			if (isAnyStorageLost(simulation) || !canLoseStorage(simulation, machine)) return false;
 			machine.restoreCopy();
@@ -113,7 +117,7 @@ function cutPower(simulation: Simulation, machine: ReplicaMachine): void {
 	startLater(simulation, machine);
 }
 
-/** Changes synced data. A start must refuse it, or the change must be harmless. */
+/** Corrupts synced data. Either the restart must refuse the storage, or the corruption must be harmless. */
 function corruptStoredData(
 	simulation: Simulation,
 	machine: ReplicaMachine,
@@ -128,7 +132,7 @@ function corruptStoredData(
 		damage: image => corruption(image, random),
 	});
 	machine.damage = what;
-	// At once, so that no other replica loses its storage before this one is known to have lost its own.
+	// Restart immediately, so that this loss of storage is detected before another replica can lose its own.
 	machine.start();
 	return undefined;
 }

@@ -14,7 +14,7 @@ const dayMs = 86_400_000;
  */
 export class FaultInjector {
 	readonly #simulation: Simulation;
-	/** Each fault with the sum of its own probability and those before it. */
+	/** Each fault with its cumulative probability. */
 	readonly #cumulativeChances: (readonly [SuddenFault, number])[] = [];
 	/** Probability of any fault, per event. */
 	#totalChance = 0;
@@ -23,7 +23,7 @@ export class FaultInjector {
 	constructor(simulation: Simulation) {
 		this.#simulation = simulation;
 		const {suddenFaults, drift, writeDelay} = simulation.faults;
-		// These faults have no events of their own.
+		// These faults are continuous, so record their coverage up front.
 		if (drift > 0) simulation.cover('fault: drift');
 		if (writeDelay[1] > noFaults.writeDelay[1]) simulation.cover('fault: slow writes');
 		for (const [fault, chance] of Object.entries(suddenFaults)) {
@@ -53,7 +53,9 @@ export class FaultInjector {
 	}
 }
 
-/** Each acts on the simulation, most of them on one machine. False: the fault was not applicable. */
+/**
+ * The action that injects each fault, usually on one machine. An action returns false if it does not apply.
+ */
 const faultActions: Readonly<
 	Record<SuddenFault, (simulation: Simulation, machine: ReplicaMachine) => boolean | undefined>
 > = {
@@ -143,8 +145,7 @@ const faultActions: Readonly<
 		simulation.crash(machine.id);
 		machine.loseStorage();
 		scheduleFault(simulation, random.between(1, 50), () => replaceStorage(simulation, machine));
-		// The new storage can send to the others, but receives only from the leader of the older view, and
-		// late.
+		// The new storage can send to every replica, but receives only delayed messages from the previous leader.
 		const others = simulation.ids.filter(id => id !== machine.id && id !== before.id);
 		links.cut(others, [machine.id]);
 		const link = `${before.id}>${machine.id}`;
@@ -340,14 +341,17 @@ function restoreLinksLater(simulation: Simulation): undefined {
 	return scheduleFault(simulation, simulation.random.between(200, 1500), () => simulation.links.restoreAll());
 }
 
-/** Restores the previous storage, or the later one again. */
+/**
+ * Swaps a machine's current storage with its previous one, and schedules a restart. Returns false if it
+ * cannot.
+ */
 function swapStorage(simulation: Simulation, machine: ReplicaMachine, latest?: number): boolean | undefined {
 	// The storage that is set aside counts as lost.
 	if (!canLoseStorage(simulation, machine) || !machine.restoreStorage()) return false;
 	return startLater(simulation, machine, latest);
 }
 
-/** Finds a replica that has voted for the new storage of another one and does not know whether that was decided. */
+/** Finds a replica that has voted to replace another replica's storage but has not learned the outcome. */
 function undecidedReplacement({
 	machines,
 }: Simulation): {voter: ReplicaId; subject: ReplicaMachine} | undefined {
@@ -386,7 +390,9 @@ export function heal(simulation: Simulation, core: readonly ReplicaId[]): string
 		});
 }
 
-/** Faults that a replica outside the healed majority may keep until the end. A seed chooses by index. */
+/**
+ * Permanent faults for the replicas outside the healed majority. Seeds pick by index, so the order matters.
+ */
 const permanentFaults: Readonly<Record<string, (simulation: Simulation, machine: ReplicaMachine) => void>> = {
 	dead: (simulation, {id}) => simulation.crash(id),
 	'inbound cut': ({links, ids}, {id}) => links.cut(ids, [id]),
@@ -426,7 +432,7 @@ const permanentFaults: Readonly<Record<string, (simulation: Simulation, machine:
 	healthy: () => {},
 };
 
-/** Begins and ends a fault again and again. */
+/** Toggles a fault on and off at a fixed, randomly chosen interval. */
 function alternate({eventQueue, random}: Simulation, begin: () => void, end: () => void) {
 	const pace = random.between(100, 500);
 	let isActive = false;

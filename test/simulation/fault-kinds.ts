@@ -1,6 +1,6 @@
 import {diskFaultDescriptions} from './disk-faults.ts';
 
-/** Faults that apply all the time, at the rates of a `FaultProfile`. */
+/** Faults that apply continuously, at the rates given by a `FaultProfile`. */
 const continuousFaults = {
 	loss: 'a message is lost',
 	duplicate: 'a message arrives twice',
@@ -10,15 +10,15 @@ const continuousFaults = {
 	'lost cache': 'a replica starts without its cached state',
 } as const;
 
-/** Faults that occur at single events, each with a probability per event. */
+/** One-off faults, each of which is injected with a given probability per event. */
 const suddenFaults = {
-	crash: 'a process or its machine stops, and starts later; with the machine goes what was not synced',
+	crash: 'a process or its machine stops, and starts later; a power cut loses unsynced data',
 	'crash in a write': 'a process is killed between a write and its sync',
 	'crash in a compaction': 'a replica crashes while it truncates its journal behind the chat log',
 	blackout: 'all replicas crash at once, and restart one after the other',
 	'sync error': 'a sync fails; the replica stops and is restarted later',
 	'full disk': 'a write finds no space; the replica stops, and cannot start until there is space',
-	'stalled disk': 'writes do not end, or continue after a stall',
+	'stalled disk': 'writes hang, or resume after a stall',
 	'slow disk': 'the disk of one replica is thirty times slower for a while',
 	'lost directory': 'a replica crashes and its directory is lost; it may not vote again until it is replaced',
 	...diskFaultDescriptions,
@@ -33,7 +33,7 @@ const suddenFaults = {
 		'a replica that voted for new storage does not learn that it was decided, and meets the old one',
 	pause: 'a replica is paused, and then receives at once what it missed',
 	'clock jump': 'the time of day of a replica jumps by up to a day',
-	'false disconnect': 'a peer is reported as gone although it works',
+	'false disconnect': 'a healthy peer is reported as disconnected',
 	reset: 'all connections of a replica are reset',
 	cut: 'links of a replica are cut in both directions',
 	'one-way cut': 'links of a replica are cut, each in one direction or both',
@@ -43,9 +43,9 @@ const suddenFaults = {
 	'narrow link': 'the links to a replica carry only 10 KB a second for a while',
 	'inbound cut': 'a replica sends and does not receive, for a while',
 	'outbound cut': 'a replica receives and does not send, for a while',
-	'quorum loss': 'all are connected to one replica only (Omni-Paxos, figure 1a)',
+	'quorum loss': 'all replicas are connected only to one hub (Omni-Paxos, figure 1a)',
 	constrained: 'the leader is gone, and the others are connected only to one that was isolated (figure 1b)',
-	chained: 'each is connected to two neighbours at most (figure 1c)',
+	chained: 'each replica is connected to at most two neighbours (figure 1c)',
 	'interrupted transfer': 'the link that carries a part of the chat log is cut',
 	'compaction in election': 'a replica truncates its journal while another one collects promises',
 	skip: 'the leader is told to skip a slot',
@@ -55,17 +55,17 @@ export type SuddenFault = keyof typeof suddenFaults;
 
 export const faultKinds = {...continuousFaults, ...suddenFaults};
 
-/** The faults of one simulation. */
+/** The fault rates and timing parameters of one simulation. */
 export type FaultProfile = {
-	/** Probabilities per message. */
+	/** The per-message probabilities of loss, duplication and late delivery. */
 	readonly loss: number;
 	readonly duplicate: number;
 	readonly late: number;
-	/** Probabilities per event. */
+	/** The probability of each sudden fault per event. */
 	readonly suddenFaults: Readonly<Partial<Record<SuddenFault, number>>>;
 	/** Range of the delay of a message that is not late, in units of simulated time. */
 	readonly messageDelay: readonly [number, number];
-	/** The same for what is retransmitted and kept in order: handshakes, reports and the end of a connection. */
+	/** Range of the delay of reliable, ordered traffic: handshakes, reports and connection teardown. */
 	readonly controlDelay: readonly [number, number];
 	/** Bytes that a link carries per unit of simulated time. */
 	readonly bandwidth: number;
@@ -73,9 +73,9 @@ export type FaultProfile = {
 	readonly writeDelay: readonly [number, number];
 	/** Highest relative deviation of a replica's tick length. */
 	readonly drift: number;
-	/** Probability that a start finds no cached state. */
+	/** Probability that the state cache is missing when a replica starts. */
 	readonly cacheLoss: number;
-	/** The journal is truncated whenever the chat log has grown by so much. */
+	/** The journal is truncated whenever the chat log has grown by this many bytes. */
 	readonly checkpointBytes: number;
 };
 

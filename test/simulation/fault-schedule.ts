@@ -1,7 +1,7 @@
 import type {ReplicaMachine} from './replica-machine.ts';
 import type {Simulation} from './simulation.ts';
 
-/** Runs something after a delay, unless the fault phase has ended by then. */
+/** Schedules `run` after a delay, unless the fault phase has ended by then. */
 export function scheduleFault(simulation: Simulation, delay: number, run: () => void): undefined {
 	const {faults} = simulation;
 	simulation.eventQueue.schedule(delay, () => {
@@ -13,7 +13,7 @@ export function startLater(simulation: Simulation, machine: ReplicaMachine, late
 	return scheduleFault(simulation, simulation.random.between(20, latest), () => machine.start());
 }
 
-/** Deletes the storage of a replica. A start fails until the storage is replaced, which usually follows. */
+/** Deletes the storage of a replica, which then cannot start. In most cases a replacement is scheduled. */
 export function loseStorage(simulation: Simulation, machine: ReplicaMachine): undefined {
 	machine.loseStorage();
 	startLater(simulation, machine);
@@ -23,21 +23,22 @@ export function loseStorage(simulation: Simulation, machine: ReplicaMachine): un
 		);
 }
 
-/** What an administrator does with `replace`. */
+/** Gives a machine new storage and requests a vote for it, like `paxos-chat replace`. */
 export function replaceStorage({candidates}: Simulation, machine: ReplicaMachine): void {
 	machine.replaceStorage();
 	candidates.add(machine.id);
 }
 
-/** Whether the storage of a voter is not in use, or lacks something that it knew. */
+/** Returns true if any voter's storage is missing, unusable or rolled back to an older copy. */
 export const isAnyStorageLost = ({checker, machines}: Simulation): boolean =>
 	checker.openConfigurations.some(({voters}) =>
 		voters.some(({id, storageId}) => !machines[id]!.hasStorage(storageId)),
 	);
 
 /**
- * Only a minority may lose its storage at a time, in each epoch that may still decide something. None may while an older
- * copy is in use and not refused yet: new storage has no records of peers, and would accept the copy.
+ * Returns true if this machine may lose its storage. At most a minority of the voters of any open epoch may
+ * be without storage. No storage may be lost while an undetected older copy is in use, because new storage
+ * has no record of its peers and would accept that copy.
  */
 export const canLoseStorage = ({checker, machines}: Simulation, machine: ReplicaMachine): boolean =>
 	!machines.some(each => each !== machine && each.isOlderCopy) &&

@@ -10,18 +10,18 @@ export type MessageFault = {
 	readonly effect: 'lost' | 'always lost' | 'held';
 };
 
-/** One direction of the wire between two machines. */
+/** One direction of the link between two machines. */
 type Link = {
 	readonly from: number;
 	readonly to: number;
-	/** 'from>to' */
+	/** The key of this link in `slowdowns` and `bandwidths`, written 'from>to'. */
 	readonly name: string;
 	isCut: boolean;
-	/** What is retransmitted once the link has been mended. */
+	/** Reliable transmissions that are retried once the link is restored. */
 	readonly waiting: Array<() => void>;
-	/** The time until which the wire is occupied by what was sent before. */
+	/** The time until which earlier transmissions occupy the link. */
 	busyUntil: number;
-	/** The time at which the last punctual packet arrives. */
+	/** The arrival time of the last packet that was not delayed by a fault. */
 	lastArrival: number;
 };
 
@@ -33,13 +33,13 @@ export const hostOf = (machine: number): string => String(machine);
 
 /** Links with limited bandwidth that can be cut, and that lose, duplicate, delay and reorder messages. */
 export class FaultyLinks implements Links {
-	/** Replicas whose other messages are lost. */
+	/** Replicas that lose all their outgoing messages except heartbeats. */
 	readonly heartbeatsOnly = new Set<ReplicaId>();
-	/** Loss per replica, if higher than that of the simulation. */
+	/** Per-replica loss rates. Each applies only if it exceeds the rate of the fault profile. */
 	readonly lossRates = new Map<ReplicaId, number>();
 	/** Delay factors per link, written 'from>to'. */
 	readonly slowdowns = new Map<string, number>();
-	/** Bytes per unit of time, for links that are narrower than those of the fault profile. */
+	/** Per-link overrides of the fault profile's bandwidth, in bytes per time unit. */
 	readonly bandwidths = new Map<string, number>();
 	messageFaults: MessageFault[] = [];
 	/** Called before a packet is handed to a connection. */
@@ -106,7 +106,7 @@ export class FaultyLinks implements Links {
 		for (const [a, b] of links) this.connect(a, b);
 	}
 
-	/** Ends all faults of single links. */
+	/** Restores all cut links, and clears their slowdowns and bandwidth limits. */
 	heal(): void {
 		this.restoreAll();
 		this.slowdowns.clear();
@@ -126,7 +126,7 @@ export class FaultyLinks implements Links {
 			else arrive();
 		};
 		const delay = this.#delayOf(link, bytes, random.between(...faults.controlDelay));
-		// The end of a connection does not overtake its last packets.
+		// A connection close must not overtake the last packets of the connection.
 		eventQueue.schedule(Math.max(delay, link.lastArrival - eventQueue.now), attempt);
 	}
 
@@ -159,7 +159,9 @@ export class FaultyLinks implements Links {
 		return this.#links[Number(from)]![Number(to)]!;
 	}
 
-	/** Returns the time for which data waits for the wire, occupies it and travels. */
+	/**
+	 * Reserves the link for `bytes`, and returns the sum of the queueing, transmission and propagation delays.
+	 */
 	#delayOf(link: Link, bytes: number, latency: number): number {
 		const {eventQueue, faults} = this.#world;
 		const bandwidth = this.bandwidths.get(link.name) ?? faults.bandwidth;
@@ -177,7 +179,7 @@ export class FaultyLinks implements Links {
 		this.#deliver(link, packet, delay, arrive);
 	}
 
-	/** Returns true if a `MessageFault` has taken the message. */
+	/** Returns true if a `MessageFault` has dropped or held the message. */
 	#applyMessageFault({from, to}: Link, type: string, deliver: () => void): boolean {
 		const fault = this.messageFaults.find(each => each.type === type && each.from === from && each.to === to);
 		if (!fault) return false;

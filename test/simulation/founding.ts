@@ -10,11 +10,15 @@ export const dataDirectory = '/data';
 const maxFounders = 9;
 const storageIdBytes = 16;
 
-/** A storage id that can be read in a trace. `number` counts the directories of a machine. */
+/**
+ * Returns a storage id that is easy to read in a trace. `number` counts the machine's storage directories.
+ */
 export const storageIdOf = (id: ReplicaId, number: number): string =>
 	`${id}${String(number).padStart(4, '0')}`.padStart(2 * storageIdBytes, '0');
 
-/** The files that `createCluster` writes for the replicas 0 to `founders` - 1. The secret is always the same. */
+/**
+ * The files that `createCluster` writes for the replicas 0 to `founders` - 1. The secret is always the same.
+ */
 async function createFiles(founders: number): Promise<Image> {
 	const ids = Array.from({length: founders}, (_, id) => id);
 	const storageIds = ids.map(id => Buffer.from(storageIdOf(id, 0), 'hex'));
@@ -29,7 +33,7 @@ const clusters = await Promise.all(
 	Array.from({length: maxFounders + 1}, (_, founders) => createFiles(founders)),
 );
 
-/** The files on a machine before its first start: the secret, and its storage if it is one of the founders. */
+/** Returns the files on a machine before its first start: the secret, plus its storage if it is a founder. */
 export function initialFiles(id: ReplicaId, founders: number): Image {
 	const isOwn = (path: string) =>
 		path === secretPath({data: dataDirectory}) || path.startsWith(`${replicaPath(dataDirectory, id)}/`);

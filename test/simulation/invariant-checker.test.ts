@@ -17,7 +17,7 @@ const chatMessage = (position: number, text: string, at = 1) => ({
 const acknowledged = {status: 'ok', client: 'ada', session: 1, sequence: 1, position: 1, slot: 1} as const;
 const slotResult = (text: string, hash = text, position = 1) => ({text, hash, position});
 
-/** Three replicas that have durable votes for these values. */
+/** Returns a checker for three replicas that have all durably voted for these values. */
 function withVotes(...values: readonly ChatValue[]): InvariantChecker {
 	const checker = new InvariantChecker(firstVoters(3));
 	for (const id of [0, 1, 2]) {
@@ -31,7 +31,7 @@ function withVotes(...values: readonly ChatValue[]): InvariantChecker {
 	return checker;
 }
 
-/** Each invariant with a violation of it. */
+/** For each invariant, a function that violates it. */
 const violations: Record<string, () => void> = {
 	agreement() {
 		const checker = withVotes(value(request(1)));

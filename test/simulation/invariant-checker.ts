@@ -14,7 +14,7 @@ import type {
 import type {Configuration, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf, leaderOf, noView} from '../../source/consensus/index.ts';
 
-/** An invariant is violated. The message begins with its name. */
+/** Thrown when an invariant is violated. The message starts with the name of the invariant. */
 export class InvariantViolation extends Error {
 	override readonly name = 'InvariantViolation';
 
@@ -23,13 +23,13 @@ export class InvariantViolation extends Error {
 	}
 }
 
-/** What a storage directory holds durably, across all runs. */
+/** The durable contents of one storage directory, tracked across restarts. */
 type DurableState = {
 	readonly id: ReplicaId;
 	readonly storageId: string;
 	view: View;
 	readonly votes: Map<Slot, Vote>;
-	/** Up to here the chat log was synced. */
+	/** The last slot that is durable in the chat log. */
 	logSlot: Slot;
 };
 type Vote = {readonly view: View; readonly text: string};
@@ -37,38 +37,41 @@ type Vote = {readonly view: View; readonly text: string};
 /** The result of applying a slot. It must be the same on every replica. */
 type SlotResult = {readonly text: string; readonly hash: string; readonly position: number};
 
-/** A message of a client, recorded when it is submitted. */
+/** A client message, recorded at the time of its submission. */
 type Submission = {
 	readonly request: MessageRequest;
-	/** The highest position that any client knew at that time, and the highest slot that was applied. */
+	/** The highest acknowledged position and the highest applied slot at the time of submission. */
 	readonly acknowledgedBefore: number;
 	readonly appliedBefore: Slot;
 };
 
 /**
- * Sees all messages, writes and applied slots of a simulation. Each invariant has a method, which the `on…`
- * methods call where it could be violated. It throws an `InvariantViolation`.
+ * Observes every message, write and applied slot of a simulation. The `on…` hooks call one method per
+ * invariant, which throws an `InvariantViolation` if the invariant does not hold.
  */
 export class InvariantChecker {
 	/** The decided value of each slot, as text. */
 	readonly decided = new Map<Slot, string>();
 	/** The message at each position of the chat. */
 	readonly messageTexts: string[] = [''];
-	/** Requests that were acknowledged to clients. */
+	/** The number of requests acknowledged to clients. */
 	acknowledgedCount = 0;
 	/** The voters of each epoch. */
 	readonly #configurations: Configuration[];
-	/** The last epoch in which somebody has led: a majority of its voters has the log up to its beginning. */
+	/**
+	 * The latest epoch that has had a leader, which implies that a majority of its voters has the log up to its
+	 * start.
+	 */
 	#leadingEpoch = 0;
 	readonly #proposedConfigurations = new Map<string, Configuration>();
 	/** All storage directories that ever existed, and the current one of each replica. */
 	readonly #durableStates: DurableState[] = [];
 	readonly #currentStates: DurableState[] = [];
-	/** By text, because every message of a simulation is different. */
+	/** The submitted messages, indexed by their text, which is unique within a simulation. */
 	readonly #submissions = new Map<string, Submission>();
 	readonly #openings = new Set<string>();
 	readonly #positions = new Map<string, number>();
-	/** Texts of messages whose clients may send them again. */
+	/** The texts of messages that were reported to their clients as not applied, and so as safe to resend. */
 	readonly #notApplied = new Set<string>();
 	readonly #sequences = new Map<string, {readonly session: Slot; readonly sequence: number}>();
 	readonly #proposals = new Map<string, string>();
@@ -86,7 +89,7 @@ export class InvariantChecker {
 		for (const {id, storageId} of first.voters) this.onStorageChanged(id, storageId);
 	}
 
-	/** Those whose voters may still decide something, also if they are only proposed. */
+	/** The configurations whose voters may still decide a slot, including those that are only proposed. */
 	get openConfigurations(): readonly Configuration[] {
 		const next = [...this.#proposedConfigurations.values()];
 		return [
@@ -95,12 +98,12 @@ export class InvariantChecker {
 		];
 	}
 
-	/** A leader was told to propose these voters, or has done so. */
+	/** Records that a leader has proposed these voters, or has been asked to. */
 	onVotersOrdered(next: Configuration) {
 		this.#proposedConfigurations.set(JSON.stringify(next), next);
 	}
 
-	/** The replica now uses this storage, which may be new or an earlier one. */
+	/** Records that a replica has switched to this storage, which may be new or previously used. */
 	onStorageChanged(id: ReplicaId, storageId: string) {
 		let state = this.#durableStates.find(one => one.storageId === storageId);
 		if (!state) {
@@ -111,14 +114,17 @@ export class InvariantChecker {
 		this.#currentStates[id] = state;
 	}
 
-	/** An older copy has replaced the storage. Its contents are recorded when the replica starts. */
+	/**
+	 * Records that a replica's storage was rolled back to an older copy, whose contents `onStarted` will
+	 * report.
+	 */
 	onOlderCopyRestored(id: ReplicaId) {
 		const copy = {...this.#currentStates[id]!, view: noView, votes: new Map(), logSlot: 0};
 		this.#durableStates.push(copy);
 		this.#currentStates[id] = copy;
 	}
 
-	/** A client submits a request for the first time. */
+	/** Records the first submission of a client request. */
 	onSubmitted(request: Request) {
 		if (request.type === 'raiseLogVersion') return;
 		if (request.type !== 'message') this.#openings.add(request.client);
@@ -130,7 +136,7 @@ export class InvariantChecker {
 			});
 	}
 
-	/** A client gets a result. */
+	/** Checks a result that a client has received. */
 	onAnswered(request: MessageRequest, answer: RequestResult) {
 		if (answer.status === 'gap') {
 			throw new InvariantViolation(
@@ -151,7 +157,7 @@ export class InvariantChecker {
 		this.#highestAcknowledged = Math.max(this.#highestAcknowledged, answer.position);
 	}
 
-	/** The core wants these entries in the journal. */
+	/** Checks the journal entries that the core has asked to write. */
 	onWritten(id: ReplicaId, entries: readonly ChatJournalEntry[]) {
 		for (const entry of entries) {
 			if (entry.type === 'decided') continue;
@@ -161,7 +167,7 @@ export class InvariantChecker {
 		}
 	}
 
-	/** These entries are synced. A start or a rotation may repeat earlier ones. */
+	/** Records that journal entries are durable. A restart or a segment rotation may repeat earlier entries. */
 	onDurable(id: ReplicaId, entries: readonly ChatJournalEntry[]) {
 		const state = this.#currentStates[id]!;
 		for (const entry of entries) {
@@ -172,7 +178,10 @@ export class InvariantChecker {
 		}
 	}
 
-	/** A run starts: `view` and `votes` are what it recovered, besides a log up to `logSlot`. */
+	/**
+	 * Checks the state that a replica has recovered at startup: its `view`, its `votes`, and a log up to
+	 * `logSlot`.
+	 */
 	onStarted(id: ReplicaId, logSlot: Slot, view: View, votes: ReadonlyMap<Slot, ChatProposal>) {
 		const state = this.#currentStates[id]!;
 		if (view < state.view) {
@@ -184,18 +193,18 @@ export class InvariantChecker {
 
 		for (const [slot, vote] of state.votes)
 			if (slot > logSlot) this.noVoteIsForgotten(id, slot, vote, votes.get(slot));
-		// A crash may have kept entries that were never acknowledged.
+		// Entries whose sync never completed may still have survived the crash.
 		state.view = view;
 		for (const vote of votes.values())
 			state.votes.set(vote.slot, {view: vote.view, text: encodeValue(vote.value)});
 	}
 
-	/** So many bytes of the chat log are durable. */
+	/** Records that the first `bytes` bytes of a replica's chat log are durable. */
 	onLogSynced(id: ReplicaId, bytes: number) {
 		this.#currentStates[id]!.logSlot = this.#logEnds.findLastIndex(end => end <= bytes);
 	}
 
-	/** A replica sends a message. */
+	/** Checks a message that a replica is sending to its peers. */
 	onSent(id: ReplicaId, run: number, message: ChatPeerMessage) {
 		if (!('view' in message)) return;
 		this.onlyVotersTakePart(id, message);
@@ -234,13 +243,13 @@ export class InvariantChecker {
 		if (value.next) this.#configurations.push(value.next);
 	}
 
-	/** The replica has applied the slot; `after` describes its chat. */
+	/** Checks a slot that a replica has applied. `after` describes the resulting chat log. */
 	onApplied(id: ReplicaId, slot: Slot, lines: readonly ChatMessage[], after: SlotResult) {
 		for (const line of lines) if (slot >= this.#slotResults.length) this.#onMessage(line);
 		this.logsAreIdentical(id, slot, after);
 	}
 
-	/** The first replica has applied this message. */
+	/** Checks a chat message the first time that any replica applies it. */
 	#onMessage({slot, position, text}: ChatMessage) {
 		this.exactlyOnce(position, text);
 		const {request, acknowledgedBefore} = this.#submissions.get(text)!;
@@ -280,7 +289,10 @@ export class InvariantChecker {
 		);
 	}
 
-	/** What a crash left of a write must not be reported as damage. */
+	/**
+	 * Fails the run because a replica reported corruption that was not injected. A torn write is not
+	 * corruption.
+	 */
 	noFalseAlarm(id: ReplicaId, reason: string) {
 		throw new InvariantViolation('no false alarm', `r${id} reports: ${reason}`);
 	}
@@ -348,7 +360,10 @@ export class InvariantChecker {
 		if (known !== text) throw new InvariantViolation('agreement', `slot ${slot} holds ${known} and ${text}`);
 	}
 
-	/** Checks that a majority of the voters of the slot's epoch has accepted the value. Each vote counts for the storage that gave it. */
+	/**
+	 * Checks that a majority of the epoch's voters has accepted the value. Votes are attributed to storage, not
+	 * to replicas.
+	 */
 	decidedByAMajority(slot: Slot, text: string) {
 		const {epoch, voters} = this.#configurations.at(-1)!;
 		const votes = voters.filter(({storageId}) =>
@@ -357,7 +372,7 @@ export class InvariantChecker {
 				return vote?.text === text && epochOf(vote.view) === epoch;
 			}),
 		);
-		// Does not use the `majorityOf` of the core, so that an error there is found.
+		// Avoid the core's `majorityOf`, so that a bug in it is detected.
 		if (2 * votes.length > voters.length) return;
 		throw new InvariantViolation(
 			'decided by a majority',
@@ -405,7 +420,7 @@ export class InvariantChecker {
 			);
 		const known = this.#positions.get(text);
 		if (known !== undefined)
-			throw new InvariantViolation('exactly once', `"${text}" stands at ${known} and at ${position}`);
+			throw new InvariantViolation('exactly once', `"${text}" is at ${known} and at ${position}`);
 		if (position !== this.messageTexts.length)
 			throw new InvariantViolation(
 				'exactly once',
@@ -418,11 +433,13 @@ export class InvariantChecker {
 		if (position === undefined || !this.#notApplied.has(text)) return;
 		throw new InvariantViolation(
 			'what was not applied is never applied',
-			`a client was told that "${text}" was not applied, and it stands at ${position}`,
+			`a client was told that "${text}" was not applied, and it is at ${position}`,
 		);
 	}
 
-	/** A later session continues the numbers of the one before, or starts again if that one had expired. */
+	/**
+	 * Checks that a client's sequence numbers are consecutive. A new session may continue them or restart at 1.
+	 */
 	sessionOrder(slot: Slot, {client, session, sequence}: MessageRequest) {
 		const last = this.#sequences.get(client) ?? {session: 0, sequence: 0};
 		const isNext = sequence === last.sequence + 1 || (session !== last.session && sequence === 1);
@@ -436,12 +453,12 @@ export class InvariantChecker {
 		this.#sequences.set(client, {session, sequence});
 	}
 
-	/** A message that was acknowledged comes before all messages that were submitted later. */
+	/** Checks that a message is ordered after every message that was acknowledged before its submission. */
 	realTimeOrder(position: number, text: string, after: number) {
 		if (position > after) return;
 		throw new InvariantViolation(
 			'real-time order',
-			`"${text}" stands at ${position}, and was submitted when ${after} had been acknowledged`,
+			`"${text}" is at ${position}, and was submitted when ${after} had been acknowledged`,
 		);
 	}
 
@@ -449,7 +466,7 @@ export class InvariantChecker {
 		if (this.messageTexts[position] !== text) {
 			throw new InvariantViolation(
 				'acknowledged messages are in the log',
-				`"${text}" was acknowledged at ${position}, where "${this.messageTexts[position]}" stands`,
+				`"${text}" was acknowledged at ${position}, which holds "${this.messageTexts[position]}"`,
 			);
 		}
 
@@ -462,7 +479,7 @@ export class InvariantChecker {
 		}
 	}
 
-	/** Chat logs are prefixes of one another, byte for byte, and hashes are equal at equal slots. */
+	/** Checks that all replicas produce the same log bytes and the same hash for each slot. */
 	logsAreIdentical(id: ReplicaId, slot: Slot, {text, hash, position}: SlotResult) {
 		const known = this.#slotResults[slot];
 		if (!known) {
@@ -482,7 +499,10 @@ export class InvariantChecker {
 		}
 	}
 
-	/** Whether a state was applied or follows from a log, everything in it is the same. */
+	/**
+	 * Checks that all replicas have the same state at each slot, whether they applied it or rebuilt it from a
+	 * log.
+	 */
 	statesAreEqual(id: ReplicaId, {end, ...content}: StateSnapshot) {
 		const {slot} = end;
 		const text = JSON.stringify({end, ...encodeState(content)});
@@ -494,12 +514,14 @@ export class InvariantChecker {
 		);
 	}
 
-	/** `log`: the complete chat log of a replica that has applied `slot`. */
+	/**
+	 * Checks that `log`, the whole chat log of a replica that has applied `slot`, matches the applied slots.
+	 */
 	logIsComplete(id: ReplicaId, slot: Slot, log: string) {
 		if (log !== this.#log.slice(0, this.#logEnds[slot]))
 			throw new InvariantViolation(
 				'identical logs',
-				`the chat.log of r${id} is not what slots 1 to ${slot} say`,
+				`the chat.log of r${id} does not match slots 1 to ${slot}`,
 			);
 	}
 }

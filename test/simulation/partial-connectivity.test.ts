@@ -4,12 +4,12 @@ import {SimulatedClient} from './simulated-client.ts';
 import {Simulation} from './simulation.ts';
 
 /**
- * Random networks in which one hub is connected to f others in both directions. Every other link works by
- * chance, each direction by itself. Clients of the hub and its neighbours must be served, and the view must
- * become stable.
+ * These tests generate random networks in which a hub has bidirectional links to f other replicas, and every
+ * other directed link works with a given probability. Clients of the hub and its neighbours must be served,
+ * and the view must stabilize.
  */
 const seeds = Array.from({length: Number(process.env.PARTIAL_SEEDS ?? 1)}, (_, index) => index + 1);
-/** Upper bounds, in ticks and per 800 ticks. */
+/** Upper bounds on a client's wait in ticks, and on the number of view changes per 800 ticks. */
 const maxWaitTicks = 300;
 const maxViewChanges = 6;
 

@@ -2,23 +2,24 @@ import {expect, test} from '@jest/globals';
 import {type ProfileName, simulate, type Variant} from './run.ts';
 
 /**
- * Every seed that ever failed, with the reason. A seed gives another run when the simulator changes. Cases
- * that must be kept are scripts.
+ * Every seed that has ever failed, with the cause. Any change to the simulator changes the run that a seed
+ * produces, so cases that must stay reproducible are kept as scripts.
  */
 const regressions: [seed: number, profile: ProfileName, variant: Variant, replicas: number][] = [
 	// A replica that lagged reopened an expired session, and a number was used twice.
 	[627, 'cuts', 'fewSessions', 5],
-	// A replica that receives nothing repeated the requests of an expired session forever.
+	// A replica that received nothing retried the requests of an expired session forever.
 	[1031, 'all', 'fewSessions', 7],
-	// The same, with one of three replicas partly disconnected.
+	// Endless retries of an expired session, with one of three replicas partly disconnected.
 	[1078, 'stalls', 'fewSessions', 3],
-	// The same, with one of three replicas that receives nothing.
+	// Endless retries of an expired session, with one of three replicas receiving nothing.
 	[1299, 'cuts', 'fewSessions', 3],
-	// A replica that receives nothing repeated the opening of a session forever.
+	// A replica that received nothing retried a session opening forever.
 	[76, 'stalls', 'pages', 7],
-	// Four of seven, all needed, never suspected the leader at the same time: a suspicion expired too early.
+	// A bare majority, four of seven, never suspected the leader at the same time, because suspicions expired
+	// too early.
 	[890, 'crashes', 'quick', 7],
-	// The same, with broken links.
+	// Suspicions expired too early, this time with broken links.
 	[220, 'stalls', 'fewSessions', 5],
 	// Simulator: replaced storage counted as current, so too many replicas lost their storage.
 	[9917, 'all', 'tight', 3],
@@ -26,43 +27,48 @@ const regressions: [seed: number, profile: ProfileName, variant: Variant, replic
 	[27485, 'all', 'default', 3],
 	// An old request for a replacement arrived late and undid a newer replacement.
 	[36509, 'all', 'narrow', 3],
-	// A candidate with enough promises waited for a snapshot of a third replica, whose links lost most messages.
+	// A candidate with enough promises waited for a snapshot of a third replica, whose links lost most
+	// messages.
 	[38709, 'cuts', 'slowTimeouts', 3],
-	// A leader that sent only heartbeats decided no replacement, and no other work was pending.
+	// A leader that sent only heartbeats never decided a replacement, and no other pending work exposed it.
 	[47681, 'all', 'narrow', 5],
-	// A replica without a vote was alone in a newer view, which it does not announce, and received nothing.
+	// A non-voter that received nothing was alone in a newer view, which non-voters do not announce.
 	[49583, 'all', 'tight', 5],
-	// Simulator: it waited for a replica that had been replaced without its knowledge.
+	// Simulator: the run waited for a replica that did not know that it had been replaced.
 	[58547, 'all', 'quick', 3],
-	// Storage that never learned of its replacement was replaced again, instead of one that was counted on.
+	// Storage that never learned of its replacement was replaced again, displacing storage that others relied
+	// on.
 	[272676, 'storage', 'narrow', 3],
 	// Simulator: two storage directories had one id, so two of three replicas lost their storage.
 	[2427, 'storage', 'tight', 3],
-	// The same.
+	// Simulator: another case of two storage directories with one id.
 	[3622, 'storage', 'fewSessions', 3],
-	// A fetched snapshot without new slots did not count as a checkpoint, and the replica accepted nothing more.
+	// A fetched snapshot without new slots did not count as a checkpoint, so the replica stopped accepting.
 	[339557, 'lossy', 'tight', 3],
-	// Simulator: an older copy had written as much as it lacked while it was alone, which need not be noticed.
+	// Simulator: an isolated older copy wrote as many records as it was missing, which makes it undetectable.
 	[1011313, 'crashes', 'pages', 3],
-	// Simulator: the run ended before a write that began on a slow disk.
+	// Simulator: the run ended before a write on a slow disk had completed.
 	[1205670, 'stalls', 'fewSessions', 7],
-	// Simulator: a replica lost the checkpoint with its own replacement, and another one lost its storage as well.
+	// Simulator: a replica lost the checkpoint with its own replacement, and another one lost its storage as
+	// well.
 	[1570862, 'all', 'quick', 3],
-	// Simulator: it closed a journal after a record whose sync had failed, and then lost that record.
+	// Simulator: a journal was closed after a record whose sync had failed, and that record was then lost.
 	[13142, 'crashes', 'narrow', 5],
-	// A lossy peer was asked for a snapshot again and again, and another one that had begun to send it never.
+	// A replica kept requesting a snapshot from a lossy peer, and never from the peer that had begun to send
+	// it.
 	[1029197, 'lossy', 'pages', 3],
 	// A lossy peer had begun to send a snapshot and was asked for the rest forever.
 	[1003537, 'cuts', 'narrow', 3],
-	// Whenever a replica learned slots in another way, fetching the log stopped for a second.
+	// The log transfer stalled for a second whenever the replica learned slots by other means.
 	[477, 'lossy', 'quick', 3],
-	// Simulator: a slow peer sent a log in so many parts that the run ended before.
+	// Simulator: a slow peer sent its log in so many parts that the run ended first.
 	[218, 'lossy', 'pages', 3],
 	// Simulator: a full disk reported a second error after its replica had stopped.
 	[807, 'crashes', 'tight', 5],
-	// A node died before the name of its new storage was durable, ran with it again, and lost it in a power cut.
+	// A node crashed before the directory entry of its new storage was durable, restarted with that storage,
+	// and lost it in a power cut.
 	[15, 'nodeMoves', 'slowTimeouts', 3],
-	// Simulator: an older copy met the new storage of a replica without a vote, which could not know it.
+	// Simulator: an older copy connected to the new storage of a non-voter, which could not detect it.
 	[284_850_095, 'storage', 'pages', 5],
 ];
 

@@ -10,25 +10,25 @@ import {ReplicaRun} from './replica-run.ts';
 import {type Crash, SimulatedMachine} from './simulated-machine.ts';
 import type {Simulation} from './simulation.ts';
 
-/** What the simulator knows about the storage on one disk. */
+/** The simulator's bookkeeping for the storage on one disk. */
 type Storage = {
 	readonly storageId: string;
 	/** The number of the last journal record that was synced. */
 	durableRecords: number;
 	copy: {readonly contents: Image; readonly durableRecords: number} | undefined;
 	isDamaged: boolean;
-	/** The storage is an older copy that has replaced the original. */
+	/** True if this storage is an older copy that has replaced the original. */
 	isOlderCopy: boolean;
 };
 
-/** A machine that runs one replica of the chat, each time from the files on its disk. */
+/** A machine that runs one chat replica. Each start recovers from the files on its disk. */
 export class ReplicaMachine extends SimulatedMachine {
 	readonly paths: ReplicaPaths;
 	currentRun: ReplicaRun | undefined;
 	isDiskFull = false;
-	/** What has happened to synced data. */
+	/** The corruption injected into synced data, until the next start has dealt with it. */
 	damage: 'a flipped bit' | 'a misdirected write' | undefined;
-	/** The storage is lost or damaged. No replica starts here until it is replaced. */
+	/** True if the storage is lost or corrupt. The replica cannot start until it is replaced. */
 	isStorageUnusable = false;
 	/** Slots that the next run skips. */
 	skipSlots: readonly Slot[] = [];
@@ -56,12 +56,14 @@ export class ReplicaMachine extends SimulatedMachine {
 		return this.#storage.storageId;
 	}
 
-	/** An older copy of the storage is in use, and no peer has refused it yet. */
+	/** True while an older copy of the storage is in use and no peer has refused it. */
 	get isOlderCopy(): boolean {
 		return this.#storage.isOlderCopy && !this.isStorageUnusable;
 	}
 
-	/** There is a copy, and every peer has stored that this replica had more records. */
+	/**
+	 * True if a copy exists and is old enough for every peer to detect it from its recorded journal lengths.
+	 */
 	get hasOlderCopy(): boolean {
 		const {copy, storageId} = this.#storage;
 		if (!copy) return false;
@@ -71,7 +73,7 @@ export class ReplicaMachine extends SimulatedMachine {
 		);
 	}
 
-	/** Whether this storage is in use here, with everything that it knew. */
+	/** Returns true if this machine uses the given storage and the storage has lost no data. */
 	hasStorage(storageId: string): boolean {
 		return storageId === this.storageId && !this.isStorageUnusable && !this.isOlderCopy;
 	}
@@ -89,7 +91,7 @@ export class ReplicaMachine extends SimulatedMachine {
 		this.start();
 	}
 
-	/** Exchanges the storage for the former one; false if there is none. */
+	/** Swaps the current storage with the previous one. Returns false if there is no previous storage. */
 	restoreStorage(): boolean {
 		const former = this.#former;
 		if (!former) return false;
@@ -108,7 +110,7 @@ export class ReplicaMachine extends SimulatedMachine {
 		if (this.currentRun) this.#storage.copy = {contents: this.disk.contents(), durableRecords};
 	}
 
-	/** Replaces the storage by its copy. */
+	/** Rolls the storage back to the copy made by `copyDirectory`. */
 	restoreCopy(): void {
 		const {copy} = this.#storage;
 		if (!copy) return;
@@ -168,19 +170,20 @@ export class ReplicaMachine extends SimulatedMachine {
 		this.#onDiskFailure = onStopped;
 	}
 
-	/** The storage has been read. From here on syncs take time. */
+	/** Called when recovery has finished. From then on, syncs take simulated time. */
 	onRecovered(): void {
 		if (this.damage) this.#simulation.cover(`${this.damage} did no harm`);
 		this.damage = undefined;
 		this.slowDownSyncs();
 	}
 
-	/** The journal is durable through this record. */
+	/** Records that the journal is durable up to and including record `number`. */
 	onRecordSynced(number: number): void {
 		const storage = this.#storage;
 		storage.durableRecords = Math.max(storage.durableRecords, number);
 		if (!this.isOlderCopy) return;
-		// A copy that has written as many records as it lacked cannot be detected, so its run must end before.
+		// An older copy becomes undetectable once it has written as many records as it was missing, so stop it
+		// first.
 		const lengths = this.#simulation.machines.flatMap(peer =>
 			peer === this ? [] : peer.#storedLengthOf(storage.storageId),
 		);
@@ -189,7 +192,10 @@ export class ReplicaMachine extends SimulatedMachine {
 		this.loseStorage();
 	}
 
-	/** The replica has refused to start, or has stopped itself. Only an injected fault justifies that. */
+	/**
+	 * Handles a replica that has refused to start or has stopped itself, which only an injected fault may
+	 * cause.
+	 */
 	onFailure(error: Error): void {
 		const simulation = this.#simulation;
 		const {damage} = this;
@@ -215,7 +221,7 @@ export class ReplicaMachine extends SimulatedMachine {
 		return content?.journals[storageId] ?? 0;
 	}
 
-	/** Storage that was refused is never restored. */
+	/** Keeps the current storage for `restoreStorage`, unless it is corrupt or an older copy. */
 	#setStorageAside(): void {
 		const storage = this.#storage;
 		this.#former = storage.isDamaged || storage.isOlderCopy ? undefined : {storage, disk: this.disk};

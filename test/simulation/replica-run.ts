@@ -28,8 +28,8 @@ export function decodePacket(packet: unknown): readonly ChatPeerMessage[] {
 }
 
 /**
- * One run of a replica, from its start to a crash. It starts the code that ships, takes the place of the client
- * gateway, and tells the checker what the replica sends, syncs, decides and applies.
+ * One process lifetime of a replica, from start to crash. It runs the production code, replaces the client
+ * gateway, and reports everything that the replica sends, syncs, decides and applies to the checker.
  */
 export class ReplicaRun {
 	readonly number: number;
@@ -43,7 +43,7 @@ export class ReplicaRun {
 	readonly #segmentOffsets = new Map<string, number>();
 	/** The peer that was asked for its log, and the applied slot at that time. */
 	#logSource: {readonly peer: ReplicaId; readonly slot: Slot} | undefined;
-	/** The last slot that was applied when the start had finished. */
+	/** The last applied slot at the end of startup. */
 	#recoveredSlot: Slot = 0;
 
 	constructor(simulation: Simulation, machine: ReplicaMachine, process: SimulatedProcess) {
@@ -89,7 +89,7 @@ export class ReplicaRun {
 		return slot !== undefined && slot === this.state.appliedSlot ? peer : undefined;
 	}
 
-	/** Takes no simulated time, and never rejects. */
+	/** Starts the replica. Takes no simulated time and never rejects. */
 	async start(skipSlots: readonly Slot[]): Promise<void> {
 		const onFailure = (error: Error) => {
 			if (this.#process.isAlive) this.#machine.onFailure(error);
@@ -102,7 +102,7 @@ export class ReplicaRun {
 			.catch(error => this.#simulation.fail(error));
 	}
 
-	/** Runs an order in the process, as the gateway would. */
+	/** Runs an operation on the replica inside its process, as the gateway would. */
 	handle(order: (replica: RunningChat) => void): void {
 		if (this.isStarted) this.#process.dispatch(this.replica.guard(() => order(this.replica)));
 	}
@@ -175,7 +175,7 @@ export class ReplicaRun {
 			this.#simulation.checker.noFalseAlarm(this.#machine.id, line);
 	}
 
-	/** What an administrator does with `replace`, until it is done. */
+	/** Repeats the pending `paxos-chat replace` requests on the leader. */
 	#replaceVoters(): void {
 		const {core, voters} = this.replica;
 		if (core.proposer.phase !== 'leading') return;
@@ -234,7 +234,9 @@ export class ReplicaRun {
 		};
 	}
 
-	/** Tells the checker what is durable. It reads that from the disk, and takes nobody's word for it. */
+	/**
+	 * Reports durable entries to the checker. They are read from the disk rather than taken from the replica.
+	 */
 	#onSynced(path: string, content: Buffer): void {
 		const {checker, coverageTracker, trace} = this.#simulation;
 		const {id, paths} = this.#machine;

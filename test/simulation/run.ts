@@ -15,8 +15,8 @@ import type {Trace} from './trace.ts';
 import type {World} from './world.ts';
 
 /**
- * Faults of the first phase of a run. Afterwards a majority is healed, and the other replicas get permanent
- * faults.
+ * Fault profiles for the first phase of a run. Afterwards a majority is healed, and the other replicas get
+ * permanent faults.
  */
 const profiles = {
 	noFaults: {...noFaults, suddenFaults: {skip: 0.0005}},
@@ -146,7 +146,7 @@ const profiles = {
 } as const satisfies Record<string, FaultProfile>;
 type ChatProfile = keyof typeof profiles;
 
-/** Runs of a `MembershipSimulation`: its application, and whether machines are replaced. */
+/** Profiles for `MembershipSimulation`: the application to run, and whether machines are replaced. */
 const membershipProfiles = {
 	node: {application: 'node', hasMoves: false},
 	nodeMoves: {application: 'node', hasMoves: true},
@@ -171,12 +171,12 @@ const variants = {
 } as const satisfies Record<string, Partial<Settings & {sessions: number}>>;
 export type Variant = keyof typeof variants;
 
-/** The configuration of a run. The seed chooses what is not given. */
+/** The configuration of a run. Omitted parameters are derived from the seed. */
 export type RunConfig = {
 	readonly seed: number;
 	readonly profile?: ProfileName;
 	readonly variant?: Variant;
-	/** 1, 3, 5 or 7. */
+	/** The number of replicas: 1, 3, 5 or 7. */
 	readonly replicas?: number;
 	/** Receives the lines of the trace. */
 	readonly reader?: Trace['reader'];
@@ -202,7 +202,10 @@ export type RunReport = {
 	readonly messages: number;
 	readonly slots: number;
 	readonly lines: number;
-	/** View changes during recovery, and afterwards. Membership runs count neither these, `messages` nor `slots`. */
+	/**
+	 * View changes during recovery, and afterwards. Membership runs count neither these, `messages` nor
+	 * `slots`.
+	 */
 	readonly views: {readonly healing: number; readonly later: number};
 	/** The longest wait for a result after recovery, in ticks. */
 	readonly slowest: number;
@@ -227,7 +230,7 @@ const submissionRounds = 3;
  */
 export function simulate(config: RunConfig): Promise<RunReport> {
 	const {seed} = config;
-	// Profiles take turns, so that a range of seeds has as many runs of each.
+	// Rotate through the profiles, so that any range of seeds covers them evenly.
 	const profile = config.profile ?? profileNames[seed % profileNames.length]!;
 	const random = new Random(seed * 7919 + 1);
 	const variant = random.pick(Object.keys(variants) as Variant[]);
@@ -245,7 +248,7 @@ async function simulateMembership(
 ): Promise<RunReport> {
 	const {seed, profile, variant} = config;
 	const {application, hasMoves} = membershipProfiles[profile];
-	// A move may double the number of machines, whose messages grow with its square.
+	// A move may double the number of machines, and the message count grows quadratically.
 	const members = hasMoves ? Math.min(config.replicas, 5) : config.replicas;
 	const moves = hasMoves ? [random.pick([1, majorityOf(members), members]), 1] : [];
 	const settings = {...defaultSettings, ...variants[variant]};
@@ -344,7 +347,7 @@ class SimulationRun {
 		};
 	}
 
-	/** Starts the replicas one after the other, so that their ticks do not coincide. */
+	/** Staggers the starts of the replicas, so that their ticks do not coincide. */
 	async #start() {
 		const simulation = this.#simulation;
 		for (const machine of simulation.machines) {
@@ -364,13 +367,14 @@ class SimulationRun {
 	}
 
 	/**
-	 * Requires progress of a connected majority, whatever the other replicas do. Returns false if there is no such
-	 * majority, because storage was lost just as a leader gave it a vote.
+	 * Heals a majority and requires it to make progress, whatever the other replicas do. Returns false if no
+	 * majority exists, because storage was lost just as a leader gave it a vote.
 	 */
 	async #heal(): Promise<boolean> {
 		const simulation = this.#simulation;
 		const {checker, machines, random} = simulation;
-		// A minority may fail only in a complete cluster: until then, the leader may give its next vote to anyone.
+		// A minority may stay faulty only once every replica votes. Until then, the leader may give the next vote
+		// to any of them.
 		const isComplete = checker.openConfigurations.every(({voters}) => voters.length === machines.length);
 		if (!isComplete) await this.#replaceLostStorage();
 		// Replicas without storage cannot serve, nor can an older copy.
@@ -389,7 +393,7 @@ class SimulationRun {
 			if (random.chance(mayMiss) && this.#canDecide(others)) ids.splice(ids.indexOf(id), 1);
 		}
 
-		// All of them are to vote in the end. One of the others could be missing when it is needed.
+		// Give votes only to the healthy replicas, because a faulty one could be unavailable when it is needed.
 		simulation.candidates.clear();
 		for (const id of ids) simulation.candidates.add(id);
 		this.#healthyReplicas = ids;
@@ -425,7 +429,7 @@ class SimulationRun {
 		await this.#simulation.settle();
 	}
 
-	/** Whether these replicas are a majority in each epoch that may still decide something. */
+	/** Returns true if these replicas form a majority in every epoch that may still decide a slot. */
 	#canDecide(ids: readonly ReplicaId[]): boolean {
 		const {checker, machines} = this.#simulation;
 		return checker.openConfigurations.every(({voters}) => {
@@ -436,7 +440,9 @@ class SimulationRun {
 		});
 	}
 
-	/** Submits requests now and then, to any healthy replica. */
+	/**
+	 * Submits occasional requests to the healthy replicas, and checks that they are answered in a stable view.
+	 */
 	async #checkService() {
 		const simulation = this.#simulation;
 		const {random} = simulation;
@@ -451,7 +457,7 @@ class SimulationRun {
 		}
 
 		await this.#waitForResults('although a majority is healthy');
-		// A leader that lost half of its links may lead now and then.
+		// A replica that has lost half of its links may still become the leader occasionally.
 		const changes = viewsBetween(this.#viewAfterRecovery, simulation.highestView);
 		if (changes > 2 * simulation.replicas)
 			throw new InvariantViolation('stable view', `${changes} view changes although a majority is healthy`);
@@ -477,7 +483,9 @@ class SimulationRun {
 		await simulation.advance(200);
 	}
 
-	/** A write that began on a slow disk stays slow, and requests wait for it. */
+	/**
+	 * Waits for writes that began on a slow disk: they stay slow after the healing, and requests wait for them.
+	 */
 	async #waitForDisks() {
 		const simulation = this.#simulation;
 		const end = simulation.eventQueue.now + 2000;

@@ -11,14 +11,14 @@ import {SimulatedClient} from './simulated-client.ts';
 import {type Settings, Simulation} from './simulation.ts';
 import type {TraceKind} from './trace.ts';
 
-/** A command of a script is invalid, or its expectation or an invariant failed. */
+/** Thrown when a script command is invalid, or when an expectation or invariant fails. */
 export class ScriptError extends Error {
 	override readonly name = 'ScriptError';
 }
 
 /**
  * Runs a script with one command per line. Returns the trace, each part after the command that caused it.
- * Messages take 3 units and writes 2; a tick has 10. Nothing is random.
+ * Messages take 3 time units, writes 2 and a tick 10. Nothing is random.
  *
  *   replicas N [with SETTING VALUE …]   always first; VALUE may be `never`
  *   skip SLOT            replica 0 skips this slot if it leads when the slot comes up
@@ -26,17 +26,19 @@ export class ScriptError extends Error {
  *   say NAME TEXT        submits a message; starts the cluster if it is not running
  *   run N ticks
  *   crash ID [unnoticed] · restart ID · stall ID · resume ID
- *   wipe ID              deletes the storage; `replace storage ID` creates another, `restore storage ID` brings it back
+ *   wipe ID              deletes the storage; `replace storage ID` creates another, `restore storage ID`
+ * brings it back
  *   cut A>B · cut A-B · isolate ID · rejoin ID · heal
- *   lose TYPE A>B        loses the next message of this type on this link; `lose every TYPE A>B`: all until `heal`
+ *   lose TYPE A>B        loses the next message of this type on this link; `lose every TYPE A>B`: all until
+ * `heal`
  *   hold TYPE A>B        holds the next one until `release`
- *   leader voters ID …   tells the leader that these replicas shall decide, with the storage that they use now
+ *   leader voters ID …   asks the leader to make these replicas the voters, with their current storage
  *   show KIND · hide KIND   KIND is message or disk; the other kinds are always shown
  *   expect view N · expect leader ID · expect no leader · expect NAME answered N
  *   expect ID voting · expect ID nonVoting · expect ID dead
  *   expect slot SLOT no-op · expect N slots · expect same logs · expect log ID N messages
  *
- * A script that begins like `steps 0a 1a 2a` gives every single step of the replicas; see `StepScript`.
+ * A script that begins like `steps 0a 1a 2a` specifies each step of the replicas; see `StepScript`.
  */
 export async function runScript(script: string): Promise<string> {
 	const lines = script.split('\n').map(line => line.trim());
@@ -112,7 +114,7 @@ const commands: readonly ScriptCommand[] = [
 const noOpText = '{"at":0,"requests":[]}';
 
 class ScriptRunner {
-	/** Lines of the trace, and the commands. */
+	/** The trace lines, interleaved with the commands that caused them. */
 	readonly output: string[] = [];
 	readonly skipSlots: number[] = [];
 	readonly #clients = new Map<string, SimulatedClient>();

@@ -10,21 +10,21 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Simulation} from './simulation.ts';
 
 /**
- * A client with one session. It sends one request at a time and repeats it with the same number until a
- * replica that it asked returns a result. If the session has expired, the result of the message stays
- * unknown, and the next message opens a new session.
+ * A client with one session. It sends one request at a time, and retries it with the same sequence number
+ * until a replica returns a result. If the session has expired, the outcome of the message stays unknown, and
+ * the next message opens a new session.
  */
 export class SimulatedClient {
 	readonly name: string;
 	/** 32 hex digits, as on the wire. */
 	readonly id: string;
-	/** The replica that gets the next request. */
+	/** Chooses the replica for the next request. */
 	chooseReplica: () => ReplicaId;
-	/** Messages that were submitted, acknowledged with a position, and given up. */
+	/** The numbers of messages submitted, acknowledged, and abandoned with an unknown outcome. */
 	submittedCount = 0;
 	answeredCount = 0;
 	unknownCount = 0;
-	/** In units of simulated time. */
+	/** The longest wait for a result so far, in units of simulated time. */
 	longestAnsweredWait = 0;
 	#session = 0;
 	#sequence = 0;
@@ -40,7 +40,10 @@ export class SimulatedClient {
 	readonly #wantedName: string;
 	readonly #simulation: Simulation;
 
-	/** `wantedName`: tried before its own; the one of several clients who is first gets it. */
+	/**
+	 * The client tries to claim `wantedName` before its own name, so that several clients can compete for one
+	 * name.
+	 */
 	constructor(simulation: Simulation, name: string, chooseReplica: () => ReplicaId, wantedName = name) {
 		this.#wantedName = wantedName;
 		this.#simulation = simulation;
@@ -67,7 +70,7 @@ export class SimulatedClient {
 		if (!this.#request) this.#nextRequest();
 	}
 
-	/** Returns false if the previous message has no result yet. */
+	/** Submits a message. Returns false if the previous message has no result yet. */
 	submit(text = `${this.name} says ${this.submittedCount + 1}`): boolean {
 		if (this.isWaiting) return false;
 		this.submittedCount++;
@@ -111,7 +114,7 @@ export class SimulatedClient {
 		const request = this.#request;
 		if (!request || result.client !== this.id) return;
 		if (result.status === 'opened') {
-			// The result of an earlier opening names a session that is over.
+			// Ignore the result of an earlier opening, whose session has ended.
 			if (request.type === 'message' || result.nonce !== request.nonce) return;
 			if (request.type !== 'openSession') {
 				this.#nextRequest();
@@ -157,7 +160,7 @@ export class SimulatedClient {
 		this.#sendWithRetry(++this.#requestNumber);
 	}
 
-	/** Some messages are not lines in #main. */
+	/** Varies the target, so that some messages are topics, notices, direct messages or go to other rooms. */
 	#target(): Pick<MessageRequest, 'target'> {
 		const targets: readonly Target[] = [
 			{room: `#room${this.submittedCount}`},
@@ -181,7 +184,10 @@ export class SimulatedClient {
 		};
 	}
 
-	/** Usually opens a session. Sometimes it revokes a name first, so that others lose their sessions. */
+	/**
+	 * Returns a request to open a session, or occasionally to revoke a name, which ends other clients'
+	 * sessions.
+	 */
 	#sessionlessRequest(): SessionlessRequest {
 		const head = {client: this.id, nonce: `opening ${++this.#openings}`, nick: this.name};
 		const nameKey = this.#openings % 2 === 1 ? this.#wantedName : this.name;

@@ -6,7 +6,10 @@ import {msPerUnit, tickMs, type World} from './world.ts';
 /** Wall-clock time at the start of a simulation, in Unix milliseconds. */
 const startTimeMs = 1_790_000_000_000;
 
-/** How a process ends. In a power cut only synced data is certain to survive, and `damage` may change even that. */
+/**
+ * Options for a crash. In a power cut only synced data is sure to survive, and `damage` may corrupt even
+ * that.
+ */
 export type Crash = {
 	/** Whether the peers see the connections close. Default: true. */
 	readonly isNoticed?: boolean;
@@ -19,10 +22,10 @@ export class SimulatedMachine {
 	readonly id: number;
 	disk: SimulatedDisk;
 	process: SimulatedProcess | undefined;
-	/** The error of its wall clock. */
+	/** The offset of this machine's wall clock from the true time. */
 	clockSkewMs = 0;
 	isDiskStalled = false;
-	/** A factor for the duration of syncs. */
+	/** A multiplier for the duration of syncs. */
 	writeSlowdown = 1;
 	readonly #world: World;
 	/** The syncs that have not finished, each with the path of its file or directory. */
@@ -86,7 +89,7 @@ export class SimulatedMachine {
 		this.disk = new SimulatedDisk(this.#world.random, image);
 	}
 
-	/** Like SIGSTOP. */
+	/** Suspends the process, like SIGSTOP. */
 	pause(): void {
 		this.process?.pause();
 	}
@@ -108,7 +111,7 @@ export class SimulatedMachine {
 		for (const run of this.#stalledSyncs.splice(0)) this.#finishLater(run);
 	}
 
-	/** Ends the faults of the disk, and a pause. */
+	/** Clears all disk faults and resumes a paused process. */
 	repair(): void {
 		this.writeSlowdown = 1;
 		this.disk.planFaults({});

@@ -4,13 +4,12 @@ import {coveragePoints} from './coverage.ts';
 import {profileNames, type RunReport, simulate} from './run.ts';
 import {simulateAll} from './worker-pool.ts';
 
-/** The seeds of this test. `npm run simulate` runs others. */
+/** The seed range of this test. `npm run simulate` runs other seeds. */
 const seed = 1;
 const runs = 400;
 
 /**
- * Every fault and coverage point must occur in a few of the runs. That is little, but shows when one is
- * lost.
+ * The minimum number of runs in which each coverage point must occur. It is low, but detects lost coverage.
  */
 const minRunsCovered = 2;
 
@@ -42,7 +41,7 @@ describe('simulate', () => {
 		const reports: RunReport[] = [];
 		for await (const report of simulateAll(configs, 2)) reports.push(report);
 		expect(new Set(reports.map(({hash}) => hash)).size).toBe(configs.length);
-		// In this thread they follow other runs than in the workers.
+		// Here each run has different predecessors than in the workers, which exposes state shared between runs.
 		for (const [index, config] of configs.entries()) expect(await simulate(config)).toEqual(reports[index]);
 	}, 120_000);
 });

@@ -35,7 +35,7 @@ export const defaultSettings: Settings = {
 	backlogBytes: 1_000_000,
 };
 
-/** How a simulation differs from the default one. */
+/** Overrides of the default simulation settings. */
 export type SimulationOptions = Partial<Settings> & {
 	/** The number of sessions that the chat keeps. */
 	readonly sessions?: number;
@@ -43,10 +43,12 @@ export type SimulationOptions = Partial<Settings> & {
 	readonly founders?: number;
 };
 
-/** Short, so that a journal has many segments. */
+/** A small segment size, so that a journal spans many segments. */
 const segmentBytes = 2048;
 
-/** A whole cluster of the chat with its clients, network, disks and clocks, in one thread and from one seed. */
+/**
+ * A deterministic, single-threaded simulation of a chat cluster with its clients, network, disks and clocks.
+ */
 export class Simulation extends World {
 	/** Called when a run of a replica starts; the observer sees every step of its core. */
 	createObserver: CoreTracer<Request> | undefined;
@@ -58,13 +60,16 @@ export class Simulation extends World {
 	readonly machines: readonly ReplicaMachine[];
 	readonly clients = new Map<string, SimulatedClient>();
 	readonly coverageTracker = new CoverageTracker(this);
-	/** Replicas for which an administrator has ordered `replace`. */
+	/** The replicas for which an administrator has requested `replace`. */
 	readonly candidates = new Set<ReplicaId>();
-	/** If false, leaders change the voters only when they are told to, and any number of voters takes requests. */
+	/**
+	 * If false, leaders change the voters only on request, and accept client requests with any number of
+	 * voters.
+	 */
 	hasVoterPolicy = true;
-	/** Requests that were rejected as `busy`. */
+	/** The number of requests rejected as `busy`. */
 	rejectedCount = 0;
-	/** Messages that replicas have sent. */
+	/** The number of messages that the replicas have sent. */
 	sentCount = 0;
 	#runCount = 0;
 
@@ -130,7 +135,7 @@ export class Simulation extends World {
 		super.cover(situation);
 	}
 
-	/** Sends a request of a client to a replica, which drops it while it is down. */
+	/** Sends a client request to a replica. The request is dropped if the replica is down. */
 	submit(id: ReplicaId, request: SubmittedRequest): void {
 		this.eventQueue.schedule(this.random.between(1, 3), () => {
 			const {currentRun} = this.machines[id]!;

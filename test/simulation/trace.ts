@@ -1,11 +1,11 @@
 import {createHash} from 'node:crypto';
 
-/** Category of a line, by which readers filter. */
+/** The category of a trace line, which readers use for filtering. */
 export type TraceKind = 'message' | 'disk' | 'event' | 'applied' | 'client' | 'replica';
 
 /**
- * A log of all messages, writes and applied slots. A reader can follow it, or it is hashed: the same seed
- * always gives the same hash. Lines are only formatted if they are used.
+ * A log of all messages, writes and applied slots. It can be streamed to a reader, or hashed to verify that a
+ * seed is deterministic. Lines are formatted only if they are needed.
  */
 export class Trace {
 	reader: ((kind: TraceKind, line: string) => void) | undefined;
@@ -19,7 +19,9 @@ export class Trace {
 		this.#clock = clock;
 	}
 
-	/** `line` is hashed. The reader gets `words`; an empty text is not shown. */
+	/**
+	 * Adds a line. `line` is the text to hash, and `words` the text for the reader, which skips empty lines.
+	 */
 	add(kind: TraceKind, line: () => string, words = line): void {
 		if (this.isHashed) {
 			this.#lines += `${this.#clock()} ${line()}\n`;
@@ -31,7 +33,7 @@ export class Trace {
 		if (text !== '') this.reader(kind, `${this.#clock()} ${text}`);
 	}
 
-	/** Null unless `isHashed` was set before the start. */
+	/** The hash of the trace so far. Null unless `isHashed` was set before the run. */
 	get hash(): string | null {
 		if (!this.isHashed) return null;
 		this.#digest();

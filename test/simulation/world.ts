@@ -6,7 +6,9 @@ import type {FaultProfile} from './fault-kinds.ts';
 import {FaultyLinks} from './faulty-links.ts';
 import {Trace} from './trace.ts';
 
-/** A tick takes 50 ms, so that a short run also reaches the timers of the library that count seconds. */
+/**
+ * Milliseconds per time unit. A tick takes 50 ms, so that even a short run reaches timers that last seconds.
+ */
 export const msPerUnit = 5;
 export const tickMs = unitsPerTick * msPerUnit;
 
@@ -15,12 +17,12 @@ export class World {
 	readonly random: Random;
 	readonly eventQueue = new EventQueue();
 	readonly trace = new Trace(() => this.clock);
-	/** The numbers of the machines. */
+	/** The ids of the machines. */
 	readonly ids: readonly number[];
 	readonly links: FaultyLinks;
 	readonly network: SimulatedNetwork;
 	faults: FaultProfile;
-	/** Packets and requests that reached a process, and sudden faults. */
+	/** The number of packets and requests that have reached a process, plus the number of sudden faults. */
 	eventCount = 0;
 	/** How often each coverage point was reached and each fault occurred. */
 	readonly coverage = new Map<string, number>();
@@ -60,7 +62,7 @@ export class World {
 		this.eventQueue.now = end;
 	}
 
-	/** Waits for all promises that take no simulated time, such as those of a start. */
+	/** Waits for all promises that take no simulated time, such as those of a replica's startup. */
 	async settle(): Promise<void> {
 		await nextTurn();
 		if (this.#error) throw this.#error;

@@ -1,17 +1,20 @@
 import {InvariantViolation} from '../invariant-checker.ts';
 
-/** The first page of a transfer may come from every peer, and a page holds at least one command. */
+/**
+ * Allowance per peer: every peer may send the first page of a transfer, and a page holds at least one
+ * command.
+ */
 const firstPageBytes = 12_000;
-/** The part of a message that is not data. A page may hold just one small value. */
+/** Allowance per value for message overhead, because a page may hold just one small value. */
 const headerBytes = 40;
 
 /** A message on the wire: its type, followed by its fields. */
 type Row = readonly [type: string, ...fields: unknown[]];
 
 type Receiver = {
-	/** The first slot that it has asked for. */
+	/** The first slot that the machine has requested. */
 	fromSlot: number;
-	/** The size of the largest snapshot, or of the missing chat log, of which it has received a part. */
+	/** The size of the largest snapshot or missing log range that the machine has started to receive. */
 	snapshotBytes: number;
 	receivedBytes: number;
 };
@@ -45,7 +48,10 @@ export class CatchUpTraffic {
 		}
 	}
 
-	/** Returns the most bytes that a machine has received. Throws if one has received too many. */
+	/**
+	 * Returns the highest number of bytes that any machine has received. Throws if a machine exceeded its
+	 * budget.
+	 */
 	check(peers: number): number {
 		for (const [machine, {fromSlot, snapshotBytes, receivedBytes}] of this.#receivers ?? []) {
 			let neededBytes = snapshotBytes;

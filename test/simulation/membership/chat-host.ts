@@ -17,7 +17,7 @@ import type {Crash} from '../simulated-machine.ts';
 import {type HostStatus, MemberHost, type Move} from './member-host.ts';
 import type {MembershipSimulation} from './membership-simulation.ts';
 
-/** Interval at which a request is submitted again, until it has a result. */
+/** Interval at which a request is resubmitted until it has a result. */
 const pollMs = 50;
 
 /** The content of DATA/replicas: the latest list of replicas that any replica in that DATA has applied. */
@@ -25,7 +25,7 @@ export type KnownReplicasFile = {list: ReplicaListState};
 
 export const createKnownReplicasFile = (): KnownReplicasFile => ({list: noChange});
 
-/** A machine that runs a replica of the chat, and takes the place of its clients and of the command line. */
+/** A machine that runs a chat replica, and also plays the role of its clients and of the CLI. */
 export class ChatHost extends MemberHost {
 	readonly largeCommandLength = 3000;
 	readonly hasRetries = false;
@@ -33,12 +33,15 @@ export class ChatHost extends MemberHost {
 	readonly #known: KnownReplicasFile;
 	#chat: ChatReplica | undefined;
 
-	/** `shared`: the file of a DATA that all replicas use, as on one computer. By default each has its own. */
+	/**
+	 * `shared` models a data directory used by all replicas, as on a single computer. By default each has its
+	 * own.
+	 */
 	constructor(simulation: MembershipSimulation, id: number, shared?: KnownReplicasFile) {
 		const {founders} = simulation;
 		super(simulation, id, initialFiles(id, id < founders && !simulation.startsEmpty ? founders : 0));
 		this.#known = shared ?? createKnownReplicasFile();
-		// A replica that was down during the whole move may know only others that are gone.
+		// Without a shared file, a replica that was down during the whole move may know only peers that are gone.
 		this.learnsOfRelease = shared !== undefined;
 	}
 
@@ -66,13 +69,18 @@ export class ChatHost extends MemberHost {
 		return new Promise(resolve => replica.read(() => resolve(state.position)));
 	}
 
-	/** Executes `paxos-chat found`, which must succeed at most once durably, wherever and whenever it is typed. */
+	/**
+	 * Executes `paxos-chat found`. However often and wherever it runs, at most one founding may become durable.
+	 */
 	found(): void {
 		if (this.#chat!.commands.execute({kind: 'found'}).ok)
 			this.simulation.cover('a running cluster was founded');
 	}
 
-	/** As `paxos-chat replace OLD=HOST:PORT…` does: writes the new list, and then starts the new replicas. */
+	/**
+	 * Mimics `paxos-chat replace OLD=HOST:PORT…`: commits the new replica list, and then starts the new
+	 * replicas.
+	 */
 	async move({newcomers, leavers, isCancelled}: Move): Promise<boolean> {
 		const {cluster, replicas} = this.#chat!.replica.machine.membership;
 		if (newcomers.every(({id}) => id < replicas.nextId)) {
@@ -93,7 +101,7 @@ export class ChatHost extends MemberHost {
 		return false;
 	}
 
-	/** As `paxos-chat cancel` does. Resolves with true if there is nothing left to cancel. */
+	/** Mimics `paxos-chat cancel`. Resolves with true if there is nothing left to cancel. */
 	async #cancel(): Promise<boolean> {
 		const {replica} = this.#chat!;
 		const {replicas} = replica.machine.membership;
@@ -121,7 +129,7 @@ export class ChatHost extends MemberHost {
 		const process = this.process!;
 		const {environment} = process;
 		const cluster = withReplicas(this.#configuredCluster, this.#known.list);
-		// The command line starts no replica that the list has dropped.
+		// The CLI refuses to start a replica that has been dropped from the list.
 		if (!addressOf(cluster, id)) throw releasedError(id);
 		const directory = await openReplicaDirectory({dataDirectory, id, host: environment});
 		const chat = await startChatReplica(environment, directory, {
@@ -164,7 +172,7 @@ export class ChatHost extends MemberHost {
 		return {client: randomId(this.process!.environment), nonce: 'first', nick: 'ada'};
 	}
 
-	/** Never settles if the process ends. */
+	/** Resubmits a request until it has a result. The promise never settles if the process crashes. */
 	#request(request: SubmittedRequest): Promise<RequestResult> {
 		const chat = this.#chat!;
 		const {clock} = this.process!.environment;

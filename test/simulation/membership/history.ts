@@ -3,9 +3,9 @@ import {InvariantViolation} from '../invariant-checker.ts';
 /** Returns a command without its padding. */
 export const titleOf = (command: string): string => command.replace(/\.+$/, '');
 
-/** Checks the history of an application whose state is a list, to which every command appends itself. */
+/** Checks the history of an application whose state is the list of all applied commands. */
 export class History {
-	/** The list that every node must have a prefix of. */
+	/** The agreed list of commands. Every node must hold a prefix of it. */
 	readonly commands: string[] = [];
 	/** The length up to which the list has been acknowledged or read. */
 	observedLength = 0;
@@ -15,7 +15,7 @@ export class History {
 		this.#submitted.add(command);
 	}
 
-	/** A node has this command at this index, by `apply` or by `restore`. */
+	/** Records that a node holds this command at this index, through either `apply` or `restore`. */
 	onStored(machine: number, index: number, command: string): void {
 		const known = this.commands[index];
 		if (known === command) return;
@@ -27,7 +27,10 @@ export class History {
 		this.commands.push(command);
 	}
 
-	/** `observedBefore`: `observedLength` at the time of the submission. */
+	/**
+	 * Checks an acknowledgement. `observedBefore` is the value of `observedLength` when the command was
+	 * submitted.
+	 */
 	onAcknowledged(command: string, index: unknown, observedBefore: number): void {
 		if (typeof index !== 'number' || this.commands[index] !== command)
 			throw new InvariantViolation(

@@ -4,12 +4,17 @@ import type {SimulatedProcess} from '../../../source/simulation/simulated-proces
 
 type Listener = {readonly process: SimulatedProcess; answer(body: string): Promise<JoinResponse>};
 
-/** Carries the requests to join over the simulated links. As with HTTP, a request may outlive its timeout. */
+/**
+ * Carries join requests over the simulated links. As with HTTP, a request may arrive after it has timed out.
+ */
 export class JoinNetwork {
 	readonly #listeners = new Map<string, Listener>();
-	/** Every request to join that was sent. Calling one delivers it again. */
+	/** One function per join request sent so far, which delivers that request again. */
 	readonly recorded: Array<() => void> = [];
-	/** Called with the sender of each request to join. If it returns false, the request is only recorded. */
+	/**
+	 * Called with the sender of each join request. If it returns false, the request is recorded but not
+	 * delivered.
+	 */
 	onJoin: (sender: string) => boolean = () => true;
 
 	channelOf(process: SimulatedProcess): JoinChannel {

@@ -3,9 +3,9 @@ import {InvariantViolation} from '../invariant-checker.ts';
 import {type Crash, SimulatedMachine} from '../simulated-machine.ts';
 import type {MembershipSimulation} from './membership-simulation.ts';
 
-/** What a running application reports. */
+/** The status that a running application reports. */
 export type HostStatus = {
-	/** The number of commands in its list. */
+	/** The number of commands that the application has applied. */
 	readonly length: number;
 	readonly members: number;
 	readonly voters: number;
@@ -15,11 +15,16 @@ export type HostStatus = {
 export type Move = {
 	readonly newcomers: readonly MemberHost[];
 	readonly leavers: readonly MemberHost[];
-	/** The newcomers are never started, as after a typo, and the operator takes the change back. */
+	/**
+	 * If set, the newcomers are never started, as after a mistyped address, and the operator cancels the
+	 * change.
+	 */
 	readonly isCancelled?: boolean;
 };
 
-/** A machine of a `MembershipSimulation`. A subclass runs one application on it, with its real start-up. */
+/**
+ * A machine in a `MembershipSimulation`. Each subclass runs one application through its real startup code.
+ */
 export abstract class MemberHost extends SimulatedMachine {
 	/** The operator's intention for this machine. One that is `off` is never started. */
 	role: 'off' | 'member' | 'leaver' = 'off';
@@ -30,11 +35,14 @@ export abstract class MemberHost extends SimulatedMachine {
 		this.simulation = simulation;
 	}
 
-	/** Undefined until the start has finished. */
+	/** The status of the application; undefined until it has started. */
 	abstract get status(): HostStatus | undefined;
 	/** The length of a large command, in characters. */
 	abstract readonly largeCommandLength: number;
-	/** True if the application recognizes a retry on another machine, and keeps the order of one machine's calls. */
+	/**
+	 * True if the application deduplicates retries across machines, and preserves the order of each machine's
+	 * calls.
+	 */
 	abstract readonly hasRetries: boolean;
 	/** True if this machine can always find out that it was released. */
 	abstract readonly learnsOfRelease: boolean;
@@ -43,14 +51,16 @@ export abstract class MemberHost extends SimulatedMachine {
 	abstract submit(command: string): Promise<unknown>;
 	/** Resolves with the length of the list, as a linearizable read. */
 	abstract read(): Promise<number>;
-	/** Makes one attempt at a move, as an operator would on this machine. Resolves with whether it is in the log. */
+	/**
+	 * Attempts a move once, as an operator on this machine would. Resolves with true if the move is in the log.
+	 */
 	abstract move(move: Move): Promise<boolean>;
 	/** Starts the application in the current process. */
 	protected abstract launch(log: (line: string) => void, onStop: (error: Error) => void): Promise<void>;
 	/** Returns true if the error says that the machine may be switched off. */
 	protected abstract isRelease(error: Error): boolean;
 
-	/** Adds this machine to those that the operator runs. */
+	/** Puts this machine into service and starts it. */
 	install(): void {
 		if (this.role === 'off') this.role = 'member';
 		this.start();

@@ -5,10 +5,12 @@ import type {MembershipSimulation} from './membership-simulation.ts';
 
 /** Probability of a sudden fault per event. */
 const faultChance = 0.004;
-/** Probability that a change of voters, or a request to join, is hit by a fault that aims at it. */
+/** Probability that a change of voters or a join request triggers a targeted fault. */
 const aimedChance = 0.3;
 
-/** Injects the sudden faults of a `MembershipSimulation`. All of them are temporary, and end with the healing. */
+/**
+ * Injects the sudden faults of a `MembershipSimulation`. All of them are temporary, and end with the healing.
+ */
 export class MembershipFaults {
 	readonly #simulation: MembershipSimulation;
 	/** The epochs whose first slot has been seen on the wire. */
@@ -19,7 +21,7 @@ export class MembershipFaults {
 		simulation.joinNetwork.onJoin = sender => this.#onJoin(simulation.hosts[Number(sender)]!);
 	}
 
-	/** See `World.advance`. */
+	/** Called by `World.advance` after each event. Returns true if a fault was injected. */
 	onEvent(): boolean {
 		const {hosts, joinNetwork, random} = this.#simulation;
 		if (!random.chance(faultChance)) return false;
@@ -44,7 +46,7 @@ export class MembershipFaults {
 		return true;
 	}
 
-	/** Aims faults at the moment at which one set of voters hands over to the next. */
+	/** Injects targeted faults when one set of voters hands over to the next. */
 	onPacket(packet: string): void {
 		const {eventQueue, hosts, isHealed, random} = this.#simulation;
 		const epoch = nextConfigurationIn(packet)?.epoch;
@@ -74,7 +76,9 @@ export class MembershipFaults {
 		simulation.cover(`fault: ${name}`);
 	}
 
-	/** Lets a request to join outlive its sender. Returns whether it is delivered now. */
+	/**
+	 * Sometimes delays a join request until after its sender has crashed. Returns true if it is delivered now.
+	 */
 	#onJoin(sender: MemberHost): boolean {
 		const {eventQueue, isHealed, joinNetwork, random} = this.#simulation;
 		if (isHealed || !random.chance(aimedChance)) return true;

@@ -21,7 +21,10 @@ const faults: FaultProfile = {
 	writeDelay: [0, 10],
 	drift: 0.1,
 };
-/** The time within which a healed cluster must serve: timeouts may have grown, and a join is retried slowly. */
+/**
+ * The time within which a healed cluster must make progress. It allows for timeout backoff and slow join
+ * retries.
+ */
 const healingUnits = 12_000;
 /** The number of large commands that one member misses before the healing. */
 const backlogCommands = 24;
@@ -43,9 +46,10 @@ export type MembershipOptions = {
 type Call = {readonly host: MemberHost; readonly process: unknown; readonly observedLength: number};
 
 /**
- * A cluster whose members are replaced under faults, from one seed. Afterwards it checks liveness, as
- * TigerBeetle's simulator does: the network is healed, every machine that was not released is started, and
- * within a bound every request must be answered, every move be complete and every state be equal.
+ * A deterministic simulation of a cluster whose members are replaced under faults. Like TigerBeetle's
+ * simulator, it then checks liveness: it heals the network and starts every machine that was not released.
+ * Within a time limit, every request must be answered, every move must complete, and all states must
+ * converge.
  */
 export class MembershipSimulation extends World {
 	readonly history = new History();
@@ -53,7 +57,10 @@ export class MembershipSimulation extends World {
 	readonly settings: LibrarySettings;
 	readonly checkpointBytes: number;
 	readonly founders: number;
-	/** The chat's first replicas all start with empty storage, and the operator repeats `found` throughout the run. */
+	/**
+	 * If true, the chat's initial replicas start with empty storage, and the operator repeats `found`
+	 * throughout the run.
+	 */
 	readonly startsEmpty: boolean;
 	readonly hosts: readonly MemberHost[];
 	isHealed = false;
@@ -62,12 +69,18 @@ export class MembershipSimulation extends World {
 	readonly #options: MembershipOptions;
 	readonly #faults: MembershipFaults;
 	readonly #traffic = new CatchUpTraffic();
-	/** By command, in the order of submission. */
+	/** The outstanding calls by command, in order of submission. */
 	readonly #calls = new Map<string, Call>();
-	/** The moves that are not in the log yet, each with the number of its first newcomer and their count. */
+	/**
+	 * The moves that are not in the log yet, each with the id of its first newcomer and the number of
+	 * newcomers.
+	 */
 	readonly #pendingMoves: Array<{readonly firstId: number; readonly count: number; move?: Move}> = [];
 	#commandCount = 0;
-	/** All founders have decided a command together, so that one of them may be lost for good. */
+	/**
+	 * True once a command has been decided while all founders had votes, so that one of them may be lost for
+	 * good.
+	 */
 	#isRedundant = false;
 
 	constructor(seed: number, options: MembershipOptions) {
@@ -121,9 +134,10 @@ export class MembershipSimulation extends World {
 	}
 
 	/**
-	 * Directed run for rule R13. Replaces all members, and isolates the newcomers as soon as the leavers propose the
-	 * slot that ends their epoch. The leavers decide that slot alone, and then every machine crashes. The cluster
-	 * recovers only if the leavers have not been released, because no other machine has the decision.
+	 * Directed run for rule R13. Replaces all members, and isolates the newcomers as soon as the leavers
+	 * propose the slot that ends their epoch. The leavers decide that slot alone, and then every machine
+	 * crashes. The cluster recovers only if the leavers have not been released, because no other machine has
+	 * the decision.
 	 */
 	async runInterruptedHandOver(): Promise<void> {
 		const {founders, hosts, links} = this;
@@ -151,7 +165,10 @@ export class MembershipSimulation extends World {
 		await this.#requireProgress();
 	}
 
-	/** Runs a check in a place where a process would catch its exception. */
+	/**
+	 * Runs a check where the simulated process would swallow its exception, and fails the simulation if it
+	 * throws.
+	 */
 	check(run: () => void): void {
 		try {
 			run();
@@ -172,7 +189,7 @@ export class MembershipSimulation extends World {
 		while (this.eventCount < lastEvent && this.eventQueue.now < end) await this.advance(100, this.#faults);
 	}
 
-	/** The operator makes one move after the other, and repeats each until it is in the log. */
+	/** Plays the operator, who performs the moves in order and retries each until it is in the log. */
 	#operateForever(): void {
 		this.eventQueue.schedule(100, () => this.#operateForever());
 		if (this.startsEmpty) this.#onAnyHost(host => host instanceof ChatHost && host.found());
@@ -193,7 +210,7 @@ export class MembershipSimulation extends World {
 			() => candidates.splice(random.below(candidates.length), 1)[0]!,
 		);
 		const newcomers = this.hosts.slice(firstId, firstId + count);
-		// `cancel` would also take back an earlier move that is unfinished.
+		// Cancel only in a settled cluster, because `cancel` would also revert an unfinished earlier move.
 		const isSettled = this.members.every(
 			({status}) => status?.members === founders && status.voters === founders,
 		);
@@ -215,7 +232,7 @@ export class MembershipSimulation extends World {
 		return {newcomers, leavers};
 	}
 
-	/** Makes a call in the process of a random machine, unless that has not started. */
+	/** Runs `call` in the process of a random machine, unless that machine has not started. */
 	#onAnyHost(call: (host: MemberHost) => void): void {
 		const host = this.random.pick(this.hosts.filter(({role}) => role !== 'off'));
 		host?.process?.dispatch(() => host.status && call(host));
@@ -237,7 +254,9 @@ export class MembershipSimulation extends World {
 		return command;
 	}
 
-	/** Repeats a command whose process has crashed. Returns false if there is none. */
+	/**
+	 * Retries a command whose process has crashed. Returns false if there is none, or if the host cannot retry.
+	 */
 	#retry(host: MemberHost): boolean {
 		const [command, call] = [...this.#calls].find(([, each]) => each.host.process !== each.process) ?? [];
 		if (!host.hasRetries || command === undefined) return false;

@@ -10,18 +10,21 @@ import {type HostStatus, MemberHost, type Move} from './member-host.ts';
 
 const addressOfMachine = (machine: number): string => `${hostOf(machine)}:1`;
 
-/** A machine that runs a node with `openNode`, the whole start-up of `startNode`. Machine 0 founds the cluster. */
+/**
+ * A machine that runs a node through `openNode`, the full startup path of `startNode`. Machine 0 founds the
+ * cluster.
+ */
 export class NodeHost extends MemberHost {
-	/** Large enough that its retransmissions are limited. */
+	/** Large enough to trigger the limit on retransmissions. */
 	readonly largeCommandLength = 10_000;
 	readonly hasRetries = true;
-	/** Its `join` names every machine. */
+	/** Always true, because the `join` option lists every machine. */
 	readonly learnsOfRelease = true;
 	#node: RunningNode | undefined;
 	/** The state of the application. */
 	#list: string[] = [];
 	#hasJoined = false;
-	/** The current process has seen itself with a vote. */
+	/** True once the current process has seen itself as a voter. */
 	#hasVoted = false;
 
 	get status(): HostStatus | undefined {
@@ -38,7 +41,7 @@ export class NodeHost extends MemberHost {
 		return this.#node!.read(() => this.#list.length);
 	}
 
-	/** As docs/node.md says: starts the new nodes, and then removes the old ones. */
+	/** Follows docs/node.md: starts the new nodes, and then removes the old ones. */
 	async move({newcomers, leavers}: Move): Promise<boolean> {
 		for (const host of newcomers) if (host.role === 'off') host.install();
 		if (![...newcomers, ...leavers].every(host => #hasJoined in host && host.#hasJoined)) return false;
@@ -80,7 +83,8 @@ export class NodeHost extends MemberHost {
 		return {
 			directory: '/node',
 			address: addressOfMachine(this.id),
-			// Only the first start of machine 0 founds; like the others, it can find later members afterwards.
+			// Only the first start of machine 0 founds the cluster. Later starts use `join`, so that it can find
+			// new members.
 			...(this.id === 0 && !this.#hasJoined ? {found: true} : {join: ids.map(addressOfMachine)}),
 			snapshotBytes: checkpointBytes,
 			apply: (command, {slot}) => {
