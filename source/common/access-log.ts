@@ -2,31 +2,34 @@ import {networkOf} from './local-address.ts';
 import type {Logger} from './logger.ts';
 
 const intervalMs = 60_000;
-/** Different lines in an interval, in total and of one network, which must not hide what others do. */
+/**
+ * Limits on distinct lines per interval. The per-network limit keeps one network from crowding out the
+ * others.
+ */
 const maxLines = 50;
 const maxLinesPerNetwork = 5;
 
 /**
- * Logs who was refused, and why, and who sends fault commands. What the same network repeats is counted, and logged once
- * a minute, so that strangers cannot fill the log.
+ * Logs refused connections and fault commands by source network. Repeated lines are counted and summarized
+ * once a minute, so that an attacker cannot flood the log.
  */
 export class AccessLog {
 	readonly #log: Logger;
 	readonly #onRefused: (network: string) => void;
-	/** How often each line was repeated since it was logged. */
+	/** How many times each line has been repeated in this interval. */
 	readonly #repetitions = new Map<string, number>();
-	/** How many lines each network has. */
+	/** The number of distinct lines that each network has logged in this interval. */
 	readonly #lines = new Map<string, number>();
 	readonly #refused = new Set<string>();
 	#others = 0;
 
-	/** `onRefused`: called once a minute with each network whose connections are refused. */
+	/** `onRefused` is called at most once a minute for each network whose connections are refused. */
 	constructor(log: Logger, onRefused: (network: string) => void = () => {}) {
 		this.#log = log;
 		this.#onRefused = onRefused;
 	}
 
-	/** A connection was refused or closed. */
+	/** Logs that a connection from this address was refused or closed. */
 	refuse(address: string, reason: string): void {
 		const network = networkOf(address);
 		if (!this.add(address, `refused: ${reason}`) || this.#refused.has(network)) return;
@@ -35,8 +38,9 @@ export class AccessLog {
 	}
 
 	/**
-	 * `what` follows the address of the network, as in `10.0.0.7: alice sends the fault command kill`. Returns whether it
-	 * was logged at once, as everything is that an administrator does.
+	 * Logs `what` prefixed with the address's network, as in `10.0.0.7: alice sends the fault command kill`.
+	 * Returns false if the line was suppressed as a duplicate or by the rate limit, from which administrators
+	 * are exempt.
 	 */
 	add(address: string, what: string, isAdministrator = false): boolean {
 		const network = networkOf(address);

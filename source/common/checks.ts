@@ -1,6 +1,6 @@
 /**
- * Accepts a whole number from 0, small enough that adding 1 is exact. For data from files and from the
- * network. Refuses -0, which JSON can express and this program never writes.
+ * Returns whether an untrusted value is a non-negative integer that can safely be incremented. Rejects -0,
+ * which JSON can express but this program never writes.
  */
 export const isCount = (value: unknown): value is number =>
 	typeof value === 'number' &&
@@ -9,6 +9,6 @@ export const isCount = (value: unknown): value is number =>
 	value < Number.MAX_SAFE_INTEGER &&
 	!Object.is(value, -0);
 
-/** Whether a value is 128 bits in hex, like a nonce or the id of a storage directory. */
+/** Returns whether a value is 128 bits in hex, such as a nonce or a storage id. */
 export const isRandomId = (value: unknown): value is string =>
 	typeof value === 'string' && /^[0-9a-f]{32}$/.test(value);

@@ -3,13 +3,19 @@ import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {userDirectory} from './user-directory.ts';
 
-/** The cluster.json that comes with the program. The path differs between the sources and dist. */
+/**
+ * The path of the cluster.json bundled with the program. Its relative location differs between source and
+ * dist.
+ */
 export const builtInConfig = fileURLToPath(
 	new URL(`${import.meta.url.endsWith('.ts') ? '../..' : '../../..'}/cluster.json`, import.meta.url),
 );
 
-/** Written by `paxos-chat join`. */
+/** Returns the path of the configuration that `paxos-chat join` writes. */
 export const joinedConfig = (): string => join(userDirectory('CONFIG'), 'cluster.json');
 
-/** The file of this folder, or of the chat that this user has joined, or the built-in one. */
+/**
+ * Returns the default configuration path: ./cluster.json if it exists, else the joined chat's, else the
+ * built-in one.
+ */
 export const usualConfig = (): string => ['cluster.json', joinedConfig()].find(existsSync) ?? builtInConfig;

@@ -1,11 +1,11 @@
-/** 1: failure. 2: wrong use, or a problem that the user must solve first. docs/operating.md lists the others. */
+/** A process exit code: 1 for a failure, 2 for a usage or setup error. docs/operating.md lists the others. */
 export type ExitCode = 1 | 2 | 3 | 4 | 5 | typeof storageLostCode;
-/** A replica refuses to run because its storage is lost, damaged or an older copy, or a backup is incomplete. */
+/** The exit code for storage that is lost, damaged or an older copy, and for an incomplete backup. */
 export const storageLostCode = 6;
 
 /**
- * A problem outside this program, which the user can solve. The message is one line: what happened, why, what
- * to do next. The command line prints it without a stack trace, and exits with `exitCode`.
+ * An error that the user can fix, as opposed to a bug. The message is one line: what happened, why, and what
+ * to do next. The CLI prints it without a stack trace, and exits with `exitCode`.
  */
 export class UserError extends Error {
 	override readonly name = 'UserError';
@@ -35,8 +35,8 @@ export type StorageErrorKind =
 	| 'otherReplica';
 
 /**
- * A replica cannot use its storage. The message names the path and the problem, but gives no advice: the remedy
- * depends on the application, which chooses it by `kind`.
+ * A replica cannot use its storage. The message names the path and the problem, but gives no advice: the
+ * remedy depends on the application, which chooses it by `kind`.
  */
 export class StorageError extends UserError {
 	readonly kind: StorageErrorKind;

@@ -1,6 +1,6 @@
 import {BlockList, isIP, isIPv6} from 'node:net';
 
-/** Whether packets to this host name or address never leave the machine. */
+/** Returns whether a host name or address refers to the loopback interface. */
 export const isLoopback = (host: string): boolean =>
 	host === 'localhost' || loopbackAddresses().check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4');
 
@@ -12,9 +12,9 @@ function loopbackAddresses(): BlockList {
 }
 
 /**
- * The networks of an address from the largest to the smallest: an IPv4 address alone, and for IPv6 those that one customer
- * may have, /48, /56 and /64. The address of a connection is undefined if the other end has reset it before it was read, whatever
- * the types of the libraries say.
+ * Returns the networks that contain an address, largest first: the address itself for IPv4, and for IPv6 the
+ * /48, /56 and /64 prefixes that are commonly assigned to one customer. `address` may be undefined despite
+ * what library types say, because a socket that was reset early has none.
  */
 export function networksOf(address = ''): readonly string[] {
 	const isMapped = address.startsWith('::ffff:') && address.includes('.');
@@ -29,5 +29,5 @@ export function networksOf(address = ''): readonly string[] {
 	return [`${customer}::/48`, nameOf(56, subnet & 0xff_00), nameOf(64, subnet)];
 }
 
-/** The largest of them, by which the log names who was refused. */
+/** Returns the largest network that contains an address, which identifies a client in the access log. */
 export const networkOf = (address: string): string => networksOf(address)[0]!;

@@ -1,4 +1,7 @@
-/** `warn`: something needs attention, but the program continues. `error`: the program or a replica has stopped. */
+/**
+ * `warn`: something needs attention, but the program continues. `error`: the program or a replica has
+ * stopped.
+ */
 export type LogLevel = 'info' | 'warn' | 'error';
 
 /** Receives one line for the operator. The level defaults to `info`. */

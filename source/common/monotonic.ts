@@ -1,2 +1,4 @@
-/** Milliseconds of the monotonic clock of this machine, which all its processes share. */
+/**
+ * Returns the system's monotonic time in milliseconds. Values are comparable across processes on one machine.
+ */
 export const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;

@@ -1,7 +1,7 @@
 /**
- * Opens the files of a data directory. A FIFO in the place of one would block the process, and a symbolic
- * link would redirect a write. So links are not followed, the open does not wait, and the type is checked on
- * the descriptor, where it cannot change any more. Links among the parent directories are followed.
+ * Opens the files of a data directory safely. A FIFO planted in place of a file would block the process, and
+ * a symbolic link would redirect a write. So files are opened without following links or blocking, and the
+ * type is checked on the descriptor to avoid a race. Links in parent directories are followed.
  */
 import {closeSync, constants, fstatSync, lstatSync, open, openSync, readFileSync, type Stats} from 'node:fs';
 import {type FileHandle, open as openHandle} from 'node:fs/promises';
@@ -23,10 +23,10 @@ type FileAccess = keyof typeof accessFlags;
 const flagsFor = (access: FileAccess): number => accessFlags[access] | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY;
 const privateMode = 0o600;
 
-/** How `open` fails for a link, for a socket or a FIFO without a reader, and for a directory. */
+/** The error codes of `open` for a symbolic link, a socket or a FIFO without a reader, and a directory. */
 const wrongTypeCodes: ReadonlySet<string | undefined> = new Set(['ELOOP', 'ENXIO', 'EISDIR']);
 
-/** A path that must be a regular file is something else. Exit code 2. */
+/** Thrown when a path that must be a regular file is a link, FIFO, directory or the like. Exit code 2. */
 export class SpecialFileError extends UserError {
 	constructor(path: string, status: Stats) {
 		super(
@@ -43,7 +43,7 @@ function describeType(status: Stats): string {
 	return status.isSocket() ? 'a socket' : 'a device';
 }
 
-/** Error handler for a file that is optional: ignores every error but a SpecialFileError. */
+/** An error handler for optional files: swallows every error except SpecialFileError. */
 export function ignoreUnlessSpecial(error: unknown): undefined {
 	if (error instanceof SpecialFileError) throw error;
 }
@@ -93,7 +93,7 @@ export async function withRegularFile<Result>(
 	}
 }
 
-/** Reads the text behind a file descriptor, and closes it. */
+/** Reads a file descriptor to the end as UTF-8, and closes it. */
 export function readAndClose(fd: number): string {
 	try {
 		return readFileSync(fd, 'utf8');

@@ -6,11 +6,11 @@ declare const safe: unique symbol;
 export type SafeText = string & {readonly [safe]: true};
 
 export type SafeTextOptions = {
-	/** For text that people take away. Otherwise a tab becomes four spaces. */
+	/** Preserves tabs, for text that is copied or exported. By default a tab becomes four spaces. */
 	readonly keepsTabs?: boolean;
 };
 
-/** Sanitizes text of several lines. Truncates it to 20 lines and 4,096 code points. */
+/** Sanitizes multi-line text, and truncates it to 20 lines and 4,096 code points. */
 export function safeText(text: string, options: SafeTextOptions = {}): SafeText {
 	if (printableAscii.test(text)) return text as SafeText;
 	return truncate(sanitize(text, options)) as SafeText;
@@ -23,9 +23,9 @@ export function safeLine(text: string, options: SafeTextOptions = {}): SafeText 
 }
 
 /**
- * Sanitizes a nick: up to 16 letters, digits, `_` and `-`, with `?` for everything else, also for what no font shows:
- * it would read as the name of somebody else. A nick without a letter or digit becomes `?` too, because the screens
- * use `--` for their own lines.
+ * Sanitizes a nick to at most 16 letters, digits, `_` and `-`. Any other character becomes `?`, including
+ * invisible ones, which would allow impersonation. A nick without a letter or digit is replaced entirely,
+ * because the UI uses `--` for system lines.
  */
 export function safeNick(nick: string): SafeText {
 	const characters = Array.from(
@@ -66,18 +66,23 @@ const controlCharacters = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g;
 /** Private-use and unassigned characters: terminals disagree about their width. */
 const unassignedCharacters = /[\p{Co}\p{Cn}]/gu;
 
-/** Up to four joined emoji, and keycaps: only here joiners and variation selectors are kept. */
+/**
+ * Matches keycaps and sequences of up to four joined emoji, the only places where joiners and variation
+ * selectors are kept.
+ */
 const emoji =
 	'(?:[0-9#*]\\ufe0f\\u20e3|\\p{Extended_Pictographic}(?:\\ufe0f|\\p{Emoji_Modifier})?' +
 	'(?:\\u200d\\p{Extended_Pictographic}(?:\\ufe0f|\\p{Emoji_Modifier})?){0,3})';
-/** Invisible characters that can hide or reorder text: direction marks, zero widths, fillers, tags. */
+/**
+ * Invisible characters that can hide or reorder text: bidi marks, zero-width characters, fillers and tags.
+ */
 const invisible = '[\\p{Default_Ignorable_Code_Point}\\ufff9-\\ufffb]';
 const emojiOrInvisible = new RegExp(`(${emoji})|${invisible}`, 'gu');
 const emojiOrUnprintable = new RegExp(
 	`(${emoji})|${invisible}|${controlCharacters.source}|[\\u2028\\u2029\\p{Surrogate}]`,
 	'gu',
 );
-/** Combining marks that would cover the lines above, or the frame of the screen. */
+/** Stacked combining marks ("Zalgo" text) that would spill over neighbouring lines or the window frame. */
 const excessMarks = /(\p{M}{4})\p{M}+/gu;
 const marksWithoutBase = /^\p{M}+/gmu;
 
@@ -91,7 +96,7 @@ function sanitize(text: string, {keepsTabs = false}: SafeTextOptions): string {
 			.replace(controlCharacters, control => controlPicture(control.charCodeAt(0)))
 			.replace(unassignedCharacters, '\ufffd')
 			.replace(emojiOrInvisible, (_, kept?: string) => kept ?? '')
-			// Normalize only now, because characters that were separated may be adjacent.
+			// Normalize after stripping, which may have made separated characters adjacent.
 			.normalize('NFC')
 			.replace(marksWithoutBase, '')
 			.replace(excessMarks, '$1')

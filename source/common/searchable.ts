@@ -1,7 +1,10 @@
-/** Texts of which only the case changes: ASCII, and the letters of Latin-1 and Cyrillic. Most messages are so. */
+/** Fast path: matches single-spaced ASCII, Latin-1 and Cyrillic text, which only needs lowercasing. */
 const simple = /^[!-~À-ÖØ-Þà-öø-ÿЀ-ҁҊ-ӿ]*(?: [!-~À-ÖØ-Þà-öø-ÿЀ-ҁҊ-ӿ]+)* ?$/;
 
-/** A text as people compare it: without case, composition, invisible characters and kinds of space. */
+/**
+ * Normalizes text for searching, ignoring case, Unicode composition, invisible characters and differences in
+ * whitespace.
+ */
 export function searchable(text: string): string {
 	if (simple.test(text)) return text.toLowerCase();
 	return text

@@ -1,20 +1,23 @@
 import type {Socket} from 'node:net';
 import {networksOf} from './local-address.ts';
 
-/** Everybody who has places below a name, oldest first. */
+/**
+ * A node in the usage tree: the total weight of the connections below it, and its subgroups, oldest first.
+ */
 type Group = {places: number; readonly parts: Map<string, Group>};
 
 type Holder = {
 	readonly socket: Socket;
-	/** Its person or its networks, then its own name. */
+	/** The connection's path in the usage tree: its user or its networks, followed by its own key. */
 	readonly path: readonly string[];
 	places: number;
 	release: (reason: string) => void;
 };
 
 /**
- * Places for connections of a server. Nobody keeps out others: if there are too many, the one who has most makes room.
- * That is a person or a network; within it the part with most, and so on, and of equal ones the oldest.
+ * Limits the total weight of a server's connections, and shares it fairly so that no client can lock out the
+ * others. Over the limit, a connection is evicted from the heaviest user or network, descending into the
+ * heaviest subgroup at each level. Ties go to the oldest.
  */
 export class SharedPlaces {
 	readonly #limit: number;
@@ -22,13 +25,13 @@ export class SharedPlaces {
 	readonly #all: Group = {places: 0, parts: new Map()};
 	readonly #holders = new Map<string, Holder>();
 
-	/** `onTooMany`: called with the address of each connection that makes room. */
+	/** `onTooMany` is called with the address of each evicted connection. */
 	constructor(limit: number, onTooMany: (address: string) => void = () => {}) {
 		this.#limit = limit;
 		this.#onTooMany = onTooMany;
 	}
 
-	/** To be called for each connection of the server, before it is encrypted. It shares with its network. */
+	/** Charges a new connection to its network. Call it for every TCP connection, before the TLS handshake. */
 	add(socket: Socket): void {
 		const key = keyOf(socket);
 		this.#remove(key);
@@ -40,7 +43,10 @@ export class SharedPlaces {
 		this.resize(socket, 1);
 	}
 
-	/** From now on it shares with `owner`, a person or networks. `release`: closes it when it has to make room. */
+	/**
+	 * Charges a connection to `owner`, a user or a list of networks, from now on. `release` closes it on
+	 * eviction.
+	 */
 	assign(socket: Socket, owner: readonly string[], release: Holder['release']): void {
 		const key = keyOf(socket);
 		const holder = this.#holders.get(key);
@@ -57,7 +63,10 @@ export class SharedPlaces {
 		this.#remove(keyOf(socket));
 	}
 
-	/** A connection that makes the server keep much takes several places. */
+	/**
+	 * Sets the weight of a connection, which grows with the memory that it holds, and evicts connections if
+	 * necessary.
+	 */
 	resize(socket: Socket, places: number): void {
 		const holder = this.#holders.get(keyOf(socket));
 		if (!holder || holder.places === places) return;
@@ -99,7 +108,7 @@ export class SharedPlaces {
 	}
 }
 
-/** Not the socket itself, as encryption wraps it in another one. */
+/** Identifies a connection by its remote endpoint, because TLS wraps the socket in a different object. */
 const keyOf = ({remoteAddress, remotePort}: Socket): string => `${remoteAddress} ${remotePort}`;
 
 function largestOf({parts}: Group): string {

@@ -1,6 +1,6 @@
 /**
- * Returns the candidate that begins with the word, or that is closest to it. At most a third of its letters
- * may be wrong, missing, extra or swapped.
+ * Returns the candidate that best matches a mistyped word, by prefix or by edit distance. At most a third of
+ * the candidate's letters may be wrong, missing, extra or swapped.
  */
 function closestMatch(word: string, candidates: Iterable<string>): string | undefined {
 	const given = word.toLowerCase();

@@ -1,7 +1,7 @@
 import {setTimeout as sleep} from 'node:timers/promises';
 import {UserError} from './errors.ts';
 
-/** Errors of the operating system: what they mean, and what the user can do about them. */
+/** Advice for the user, by system error code. */
 const adviceByCode: Readonly<Record<string, string>> = {
 	ENOSPC: 'free some space on the disk',
 	EDQUOT: 'free some space on the disk',
@@ -10,7 +10,10 @@ const adviceByCode: Readonly<Record<string, string>> = {
 	EMFILE: 'raise the limit of open files (ulimit -n)',
 };
 
-/** Works without `instanceof Error`, which is false for errors of another realm, as in jest. */
+/**
+ * Returns an error's `code`. Avoids `instanceof Error`, which fails for errors from another realm, as under
+ * jest.
+ */
 export const codeOf = (error: unknown): string | undefined =>
 	typeof error === 'object' && error !== null && 'code' in error && typeof error.code === 'string'
 		? error.code
@@ -25,12 +28,15 @@ export const unlessMissing = <Result>(access: Promise<Result>): Promise<Result |
 		throw error;
 	});
 
-/** Distinguishes errno codes (EIO) from those of Node, which begin with ERR_. */
+/** Returns whether an error has an errno code such as EIO, as opposed to one of Node's ERR_ codes. */
 export const isSystemError = (error: unknown): boolean => /^E[A-Z0-9]+$/.test(codeOf(error) ?? '');
 
 export const adviceFor = (error: unknown): string => adviceByCode[codeOf(error) ?? ''] ?? 'check the disk';
 
-/** One line with the path, the reason and the advice. A UserError is returned as it is. */
+/**
+ * Wraps an error in a one-line UserError with the path, the reason and advice. A UserError is returned
+ * unchanged.
+ */
 export function toUserError(path: string, error: unknown): UserError {
 	if (error instanceof UserError) return error;
 	const hasMessage = typeof error === 'object' && error !== null && 'message' in error;
@@ -44,7 +50,8 @@ const outOfFilesCodes = new Set(['EMFILE', 'ENFILE']);
 
 /**
  * Opens a file or directory, and retries for `openTimeoutMs` while the process or the system is out of file
- * descriptors. Unauthenticated connections can use up all of them for a while, which is no disk error.
+ * descriptors. Unauthenticated connections can exhaust them temporarily, which must not count as a disk
+ * failure.
  */
 export async function retryWhenOutOfFiles<Handle>(open: () => Promise<Handle>): Promise<Handle> {
 	for (const end = performance.now() + openTimeoutMs; ; await sleep(retryMs)) {

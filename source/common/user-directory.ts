@@ -3,7 +3,7 @@ import {join} from 'node:path';
 
 const defaultPaths = {CONFIG: '.config', DATA: '.local/share', STATE: '.local/state'} as const;
 
-/** Where this program keeps what belongs to the user, and not to a cluster (XDG Base Directory Specification). */
+/** Returns the program's per-user directory of this kind, following the XDG Base Directory Specification. */
 export const userDirectory = (
 	kind: keyof typeof defaultPaths,
 	environment: Readonly<NodeJS.ProcessEnv> = process.env,

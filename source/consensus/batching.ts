@@ -2,7 +2,9 @@ import type {CommandFunctions, Value} from './types.ts';
 
 const sizes = new WeakMap<Value<unknown>, number>();
 
-/** About how many bytes a value takes in a message. Computed once, so that old values need not be read again. */
+/**
+ * Returns the approximate encoded size of a value, in bytes. Cached, so each value is traversed only once.
+ */
 export function sizeOfValue<Command>(
 	value: Value<Command>,
 	{sizeOf}: Pick<CommandFunctions<Command>, 'sizeOf'>,
@@ -12,7 +14,10 @@ export function sizeOfValue<Command>(
 	return size;
 }
 
-/** Removes a batch from the head of the queue: at least one command, and no more than `batchBytes` allows. */
+/**
+ * Removes a batch from the head of the queue. The batch is full once it has `batchRequests` commands or
+ * reaches `batchBytes`, so its last command may exceed that size.
+ */
 export function takeBatch<Command>(
 	queue: Command[],
 	{batchRequests, batchBytes}: {readonly batchRequests: number; readonly batchBytes: number},
@@ -26,7 +31,7 @@ export function takeBatch<Command>(
 	return queue.splice(0, count);
 }
 
-/** Compares content as JSON, whatever the order of the keys. Called rarely, so it may be slow. */
+/** Compares two values as JSON, ignoring key order. Slow, but rarely called. */
 export const isSameValue = <Command>(one: Value<Command>, other: Value<Command>): boolean =>
 	one === other || JSON.stringify(one, sortKeys) === JSON.stringify(other, sortKeys);
 

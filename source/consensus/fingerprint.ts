@@ -1,4 +1,4 @@
-/** The entries of a map in the order of their keys: equal maps give equal lists, whatever the order of insertion was. */
+/** Returns the entries of a map sorted by key, so that the result does not depend on insertion order. */
 export const sortedEntries = <Value>(
 	map: ReadonlyMap<number, Value>,
 ): readonly (readonly [number, Value])[] => [...map].sort(([one], [other]) => one - other);

@@ -11,9 +11,9 @@ const emptyOutput = <Command>() => ({
 	events: [] as ProtocolEvent[],
 });
 
-/** Collects what one step wants done, and holds the time of day that the step was given. */
+/** Accumulates the output of one step, and holds the wall-clock time that was passed in. */
 export class OutputBuilder<Command> {
-	/** Unix milliseconds, from the latest input that has a time. */
+	/** The `now` of the latest input that carried one, in Unix milliseconds. */
 	nowMs = 0;
 	#output = emptyOutput<Command>();
 
@@ -25,12 +25,12 @@ export class OutputBuilder<Command> {
 		this.#output.messages.push({to, message});
 	}
 
-	/** Sends to all replicas, this one included. */
+	/** Sends a message to all replicas, including this one. */
 	broadcast(message: Message<Command>) {
 		this.#output.messages.push({to: 'all', message});
 	}
 
-	/** Sends values or commands again, because they may have been lost. */
+	/** Retransmits values or commands that may have been lost. */
 	repeat(to: ReplicaId | 'all', message: Message<Command>) {
 		this.#output.messages.push({to, message, isRepeat: true});
 	}
@@ -51,7 +51,7 @@ export class OutputBuilder<Command> {
 		this.#output.events.push(event);
 	}
 
-	/** Returns what was collected, and starts anew. */
+	/** Returns the accumulated output and resets the builder. */
 	build(): Output<Command> {
 		const output = this.#output;
 		this.#output = emptyOutput();

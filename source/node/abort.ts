@@ -1,6 +1,9 @@
 import type {Cancel} from '../replication/index.ts';
 
-/** Adding a listener to a signal takes time proportional to their number, and thousands of calls may share one. */
+/**
+ * The callbacks of each signal. They share one listener, because adding a listener takes linear time and
+ * thousands of calls may use the same signal.
+ */
 const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>();
 
 /** Calls `run` when the signal aborts. Returns a function that cancels the call. */

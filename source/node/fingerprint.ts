@@ -3,11 +3,14 @@ import {isMap, isSet} from 'node:util/types';
 import {deserialize, serialize} from './serialization.ts';
 
 /**
- * Identifies a value by its content alone. Its serialized text cannot do that, because it also tells which objects
- * are shared, and that differs between a node that has restored a snapshot and one that has not.
+ * Identifies a value by its content alone. The serialized text is unsuitable, because it also encodes shared
+ * references, which differ between a node that has restored a snapshot and one that has not.
  */
 export type Fingerprint = {
-	/** A short text that is equal for two values exactly if they are deeply equal, with keys in the same order. */
+	/**
+	 * A short string that is equal for two values if and only if they are deeply equal, with keys in the same
+	 * order.
+	 */
 	readonly digest: string;
 	/** The approximate length of the serialized value if nothing in it were shared. */
 	readonly size: number;

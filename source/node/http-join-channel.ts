@@ -21,7 +21,7 @@ const selfCheckTimeoutMs = 1000;
 
 type ListenOptions = Pick<NodeOptions<never, unknown, never>, 'address' | 'bind' | 'tls'>;
 
-/** The production `JoinChannel`: POST requests to the HTTP server on which the node's peers connect too. */
+/** The production `JoinChannel`: POST requests to the same HTTP server that the node's peers connect to. */
 export class HttpJoinChannel implements JoinChannel {
 	readonly httpServer: Server;
 	readonly #options: ListenOptions;

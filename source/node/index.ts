@@ -1,4 +1,4 @@
-/** A replicated state machine in a few lines: see docs/node.md. */
+/** The public API for running a replicated state machine; see docs/node.md. */
 
 export {recoverCluster, startNode} from './node.ts';
 export type {ApplyContext, NodeOptions} from './options.ts';

@@ -11,12 +11,12 @@ import {decodeJoin} from './requests.ts';
 /** A member's description of its cluster. */
 export type ClusterDescription = {
 	readonly cluster: string;
-	/** The id that the next member gets. A request to join names it, and so is valid only once. */
+	/** The id that the next member will get. A join request includes it, and so cannot be replayed. */
 	readonly nextId: ReplicaId;
 	readonly members: readonly Member[];
 };
 
-/** The answer to a successful request to join. */
+/** The response to a successful join request. */
 export type JoinWelcome = ClusterDescription & {readonly id: ReplicaId};
 
 type NewMember = Pick<Member, 'address' | 'storageId'>;
@@ -26,7 +26,7 @@ export type JoinResponse = {readonly status: number; readonly body: string};
 
 /** Carries the requests that a node sends before it has peers. In production this is HTTP. */
 export type JoinChannel = {
-	/** Starts to answer requests, whose bodies are untrusted. Rejects if the address cannot be used. */
+	/** Starts serving requests, whose bodies are untrusted. Rejects if the address cannot be used. */
 	listen(answer: (body: string) => Promise<JoinResponse>): Promise<void>;
 	/**
 	 * Sends a request to `host:port`. Rejects, with a reason for the operator, if there is no response in time.
@@ -35,13 +35,13 @@ export type JoinChannel = {
 };
 
 const joinTimeoutMs = 5000;
-/** A machine that is down delays the start of another node by at most this time. */
+/** The timeout of a query, which bounds how long an unreachable member can delay this node's start. */
 const queryTimeoutMs = 1000;
 const retryMs = 500;
 
 const statuses = {ok: 200, malformed: 400, otherSecret: 403, outdated: 409, notReady: 503} as const;
 
-/** Both requests and responses prove knowledge of the secret. */
+/** Signs a request or response with HMAC-SHA256, proving knowledge of the secret. */
 const signatureOf = (key: Buffer, ...content: readonly unknown[]): string =>
 	createHmac('sha256', key).update(JSON.stringify(content)).digest('hex');
 const isSigned = (proof: unknown, key: Buffer, ...content: readonly unknown[]): boolean =>
@@ -50,13 +50,15 @@ const isSigned = (proof: unknown, key: Buffer, ...content: readonly unknown[]): 
 /** The part of a running node that handles join requests. */
 type JoinHandler = {
 	readonly description: ClusterDescription;
-	/** Resolves with the id of the member; undefined if the request is outdated. Rejects if it cannot tell. */
+	/**
+	 * Resolves with the id of the member; undefined if the request is stale. Rejects if the outcome is unknown.
+	 */
 	addMember(join: Join): Promise<ReplicaId | undefined>;
 };
 
 /**
- * Answers a request for the description of the cluster, which may also ask to join it. `node` is undefined until
- * it has started. The response is signed together with the nonce of the request.
+ * Answers a request for the description of the cluster, which may also ask to join it. `node` is undefined
+ * until it has started. The response is signed together with the nonce of the request.
  */
 export async function handleJoinRequest(
 	body: string,
@@ -90,7 +92,7 @@ function parseObject(text: string): Readonly<Record<string, unknown>> {
 	}
 }
 
-/** A refusal that may end by itself. Other errors need the operator. */
+/** A transient failure that is worth retrying. Any other error needs the operator's attention. */
 class RetryLater extends Error {
 	readonly status: number | undefined;
 
@@ -113,8 +115,8 @@ export class JoinClient {
 	}
 
 	/**
-	 * Asks the addresses in turn until one has added this member. Rejects if one has a different secret, or with
-	 * the reason of the signal.
+	 * Asks the addresses in turn until one has added this member. Rejects if one has a different secret, or
+	 * with the reason of the signal.
 	 */
 	async join(addresses: readonly string[], member: NewMember, signal?: AbortSignal): Promise<JoinWelcome> {
 		const logged = new Set<string>();
@@ -124,7 +126,7 @@ export class JoinClient {
 					return await this.#askToJoin(address, member, signal);
 				} catch (error) {
 					if (!(error instanceof RetryLater)) throw error;
-					// Nodes that join at the same time outdate each other's requests, which is normal.
+					// Concurrent joins invalidate each other's requests. That is expected, so retry without logging.
 					if (error.status === statuses.outdated) continue;
 					const line = `waiting to join the cluster at ${address}: ${error.message}`;
 					if (!logged.has(line)) this.#log(line);
@@ -137,7 +139,9 @@ export class JoinClient {
 		}
 	}
 
-	/** Resolves with the cluster of the node at an address; undefined unless it answers soon and proves the secret. */
+	/**
+	 * Resolves with the cluster description from an address; undefined on a timeout or an invalid signature.
+	 */
 	describe(address: string): Promise<ClusterDescription | undefined> {
 		return this.#request(address, queryTimeoutMs).catch(() => undefined);
 	}

@@ -11,7 +11,7 @@ import {SnapshotFiles} from './snapshot-files.ts';
 /** Returns the subdirectory of the application's directory that holds the journal and the snapshots. */
 export const storagePath = (directory: string): string => join(directory, 'node');
 
-/** Locks the application's directory. The result has the `storagePath`. */
+/** Locks and leases the application's directory. The `path` of the result is its `storagePath`. */
 export async function lockNodeDirectory(
 	disk: Disk,
 	directory: string,

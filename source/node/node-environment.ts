@@ -1,7 +1,10 @@
 import type {Environment, Settings} from '../replication/index.ts';
 import type {JoinChannel} from './join.ts';
 
-/** The library's environment, and what a node needs besides. `startNode` passes the real one. */
+/**
+ * The replication library's `Environment`, extended with settings and a join channel. `startNode` passes the
+ * real one.
+ */
 export type NodeEnvironment = Environment & {
 	readonly settings: Settings;
 	readonly joinChannel: JoinChannel;

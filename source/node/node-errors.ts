@@ -33,7 +33,7 @@ export function toSourceError(error: unknown): Error {
 	return new Error(`${error.message}: ${advice}`, {cause: error});
 }
 
-/** Creates the error for a call that `signal` has ended. */
+/** Creates the error for a call that was aborted by its signal. */
 export const abortedError = ({reason}: AbortSignal, outcome: CommandOutcome): NodeError =>
 	new NodeError('ABORTED', outcome, `the call was aborted: ${messageOf(reason)}`, {cause: reason});
 
@@ -59,7 +59,5 @@ const problems: Partial<Record<HandshakeError['kind'], string>> = {
 		'runs with an older copy of its directory, and is refused: if this node has a quorum, start that one with an empty directory and `join`, and otherwise see `recoverCluster`',
 };
 
-/**
- * Says why a peer cannot be connected, in terms of `NodeOptions`. The result follows the name of the peer.
- */
+/** Describes a peer connection problem in terms of `NodeOptions`, phrased to follow the peer's name. */
 export const describePeerProblem = ({kind, text}: HandshakeError): string => problems[kind] ?? text;

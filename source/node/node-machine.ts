@@ -21,10 +21,13 @@ import type {SnapshotPart, SnapshotRequest, SnapshotTransfer} from './snapshot-f
 import {SnapshotFetcher} from './snapshot-fetcher.ts';
 import {SnapshotFiles} from './snapshot-files.ts';
 
-/** The size of the journal at which a snapshot is taken, unless the application chooses another. */
+/** The default journal size at which a snapshot is taken. */
 const defaultSnapshotBytes = 16_777_216;
 
-/** The shortest pause after a snapshot has failed. The pause is also ten times as long as the attempt. */
+/**
+ * The minimum backoff after a failed snapshot. The backoff is also at least ten times the duration of the
+ * attempt.
+ */
 const snapshotRetryMs = 10_000;
 
 /** The node protocol has only one version so far. */
@@ -56,9 +59,9 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	#membership: (Membership & {readonly members: readonly Member[]}) | undefined;
 	/** A snapshot that was fetched from a peer, until it is written to this node's disk. */
 	#fetched: {readonly slot: Slot; readonly content: Buffer} | undefined;
-	/** The last snapshot that could not be taken. */
+	/** The slot of the last failed snapshot, and the earliest time to retry. */
 	#failed: {readonly slot: Slot; readonly retryAtMs: number} | undefined;
-	/** The leaving members for which the log already says why they keep their votes. */
+	/** The leaving members for which a warning that they keep their vote has already been logged. */
 	readonly #reportedLeavers = new Set<ReplicaId>();
 
 	/** Restores the snapshot at which the journal starts. Rejects if it is missing or damaged. */
@@ -140,8 +143,8 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		const snapshots = this.#snapshots;
 		const {appliedSlot} = this.state;
 		const release = (start: LogPoint) => snapshots.setLatest(start);
-		// A peer needs the log that was written during its download, or it would have to start another one. That log
-		// is smaller than the snapshot if the link carries twice the rate of the commands.
+		// Retain the log written during a peer's download, or the peer would need another snapshot. That log is
+		// smaller than the snapshot as long as the link is at least twice as fast as the command rate.
 		const extraRetainBytes = snapshots.isDownloaded ? 2 * snapshots.latest.bytes : 0;
 		if (appliedSlot === snapshots.latest.slot)
 			return {persist: async () => snapshots.latest, release, extraRetainBytes};
@@ -159,7 +162,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		else this.#sendPart(from, message);
 	}
 
-	/** Snapshots are open only while they are read or written. */
+	/** Does nothing, because snapshot files are open only while they are read or written. */
 	async close(): Promise<void> {}
 
 	/**
@@ -237,8 +240,9 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 			peers: members.map(member => peerAddressOf(member, this.#options.application)),
 			nextId: this.state.nextId,
 			wantedVoters,
-			// An even number of voters needs a larger majority without tolerating more failures. And leaving voters
-			// stay until their successors are ready, so that a move does not pass through a smaller cluster.
+			// Keep the count odd, because an even one needs a larger majority without tolerating more failures.
+			// Leaving voters stay until their replacements are ready, so that a migration never shrinks the
+			// cluster.
 			allowsVoters: count =>
 				count % 2 === 1 && count >= Math.min(this.state.configuration.voters.length, wantedVoters.length - 1),
 		};

@@ -1,10 +1,12 @@
 import type {Outcome} from './outcome.ts';
 import type {Change, NodeRequest} from './requests.ts';
 
-/** The total size of the results that a session keeps. They are part of every snapshot. */
+/**
+ * The limit on the total size of the results that a session keeps, because they are part of every snapshot.
+ */
 const maxResultBytes = 4_194_304;
 
-/** A session in a snapshot. */
+/** The serializable form of a session, as stored in snapshots. */
 export type SessionContent = {
 	readonly run: number;
 	readonly applied: number;
@@ -13,8 +15,8 @@ export type SessionContent = {
 };
 
 /**
- * Orders and deduplicates the requests of one run of a node. The log may hold a request twice, or after a later
- * one, because requests are repeated when a connection breaks. The sender's window bounds both maps.
+ * Orders and deduplicates the requests from one run of a node. Requests are retransmitted when a connection
+ * breaks, so the log may hold them twice or out of order. The sender's window bounds both maps.
  */
 export class NodeSession {
 	readonly run: number;
@@ -22,7 +24,7 @@ export class NodeSession {
 	readonly outcomes: Map<number, Outcome>;
 	/** All requests up to this sequence number are applied. */
 	#applied: number;
-	/** The requests that are decided, and wait for an earlier one. */
+	/** Requests that were decided out of order, and are waiting for an earlier one. */
 	readonly #early: Map<number, Change>;
 	#resultBytes = 0;
 

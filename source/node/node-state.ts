@@ -29,15 +29,15 @@ const retainedHashes = 10_000;
 export const maxStateBytes = 500_000_000;
 
 /**
- * The replicated state of a node. Applies decided values in slot order, and the requests of each node once and
- * in order. It is deterministic as long as the application is.
+ * The replicated state of a node. Applies decided values in slot order, and the requests of each node once
+ * and in order. It is deterministic as long as the application is.
  */
 export class NodeState {
 	readonly #application: Application;
 	#slot: Slot = 0;
 	#hash = chainStart;
 	readonly #hashes = new RecentHashes(retainedHashes);
-	/** When the last value was proposed, in Unix milliseconds; 0 if none has a time. */
+	/** The time at which the last timestamped value was proposed, in Unix milliseconds; 0 if there is none. */
 	time = 0;
 	/** See `ApplyContext.generation`. */
 	generation = 0;
@@ -90,8 +90,8 @@ export class NodeState {
 	}
 
 	/**
-	 * Returns true if the request has been decided, or never can take effect. A lagging node may not know the
-	 * sender yet.
+	 * Returns true if the request has already been decided, or can never take effect. An unknown sender with an
+	 * id from `nextId` on is not rejected, because a lagging node may not have seen it join yet.
 	 */
 	isObsolete({node, run, sequence}: NodeRequest): boolean {
 		if (!this.members.some(({id}) => id === node)) return node < this.nextId;
@@ -106,7 +106,10 @@ export class NodeState {
 		return session?.run === run ? session.outcomes : new Map();
 	}
 
-	/** Makes this the first state of a new cluster with one member. The application's state and the ids stay. */
+	/**
+	 * Turns this into the initial state of a new one-member cluster, keeping the application's state and the
+	 * retry window.
+	 */
 	refound(founder: Member, generation: number): void {
 		const {id, storageId} = founder;
 		this.generation = generation;
@@ -165,7 +168,8 @@ export class NodeState {
 
 	#applyChange(change: Change, context: ApplyContext): Outcome {
 		const applyCommand = (text: string) => {
-			// A failure to decode is no outcome, and stops this node: the others may have applied the command.
+			// A decoding failure stops this node instead of failing the command, because other nodes may have
+			// applied it.
 			const command = deserialize(text);
 			return outcomeOf(() => assertSynchronous('apply', this.#application.apply(command, context)));
 		};
@@ -176,8 +180,8 @@ export class NodeState {
 	}
 
 	/**
-	 * Adds a member and returns its id; undefined if another node has joined since the request was made. Such a
-	 * request may have outlived its sender, whose successor at the same address it would otherwise remove.
+	 * Adds a member and returns its id; undefined if another node has joined since the request was made. A
+	 * stale request may have outlived its sender, and would otherwise evict a newer member at the same address.
 	 */
 	#join({address, storageId, nextId}: Join): ReplicaId | undefined {
 		const known = this.members.find(member => member.storageId === storageId);

@@ -11,8 +11,8 @@ import type {Node} from './types.ts';
 /**
  * Starts a node of a replicated state machine. Resolves once the node has applied the log in its directory;
  * `submit` and `read` wait for it to catch up with the cluster. Rejects with a TypeError for invalid options,
- * with a NodeError if the node was removed or `signal` aborts, and with an Error if the directory or the address
- * cannot be used.
+ * with a NodeError if the node was removed or `signal` aborts, and with an Error if the directory or the
+ * address cannot be used.
  */
 export async function startNode<Command, Result, State>(
 	options: NodeOptions<Command, Result, State>,
@@ -31,11 +31,11 @@ export async function startNode<Command, Result, State>(
 
 /**
  * Disaster recovery, for when a majority is lost for good: creates a new cluster in `directory` from the
- * surviving directory `from`, and resolves with how far its log reaches. Start the new cluster's first node with
- * `startNode`, and let the others join with empty directories.
+ * surviving directory `from`, and resolves with how far its log reaches. Start the new cluster's first node
+ * with `startNode`, and let the others join with empty directories.
  *
- * Acknowledged commands are lost if the survivor did not have them. The new cluster has an id of its own, so old
- * members that return cannot connect to it. Rejects, and creates nothing, if `from` is in use or damaged.
+ * Acknowledged commands are lost if the survivor did not have them. The new cluster has an id of its own, so
+ * old members that return cannot connect to it. Rejects, and creates nothing, if `from` is in use or damaged.
  */
 export async function recoverCluster<Command, Result, State>(
 	options: RecoveryOptions<Command, Result, State>,

@@ -36,7 +36,7 @@ export async function openNode(
 		},
 	);
 	let node: RunningNode | undefined;
-	// Other nodes are told that this one is not ready until it has started.
+	// Set only once the node has started. Until then, join requests are answered with "not ready".
 	let member: RunningNode | undefined;
 	try {
 		signal?.throwIfAborted();
@@ -106,11 +106,11 @@ function checkAddress(
 }
 
 /**
- * Returns the members that the other nodes know. The log of this one may name only nodes that have left.
+ * Asks other nodes for the current members, because this node's log may list only nodes that have since left.
  *
- * Rejects if no node of this directory's cluster answers, while another cluster does: at an address in
- * `join`, or in place of a majority of the members. A single member may have founded another cluster by
- * mistake.
+ * Rejects if no node of this directory's cluster answers but another cluster does, either at an address in
+ * `join` or at a majority of the members' addresses. A single member is not enough, because it may have
+ * founded another cluster by mistake.
  */
 async function findMembers(
 	{address: own, directory, join = []}: Application,

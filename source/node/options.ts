@@ -13,8 +13,8 @@ export type ApplyContext = {
 };
 
 /**
- * The options of `startNode`. Commands, results and the state may hold plain objects, arrays, Maps, Sets, Dates,
- * binary data and all primitives except symbols.
+ * The options of `startNode`. Commands, results and the state may hold plain objects, arrays, Maps, Sets,
+ * Dates, binary data and all primitives except symbols.
  */
 export type NodeOptions<Command, Result, State> = {
 	/** The directory for the journal and snapshots. No other node or program may use it. */
@@ -62,8 +62,8 @@ export type NodeOptions<Command, Result, State> = {
 	/** Returns the whole state, of up to 500 MB when serialized. The log is then truncated up to this point. */
 	snapshot(): State;
 	/**
-	 * Replaces the whole state with a result of `snapshot`, which may come from another node. After every start it
-	 * is called before `apply`.
+	 * Replaces the whole state with a result of `snapshot`, which may come from another node. After every start
+	 * it is called before `apply`.
 	 */
 	restore(state: State): void;
 	/**
@@ -77,7 +77,9 @@ export type NodeOptions<Command, Result, State> = {
 	 * @default 256 MiB
 	 */
 	readonly queueBytes?: number;
-	/** Cancels the start, which may wait for a member to answer. It has no effect on a node that has started. */
+	/**
+	 * Cancels the start, which may wait for a member to answer. It has no effect on a node that has started.
+	 */
 	readonly signal?: AbortSignal;
 	/**
 	 * Receives log lines for the operator.
@@ -92,7 +94,8 @@ export type NodeOptions<Command, Result, State> = {
 };
 
 /**
- * Throws a TypeError for options with which a node would lose data, be open to strangers, or wait forever.
+ * Throws a TypeError for options with which a node would lose data, be exposed without a secret, or wait
+ * forever.
  */
 export function checkOptions(options: NodeOptions<never, unknown, unknown>): void {
 	const {address, bind, found, join, secret} = options;

@@ -4,8 +4,8 @@ import {deserialize, serialize} from './serialization.ts';
 import {CommandError, NodeError} from './types.ts';
 
 /**
- * The outcome of a request: its serialized result, or why there is none. The fingerprint and the code are identical
- * on all nodes. The texts may differ, so nothing in the replicated state may depend on them.
+ * The outcome of a request: its serialized result, or why there is none. The fingerprint and the code are
+ * identical on all nodes. The texts may differ, so nothing in the replicated state may depend on them.
  */
 export type Outcome =
 	| ({readonly result: string} & Fingerprint)
@@ -14,7 +14,7 @@ export type Outcome =
 /** Longer error messages are truncated, because outcomes are part of the replicated state. */
 export const maxMessageLength = 1000;
 
-/** Stands for every result with a cycle. Such results are neither compared nor kept. */
+/** The shared fingerprint of all results that contain a cycle. Such results are neither compared nor kept. */
 const cyclic: Fingerprint = {digest: 'cyclic', size: Number.MAX_SAFE_INTEGER};
 
 /** Runs a step of the state machine, and captures its result or its exception. */
@@ -31,7 +31,10 @@ export function outcomeOf(run: () => unknown): Outcome {
 	}
 }
 
-/** Never throws, although `apply` may throw any value: the log would stop every node again at each start. */
+/**
+ * Returns the message of a thrown value. Must never throw itself, or replaying the log would crash every node
+ * on each start.
+ */
 function describeThrown(error: unknown): string {
 	try {
 		return String(messageOf(error)).slice(0, maxMessageLength);

@@ -9,11 +9,11 @@ import type {CommandOutcome} from './types.ts';
 import {NodeError} from './types.ts';
 
 /**
- * The size of the requests that are on their way through the cluster at a time; a larger one travels alone.
- * Heartbeats queue behind them, and even a link of 20 Mbit/s carries this much in a tenth of a second.
+ * The limit on the total size of in-flight requests; a larger request is sent alone. Heartbeats queue behind
+ * requests, and even a 20 Mbit/s link carries this much in a tenth of a second.
  */
 const windowBytes = 262_144;
-/** The approximate memory that a waiting call takes besides its command. */
+/** The approximate memory overhead of a pending call, excluding its command. */
 const overheadBytes = 1024;
 
 type Call = {
@@ -73,7 +73,7 @@ export class PendingRequests {
 	take(): readonly NumberedRequest[] {
 		const requests = this.#rejected;
 		this.#rejected = [];
-		// Outcomes arrive in order.
+		// Outcomes arrive in order, so the unanswered requests are exactly the most recent ones.
 		const answered = this.#lastSequence - this.#sent.size;
 		for (const call of this.#queued) {
 			const sentBytes = this.#sentBytes + sizeOfChange(call.change);
@@ -88,7 +88,7 @@ export class PendingRequests {
 		return requests;
 	}
 
-	/** Takes back requests that the core has rejected. */
+	/** Requeues requests that the core has rejected. */
 	requeue(requests: readonly NumberedRequest[]): void {
 		this.#rejected = this.#rejected.concat(requests);
 	}

@@ -11,15 +11,21 @@ import type {NodeRequest} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
 import {SnapshotFiles} from './snapshot-files.ts';
 
-/** The options of `recoverCluster`: those with which the first node of the new cluster will start, and `from`. */
+/**
+ * The options of `recoverCluster`: those with which the first node of the new cluster will start, and `from`.
+ */
 export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Result, State> & {
-	/** The directory of a surviving node, which must not be running. It is locked, but its log is not changed. */
+	/**
+	 * The directory of a surviving node, which must not be running. It is locked, but its log is not changed.
+	 */
 	readonly from: string;
 };
 
-/** The extent of a recovery. */
+/** The result of `recoverCluster`, which describes how much of the log was recovered. */
 export type Recovery = {
-	/** The last slot that the survivor knew to be decided. Commands that were acknowledged after it may be lost. */
+	/**
+	 * The last slot that the survivor knew to be decided. Commands that were acknowledged after it may be lost.
+	 */
 	readonly slot: Slot;
 	/** When `slot` was proposed, in Unix milliseconds; 0 if that is unknown. */
 	readonly time: number;
@@ -49,7 +55,7 @@ export async function recoverDirectory(application: Application, host: Host, log
 	});
 	const {state, ...found} = await replay(application, host, source.path).finally(source.unlock);
 
-	// The clock orders recoveries that know nothing of each other, such as two from the same directory.
+	// Use the clock to order independent recoveries, such as two from the same directory.
 	const generation = Math.max(host.clock.time(), state.generation + 1);
 	const identity = {cluster: randomId(host), id: 0, storageId: randomId(host)};
 	state.refound({id: identity.id, address: application.address, storageId: identity.storageId}, generation);
@@ -61,7 +67,10 @@ export async function recoverDirectory(application: Application, host: Host, log
 	return recovery;
 }
 
-/** Applies everything that a storage directory holds, including votes: their commands may be acknowledged. */
+/**
+ * Replays everything in a storage directory, including undecided votes, whose commands may have been
+ * acknowledged.
+ */
 async function replay(application: Application, host: Host, path: string) {
 	const {id, storageId} = await readReplicaIdentity(path, host.disk);
 	const entries: JournalEntry<NodeRequest>[] = [];

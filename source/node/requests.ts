@@ -8,7 +8,7 @@ import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 /** A member of the cluster. A node with new storage is a new member, with an id that has never been used. */
 export type Member = {
 	readonly id: ReplicaId;
-	/** `host:port` */
+	/** The member's address, as `host:port`. */
 	readonly address: string;
 	readonly storageId: string;
 	/** Set if the member was removed or has lost its storage. It stays until the others have taken over. */
@@ -24,7 +24,7 @@ export type IdentifiedCommand = {readonly command: string; readonly id: string};
 /** The payload of a request: a serialized command, a membership change, or null for a no-op. */
 export type Change = string | IdentifiedCommand | null | {readonly join: Join} | {readonly remove: string};
 
-/** Returns about how many bytes a request with this payload takes in a message. */
+/** Returns the approximate encoded size of a request with this payload, in bytes. */
 export function sizeOfChange(change: Change): number {
 	const otherFields = 50;
 	if (typeof change === 'string') return change.length + otherFields;
@@ -34,9 +34,9 @@ export function sizeOfChange(change: Change): number {
 /** A request in the log. The triple (node, run, sequence) identifies it across retransmissions. */
 export type NodeRequest = {
 	readonly node: ReplicaId;
-	/** Increases with every start of the node. */
+	/** A number that increases with every start of the node. */
 	readonly run: number;
-	/** Counts from 1 within each run. Requests are applied in this order. */
+	/** The sequence number, counted from 1 within each run. Requests are applied in this order. */
 	readonly sequence: number;
 	/** The node has received the outcomes of its requests up to this sequence number. */
 	readonly answered: number;

@@ -4,10 +4,15 @@ import type {Outcome} from './outcome.ts';
 import {maxMessageLength} from './outcome.ts';
 import type {IdentifiedCommand} from './requests.ts';
 
-/** The limits are part of the protocol: nodes that forget ids at different times would diverge. */
+/**
+ * The limits of the retry window. They are part of the protocol: nodes that evict ids at different times
+ * would diverge.
+ */
 const maxEntries = 100_000;
 const maxBytes = 16_777_216;
-/** A larger result would evict too many other ids, so only the first call gets it. */
+/**
+ * The largest result kept for retries. A larger one would evict too many ids, so only the first call gets it.
+ */
 const maxResultSize = 1_048_576;
 
 /** An id, the hash of its command, and the outcome. */
@@ -20,13 +25,14 @@ export type RetryEntry = readonly [id: string, commandHash: string, outcome: Out
 export class RetryWindow {
 	readonly #entries = new Map<string, RetryEntry>();
 	/**
-	 * Walks the entries as they are evicted, because a new iterator would have to skip all deleted ones each time.
-	 * Created at the first eviction: an iterator that does not advance keeps every outgrown hash table alive.
+	 * Walks the entries as they are evicted, because a new iterator would have to skip all deleted ones each
+	 * time. Created at the first eviction: an iterator that does not advance keeps every outgrown hash table
+	 * alive.
 	 */
 	#oldest: Iterator<RetryEntry> | undefined;
 	#bytes = 0;
 
-	/** `entries` come from a snapshot. */
+	/** Creates a window, optionally restoring the `entries` of a snapshot. */
 	constructor(entries: readonly RetryEntry[] = []) {
 		for (const entry of entries) this.#add(entry);
 	}
@@ -36,9 +42,9 @@ export class RetryWindow {
 		return [...this.#entries.values()];
 	}
 
-	/** Returns the outcome that this id has had before. If the id is new, calls `apply` to get one. */
+	/** Returns the recorded outcome for a known id, or calls `apply` and records its outcome for a new one. */
 	applyOnce({command, id}: IdentifiedCommand, apply: () => Outcome): Outcome {
-		// A command with a cycle has no fingerprint, so its retry has to share objects in the same way.
+		// A cyclic command has no fingerprint, so its retry must serialize to the same text.
 		const commandHash = hash('sha256', fingerprintOf(command)?.digest ?? `cyclic ${command}`, 'base64');
 		const known = this.#entries.get(id);
 		if (known) {
@@ -70,6 +76,9 @@ const resultNotKept: Outcome = {
 	message: 'the command was applied before, and its result was too large to keep for a retry',
 };
 
-/** An error counts with a fixed size, because its message may differ between versions of Node. */
+/**
+ * Returns the size of an entry. Errors count as a fixed size, because messages may differ between Node
+ * versions.
+ */
 const sizeOf = ([id, commandHash, outcome]: RetryEntry): number =>
 	id.length + commandHash.length + ('result' in outcome ? outcome.size : maxMessageLength);

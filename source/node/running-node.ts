@@ -26,9 +26,9 @@ import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 import type {CallOptions, Node, NodeStatus, SubmitOptions} from './types.ts';
 import {NodeError} from './types.ts';
 
-/** A read that the voters have not answered by then also goes through the log. */
+/** A quorum read that has not completed within this time also submits a no-op through the log. */
 const readFallbackMs = 500;
-/** A read without a signal fails after this time. An election takes much less. */
+/** The timeout of a read without a signal. An election takes much less time. */
 const readTimeoutMs = 5000;
 const maxCommandLength = 1_048_576;
 const maxIdLength = 200;
@@ -40,7 +40,7 @@ const protocol: Protocol<NodeRequest, SnapshotTransfer> = {
 	rules: 'node',
 };
 
-/** What `openNode` has prepared before the replica starts. */
+/** The resources that `openNode` prepares before the replica starts. */
 type NodeParts = {
 	readonly environment: NodeEnvironment;
 	readonly directory: LockedDirectory;
@@ -62,13 +62,13 @@ export class RunningNode implements Node<unknown, unknown> {
 	readonly #replica: NodeReplica;
 	readonly #state: NodeState;
 	readonly #pending: PendingRequests;
-	/** Rejects the reads in progress. */
+	/** The `reject` functions of the reads in progress. */
 	readonly #pendingReads = new Set<(error: Error) => void>();
 	/** Why the node has stopped; undefined while it runs. */
 	#stopReason: Error | undefined;
 	#isFlushScheduled = false;
 
-	/** Starts the replica. Takes over the directory, and unlocks it if the start fails. */
+	/** Starts the replica. Takes ownership of the directory, and unlocks it if the start fails. */
 	static async start(application: Application, parts: NodeParts): Promise<RunningNode> {
 		const {directory, environment, identity, key, log, seeds} = parts;
 		const own = {id: identity.id, address: application.address};
@@ -165,11 +165,13 @@ export class RunningNode implements Node<unknown, unknown> {
 		const cancelRead = replica.read(resolve);
 		const cancelAbort = onAbort(signal, () => reject(abortedError(signal!, 'not applied')));
 		this.#pendingReads.add(reject);
-		// Intervals are counted instead of time, so that a suspended process does not time out when it resumes.
+		// Count timer intervals instead of elapsed time, so that a suspended process does not time out on
+		// resuming.
 		let waitedMs = 0;
 		let isInLog = false;
 		const check = () => {
-			// A vote for a value that is never decided would make the read wait forever.
+			// Fall back to a no-op in the log: a vote for a value that is never decided would block the quorum read
+			// forever.
 			if (!isInLog && replica.voters.hasQuorum) {
 				isInLog = true;
 				this.#request(null).then(
@@ -238,14 +240,17 @@ export class RunningNode implements Node<unknown, unknown> {
 		return this.#state.members.some(({id, isLeaving}) => isLeaving && id === this.#parts.identity.id);
 	}
 
-	/** True if a request has a chance: this node hears a majority, or a leader that may. */
+	/**
+	 * True if a request can succeed: this node hears from a majority, or from a leader that it does not
+	 * suspect.
+	 */
 	get #reachesCluster(): boolean {
 		const {core, voters} = this.#replica;
 		const followsLeader = core.leader !== null && core.leader !== core.options.id;
 		return (followsLeader && !core.failureDetector.isSuspecting) || voters.hasQuorum;
 	}
 
-	/** Why a read cannot complete. */
+	/** The reason why a read cannot complete, for the timeout error. */
 	get #readFailureReason(): string {
 		const {core, voters} = this.#replica;
 		if (!voters.hasQuorum) return 'no quorum';
@@ -262,8 +267,8 @@ export class RunningNode implements Node<unknown, unknown> {
 	}
 
 	/**
-	 * Proposes the requests of one turn of the event loop together. They are held back while the cluster is out of
-	 * reach, so that aborting them still means that they are not applied.
+	 * Schedules the requests from this turn of the event loop to be proposed as one batch. They are held back
+	 * while the cluster is unreachable, so that aborting them still guarantees that they are not applied.
 	 */
 	#flushSoon(): void {
 		if (this.#isFlushScheduled || !this.#pending.hasUnsent) return;
@@ -289,7 +294,8 @@ export class RunningNode implements Node<unknown, unknown> {
 		const error = toNodeError(cause);
 		await this.#replica.stop().catch(() => {});
 		const {onStop = rethrow} = this.#application;
-		// Outside of this promise, so that the default ends the process with an uncaught exception.
+		// Call `onStop` outside this promise, so that the default handler ends the process with an uncaught
+		// exception.
 		this.#parts.environment.clock.defer(() => onStop(error));
 	}
 }

@@ -4,7 +4,7 @@ import {limitDepth} from './depth-limit.ts';
 
 /** devalue calls each reducer with every value. A truthy result is encoded in place of that value. */
 const reducers = {
-	// Otherwise a Buffer would come back as a Uint8Array.
+	// Without this reducer, a Buffer would be decoded as a Uint8Array.
 	Buffer: (value: unknown) => Buffer.isBuffer(value) && [value.toString('base64')],
 	Instance: refuseInstances,
 };
@@ -22,7 +22,10 @@ function viewInfo({buffer, byteOffset, byteLength}: ArrayBufferView) {
 	return {buffer: copy.buffer, byteOffset: 0, byteLength, bufferByteLength: byteLength};
 }
 
-/** devalue would encode an instance of a subclass of Map, for example, as a plain Map. */
+/**
+ * Throws for class instances, which devalue would silently flatten: a subclass of Map would become a plain
+ * Map.
+ */
 function refuseInstances(value: unknown): false {
 	if (typeof value !== 'object' || value === null) return false;
 	const name: string | undefined = Object.getPrototypeOf(value)?.constructor?.name;
@@ -32,9 +35,9 @@ function refuseInstances(value: unknown): false {
 }
 
 /**
- * Encodes a command, a result or a state as text. Throws a TypeError for anything that `deserialize` would not
- * restore, such as a function, an instance of a class, or data that is nested too deeply. `what` names the data
- * in the error message.
+ * Encodes a command, a result or a state as text. Throws a TypeError for anything that `deserialize` would
+ * not restore, such as a function, an instance of a class, or data that is nested too deeply. `what` names
+ * the data in the error message.
  */
 export function serialize(data: unknown, what: string): string {
 	const {enter, operations} = limitDepth();

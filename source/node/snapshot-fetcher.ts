@@ -29,9 +29,9 @@ export type SnapshotTransfer = SnapshotRequest | SnapshotPart;
 
 export const hashOf = (content: Buffer): string => hash('sha256', content);
 
-/** The shortest silence after which another peer is asked. A source pauses while it takes its own snapshot. */
+/** The minimum silence before another peer is asked. A source pauses while it takes its own snapshot. */
 const sourceTimeoutMs = 3000;
-/** How long a peer is not asked again after its snapshot has turned out to be damaged. */
+/** How long a peer is avoided after it has sent a damaged snapshot. */
 const avoidMs = 30_000;
 /** Interval between the log lines of a long download. */
 const progressMs = 3000;
@@ -47,25 +47,26 @@ type SnapshotFetcherOptions = {
 	readonly log: Logger;
 };
 
-/** The first `length` bytes of one peer's snapshot. */
+/** A partial download: the first `length` bytes of one peer's snapshot. */
 type Download = Pick<SnapshotPart, 'slot' | 'bytes' | 'hash'> & {
 	readonly parts: Buffer[];
 	length: number;
-	/** When progress is logged next, and whether it has been before. */
+	/** The time at which progress is next logged, in monotonic milliseconds. */
 	logAtMs: number;
 	isLogged: boolean;
 };
 
 /**
- * Downloads a snapshot in parts, so that other traffic is not delayed, and from one peer at a time. Nodes take
- * their snapshots at different slots, so a download is kept for each peer: changing the source loses nothing.
+ * Downloads a snapshot in parts, so that other traffic is not delayed, and from one peer at a time. Nodes
+ * take their snapshots at different slots, so a download is kept for each peer: changing the source loses
+ * nothing.
  */
 export class SnapshotFetcher {
 	readonly #options: SnapshotFetcherOptions;
 	readonly #source: TransferSource;
 	readonly #downloads = new Map<ReplicaId, Download>();
 	readonly #avoidedUntilMs = new Map<ReplicaId, number>();
-	/** The slot that was applied when the last part was requested. */
+	/** The applied slot at the time of the last request for a part. */
 	#appliedAtRequest: Slot = 0;
 
 	constructor(options: SnapshotFetcherOptions) {
@@ -73,7 +74,9 @@ export class SnapshotFetcher {
 		this.#source = new TransferSource(options.now, sourceTimeoutMs);
 	}
 
-	/** Starts or resumes the download, unless another peer is the source. Called on every heartbeat of the peer. */
+	/**
+	 * Starts or resumes the download, unless another peer is the source. Called on every heartbeat of the peer.
+	 */
 	requestFrom(peer: ReplicaId): void {
 		const {appliedSlot, now, transfers} = this.#options;
 		const isAvoided = now() < (this.#avoidedUntilMs.get(peer) ?? Number.NEGATIVE_INFINITY);
@@ -97,7 +100,7 @@ export class SnapshotFetcher {
 		else if (this.#options.appliedSlot() === this.#appliedAtRequest) this.requestFrom(from);
 	}
 
-	/** Frees the downloads that the state has overtaken. */
+	/** Discards the downloads of snapshots that are no longer ahead of the applied state. */
 	dropObsolete(): void {
 		for (const [peer, {slot}] of this.#downloads)
 			if (slot <= this.#options.appliedSlot()) this.#downloads.delete(peer);

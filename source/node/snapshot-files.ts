@@ -14,9 +14,9 @@ const pinMs = 60_000;
 type SnapshotOffset = {readonly snapshot: LogPoint; readonly offset: number};
 
 /**
- * The snapshot files of a node. The journal names the snapshot at which it starts by slot, length and hash.
- * So a new snapshot is written first, then a journal that starts with it, and only then is the older one
- * removed. A snapshot that a peer is downloading stays, or a slow download would start over forever.
+ * The snapshot files of a node. The journal identifies its starting snapshot by slot, length and hash, so a
+ * new snapshot is written first, then a journal that starts from it, and only then is the older one removed.
+ * A snapshot that a peer is downloading is pinned; otherwise a slow download would restart forever.
  */
 export class SnapshotFiles {
 	readonly #host: Pick<Host, 'clock' | 'disk'>;
@@ -72,8 +72,8 @@ export class SnapshotFiles {
 	}
 
 	/**
-	 * Returns where to continue for a peer, and keeps that snapshot for now. If the requested one is gone, that is
-	 * the start of the latest; undefined if there is none.
+	 * Returns the position at which a peer's download continues, and pins that snapshot. Falls back to the
+	 * start of the latest snapshot if the requested one is gone; undefined if there is no snapshot.
 	 */
 	locate({slot, fromByte}: SnapshotRequest): SnapshotOffset | undefined {
 		const snapshot = this.#pinned.get(slot)?.snapshot ?? this.#latest;

@@ -1,23 +1,23 @@
-/** Why a call has failed. docs/node.md lists the outcomes that each code can have. */
+/** The reason why a call failed. docs/node.md lists the outcomes that each code can have. */
 export type NodeErrorCode =
-	/** The command holds something that would not arrive unchanged, such as a function. */
+	/** The command contains a value that cannot be serialized faithfully, such as a function. */
 	| 'NOT_SERIALIZABLE'
 	| 'TOO_LARGE'
 	| 'QUEUE_FULL'
-	/** The signal of the call has aborted. Its reason is the `cause`. */
+	/** The call's signal was aborted. The abort reason is the error's `cause`. */
 	| 'ABORTED'
 	/** The node was stopped, or has failed. */
 	| 'STOPPED'
 	| 'REMOVED'
 	/** The `id` of the command was recently used for a different one. */
 	| 'ID_CONFLICT'
-	/** `apply` has thrown, or the cluster has refused to remove a member. */
+	/** `apply` threw, or the cluster refused to remove a member. */
 	| 'COMMAND_FAILED'
-	/** `apply` has returned, but its result cannot be serialized, or was too large to keep. */
+	/** `apply` returned, but its result cannot be serialized or was too large to keep. */
 	| 'RESULT_LOST'
 	| 'READ_TIMEOUT';
 
-/** Whether `apply` has run for a command. `unknown`: it runs at most once, perhaps after the error. */
+/** Whether `apply` ran for a command. `unknown` means that it runs at most once, possibly after the error. */
 export type CommandOutcome = 'not applied' | 'unknown' | 'applied';
 
 /** The error of a call to a node. `outcome` describes this call only, not earlier ones with the same `id`. */
@@ -45,11 +45,11 @@ export class CommandError extends NodeError {
 /** A node's current view of its cluster. */
 export type NodeStatus = {
 	readonly address: string;
-	/** The address of the leader; undefined unless it is working and this node reaches a majority. */
+	/** The address of the leader; undefined unless the leader is healthy and this node reaches a majority. */
 	readonly leader: string | undefined;
 	/** True if a majority of the voters has been heard from within the last second. */
 	readonly hasQuorum: boolean;
-	/** `isVoting`: the member counts toward the majority. `isLeaving`: it was removed, but is still needed. */
+	/** The members. `isVoting`: counts toward the majority. `isLeaving`: was removed, but is still needed. */
 	readonly members: ReadonlyArray<{
 		readonly address: string;
 		readonly isVoting: boolean;
@@ -60,7 +60,7 @@ export type NodeStatus = {
 };
 
 export type CallOptions = {
-	/** Ends the wait with the code `ABORTED`. A command that has already left the node may still be applied. */
+	/** Aborts the call with the code `ABORTED`. A command that has already been sent may still be applied. */
 	readonly signal?: AbortSignal | undefined;
 };
 

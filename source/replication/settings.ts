@@ -20,9 +20,12 @@ export type Settings = {
 	readonly batchRequests: number;
 	/** A slot that has reached this size takes no more commands. */
 	readonly batchBytes: number;
-	/** Size of the log that stays in memory after a checkpoint, for replicas that are behind. */
+	/** Size of the log that stays in memory after a checkpoint, for lagging replicas. */
 	readonly retainBytes: number;
-	/** Size of the log since the last checkpoint at which the replica stops voting until the next one. */
+	/**
+	 * The log may grow by this much after a checkpoint. Beyond that, the replica stops voting until the next
+	 * one.
+	 */
 	readonly backlogBytes: number;
 	/** Number of queued commands at which further ones are rejected. */
 	readonly queueRequests: number;

@@ -53,37 +53,49 @@ export type StateMachine<Command, Transfer> = {
  * A captured state. The library calls `persist`, truncates the journal, and then calls `release` (rule R8).
  */
 export type Checkpoint = {
-	/** Log to keep in memory besides `Settings.retainBytes`, for a peer that is downloading an older state. */
+	/**
+	 * Bytes of log to keep in memory on top of `Settings.retainBytes`, for a peer that is downloading an older
+	 * state.
+	 */
 	readonly extraRetainBytes?: number;
 	/** Makes the state durable. Resolves with the point at which the next journal starts. */
 	persist(): Promise<LogPoint>;
-	/** The journal now starts at `start`, so data that only the older journal needed may be deleted. */
+	/**
+	 * Called once the journal starts at `start`. Data that only the older journal needed may then be deleted.
+	 */
 	release(start: LogPoint): Promise<void>;
 };
 
 /** The replicas of the cluster. The library connects to them, and moves the voters toward `wantedVoters`. */
 export type Membership = {
-	/** All members, including this replica. A leaving member stays until a slot `releases` it. */
+	/**
+	 * All members, including this replica. A leaving member stays listed until it is released; see `releases`.
+	 */
 	readonly peers: readonly PeerAddress[];
 	/** The lowest id that the log has never used. A lower id that is not in `peers` has been released. */
 	readonly nextId: ReplicaId;
-	/** The members that should have a vote. Other voters lose theirs as soon as the rest can do without. */
+	/** The members that should be voters. Any other voter is demoted as soon as that is safe. */
 	readonly wantedVoters: readonly ReplicaId[];
-	/** Whether the next epoch may have this many voters. `isRemoving`: the change takes away votes. */
+	/**
+	 * Returns whether the next epoch may have this many voters. `isRemoving` is true if the change demotes any.
+	 */
 	allowsVoters(count: number, isRemoving: boolean): boolean;
 };
 
-/** What the library gives a state machine when it opens it. */
+/** The context that the library passes to a state machine when opening it. */
 export type MachineContext<Transfer> = {
 	/** The checkpoint to recover, as `persist` last returned it; `logStart` if there was none. */
 	readonly start: LogPoint;
 	/** A number that grows with every start of this replica. */
 	readonly run: number;
-	/** Usable from the first call of `fetchState` or `onTransfer`. */
+	/** The channel for state transfers. Usable from the first call of `fetchState` or `onTransfer`. */
 	readonly transfers: TransferChannel<Transfer>;
-	/** Wraps a callback, so that it does nothing once the replica has stopped, and an exception stops it. */
+	/**
+	 * Wraps a callback so that it does nothing once the replica has stopped, and stops the replica if it
+	 * throws.
+	 */
 	readonly guard: Guard;
-	/** Stops the replica for good, for example after a disk error. */
+	/** Stops the replica permanently, for example after a disk error. */
 	fail(error: unknown): void;
 };
 
@@ -107,7 +119,10 @@ export type TransferChannel<Transfer> = {
 	 * Reports that the fetched state is applied. The library takes a checkpoint, and the core resumes there.
 	 */
 	onComplete(): void;
-	/** Reports that a peer's state does not continue this one. If a majority differs, the replica stops. */
+	/**
+	 * Reports that a peer's state is not an extension of this replica's. If a majority differs, the replica
+	 * stops.
+	 */
 	onMismatch(peer: ReplicaId): void;
 };
 

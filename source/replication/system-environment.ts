@@ -16,7 +16,7 @@ const clock: Clock = {
 /** The real clock, randomness and disk. */
 export const systemHost: Host = {clock, random: Math.random, randomBytes, disk: systemDisk};
 
-/** Loaded on first use, because clients import this library too, and need no socket.io server. */
+/** The socket module, loaded lazily because clients also import this library and need no socket.io server. */
 let socketNetworkModule: Promise<typeof import('./wire/socket-network.ts')> | undefined;
 
 /** Creates the production environment: the real clock and disk, and socket.io on the given HTTP server. */

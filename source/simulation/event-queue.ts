@@ -3,15 +3,15 @@ type ScheduledEvent = {readonly at: number; readonly order: number; readonly run
 const isBefore = (a: ScheduledEvent, b: ScheduledEvent) =>
 	a.at < b.at || (a.at === b.at && a.order < b.order);
 
-/** Units of time in a tick. Messages take 1 to 8 units, late ones up to 200. */
+/** Simulated time units per tick. A message takes 1 to 8 units, or up to 200 if it is delayed. */
 export const unitsPerTick = 10;
 
 /**
- * Simulated time: a binary heap of scheduled events. Events of the same time run in the order in which they
- * were scheduled, so that a seed always gives the same run.
+ * The simulation's scheduler: a binary heap of events. Simultaneous events run in the order in which they
+ * were scheduled, so that a seed always produces the same run.
  */
 export class EventQueue {
-	/** Simulated time in units. A tick of a replica takes about ten. */
+	/** The current simulated time; see `unitsPerTick`. */
 	now = 0;
 	processedCount = 0;
 	#scheduledCount = 0;

@@ -6,7 +6,7 @@ export class Random {
 		this.#state = seed >>> 0;
 	}
 
-	/** From 0 (inclusive) to 1 (exclusive). */
+	/** Returns a number from 0 (inclusive) to 1 (exclusive). */
 	next(): number {
 		this.#state = (this.#state + 0x6d2b79f5) >>> 0;
 		let t = this.#state;
@@ -19,12 +19,12 @@ export class Random {
 		return this.next() < probability;
 	}
 
-	/** An integer from 0 to `limit` - 1. */
+	/** Returns an integer from 0 to `limit` - 1. */
 	below(limit: number): number {
 		return Math.floor(this.next() * limit);
 	}
 
-	/** An integer from `least` to `most`, inclusive. */
+	/** Returns an integer from `least` to `most`, inclusive. */
 	between(least: number, most: number): number {
 		return least + this.below(most - least + 1);
 	}

@@ -4,24 +4,24 @@ import type {Random} from './random.ts';
 
 const sectorBytes = 512;
 
-/** The content of each file. */
+/** A disk image: the content of each file, by path. */
 export type Image = ReadonlyMap<string, Buffer>;
 
 type SimulatedFile = {
 	diskContent: Buffer;
-	/** Content as the operating system shows it. */
+	/** The file's content in the page cache, which is what reads return. */
 	cachedContent: Buffer;
-	/** Sectors that are not synced, each with the bytes that were written. */
+	/** The unsynced sectors, each with the byte ranges written to it. */
 	readonly dirtySectors: Map<number, ReadonlyArray<readonly [from: number, to: number]>>;
-	/** Length after a truncation that the disk may not have yet. */
+	/** The length of the file after an unsynced truncation; infinite if there is none. */
 	truncatedAt: number;
 };
 
 type SimulatedDirectory = {
-	/** Entries as the operating system shows them. */
+	/** The directory's current entries, including unsynced changes. */
 	readonly entries: Map<string, Inode>;
 	durableEntries: Map<string, Inode>;
-	/** Changes that are not synced. The disk applies them in this order. */
+	/** The unsynced changes, in the order in which they reach the disk. */
 	changes: DirectoryChange[];
 };
 type OpenFile = {readonly path: string; readonly file: SimulatedFile};
@@ -44,11 +44,11 @@ function applyChange(entries: Map<string, Inode>, change: DirectoryChange): void
 	}
 }
 
-/** Faults of the disk. Bytes and syncs are counted from the call of `planFaults`. */
+/** Disk faults to inject. Bytes and syncs are counted from the call of `planFaults`. */
 export type DiskFaultPlan = {
 	/** Bytes until the disk is full. The write that reaches the limit is cut short; the next one fails. */
 	readonly freeBytes?: number;
-	/** Syncs that succeed before one fails. What that one should have written is lost. */
+	/** The number of syncs that succeed before one fails and loses its data. */
 	readonly syncsUntilError?: number;
 	readonly logSyncsUntilError?: number;
 	readonly maxWriteBytes?: number;
@@ -58,21 +58,24 @@ const errorWithCode = (code: string, reason: string) =>
 	Object.assign(new Error(`${code}: ${reason}`), {code});
 
 /**
- * Files in memory that lose as much in a power cut as a disk may. Each unsynced
- * sector is written or not, in any order, and the last one may hold garbage where
- * it changed. Unchanged bytes of a sector survive, as SQLite assumes (powersafe
- * overwrite). A name may be missing until its directory is synced.
+ * An in-memory file system that loses as much in a power cut as a real disk may. Any subset of the unsynced
+ * sectors survives, and the last of them may hold garbage where it was modified. Unmodified bytes of a sector
+ * survive, as SQLite assumes (powersafe overwrite). A directory entry may be lost until its directory is
+ * synced.
  */
 export class SimulatedDisk implements Disk {
 	faultPlan: DiskFaultPlan = {};
-	/** Steps that the disk has done. A crash can happen between any two. */
+	/** The number of steps that the disk has executed. A crash can occur between any two. */
 	steps = 0;
 	onStep: () => void = () => {};
-	/** Decides when the disk does its next step. Only a sync takes time; `syncedPath` is its file or directory. */
+	/**
+	 * Schedules the disk's next step. Only a sync takes time; `syncedPath` is the file or directory being
+	 * synced.
+	 */
 	schedule: (run: () => void, syncedPath?: string) => void = run => queueMicrotask(run);
 	/** Called after a file was synced, with the path under which it was opened and its durable content. */
 	onSynced: (path: string, content: Buffer) => void = () => {};
-	/** What power cuts have done to writes. */
+	/** Counters of the damage that power cuts have done to unsynced writes. */
 	readonly damage = {lostSectors: 0, garbledSectors: 0};
 	#isProcessKilled = false;
 	readonly #random: Random;
@@ -83,7 +86,7 @@ export class SimulatedDisk implements Disk {
 	#logSyncCount = 0;
 	#nextHandle = 3;
 
-	/** A path that ends with a slash is an empty directory. */
+	/** Creates a disk from an image, in which a path with a trailing slash is an empty directory. */
 	constructor(random: Random, contents: Image) {
 		this.#random = random;
 		for (const [path, content] of contents) {
@@ -102,7 +105,10 @@ export class SimulatedDisk implements Disk {
 		this.#logSyncCount = 0;
 	}
 
-	/** Ends all operations of this process. Returns the files as the next process finds them. */
+	/**
+	 * Simulates a process crash: abandons all pending operations, and returns the disk as the next process sees
+	 * it.
+	 */
 	killProcess(): SimulatedDisk {
 		this.#isProcessKilled = true;
 		const next = new SimulatedDisk(this.#random, new Map());
@@ -110,7 +116,7 @@ export class SimulatedDisk implements Disk {
 		return next;
 	}
 
-	/** One of the states that a power cut could leave now. */
+	/** Returns a random one of the disk images that a power cut could leave behind now. */
 	crashImage(): Map<string, Buffer> {
 		const image = new Map<string, Buffer>();
 		this.#addToImage(this.#root, '/', image);
@@ -194,14 +200,14 @@ export class SimulatedDisk implements Disk {
 		return node && !isDirectory(node) ? node.diskContent : undefined;
 	}
 
-	/** Throws an error if there is no such file. */
+	/** Returns a copy of a file's current content. Throws ENOENT if there is no such file. */
 	contentOf(path: string): Buffer {
 		const file = this.#findInode(path);
 		if (!file || isDirectory(file)) throw errorWithCode('ENOENT', `no such file, ${path}`);
 		return Buffer.from(file.cachedContent);
 	}
 
-	/** A copy of all files, as the operating system shows them. */
+	/** Returns a copy of all files, including unsynced changes. */
 	contents(directory = this.#root, path = '/'): Map<string, Buffer> {
 		const contents = new Map<string, Buffer>();
 		for (const [name, node] of directory.entries) {
@@ -239,7 +245,8 @@ export class SimulatedDisk implements Disk {
 
 	#failSync(file: SimulatedFile): never {
 		this.faultPlan = {};
-		// The system does not write these sectors again, and still shows their content from its cache.
+		// After a failed fsync the kernel marks the pages clean: they are never written, but reads still return
+		// them.
 		file.dirtySectors.clear();
 		throw errorWithCode('EIO', 'i/o error, fsync');
 	}
@@ -340,7 +347,7 @@ export class SimulatedDisk implements Disk {
 		return node;
 	}
 
-	/** The directory of a path. Creates missing ones, as if they had always been there. */
+	/** Returns the parent directory of a path. Missing directories are created, and are durable immediately. */
 	#parentDirectory(path: string): SimulatedDirectory {
 		const names = path
 			.split('/')
@@ -374,7 +381,7 @@ export class SimulatedDisk implements Disk {
 		return fd;
 	}
 
-	/** Returns how many of `length` bytes the disk takes. */
+	/** Consumes disk space for a write, and returns how many of the `length` bytes can be written. */
 	#takeSpace(length: number): number {
 		const {freeBytes = Number.POSITIVE_INFINITY, maxWriteBytes = Number.POSITIVE_INFINITY} = this.faultPlan;
 		const taken = Math.min(length, maxWriteBytes, Math.max(0, freeBytes - this.#writtenBytes));
@@ -415,10 +422,10 @@ export class SimulatedDisk implements Disk {
 	}
 }
 
-/** The memory that `grow` has allocated. Each piece belongs to one content, which may use all of it. */
+/** The buffers that `grow` has allocated. Each backs a single file content, which may expand to fill it. */
 const growable = new WeakSet<ArrayBufferLike>();
 
-/** Extends content with zeros to at least `length` bytes. It reserves more, so that appending stays cheap. */
+/** Pads content with zeros to at least `length` bytes. Over-allocates, so that appending stays cheap. */
 function grow(content: Buffer, length: number): Buffer {
 	if (length <= content.length) return content;
 	if (growable.has(content.buffer) && length <= content.buffer.byteLength)

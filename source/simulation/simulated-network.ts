@@ -10,21 +10,21 @@ import type {Timeline} from './timeline.ts';
 
 /** As in socket.io, a connection that has been silent for this long is closed. */
 const keepAliveMs = 10_000;
-/** As in TCP, a connection request without an answer is repeated after this long. */
+/** As in TCP, an unanswered connection request is retransmitted after this long. */
 const connectRetryMs = 1000;
 
-/** The wires between hosts, which decide how long data takes and what is lost. */
+/** The links between hosts, which determine latency and loss. */
 export type Links = {
 	/** Carries data that TCP would retransmit: calls `arrive` exactly once, as soon as the link allows. */
 	transmit(from: string, to: string, bytes: number, arrive: () => void): void;
 	/**
-	 * Carries a packet of protocol messages, as JSON. The protocol has to tolerate more than TCP does to it, so
-	 * `arrive` may be called any number of times, in any order, and with parts of the packet.
+	 * Carries a packet of protocol messages, as JSON. The protocol must tolerate worse than TCP, so `arrive`
+	 * may be called any number of times, in any order, and with parts of the packet.
 	 */
 	carry(from: string, to: string, packet: string, arrive: (packet: string) => void): void;
 };
 
-/** Runs a callback in a process: not at all if it has ended, and later if it is paused. */
+/** Runs a callback in a process: later if the process is paused, and never if it has exited. */
 type Dispatch = (run: () => void) => void;
 
 /** Connects the processes of a simulation. Each host runs at most one process at a time. */
@@ -43,7 +43,7 @@ export class SimulatedNetwork {
 
 	/** Returns the `Network` of a new process on this host. */
 	attach(host: string, dispatch: Dispatch): NetworkInterface {
-		// A host that is back resets the connections that it no longer knows.
+		// A rebooted host resets the connections of its previous process.
 		this.silentHosts.get(host)?.shutDown(true);
 		this.silentHosts.delete(host);
 		return new NetworkInterface(this, host, dispatch);
@@ -56,7 +56,7 @@ export class NetworkInterface implements Network {
 	readonly host: string;
 	readonly dispatch: Dispatch;
 	readonly sockets = new Set<Socket>();
-	/** Sees what the process publishes, whether or not anyone is connected. */
+	/** Called with every event that the process publishes, even if no peer is connected. */
 	onPublished: (room: string, event: string, data: unknown) => void = () => {};
 	#accept: ((connection: IncomingConnection) => ConnectionListener) | undefined;
 	#isShutDown = false;
@@ -90,7 +90,9 @@ export class NetworkInterface implements Network {
 		this.shutDown(true);
 	}
 
-	/** Ends all connections. If `isNoticed` is false the host has lost power, and its peers have to time out. */
+	/**
+	 * Ends all connections. If `isNoticed` is false the host has lost power, and its peers have to time out.
+	 */
 	shutDown(isNoticed: boolean): void {
 		const {servers, silentHosts, timeline} = this.network;
 		this.#isShutDown = true;
@@ -139,7 +141,9 @@ export class NetworkInterface implements Network {
 	}
 }
 
-/** Data that has been sent and not delivered yet. `run` is called once it and all earlier data have arrived. */
+/**
+ * Data that has been sent and not delivered yet. `run` is called once it and all earlier data have arrived.
+ */
 type Segment = {readonly sentAtMs: number; readonly run: () => void; hasArrived: boolean};
 
 /** One end of a connection. */
@@ -203,7 +207,7 @@ class Socket {
 		this.owner.network.timeline.after(0, () => this.owner.dispatch(() => this.listener?.onClose()));
 	}
 
-	/** The other end has closed the connection. */
+	/** Called when the other end has closed the connection. */
 	onClosed(): void {
 		this.ifOpen(() => {
 			this.owner.sockets.delete(this);

@@ -56,12 +56,12 @@ export class SimulatedProcess {
 		else if (this.#isAlive) run();
 	}
 
-	/** Like SIGSTOP. */
+	/** Suspends the process, like SIGSTOP. */
 	pause(): void {
 		if (this.#isAlive) this.#backlog ??= [];
 	}
 
-	/** Like SIGCONT: everything that came due in the meantime happens at once. */
+	/** Resumes the process, like SIGCONT. All callbacks that came due during the pause run immediately. */
 	resume(): void {
 		const backlog = this.#backlog ?? [];
 		this.#backlog = undefined;

@@ -8,14 +8,14 @@ import {heapFlags} from '../common/node-flags.ts';
 import {openRegularSync} from '../common/regular-file.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 
-/** Messages of a replica to the process that has started it, over the IPC channel, at most one of each. */
+/** An IPC message from a replica to its parent process. Each type is sent at most once. */
 export type ReplicaMessage =
-	/** The replica listens, and its peers accept it. */
+	/** The replica is listening, and its peers have not rejected it. */
 	| {readonly type: 'ready'}
-	/** Why it exits. */
+	/** The replica is about to exit for this reason. */
 	| {readonly type: 'failed'; readonly reason: string};
 
-/** What the replica prints: to the same terminal, to the end of a file, or line by line to a function. */
+/** The destination of a replica's output: this terminal, a file to append to, or a callback for each line. */
 export type ReplicaOutput = 'inherit' | {readonly path: string} | ((line: string) => void);
 
 export type ReplicaProcessOptions = {
@@ -27,25 +27,25 @@ export type ReplicaProcessOptions = {
 	readonly extraArguments?: readonly string[] | undefined;
 	readonly environment?: Readonly<Record<string, string>> | undefined;
 	readonly output: ReplicaOutput;
-	/** The process with whose end it stops; null: none. Default: this one. */
+	/** The pid of the process whose exit stops the replica; null for none. Default: this process. */
 	readonly owner?: number | null | undefined;
-	/** Runs as `SCRIPT replica ID …`. Default: the command line of this program. */
+	/** The script to run as `SCRIPT replica ID …`. Default: this program's CLI. */
 	readonly script?: string | undefined;
 };
 
-/** From SIGTERM to SIGKILL. */
+/** The grace period between SIGTERM and SIGKILL. */
 export const graceMs = 2000;
 
 /**
- * One replica as a child process. It exits when its owner has ended, in whatever way. It has its own process group, so that
- * Ctrl+C in the terminal reaches only this process, which then stops all replicas in order.
+ * A replica running as a child process, which exits when its owner does. It has its own process group, so
+ * that Ctrl+C in the terminal reaches only the parent, which then shuts down all replicas cleanly.
  */
 export class ReplicaProcess {
-	/** Resolves with true when the replica listens, or false if it exits before. */
+	/** Resolves with true once the replica is listening, or with false if it exits first. */
 	readonly ready: Promise<boolean>;
-	/** Resolves when the process has exited, with `exit code 1` or `SIGKILL`. */
+	/** Resolves when the process has exited, with a description such as `exit code 1` or `SIGKILL`. */
 	readonly exited: Promise<string>;
-	/** Why it has exited, if it has said so. */
+	/** The reason for exiting that the replica reported, if any. */
 	failure: string | undefined;
 	readonly #process: ChildProcess;
 
@@ -102,7 +102,7 @@ export class ReplicaProcess {
 	}
 }
 
-/** The command line of the same tree, sources or dist. */
+/** The path of the CLI entry point in the same tree as this module: source or dist. */
 export const cliScript = fileURLToPath(
 	new URL(`../../cli/main${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url),
 );

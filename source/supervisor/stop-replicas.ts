@@ -9,17 +9,24 @@ import {codeOf} from '../common/system-errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {graceMs} from './replica-process.ts';
 
-/** Makes a replica refuse new requests. Processes that do not know that ignore this signal. */
+/** The signal that makes a replica refuse new requests. Processes without a handler ignore SIGURG. */
 export const refuseRequestsSignal = 'SIGURG';
-/** Tells the owner of replicas that `stop` has stopped them. Owners that go on, such as a chat, ignore this signal. */
+/**
+ * The signal that tells the owner of replicas that `stop` has stopped them. Owners that keep running, such as
+ * a chat, ignore it.
+ */
 export const stoppedSignal = 'SIGURG';
-/** The logs must be equal in this many polls. They may be so by chance while a decision is on its way. */
+/**
+ * The number of consecutive polls in which the logs must match. One match may be chance, with a decision in
+ * flight.
+ */
 const stablePolls = 3;
 const pollMs = 25;
 
 /**
- * Stops the replicas that run from a data directory, by default all, whoever has started them. Before, they get up to
- * `quietMs` to make their logs equal. Resolves with the ids of those that ran, when their processes have ended.
+ * Stops the replicas running from a data directory (by default all), regardless of which process started
+ * them. They first get up to `quietMs` for their logs to converge. Resolves with their ids once their
+ * processes have exited.
  */
 export async function stopReplicas(
 	data: string,
@@ -40,8 +47,8 @@ export async function stopReplicas(
 }
 
 /**
- * Stops all replicas of a data directory, and then tells their owner: it may have nothing else to do. See `stopReplicas`.
- * Undefined if there are neither replicas nor an owner.
+ * Stops all replicas of a data directory with `stopReplicas`, and then signals their owner so that it can
+ * exit too. Resolves with their ids; undefined if there are neither replicas nor an owner.
  */
 export async function stopCluster(data: string, quietMs: number): Promise<readonly ReplicaId[] | undefined> {
 	const owner = await ownerOf(data);
@@ -50,13 +57,13 @@ export async function stopCluster(data: string, quietMs: number): Promise<readon
 	try {
 		if (owner) process.kill(owner, stoppedSignal);
 	} catch {
-		// It has ended meanwhile, or belongs to another user.
+		// The owner has already exited, or belongs to another user.
 	}
 
 	return stopped;
 }
 
-/** Kills a replica that runs from a data directory. Resolves when its process has ended. */
+/** Kills a replica running from a data directory. Resolves once its process has exited. */
 export async function killReplica(data: string, id: ReplicaId): Promise<void> {
 	const find = async () => (await runningReplicas(data)).find(each => each.id === id);
 	for (let running = await find(); running; running = await find()) {
@@ -90,7 +97,7 @@ function signal({id, pid}: LocalReplica, name: NodeJS.Signals): void {
 	} catch (error) {
 		if (codeOf(error) === 'EPERM')
 			throw new UserError(`r${id} belongs to another user, who has to stop it`, 1, {cause: error});
-		// It has ended meanwhile.
+		// ESRCH means that the process has already exited.
 		if (codeOf(error) !== 'ESRCH') throw error;
 	}
 }

@@ -12,23 +12,27 @@ export type SupervisorOptions = {
 	/** Additional arguments for `paxos-chat replica ID`. */
 	readonly extraArguments?: readonly string[];
 	readonly output: Exclude<ReplicaOutput, (line: string) => void> | ((id: ReplicaId, line: string) => void);
-	/** A replica that was started here has exited, requested or not. `how` is `exit code 1` or `SIGKILL`. */
+	/**
+	 * Called whenever a replica started by this supervisor exits. `how` is, for example, `exit code 1` or
+	 * `SIGKILL`.
+	 */
 	readonly onExit?: (id: ReplicaId, how: string) => void;
-	/** Runs as `SCRIPT replica ID …`. Default: the command line of this program. */
+	/** The script to run as `SCRIPT replica ID …`. Default: this program's CLI. */
 	readonly script?: string;
 };
 
 /**
- * Starts replicas of this machine as processes, and restarts any that runs from the same directory. They stop when this
- * process ends, unless they belong to another or `leaveRunning` was called. None is restarted unasked.
+ * Runs local replicas as child processes, and can restart any replica of the same data directory. The
+ * replicas stop when this process exits, unless they have another owner or `leaveRunning` was called. A
+ * replica that exits is never restarted automatically.
  */
 export class Supervisor {
 	readonly #options: SupervisorOptions;
 	readonly #replicas = new Map<ReplicaId, ReplicaProcess>();
 	readonly #restarts = new Map<ReplicaId, Promise<number>>();
-	/** Those that were started here to stop with this process. */
+	/** The child processes that must stop when this process exits. */
 	readonly #owned = new Set<ReplicaProcess>();
-	/** The process with whose end the replicas stop that are started from now on. Null: none; undefined: this one. */
+	/** The owner pid for replicas started from now on; null for no owner, and undefined for this process. */
 	otherOwner: number | null | undefined;
 	#isOwner = false;
 	#stopping: Promise<void> | undefined;
@@ -37,12 +41,15 @@ export class Supervisor {
 		this.#options = options;
 	}
 
-	/** Whether the replicas of the directory stop with this process, also those that somebody else adds or restarts. */
+	/**
+	 * True if the directory's replicas stop with this process, including those that other processes add or
+	 * restart.
+	 */
 	get isOwner(): boolean {
 		return this.#isOwner;
 	}
 
-	/** Ends `isOwner` if all replicas have ended, and another process has started them again as its own. */
+	/** Clears `isOwner` if all replicas have exited and another process has restarted them as its own. */
 	async checkOwner(): Promise<void> {
 		if (!this.#isOwner || this.isRunning) return;
 		const running = await runningReplicas(this.#options.dataDirectory);
@@ -50,17 +57,20 @@ export class Supervisor {
 		if (areOthers && !this.isRunning) this.#isOwner = false;
 	}
 
-	/** Whether a replica runs that was started here. */
+	/** True if any replica started by this supervisor is running. */
 	get isRunning(): boolean {
 		return this.#replicas.size > 0;
 	}
 
-	/** The process of a replica that was started here and runs; otherwise null. */
+	/** Returns the pid of a running replica that this supervisor started; otherwise null. */
 	pid(id: ReplicaId): number | null {
 		return this.#replicas.get(id)?.pid ?? null;
 	}
 
-	/** Starts a replica. Resolves with its process id when it listens; rejects with a UserError that says why it does not. */
+	/**
+	 * Starts a replica, and resolves with its pid once it is listening. Rejects with a UserError if it fails to
+	 * start.
+	 */
 	async launch(id: ReplicaId, extraArguments = this.#options.extraArguments): Promise<number> {
 		if (this.#stopping) throw new UserError(`r${id}: the replicas are being stopped`);
 		if (this.#replicas.has(id)) throw new UserError(`r${id}: is already running`);
@@ -89,12 +99,18 @@ export class Supervisor {
 		throw new UserError(`r${id} did not start: ${replica.failure ?? how}`, how === 'exit code 2' ? 2 : 1);
 	}
 
-	/** Ends a replica that was started here. Resolves when the process has exited, or at once if it is not running. */
+	/**
+	 * Kills a replica that this supervisor started. Resolves once it has exited, or immediately if it is not
+	 * running.
+	 */
 	async kill(id: ReplicaId, signal: 'SIGTERM' | 'SIGKILL' = 'SIGKILL'): Promise<void> {
 		await this.#replicas.get(id)?.kill(signal);
 	}
 
-	/** Starts a replica as it was started before, by whomever; kills it first if it runs. Resolves with its new process id. */
+	/**
+	 * Restarts a replica with its previous `--faults` setting, whichever process started it, killing it first
+	 * if it is running. Resolves with its new pid.
+	 */
 	restart(id: ReplicaId): Promise<number> {
 		// Concurrent calls share one restart.
 		const restarting = this.#restarts.get(id) ?? this.#restart(id).finally(() => this.#restarts.delete(id));
@@ -109,14 +125,15 @@ export class Supervisor {
 			throw new UserError(`r${id} was started by something else, such as systemd: restart it there`);
 		await this.kill(id);
 		await killReplica(dataDirectory, id);
-		// A new one is like those beside it.
+		// A replica that has never run inherits the `--faults` setting of a running one.
 		const before = (await readProcessFile(dataDirectory, id)) ?? (await runningReplicas(dataDirectory))[0];
 		return this.launch(id, before && (before.acceptsFaults ? ['--faults'] : []));
 	}
 
 	/**
-	 * The replicas that belong to this process run on when it ends, also those that others have restarted. Waits for those that
-	 * start. Rejects with a UserError if a process file cannot be written: that replica will stop.
+	 * Detaches the replicas that this process owns, including those restarted by other processes, so that they
+	 * outlive it. Waits for replicas that are still starting. Rejects with a UserError if a process file cannot
+	 * be written, in which case that replica will stop.
 	 */
 	async leaveRunning(): Promise<void> {
 		const {dataDirectory} = this.#options;
@@ -133,7 +150,7 @@ export class Supervisor {
 		this.#isOwner = false;
 	}
 
-	/** Stops the replicas that belong to this process, whoever has started them. See `stopReplicas`. */
+	/** Stops the replicas that this process owns, whichever process started them. See `stopReplicas`. */
 	stop(quietMs = 2000): Promise<void> {
 		this.#stopping ??= this.#stop(quietMs);
 		return this.#stopping;
@@ -141,7 +158,8 @@ export class Supervisor {
 
 	async #stop(quietMs: number): Promise<void> {
 		const {dataDirectory} = this.#options;
-		// Some may not have opened their storage yet.
+		// Kill the children directly too: `stopReplicas` cannot find those that have not opened their storage
+		// yet.
 		const replicas = [...this.#owned];
 		if (this.#isOwner) {
 			await stopReplicas(dataDirectory, quietMs, ({owner}) => owner === process.pid);

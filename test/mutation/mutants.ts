@@ -196,8 +196,8 @@ const consensusMutants: readonly Mutant[] = [
 		[
 			'a full backlog does not stop log entries',
 			'test consensus/backlog',
-			'if (this.#learner.isBacklogFull) return;\n\t\t// One',
-			'// One',
+			'if (this.#learner.isBacklogFull) return;\n\t\t// Deliver',
+			'// Deliver',
 		],
 		[
 			'a page of the log is taken as a whole',

@@ -7,16 +7,19 @@ import {pinOf} from './key-pin.ts';
 import {parser} from './packet-parser.ts';
 
 export type DialAddress = Address & {
-	/** In PEM. The connection is encrypted, and refused if the server has another key. */
+	/**
+	 * The expected certificate, in PEM. If set, the connection uses TLS and is refused if the server's key
+	 * differs.
+	 */
 	readonly certificate?: string;
 };
 
 type DialOptions = {
 	readonly path: string;
 	readonly query: Readonly<Record<string, string | number>>;
-	/** A longer frame from the server closes the connection. */
+	/** The maximum size of a frame from the server. A longer one closes the connection. */
 	readonly maxFrameBytes: number;
-	/** Called when the machine has accepted the TCP connection. */
+	/** Called once the TCP connection is established, before any handshake. */
 	onReached?(): void;
 };
 
@@ -41,12 +44,13 @@ export function dial(
 		parser,
 		reconnection: false,
 		forceNew: true,
-		// The types allow neither `false` here nor `maxPayload`.
+		// The library's types allow neither `perMessageDeflate: false` nor `maxPayload`.
 		perMessageDeflate: false,
 		maxPayload: maxFrameBytes,
 		// An unfinished closing handshake must not keep this process alive.
 		autoUnref: true,
-		// `verifyServer` decides who the server is, whatever its name or address.
+		// Disable the built-in checks: `verifyServer` authenticates the server by key, regardless of its host
+		// name.
 		...(certificate !== undefined && {
 			ca: [certificate],
 			checkServerIdentity: () => undefined,
@@ -57,8 +61,8 @@ export function dial(
 }
 
 /**
- * Closes the connection, before anything is read from it, unless the server has the key of the expected certificate or a
- * certificate that this one has signed. The key is pinned so that expiry and renewal lock nobody out.
+ * Closes the connection before any data is read, unless the server has the expected certificate's key or a
+ * certificate signed by it. The key is pinned so that expiry and renewal do not lock clients out.
  */
 function verifyServer(socket: TLSSocket, expected: string): void {
 	const presented = socket.getPeerX509Certificate()?.toString();
@@ -66,7 +70,9 @@ function verifyServer(socket: TLSSocket, expected: string): void {
 	socket.destroy(Object.assign(new Error(otherCertificate), {code: socket.authorizationError}));
 }
 
-/** The system's error behind a `connect_error`. socket.io wraps it in an event, and that in another error. */
+/**
+ * Returns the system error behind a `connect_error`, which socket.io wraps in an event inside another error.
+ */
 export const causeOf = (error: unknown): {readonly code?: unknown; readonly errors?: unknown} | undefined =>
 	(error as {description?: {error?: {code?: unknown; errors?: unknown}}}).description?.error;
 
@@ -80,18 +86,18 @@ const dialErrors: Readonly<Record<string, string>> = {
 	ETIMEDOUT: noAnswer,
 };
 
-/** Why a connection failed; it follows the name of the replica. */
+/** Describes why a connection attempt failed, phrased to follow the replica's name. */
 export function describeDialError(error: unknown): string {
 	const code = causeOf(error)?.code;
 	const message = error instanceof Error ? error.message : 'failed';
-	// The answer was no HTTP, or none to a WebSocket.
+	// The response was not HTTP, or not a WebSocket upgrade.
 	if (String(code).startsWith('HPE_') || (code === undefined && message === 'websocket error'))
 		return 'is another program';
 	if (typeof code === 'string') return dialErrors[code] ?? certificateProblem(code) ?? code;
 	return message === 'timeout' ? noAnswer : message;
 }
 
-/** The same, if certificates are the reason. */
+/** Describes a TLS error code, phrased to follow the replica's name; undefined for any other code. */
 export function certificateProblem(errorCode: unknown): string | undefined {
 	switch (errorCode) {
 		case 'CERT_NOT_YET_VALID':

@@ -3,8 +3,8 @@ import type {Socket} from 'socket.io-client';
 type Frame = {type: string; readonly data?: unknown};
 
 /**
- * Hides unexpected frames from socket.io-client. It trusts its server: a frame like `0{` or `44` would end
- * this process with an exception that cannot be caught. `onUnexpected` is called for each such frame.
+ * Hides unexpected frames from socket.io-client, which trusts its server: a frame like `0{` or `44` would
+ * crash the process with an uncatchable exception. `onUnexpected` is called for each such frame.
  */
 export function filterFrames({io: {engine}}: {readonly io: Socket['io']}, onUnexpected: () => void): void {
 	let isOpen = false;
@@ -14,13 +14,14 @@ export function filterFrames({io: {engine}}: {readonly io: Socket['io']}, onUnex
 			return;
 		}
 
-		// Frames that cannot be parsed are one shared object, and harmless.
+		// Leave `error` packets alone: engine.io uses one shared object for all unparsable frames, and they are
+		// harmless.
 		if (packet.type !== 'error') packet.type = 'noop';
 		onUnexpected();
 	});
 }
 
-/** The first frame opens the engine.io connection. */
+/** Returns whether a frame is a valid engine.io `open` packet, which must come first. */
 function isOpenFrame({type, data}: Frame): boolean {
 	if (type !== 'open' || typeof data !== 'string' || data.length > 1000) return false;
 	try {
@@ -32,7 +33,9 @@ function isOpenFrame({type, data}: Frame): boolean {
 	}
 }
 
-/** Later frames are pings, and messages that connect, disconnect or carry an event. */
+/**
+ * Returns whether a frame is valid after `open`: a control packet, or a connect, disconnect or event message.
+ */
 function isExpectedFrame({type, data}: Frame): boolean {
 	if (type === 'message') return typeof data === 'string' && /^(?:0\{|1$|2\[)/.test(data);
 	return type === 'ping' || type === 'noop' || type === 'close';

@@ -1,6 +1,6 @@
 import {X509Certificate} from 'node:crypto';
 
-/** A process almost always asks about the same certificate, for each of its connections. */
+/** A one-entry cache, because a process nearly always uses the same certificate for all its connections. */
 let last: {readonly certificate: string; readonly pin: string} | undefined;
 
 /** Returns the public key of a certificate, in base64. It stays the same when the certificate is renewed. */

@@ -4,18 +4,21 @@ import {EventEmitter} from 'node:events';
 type Packet = {readonly type: number; readonly nsp: string; readonly data?: unknown};
 
 const [connect, disconnect, event] = [0, 1, 2];
-/** An event has a name and one argument. The library passes all to its listeners, and very many would overflow the stack. */
+/**
+ * The maximum number of items in an event; ours have a name and one argument. socket.io spreads them into
+ * listener calls, so a huge number would overflow the stack.
+ */
 const maxEventLength = 16;
-/** Events of the library itself, which the other end must not be able to cause. */
+/** Event names reserved by socket.io, which the remote end must not be able to trigger. */
 const reservedEvents = new Set([
 	...['connect', 'connect_error', 'disconnect', 'disconnecting'],
 	...['newListener', 'removeListener'],
 ]);
 
-/** Undefined if the text is no such packet. */
+/** Decodes an untrusted packet; undefined if it is malformed or unsupported. */
 function decodePacket(text: string): Packet | undefined {
 	const type = text.charCodeAt(0) - 48;
-	// A number before an event asks for an acknowledgement, which is never sent.
+	// Skip the acknowledgement id that may precede an event. Acknowledgements are never sent.
 	const json = type === event && text[1] !== '[' ? text.replace(/^\d+/, '') : text.slice(1);
 	try {
 		const data: unknown = json === '' ? undefined : JSON.parse(json);
@@ -32,7 +35,7 @@ class Encoder {
 }
 
 class Decoder extends EventEmitter {
-	/** Throws if the text is no such packet. Then the library closes the connection. */
+	/** Decodes and emits a packet. Throws if it is invalid, which makes socket.io close the connection. */
 	add(text: string): void {
 		const packet = decodePacket(text);
 		if (!packet) throw new Error('invalid packet');
@@ -53,7 +56,7 @@ function isValid(type: number, data: unknown): boolean {
 }
 
 /**
- * socket.io's own format, as far as it is used here: one namespace, no acknowledgements, nothing binary. The library's parser
- * searches each event for binary data, field by field.
+ * A socket.io parser for the subset of the format used here: one namespace, no acknowledgements and no binary
+ * data. It is faster than the default parser, which scans every field of every event for binary data.
  */
 export const parser = {Encoder, Decoder};

@@ -3,15 +3,16 @@ import {Server, type ServerOptions as SocketServerOptions} from 'socket.io';
 import {type ServerOptions, WebSocketServer} from 'ws';
 import {parser} from './packet-parser.ts';
 
-/** The least average length of the parts in which a message may arrive. */
+/** The minimum average size of the chunks in which a message may arrive. */
 const minPartBytes = 256;
 
-/** How many parts a message may have that is no longer than this. */
+/** Returns the maximum number of chunks in which a message of up to `bytes` may arrive. */
 export const maxPartsOf = (bytes: number): number => Math.ceil(bytes / minPartBytes);
 
 /**
- * The library counts the bytes of a message that has not arrived completely, but a part of one byte takes hundreds. No
- * client divides messages itself. Answers to pings that nobody reads are limited by default.
+ * A WebSocket server that limits fragmentation. `ws` counts only the payload of an incomplete message, but
+ * buffering a one-byte chunk costs hundreds of bytes. Our clients never fragment messages. Unread pongs are
+ * already limited by default.
  */
 class LimitedWebSocketServer extends WebSocketServer {
 	constructor(options: ServerOptions) {
@@ -23,25 +24,30 @@ class LimitedWebSocketServer extends WebSocketServer {
 	}
 }
 
-/** What the socket.io servers of a replica have in common. */
+/** The options shared by all socket.io servers of a replica. */
 const commonOptions = {
 	parser,
 	transports: ['websocket' as const],
 	wsEngine: LimitedWebSocketServer,
 	allowUpgrades: false,
-	// See `refuseOtherPaths`. The library would start a timer for each connection to another server on the same port.
+	// `refuseOtherPaths` handles stray upgrades. engine.io would start a timer for every connection to another
+	// server on the same port.
 	destroyUpgrade: false,
 	serveClient: false,
 	perMessageDeflate: false,
 	httpCompression: false,
-	// Detects connections that broke silently. A failed leader is suspected earlier, by its heartbeats.
+	// Pings detect connections that broke silently. A failed leader is detected sooner, by its missing
+	// heartbeats.
 	pingInterval: 5000,
 	pingTimeout: 5000,
 };
 
 const servedPaths = new WeakMap<HttpServer, readonly string[]>();
 
-/** Closes connections to a path that no server on this port has. engine.io ignores them, so they would stay open. */
+/**
+ * Closes upgrade requests for paths that no server on this port serves. engine.io ignores them, so they would
+ * leak.
+ */
 function refuseOtherPaths(httpServer: HttpServer, path: string): void {
 	if (!servedPaths.has(httpServer))
 		httpServer.on('upgrade', ({url = ''}, socket) => {
@@ -50,7 +56,7 @@ function refuseOtherPaths(httpServer: HttpServer, path: string): void {
 	servedPaths.set(httpServer, [...(servedPaths.get(httpServer) ?? []), path]);
 }
 
-/** A socket.io server on this HTTP server, which may have other ones at other paths. */
+/** Attaches a socket.io server to an HTTP server, which may host others at different paths. */
 export function createSocketServer(
 	httpServer: HttpServer,
 	options: Partial<SocketServerOptions> & {readonly path: string},

@@ -2,7 +2,7 @@ import {dirname} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 
-/** Every operation by which a replica reads or changes its storage. Failures are system errors. */
+/** The file system interface through which a replica accesses its storage. Failures are system errors. */
 export type Disk = FileOperations &
 	FileReader &
 	LogFileSystem &
@@ -26,7 +26,7 @@ type DirectoryGuards = {
 	lock(directory: string): Promise<Unlock | undefined>;
 	/** Runs `run` with the lock of a directory, waiting briefly for another process that holds it. */
 	withLock<Result>(directory: string, run: () => Promise<Result>): Promise<Result>;
-	/** Reserves a directory on a shared disk for this machine; undefined if another machine has it. */
+	/** Reserves a directory on a shared disk for this machine; undefined if another machine holds the lease. */
 	lease(directory: string, log: Logger): Promise<Lease | undefined>;
 };
 

@@ -23,8 +23,8 @@ const pollMs = 250;
 /**
  * Reserves a directory for this machine. Resolves with undefined if another machine holds the lease.
  *
- * Some shared disks enforce locks only within each machine, so `lockDirectory` is not enough there. The file
- * `lease` names the holder, who keeps updating its modification time. Disk errors are ignored, because they
+ * Some shared disks enforce locks only within each machine, so `lockDirectory` is not enough. The file
+ * `lease` names the holder, which keeps updating its modification time. Disk errors are ignored, because they
  * must not stop a replica that needs no lease. Rejects with a SpecialFileError if the file is not a regular
  * file.
  */
@@ -74,8 +74,9 @@ async function isRenewed(path: string, holder: LeaseFile): Promise<boolean> {
 }
 
 /**
- * Only the open is asynchronous, because only it may wait for a file server. Each further call to the thread
- * pool would wake an idle replica twice, which costs more than the call itself.
+ * Reads the id of the lease holder. Only `open` is asynchronous, because only it may block on a file server.
+ * Every further trip to the thread pool would wake an idle replica twice, which costs more than the call
+ * itself.
  */
 const readMachine = async (path: string): Promise<string> => readAndClose(await openRegularDescriptor(path));
 

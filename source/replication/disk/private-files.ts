@@ -8,7 +8,7 @@ import {codeOf, unlessMissing} from '../../common/system-errors.ts';
 const otherUsersMask = 0o077;
 const worldMask = 0o007;
 
-/** The directory that an empty ext4 volume has. */
+/** The only entry of a freshly formatted ext4 volume. */
 export const lostAndFound = 'lost+found';
 
 /**
@@ -53,7 +53,8 @@ export async function createPrivateDirectory(path: string): Promise<void> {
  */
 export async function ensureDataDirectory(data: string): Promise<void> {
 	try {
-		// The user has named this path, so a link is followed, such as the one that systemd makes for DynamicUser.
+		// The user chose this path, so follow symbolic links, such as the one that systemd creates for
+		// DynamicUser.
 		if (await isPrivateDirectory((await unlessMissing(realpath(data))) ?? data)) return;
 		await createPrivateDirectory(data);
 		await isPrivateDirectory(data);
@@ -73,7 +74,7 @@ async function restrictAccess(path: string): Promise<void> {
 	const isOurs = names.length === 0 || names.some(name => /^(?:secret|meta|replica-\d+)$/.test(name));
 	if (!isOurs) throw new StorageError('notPrivate', `${path} is open to other users`);
 	const {mode, uid} = await lstat(path);
-	// The root of a mounted volume belongs to the platform, which admits this user through the group.
+	// The root of a mounted volume is owned by the platform, which grants this user access through the group.
 	if (uid !== process.getuid?.() && (mode & worldMask) === 0) return;
 	await chmod(path, 0o700);
 	if (((await lstat(path)).mode & otherUsersMask) !== 0)

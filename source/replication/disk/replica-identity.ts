@@ -6,7 +6,7 @@ import {decodeChecksummed, encodeChecksummed} from './checksummed-json.ts';
 import type {Disk, FileOperations} from './disk.ts';
 import {writeAtomically} from './disk.ts';
 
-/** The content of the file `meta` in a storage directory, which says whose storage it is. */
+/** The content of the file `meta`, which identifies the owner of a storage directory. */
 export type ReplicaIdentity = {
 	readonly cluster: string;
 	readonly id: ReplicaId;

@@ -109,7 +109,9 @@ async function syncDirectory(path: string): Promise<void> {
 	}
 }
 
-/** Reads a file that a platform may have mounted, as a link and with any mode; undefined if it does not exist. */
+/**
+ * Reads a file that a platform may have mounted, as a link and with any mode; undefined if it does not exist.
+ */
 export const readMountedFile = (path: string): Promise<string | undefined> =>
 	unlessMissing(readFile(path, 'utf8')).catch((error: Error) => {
 		throw new UserError(`${path} cannot be read: ${error.message}; check its path, owner and mode`, 2);

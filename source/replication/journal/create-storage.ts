@@ -6,8 +6,8 @@ import {createJournal, type JournalStart} from './journal.ts';
 import {journalPaths} from './open-journal.ts';
 
 /**
- * Creates a storage directory, and renames it to its final name only once its content is durable. If `start` is
- * a function, it writes a checkpoint into the given directory, and returns the journal that starts there.
+ * Creates a storage directory, and renames it to its final name only once its content is durable. If `start`
+ * is a function, it writes a checkpoint into the given directory, and returns the journal that starts there.
  */
 export async function createStorage<Command>(
 	files: FileOperations,

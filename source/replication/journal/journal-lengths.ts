@@ -63,8 +63,8 @@ export class JournalLengths {
 	}
 
 	/**
-	 * A record that this replica's journal must contain. A later one was durable, so recovery cannot discard
-	 * it.
+	 * A record that this replica's journal must contain. A later record was durable, so recovery cannot discard
+	 * this one.
 	 */
 	get own(): RecordId | undefined {
 		return this.#own;

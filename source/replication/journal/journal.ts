@@ -18,9 +18,7 @@ import {createSegment, listSegments, removeSegments, type Segment} from './segme
 export type JournalOptions<Command> = {
 	readonly host: Pick<Host, 'clock' | 'disk'>;
 	readonly values: ValueCodec<Command>;
-	/**
-	 * A directory made by `createJournal`. If it has no records, they were lost, and the journal is refused.
-	 */
+	/** A directory created by `createJournal`. A directory without records has lost data, and is refused. */
 	readonly directory: string;
 	readonly segmentBytes: number;
 	/**
@@ -47,7 +45,7 @@ type PendingRecord = {
 	isAwaited: boolean;
 	/** True if the record starts a new segment and supersedes all older ones. */
 	readonly isRotation: boolean;
-	/** Assigned when the record is written. */
+	/** The number of the segment that holds the record, assigned when it is written. */
 	segment: number;
 };
 
@@ -65,7 +63,7 @@ export class Journal<Command> implements DurableLog<Command> {
 	readonly #options: JournalOptions<Command>;
 	readonly #files: FileOperations;
 	#segment: Segment;
-	/** Created in advance, so that no append waits for it. */
+	/** The next segment, preallocated so that no append has to wait for it. */
 	#nextSegment: Segment | undefined;
 	#segmentPreparation: Promise<void> | undefined;
 	/** The latest record, which may still be being written. */
@@ -79,7 +77,7 @@ export class Journal<Command> implements DurableLog<Command> {
 	#queue: PendingRecord[] = [];
 	#writing: PendingRecord | undefined;
 	#spareBuffer: RecordBuffer | undefined;
-	/** When the journal counts as idle, on the monotonic clock; undefined while no timer is running. */
+	/** The monotonic time at which the journal becomes idle; undefined while no timer is running. */
 	#idleAtMs: number | undefined;
 	#isClosing = false;
 	#error: UserError | undefined;
@@ -233,7 +231,9 @@ export class Journal<Command> implements DurableLog<Command> {
 		else if (!this.#isClosedOrFailed) this.#restartIdleTimer();
 	}
 
-	/** Runs after every write, so it moves the deadline instead of replacing the timer. */
+	/**
+	 * Postpones the idle deadline. This runs after every write, so it reuses the timer instead of replacing it.
+	 */
 	#restartIdleTimer(): void {
 		const {clock} = this.#options.host;
 		const check = () => {
@@ -296,7 +296,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		this.#bytesSinceRotation = record.isRotation ? 0 : this.#bytesSinceRotation + length;
 		this.#isLastRecordExpendable = !record.isAwaited;
 		this.#spareBuffer = record.buffer.recycle();
-		// Name the previous record, because recovery may still discard the last one as torn.
+		// Save the previous record's id, because recovery may still discard the last record as torn.
 		this.#options.lengths?.updateOwn(this.#lastDurableRecord, this.#isLastRecordExpendable);
 		this.#lastDurableRecord = this.#lastRecord;
 		// Start the next write before running the callbacks, since it has already waited for this one.

@@ -4,7 +4,7 @@ import {chainStart} from '../replica/hash-chain.ts';
 /** The point in the log that a checkpoint covers. The journal stores it, and interprets only `slot`. */
 export type LogPoint = {
 	readonly slot: Slot;
-	/** A count of the state machine's choice, such as the number of items it has applied. */
+	/** An application-defined counter, such as the number of items that the state machine has applied. */
 	readonly position: number;
 	/** The length and the hash of the checkpoint's data, by which the state machine verifies it. */
 	readonly bytes: number;

@@ -8,7 +8,7 @@ import {JournalLengths} from './journal-lengths.ts';
 
 type OpenJournalOptions<Command> = {
 	readonly host: Pick<Host, 'clock' | 'disk'>;
-	/** The storage directory, made by `createStorage`. */
+	/** The storage directory, created by `createStorage`. */
 	readonly directory: string;
 	readonly values: ValueCodec<Command>;
 	readonly segmentBytes: number;

@@ -31,7 +31,8 @@ type SegmentScan = {
 	readonly first: JournalRecord | undefined;
 	readonly last: JournalRecord | undefined;
 	/**
-	 * The checksum of the record numbered like `JournalLengths.own`; undefined if it is not in this segment.
+	 * The checksum of the record with the number in `JournalLengths.own`; undefined if it is in another
+	 * segment.
 	 */
 	readonly knownChecksum: number | undefined;
 	readonly intactBytes: number;

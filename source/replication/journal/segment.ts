@@ -10,7 +10,8 @@ export type Segment = {
 };
 
 /**
- * Written in small chunks: Linux sizes page-cache folios by the write, and each sync processes a whole folio.
+ * The chunk for zero-filling segments. It is small because Linux sizes page-cache folios by the write, and
+ * each sync processes a whole folio.
  */
 const zeros = Buffer.alloc(1 << 16);
 

@@ -12,7 +12,7 @@ export class NetworkFaults<Message> {
 	readonly #random: () => number;
 	readonly #receive: (from: ReplicaId, messages: readonly Message[]) => void;
 	readonly #disconnected: (peer: ReplicaId) => void;
-	/** Peers that disconnected during the isolation and sent nothing since. */
+	/** Peers that disconnected while this replica was isolated, and have sent nothing since. */
 	readonly #disconnectedPeers = new Set<ReplicaId>();
 	#loss = 0;
 	#isIsolated = false;

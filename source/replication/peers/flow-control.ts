@@ -13,7 +13,7 @@ import {RateEstimator} from './rate-estimator.ts';
 import {TransferSource} from './transfer-source.ts';
 import type {Transport} from './transport.ts';
 
-/** The shortest silence after which the log is requested from another peer. */
+/** The minimum time that a source may be silent before the log is requested from another peer. */
 const sourceTimeoutMs = 500;
 
 /**

@@ -14,7 +14,8 @@ import {negotiateVersions} from '../wire/versions.ts';
 const maxHostLength = 253;
 
 /**
- * Why a peer cannot be connected. Applications choose their advice by `kind`, and each kind is reported once.
+ * The reason why a connection to a peer failed. Applications choose their advice by `kind`, and each kind is
+ * reported once.
  */
 export type HandshakeError = {
 	readonly kind:
@@ -31,7 +32,7 @@ export type HandshakeError = {
 		| 'ownStorage'
 		| 'process'
 		| 'refused';
-	/** The problem, worded to follow the name of the peer. */
+	/** A description of the problem, phrased to follow the peer's name in a sentence. */
 	readonly text: string;
 	/** For `address` and `storage`: the replica whose address or storage is wrong. */
 	readonly replica?: ReplicaId;
@@ -110,27 +111,33 @@ export const invalidProof: HandshakeError = {
 	text: 'cannot prove that it knows the secret',
 };
 
-/** The peer runs on an older copy of its storage, so its votes could contradict its earlier ones. */
+/**
+ * Creates the error for a peer that runs on an older copy of its storage, and so could contradict its earlier
+ * votes.
+ */
 export const olderCopy = (peer: ReplicaId): HandshakeError => ({
 	kind: 'storage',
 	text: 'runs with an older copy of its storage, and is refused',
 	replica: peer,
 });
 
-/** Two processes with the same id would take turns receiving messages. The one at the known address wins. */
+/**
+ * Creates the error for a second process with the same id. The two would keep displacing each other's
+ * connection, so the one at the known address wins.
+ */
 export const duplicateReplica = (peer: ReplicaId): HandshakeError => ({
 	kind: 'process',
 	text: `is not the replica ${peer} that answers at its address: stop one of them`,
 });
 
-/** The replica at the address of `expected` has a different id. */
+/** Creates the error for an address at which a replica other than `expected` answers. */
 export const idMismatch = (expected: ReplicaId, found: ReplicaId): HandshakeError => ({
 	kind: 'address',
 	text: `says that it is replica ${found}`,
 	replica: expected,
 });
 
-/** The dialer has the id of this replica. */
+/** Creates the error for a dialer that claims this replica's own id. */
 export const ownId = (id: ReplicaId): HandshakeError => ({
 	kind: 'id',
 	text: `says that it is replica ${id}, and so is this one: the same id was started twice`,

@@ -7,7 +7,10 @@ import type {Transport} from './transport.ts';
  * is idle.
  */
 const batchTicks = 2;
-/** Keeps followers well within `windowSlots` of the leader, even on fast machines. */
+/**
+ * The maximum number of votes in a batch. Keeps followers well within `windowSlots` of the leader, even on
+ * fast machines.
+ */
 const maxBatchVotes = 16;
 /**
  * A proposal with this many requests is never delayed: applying it costs more than sending it, and followers
@@ -28,7 +31,7 @@ const routineMessageTypes = new Set(['accepted', 'heartbeat', 'logHash']);
  * - If at most one peer is waiting (the leader, or a follower that has forwarded a request), a vote goes only
  *   to that peer. The others receive it with a later proposal or heartbeat, much as Raft's followers learn of
  *   a commit.
- * - A proposal goes to the follower that was last the first to vote, which forms a majority with the leader
+ * - A proposal goes to the follower that most recently voted first, which forms a majority with the leader
  *   ("thrifty" in Moraru et al., Egalitarian Paxos, 2013). The other follower receives a tick's proposals in
  *   one batch, and takes over the role if it then votes first.
  *
@@ -70,7 +73,7 @@ export class MessageBatching<Message extends Tagged> implements Transport<Messag
 		for (const message of messages)
 			if (isProposal(message))
 				this.#isLastProposalLarge = message.value.requests.length >= largeProposalRequests;
-		// A follower applies several slots in little more time than one.
+		// Batching pays off, because a follower applies several slots almost as fast as one.
 		const isCollecting = this.#ticks - this.#lastBatchTick < batchTicks && this.#votes.length < maxBatchVotes;
 		if (this.#isLastProposalLarge) this.#broadcastAfterDelayed(messages);
 		else if (messages.every(isVote)) this.#vote(messages);

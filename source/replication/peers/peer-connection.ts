@@ -23,14 +23,17 @@ import {
 	olderCopy,
 } from './handshake.ts';
 
-/** Time from the dial to the welcome. */
+/** The time allowed from dialing a peer to receiving its welcome. */
 const handshakeTimeoutMs = 5000;
-/** Reconnect backoff: no delay at first, then doubling, with up to half of each delay taken off at random. */
+/** Reconnect backoff: the first retry is immediate, then the delay doubles, with up to 50% jitter. */
 const minReconnectMs = 20;
 const maxReconnectMs = 500;
 /** Only a connection that has lasted this long resets the backoff. */
 const stableConnectionMs = 100;
-/** A live peer sends something at least once a second. After this much silence it may have lost power. */
+/**
+ * How recently a peer must have sent something to count as alive. After a longer silence it may have lost
+ * power.
+ */
 const aliveMs = 2000;
 /** Number of malformed events at which the connection is closed. */
 const maxProtocolErrors = 3;
@@ -47,9 +50,11 @@ export type ConnectionOptions<Message> = {
 	readonly journalLengths: Pick<JournalLengths, 'of' | 'isCurrent' | 'update'>;
 	onMessages(from: ReplicaId, messages: readonly Message[]): void;
 	onReport(peer: ReplicaId, report: PeerReport): void;
-	/** The peer has proved that this replica runs on an older copy of its storage, so it must not vote. */
+	/**
+	 * Called when a peer proves that this replica runs on an older copy of its storage, and so must not vote.
+	 */
 	onStorageLost(peer: ReplicaId): void;
-	/** A peer has proved that the log has released this replica from the cluster. */
+	/** Called when a peer proves that the cluster has released this replica. */
 	onReleased(): void;
 };
 
@@ -71,24 +76,24 @@ type Link = {
 export type Sender = StorageClaim & {readonly version: number};
 
 /**
- * Receives the messages of one peer, on a connection to its server that is redialed whenever it breaks. Only
- * the hello is sent on it, so nothing queues up while the peer is away.
+ * Receives one peer's messages over a connection to its server, and reconnects whenever the connection
+ * breaks. Only the hello is sent in this direction, so nothing queues up while the peer is down.
  */
 export class PeerConnection<Message> {
 	/** True if the last attempt was refused, which means that the peer's process has ended. */
 	isRefused = false;
-	/** Why the last attempt failed. */
+	/** The reason why the last connection attempt failed. */
 	problem = noAnswer;
-	/** Undefined unless the peer is authenticated. */
+	/** The peer's storage and protocol version; undefined until the peer is authenticated. */
 	sender: Sender | undefined;
 
 	readonly #options: ConnectionOptions<Message>;
 	readonly #link: Link;
 	readonly #clock: Clock;
 	#connection: OutgoingConnection | undefined;
-	/** Undefined until the challenge has arrived. */
+	/** The handshake in progress; undefined until the challenge has arrived. */
 	#handshake: Handshake | undefined;
-	/** Cancels the handshake deadline while connecting, and otherwise the next attempt. */
+	/** Cancels the pending timer: the handshake deadline while connecting, or else the next reconnect. */
 	#cancelTimer: Cancel | undefined;
 	#attempts = 0;
 	#protocolErrors = 0;
@@ -282,7 +287,10 @@ export class PeerConnection<Message> {
 		return isValidProof(proof, this.#options.secret, prover, {...handshake, storage}) ? storage : undefined;
 	}
 
-	/** Reconnects after the longest delay, because the problem will not go away by itself. */
+	/**
+	 * Reports a handshake failure and reconnects with the maximum backoff, because a quick retry would fail
+	 * too.
+	 */
 	#fail(problem: HandshakeError): void {
 		this.#reconnect(maxReconnectMs);
 		this.#link.onProblem(problem);
@@ -317,6 +325,6 @@ const ownStorageLost: HandshakeError = {
 	text: 'has proved that this replica runs on an older copy of its storage',
 };
 
-/** Makes the text of an unauthenticated server safe for the log. */
+/** Sanitizes text from an unauthenticated server for the log. */
 const printable = (data: unknown): string =>
 	typeof data === 'string' ? data.slice(0, 200).replaceAll(/[^\x20-\x7e]/g, '?') : 'gives no reason';

@@ -23,23 +23,23 @@ import type {ConnectionOptions, Sender} from './peer-connection.ts';
 import {PeerConnection} from './peer-connection.ts';
 import type {Transport} from './transport.ts';
 
-/** Time from an incoming connection to its valid hello. */
+/** The time allowed for an incoming connection to send a valid hello. */
 const handshakeTimeoutMs = 5000;
-/** A peer that is away for longer than this is reported. A restart takes less. */
+/** A peer that is unreachable for longer than this is reported. A normal restart is faster. */
 const absenceMs = 10_000;
 /** Number of unexpected events from an authenticated dialer at which its connection is closed. */
 const maxProtocolErrors = 3;
 
-/** Another replica: the connection on which it sends, and the one on which it receives. */
+/** Another replica, with the connection on which it sends and the one on which it receives. */
 type Peer<Message> = {
 	readonly id: ReplicaId;
-	/** The id and the address, for the log. */
+	/** The peer's id and address, for log lines. */
 	readonly name: string;
 	readonly connection: PeerConnection<Message>;
 	receiver: IncomingConnection | undefined;
 	/** True if the peer has been authenticated since it was last reported as disconnected. */
 	wasConnected: boolean;
-	/** Set while the peer is away. */
+	/** Cancels the timer that reports the peer as absent. Set while the peer is disconnected. */
 	cancelAbsenceTimer: Cancel | undefined;
 	/** The kinds of problems reported since the peer was last connected. */
 	readonly reportedProblems: Set<HandshakeError['kind']>;
@@ -68,7 +68,7 @@ type PeerTransportOptions<Message> = ConnectionOptions<Message> & {
 	readonly maxBurstBytes: number;
 	/** Returns the number of durable records in this replica's journal. */
 	durableRecords(): number;
-	/** The peer's process has ended: both connections are closed, and a new one is refused. */
+	/** Called when a peer's process has exited: both connections are closed, and a new one is refused. */
 	onDisconnected(peer: ReplicaId): void;
 	/** See `ReplicaSetup.onPeerProblem`. */
 	onProblem(peer: string, problem: HandshakeError): void;
@@ -81,7 +81,7 @@ type PeerTransportOptions<Message> = ConnectionOptions<Message> & {
  * of its own server, which peers join after the handshake, and receives on the connections that it has
  * dialed.
  *
- * Nothing is queued for a peer that is away, and a broken connection may lose messages; the protocol
+ * Nothing is queued for a disconnected peer, and a broken connection may lose messages; the protocol
  * tolerates both. Received messages have been validated by the packet codec.
  */
 export class PeerTransport<Message> implements Transport<Message> {
@@ -122,13 +122,13 @@ export class PeerTransport<Message> implements Transport<Message> {
 		return this.#peers.get(peer)?.connection.sender;
 	}
 
-	/** Starts to accept connections. */
+	/** Starts accepting connections from peers. */
 	listen(): Promise<void> {
 		const {environment, maxBurstBytes} = this.#options;
 		return environment.network.listen(connection => this.#accept(connection), maxBurstBytes);
 	}
 
-	/** Starts to dial. */
+	/** Starts dialing all known peers. */
 	start(): void {
 		this.#isStarted = true;
 		for (const peer of this.#peers.values()) {
@@ -155,7 +155,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 		for (const peer of this.#peers.values()) if (this.isReleased(peer.id)) this.#removePeer(peer);
 	}
 
-	/** Connects to replicas that were named outside the log, unless the log knows better. */
+	/** Connects to replicas learned from outside the log, skipping those that are already known or released. */
 	introduce(addresses: readonly PeerAddress[]): void {
 		for (const address of addresses) {
 			const {id} = address;
@@ -193,7 +193,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 		this.sendEvent('peerReport', this.#report);
 	}
 
-	/** Sets the free disk space in this replica's reports, and tells the peers at once. */
+	/** Sets the free disk space in this replica's reports, and notifies the peers immediately. */
 	setFreeReserves(freeReserves: number): void {
 		this.#freeReserves = freeReserves;
 		this.sendReport();
@@ -302,7 +302,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 		};
 	}
 
-	/** Returns an untrusted hello if it is authentic, and otherwise the reason why it is not. */
+	/** Authenticates an untrusted hello. Returns it with its handshake, or the reason for refusing it. */
 	#authenticate(data: unknown, nonce: string): AuthenticatedHello | HandshakeError {
 		const options = this.#options;
 		const hello = decodePeerHello(data);
@@ -326,8 +326,8 @@ export class PeerTransport<Message> implements Transport<Message> {
 	}
 
 	/**
-	 * Admits the dialer and returns it as a peer, or proves to it that it was released or that its storage is an
-	 * older copy.
+	 * Admits the dialer and returns it as a peer, or proves to it that it was released or that its storage is
+	 * an older copy.
 	 */
 	#answerHello(
 		{hello, handshake}: AuthenticatedHello,
@@ -360,7 +360,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 	#addReceiver(peer: Peer<Message>, receiver: IncomingConnection): void {
 		const previous = peer.receiver;
 		peer.receiver = receiver;
-		// The end of the old connection may not have been noticed yet, and only one of the two may receive.
+		// The old connection may be dead without having closed yet, and a peer may have only one receiver.
 		previous?.destroy();
 		receiver.admit(['replicas', `replica:${peer.id}`]);
 		receiver.send('peerReport', this.#report);

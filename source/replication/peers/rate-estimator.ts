@@ -29,7 +29,7 @@ export class RateEstimator {
 	#sentAtMs = Number.NEGATIVE_INFINITY;
 	/** True if the peer will request the next page as soon as it receives the last one. */
 	#hasMore = false;
-	/** The last page counts as in flight for this long. */
+	/** The retransmission timeout of the last page. */
 	#retryMs = minRetryMs;
 	/** Shortest time from a page to the next request. */
 	#roundTripMs = Number.POSITIVE_INFINITY;
@@ -43,7 +43,7 @@ export class RateEstimator {
 		if (isRepeated && elapsedMs < this.#retryMs) return 0;
 		if (first === this.#pageEnd && this.#hasMore) this.#measure(elapsedMs);
 		else this.#reset();
-		// The page was lost, or the connection is slower than estimated.
+		// Back off on a repeated request: the page was lost, or the connection is slower than estimated.
 		this.#retryMs = isRepeated ? Math.min(2 * this.#retryMs, maxRetryMs) : minRetryMs;
 		return this.#pageBytes;
 	}
@@ -72,12 +72,12 @@ export class RateEstimator {
 	}
 
 	#measure(elapsedMs: number): void {
-		// The first page resets the minimum, in case the round trip has become longer.
+		// A minimum-size page resets the round-trip estimate, in case the latency has increased.
 		this.#roundTripMs = this.#pageBytes === minPageBytes ? elapsedMs : Math.min(this.#roundTripMs, elapsedMs);
 		this.#samples = [...this.#samples, this.#sentBytes / elapsedMs].slice(-sampleCount);
 		const capacityBytes = this.#bytesPerMs * (this.#roundTripMs + maxPageMs);
-		// With a long round trip a small page says little about the bandwidth. Double the size as long as that
-		// costs no time.
+		// With a long round trip, a small page says little about the bandwidth, so keep doubling the size while
+		// the latency stays flat.
 		const isFast = elapsedMs < this.#roundTripMs + maxPageMs / 2;
 		const bytes = isFast ? Math.max(capacityBytes, 2 * this.#pageBytes) : capacityBytes;
 		this.#pageBytes = Math.floor(Math.min(Math.max(bytes, minPageBytes), maxPageBytes));

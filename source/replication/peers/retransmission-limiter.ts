@@ -2,9 +2,11 @@ import type {CommandFunctions, Message, OutgoingMessage, ReplicaId, View} from '
 import {noView, sizeOfValue} from '../../consensus/index.ts';
 import type {Probe} from '../wire/messages.ts';
 
-/** Retransmissions of up to this size per step are sent at once: a probe would save next to nothing. */
+/**
+ * Retransmissions of up to this size per step are sent immediately, because a probe would save very little.
+ */
 const maxUnprobedBytes = 8192;
-/** The number of open probes that are remembered. An evicted probe is simply started again. */
+/** The maximum number of outstanding probes. An evicted probe is simply restarted. */
 const maxProbes = 64;
 
 type RetransmissionLimiterOptions<Command> = {
@@ -15,19 +17,22 @@ type RetransmissionLimiterOptions<Command> = {
 };
 
 /**
- * Holds back large retransmissions while the first copy may still be in transit. The core repeats open
- * proposals, commands and promises at every heartbeat. On a slow link the copies would arrive faster than they
- * can leave, and the queue would never drain.
+ * Holds back large retransmissions while the first copy may still be in transit. The core retransmits pending
+ * proposals, commands and promises on every heartbeat. On a slow link the copies would be queued faster than
+ * they can be sent, and the queue would never drain.
  *
- * A connection delivers in order. So the peer gets a `ping` instead, and its `pong` proves that the first copy
- * has either arrived or been lost. If the core still repeats the same thing after that, it is sent.
+ * A connection delivers in order, so the peer is sent a `ping` instead, and its `pong` proves that the first
+ * copy has either arrived or been lost. If the core retransmits the same message after that, it is sent.
  */
 export class RetransmissionLimiter<Command> {
 	readonly #options: RetransmissionLimiterOptions<Command>;
-	/** The open probes, by peer and by what is being repeated; oldest first. */
+	/** The outstanding probes, keyed by peer and retransmitted message, oldest first. */
 	readonly #probes = new Map<string, {readonly number: number; isAnswered: boolean}>();
 	#lastNumber = 0;
-	/** The pages of a promise that have been sent, by their first slot. The core does not mark their copies. */
+	/**
+	 * The first slots of the promise pages already sent, tracked here because the core does not mark them with
+	 * `isRepeat`.
+	 */
 	#promised: {readonly view: View; readonly pages: Set<number>} = {view: noView, pages: new Set()};
 
 	constructor(options: RetransmissionLimiterOptions<Command>) {
@@ -79,7 +84,10 @@ export class RetransmissionLimiter<Command> {
 		return isRepeated;
 	}
 
-	/** Identifies the oldest thing that is being repeated. It changes as long as the cluster makes progress. */
+	/**
+	 * Returns a key for the oldest retransmitted message. The key keeps changing while the cluster makes
+	 * progress.
+	 */
 	#subjectOf(message: Message<Command>): string {
 		switch (message.type) {
 			case 'accept':

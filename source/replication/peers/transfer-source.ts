@@ -1,14 +1,14 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 
-/** A source that is silent for this long is given up, however slow its earlier pages were. */
+/** A source that is silent for this long is abandoned, however slow its earlier pages were. */
 const maxTimeoutMs = 30_000;
 /** Limits how fast the timeout grows, because the last page may belong to a transfer that ended long ago. */
 const maxTimeoutGrowth = 4;
 
 /**
  * Flow control on the receiving side of a transfer. Every peer offers the same data at every heartbeat, so
- * asking each time would multiply the traffic. The first peer that delivers remains the only source, and is asked
- * once for each page, until it has been silent for twice as long as its last page took.
+ * asking each time would multiply the traffic. The first peer that delivers remains the only source, and is
+ * asked once for each page, until it has been silent for twice as long as its last page took.
  */
 export class TransferSource {
 	readonly #now: () => number;
@@ -23,7 +23,9 @@ export class TransferSource {
 		this.#minTimeoutMs = minTimeoutMs;
 	}
 
-	/** Returns whether the page at this position is to be requested from this peer now, and records that. */
+	/**
+	 * Returns whether to request the page at this position from this peer now, and if so records the request.
+	 */
 	takeTurn(peer: ReplicaId, position: number): boolean {
 		const active = this.#activePeer;
 		if (active === undefined) return true;
@@ -32,7 +34,7 @@ export class TransferSource {
 		return true;
 	}
 
-	/** Records a page from a peer. `hasMore`: further pages are needed. */
+	/** Records the arrival of a page from a peer. `hasMore` is true if further pages are needed. */
 	onPage(peer: ReplicaId, hasMore: boolean): void {
 		if ((this.#activePeer ?? peer) !== peer) return;
 		const now = this.#now();

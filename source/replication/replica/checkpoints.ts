@@ -19,8 +19,8 @@ type CheckpointsOptions<Command> = {
 };
 
 /**
- * Truncates the journal behind the state machine's checkpoints, one at a time. The order is rule R8: the
- * state becomes durable, the core drops what it covers, a new journal starts with the rest, and only then may
+ * Takes checkpoints one at a time, and truncates the journal after each. The order follows rule R8: the state
+ * becomes durable, the core drops the slots it covers, a new journal starts with the rest, and only then may
  * older data be deleted. A crash at any point leaves a journal together with the checkpoint that it names.
  */
 export class Checkpoints<Command> {

@@ -6,7 +6,7 @@ import type {LogHash} from '../wire/messages.ts';
 type DivergenceDetectorOptions = {
 	readonly replicas: () => number;
 	readonly machine: Pick<StateMachine<never, never>, 'appliedSlot' | 'hashAt'>;
-	/** Called when `against`, a majority of all replicas, have a different log from this one. */
+	/** Called when a majority of all replicas, listed in `against`, have a different log from this one. */
 	readonly onDivergence: (slot: Slot, against: readonly ReplicaId[]) => void;
 	readonly log: Logger;
 };

@@ -31,7 +31,9 @@ export type DriverCallbacks<Command, Other> = {
 	fetchState(from: ReplicaId): void;
 	onPeerMessage(from: ReplicaId, message: Other): void;
 	onEvents(events: readonly ProtocolEvent[]): void;
-	/** Returns the messages of a step that are to be sent. The others count as lost. */
+	/**
+	 * Returns the messages of a step that should be sent. The rest are dropped as if the network had lost them.
+	 */
 	filterMessages(messages: readonly OutgoingMessage<Command>[]): readonly OutgoingMessage<Command>[];
 };
 
@@ -57,7 +59,10 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	#pendingOutputs: Output<Command>[] = [];
 	#isWriting = false;
 
-	/** Applies the decisions in the journal before it returns. `now` returns Unix milliseconds. */
+	/**
+	 * Creates the driver and synchronously applies the decisions in the journal. `now` returns Unix
+	 * milliseconds.
+	 */
 	constructor(
 		replica: Replica<Command>,
 		log: DurableLog<Command>,
@@ -105,8 +110,8 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	}
 
 	/**
-	 * Tells the core that the state is durable up to `slot`, after which `configuration` decides. Returns the
-	 * entries with which the next journal has to start.
+	 * Tells the core that the state is durable up to `slot`, with `configuration` in effect after it. Returns
+	 * the entries with which the next journal must start.
 	 */
 	compact(
 		slot: Slot,

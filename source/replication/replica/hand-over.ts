@@ -8,9 +8,9 @@ import type {Tagged} from '../wire/messages.ts';
  * Rule R13: returns true if the slot that changes the voters from `ending` to `next` releases a leaving
  * member. The state machine then drops it from its membership.
  *
- * The member must have a vote in neither epoch. A majority of `ending` has decided this slot, and each of
- * them had the log up to the start of `ending` on disk before it voted. So nothing depends on earlier voters
- * any more.
+ * The member must not be a voter in either epoch. A majority of `ending` has decided this slot, and each of
+ * those voters had the log up to the start of `ending` on disk before it voted, so nothing depends on earlier
+ * voters any more.
  */
 export const releases = (ending: Configuration, next: Configuration, leaver: ReplicaId): boolean =>
 	!hasVote(ending, leaver) && !hasVote(next, leaver);
@@ -35,7 +35,7 @@ export class HandOver<Sent extends Tagged> implements Transport<Sent> {
 		this.#peers = peers;
 	}
 
-	/** The members that are waiting for their release. */
+	/** The leaving members that have lost their vote and are waiting to be released. */
 	get departed(): readonly ReplicaId[] {
 		const {configuration, membership} = this.#machine;
 		if (this.#cache?.configuration !== configuration || this.#cache.membership !== membership)

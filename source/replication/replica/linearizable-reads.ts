@@ -9,11 +9,11 @@ type LinearizableReadsOptions<Command> = {
 	readonly clock: Pick<Clock, 'now' | 'defer'>;
 	readonly transport: Transport<ReadMessage>;
 	readonly machine: Pick<StateMachine<never, never>, 'appliedSlot' | 'configuration'>;
-	/** Returns the storage with which a peer is connected; undefined if it is not. */
+	/** Returns the storage id of a connected peer; undefined if the peer is not connected. */
 	storageIdOf(peer: ReplicaId): string | undefined;
 };
 
-/** One question to all voters, on behalf of the reads that began before it. */
+/** One query to all voters, shared by the reads that began before it was sent. */
 type Round = {
 	readonly number: number;
 	readonly epoch: Epoch;
@@ -24,7 +24,7 @@ type Round = {
 	slot: Slot | undefined;
 };
 
-/** Interval at which unanswered questions are repeated. */
+/** Interval at which unanswered queries are retransmitted. */
 const repeatMs = 100;
 
 /**
@@ -37,7 +37,7 @@ const repeatMs = 100;
  */
 export class LinearizableReads<Command> {
 	readonly #options: LinearizableReadsOptions<Command>;
-	/** Reads of this turn of the event loop, which share the next round. */
+	/** The reads from this turn of the event loop, which share the next round. */
 	readonly #queued = new Set<() => void>();
 	#rounds: Round[] = [];
 	#lastRound = 0;
@@ -60,7 +60,7 @@ export class LinearizableReads<Command> {
 				this.#queued.clear();
 				this.#beginRound(reads);
 			});
-		// A function of its own, because two reads may share a callback.
+		// Wrap the callback to give each read its own identity, because two reads may share one callback.
 		const read = () => done();
 		this.#queued.add(read);
 		return () => {
@@ -90,7 +90,7 @@ export class LinearizableReads<Command> {
 		this.#beginRound(outdated.flatMap(({reads}) => [...reads]));
 	}
 
-	/** Repeats the open questions, because they or their answers may have been lost. */
+	/** Retransmits the unanswered queries, because they or their answers may have been lost. */
 	repeatIfDue(): void {
 		if (this.dueInMs > 0) return;
 		const {clock, transport} = this.#options;
@@ -116,7 +116,10 @@ export class LinearizableReads<Command> {
 		this.#onAnswer(core.options.id, core.options.storageId, this.#answer(number));
 	}
 
-	/** The answer comes from memory, so it covers every vote that this replica has sent or is about to send. */
+	/**
+	 * Builds this replica's answer from memory, so that it covers every vote that has been or is about to be
+	 * sent.
+	 */
 	#answer(round: number): AcceptedSlot {
 		const {acceptor, voters} = this.#options.core;
 		return {

@@ -3,8 +3,8 @@ import type {Slot} from '../../consensus/index.ts';
 const hashBytes = 32;
 
 /**
- * The hashes of the most recent slots. They are stored off the JavaScript heap, where they would live long
- * enough that only a full garbage collection could free them.
+ * The hashes of the most recent slots. They are stored off the JavaScript heap, because as strings they would
+ * live long enough to need a full garbage collection.
  */
 export class RecentHashes {
 	readonly #limit: number;

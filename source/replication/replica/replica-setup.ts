@@ -16,11 +16,14 @@ import type {TransferCodec} from '../wire/packet-codec.ts';
 import type {ValueCodec} from '../wire/value-codec.ts';
 import type {StepObserver} from './driver.ts';
 
-/** What `startReplica` needs besides the state machine. */
+/** The arguments of `startReplica`, apart from the state machine. */
 export type ReplicaSetup<Command, Transfer> = {
 	readonly environment: Environment;
 	readonly settings: Settings;
-	/** Made by `createStorage`, and locked by the caller. The replica unlocks it when it stops. */
+	/**
+	 * The storage directory, created by `createStorage` and locked by the caller. The replica unlocks it on
+	 * stopping.
+	 */
 	readonly directory: LockedDirectory;
 	readonly identity: ReplicaIdentity;
 	/** This replica's address, and the peers to try first. The state machine's membership supersedes them. */
@@ -35,19 +38,22 @@ export type ReplicaSetup<Command, Transfer> = {
 	/** Called with the arguments of the consensus core. The observer that it returns sees every step. */
 	readonly traceCore?: CoreTracer<Command> | undefined;
 	readonly log: Logger;
-	/** Called when a peer cannot be connected: once for each kind of problem, until it is connected again. */
+	/** Called when the connection to a peer fails: once for each kind of problem, until the peer reconnects. */
 	onPeerProblem(peer: string, problem: HandshakeError): void;
 	/** Called when an incoming connection is refused. */
 	onRefused?(address: string, problem: HandshakeError): void;
-	/** Creates the error with which this replica stops when the majority `against` has another state. */
+	/**
+	 * Creates the error with which this replica stops when its state differs from that of the majority
+	 * `against`.
+	 */
 	diverged(slot: Slot, against: readonly ReplicaId[]): Error;
 };
 
-/** How the replicas of an application talk to each other. */
+/** The wire protocol of an application: its version, and the codecs for its commands and transfers. */
 export type Protocol<Command, Transfer> = {
-	/** The version that this program speaks. It also works with the version before. */
+	/** The protocol version that this program speaks. It also interoperates with the previous version. */
 	readonly version: number;
-	/** A fingerprint of the settings that affect the state. Peers with another one are refused. */
+	/** A fingerprint of the settings that affect the state. Peers with a different fingerprint are refused. */
 	readonly rules: string;
 	readonly commands: CommandFunctions<Command>;
 	readonly values: ValueCodec<Command>;

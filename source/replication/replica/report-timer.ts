@@ -26,7 +26,7 @@ export class ReportTimer {
 	/** Milliseconds until `sendIfDue` has something to do. */
 	get dueInMs(): number {
 		const {electionTimeoutMs, hasNews, now} = this.#options;
-		// If heartbeats are rare, only reports show often enough that this process is alive; see `isConnectedToOtherRun`.
+		// If heartbeats are infrequent, reports must serve as the liveness signal; see `isConnectedToOtherRun`.
 		const hasFrequentHeartbeats = electionTimeoutMs <= 3 * intervalMs;
 		const isQuiet = hasFrequentHeartbeats && !hasNews();
 		return this.#sentAtMs + (isQuiet ? quietIntervalMs : intervalMs) - now();

@@ -36,16 +36,16 @@ import {ReportTimer} from './report-timer.ts';
 import {TickTimer} from './tick-timer.ts';
 import {VoterPolicy} from './voter-policy.ts';
 
-/** Hooks with which an application follows its replica. An exception in one of them stops the replica. */
+/** Hooks through which an application observes its replica. An exception in a hook stops the replica. */
 export type ReplicaObserver<Command> = {
-	/** Protocol events, such as a view change, for logs and monitors. */
+	/** Called with protocol events, such as view changes, for logging and monitoring. */
 	onEvents?(events: readonly ProtocolEvent[]): void;
-	/** The queue was full, so these proposed commands were dropped. */
+	/** Called with proposed commands that were dropped because the queue was full. */
 	onRejected?(commands: readonly Command[]): void;
-	/** A peer's heartbeat has arrived. Called before the core handles it. */
+	/** Called when a peer's heartbeat arrives, before the core handles it. */
 	onHeartbeat?(from: ReplicaId, heartbeat: Heartbeat): void;
 	onPeerReport?(peer: ReplicaId, report: PeerReport): void;
-	/** The state machine's membership has changed. */
+	/** Called when the state machine's membership has changed. */
 	onMembership?(): void;
 	/** Called about once a second, when the replica reports to its peers; less often while it is idle. */
 	onReport?(): void;
@@ -59,7 +59,7 @@ export type ReplicaObserver<Command> = {
 	close?(): Promise<void>;
 };
 
-/** What `startReplica` has recovered from the disk. */
+/** The state that `startReplica` has recovered from disk. */
 type Recovered<Command, Machine> = {
 	readonly lifecycle: Lifecycle;
 	readonly journal: Journal<Command>;
@@ -100,14 +100,16 @@ export class RunningReplica<
 	readonly #reportTimer: ReportTimer;
 	readonly #tickTimer: TickTimer;
 	readonly #observers: ReplicaObserver<Command>[] = [];
-	/** Events of the recovery, held until observers could be added. Undefined once the loop runs. */
+	/**
+	 * Events emitted during recovery, buffered until observers have been added. Undefined once the loop runs.
+	 */
 	#earlyEvents: ProtocolEvent[] | undefined = [];
 	#membership: Membership | undefined;
 	/** The write of the release marker, once the cluster has released this replica. Never rejects. */
 	#releasing: Promise<void> | undefined;
 	#stopping: Promise<void> | undefined;
 
-	/** Applies the decisions in the journal before it returns. */
+	/** Creates the replica and synchronously applies the decisions in the journal. */
 	constructor(setup: ReplicaSetup<Command, Transfer>, recovered: Recovered<Command, Machine>) {
 		const {environment, identity, protocol, settings, skipSlots = []} = setup;
 		const {entries, journal, lengths, lifecycle, machine} = recovered;
@@ -123,7 +125,8 @@ export class RunningReplica<
 		const core = new Replica(coreOptions, protocol.commands, entries, start);
 		this.core = core;
 
-		// Outgoing messages pass flow control, batching, the hand-over, injected faults, and then the transport.
+		// Outgoing messages pass through flow control, batching, the hand-over filter, fault injection and the
+		// transport.
 		this.peers = this.#createTransport(lengths);
 		this.faults = new NetworkFaults({
 			random: environment.random,
@@ -218,8 +221,8 @@ export class RunningReplica<
 	}
 
 	/**
-	 * Proposes commands, and repeats them until they are decided or obsolete. Returns those that are already
-	 * obsolete. A command may be decided in two slots, so the state machine has to deduplicate.
+	 * Proposes commands, and retries them until they are decided or obsolete. Returns those that are already
+	 * obsolete. A command may be decided in two slots, so the state machine must deduplicate.
 	 */
 	propose(commands: readonly Command[]): readonly Command[] {
 		return this.isStopped ? [] : this.#input(() => this.#driver.propose(commands));
@@ -227,7 +230,7 @@ export class RunningReplica<
 
 	/**
 	 * Linearizable read: calls `done` once the state machine has applied everything that any replica had
-	 * acknowledged before this call. Waits for as long as no majority answers.
+	 * acknowledged before this call. Waits indefinitely without a quorum.
 	 */
 	read(done: () => void): Cancel {
 		return this.#reads.add(done);
@@ -238,15 +241,15 @@ export class RunningReplica<
 		this.#checkpoints.request();
 	}
 
-	/** On the leader, proposes the voters of the next epoch without the checks of `voters`. */
+	/** On the leader, proposes the voters of the next epoch, bypassing the checks in `VoterPolicy`. */
 	changeVoters(next: Configuration): void {
 		this.guard(() => this.#driver.changeVoters(next))();
 	}
 
 	/**
-	 * Founds a cluster whose only voter is this replica, with these commands in its first slot. The caller must make
-	 * sure that no other replica has a log or founds one. Like every decision, the slot is durable before the replica
-	 * sends anything in the new epoch.
+	 * Founds a cluster whose only voter is this replica, with these commands in its first slot. The caller must
+	 * make sure that no other replica has a log or founds one. Like every decision, the slot is durable before
+	 * the replica sends anything in the new epoch.
 	 */
 	found(requests: readonly Command[]): void {
 		const {id, storageId} = this.core.options;
@@ -256,7 +259,7 @@ export class RunningReplica<
 		)();
 	}
 
-	/** Fault injection: the leader leaves this slot empty. */
+	/** Fault injection: makes the leader skip this slot, leaving a hole. */
 	skip(slot: Slot): void {
 		this.guard(() => this.#driver.skip(slot))();
 	}
@@ -275,10 +278,13 @@ export class RunningReplica<
 		})();
 	}
 
-	/** Wraps a callback, so that it does nothing once the replica has stopped, and an exception stops it. */
+	/**
+	 * Wraps a callback so that it does nothing once the replica has stopped, and stops the replica if it
+	 * throws.
+	 */
 	readonly guard: Guard = run => this.#lifecycle.guard((...args) => this.#input(() => run(...args)));
 
-	/** Stops the replica for good, and resolves `failure`. */
+	/** Stops the replica permanently, and resolves `failure` with the error. */
 	fail(error: unknown): void {
 		this.#lifecycle.fail(error);
 	}
@@ -317,7 +323,8 @@ export class RunningReplica<
 			version: protocol.version,
 			logVersion: () => this.machine.logVersion,
 			packets: createPacketCodec(protocol),
-			// A new leader proposes a whole window in one step, which must not look like a peer that does not read.
+			// A new leader proposes a whole window in one step. That burst must not be mistaken for a slow
+			// consumer.
 			maxBurstBytes: 4 * settings.windowSlots * settings.batchBytes,
 			journalLengths,
 			durableRecords: () => this.#journal.durableRecords,
@@ -352,7 +359,7 @@ export class RunningReplica<
 		const {core, machine} = this;
 		return {
 			apply: decisions => {
-				// A state transfer may have covered some of them.
+				// Skip the decisions that a state transfer has already covered.
 				const missing = decisions.filter(({slot}) => slot > machine.appliedSlot);
 				if (missing.length === 0) return;
 				machine.apply(missing);
@@ -372,7 +379,9 @@ export class RunningReplica<
 		};
 	}
 
-	/** Gives the core an input. An idle core first gets the ticks through which it has slept. */
+	/**
+	 * Runs an operation that feeds the core, after delivering any ticks that an idle core has slept through.
+	 */
 	#input<Result>(run: () => Result): Result {
 		this.#tickTimer.beforeInput();
 		const result = run();
@@ -412,7 +421,7 @@ export class RunningReplica<
 	}
 
 	#onStateChanged(): void {
-		// Memberships that the journal has superseded are skipped.
+		// During journal replay, skip the intermediate memberships; only the last one matters.
 		if (this.#membership) this.#updateMembership();
 		this.#reads.check();
 	}
@@ -436,7 +445,9 @@ export class RunningReplica<
 		);
 	}
 
-	/** The two other replicas, if there are exactly three and each connected one has a vote. */
+	/**
+	 * The ids of the other two replicas, if the cluster has exactly three and every connected one is a voter.
+	 */
 	get #twoPeers(): readonly ReplicaId[] | undefined {
 		const {voters} = this.core.voters.configuration;
 		if (voters.length !== 3 || this.machine.membership.peers.length !== 3) return undefined;
@@ -471,7 +482,7 @@ export class RunningReplica<
 	}
 
 	async #close(): Promise<void> {
-		// The peers come first: closing them stops the listener, so that clients fail fast and go elsewhere.
+		// Close the peers first: that stops the listener, so clients fail over quickly.
 		await Promise.all([this.peers.close(), ...this.#observers.map(observer => observer.close?.())]);
 		await Promise.all([this.#checkpoints.close(), this.#releasing]);
 		const results = await Promise.allSettled([this.machine.close()]);

@@ -11,8 +11,8 @@ import {RunningReplica} from './running-replica.ts';
  * applies the decisions since then, and listens for peers. The replica begins to take part on the next turn
  * of the event loop, so observers that are added as soon as the promise resolves miss nothing.
  *
- * Rejects if the storage is damaged or released, or if the network cannot listen. Everything is closed and
- * unlocked then.
+ * Rejects, after closing and unlocking everything, if the storage is damaged or released, or if listening
+ * fails.
  */
 export async function startReplica<
 	Command,
@@ -56,13 +56,13 @@ export async function startReplica<
 		return replica;
 	} catch (error) {
 		lifecycle.fail(error);
-		// The first error is the one that explains the failure.
+		// Ignore cleanup errors, because the original error explains the failure.
 		for (const cleanup of cleanups) await cleanup().catch(() => {});
 		throw error;
 	}
 }
 
-/** A state machine is opened before its replica exists, and uses the channel only later. */
+/** Returns a channel that is resolved lazily, because a state machine is opened before its replica exists. */
 const deferredChannel = <Transfer>(channel: () => TransferChannel<Transfer>): TransferChannel<Transfer> => ({
 	send: (to, message) => channel().send(to, message),
 	pageBytes: (to, offset) => channel().pageBytes(to, offset),

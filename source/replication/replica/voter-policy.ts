@@ -3,12 +3,12 @@ import {majorityOf} from '../../consensus/index.ts';
 import type {Clock} from '../environment.ts';
 import type {Membership} from '../state-machine.ts';
 
-/**
- * The peers whose heartbeats arrive: the storage that each one uses, and how far it has delivered the log.
- */
+/** The peers with a recent heartbeat, each with its storage id and its last delivered slot. */
 export type LivePeers = ReadonlyMap<ReplicaId, {readonly storageId: string; readonly deliveredSlot: Slot}>;
 
-/** The state of a `replace`. `absent`: replicas that need new storage if they are not running. */
+/**
+ * The result of `VoterPolicy.replace`. `absent` lists the replicas to be replaced that are not responding.
+ */
 export type ReplaceResult =
 	| {readonly ok: true}
 	| {readonly ok: false; readonly reason: string; readonly absent?: readonly ReplicaId[]};
@@ -19,7 +19,7 @@ type VoterPolicyOptions<Command> = {
 	/** How long a heartbeat counts as a sign of life. */
 	readonly electionTimeoutMs: number;
 	membership(): Pick<Membership, 'wantedVoters' | 'allowsVoters'>;
-	/** Returns the storage with which a peer is connected; undefined if it is not. */
+	/** Returns the storage id of a connected peer; undefined if the peer is not connected. */
 	storageIdOf(peer: ReplicaId): string | undefined;
 	changeVoters(next: Configuration): void;
 };
@@ -36,9 +36,9 @@ export class VoterPolicy<Command> {
 		{readonly storageId: string; readonly deliveredSlot: Slot; readonly atMs: number}
 	>();
 	/**
-	 * For each member without a vote, the slot that the leader had delivered when its current round of catching up
-	 * began (Ongaro, Consensus: Bridging Theory and Practice, section 4.2.1). Counting slots is not enough, because
-	 * a few of them may hold megabytes.
+	 * For each member without a vote, the slot that the leader had delivered when its current round of catching
+	 * up began (Ongaro, Consensus: Bridging Theory and Practice, section 4.2.1). Counting slots is not enough,
+	 * because a few of them may hold megabytes.
 	 */
 	readonly #rounds = new Map<
 		ReplicaId,
@@ -50,7 +50,7 @@ export class VoterPolicy<Command> {
 		this.#options = options;
 	}
 
-	/** Peers with a recent heartbeat from the storage with which they are connected now. */
+	/** The peers with a recent heartbeat from the storage with which they are currently connected. */
 	get heard(): LivePeers {
 		const {storageIdOf} = this.#options;
 		return new Map(
@@ -76,15 +76,15 @@ export class VoterPolicy<Command> {
 	}
 
 	/**
-	 * The leader, as far as there is current evidence of one. The core's `leader` outlives that evidence on a
-	 * replica that is cut off, because a view ends only when a majority leaves it.
+	 * The leader, if there is recent evidence of one. On a partitioned replica the core's `leader` goes stale,
+	 * because a view ends only when a majority leaves it.
 	 */
 	get leader(): ReplicaId | null {
 		const {failureDetector, leader} = this.#options.core;
 		return this.hasQuorum && !failureDetector.isSuspecting ? leader : null;
 	}
 
-	/** Members that should vote, and have no vote with any storage. */
+	/** The members that should be voters, but are not in the current configuration. */
 	get missing(): readonly ReplicaId[] {
 		const {core, membership} = this.#options;
 		return membership().wantedVoters.filter(id => !core.voters.has(id));
@@ -137,7 +137,7 @@ export class VoterPolicy<Command> {
 		if (proposer.phase !== 'leading') return {ok: false, reason: `r${options.id} is no longer the leader`};
 		const next = nextVoters(core, heard, ids);
 		if (next === undefined) return {ok: true};
-		// Checked first: without a majority, no replica may give up its storage, because its votes may still be
+		// Check the quorum first: without one, no replica may discard its storage, because its votes may still be
 		// needed.
 		if (active.length < voters.majority)
 			return {ok: false, reason: `only ${namesOf(active)} can decide that, of ${namesOf(voters.ids)}`};
@@ -156,7 +156,10 @@ export class VoterPolicy<Command> {
 		this.#rounds.set(peer, {slot, atMs: clock.now(), wasShort});
 	}
 
-	/** Returns true if the peer's last round took less than an election timeout, and so does the current one. */
+	/**
+	 * Returns true if both the peer's last catch-up round and its current one are shorter than an election
+	 * timeout.
+	 */
 	#keepsUp(peer: ReplicaId): boolean {
 		const round = this.#rounds.get(peer);
 		return round?.wasShort === true && this.#isRecent(round.atMs);
@@ -178,8 +181,8 @@ export class VoterPolicy<Command> {
 		const ready = missing.filter(
 			id => this.#keepsUp(id) && typeof nextVoters(core, heard, [id]) === 'object',
 		);
-		// In order of preference: the whole change; for parity, one newcomer fewer, or one staying voter fewer;
-		// keeping the leaving voters.
+		// Candidate changes, in order of preference: the full change; to keep the count odd, one newcomer fewer
+		// or one remaining voter fewer; and finally adding the newcomers without removing anyone.
 		const change = [
 			{added: ready, removed: leaving},
 			{added: ready.slice(0, -1), removed: leaving},
@@ -193,8 +196,8 @@ export class VoterPolicy<Command> {
 	}
 
 	/**
-	 * Returns the staying voter that can best give up its vote along with the leaving ones, preferably one that is
-	 * down. Returns none if nobody is leaving, or if the remaining voters could not tolerate a failure.
+	 * Picks one remaining voter to demote along with the leaving ones, preferring one that is down. Returns
+	 * none if no voter is leaving, or if the rest could not tolerate a failure.
 	 */
 	#spareVoter(leaving: readonly ReplicaId[]): readonly ReplicaId[] {
 		const {options, voters} = this.#options.core;
@@ -205,12 +208,12 @@ export class VoterPolicy<Command> {
 }
 
 /**
- * Returns the voters of the next epoch, in which the `wanted` replicas vote with the storage that they use
- * now, and the `leaving` ones do not. Returns undefined if nothing would change, and a reason if it has to
+ * Returns the configuration of the next epoch, in which the `wanted` replicas vote with their current storage
+ * and the `leaving` ones do not. Returns undefined if nothing would change, or a reason if the change must
  * wait.
  *
- * An epoch whose voters never answer stops the cluster forever. So every new voter, and a majority of all
- * next voters, must be alive and have nearly the whole log. Only the leader can tell.
+ * An epoch whose voters never respond would halt the cluster permanently. So every new voter, and a majority
+ * of the new configuration, must be alive and nearly caught up. Only the leader can judge that.
  */
 export function nextVoters<Command>(
 	{options, learner, voters: {configuration}}: Replica<Command>,
@@ -240,7 +243,9 @@ export function nextVoters<Command>(
 	return {epoch: configuration.epoch + 1, voters};
 }
 
-/** The first voter leads the next epoch: the leader itself, or if it is leaving, a replica that is alive. */
+/**
+ * Sorts voters by preference to lead the next epoch: the current leader, then live replicas, then the rest.
+ */
 function inLeadingOrder(voters: readonly Voter[], leader: ReplicaId, heard: LivePeers): readonly Voter[] {
 	const rankOf = (id: ReplicaId) => (id === leader ? 0 : heard.has(id) ? 1 : 2);
 	return voters.toSorted((one, other) => rankOf(one.id) - rankOf(other.id) || one.id - other.id);

@@ -21,8 +21,8 @@ export type Handshake = ClusterIdentity & {
 	readonly dialer: ReplicaId | null;
 	readonly dialerNonce: string;
 	/**
-	 * The public key of the server's certificate, on an encrypted connection with a client. Without it, a server
-	 * could relay the challenge of another cluster and use the answer there.
+	 * The public key of the server's certificate, on an encrypted connection with a client. Without it, a
+	 * server could relay the challenge of another cluster and use the answer there.
 	 */
 	readonly certificate?: string | undefined;
 	/** The storage that the proof vouches for. Only replicas have one. */

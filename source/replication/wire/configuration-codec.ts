@@ -1,7 +1,7 @@
 import {isCount, isRandomId} from '../../common/checks.ts';
 import {type Configuration, noVoters, type Voter} from '../../consensus/index.ts';
 
-/** Bounds the size of a configuration, which a peer could otherwise inflate in every snapshot. */
+/** Bounds the size of a configuration, so that a peer cannot bloat every snapshot with a huge one. */
 const maxVoters = 99;
 
 /**

@@ -13,7 +13,7 @@ export type LibraryMessage = LogHash | ReadMessage | Probe;
 /** The sender's hash after this slot, as 64 hex digits. See `DivergenceDetector`. */
 export type LogHash = {readonly type: 'logHash'; readonly slot: Slot; readonly hash: string};
 
-/** See `LinearizableReads`. */
+/** A query or answer of a quorum read; see `LinearizableReads`. */
 export type ReadMessage = AcceptedRequest | AcceptedSlot;
 /** Asks a voter for its highest accepted slot. */
 type AcceptedRequest = {readonly type: 'acceptedRequest'; readonly round: number};

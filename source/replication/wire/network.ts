@@ -1,6 +1,6 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 
-/** Where a replica accepts connections. */
+/** The address at which a replica accepts connections. */
 export type PeerAddress = {
 	readonly id: ReplicaId;
 	readonly host: string;
@@ -31,7 +31,7 @@ export type Network = {
 };
 
 export type ConnectionListener = {
-	/** Both arguments are untrusted. */
+	/** Called for each received event. Both arguments are untrusted. */
 	onEvent(event: unknown, data: unknown): void;
 	onClose(): void;
 };
@@ -43,7 +43,7 @@ export type IncomingConnection = {
 	send(event: string, data: unknown): void;
 	/** Marks the connection as authenticated, and adds it to these rooms. */
 	admit(rooms: readonly string[]): void;
-	/** Closes the connection after the events that were sent have had time to arrive. */
+	/** Closes the connection gracefully, allowing time for sent events to arrive. */
 	close(): void;
 	/** Closes the connection at once. */
 	destroy(): void;
@@ -51,11 +51,14 @@ export type IncomingConnection = {
 
 export type DialListener = ConnectionListener & {
 	onOpen(): void;
-	/** The connection could not be opened, or the server has broken the framing. */
+	/** Called if the connection could not be opened, or the server sent an invalid frame. */
 	onError(error: DialError): void;
 };
 
-/** `refused`: the machine answers, but no process listens. `text` follows the name of the peer. */
+/**
+ * A failure to connect. `refused` means that the host is up but no process is listening. `text` is phrased to
+ * follow the peer's name.
+ */
 export type DialError = {
 	readonly kind: 'refused' | 'unreachable' | 'certificate' | 'malformed';
 	readonly text: string;

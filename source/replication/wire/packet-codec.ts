@@ -30,7 +30,7 @@ export type TransferCodec<Transfer> = {
 const maxItems = 100_000;
 /** A packet is full once its values reach this many characters. */
 const targetPacketLength = 1_048_576;
-/** Never reached in practice, and far below the largest safe integer. */
+/** The highest valid view: never reached in practice, and well within the range of safe integers. */
 const maxView = 2 ** 52;
 
 /**
@@ -76,7 +76,7 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 			case 'accepted':
 				return [type, message.view, message.slot];
 			case 'request':
-				// Encoded as a value without a timestamp, so that requests have one form and one check everywhere.
+				// Encode requests as a value without a timestamp, so that they share its format and validation.
 				return [type, values.encode({at: 0, requests: message.requests})];
 			case 'logRequest':
 				return [type, message.fromSlot];
@@ -169,8 +169,8 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 	}
 
 	/**
-	 * The text is written to the journal as received, and must be read from there as the same value. So it has
-	 * to be one line, start like the output of `values.encode`, and be valid UTF-8.
+	 * Decodes a value from the wire. The text is written to the journal verbatim and must read back
+	 * identically, so it has to be a single line of valid UTF-8 that starts like the output of `values.encode`.
 	 */
 	function decodeWireValue(text: unknown): Value<Command> | undefined {
 		if (typeof text !== 'string' || !text.startsWith('{"at":')) return undefined;

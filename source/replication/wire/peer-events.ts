@@ -17,7 +17,10 @@ import type {ReplicaId} from '../../consensus/index.ts';
  */
 export const peersPath = '/peers/';
 
-/** What all replicas of a cluster share. `rules`: a fingerprint of the settings that affect the state. */
+/**
+ * The identity that all replicas of a cluster share. `rules` is a fingerprint of the settings that affect the
+ * state.
+ */
 export type ClusterIdentity = {readonly cluster: string; readonly rules: string};
 
 export type PeerChallenge = ClusterIdentity & {
@@ -39,21 +42,21 @@ export type PeerHello = PeerChallenge &
 /** The data of `welcome`, `storageLost` and `released`. */
 export type PeerWelcome = StorageClaim & {readonly id: ReplicaId; readonly proof: string};
 
-/** What a replica tells its peers about its storage. */
+/** A replica's description of its storage, sent in the handshake. */
 export type StorageClaim = {
 	readonly storageId: string;
-	/** The length of its journal, by which peers recognize an older copy. */
+	/** The length of the replica's journal in records, by which peers detect an older copy. */
 	readonly durableRecords: number;
-	/** A random id of the process. */
+	/** A random id that identifies the replica's current process. */
 	readonly run: string;
 };
 
-/** What a replica tells its peers about its machine. */
+/** The status report that a replica sends its peers periodically. */
 export type PeerReport = {
-	/** The length of its journal. */
+	/** The length of the sender's journal, in records. */
 	readonly durableRecords: number;
 	/** Free disk space, in units that the application chooses. See `PeerTransport.setFreeReserves`. */
 	readonly freeReserves: number;
-	/** Its wall clock, in Unix milliseconds. */
+	/** The sender's wall clock, in Unix milliseconds. */
 	readonly time: number;
 };

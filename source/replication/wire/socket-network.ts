@@ -17,22 +17,26 @@ import type {
 import {peersPath} from './peer-events.ts';
 
 export type SocketNetworkOptions = {
-	/** May serve other paths, too. The network closes it. */
+	/** The HTTP server to attach to, which may also serve other paths. Closing the network closes it. */
 	readonly httpServer: HttpServer;
-	/** Makes `httpServer` listen. Omit it if the server is listening already. */
+	/** Starts `httpServer` listening. Omit it if the server is already listening. */
 	listen?(): Promise<void>;
 	/** Called when a connection has proved that it belongs to a peer. */
 	onAdmitted?(socket: TcpSocket): void;
 };
 
-/** Dialers send only their hello. A longer frame closes the connection before it is parsed. */
+/**
+ * The frame size limit for dialers, which send only a hello. A longer frame closes the connection unparsed.
+ */
 const maxHelloBytes = 16_384;
 const maxFrameBytes = 16_777_216;
-/** Time from the WebSocket upgrade to the first socket.io packet. */
+/** The time allowed from the WebSocket upgrade to the first socket.io packet. */
 const connectTimeoutMs = 5000;
-/** Time for a refused peer to receive the reason. */
+/** The grace period in which a refused peer can read the reason before its socket is destroyed. */
 const closeDelayMs = 1000;
-/** Limits of the queue to a slow peer. Above them its connection is closed; the peer may connect again. */
+/**
+ * Limits on the send queue of a slow peer. Exceeding one closes the connection, and the peer may reconnect.
+ */
 const maxQueuedPackets = 10_000;
 const minBacklogLimitBytes = 33_554_432;
 
@@ -63,7 +67,7 @@ export class SocketNetwork implements Network {
 			allowRequest: ({headers}, done) => done('replicas only', headers.origin === undefined),
 		});
 		this.#server.engine.on('connection', (conn: Socket['conn']) => {
-			// Otherwise a closing WebSocket would wait 30 s for the other side.
+			// Destroy the socket, or a closing WebSocket would wait 30 s for the other side.
 			conn.once('close', () => destroyLater(conn.request.socket));
 		});
 		this.#server.on('connection', socket => this.#serve(socket, accept));
@@ -122,7 +126,7 @@ export class SocketNetwork implements Network {
 		socket.on('disconnect', () => {
 			this.#admitted.delete(socket);
 			listener.onClose();
-			// Otherwise the dialer could join again and again, and get a challenge each time.
+			// Close the transport too, or the dialer could rejoin repeatedly and get a new challenge each time.
 			socket.conn.close();
 		});
 	}

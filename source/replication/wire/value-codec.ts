@@ -22,8 +22,8 @@ export type ValueCodec<Command> = {
 };
 
 /**
- * The leader encodes a value once; the same text is sent to all peers and written to the journal:
- * `{"at":…,"requests":[…]}`, or for the voters of the next epoch
+ * Creates the codec for values. The leader encodes a value once, and the same text is sent to all peers and
+ * written to the journal: `{"at":…,"requests":[…]}`, or for a change of voters
  * `{"at":…,"requests":[],"next":{"epoch":…,"voters":[{"id":…,"storageId":"…"},…]}}`.
  */
 export function createValueCodec<Command>({
@@ -34,8 +34,8 @@ export function createValueCodec<Command>({
 	const encodedValues = new WeakMap<Value<Command>, string>();
 
 	/**
-	 * Skips texts with control characters: JSON takes six characters for each, but the core's memory limits
-	 * count one.
+	 * Caches the text of a value, unless it has control characters: each takes six characters in JSON, but the
+	 * core's memory limits count only one.
 	 */
 	function remember(value: Value<Command>, text: string): void {
 		if (!text.includes('\\u00')) encodedValues.set(value, text);
