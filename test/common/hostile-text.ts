@@ -1,4 +1,4 @@
-/** Untrusted text as it is received, and as it must be shown. */
+/** Hostile text samples, each with the sanitized form in which it must be displayed. */
 export const hostile: ReadonlyArray<readonly [what: string, text: string, shown: string]> = [
 	['plain text', 'hello, world!', 'hello, world!'],
 	['nothing', '', ''],

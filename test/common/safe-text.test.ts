@@ -71,7 +71,7 @@ describe('any text', () => {
 		},
 	);
 
-	test('fits on one line as a line or a nick', () => {
+	test('has no newline after safeLine or safeNick', () => {
 		fc.assert(fc.property(anyText, text => !safeLine(text).includes('\n') && !safeNick(text).includes('\n')));
 	});
 });

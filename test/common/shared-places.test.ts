@@ -25,7 +25,7 @@ const connect = (remoteAddress: string): Socket => {
 };
 
 describe('SharedPlaces', () => {
-	test('a customer with thousands of IPv6 networks has the share of one', () => {
+	test('a customer with thousands of IPv6 subnets gets a single share', () => {
 		connect('2001:db8:2::1');
 		for (let subnet = 1; subnet <= 100; subnet++) connect(`2001:db8:1:${subnet.toString(16)}::1`);
 		connect('2001:db8:3::1');
@@ -33,14 +33,14 @@ describe('SharedPlaces', () => {
 		expect(closed.every(address => address.startsWith('2001:db8:1:'))).toBe(true);
 	});
 
-	test('within a network, the part with most makes room', () => {
+	test('within a network, evicts from the heaviest subnet', () => {
 		connect('2001:db8:1:101::1');
 		connect('2001:db8:1:201::1');
 		for (let count = 0; count < 7; count++) connect('2001:db8:1:202::1');
 		expect(closed).toEqual(['2001:db8:1:202::1']);
 	});
 
-	test('a person has a share of their own, and one who makes the server keep much gives way', () => {
+	test('a user has a separate share, and a heavy connection is evicted first', () => {
 		const person = connect('10.0.0.1');
 		places.assign(person, ['ada'], () => closed.push('ada'));
 		const others = Array.from({length: 7}, () => connect('10.0.0.1'));
@@ -53,7 +53,7 @@ describe('SharedPlaces', () => {
 		expect(closed.at(-1)).toBe('ada');
 	});
 
-	test('closed connections and those that know the secret take none', () => {
+	test('closed and freed connections do not count', () => {
 		for (let count = 0; count < 20; count++) places.free(connect('10.0.0.1'));
 		for (let count = 0; count < 20; count++) connect('10.0.0.1').emit('close');
 		expect(closed).toEqual([]);

@@ -10,7 +10,7 @@ type Message = core.Message<Request>;
 type Value = core.Value<Request>;
 
 const storageIdOf = (id: ReplicaId) => `${id}`.repeat(32);
-/** The first voters of a cluster of this size. */
+/** Returns the initial configuration of a cluster of this size. */
 export const firstVoters = (count: number): core.Configuration => ({
 	epoch: 0,
 	voters: Array.from({length: count}, (_, id) => ({id, storageId: storageIdOf(id)})),
@@ -43,7 +43,7 @@ export const request = (sequence: number, client = 'ada'): MessageRequest => ({
 });
 export const value = (...requests: readonly Request[]): Value => ({at: 1000, requests});
 
-/** Everything that a replica gave since it was last asked. */
+/** The output that a replica has accumulated since the last `takeOutput`. */
 type HarnessOutput = {
 	readonly writes: core.JournalEntry<Request>[];
 	readonly messages: core.OutgoingMessage<Request>[];
@@ -53,15 +53,15 @@ type HarnessOutput = {
 };
 
 /**
- * One replica of three without any others. Its messages to itself come back to it, as a driver would deliver
- * them.
+ * Runs a single replica, by default one of three, with no peers. Its messages to itself are looped back, as a
+ * driver would do.
  */
 export class CoreHarness {
 	readonly replica: Replica<Request>;
 	#output: HarnessOutput = {writes: [], messages: [], decisions: [], rejected: [], events: []};
 	readonly #id: ReplicaId;
 
-	/** `appliedSlot`: the slot of the state with which it starts. */
+	/** `appliedSlot` is the slot of the snapshot from which the replica starts. */
 	constructor(
 		id: ReplicaId,
 		{replicas = 3, ...overrides}: Partial<core.ReplicaOptions> & {readonly replicas?: number} = {},
@@ -80,7 +80,7 @@ export class CoreHarness {
 		return output;
 	}
 
-	/** Messages of this type since the last call. */
+	/** Takes the accumulated output, and returns its messages of this type. */
 	takeMessages<Type extends Message['type']>(type: Type): Extract<Message, {type: Type}>[] {
 		const messages = this.takeOutput().messages.map(({message}) => message);
 		return messages.filter((message): message is Extract<Message, {type: Type}> => message.type === type);
@@ -99,12 +99,14 @@ export class CoreHarness {
 		return this.step({type: 'messages', now: 1000, from, messages});
 	}
 
-	/** The state of this slot is durable. */
+	/** Tells the replica that a snapshot of this slot is durable. */
 	compact(slot: Slot, configuration = firstVoters(3)): this {
 		return this.step({type: 'compact', slot, configuration});
 	}
 
-	/** The others suspect the leader until this replica takes this view, which is its own. */
+	/**
+	 * Feeds the replica suspicions from its peers until it campaigns for `view`, which must be one of its own.
+	 */
 	campaign(view: View = 0): this {
 		while (this.replica.view < view) {
 			for (const peer of [0, 1, 2])
@@ -116,7 +118,7 @@ export class CoreHarness {
 		return this;
 	}
 
-	/** Leads this view with one promise besides its own. */
+	/** Makes the replica the leader of `view`, with one promise besides its own. */
 	lead(view: View = 0, accepted: readonly core.Proposal<Request>[] = [], unknownThrough: Slot = 0): this {
 		this.campaign(view);
 		const fromSlot = this.replica.learner.deliveredSlot + 1;
@@ -152,7 +154,7 @@ export const heartbeat = (view: View, rest: Partial<core.Heartbeat> = {}): Messa
 	...rest,
 });
 export const prepare = (view: View, fromSlot: Slot): Message => ({type: 'prepare', view, fromSlot});
-/** A promise of an acceptor that has accepted, compacted and delivered nothing, except for `rest`. */
+/** Builds a promise from an acceptor that has accepted and compacted nothing. `rest` overrides fields. */
 export const promise = (
 	view: View,
 	fromSlot: Slot,

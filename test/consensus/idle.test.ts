@@ -7,7 +7,7 @@ const {heartbeatTicks, suspicionTimeoutTicks} = defaultOptions;
 const idleHeartbeatTicks = Math.floor(suspicionTimeoutTicks / 2);
 const leading = heartbeat(0, {isLeading: true});
 
-/** Replica 0 leads and replica 1 follows, and for long they have heard only heartbeats. */
+/** Returns the leader (0) or a follower (1) that has received only heartbeats for long enough to be idle. */
 function idle(id: ReplicaId): CoreHarness {
 	const core = new CoreHarness(id, defaultOptions);
 	if (id === 0) core.lead();
@@ -17,7 +17,7 @@ function idle(id: ReplicaId): CoreHarness {
 	return core;
 }
 
-/** How many ticks pass until the next heartbeat. */
+/** Ticks the replica until it sends a heartbeat, and returns the number of ticks. */
 function ticksUntilHeartbeat(core: CoreHarness): number {
 	core.takeOutput();
 	for (let ticks = 1; ; ticks++) if (core.tick().takeMessages('heartbeat').length > 0) return ticks;
@@ -48,7 +48,7 @@ for (const id of [0, 1])
 			['a suspicion', (core: CoreHarness) => core.receive(2, heartbeat(0, {isSuspecting: true}))],
 			['a replica that is behind', (core: CoreHarness) => core.receive(2, heartbeat(-1))],
 			['a replica that is ahead', (core: CoreHarness) => core.receive(2, heartbeat(0, {deliveredSlot: 1}))],
-		])('sends heartbeats as often as ever after %s', (_what, happens) => {
+		])('returns to the normal heartbeat rate after %s', (_what, happens) => {
 			const core = idle(id);
 			core.tick(heartbeatTicks);
 			happens(core);
@@ -57,7 +57,7 @@ for (const id of [0, 1])
 		});
 	});
 
-test('a leader is suspected as soon as if it had not been idle', () => {
+test('an idle leader is suspected as quickly as a busy one', () => {
 	const core = idle(1).tick(suspicionTimeoutTicks - 1);
 	expect(core.replica.status().isSuspecting).toBe(false);
 	expect(core.tick().replica.status().isSuspecting).toBe(true);
@@ -76,7 +76,7 @@ test('an idle leader whose heartbeat was lost is asked for the next one', () => 
 	expect(ticksUntilHeartbeat(leader)).toBe(1);
 });
 
-test('a follower is not idle while the heartbeats of the leader come often', () => {
+test("a follower is not idle while the leader's heartbeats are frequent", () => {
 	const core = idle(1).tick(heartbeatTicks).receive(0, leading);
 	expect(core.replica.nextDueTick).toBe(1);
 });

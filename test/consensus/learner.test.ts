@@ -1,123 +1,125 @@
-import {expect, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import {accept, accepted, CoreHarness, heartbeat, request, value} from './core-harness.ts';
 
 const one = value(request(1));
 const two = value(request(2));
 const three = value(request(3));
 
-test('decides a slot when a majority has voted for it, including its own vote', () => {
-	const core = new CoreHarness(1).receive(0, accept(0, 1, one));
-	expect(core.takeOutput().decisions).toEqual([]);
-	const {decisions, writes} = core.receive(2, accepted(0, 1)).takeOutput();
-	expect(decisions).toEqual([{slot: 1, value: one}]);
-	expect(writes).toEqual([{type: 'decided', slot: 1}]);
-});
-
-test('counts one vote per replica', () => {
-	const core = new CoreHarness(1, {replicas: 5}).receive(0, accept(0, 1, one));
-	for (let time = 0; time < 5; time++) core.receive(2, accepted(0, 1));
-	expect(core.takeOutput().decisions).toEqual([]);
-	expect(core.receive(3, accepted(0, 1)).takeOutput().decisions).toEqual([{slot: 1, value: one}]);
-});
-
-test('does not add up votes of different views', () => {
-	const core = new CoreHarness(1, {replicas: 5}).receive(0, accept(0, 1, one)).receive(2, accepted(0, 1));
-	core.receive(2, accept(2, 1, one));
-	expect(core.receive(3, accepted(2, 1)).takeOutput().decisions).toEqual([]);
-	expect(core.receive(4, accepted(2, 1)).takeOutput().decisions).toEqual([{slot: 1, value: one}]);
-});
-
-test('does not decide the value of an older view with votes for a newer one', () => {
-	const core = new CoreHarness(1).receive(0, accept(0, 1, one)).receive(2, heartbeat(2));
-	const {decisions} = core.receive(0, accepted(2, 1)).receive(2, accepted(2, 1)).takeOutput();
-	expect(decisions).toEqual([]);
-});
-
-test('delivers slots once, in order and without gaps', () => {
-	const core = new CoreHarness(1).receive(0, accept(0, 1, one), accept(0, 2, two), accept(0, 3, three));
-	core.receive(2, accepted(0, 3)).receive(2, accepted(0, 2));
-	expect(core.takeOutput().decisions).toEqual([]);
-	expect(core.replica.status()).toMatchObject({delivered: 0, decided: 3, holes: [1]});
-	core.receive(2, accepted(0, 1)).receive(2, accepted(0, 1));
-	expect(core.takeOutput().decisions.map(({slot}) => slot)).toEqual([1, 2, 3]);
-});
-
-test('requests missing slots from a peer that had them at the last heartbeat, and delivers the reply', () => {
-	const core = new CoreHarness(1).receive(0, heartbeat(0, {deliveredSlot: 2, isLeading: true}));
-	expect(core.takeMessages('logRequest')).toEqual([]);
-	core.receive(0, heartbeat(0, {deliveredSlot: 2, isLeading: true}));
-	expect(core.takeMessages('logRequest')).toEqual([{type: 'logRequest', fromSlot: 1}]);
-	core.receive(0, {type: 'logEntries', fromSlot: 1, values: [one, two], deliveredSlot: 2});
-	const {decisions, writes} = core.takeOutput();
-	expect(decisions.map(({slot}) => slot)).toEqual([1, 2]);
-	expect(writes).toContainEqual({type: 'decided', slot: 1, value: one});
-});
-
-test('requests the next page after an incomplete reply', () => {
-	const core = new CoreHarness(1).receive(0, {
-		type: 'logEntries',
-		fromSlot: 1,
-		values: [one],
-		deliveredSlot: 3,
+describe('Learner', () => {
+	test('decides a slot when a majority has voted for it, including its own vote', () => {
+		const core = new CoreHarness(1).receive(0, accept(0, 1, one));
+		expect(core.takeOutput().decisions).toEqual([]);
+		const {decisions, writes} = core.receive(2, accepted(0, 1)).takeOutput();
+		expect(decisions).toEqual([{slot: 1, value: one}]);
+		expect(writes).toEqual([{type: 'decided', slot: 1}]);
 	});
-	expect(core.takeMessages('logRequest')).toEqual([{type: 'logRequest', fromSlot: 2}]);
-});
 
-test('replies with delivered values, or with the slot of its durable state for older ones', () => {
-	const core = new CoreHarness(1).receive(0, {
-		type: 'logEntries',
-		fromSlot: 1,
-		values: [one, two],
-		deliveredSlot: 2,
+	test('counts one vote per replica', () => {
+		const core = new CoreHarness(1, {replicas: 5}).receive(0, accept(0, 1, one));
+		for (let time = 0; time < 5; time++) core.receive(2, accepted(0, 1));
+		expect(core.takeOutput().decisions).toEqual([]);
+		expect(core.receive(3, accepted(0, 1)).takeOutput().decisions).toEqual([{slot: 1, value: one}]);
 	});
-	core.takeOutput();
-	expect(core.receive(2, {type: 'logRequest', fromSlot: 2}).takeMessages('logEntries')).toEqual([
-		{type: 'logEntries', fromSlot: 2, values: [two], deliveredSlot: 2},
-	]);
-	expect(core.compact(1).takeOutput().decisions).toEqual([]);
-	expect(core.receive(2, {type: 'logRequest', fromSlot: 1}).takeMessages('compacted')).toEqual([
-		{type: 'compacted', compactedThrough: 1},
-	]);
-});
 
-test('delivers decided values again after a restart, in the first step', () => {
-	const entries = new CoreHarness(1)
-		.receive(0, accept(0, 1, one))
-		.receive(2, accepted(0, 1))
-		.takeOutput().writes;
-	expect(new CoreHarness(1, {}, entries).tick().takeOutput().decisions).toEqual([{slot: 1, value: one}]);
-});
-
-test('recognizes a decided value whose commands have their keys in another order', () => {
-	// A codec may build a command in another way than the application that proposed it.
-	const requests = one.requests.map(command => Object.fromEntries(Object.entries(command).reverse()));
-	const decoded = {...one, requests} as unknown as typeof one;
-	expect(JSON.stringify(decoded)).not.toBe(JSON.stringify(one));
-	const page = {type: 'logEntries', fromSlot: 1, deliveredSlot: 1} as const;
-	const core = new CoreHarness(1).receive(0, {...page, values: [one]});
-	expect(() => core.receive(2, {...page, values: [decoded]})).not.toThrow();
-});
-
-test('stops the replica when two values are decided for one slot', () => {
-	const core = new CoreHarness(1).receive(0, {
-		type: 'logEntries',
-		fromSlot: 1,
-		values: [one],
-		deliveredSlot: 1,
+	test('does not combine votes from different views', () => {
+		const core = new CoreHarness(1, {replicas: 5}).receive(0, accept(0, 1, one)).receive(2, accepted(0, 1));
+		core.receive(2, accept(2, 1, one));
+		expect(core.receive(3, accepted(2, 1)).takeOutput().decisions).toEqual([]);
+		expect(core.receive(4, accepted(2, 1)).takeOutput().decisions).toEqual([{slot: 1, value: one}]);
 	});
-	expect(() => core.receive(2, {type: 'logEntries', fromSlot: 1, values: [two], deliveredSlot: 1})).toThrow(
-		'agreement',
-	);
-});
 
-test('keeps more of the log for a replica that is behind if the checkpoint asks for that', () => {
-	const core = new CoreHarness(1);
-	core.receive(0, {type: 'logEntries', fromSlot: 1, values: [one], deliveredSlot: 1});
-	core.step({
-		type: 'compact',
-		slot: 1,
-		configuration: core.replica.voters.configuration,
-		extraRetainBytes: 1,
+	test('does not decide the value of an older view with votes for a newer one', () => {
+		const core = new CoreHarness(1).receive(0, accept(0, 1, one)).receive(2, heartbeat(2));
+		const {decisions} = core.receive(0, accepted(2, 1)).receive(2, accepted(2, 1)).takeOutput();
+		expect(decisions).toEqual([]);
 	});
-	expect(core.receive(2, {type: 'logRequest', fromSlot: 1}).takeMessages('logEntries')).toHaveLength(1);
+
+	test('delivers slots once, in order and without gaps', () => {
+		const core = new CoreHarness(1).receive(0, accept(0, 1, one), accept(0, 2, two), accept(0, 3, three));
+		core.receive(2, accepted(0, 3)).receive(2, accepted(0, 2));
+		expect(core.takeOutput().decisions).toEqual([]);
+		expect(core.replica.status()).toMatchObject({delivered: 0, decided: 3, holes: [1]});
+		core.receive(2, accepted(0, 1)).receive(2, accepted(0, 1));
+		expect(core.takeOutput().decisions.map(({slot}) => slot)).toEqual([1, 2, 3]);
+	});
+
+	test('requests missing slots from a peer that had them at the last heartbeat, and delivers the reply', () => {
+		const core = new CoreHarness(1).receive(0, heartbeat(0, {deliveredSlot: 2, isLeading: true}));
+		expect(core.takeMessages('logRequest')).toEqual([]);
+		core.receive(0, heartbeat(0, {deliveredSlot: 2, isLeading: true}));
+		expect(core.takeMessages('logRequest')).toEqual([{type: 'logRequest', fromSlot: 1}]);
+		core.receive(0, {type: 'logEntries', fromSlot: 1, values: [one, two], deliveredSlot: 2});
+		const {decisions, writes} = core.takeOutput();
+		expect(decisions.map(({slot}) => slot)).toEqual([1, 2]);
+		expect(writes).toContainEqual({type: 'decided', slot: 1, value: one});
+	});
+
+	test('requests the next page after an incomplete reply', () => {
+		const core = new CoreHarness(1).receive(0, {
+			type: 'logEntries',
+			fromSlot: 1,
+			values: [one],
+			deliveredSlot: 3,
+		});
+		expect(core.takeMessages('logRequest')).toEqual([{type: 'logRequest', fromSlot: 2}]);
+	});
+
+	test('answers a log request with delivered values, or with the snapshot slot for older ones', () => {
+		const core = new CoreHarness(1).receive(0, {
+			type: 'logEntries',
+			fromSlot: 1,
+			values: [one, two],
+			deliveredSlot: 2,
+		});
+		core.takeOutput();
+		expect(core.receive(2, {type: 'logRequest', fromSlot: 2}).takeMessages('logEntries')).toEqual([
+			{type: 'logEntries', fromSlot: 2, values: [two], deliveredSlot: 2},
+		]);
+		expect(core.compact(1).takeOutput().decisions).toEqual([]);
+		expect(core.receive(2, {type: 'logRequest', fromSlot: 1}).takeMessages('compacted')).toEqual([
+			{type: 'compacted', compactedThrough: 1},
+		]);
+	});
+
+	test('delivers decided values again after a restart, in the first step', () => {
+		const entries = new CoreHarness(1)
+			.receive(0, accept(0, 1, one))
+			.receive(2, accepted(0, 1))
+			.takeOutput().writes;
+		expect(new CoreHarness(1, {}, entries).tick().takeOutput().decisions).toEqual([{slot: 1, value: one}]);
+	});
+
+	test('recognizes a decided value whose commands have their keys in a different order', () => {
+		// A codec may order a command's keys differently from the application that proposed it.
+		const requests = one.requests.map(command => Object.fromEntries(Object.entries(command).reverse()));
+		const decoded = {...one, requests} as unknown as typeof one;
+		expect(JSON.stringify(decoded)).not.toBe(JSON.stringify(one));
+		const page = {type: 'logEntries', fromSlot: 1, deliveredSlot: 1} as const;
+		const core = new CoreHarness(1).receive(0, {...page, values: [one]});
+		expect(() => core.receive(2, {...page, values: [decoded]})).not.toThrow();
+	});
+
+	test('stops the replica when two values are decided for one slot', () => {
+		const core = new CoreHarness(1).receive(0, {
+			type: 'logEntries',
+			fromSlot: 1,
+			values: [one],
+			deliveredSlot: 1,
+		});
+		expect(() => core.receive(2, {type: 'logEntries', fromSlot: 1, values: [two], deliveredSlot: 1})).toThrow(
+			'agreement',
+		);
+	});
+
+	test('retains extra log for a lagging replica if the checkpoint asks for it', () => {
+		const core = new CoreHarness(1);
+		core.receive(0, {type: 'logEntries', fromSlot: 1, values: [one], deliveredSlot: 1});
+		core.step({
+			type: 'compact',
+			slot: 1,
+			configuration: core.replica.voters.configuration,
+			extraRetainBytes: 1,
+		});
+		expect(core.receive(2, {type: 'logRequest', fromSlot: 1}).takeMessages('logEntries')).toHaveLength(1);
+	});
 });

@@ -3,8 +3,8 @@ import {noOp} from '../../source/consensus/index.ts';
 import {accept, accepted, CoreHarness, heartbeat, prepare, request, value} from './core-harness.ts';
 
 /**
- * Leslie Lamport, Paxos Made Simple (2001), sentence by sentence. In this project a proposal number is a
- * view, a chosen value is decided, and the distinguished proposer is the leader of a view.
+ * Tests the statements of Leslie Lamport's Paxos Made Simple (2001), one by one. In this project a proposal
+ * number is a view, a chosen value is decided, and the distinguished proposer is the leader of a view.
  */
 const one = value(request(1));
 const two = value(request(2));
@@ -111,7 +111,8 @@ describe('2.4, progress', () => {
 
 describe('2.5, the implementation', () => {
 	test('the response is recorded in stable storage before it is sent', () => {
-		// One step returns both, and the driver sends messages after the writes are durable.
+		// One step returns both the write and the message; the driver sends the message once the write is
+		// durable.
 		const {writes, messages} = new CoreHarness(1).receive(0, accept(0, 1, one)).takeOutput();
 		expect(writes).toContainEqual({type: 'accepted', view: 0, slot: 1, value: one});
 		expect(messages).toContainEqual({to: 'all', message: accepted(0, 1)});
@@ -160,7 +161,7 @@ describe('3, implementing a state machine', () => {
 	});
 });
 
-describe('rules of this project that the paper leaves open', () => {
+describe('rules beyond the paper', () => {
 	test('R1: a promise never decreases, and is written before it is sent', () => {
 		const core = new CoreHarness(1)
 			.receive(2, prepare(2, 1))
@@ -189,13 +190,13 @@ describe('rules of this project that the paper leaves open', () => {
 		expect(again.takeMessages('accept')).toEqual([]);
 	});
 
-	test('R8: a promise reports through which slot it knows nothing, and a leader below that catches up first', () => {
+	test('R8: a promise reports which slots it has compacted, and a leader behind them catches up first', () => {
 		const core = new CoreHarness(0).lead(0, [], 3);
 		expect(core.replica.status().role).toBe('candidate');
 		expect(core.takeMessages('accept')).toEqual([]);
 	});
 
-	test('R9: a replica that suspects the leader alone does not leave the view', () => {
+	test('R9: a replica that is alone in suspecting the leader stays in the view', () => {
 		const core = new CoreHarness(1).receive(0, heartbeat(0, {isLeading: true})).tick(50);
 		expect(core.replica.status()).toMatchObject({view: 0, isSuspecting: true});
 	});

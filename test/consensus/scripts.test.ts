@@ -4,8 +4,8 @@ import {describe, expect, test} from '@jest/globals';
 import {runScript} from '../simulation/script-runner.ts';
 
 /**
- * Each file has a script, a line `---`, and the expected trace. `UPDATE_SCRIPTS=1` writes the traces again.
- * The `expect` commands of the scripts are checked all the same.
+ * Each file holds a script, a `---` line, and the expected trace. `UPDATE_SCRIPTS=1` regenerates the traces,
+ * but still checks the scripts' `expect` commands.
  */
 const folder = join(import.meta.dirname, 'scripts');
 const isUpdate = process.env.UPDATE_SCRIPTS === '1';

@@ -44,7 +44,7 @@ function createReplica(id: ReplicaId, decided: Slot): CoreHarness {
 	return core;
 }
 
-/** Steps of an acceptor for a candidate that has delivered as many slots. */
+/** Counts the steps that an acceptor takes to answer a candidate that is equally far along. */
 const stepsOfAcceptor = (decided: Slot) => {
 	const core = createReplica(2, decided);
 	const steps = stepsOf(() => core.campaign(1).receive(1, prepare(1, decided + 1)));
@@ -53,7 +53,7 @@ const stepsOfAcceptor = (decided: Slot) => {
 	return steps;
 };
 
-/** Steps of a candidate until it leads and has proposed the open slots again. */
+/** Counts the steps that a candidate takes to win the election and re-propose the undecided slots. */
 const stepsOfCandidate = (decided: Slot) => {
 	const core = createReplica(1, decided);
 	const steps = stepsOf(() => core.lead(1));
@@ -66,8 +66,11 @@ const stepsOfCandidate = (decided: Slot) => {
 test.each([
 	['an acceptor', stepsOfAcceptor],
 	['a candidate', stepsOfCandidate],
-])('a view change costs %s steps for the open slots only, not for the whole log', (_role, countSteps) => {
-	const steps = countSteps(1000);
-	expect(steps).toBeGreaterThan(open);
-	expect(countSteps(30_000)).toBe(steps);
-});
+])(
+	'the cost of a view change for %s depends on the undecided slots, not on the length of the log',
+	(_role, countSteps) => {
+		const steps = countSteps(1000);
+		expect(steps).toBeGreaterThan(open);
+		expect(countSteps(30_000)).toBe(steps);
+	},
+);

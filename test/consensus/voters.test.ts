@@ -23,7 +23,7 @@ const ending = (epoch: number, ...voters: readonly Voter[]): ChatValue => ({
 	next: {epoch, voters},
 });
 const replaced = {id: 2, storageId: newStorage};
-/** Replica 2 decides with new storage from the next slot on. */
+/** A change of voters that gives replica 2's new storage the vote. */
 const replacement = ending(1, r0, r1, replaced);
 const log = (from: Slot, ...values: readonly ChatValue[]) =>
 	({type: 'logEntries', fromSlot: from, values, deliveredSlot: from + values.length - 1}) as const;
@@ -31,7 +31,7 @@ const first = firstViewOf(1);
 const one = value(request(1));
 const two = value(request(2));
 
-test('who catches up through many epochs suspects a silent leader as soon as others do', () => {
+test('a replica that catches up through many epochs suspects a silent leader as quickly as the others', () => {
 	const epochs = [1, 2, 3, 4, 5].map(epoch => ending(epoch, r0, r1, r2));
 	const core = new CoreHarness(2).receive(0, heartbeat(0, {isLeading: true}), log(1, ...epochs));
 	expect(core.replica.status()).toMatchObject({view: firstViewOf(5), isSuspecting: false});
@@ -51,7 +51,7 @@ describe('a replica without a vote', () => {
 		expect(core.replica.status()).toMatchObject({role: 'nonVoting', view: 0, voters: [0, 1, 2]});
 	});
 
-	test('forwards requests of clients to the leader', () => {
+	test('forwards client requests to the leader', () => {
 		const core = observer();
 		core.takeOutput();
 		expect(core.submit(request(1)).takeOutput().messages).toEqual([
@@ -59,7 +59,7 @@ describe('a replica without a vote', () => {
 		]);
 	});
 
-	test('asks any peer that is ahead for the log, also one in another epoch, whose view it does not enter', () => {
+	test('requests the log from any peer that is ahead, even in a later epoch, without entering its view', () => {
 		const core = observer();
 		core.takeOutput();
 		for (let round = 0; round < 2; round++)
@@ -68,7 +68,7 @@ describe('a replica without a vote', () => {
 		expect(core.replica.view).toBe(0);
 	});
 
-	test('votes in the epoch that begins with its storage, and the old storage does not', () => {
+	test('votes in the epoch that names its storage, while the old storage does not', () => {
 		for (const [core, votes] of [
 			[observer(), 1],
 			[new CoreHarness(2), 0],
@@ -80,7 +80,7 @@ describe('a replica without a vote', () => {
 		}
 	});
 
-	test('knows nobody who decides while its log is empty', () => {
+	test('knows no voters while its log is empty', () => {
 		const core = new CoreHarness(0, {replicas: 0}).receive(1, heartbeat(-1, {isSuspecting: true})).tick(200);
 		expect(core.replica.status()).toMatchObject({role: 'nonVoting', view: -1, leader: null, voters: []});
 		core.receive(1, log(1, ending(0, r0, r1, r2)));
@@ -92,7 +92,7 @@ describe('the end of an epoch', () => {
 	const change = (next: Configuration) => ({type: 'changeVoters', now: 1000, next}) as const;
 	const next = {epoch: 1, voters: [r0, r1]};
 
-	test('is proposed once, and nothing behind it', () => {
+	test('is proposed once, and nothing is proposed after it', () => {
 		const core = new CoreHarness(0).lead();
 		core.takeOutput();
 		core
@@ -110,7 +110,7 @@ describe('the end of an epoch', () => {
 		expect(follower.step(change(next)).takeMessages('accept')).toEqual([]);
 	});
 
-	test('makes the first of the new voters prepare at once, and decide the requests that are open', () => {
+	test('makes the first new voter prepare immediately and propose the pending requests', () => {
 		const core = new CoreHarness(0).lead().step(change(next)).submit(request(1));
 		core.takeOutput();
 		core.receive(1, accepted(0, 1));
@@ -124,7 +124,7 @@ describe('the end of an epoch', () => {
 		expect(core.takeMessages('accept')).toEqual([accept(first, 2, one)]);
 	});
 
-	test('voids what was decided behind it, also after a restart', () => {
+	test('voids the decisions beyond it, even after a restart', () => {
 		const core = new CoreHarness(1).receive(0, accept(0, 2, two), accepted(0, 2));
 		expect(core.replica.status()).toMatchObject({decided: 2, delivered: 0, holes: [1]});
 		core.receive(0, log(1, replacement));
@@ -137,7 +137,7 @@ describe('the end of an epoch', () => {
 		expect(restarted.replica.status()).toMatchObject({delivered: 1, decided: 1, view: first});
 	});
 
-	test('keeps what the next epoch has decided, also after a restart', () => {
+	test('keeps the decisions of the next epoch, even after a restart', () => {
 		const core = new CoreHarness(1).receive(
 			0,
 			heartbeat(0, {isLeading: true}),
@@ -148,7 +148,7 @@ describe('the end of an epoch', () => {
 		expect(restarted.replica.status()).toMatchObject({decided: 3, delivered: 3});
 	});
 
-	test('voids what was decided behind the state of a later epoch, but not of the same one', () => {
+	test('voids later decisions on installing a snapshot from a later epoch, but not from the same one', () => {
 		for (const [epoch, decided] of [
 			[0, 9],
 			[1, 7],
@@ -159,11 +159,11 @@ describe('the end of an epoch', () => {
 		}
 	});
 
-	test('is not passed by a page of the log that has it in the middle', () => {
+	test('takes effect in the middle of a page of the log', () => {
 		const core = new CoreHarness(1).receive(0, accept(0, 3, two), accepted(0, 3));
 		core.receive(0, log(1, one, replacement, noOp));
 		expect(core.takeOutput().decisions.map(({value: each}) => each)).toEqual([one, replacement, noOp]);
-		// A page that leaves a gap may come from behind the end.
+		// A page that leaves a gap must be ignored, because it may lie beyond the end of the epoch.
 		const late = new CoreHarness(1).receive(0, accept(0, 2, two), accepted(0, 2));
 		late.receive(0, log(2, one)).receive(0, log(1, replacement, one));
 		expect(late.takeOutput().decisions.map(({value: each}) => each)).toEqual([replacement, one]);
@@ -181,14 +181,14 @@ describe('an epoch', () => {
 		expect(core.takeOutput().decisions).toEqual([{slot: 2, value: one}]);
 	});
 
-	test('does not see votes of the epoch before in promises', () => {
+	test('omits votes from the previous epoch from promises', () => {
 		const core = new CoreHarness(1).receive(0, accept(0, 2, two), log(1, replacement));
 		core.takeOutput();
 		core.receive(0, prepare(first, 2));
 		expect(core.takeMessages('promise')).toEqual([promise(first, 2)]);
 	});
 
-	test('goes on in its later views after a restart, and is not begun again', () => {
+	test('does not prepare its first view again after a restart', () => {
 		const core = new CoreHarness(0).receive(1, log(1, replacement));
 		const {writes} = core.takeOutput();
 		const restarted = new CoreHarness(0, {}, writes).tick(options.heartbeatTicks);
@@ -207,7 +207,7 @@ describe('an epoch', () => {
 		]);
 	});
 
-	test('is ended by one that leaves, which then has no vote', () => {
+	test('can be ended by a leader that removes itself from the voters', () => {
 		const core = new CoreHarness(0).lead();
 		core.step({type: 'changeVoters', now: 1000, next: {epoch: 1, voters: [r1, r2]}});
 		core.receive(1, accepted(0, 1));

@@ -25,17 +25,20 @@ const options: Omit<ReplicaOptions, 'id' | 'storageId'> = {
 	skipSlots: [],
 };
 
-/** '0a 1b': replica 0 with storage a, and replica 1 with storage b. */
+/** Parses voters from a string such as '0a 1b': replica 0 with storage a, and replica 1 with storage b. */
 export const parseVoters = (text: string): Configuration['voters'] =>
 	text.split(' ').map(name => ({id: Number(name[0]), storageId: name.slice(1).repeat(32)}));
 
 /**
- * A state of the whole cluster: its nodes, the packets in transit, and the events that may still happen. A node is a
- * replica with a certain storage; several of them may have the same replica id, and act at the same time.
+ * A state of the whole cluster: its nodes, the packets in transit, and the remaining budget of each event. A
+ * node is a replica with a particular storage; several nodes may share a replica id and run at the same time.
  */
 export type ClusterState = {
 	readonly nodeStates: readonly NodeState[];
-	/** Numbers of distinct packets, sorted. Sending a packet that is already in transit changes nothing. */
+	/**
+	 * The sorted indices of the distinct packets in transit. Sending one that is already in transit changes
+	 * nothing.
+	 */
 	readonly packets: readonly number[];
 	readonly remaining: readonly number[];
 };
@@ -49,16 +52,16 @@ const boundedEvents = [
 	'checkpoints',
 	'faultCommands',
 ] as const satisfies readonly (keyof Scope)[];
-/** Besides these, each client and each change of voters has its own bound. */
+/** A kind of event with a budget. A number refers to the budget of one client or one change of voters. */
 type BoundedEvent = (typeof boundedEvents)[number] | number;
 
-/** A transition: consecutive steps of one node, and the bounded events that it uses up. */
+/** A transition: consecutive steps of one node, and the event budgets that they consume. */
 export type Transition = {
-	/** Index of the node. */
+	/** The index of the node that takes the steps. */
 	readonly owner: number;
 	readonly steps: readonly number[];
 	readonly costs: readonly BoundedEvent[];
-	/** The packet that it receives. */
+	/** The packet that the node receives, if any. */
 	readonly packet?: number;
 };
 
@@ -94,7 +97,7 @@ export class Transitions {
 		);
 	}
 
-	/** No replica has ever run, and no event is used up. */
+	/** The state in which no replica has ever run and all budgets are full. */
 	get neverStarted(): ClusterState {
 		const scope = this.#scope;
 		const remaining = [
@@ -105,7 +108,7 @@ export class Transitions {
 		return {nodeStates: this.space.neverStarted(), packets: [], remaining};
 	}
 
-	/** A message of the client, or the opening of its session if it has none. */
+	/** Returns the client's message, or a request to open its session if it has none. */
 	requestOf(client: string): SubmittedRequest {
 		const session = this.sessionSlots.get(client);
 		if (session === undefined) return openingOf(client);
@@ -119,7 +122,7 @@ export class Transitions {
 		};
 	}
 
-	/** All transitions of a state, with their results. */
+	/** Yields all transitions from a state, with their results. */
 	*transitionsFrom(state: ClusterState): Generator<readonly [Transition, StepResult]> {
 		for (const first of this.#firstTransitions(state)) yield* this.#completeWrites(state, first);
 	}
@@ -163,7 +166,7 @@ export class Transitions {
 		}
 	}
 
-	/** A replica that is behind may ask any other for the log. */
+	/** Yields a log request from this node to every live peer that is ahead of it. */
 	*#logRequests(
 		{owner, storage, deliveredSlot}: NodeState,
 		nodeStates: readonly NodeState[],
@@ -209,7 +212,10 @@ export class Transitions {
 		return result.broken === undefined ? {next: result.next, sent: [...sent, ...result.sent]} : result;
 	}
 
-	/** Undefined if the state is out of bounds, or only has fewer packets in transit. */
+	/**
+	 * Returns the state after a transition; undefined if it is out of bounds or differs only by a consumed
+	 * packet.
+	 */
 	nextState(
 		state: ClusterState,
 		{owner, costs, packet}: Transition,
@@ -234,7 +240,7 @@ export class Transitions {
 		return {nodeStates, packets: [...packets].sort((one, other) => one - other), remaining};
 	}
 
-	/** True if the packet is of an older view than its receiver's, and the real code ignores it. */
+	/** Returns true if the packet is from an older view than its receiver's, and the real code ignores it. */
 	#isObsolete(nodeStates: readonly NodeState[], packet: number): boolean {
 		const {to, view} = this.space.packets[packet]!;
 		const nodeState = nodeStates[to]!;
@@ -252,7 +258,10 @@ export class Transitions {
 		return step;
 	}
 
-	/** An invariant that held before can only be violated by what this transition added. */
+	/**
+	 * Returns the invariant that a transition violates, if any. Skips the check if the transition added no
+	 * observations.
+	 */
 	findViolation({nodeStates}: ClusterState, owner: number, result: StepResult): string | undefined {
 		if (result.broken !== undefined) return result.broken;
 		const before = nodeStates[owner]!.observations;

@@ -2,7 +2,7 @@ import type {Transitions} from './cluster-state.ts';
 import {Path} from './path.ts';
 import type {Scope} from './scopes.ts';
 
-/** The fixed first part of a path, from which a scope starts. */
+/** The fixed path prefix that leads to a scope's initial state. */
 export class InitialState extends Path {
 	constructor(transitions: Transitions, initialState: Scope['initialState']) {
 		super(transitions);

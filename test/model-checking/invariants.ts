@@ -2,17 +2,17 @@ import type {Configuration, ReplicaId, Slot, View} from '../../source/consensus/
 import {epochOf} from '../../source/consensus/index.ts';
 import type {Observations} from './stepped-replica.ts';
 
-/** What a replica did with one storage. */
+/** The recorded history of one replica with one storage. */
 export type ObservedNode = {
-	/** '0a' is replica 0 with storage a. */
+	/** The node's name: '0a' is replica 0 with storage a. */
 	readonly name: string;
 	readonly storage: {readonly id: ReplicaId; readonly storageId: string};
 	readonly observations: Observations;
 };
 
 /**
- * Checks the invariants of the whole cluster on everything that its replicas ever did. Returns the violation. Votes count
- * for the storage that gave them, and in the epoch of their view.
+ * Checks the cluster-wide invariants against the full history of every node, and returns the first violation.
+ * A vote counts for the storage that cast it, in the epoch of its view.
  */
 export function findViolation(nodes: readonly ObservedNode[], first: Configuration): string | undefined {
 	const log: string[] = [];
@@ -78,7 +78,7 @@ export function findViolation(nodes: readonly ObservedNode[], first: Configurati
 }
 
 const nextByText = new Map<string, Configuration | undefined>();
-/** The voters that decide after this value, if it names them. */
+/** Returns the next epoch's configuration if this encoded value holds one. */
 function nextIn(text: string): Configuration | undefined {
 	if (!text.includes('"next"')) return undefined;
 	if (!nextByText.has(text)) nextByText.set(text, (JSON.parse(text) as {next: Configuration}).next);
@@ -103,7 +103,7 @@ function chosenBy(nodes: readonly ObservedNode[], configurations: readonly Confi
 		const count = storages.filter(({id, storageId}) =>
 			voters.some(voter => voter.id === id && voter.storageId === storageId),
 		).length;
-		// Does not use the `majorityOf` of the core, so that an error there is found.
+		// Deliberately avoid the core's `majorityOf`, so that a bug in it is caught.
 		if (2 * count > voters.length)
 			chosen.push({view: Number(view), slot: Number(slot), text: text.join(' ')});
 	}

@@ -7,7 +7,7 @@ import {quickScopes, type ScopeName, scopes} from './scopes.ts';
 // Takes fifteen seconds on an idle machine.
 jest.setTimeout(60_000);
 
-/** Limit for the scopes that are searched completely. */
+/** The state limit for scopes that are searched exhaustively. */
 const maxStates = 150_000;
 const incompleteScopes: readonly ScopeName[] = ['succession', 'skip', 'vote', 'race'];
 const reportsByScope = new Map<ScopeName, ReturnType<typeof checkModel>>();
@@ -40,14 +40,14 @@ describe('checkModel', () => {
 		]);
 	});
 
-	test('gives the same result each time, and stops at the limit', () => {
+	test('is deterministic, and stops at the limit', () => {
 		const report = checkModel(scopes.all, 5000);
 		expect(report).toMatchObject({states: 5000, isComplete: false, violation: null});
 		expect(checkModel(scopes.all, 5000)).toEqual(report);
 	});
 
 	test.each(['writes', 'checkpoint', 'vote', 'loss', 'twice', 'holes', 'endAndCheckpoints', 'all'] as const)(
-		'behaves the same in equal states, whatever path led there: scope %s',
+		'behaves identically in equal states, regardless of the path: scope %s',
 		scope => {
 			const checker = new ModelChecker(scopes[scope], 8000);
 			checker.run();
@@ -81,7 +81,7 @@ describe('findViolation', () => {
 		expect(check(node(0, [x!]), node(1, [x!, y!]), node(2, [y!]))).toMatch(/^agreement: two values/);
 	});
 
-	test('counts votes of the storage that has them in the epoch of a slot', () => {
+	test("counts only the votes of storage that is a voter in the slot's epoch", () => {
 		const next = JSON.stringify({at: 1, requests: [], next: {epoch: 1, voters: [voter(0), voter(2, 'b')]}});
 		const view = firstViewOf(1);
 		const ending: [string, string] = ['0 2', next];
@@ -99,7 +99,7 @@ describe('findViolation', () => {
 			);
 		expect(cluster([], votes)).toBeUndefined();
 		expect(cluster(votes, [])).toMatch(/^decided by a majority: slot 3 was applied without one of its epoch/);
-		// The epoch before may have decided something else there.
+		// The previous epoch may have decided a different, void value for the same slot.
 		expect(
 			check(
 				node(0, [ending, ['0 3', 'void'], ...votes], [], log),

@@ -3,22 +3,24 @@ import {InitialState} from './initial-states.ts';
 import type {Scope} from './scopes.ts';
 
 export type ModelCheckReport = {
-	/** Distinct cluster states, and the distinct replica states in them. */
+	/**
+	 * The number of distinct cluster states. `machines` is the number of distinct replica states within them.
+	 */
 	readonly states: number;
 	readonly machines: number;
-	/** All states that are fewer transitions than this away from the initial state were visited. */
+	/** The search depth: every state fewer than this many transitions from the initial state was visited. */
 	readonly depth: number;
 	/** Types of all messages that were received. */
 	readonly messages: readonly string[];
-	/** All states within the bounds were visited. */
+	/** True if all states within the bounds were visited. */
 	readonly isComplete: boolean;
-	/** The violated invariant, and the shortest script that leads there; null if there is none. */
+	/** The violated invariant, and the shortest script that reproduces it; null if there is none. */
 	readonly violation: {readonly theorem: string; readonly script: string} | null;
 };
 
 /**
- * Searches breadth first, so that the first violation has a shortest path. Stops after `states` distinct
- * states.
+ * Searches the state space breadth first, so that the first violation found has a shortest path. Stops after
+ * `states` distinct states.
  */
 export function checkModel(
 	scope: Scope,
@@ -136,7 +138,7 @@ export class ModelChecker {
 		return known;
 	}
 
-	/** Follows the path again from the initial state and writes it down as a script. */
+	/** Replays the path from the initial state, and returns it as a script. */
 	#scriptTo(at: number, ...last: readonly Transition[]): string {
 		const transitions: Transition[] = [];
 		for (let now = at; now > 0; now = this.#origins[now]!)

@@ -10,20 +10,22 @@ import {
 import type {StepResult} from './state-space.ts';
 import {nameOf, type Step} from './stepped-replica.ts';
 
-/** The first line of a script that gives every step: its nodes, and behind `|` those without a vote. See `StepScript`. */
+/**
+ * Matches the first line of a step script, which lists the voters and, after `|`, the non-voters. See
+ * `StepScript`.
+ */
 export const stepScriptHeader = /^steps ((?:\d[a-z] ?)+)(?:\| ((?:\d[a-z] ?)+))?$/;
 const startLeaderCommand = 'start leader # r0 leads view 0';
 const establishLeaderCommand = 'establish leader # also, ada and bob have sessions';
 
-/** One path through the states, and its script. */
+/** One path through the state space, recorded as a script. */
 export class Path {
-	/** The current state. */
 	state: ClusterState;
-	/** The violated invariant. Nothing happens after it. */
+	/** The violated invariant, if any. No further steps are taken after a violation. */
 	broken: string | undefined;
-	/** One command for each step. */
+	/** The script of this path, with one command for each step. */
 	readonly script: string[] = [];
-	/** See `stepScriptHeader`. */
+	/** The first line of the script; see `stepScriptHeader`. */
 	readonly header: string;
 	protected readonly transitions: Transitions;
 	/** All packets ever sent, in the order in which they were first sent. */
@@ -54,14 +56,16 @@ export class Path {
 		);
 	}
 
-	/** Replica 0 leads view 0. */
+	/** Starts all replicas, and runs until replica 0 leads view 0. */
 	startLeader() {
 		for (const {owner} of this.state.nodeStates) this.takeStep(owner, {type: 'start'});
 		this.runUntilIdle();
 		this.script.splice(0, Number.POSITIVE_INFINITY, startLeaderCommand);
 	}
 
-	/** Besides, both clients open their sessions, and all trust the leader. */
+	/**
+	 * Like `startLeader`, but also opens both clients' sessions and runs until every replica trusts the leader.
+	 */
 	establishLeader() {
 		this.startLeader();
 		for (const client of clientNames) {
@@ -73,7 +77,7 @@ export class Path {
 			);
 		}
 
-		// Until all replicas know each other's progress and trust the leader.
+		// Exchange heartbeats until all replicas know each other's progress and trust the leader.
 		for (let round = 0; round < 4; round++) {
 			for (const {owner} of this.state.nodeStates) this.takeStep(owner, {type: 'heartbeat'});
 			this.runUntilIdle();
@@ -82,9 +86,7 @@ export class Path {
 		if (this.broken === undefined) this.script.splice(0, Number.POSITIVE_INFINITY, establishLeaderCommand);
 	}
 
-	/**
-	 * Completes writes and delivers packets, the oldest first, until there are none between these replicas.
-	 */
+	/** Completes writes and delivers packets, oldest first, until none are in transit among these replicas. */
 	runUntilIdle(among: readonly number[] = this.state.nodeStates.map(({owner}) => owner)) {
 		for (let count = 0; count < 1000 && this.broken === undefined; count++) {
 			const {nodeStates, packets} = this.state;
@@ -139,7 +141,7 @@ export class Path {
 		step: Extract<Step, {type: 'receive'}>,
 		packet: number | undefined,
 	): string {
-		// The only message that is sent without a step of its sender.
+		// A log request is the only message that is injected without a step of its sender.
 		if (packet === undefined) {
 			const {fromSlot} = step.messages[0] as LogRequest;
 			return `ask ${name} for ${step.from} from slot ${fromSlot}`;

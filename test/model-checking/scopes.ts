@@ -1,47 +1,50 @@
-/** How often each event may happen. Within these bounds everything is tried in every order. */
+/** The maximum number of times that each event may occur. Within these bounds, every ordering is explored. */
 type Bounds = {
-	/** Views from 0 to `views` - 1 of each epoch. */
+	/** The number of views per epoch, from 0 to `views` - 1. */
 	readonly views: number;
 	/** How often each of the two clients may submit its one message, to any replica. */
 	readonly submissions: readonly [number, number];
-	/** A crashed replica may restart at any time. */
+	/** The number of crashes. A crashed replica may restart at any time. */
 	readonly crashes: number;
-	/** A replica is told that the connection to its leader is closed. */
+	/** How often a replica may be told that its connection to the leader has closed. */
 	readonly suspicions: number;
-	/** A replica starts an election, whatever it thinks of the leader. */
+	/** How often a replica may start an election without suspecting the leader. */
 	readonly campaigns: number;
 	readonly heartbeats: number;
 	/**
-	 * A packet is delivered and stays in transit. Loss needs no bound, because no packet has to be delivered.
+	 * How often a delivered packet may also stay in transit. Loss needs no bound, because delivery is always
+	 * optional.
 	 */
 	readonly duplicates: number;
-	/** A replica that is behind asks another one for the log, without waiting for heartbeats. */
+	/** How often a lagging replica may request the log from a peer without waiting for heartbeats. */
 	readonly logRequests: number;
-	/** A new journal begins at the end of the chat log. */
+	/** How often a replica may start a new journal at the end of its chat log. */
 	readonly checkpoints: number;
-	/** The leader is told to skip its next slot, or to fill the slots that it skipped. */
+	/** How often the leader may be told to skip its next slot, or to fill the slots that it skipped. */
 	readonly faultCommands: number;
 };
 
-/** An initial state, and bounds for what follows. */
+/** An initial state, and the bounds of the search from it. */
 export type Scope = Bounds & {
-	/** Replicas with their storages: `2b` is replica 2 with storage b. All of them act, also two of one replica. */
+	/** The nodes: `2b` is replica 2 with storage b. All of them run, even two with the same replica id. */
 	readonly nodes: string;
-	/** How many of them decide first. */
+	/** How many of the nodes, counted from the first, are the initial voters. */
 	readonly firstVoters: number;
-	/** Next voters, each proposed once, by any leader, in any order. */
+	/** The changes of voters. Each is proposed once, by any leader, in any order. */
 	readonly changes: readonly string[];
 	/**
+	 * The state from which the search starts:
+	 *
 	 * - nothing: no replica has ever run.
-	 * - leader: replica 0 leads view 0. The messages of clients are the openings of their sessions.
-	 * - sessions: also, both clients have sessions.
-	 * - vote: after `sessions`, replica 0 crashed during its write, and only replica 2 has its proposal.
-	 * Replica 1 leads view 1 with replica 0 and does not know of it.
+	 * - leader: replica 0 leads view 0, and a client's submission opens its session.
+	 * - sessions: like `leader`, but both clients already have sessions.
+	 * - vote: after `sessions`, replica 0 crashed during a write, and only replica 2 has its proposal. Replica
+	 *   1 leads view 1 with replica 0's promise, unaware of that proposal.
 	 */
 	readonly initialState: 'nothing' | 'leader' | 'sessions' | 'vote';
 	/**
-	 * 'first': a write ends, or a crash interrupts it, before the replica does anything else. 'concurrent':
-	 * other steps may happen during a write.
+	 * How writes interleave. 'first': a write completes, or a crash interrupts it, before the replica does
+	 * anything else. 'concurrent': other steps may happen during a write.
 	 */
 	readonly writes: 'first' | 'concurrent';
 };
@@ -63,12 +66,15 @@ const baseScope: Scope = {
 	checkpoints: 0,
 	faultCommands: 0,
 };
-/** For changes of voters. The elections limit the views. */
+/**
+ * The base scope for changes of voters. The number of views is effectively bounded by the number of
+ * elections.
+ */
 const epochScope: Scope = {...baseScope, initialState: 'leader', views: 10};
 const two: Scope = {...epochScope, nodes: '0a 1a', firstVoters: 2};
 const one: Scope = {...two, firstVoters: 1};
 
-/** Small enough to be searched completely within seconds, or nearly so. */
+/** Scopes small enough to be searched exhaustively, or nearly so, within seconds. */
 const quick = {
 	/** The first election. */
 	firstElection: {...baseScope, initialState: 'nothing', views: 2, crashes: 1, heartbeats: 1},
@@ -76,7 +82,7 @@ const quick = {
 	message: {...baseScope, submissions: [1, 0], crashes: 1},
 	/** A message is submitted twice, and a packet is duplicated. */
 	again: {...baseScope, submissions: [2, 0], duplicates: 1},
-	/** Other steps happen during writes, and waiting entries share the next one. */
+	/** Other steps happen during a write, and the entries that queue up share the next write. */
 	writes: {...baseScope, writes: 'concurrent', submissions: [1, 0], crashes: 1},
 	/** The leader changes while a message is in transit. */
 	succession: {...baseScope, submissions: [1, 0], views: 2, suspicions: 2},
@@ -84,18 +90,18 @@ const quick = {
 	views: {...baseScope, views: 3, suspicions: 4},
 	/** The leader skips a slot, and fills it later or leaves it to the next leader. */
 	skip: {...baseScope, submissions: [1, 0], views: 2, suspicions: 2, faultCommands: 2},
-	/** A vote that only one replica holds meets the decisions of a later view. */
+	/** A vote that only one replica holds conflicts with the decisions of a later view. */
 	vote: {...baseScope, initialState: 'vote', submissions: [0, 1], views: 3, suspicions: 2},
-	/** One replica compacts decided slots that another one does not know. */
+	/** One replica compacts decided slots that another has not learned. */
 	checkpoint: {...baseScope, checkpoints: 1, crashes: 1, heartbeats: 2},
-	/** One replica becomes two. */
+	/** The cluster grows from one voter to two. */
 	grow: {...one, changes: ['0a 1a'], submissions: [1, 0], logRequests: 1, crashes: 1, campaigns: 1},
-	/** Two replicas become one; the leader stays, or leaves. */
+	/** The cluster shrinks from two voters to one; the leader either stays or leaves. */
 	shrink: {...two, changes: ['0a'], submissions: [1, 0], campaigns: 1},
 	leaderLeaves: {...two, changes: ['1a'], submissions: [1, 0], campaigns: 1},
-	/** Another replica takes over. */
+	/** The only voter hands over to another replica. */
 	move: {...one, changes: ['1a'], submissions: [1, 0], logRequests: 1, crashes: 1, campaigns: 1},
-	/** Replica 1 gets a vote for new storage, while the lost one still acts. */
+	/** Replica 1's new storage gets the vote while its old storage is still running. */
 	loss: {
 		...two,
 		nodes: '0a 1a 1b',
@@ -104,17 +110,17 @@ const quick = {
 		logRequests: 1,
 		campaigns: 1,
 	},
-	/** Two changes at once, by different leaders. */
+	/** Two concurrent changes of voters, proposed by different leaders. */
 	rivals: {...two, changes: ['0a', '1a'], campaigns: 2},
-	/** Two changes, one after the other. */
+	/** Two consecutive changes of voters. */
 	twice: {...one, changes: ['0a 1a', '1a'], logRequests: 2, crashes: 1, campaigns: 1},
-	/** Skipped slots before and behind the end of an epoch. */
+	/** Skipped slots before and after the end of an epoch. */
 	holes: {...two, changes: ['0a'], submissions: [1, 0], faultCommands: 1, campaigns: 1},
-	/** Checkpoints before and behind the end of an epoch. */
+	/** Checkpoints before and after the end of an epoch. */
 	endAndCheckpoints: {...two, changes: ['0a'], submissions: [1, 0], checkpoints: 2, crashes: 1},
 } as const satisfies Record<string, Scope>;
 
-/** For long runs. */
+/** Larger scopes, for long runs. */
 const long = {
 	/** Two messages race, and one of them is submitted twice. */
 	race: {...baseScope, submissions: [2, 1]},
@@ -122,7 +128,7 @@ const long = {
 	fall: {...baseScope, submissions: [1, 0], views: 2, suspicions: 2, crashes: 1},
 	/** Two leader changes, with a crash at any time. */
 	falls: {...baseScope, views: 3, suspicions: 4, crashes: 1},
-	/** A checkpoint, and a new leader that may not know the slots that it covers. */
+	/** A checkpoint, and a new leader that may lack the slots that the checkpoint covers. */
 	forgetting: {
 		...baseScope,
 		submissions: [1, 0],
@@ -134,7 +140,7 @@ const long = {
 	},
 	/** The first election of two replicas, and a message. */
 	firstMessage: {...two, initialState: 'nothing', campaigns: 1, submissions: [1, 0], crashes: 1},
-	/** One replica becomes three at once. */
+	/** The cluster grows from one voter to three in a single change. */
 	growToThree: {...epochScope, firstVoters: 1, changes: ['0a 1a 2a'], submissions: [1, 0], logRequests: 2},
 	growAndCrash: {
 		...epochScope,
@@ -146,7 +152,7 @@ const long = {
 	},
 	/** The leader hands over, and crashes. */
 	leaderCrashes: {...two, changes: ['1a'], crashes: 1, campaigns: 1, logRequests: 1},
-	/** One of three is another one. */
+	/** One of three voters is replaced by a new replica. */
 	swap: {
 		...epochScope,
 		nodes: '0a 1a 2a 3a',
@@ -156,7 +162,7 @@ const long = {
 		campaigns: 1,
 		crashes: 1,
 	},
-	/** One of three has new storage, and the lost one still acts. */
+	/** One of three voters gets new storage while its old storage is still running. */
 	lossOfThree: {
 		...epochScope,
 		nodes: '0a 1a 2a 2b',
@@ -165,9 +171,9 @@ const long = {
 		logRequests: 1,
 		campaigns: 2,
 	},
-	/** Lost storage gets its vote back, after its successor had one. */
+	/** A replica's old storage regains the vote after its replacement has had it. */
 	oldDirectory: {...two, nodes: '0a 1a 1b', changes: ['0a 1b', '0a 1a'], logRequests: 2, campaigns: 1},
-	/** Two changes and a message. */
+	/** Two changes of voters and a message. */
 	twiceOfThree: {
 		...epochScope,
 		firstVoters: 2,
@@ -193,7 +199,7 @@ const long = {
 		checkpoints: 3,
 		crashes: 2,
 	},
-	/** Everything at once. */
+	/** All kinds of events and faults combined. */
 	all: {
 		...baseScope,
 		nodes: '0a 1a 2a 2b',

@@ -6,13 +6,13 @@ import type {ObservedNode} from './invariants.ts';
 import {nameOf, type SentPacket, type Step, SteppedReplica} from './stepped-replica.ts';
 
 /**
- * The state of one replica. Replicas with the same fingerprint share it; `previous` is the first path that
- * led here.
+ * The state of one replica, shared by all paths that reach the same fingerprint. `previous` and `step` record
+ * the first such path.
  */
 export type NodeState = ObservedNode & {
 	/** Index in `StateSpace.nodeStates`. */
 	readonly number: number;
-	/** Index of the node. */
+	/** The index of the node that is in this state. */
 	readonly owner: number;
 	readonly fingerprint: string;
 	readonly previous: NodeState | undefined;
@@ -32,22 +32,21 @@ export type StepResult =
 	| {readonly next: NodeState; readonly sent: readonly number[]; readonly broken?: undefined}
 	| {readonly broken: string};
 
-/** `first`: what its journal was created with. */
+/** A node's options, and in `first` the initial entries of its journal. */
 export type NodeSetup = {readonly options: ReplicaOptions; readonly first: readonly ChatJournalEntry[]};
 
 export type Packet = {
-	/** Indices of nodes. */
+	/** The index of the sending node; `to` is that of the receiver. */
 	readonly from: number;
 	readonly to: number;
 	readonly messages: readonly ChatPeerMessage[];
 	/**
-	 * The highest view of its messages, if all of them have one and are ignored in later views; otherwise
-	 * infinite.
+	 * The highest view among the packet's messages; infinite if any has no view, and so never becomes stale.
 	 */
 	readonly view: View;
 };
 
-/** Replicas that are kept at their state, so that the next step does not replay the path. */
+/** The number of live replicas that are cached by state, so that the next step need not replay the path. */
 const maxCachedReplicas = 3000;
 /** Every n-th merge of two paths is kept for `recheck`. */
 const mergeSampleInterval = 3;
@@ -62,7 +61,8 @@ export class StateSpace {
 	readonly packets: Packet[] = [];
 	readonly steps: Step[] = [];
 	/**
-	 * A sample of the states that were reached on a second path: the predecessor and the step on that path.
+	 * A sample of the states that were reached by a second path, each with its predecessor and step on that
+	 * path.
 	 */
 	readonly #merges: {readonly known: NodeState; readonly before: NodeState; readonly step: Step}[] = [];
 	#mergeCount = 0;
@@ -91,7 +91,7 @@ export class StateSpace {
 		return new SteppedReplica(options, first);
 	}
 
-	/** The number of a step, for `resultOf`. */
+	/** Interns a step and returns its index, for `resultOf`. */
 	numberOf(step: Step): number {
 		return intern(this.#stepsByText, this.steps, JSON.stringify(step), () => step);
 	}
@@ -104,7 +104,7 @@ export class StateSpace {
 		return result;
 	}
 
-	/** The steps from the start to this state. */
+	/** Returns the steps that lead from the start to this state. */
 	static pathTo(nodeState: NodeState): Step[] {
 		const steps: Step[] = [];
 		for (let at: NodeState | undefined = nodeState; at?.step; at = at.previous) steps.push(at.step);
@@ -218,7 +218,7 @@ export class StateSpace {
 		return nodeState;
 	}
 
-	/** One packet for each node that has the replica id of a receiver. */
+	/** Interns one packet for each receiving node. Nodes that share a replica id each get a copy. */
 	#internPackets(from: number, {to, messages}: SentPacket): number[] {
 		const text = JSON.stringify(messages);
 		const view = Math.max(
@@ -226,7 +226,8 @@ export class StateSpace {
 		);
 		return this.#nodes.flatMap(({options, first}, receiver) => {
 			const isReceiver = to === 'all' ? options.id !== this.#nodes[from]!.options.id : options.id === to;
-			// A replica without a vote learns the log by asking. This saves packets, which may get lost anyway.
+			// Non-voters get no epoch 0 packets, and catch up by requesting the log. This prunes states soundly,
+			// since packets may be lost anyway.
 			if (!isReceiver || (first.length === 0 && epochOf(view) === 0)) return [];
 			return intern(this.#packetsByText, this.packets, `${from}>${receiver} ${text}`, () => ({
 				from,

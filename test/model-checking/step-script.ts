@@ -9,24 +9,25 @@ import type {NodeState, StepResult} from './state-space.ts';
 import type {Step} from './stepped-replica.ts';
 
 /**
- * Runs a script that begins like `steps 0a 1a 2a`. `2a` is replica 2 with storage a; `steps 0a | 1a`: only 0a votes at first. The
- * replicas do nothing by themselves: each command is one step.
- * The model checker prints such scripts; they end in a violation. Text after ` # ` is a comment.
+ * Runs a step script, which begins with a line like `steps 0a 1a 2a`. `2a` is replica 2 with storage a, and
+ * in `steps 0a | 1a` only 0a is an initial voter. The replicas do nothing on their own: each command is one
+ * step. The model checker prints such a script for each violation. Text after ` # ` is a comment.
  *
- *   start leader         replica 0 leads view 0; `establish leader`: also, ada and bob open sessions; otherwise no
- *                        replica has ever run
+ *   start leader         replica 0 leads view 0; without this or the next command, no replica has ever run
+ *   establish leader     the same, and ada and bob open sessions
  *   start ID · heartbeat ID · checkpoint ID
- *   write ID             the current write ends
+ *   write ID             the current write completes
  *   skip ID · heal ID    the leader is told to skip its next slot, or to fill the slots that it skipped
- *   suspect ID           its connection to the leader is reported closed; `campaign ID`: it starts an election anyway
- *   change ID to ID …    the leader is told that these shall decide
- *   ask ID for REPLICA from slot SLOT   this replica asks it for the log
- *   crash ID             unsynced entries are lost; `crash ID kept`: they reached the disk
+ *   suspect ID           the replica's connection to the leader is reported closed
+ *   campaign ID          the replica starts an election without suspecting the leader
+ *   change ID to ID …    the leader is told to propose these voters
+ *   ask ID for REPLICA from slot SLOT   REPLICA requests the log from ID
+ *   crash ID             unsynced entries are lost; with `crash ID kept` they reached the disk
  *   open NAME at ID · say NAME at ID   ada or bob opens a session, or submits a message
- *   deliver ID>ID TEXT   delivers any packet that was sent, even repeatedly; packets that are never delivered are lost
+ *   deliver ID>ID TEXT   delivers any packet that was sent, even repeatedly; undelivered packets are lost
  */
 export class StepScript {
-	/** Lines of the trace, and the commands. */
+	/** The trace so far, interleaved with the commands that produced it. */
 	readonly output: string[] = [];
 	readonly #transitions: Transitions;
 	readonly #path: Path;
@@ -34,7 +35,7 @@ export class StepScript {
 	constructor(header: string) {
 		const [, voters = '', others = ''] = stepScriptHeader.exec(header) ?? [];
 		const nodes = `${voters.trim()} ${others.trim()}`.trim();
-		// A script has no bounds.
+		// The scope's bounds are not enforced for a script, so any scope will do.
 		this.#transitions = new Transitions({...scopes.all, nodes, firstVoters: voters.trim().split(' ').length});
 		this.#path = new Path(this.#transitions);
 	}
@@ -173,12 +174,12 @@ const commands: readonly ScriptCommand[] = [
 	[/^deliver (\d[a-z])>(\d[a-z]) (.+)$/, (script, from, to, words) => script.deliver(from!, to!, words!)],
 ];
 
-/** The script was written for another version of the core, which behaved differently. */
+/** Throws for a script that no longer applies, typically because the core's behaviour has changed. */
 function cannotFollow(why: string): never {
 	throw new Error(`cannot be followed any more: ${why}`);
 }
 
-/** The reason why a replica cannot take this step now. */
+/** Returns the reason why a replica cannot take this step now; undefined if it can. */
 function obstacleTo({isAlive, isWriting, canCheckpoint, isLeading}: NodeState, step: Step['type']) {
 	if (step === 'start') return isAlive ? 'is running' : undefined;
 	if (!isAlive) return 'is down';

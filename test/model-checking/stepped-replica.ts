@@ -17,7 +17,7 @@ import type {TransferChannel} from '../../source/replication/state-machine.ts';
 import {isLibraryMessage, type LibraryMessage} from '../../source/replication/wire/messages.ts';
 import {InvariantViolation} from '../simulation/invariant-checker.ts';
 
-/** One event of one replica. */
+/** An event that the model checker applies to one replica. */
 export type Step =
 	| {readonly type: 'receive'; readonly from: ReplicaId; readonly messages: readonly ChatPeerMessage[]}
 	| {readonly type: 'submit'; readonly request: SubmittedRequest}
@@ -25,32 +25,35 @@ export type Step =
 	| {readonly type: 'heartbeat'}
 	/** The connection to the leader is reported closed, rightly or not, so that the replica suspects it. */
 	| {readonly type: 'suspect'}
-	/** It starts an election, whatever it thinks of the leader. Safety must not depend on that. */
+	/** The replica starts an election without suspecting the leader. Safety must not depend on suspicion. */
 	| {readonly type: 'campaign'}
-	/** The leader is told that these voters shall decide. */
+	/** The leader is told to propose these voters. */
 	| {readonly type: 'change'; readonly voters: Configuration['voters']}
-	/** The current write ends. */
+	/** The journal write in progress completes. */
 	| {readonly type: 'write'}
-	/** Unsynced journal entries are lost, or have reached the disk. */
+	/** The replica crashes. Its unsynced journal entries survive only if `isKept` is true. */
 	| {readonly type: 'crash'; readonly isKept: boolean}
 	| {readonly type: 'start'}
-	/** Begins a new journal, at the present end of the chat log. */
+	/** The replica starts a new journal at the current end of the chat log. */
 	| {readonly type: 'checkpoint'}
 	/** Tells the leader to skip its next free slot, or to fill the slots that it skipped. */
 	| {readonly type: 'skip' | 'heal'};
 
 export type SentPacket = {readonly to: ReplicaId | 'all'; readonly messages: readonly ChatPeerMessage[]};
 
-/** What a replica did in all its runs, for the invariants of the whole cluster. */
+/** A replica's history across all its runs, against which the cluster-wide invariants are checked. */
 export type Observations = {
-	/** Votes that were ever durable, and proposals that were ever sent: 'view slot' to the encoded value. */
+	/**
+	 * Every vote that was ever durable, and every proposal ever sent, as maps from 'view slot' to the encoded
+	 * value.
+	 */
 	readonly voted: ReadonlyMap<string, string>;
 	readonly proposed: ReadonlyMap<string, string>;
 	/** The value of each applied slot, and the hash of the chat after it. */
 	readonly applied: ReadonlyMap<Slot, {readonly value: string; readonly after: string}>;
 };
 
-/** A write to the journal. `start`: a new journal begins with it. */
+/** A write to the journal. If `start` is set, the write begins a new journal. */
 type Write = {
 	readonly entries: readonly ChatJournalEntry[];
 	readonly start?: LogPoint;
@@ -59,13 +62,16 @@ type Write = {
 
 type Vote = {readonly view: View; readonly slot: Slot};
 
-/** '0a': replica 0 with storage a. */
+/** Returns a node's short name: '0a' is replica 0 with storage a. */
 export const nameOf = ({id, storageId}: {readonly id: ReplicaId; readonly storageId: string}): string =>
 	`${id}${storageId.at(-1)}`;
 
-/** More than there are clients. */
+/** The session limit, which is higher than the number of clients so that none is evicted. */
 const sessions = 10;
-/** Only the state machine's membership and checkpoint interval come from this, and no step uses either. */
+/**
+ * A placeholder configuration. It supplies only the membership and the checkpoint interval, which no step
+ * uses.
+ */
 const cluster: ClusterConfig = {...defaults, f: 1, open: true, replicas: []};
 
 /** The parts of a replica that a crash destroys. */
@@ -76,9 +82,9 @@ type Run = {
 };
 
 /**
- * A replica that takes one step at a time. It runs the real core, `ReplicaDriver` and `ChatMachine` on storage
- * that writes on command, with a clock that stands still, so its state depends on its steps only. It checks the
- * invariants of a single replica, and throws an `InvariantViolation`.
+ * A replica that takes one step at a time. It runs the real core, `ReplicaDriver` and `ChatMachine` with a
+ * frozen clock and with storage that completes writes on command, so its state depends only on its steps. It
+ * checks the single-replica invariants, and throws an `InvariantViolation` if one fails.
  */
 export class SteppedReplica implements Observations {
 	readonly voted = new Map<string, string>();
@@ -93,30 +99,30 @@ export class SteppedReplica implements Observations {
 	promisedView: View = noView;
 	/** All votes that were ever durable: 'view slot'. */
 	readonly #votes = new Set<string>();
-	/** The current write, and those that wait for it. */
+	/** The write in progress, followed by the queued ones. */
 	#writes: Write[] = [];
-	/** Entries that the next write takes with it. */
+	/** Deferred entries, which are included in the next write. */
 	#deferred: ChatJournalEntry[] = [];
-	/** Undefined while the replica is down. */
+	/** The replica's volatile state; undefined while it is down. */
 	#run: Run | undefined;
 	/** The slot that the core must deliver next. */
 	#nextSlot: Slot = 1;
-	/** The chat log. */
+	/** The text of the chat log. */
 	#log = '';
-	/** It waits for the log of a peer from this byte on. */
+	/** The offset of the outstanding request for a peer's log, if any. */
 	#requestedByte: number | undefined;
 	/** Views that this run has prepared. */
 	readonly #prepared = new Set<View>();
 	#isCampaignForced = false;
 	/** The voters of all epochs that this run has entered. */
 	#votersByEpoch: Configuration['voters'][] = [];
-	/** Sent during the current step. */
+	/** The packets sent during the current step. */
 	#sent: SentPacket[] = [];
 	/** Messages that the driver sends after the current write, and after the next one. */
 	#awaitingWrite: unknown[] = [];
 	#awaitingNextWrite: unknown[] = [];
 
-	/** `first`: what the journal was created with. */
+	/** `first` holds the initial entries of the journal. */
 	constructor(options: ReplicaOptions, first: readonly ChatJournalEntry[]) {
 		this.#options = options;
 		this.#journal = {start: logStart, entries: first};
@@ -130,7 +136,7 @@ export class SteppedReplica implements Observations {
 		return this.#writes.length > 0;
 	}
 
-	/** The view of the core. While the replica is down, the durable one. */
+	/** The core's current view, or the durable view while the replica is down. */
 	get view(): View {
 		return this.#run?.replica.view ?? this.promisedView;
 	}
@@ -184,7 +190,7 @@ export class SteppedReplica implements Observations {
 				break;
 			case 'campaign':
 				this.#isCampaignForced = true;
-				// Has no effect of its own.
+				// Any input triggers the campaign check, and this one has no other relevant effect.
 				run.driver.onFetchProgress();
 				this.#isCampaignForced = false;
 				break;
@@ -206,13 +212,13 @@ export class SteppedReplica implements Observations {
 	}
 
 	/**
-	 * Everything that determines the further behaviour of this replica, and the results of its invariants.
-	 * Replicas with equal fingerprints are in the same state. Times and the number of runs are not included.
+	 * Returns everything that determines this replica's future behaviour and the outcome of its invariants.
+	 * Replicas with equal fingerprints are in the same state. Times and the number of runs are excluded.
 	 */
 	fingerprint(): string {
 		const observations = [[...this.voted].sort(), [...this.proposed].sort(), [...this.applied]];
 		const promises = [this.promisedView, [...this.#votes]];
-		// The hash at the start of the journal stands for the log before it.
+		// The chat log is omitted: the hash at the start of the journal identifies the part before it.
 		const stored = [this.#journal, this.#writes, this.#deferred, promises, observations];
 		if (!this.#run) return JSON.stringify(stored);
 		const {replica, machine} = this.#run;
@@ -245,7 +251,7 @@ export class SteppedReplica implements Observations {
 			storage: this.#storage(),
 			cluster,
 			transfers: this.#transfers(),
-			// So late that it may always ask again.
+			// Time is infinite, so that every retry timeout has always expired.
 			clock: {
 				now: () => Number.POSITIVE_INFINITY,
 				schedule(run) {
@@ -296,7 +302,7 @@ export class SteppedReplica implements Observations {
 		);
 	}
 
-	/** State transfers without flow control. */
+	/** Creates a channel for state transfers, without flow control. */
 	#transfers(): TransferChannel<LogTransfer> {
 		return {
 			send: (to, message) => this.#send(to, [message]),
@@ -309,12 +315,12 @@ export class SteppedReplica implements Observations {
 		};
 	}
 
-	/** The steps of `Checkpoints` without promises. Only the write of the new journal takes time. */
+	/** A synchronous version of `Checkpoints`. Only the write of the new journal is a separate step. */
 	#checkpoint() {
 		if (this.#writes.some(({start}) => start)) return;
 		const {driver, machine} = this.#run!;
 		const state = machine.state.state();
-		// So a cached state makes no difference.
+		// Check that replaying the log gives the same state, so that a state cache could make no difference.
 		if (!isDeepStrictEqual(this.#replay(state.end).state(), state))
 			this.#fail('the state follows from the log', `has another one after slot ${state.end.slot}`);
 		this.#coveredSlot = state.end.slot;
@@ -337,7 +343,7 @@ export class SteppedReplica implements Observations {
 		return chat;
 	}
 
-	/** The chat log is durable at once, unlike the journal. */
+	/** Creates in-memory storage for the chat log, which unlike the journal is durable immediately. */
 	#storage(): ChatStorage {
 		return {
 			append: (text, _end, done) => {

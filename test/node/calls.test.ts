@@ -80,7 +80,7 @@ describe('backpressure', () => {
 		expect(results.indexOf(false)).toBe(-1);
 	}, 60_000);
 
-	test('a full queue refuses at once, and takes commands again when it has drained', async () => {
+	test('a full queue rejects immediately, and accepts commands again once it has drained', async () => {
 		const node = await startOne({apply: () => 1, queueBytes: 25_000});
 		const submit = () => node.submit('a'.repeat(10_000));
 		const queued = [submit(), submit()];
@@ -119,13 +119,13 @@ describe('signals', () => {
 		expect([...values().keys()]).toEqual(['next']);
 	}, 60_000);
 
-	test('a command that is aborted after it has left the node is unknown', async () => {
+	test('a command that is aborted after it was proposed has an unknown outcome', async () => {
 		let count = 0;
 		const node = await startOne({apply: () => ++count});
 		await node.submit('first');
 		const controller = new AbortController();
 		const aborted = node.submit('second', {signal: controller.signal});
-		// The node has proposed the command, and waits for its disk.
+		// After one turn the node has proposed the command and is waiting for its disk.
 		await nextTurn();
 		controller.abort();
 		await expect(aborted).rejects.toEqual(failure('ABORTED', 'unknown'));
@@ -148,11 +148,11 @@ describe('signals', () => {
 });
 
 describe('ids', () => {
-	test('a command is applied once, whichever nodes get it', async () => {
+	test('a command is applied once, whichever nodes it is submitted to', async () => {
 		const {nodes} = await startThree();
 		const submitEverywhere = (value: number) =>
 			nodes.map(({node}) => node.submit({key: 'a', value}, {id: 'one'}));
-		// A second application would return 1, the previous value.
+		// Applying the command twice would return 1, the previous value.
 		expect(await Promise.all(submitEverywhere(1))).toEqual([null, null, null]);
 		await expect(Promise.all(submitEverywhere(2))).rejects.toEqual(failure('ID_CONFLICT', 'not applied'));
 		expect(nodes[0].values().get('a')).toBe(1);

@@ -19,7 +19,7 @@ testWithTools(['bash', 'curl'])(
 		const readme = readFileSync(join(example, 'README.md'), 'utf8');
 		const [, ...blocks] = Array.from(readme.matchAll(/^```sh\n(.*?)^```$/gms), ([, block]) => block);
 		const ports = await freePorts(3);
-		// Nodes talk to each other a thousand ports above.
+		// Each node's peer port is its HTTP port plus 1000.
 		const commands = blocks.join('').replaceAll(/800([123])/g, (_, number) => `${ports[number - 1]}`);
 		const script = `set -m; trap 'kill -9 $(jobs -p)' EXIT\n${commands}`;
 		const {stdout} = await promisify(execFile)('bash', ['-c', script], {

@@ -16,15 +16,15 @@ import {testWithTools} from '../support/tools.ts';
 
 const program = fileURLToPath(new URL('log-node.ts', import.meta.url));
 const directory = temporaryDirectory();
-/** The pause before a call that has failed is repeated. */
+/** The delay before a failed call is retried. */
 const retryMs = 20;
 
 type Reply = {id: number; answer?: unknown; error?: string; isStarted?: true; stopped?: string};
 
-/** A process that can be killed and started again. */
+/** A node in a child process, which can be killed and restarted. */
 class LogNode {
 	readonly address: string;
-	/** The code or the message of the error with which the node has stopped itself. */
+	/** The code or message of the error with which the node stopped itself. */
 	stopped: string | undefined;
 	readonly #command: readonly string[];
 	#child: ChildProcess | undefined;
@@ -32,7 +32,7 @@ class LogNode {
 	#lastId = 0;
 	readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
 
-	/** `prefix` runs the process on another machine. */
+	/** `prefix` is a command that runs the process in another network namespace. */
 	constructor(address: string, options: object, prefix: readonly string[] = []) {
 		const all = {directory: join(directory, address), address, secret: 'of the test', ...options};
 		this.address = address;
@@ -64,7 +64,7 @@ class LogNode {
 		});
 	}
 
-	/** Resolves with undefined if the call fails, or if the process ends before it answers. */
+	/** Sends a request to the node. Resolves with undefined if the call fails or the process exits first. */
 	async ask<Answer>(request: object): Promise<Answer | undefined> {
 		if (!this.#isStarted) return undefined;
 		const id = ++this.#lastId;
@@ -90,7 +90,7 @@ class LogNode {
 	}
 }
 
-/** Repeats a call until it returns a truthy value. The timeout of the test ends it. */
+/** Polls until `find` returns a truthy value. Only the test's timeout ends the wait otherwise. */
 async function until<Value>(find: () => Value | Promise<Value>): Promise<NonNullable<Value>> {
 	for (;;) {
 		const value = await find();
@@ -99,7 +99,10 @@ async function until<Value>(find: () => Value | Promise<Value>): Promise<NonNull
 	}
 }
 
-/** Four writers and one reader per node. A write that has no answer is retried on the next node, with its id. */
+/**
+ * A workload of four writers, plus one reader per node. An unanswered write is retried on the next node with
+ * the same id.
+ */
 class Load {
 	readonly #nodes: readonly LogNode[];
 	readonly #histories: Operation[][] = [];
@@ -172,7 +175,7 @@ class Load {
 	}
 }
 
-/** Waits until each of these nodes sees exactly them as members, all with a vote. */
+/** Waits until each of these nodes reports exactly this set as members, all of them voting. */
 async function untilMembers(nodes: readonly LogNode[]): Promise<void> {
 	const isExpected = ({address, isVoting}: NodeStatus['members'][number]) =>
 		isVoting && nodes.some(node => node.address === address);
@@ -183,7 +186,7 @@ async function untilMembers(nodes: readonly LogNode[]): Promise<void> {
 		});
 }
 
-/** Waits until one of these nodes says that it leads. */
+/** Waits until one of these nodes reports itself as the leader, and returns it. */
 const leaderOf = (nodes: readonly LogNode[]): Promise<LogNode> =>
 	until(async () => {
 		const statuses = await Promise.all(nodes.map(node => node.status()));
@@ -203,7 +206,7 @@ test('reads and writes are linearizable while leaders are killed and frozen', as
 		const victim = await leaderOf(nodes);
 		if (fault === 'kill') await victim.kill();
 		else victim.signal('SIGSTOP');
-		// Only reads are certain to go on: in the end, all writers wait for a frozen node.
+		// Only reads are sure to continue, because every writer eventually blocks on the frozen node.
 		await load.untilMoreReads();
 		if (fault === 'kill') await victim.start();
 		else victim.signal('SIGCONT');

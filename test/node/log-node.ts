@@ -2,8 +2,8 @@ import {encodeLogLine} from '../../source/chat/state/log-lines.ts';
 import {type NodeError, startNode} from '../../source/node/index.ts';
 
 /**
- * A node in a process of its own. Its state is a log of messages, which can be compared with what its clients
- * saw. It gets its options as JSON, and requests from its parent.
+ * A node process for the linearizability tests. Its state is a message log, which can be checked against the
+ * clients' histories. It takes its options as a JSON argument, and requests from its parent over IPC.
  */
 type Command = {readonly client: string; readonly sequence: number; readonly text: string};
 type State = {readonly length: number; readonly lines: string};

@@ -24,7 +24,7 @@ describe('removing a node', () => {
 		expect(await stopped.promise).toEqual(removed);
 		await successor.node.stop();
 
-		// The release is on the old node's disk: no peer is there to tell it again.
+		// The old node must find the release on its own disk, because no peer is running to report it.
 		await expect(start(one, {})).rejects.toEqual(removed);
 		const {node} = await start(two, {});
 		expect(await node.submit({key: 'a', value: 8})).toBe(7);
@@ -60,7 +60,7 @@ describe('removing a node', () => {
 		await untilVoting({node}, newPorts);
 	}, 60_000);
 
-	test('one of three keeps its vote, and each node says why once', async () => {
+	test('one of three voters keeps its vote, and each node logs the reason once', async () => {
 		const lines: string[] = [];
 		const {ports, nodes} = await startThree({log: (line: string) => lines.push(line)});
 		await nodes[0].node.remove(addressOf(ports[2]!));
@@ -82,7 +82,7 @@ describe('removing a node', () => {
 });
 
 describe('an older copy of a directory', () => {
-	test('is refused, and nobody is told to wipe a node unless a majority is left', async () => {
+	test('is refused, and wiping it is advised only if a majority remains', async () => {
 		const {ports, nodes} = await startThree();
 		const path = join(directory, `${ports[2]}`);
 		await untilVoting(nodes[2], ports);
@@ -122,8 +122,8 @@ function createSum(sum = 0) {
 	};
 }
 
-describe('variables that already hold a state', () => {
-	test('are replaced by a restart, a recovery and a join', async () => {
+describe('pre-existing application state', () => {
+	test('is replaced by a restart, a recovery and a join', async () => {
 		const [one, two] = (await freePorts(2)) as [number, number];
 		const sum = createSum();
 		const first = await start(one, {...sum, found: true});
@@ -146,7 +146,7 @@ describe('variables that already hold a state', () => {
 describe('recoverCluster', () => {
 	type Locks = Pick<NodeOptions<unknown, bigint | null, unknown>, 'apply' | 'snapshot' | 'restore'>;
 
-	/** The recipe from the documentation. */
+	/** Imports the lock service example from docs/node.md. */
 	async function importLocks(): Promise<() => Locks> {
 		const [, code] = /```js\n(\/\/ locks\.mjs.*?)```/s.exec(readFileSync('docs/node.md', 'utf8'))!;
 		const path = join(directory, 'locks.mjs');
@@ -154,7 +154,7 @@ describe('recoverCluster', () => {
 		return (await import(path)).createLocks;
 	}
 
-	test('keeps what the survivor had, never lowers a fencing token, and shuts the old majority out', async () => {
+	test("keeps the survivor's data, never lowers a fencing token, and locks out the old majority", async () => {
 		const createLocks = await importLocks();
 		const ports = await freePorts(3);
 		const lines: string[] = [];
@@ -205,7 +205,7 @@ describe('recoverCluster', () => {
 		expect(await lock(newcomer, 'lost', 'alice')).toBeNull();
 	}, 60_000);
 
-	test('reports the last decided slot, because a mere vote may have lost to another command', async () => {
+	test('reports the last decided slot, because an undecided vote may have lost to another command', async () => {
 		const identity = {cluster: '0c'.repeat(16), id: 0, storageId: '0a'.repeat(16)};
 		const voters = ['0a', '0b', '0d'].map((text, id) => ({id, storageId: text.repeat(16)}));
 		const from = join(directory, 'survivor');
@@ -234,7 +234,7 @@ describe('recoverCluster', () => {
 		await expect(recoverCluster({...options, from})).rejects.toThrow(/chmod 700 it.*`from`/);
 	});
 
-	test('refuses a directory that is not that of a node, and creates nothing', async () => {
+	test('refuses a directory that does not belong to a node, and creates nothing', async () => {
 		const options = {...(await importLocks())(), directory: join(directory, 'new'), address: addressOf(1)};
 		await expect(recoverCluster({...options, from: join(directory, 'typo')})).rejects.toThrow('check `from`');
 		expect([existsSync(join(directory, 'typo')), existsSync(options.directory)]).toEqual([false, false]);

@@ -10,7 +10,9 @@ const commandOf = (data: unknown) => serialize(data, 'the command');
 const add = commandOf('add');
 const fail = commandOf('fail');
 
-/** A state machine that counts what it applies. A command that is a number returns a string of that length. */
+/**
+ * A state machine that counts what it applies. A command that is a number returns a string of that length.
+ */
 function createCounter(error = 'as asked') {
 	let count = 0;
 	return new NodeState({
@@ -72,7 +74,7 @@ function copyOf(state: NodeState): NodeState {
 }
 
 describe('NodeState', () => {
-	test('applies each request once, also after a snapshot', () => {
+	test('applies each request once, even after a snapshot', () => {
 		const state = found();
 		expect(applyTo(state, request(1), request(1))).toEqual([1]);
 		const copy = copyOf(state);
@@ -81,7 +83,7 @@ describe('NodeState', () => {
 		expect([...copy.outcomesFor(0, 1).values()].map(resultOf)).toEqual([1, 2]);
 	});
 
-	test('applies the requests of a node in their order, whatever the order in the log', () => {
+	test("applies a node's requests in sequence order, regardless of their order in the log", () => {
 		const state = found();
 		expect(applyTo(state, request(3, commandOf(3)), request(2, commandOf(2)))).toEqual([]);
 		const copy = copyOf(state);
@@ -131,7 +133,7 @@ describe('NodeState', () => {
 		expect(copyOf(state).outcomesFor(0, 1).get(1)).toMatchObject({message: expect.any(String)});
 	});
 
-	test('starts new sequence numbers with a new run, and ignores the run before', () => {
+	test('restarts sequence numbers with a new run, and ignores the previous run', () => {
 		const state = found();
 		applyTo(state, request(1));
 		expect(applyTo(state, request(1, add, {run: 2}))).toEqual([2]);
@@ -156,7 +158,7 @@ describe('the hash of a result', () => {
 		return state.hashAt(2);
 	}
 
-	test('ignores which objects are shared, also in a cycle', () => {
+	test('ignores which objects are shared, even in a cycle', () => {
 		const guest = {role: 'guest'};
 		expect(hashOf([guest, guest])).toBe(hashOf([guest, {...guest}]));
 		const ring: unknown[] = [];
@@ -184,7 +186,7 @@ describe('members', () => {
 	const idsOf = ({members}: NodeState) =>
 		members.map(({id, isLeaving}) => (isLeaving ? `${id} leaving` : id));
 
-	test('a leaving member stays until the voters after it have ended an epoch', () => {
+	test('a leaving member stays until its successors have ended an epoch', () => {
 		const state = found();
 		expect(applyTo(state, request(1, join('b:1', 1, 1)), request(2, {remove: 'a:1'}))).toEqual([
 			1,
@@ -204,12 +206,12 @@ describe('members', () => {
 		expect(idsOf(state)).toEqual([0, '1 leaving']);
 	});
 
-	test('a repeated request to join gets the same id, and an outdated one has no effect', () => {
+	test('a retried join request gets the same id, and a stale one has no effect', () => {
 		const state = found();
 		expect(applyTo(state, request(1, join('b:1', 1, 1)), request(2, join('b:1', 1, 1)))).toEqual([1, 1]);
 		expect(applyTo(state, request(3, join('b:1', 2, 1)))).toEqual([undefined]);
 		expect(idsOf(state)).toEqual([0, 1]);
-		// The same storage, asking now, has replaced the one at its address.
+		// An up-to-date request from the same storage replaces the member at its address.
 		applyTo(state, request(4, join('b:1', 2, 2)));
 		expect(idsOf(state)).toEqual([0, '1 leaving', 2]);
 	});
@@ -230,7 +232,7 @@ describe('commands with an id', () => {
 			applyTo(state, request(++sequence, {command, id}, {run, answered: sequence - 1}))[0];
 	}
 
-	test('a retry gets the first outcome, also after a snapshot, and another command a conflict', () => {
+	test('a retry gets the first outcome, even after a snapshot, and a different command gets a conflict', () => {
 		const state = found();
 		const submit = submitterOf(state);
 		expect([submit('a'), submit('b', fail), submit('c')]).toEqual([1, 'COMMAND_FAILED', 2]);
@@ -251,7 +253,7 @@ describe('commands with an id', () => {
 		expect(submit('a', commandOf([tag, {name: 'b'}]))).toBe('ID_CONFLICT');
 	});
 
-	test('commands with cycles are told apart', () => {
+	test('distinguishes between cyclic commands', () => {
 		const submit = submitterOf(found());
 		const ringOf = (name: string) => {
 			const ring: unknown[] = [name];

@@ -13,7 +13,7 @@ import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {addressOf, directory, start, startThree, untilVoting} from './fixtures.ts';
 
 describe('startNode', () => {
-	test('replicates a state, goes on without the leader, and brings it up to date by a snapshot', async () => {
+	test('replicates a state, survives the loss of the leader, and catches it up from a snapshot', async () => {
 		const {ports, nodes} = await startThree();
 		const [first, second, third] = nodes;
 		expect(await second.node.submit({key: 'a', value: 1})).toBeNull();
@@ -25,11 +25,12 @@ describe('startNode', () => {
 		await expect(first.node.submit({key: 'a', value: 0})).rejects.toThrow('the node was stopped');
 		for (let value = 1; value <= 600; value++)
 			await Promise.all([second, third].map(({node}) => node.submit({key: `b${value % 7}`, value})));
-		// The log is shortened: there is a snapshot, and the journal has far less than all commands.
+		// The log has been compacted, which shows as a snapshot file.
 		const files = () => readdirSync(join(directory, `${ports[1]}`, 'node'));
-		// The founder's first snapshot does not count. It stays for a minute after a joining node has downloaded it.
+		// Ignore the founder's first snapshot, which stays pinned for a minute after a joining node has
+		// downloaded it.
 		const snapshots = () => files().filter(name => /^snapshot-\d+$/.test(name) && name !== 'snapshot-1');
-		// For a moment there are two: the older one is removed after the newer one is written.
+		// Two snapshots exist briefly, because the older one is removed only after the newer one is written.
 		await waitUntil(() => snapshots().length === 1, 'exactly one snapshot');
 
 		const again = await start(ports[0]!, {});
@@ -37,7 +38,7 @@ describe('startNode', () => {
 		expect(again.values().get('b5')).toBe(600);
 	}, 60_000);
 
-	test('a command that throws fails, and nothing else', async () => {
+	test('an exception in `apply` fails only that command', async () => {
 		const [port] = await freePorts(1);
 		const {node} = await start(port!, {found: true});
 		await expect(node.submit({key: 'a', value: -1})).rejects.toThrow(new CommandError('-1 is negative'));
@@ -54,7 +55,7 @@ describe('startNode', () => {
 		expect(await node.submit({key: 'a', value: 1})).toBe(1);
 	});
 
-	test('an address that the journal could not hold is refused, and the node starts again', async () => {
+	test('an invalid address is refused before it reaches the journal, and the node can restart', async () => {
 		const [port] = await freePorts(1);
 		const {node} = await start(port!, {found: true});
 		for (const address of [2, [addressOf(port!)], node.status().members[0]])
@@ -98,8 +99,9 @@ describe('startNode', () => {
 		expect(await node.read(() => 1)).toBe(1);
 	}, 60_000);
 
-	test('a read behind a hole fails with that reason, and the next one succeeds when it is filled', async () => {
-		// A node has no fault commands, and fills a hole long before a read gives up.
+	test('a read blocked by a hole fails with that reason, and the next one succeeds once it is filled', async () => {
+		// A node has no fault commands, and would fill a hole long before a read times out, so reach into its
+		// driver.
 		const hold = jest.replaceProperty(defaultOptions, 'skipHoldTicks', 1_000_000);
 		const tick = jest.spyOn(ReplicaDriver.prototype, 'tick');
 		onCleanup(() => hold.restore());
@@ -119,7 +121,7 @@ describe('startNode', () => {
 		expect(await node.read(() => values().get('a'))).toBe(2);
 	});
 
-	test('says why it cannot join yet', async () => {
+	test('logs why it cannot join yet', async () => {
 		const [one, two] = (await freePorts(2)) as [number, number];
 		const line = Promise.withResolvers<string>();
 		const joined = start(two, {join: [addressOf(one)], log: line.resolve});
@@ -130,7 +132,7 @@ describe('startNode', () => {
 		await joined;
 	});
 
-	test('a node stops, and says so, if a command throws there alone', async () => {
+	test('a node stops with an error if a command throws only on that node', async () => {
 		const {ports, nodes} = await startThree();
 		const [first, , third] = nodes;
 		await third.node.stop();
@@ -175,7 +177,7 @@ describe('startNode', () => {
 		expect(await leaving.node.read(() => leaving.values().get('a'))).toBe(1);
 	}, 60_000);
 
-	test('answers strangers, and goes on', async () => {
+	test('rejects unauthenticated requests and keeps running', async () => {
 		const [port] = await freePorts(1);
 		const {node} = await start(port!, {found: true});
 		const url = `http://${addressOf(port!)}`;
@@ -202,7 +204,7 @@ describe('startNode', () => {
 	}, 30_000);
 });
 
-test('a node that has lost its directory and founds another cluster is not taken for the old one', async () => {
+test('a node that has lost its directory and founds another cluster is not mistaken for the old one', async () => {
 	const [one, two] = (await freePorts(2)) as [number, number];
 	const first = await start(one, {found: true});
 	const lines: string[] = [];
@@ -223,7 +225,7 @@ describe('startNode refuses', () => {
 		expect(existsSync(join(directory, `${port}`, 'node'))).toBe(false);
 	});
 
-	test('the directory of another cluster than the one to join', async () => {
+	test('a directory from a different cluster than the one to join', async () => {
 		const [one, two] = (await freePorts(2)) as [number, number];
 		await start(one, {found: true});
 		await (await start(two, {found: true})).node.stop();
@@ -232,7 +234,7 @@ describe('startNode refuses', () => {
 		);
 	});
 
-	test('a directory whose members belong to another cluster by now, but not for one of them', async () => {
+	test('a directory if most of its members, but not just one, now belong to another cluster', async () => {
 		const {ports, nodes} = await startThree();
 		const [one, two, three] = ports as [number, number, number];
 		await untilVoting(nodes[2], ports);

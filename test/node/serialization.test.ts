@@ -17,14 +17,14 @@ describe('serialize', () => {
 		expect(() => encode(nest(501))).toThrow('the data cannot be serialized: it is nested more than 500');
 	});
 
-	test('counts neither siblings nor objects that it has seen as depth', () => {
+	test('counts neither siblings nor repeated references as depth', () => {
 		const list: object[] = [];
 		for (let index = 0; index < 2000; index++) list.push({list, previous: list.at(-1)});
 		const createEntries = () => list.map((_, index) => [{index}, {index}] as const);
 		expect(() => encode([list, new Map(createEntries()), new Set(createEntries())])).not.toThrow();
 	});
 
-	test('encodes only the bytes that a view shows, wherever they are in memory', () => {
+	test('encodes only the bytes within a view, wherever they are in its buffer', () => {
 		const {buffer} = new Uint8Array([1, 2, 3, 4]);
 		const exact = buffer.slice(2);
 		expect(encode(new Uint16Array(buffer, 2))).toBe(encode(new Uint16Array(exact)));

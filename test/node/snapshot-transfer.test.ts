@@ -9,7 +9,7 @@ import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 const partBytes = 10;
 
-/** A fetcher, and two peers with snapshots of their own. */
+/** Creates a fetcher, and two peers that each have their own snapshots. */
 function createTransfer() {
 	const clock = new ManualClock();
 	const host = {clock, disk: systemDisk};
@@ -39,7 +39,7 @@ function createTransfer() {
 }
 
 describe('a snapshot transfer', () => {
-	test('ends although the sender takes a new snapshot after every part, and reports its progress', async () => {
+	test('completes even if the sender takes a new snapshot after every part, and logs its progress', async () => {
 		const {answer, clock, directories, fetcher, installed, lines, takeSnapshot} = createTransfer();
 		await takeSnapshot(0, 1);
 		fetcher.requestFrom(0);
@@ -73,7 +73,7 @@ describe('a snapshot transfer', () => {
 		expect(askedAfterHeartbeats(0)).toEqual([[0, partBytes]]);
 	});
 
-	test('turns to another peer if the snapshot of one is damaged', async () => {
+	test('switches to another peer if a snapshot is damaged', async () => {
 		const {answer, fetcher, installed, lines, requests, takeSnapshot} = createTransfer();
 		await Promise.all([takeSnapshot(0, 1), takeSnapshot(1, 2)]);
 		fetcher.requestFrom(0);

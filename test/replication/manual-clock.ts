@@ -1,6 +1,6 @@
 import type {Cancel, Clock} from '../../source/replication/environment.ts';
 
-/** A clock whose time passes, and whose callbacks run, only when the test says so. */
+/** A fake clock that advances, and runs its timers, only when the test tells it to. */
 export class ManualClock implements Clock {
 	#nowMs = 0;
 	readonly #timers = new Set<{readonly atMs: number; readonly run: () => void}>();

@@ -6,7 +6,7 @@ import {writeProcessFile} from '../../source/chat/directory/process-file.ts';
 import {lockDirectory} from '../../source/replication/disk/directory-lock.ts';
 import {untilOwnerEnds} from '../../source/supervisor/owner.ts';
 
-/** A process that does only what a supervisor expects of a replica. Its last arguments choose the behavior. */
+/** A fake replica that does only what a supervisor expects. Its trailing arguments select the behaviour. */
 const [, id, , , , data] = process.argv.slice(2);
 const has = (argument: string) => process.argv.includes(argument);
 process.stderr.write(`starts with ${process.argv.slice(8).join(' ')}\n`);

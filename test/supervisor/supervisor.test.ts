@@ -1,7 +1,7 @@
 import {readFileSync, realpathSync, truncateSync} from 'node:fs';
 import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
-import {beforeEach, expect, jest, test} from '@jest/globals';
+import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {replicaPath} from '../../source/chat/directory/paths.ts';
 import {ownerOf, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
@@ -9,7 +9,7 @@ import {Supervisor, type SupervisorOptions} from '../../source/supervisor/superv
 import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
-/** The tests start many processes, on a machine that may be busy. */
+/** The timeout is generous, because these tests start many processes on a machine that may be busy. */
 jest.setTimeout(30_000);
 
 const ids = [0, 1, 2];
@@ -43,115 +43,117 @@ function createSupervisor(options: Partial<SupervisorOptions> = {}): Supervisor 
 const runningIds = async () => (await runningReplicas(data)).map(({id}) => id);
 const logOf = (id: number) => readFileSync(join(replicaPath(data, id), 'chat.log'), 'utf8');
 
-test('starts a process per replica, and waits until it listens', async () => {
-	const supervisor = createSupervisor({extraArguments: ['--loss', '0.1']});
-	const pids = await Promise.all(ids.map(id => supervisor.launch(id)));
-	expect(ids.map(id => supervisor.pid(id))).toEqual(pids);
-	expect((await runningReplicas(data)).map(({pid}) => pid)).toEqual(pids);
-	expect(lines.toSorted()).toEqual(ids.map(id => `r${id} starts with --loss 0.1`));
-	await expect(supervisor.launch(2)).rejects.toThrow('r2: is already running');
-});
-
-test('kills a replica with SIGKILL, and does not restart it', async () => {
-	const supervisor = createSupervisor();
-	await Promise.all(ids.map(id => supervisor.launch(id)));
-	await supervisor.kill(1);
-	expect(exits).toEqual(['r1 SIGKILL']);
-	expect(supervisor.pid(1)).toBeNull();
-	await supervisor.kill(1);
-	expect(await runningIds()).toEqual([0, 2]);
-});
-
-test('says why a replica did not start', async () => {
-	const reason = 'r0 did not start: the disk is full; make room';
-	await expect(createSupervisor({extraArguments: ['broken']}).launch(0)).rejects.toMatchObject({
-		...{message: reason, exitCode: 1},
+describe('Supervisor', () => {
+	test('starts a process per replica, and waits until it listens', async () => {
+		const supervisor = createSupervisor({extraArguments: ['--loss', '0.1']});
+		const pids = await Promise.all(ids.map(id => supervisor.launch(id)));
+		expect(ids.map(id => supervisor.pid(id))).toEqual(pids);
+		expect((await runningReplicas(data)).map(({pid}) => pid)).toEqual(pids);
+		expect(lines.toSorted()).toEqual(ids.map(id => `r${id} starts with --loss 0.1`));
+		await expect(supervisor.launch(2)).rejects.toThrow('r2: is already running');
 	});
-	await expect(createSupervisor({extraArguments: ['broken', 'invalid']}).launch(0)).rejects.toMatchObject({
-		...{message: reason, exitCode: 2},
+
+	test('kills a replica with SIGKILL, and does not restart it', async () => {
+		const supervisor = createSupervisor();
+		await Promise.all(ids.map(id => supervisor.launch(id)));
+		await supervisor.kill(1);
+		expect(exits).toEqual(['r1 SIGKILL']);
+		expect(supervisor.pid(1)).toBeNull();
+		await supervisor.kill(1);
+		expect(await runningIds()).toEqual([0, 2]);
 	});
-});
 
-test('restarts replicas that run or are down, once for concurrent calls', async () => {
-	const supervisor = createSupervisor();
-	const [first, second] = [await supervisor.launch(0), await supervisor.launch(1)];
-	const [one, other] = await Promise.all([supervisor.restart(0), supervisor.restart(0)]);
-	expect(one).toBe(other);
-	expect(one).not.toBe(first);
-	await supervisor.kill(1);
-	expect(await supervisor.restart(1)).not.toBe(second);
-	expect(exits).toEqual(['r0 SIGKILL', 'r1 SIGKILL']);
-	expect(await runningIds()).toEqual([0, 1]);
-});
+	test('reports why a replica did not start', async () => {
+		const reason = 'r0 did not start: the disk is full; make room';
+		await expect(createSupervisor({extraArguments: ['broken']}).launch(0)).rejects.toMatchObject({
+			...{message: reason, exitCode: 1},
+		});
+		await expect(createSupervisor({extraArguments: ['broken', 'invalid']}).launch(0)).rejects.toMatchObject({
+			...{message: reason, exitCode: 2},
+		});
+	});
 
-test('restarts replicas of others as they were started, and leaves them to their owner', async () => {
-	const owner = createSupervisor();
-	await Promise.all([owner.launch(0), owner.launch(1, ['--faults'])]);
-	const helper = createSupervisor({extraArguments: ['--faults']});
-	helper.otherOwner = process.pid;
-	lines = [];
-	for (const id of ids) await helper.restart(id);
-	expect(lines).toEqual(['r0 starts with ', 'r1 starts with --faults', 'r2 starts with ']);
-	await helper.stop();
-	expect(await runningIds()).toEqual(ids);
-	// Somebody else has restarted all of them, but they still belong to whoever has started the first.
-	expect(owner.isRunning).toBe(false);
-	await owner.stop();
-	expect(await runningIds()).toEqual([]);
-});
+	test('restarts running and stopped replicas, and coalesces concurrent calls', async () => {
+		const supervisor = createSupervisor();
+		const [first, second] = [await supervisor.launch(0), await supervisor.launch(1)];
+		const [one, other] = await Promise.all([supervisor.restart(0), supervisor.restart(0)]);
+		expect(one).toBe(other);
+		expect(one).not.toBe(first);
+		await supervisor.kill(1);
+		expect(await supervisor.restart(1)).not.toBe(second);
+		expect(exits).toEqual(['r0 SIGKILL', 'r1 SIGKILL']);
+		expect(await runningIds()).toEqual([0, 1]);
+	});
 
-test('names the owner of a replica from its start, also if that is another process', async () => {
-	await createSupervisor().launch(0);
-	expect(await ownerOf(data)).toBe(process.pid);
-	const helper = createSupervisor();
-	for (const owner of [process.ppid, null]) {
-		helper.otherOwner = owner;
-		await helper.restart(0);
-		expect(await ownerOf(data)).toBe(owner);
-	}
-});
+	test("restarts another supervisor's replicas with their original flags and owner", async () => {
+		const owner = createSupervisor();
+		await Promise.all([owner.launch(0), owner.launch(1, ['--faults'])]);
+		const helper = createSupervisor({extraArguments: ['--faults']});
+		helper.otherOwner = process.pid;
+		lines = [];
+		for (const id of ids) await helper.restart(id);
+		expect(lines).toEqual(['r0 starts with ', 'r1 starts with --faults', 'r2 starts with ']);
+		await helper.stop();
+		expect(await runningIds()).toEqual(ids);
+		// The helper has restarted every replica, but they still belong to the original owner.
+		expect(owner.isRunning).toBe(false);
+		await owner.stop();
+		expect(await runningIds()).toEqual([]);
+	});
 
-test('leaves replicas running, also while they start', async () => {
-	const supervisor = createSupervisor();
-	const pids = Promise.all(ids.map(id => supervisor.launch(id)));
-	await Promise.all([supervisor.leaveRunning(), supervisor.leaveRunning()]);
-	expect((await runningReplicas(data)).map(({pid, owner}) => [pid, owner])).toEqual(
-		(await pids).map(pid => [pid, null]),
-	);
-	await supervisor.stop();
-	expect(await runningIds()).toEqual(ids);
-});
+	test("records a replica's owner from the start, even if that is another process", async () => {
+		await createSupervisor().launch(0);
+		expect(await ownerOf(data)).toBe(process.pid);
+		const helper = createSupervisor();
+		for (const owner of [process.ppid, null]) {
+			helper.otherOwner = owner;
+			await helper.restart(0);
+			expect(await ownerOf(data)).toBe(owner);
+		}
+	});
 
-test('leaves a replica running that is being restarted', async () => {
-	const supervisor = createSupervisor();
-	await supervisor.launch(0);
-	const [pid] = await Promise.all([supervisor.restart(0), supervisor.leaveRunning()]);
-	expect(await runningReplicas(data)).toMatchObject([{pid, owner: null}]);
-});
+	test('detaches replicas, even while they are starting', async () => {
+		const supervisor = createSupervisor();
+		const pids = Promise.all(ids.map(id => supervisor.launch(id)));
+		await Promise.all([supervisor.leaveRunning(), supervisor.leaveRunning()]);
+		expect((await runningReplicas(data)).map(({pid, owner}) => [pid, owner])).toEqual(
+			(await pids).map(pid => [pid, null]),
+		);
+		await supervisor.stop();
+		expect(await runningIds()).toEqual(ids);
+	});
 
-test('says so if a replica cannot be left running', async () => {
-	const supervisor = createSupervisor();
-	await supervisor.launch(0);
-	// A full disk leaves the file empty.
-	truncateSync(join(replicaPath(data, 0), 'process'));
-	await expect(supervisor.leaveRunning()).rejects.toThrow('r0 cannot run on: it could not write to ');
-});
+	test('detaches a replica that is being restarted', async () => {
+		const supervisor = createSupervisor();
+		await supervisor.launch(0);
+		const [pid] = await Promise.all([supervisor.restart(0), supervisor.leaveRunning()]);
+		expect(await runningReplicas(data)).toMatchObject([{pid, owner: null}]);
+	});
 
-test('stops replicas when their logs are equal', async () => {
-	const supervisor = createSupervisor();
-	await Promise.all(ids.map(id => supervisor.launch(id, id === 1 ? ['slow'] : [])));
-	await supervisor.stop(10_000);
-	expect(exits.toSorted()).toEqual(ids.map(id => `r${id} exit code 0`));
-	expect(logOf(1)).toBe('12345');
-	await expect(supervisor.launch(1)).rejects.toThrow('r1: the replicas are being stopped');
-});
+	test('reports a replica that cannot be detached', async () => {
+		const supervisor = createSupervisor();
+		await supervisor.launch(0);
+		// A full disk leaves the file empty.
+		truncateSync(join(replicaPath(data, 0), 'process'));
+		await expect(supervisor.leaveRunning()).rejects.toThrow('r0 cannot run on: it could not write to ');
+	});
 
-test('stops replicas that stay behind or ignore SIGTERM', async () => {
-	const supervisor = createSupervisor();
-	const arguments1 = ['slow', 'stuck', 'ignores-sigterm'];
-	await Promise.all(ids.map(id => supervisor.launch(id, id === 1 ? arguments1 : [])));
-	expect(await stopReplicas(data, 100)).toEqual(ids);
-	expect(logOf(1)).toBe('12');
-	expect(await runningIds()).toEqual([]);
-	expect(await stopReplicas(data, 100)).toEqual([]);
+	test('stops replicas once their logs have converged', async () => {
+		const supervisor = createSupervisor();
+		await Promise.all(ids.map(id => supervisor.launch(id, id === 1 ? ['slow'] : [])));
+		await supervisor.stop(10_000);
+		expect(exits.toSorted()).toEqual(ids.map(id => `r${id} exit code 0`));
+		expect(logOf(1)).toBe('12345');
+		await expect(supervisor.launch(1)).rejects.toThrow('r1: the replicas are being stopped');
+	});
+
+	test('stops replicas that stay behind or ignore SIGTERM', async () => {
+		const supervisor = createSupervisor();
+		const arguments1 = ['slow', 'stuck', 'ignores-sigterm'];
+		await Promise.all(ids.map(id => supervisor.launch(id, id === 1 ? arguments1 : [])));
+		expect(await stopReplicas(data, 100)).toEqual(ids);
+		expect(logOf(1)).toBe('12');
+		expect(await runningIds()).toEqual([]);
+		expect(await stopReplicas(data, 100)).toEqual([]);
+	});
 });

@@ -3,10 +3,10 @@ import {dirname} from 'node:path';
 import {writeAtomically} from '../../../source/replication/disk/disk.ts';
 import {systemDisk} from '../../../source/replication/disk/system-disk.ts';
 
-/** Uses up its file descriptors, and checks that file operations wait until some are free again. */
+/** A test process that exhausts its file descriptors, and checks that file operations wait for free ones. */
 const [path = ''] = process.argv.slice(2);
 const openDescriptors: number[] = [];
-/** False once no descriptor is left. */
+/** Opens one more descriptor. Returns false once none is left. */
 const openOne = (): boolean => {
 	try {
 		openDescriptors.push(openSync('/dev/null', 'r'));
@@ -15,7 +15,7 @@ const openOne = (): boolean => {
 		return false;
 	}
 };
-// Run once with free descriptors, so that modules that load lazily are loaded.
+// Run each operation once while descriptors are available, to trigger any lazy module loading.
 const operations: ReadonlyArray<() => Promise<unknown>> = [
 	() => writeAtomically(path, 'written', systemDisk),
 	() => systemDisk.list(dirname(path)),

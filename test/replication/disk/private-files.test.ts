@@ -3,7 +3,7 @@ import {join} from 'node:path';
 import {expect, jest, test} from '@jest/globals';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
-/** As on a disk of Windows in WSL: modes have no effect, and setting them is no error. */
+/** Mimics a Windows drive in WSL, where setting a file mode succeeds but has no effect. */
 jest.unstable_mockModule('node:fs/promises', () => ({
 	...files,
 	chmod: async () => {},

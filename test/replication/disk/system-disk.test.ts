@@ -24,7 +24,7 @@ describe('systemDisk', () => {
 		expect(readFileSync(path, 'utf8')).toBe('written');
 	}, 20_000);
 
-	test("syncs files and directories with the file handles of Yarn's Plug'n'Play, which cannot", async () => {
+	test("syncs files and directories even with Yarn's Plug'n'Play file handles, which cannot sync", async () => {
 		const directory = temporaryDirectory();
 		const handle = await open(directory);
 		const prototype = Object.getPrototypeOf(handle) as typeof handle;

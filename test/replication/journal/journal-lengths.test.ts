@@ -30,9 +30,9 @@ const open = () =>
 	});
 
 describe('JournalLengths', () => {
-	test('recognizes an older copy, also after a restart, but allows for one record that a crash may have torn', async () => {
+	test('detects an older copy, even after a restart, but tolerates one record that a crash may have torn', async () => {
 		const lengths = await open();
-		// Nothing is written without growth.
+		// Nothing is written until a length has grown.
 		await lengths.save();
 		expect(existsSync(path)).toBe(false);
 		lengths.update({storageId: storageA, durableRecords: 20});
@@ -47,7 +47,7 @@ describe('JournalLengths', () => {
 		}
 	});
 
-	test('reports once that the disk fails', async () => {
+	test('reports a disk failure once', async () => {
 		const lengths = await open();
 		mkdirSync(`${path}.new`);
 		lengths.update({storageId: storageA, durableRecords: 1});
@@ -68,7 +68,7 @@ describe('JournalLengths', () => {
 		encodeChecksummed({format: 6, journals: {[storageA]: -1}}),
 		encodeChecksummed({format: 6, journals: {[storageA]: '7'}}),
 		encodeChecksummed({format: 6, journals: {[storageA]: 7}}).replace(storageA, storageB),
-	])('begins anew with a file that it cannot decode, and logs that: %s', async text => {
+	])('resets a file that it cannot decode, and logs a warning: %s', async text => {
 		writeFileSync(path, text);
 		const lengths = await open();
 		expect(logged).toEqual([expect.stringMatching(/^\S+peers is damaged, and was reset: /)]);

@@ -11,7 +11,7 @@ import {Random} from '../../../source/simulation/random.ts';
 import {type Image, SimulatedDisk} from '../../../source/simulation/simulated-disk.ts';
 import {ManualClock} from '../manual-clock.ts';
 
-/** Damage, errors and segments. What crashes and power cuts leave is in power-cuts.test.ts. */
+/** Tests damage, disk errors and segments. Recovery from crashes and power cuts is in power-cuts.test.ts. */
 const directory = '/journal';
 const lengthsPath = '/peers';
 /** Time without a write after which the journal is idle. */
@@ -29,8 +29,8 @@ const votes = (count: number, text = 'z'.repeat(150)) =>
 	Array.from({length: count}, (_, index) => accepted(index + 1, text));
 
 /**
- * Opens the journal in these files, or a new one. The simulated disk finishes its work within a turn of the event loop, and
- * `files.contents()` is what a kill leaves.
+ * Opens the journal in a disk image, or creates a new one. The simulated disk completes its work within one
+ * turn of the event loop, and `files.contents()` is the image that killing the process would leave.
  */
 async function open(image?: Image, {segmentBytes = 2048} = {}) {
 	const files = new SimulatedDisk(new Random(1), image ?? new Map());
@@ -47,7 +47,7 @@ async function open(image?: Image, {segmentBytes = 2048} = {}) {
 		clock,
 		files,
 		errors,
-		/** Writes each entry as a record of its own. Resolves with the files after that. */
+		/** Writes each entry as a separate record, and resolves with the resulting disk image. */
 		async write(...entries: readonly ChatJournalEntry[]): Promise<Image> {
 			for (const entry of entries) {
 				await new Promise<void>(done => opened.journal.append([entry], done));
@@ -56,7 +56,7 @@ async function open(image?: Image, {segmentBytes = 2048} = {}) {
 
 			return files.contents();
 		},
-		/** Lets the time pass after which the journal is idle. Resolves with the files after that. */
+		/** Advances the clock until the journal is idle, and resolves with the resulting disk image. */
 		async idle(): Promise<Image> {
 			clock.advance(idleMs);
 			await turn();
@@ -74,7 +74,7 @@ const without = (image: Image, ...paths: readonly string[]): Image =>
 const segmentsOf = (image: Image) => [...image.keys()].filter(path => path.endsWith('.segment')).sort();
 const usedSegmentsOf = (image: Image) => segmentsOf(image).filter(path => recordAt(image.get(path)!, 0));
 
-/** The segment that was written last, and the offsets of its records. */
+/** Returns the most recently written segment, with the offsets of its records. */
 function lastSegment(image: Image) {
 	const path = usedSegmentsOf(image).at(-1)!;
 	const content = image.get(path)!;
@@ -84,7 +84,7 @@ function lastSegment(image: Image) {
 	return {path, content, records};
 }
 
-/** The one line with which a start refuses these files. */
+/** Expects the journal in this image to be refused, and returns the one-line error message. */
 async function refusal(image: Image, exitCode = 6): Promise<string> {
 	const error = await open(image).catch(error => error);
 	expect(error).toBeInstanceOf(UserError);
@@ -93,8 +93,8 @@ async function refusal(image: Image, exitCode = 6): Promise<string> {
 	return error.message;
 }
 
-describe('Journal with a torn end', () => {
-	test('loses only the last record when that is cut at any byte', async () => {
+describe('Journal with a torn tail', () => {
+	test('loses only the last record, at whichever byte it is cut', async () => {
 		const all = votes(4, 'text');
 		const image = await (await open()).write(...all);
 		const {path, content, records} = lastSegment(image);
@@ -136,7 +136,7 @@ describe('Journal with damage', () => {
 
 	test.each(['an idle time', 'a clean close'])('refuses damage to the last entries after %s', async how => {
 		const {journal, idle, files} = await open();
-		// The second and the third share a record. Only an empty one follows.
+		// The second and third entries share a record, which is followed only by an empty one.
 		for (const number of [1, 2, 3]) journal.append([view(number)], () => {});
 		if (how === 'a clean close') await journal.close();
 		else await turn().then(idle);
@@ -188,7 +188,8 @@ describe('Journal with a known length', () => {
 		for (const [index, {start}] of records.entries()) {
 			for (const cut of [content.subarray(0, start), Buffer.from(content).fill(0, start)]) {
 				const files = changed(image, path, cut);
-				// The first record is the empty one of a new journal, and the last one that of an idle journal.
+				// The first record was written when the journal was created, and the last when it became idle. Both
+				// are empty.
 				if (index === 0) expect(await refusal(files)).toContain('the journal is empty');
 				else if (index === records.length - 1) expect(await entriesIn(files)).toEqual(all);
 				else expect(await refusal(files)).toContain(`byte ${start}, record 5 was durable but is now missing`);
@@ -196,7 +197,7 @@ describe('Journal with a known length', () => {
 		}
 	});
 
-	test('knows its length under load, too', async () => {
+	test('tracks its length under load too', async () => {
 		const {clock, files, write} = await open();
 		for (const vote of votes(12, '')) {
 			// The length is saved once a second. No timer runs, so the journal is never idle.
@@ -210,7 +211,7 @@ describe('Journal with a known length', () => {
 		expect(await refusal(cut)).toMatch(/record \d+ was durable but is now missing/);
 	});
 
-	test('refuses a journal without its last segment, an older copy, and another one that is as long', async () => {
+	test('refuses a journal without its last segment, an older copy, and a different journal of the same length', async () => {
 		const image = await writeUntilIdle(votes(60));
 		const withJournalOf = (other: Image) => changed(other, lengthsPath, image.get(lengthsPath)!);
 		for (const shorter of [without(image, lastSegment(image).path), await writeUntilIdle(votes(30))])
@@ -273,7 +274,7 @@ describe('Journal after a disk error', () => {
 });
 
 describe('Journal segments', () => {
-	/** No further segment is created until the result is called. */
+	/** Blocks the creation of segments until the returned function is called. */
 	function holdSegments({files}: OpenJournal): () => void {
 		const {promise, resolve} = Promise.withResolvers<void>();
 		const {create} = files;
@@ -292,7 +293,7 @@ describe('Journal segments', () => {
 		expect(await entriesIn(image)).toEqual([...votes(40), view(2)]);
 	});
 
-	test('are replaced by a rotation, which stores where the chat log was durable', async () => {
+	test('are replaced by a rotation, which records the checkpoint', async () => {
 		const {journal, write} = await open();
 		await write(...votes(60));
 		expect(journal.bytesSinceRotation).toBeGreaterThan(60 * 150);
@@ -307,7 +308,7 @@ describe('Journal segments', () => {
 });
 
 describe('Journal entries', () => {
-	test('keep text of any kind unchanged, also if it is longer than a segment, in its wire format', async () => {
+	test('preserve any text in its wire format, even if it is longer than a segment', async () => {
 		const vote = accepted(1, 'line\nbreak \u2028 "quotes" \\ \u{1f600} ä');
 		const entries: ChatJournalEntry[] = [
 			view(0),

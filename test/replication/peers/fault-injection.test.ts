@@ -33,7 +33,7 @@ beforeEach(() => {
 	});
 });
 
-test('passes everything on without faults, and uses no random numbers', () => {
+test('NetworkFaults forwards everything when there are no faults, and uses no random numbers', () => {
 	faults.receive(1, [logRequest(1), vote(2)]);
 	transport.broadcast([logRequest(3)]);
 	transport.send(2, [logRequest(4)]);
@@ -48,7 +48,7 @@ test('passes everything on without faults, and uses no random numbers', () => {
 });
 
 describe('NetworkFaults: loss', () => {
-	test('drops each message on its own, also within a packet', () => {
+	test('drops each message independently, even within a packet', () => {
 		faults.setLoss(0.25);
 		randomNumbers = [0.25, 0.2499, 0.9, 0];
 		faults.receive(1, [logRequest(1), logRequest(2), vote(3), vote(4)]);
@@ -94,7 +94,7 @@ describe('NetworkFaults: isolation', () => {
 		expect(faults.dropped).toBe(4);
 	});
 
-	test('reports peers that disconnected when it ends, unless they sent something since', () => {
+	test('reports disconnected peers on heal, unless they have sent something since', () => {
 		faults.isolate();
 		faults.disconnected(1);
 		faults.disconnected(2);

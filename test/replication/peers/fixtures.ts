@@ -17,7 +17,7 @@ import {SocketNetwork} from '../../../source/replication/wire/socket-network.ts'
 import {closeAfterTest} from '../../support/cleanup.ts';
 
 export const secret = Buffer.from('5e'.repeat(32), 'hex');
-/** The storage of a replica that never lost it. */
+/** Returns the id of a replica's original storage. */
 export const storageIdOf = (id: ReplicaId): string => String(id).padStart(32, '0');
 export const storageClaimOf = (id: ReplicaId): StorageClaim => ({
 	storageId: storageIdOf(id),
@@ -28,10 +28,10 @@ export const identity: ClusterIdentity = {cluster: 'cluster', rules: 'rules'};
 const packets = createPacketCodec(chatCodecs);
 export const encodePacket = packets.encode;
 
-/** Ids in these tests are below this number. */
+/** An upper bound on the replica ids used in these tests. */
 const maxPeers = 100;
 
-/** A transport with an HTTP server of its own, and all that it reported. */
+/** A `PeerTransport` with its own HTTP server, which records every callback. */
 export class TestPeer {
 	readonly id: ReplicaId;
 	readonly port: number;
@@ -39,12 +39,12 @@ export class TestPeer {
 	readonly connections = new Set<TcpSocket>();
 	readonly received: Array<{readonly from: ReplicaId; readonly message: ChatPeerMessage}> = [];
 	readonly disconnected: ReplicaId[] = [];
-	/** Peers that know a longer journal of this one. */
+	/** The peers that have reported this replica's storage as an older copy. */
 	readonly storageLostFor: ReplicaId[] = [];
 	/** The lengths of journals, by storage id. */
 	readonly durableRecords = new Map<string, number>();
 	readonly freeReservesByReplica = new Map<ReplicaId, number>();
-	/** The last side-channel event of each peer; null if it is gone. */
+	/** The last side-channel event from each peer; null once the peer has disconnected. */
 	readonly notes = new Map<ReplicaId, unknown>();
 	logVersion = firstLogVersion;
 	readonly logLines: string[] = [];
@@ -62,7 +62,7 @@ export class TestPeer {
 		});
 	}
 
-	/** Port 0 is any free port. */
+	/** Creates a peer that listens on this port, by default any free one. */
 	static async listen(id: ReplicaId, port = 0): Promise<TestPeer> {
 		const http = createServer((_request, response) => response.writeHead(404).end());
 		await new Promise<void>((resolve, reject) => {
@@ -167,7 +167,7 @@ export const addressesOf = (
 	peers: ReadonlyArray<{readonly id: ReplicaId; readonly port: number}>,
 ): PeerAddress[] => peers.map(({id, port}) => ({id, host: '127.0.0.1', port}));
 
-/** Polls the condition. Rejects after `timeoutMs` with the description. */
+/** Polls until the condition holds. Rejects after `timeoutMs` with an error that includes the description. */
 export async function until(
 	condition: () => boolean,
 	description = 'a condition',

@@ -1,4 +1,4 @@
-import {expect, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import type {ChatPeerMessage, LogTransfer} from '../../../source/chat/protocol/messages.ts';
 import {requestFunctions} from '../../../source/chat/state/requests.ts';
 import type {ChatLogEntries, ChatValue, Request} from '../../../source/chat/state/types.ts';
@@ -17,7 +17,7 @@ const page = (fromSlot: number, count: number, deliveredSlot: number): ChatLogEn
 	deliveredSlot,
 });
 
-/** A flow control whose clock the test sets, and what it sent. */
+/** Creates a `FlowControl` with a manual clock, and records the messages that it sends. */
 function createFlowControl() {
 	const clock = {now: 0};
 	const sent: Array<readonly [to: ReplicaId | 'all', message: ChatPeerMessage]> = [];
@@ -32,74 +32,76 @@ function createFlowControl() {
 	return {clock, sent, flowControl};
 }
 
-test('passes on messages that are not for catching up', () => {
-	const {flowControl, sent} = createFlowControl();
-	const vote: ChatPeerMessage = {type: 'accepted', view: 0, slot: 1};
-	flowControl.broadcast([vote, page(1, 100, 100)]);
-	flowControl.send(2, [vote, vote]);
-	expect(sent).toEqual([
-		['all', vote],
-		['all', page(1, 100, 100)],
-		[2, vote],
-		[2, vote],
-	]);
-});
+describe('FlowControl', () => {
+	test('forwards messages unrelated to catch-up unchanged', () => {
+		const {flowControl, sent} = createFlowControl();
+		const vote: ChatPeerMessage = {type: 'accepted', view: 0, slot: 1};
+		flowControl.broadcast([vote, page(1, 100, 100)]);
+		flowControl.send(2, [vote, vote]);
+		expect(sent).toEqual([
+			['all', vote],
+			['all', page(1, 100, 100)],
+			[2, vote],
+			[2, vote],
+		]);
+	});
 
-test('cuts log entries to the bandwidth, from their beginning', () => {
-	const {flowControl, sent, clock} = createFlowControl();
-	flowControl.send(2, [page(1, 100, 500)]);
-	const [, first] = sent[0]! as [ReplicaId, ChatLogEntries];
-	expect(first).toEqual({...page(1, 100, 500), values: page(1, 2, 500).values});
-	// At 1 Mbit/s all entries of one message would take a second.
-	let from = 3;
-	for (let round = 0; round < 100; round++) {
-		clock.now += 1 + (sent.at(-1)![1] as ChatLogEntries).values.length * 8.4;
-		flowControl.send(2, [page(from, 120, 5000)]);
-		const {values} = sent.at(-1)![1] as ChatLogEntries;
-		expect(values.length * 8.4).toBeLessThan(110);
-		from += values.length;
-	}
+	test('truncates a page of log entries to fit the bandwidth', () => {
+		const {flowControl, sent, clock} = createFlowControl();
+		flowControl.send(2, [page(1, 100, 500)]);
+		const [, first] = sent[0]! as [ReplicaId, ChatLogEntries];
+		expect(first).toEqual({...page(1, 100, 500), values: page(1, 2, 500).values});
+		// At 1 Mbit/s all entries of one message would take a second.
+		let from = 3;
+		for (let round = 0; round < 100; round++) {
+			clock.now += 1 + (sent.at(-1)![1] as ChatLogEntries).values.length * 8.4;
+			flowControl.send(2, [page(from, 120, 5000)]);
+			const {values} = sent.at(-1)![1] as ChatLogEntries;
+			expect(values.length * 8.4).toBeLessThan(110);
+			from += values.length;
+		}
 
-	expect(from).toBeGreaterThan(500);
-});
+		expect(from).toBeGreaterThan(500);
+	});
 
-test('measures each peer on its own, and does not repeat entries that are in flight', () => {
-	const {flowControl, sent, clock} = createFlowControl();
-	const vote: ChatPeerMessage = {type: 'accepted', view: 0, slot: 1};
-	flowControl.send(1, [page(1, 10, 10)]);
-	flowControl.send(2, [page(1, 10, 10)]);
-	clock.now = 100;
-	flowControl.send(1, [page(1, 10, 10)]);
-	flowControl.send(2, [vote, page(2, 9, 10)]);
-	expect(sent.map(([to, {type}]) => [to, type])).toEqual([
-		[1, 'logEntries'],
-		[2, 'logEntries'],
-		[2, 'accepted'],
-	]);
-});
+	test('measures each peer separately, and does not retransmit entries that are in flight', () => {
+		const {flowControl, sent, clock} = createFlowControl();
+		const vote: ChatPeerMessage = {type: 'accepted', view: 0, slot: 1};
+		flowControl.send(1, [page(1, 10, 10)]);
+		flowControl.send(2, [page(1, 10, 10)]);
+		clock.now = 100;
+		flowControl.send(1, [page(1, 10, 10)]);
+		flowControl.send(2, [vote, page(2, 9, 10)]);
+		expect(sent.map(([to, {type}]) => [to, type])).toEqual([
+			[1, 'logEntries'],
+			[2, 'logEntries'],
+			[2, 'accepted'],
+		]);
+	});
 
-test('sends at least one value, however large', () => {
-	const {flowControl, sent} = createFlowControl();
-	flowControl.send(1, [
-		{type: 'logEntries', fromSlot: 1, values: [value('x'.repeat(100_000)), value('y')], deliveredSlot: 2},
-	]);
-	expect((sent[0]![1] as ChatLogEntries).values).toHaveLength(1);
-});
+	test('sends at least one value, however large', () => {
+		const {flowControl, sent} = createFlowControl();
+		flowControl.send(1, [
+			{type: 'logEntries', fromSlot: 1, values: [value('x'.repeat(100_000)), value('y')], deliveredSlot: 2},
+		]);
+		expect((sent[0]![1] as ChatLogEntries).values).toHaveLength(1);
+	});
 
-test('does not repeat a page of a state transfer that is in flight, but sends the next one', () => {
-	const {flowControl, sent, clock} = createFlowControl();
-	const bytes = flowControl.pageBytes(1, 0);
-	const part: LogTransfer = {
-		type: 'logBytes',
-		fromByte: 0,
-		data: 'x'.repeat(bytes),
-		hash: null,
-		logBytes: 1e6,
-		restoredAt: 0,
-	};
-	flowControl.sendPage(1, part, {offset: 0, bytes, hasMore: true});
-	expect(sent).toEqual([[1, part]]);
-	clock.now = 10;
-	expect([flowControl.pageBytes(1, 0), flowControl.pageBytes(2, 0)]).toEqual([0, bytes]);
-	expect(flowControl.pageBytes(1, bytes)).toBeGreaterThan(0);
+	test('does not repeat a page of a state transfer that is in flight, but sends the next one', () => {
+		const {flowControl, sent, clock} = createFlowControl();
+		const bytes = flowControl.pageBytes(1, 0);
+		const part: LogTransfer = {
+			type: 'logBytes',
+			fromByte: 0,
+			data: 'x'.repeat(bytes),
+			hash: null,
+			logBytes: 1e6,
+			restoredAt: 0,
+		};
+		flowControl.sendPage(1, part, {offset: 0, bytes, hasMore: true});
+		expect(sent).toEqual([[1, part]]);
+		clock.now = 10;
+		expect([flowControl.pageBytes(1, 0), flowControl.pageBytes(2, 0)]).toEqual([0, bytes]);
+		expect(flowControl.pageBytes(1, bytes)).toBeGreaterThan(0);
+	});
 });

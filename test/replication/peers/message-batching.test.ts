@@ -7,7 +7,10 @@ const vote = (slot: number) => [{type: 'accepted', slot}];
 const proposalOf = (requests: number) => [{type: 'accept', value: {requests: Array(requests)}}];
 const accept = proposalOf(1);
 
-/** A replica that has just voted for slot 1. `take` returns the packets since its last call; a number is a vote. */
+/**
+ * Creates the batching of a replica that has just voted for slot 1. `take` returns the packets sent since its
+ * last call, with each vote shown as its slot number.
+ */
 function busyReplica(isEnabled = true) {
 	const packets: string[] = [];
 	const send = (to: number | 'all', messages: readonly Message[]) =>
@@ -59,7 +62,7 @@ describe('MessageBatching', () => {
 		expect(take()).toEqual(['2: 2 3', '1: accept accept 2 3']);
 	});
 
-	test('the other follower takes the place of one that does not vote within a tick', () => {
+	test('the other follower takes over if the first does not vote within a tick', () => {
 		const {batching, take, tick} = busyReplica();
 		batching.onMessages(2, vote(1));
 		batching.broadcast(accept);
@@ -90,7 +93,7 @@ describe('MessageBatching', () => {
 		expect(take()).toEqual(['2: accept', '2: accept', '1: accept accept', 'all: 2', '2: accept']);
 	});
 
-	test('delays nothing for a follower that has lately forwarded a request', () => {
+	test('delays nothing for a follower that has recently forwarded a request', () => {
 		const {batching, take, tick} = busyReplica();
 		batching.broadcast(vote(2));
 		batching.onMessages(1, [{type: 'request'}]);
@@ -110,7 +113,7 @@ describe('MessageBatching', () => {
 		expect(take()).toEqual(['all: 2', 'all: prepare']);
 	});
 
-	test('delays nothing where followers need the votes of each other', () => {
+	test("delays nothing if followers need each other's votes", () => {
 		const {batching, take} = busyReplica(false);
 		batching.onMessages(2, vote(1));
 		batching.broadcast(accept);
@@ -118,7 +121,7 @@ describe('MessageBatching', () => {
 		expect(take()).toEqual(['all: accept', 'all: 2']);
 	});
 
-	test('each peer has each proposal once and in order after a tick, and each vote after two', () => {
+	test('every peer receives each proposal once and in order within a tick, and each vote within two', () => {
 		const kinds = fc.constantFrom('accepted', 'accept', 'heartbeat', 'tick', 'peer asks', 'peer votes');
 		const steps = fc.array(fc.tuple(kinds, fc.constantFrom(1, 2)), {size: 'medium'});
 		fc.assert(
@@ -145,7 +148,7 @@ describe('MessageBatching', () => {
 				batching.tick();
 				for (const own of received.values()) expect(only('accept', own)).toEqual(only('accept', sent));
 				batching.tick();
-				// A peer that waits gets its votes twice.
+				// Compare as sets, because a waiting peer receives its votes twice.
 				for (const own of received.values())
 					expect(new Set(only('accepted', own))).toEqual(new Set(only('accepted', sent)));
 			}),

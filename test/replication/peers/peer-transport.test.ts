@@ -37,14 +37,14 @@ const largeAccept = (length: number): ChatPeerMessage => ({
 
 const {listen} = TestPeer;
 
-/** Tests name only as many as they have asked for. */
+/** Typed as three peers for easy destructuring. A test uses only as many as it has created. */
 type Peers = [TestPeer, TestPeer, TestPeer];
 
-/** Peers that listen, but have no transport yet. */
+/** Creates peers that are listening, but have no transport yet. */
 const listenAll = (count: number) =>
 	Promise.all(Array.from({length: count}, (_, id) => listen(id))) as Promise<Peers>;
 
-/** Peers that are all connected with each other. */
+/** Creates peers and waits until all are connected to each other. */
 async function connectPeers(count: number): Promise<Peers> {
 	const peers = await listenAll(count);
 	for (const each of peers) each.open(addressesOf(peers));
@@ -52,7 +52,7 @@ async function connectPeers(count: number): Promise<Peers> {
 	return peers;
 }
 
-/** Replica 0 of three. Nothing answers at the addresses of the others, unless that of replica 1 is given. */
+/** Opens replica 0 of three. Its peers are unreachable, unless a port is given for replica 1. */
 async function openAlone(port = 1): Promise<TestPeer> {
 	const zero = await listen(0);
 	return zero.open(addressesOf([zero, {id: 1, port}, {id: 2, port: 1}]));
@@ -66,7 +66,10 @@ const untilConnected = (peers: readonly TestPeer[]) =>
 
 type Send = (...event: unknown[]) => void;
 
-/** Sends the challenge of replica 1, and calls `answer` with the handshake of whoever says hello. */
+/**
+ * Plays replica 1 on a raw socket: sends a challenge, and calls `answer` with the handshake once the hello
+ * arrives.
+ */
 function answerHello(
 	socket: WebSocket,
 	answer: (send: Send, handshake: Handshake) => void,
@@ -88,7 +91,7 @@ function answerHello(
 	});
 }
 
-/** Answers as replica 1, and proves it. */
+/** Completes the handshake as replica 1, with a valid proof. */
 function welcome(socket: WebSocket, onWelcome = () => {}, version = protocolVersion): void {
 	const answer = (send: Send, handshake: Handshake) => {
 		send('welcome', {id: 1, ...storageClaimOf(1), proof: proofOf(secret, 'server', handshake)});
@@ -97,7 +100,7 @@ function welcome(socket: WebSocket, onWelcome = () => {}, version = protocolVers
 	answerHello(socket, answer, version);
 }
 
-test('PeerTransport broadcasts to every replica but the sender, and sends to one only, in order', async () => {
+test('PeerTransport broadcasts to every replica but the sender, and unicasts to one, in order', async () => {
 	const peers = await connectPeers(3);
 	for (const {id, transport} of peers) {
 		transport.send((id + 1) % 3, [vote(1)]);
@@ -113,7 +116,7 @@ test('PeerTransport broadcasts to every replica but the sender, and sends to one
 });
 
 describe('PeerTransport: connections', () => {
-	test('reports a closed peer at once, and connects again when it is back', async () => {
+	test('reports a closed peer immediately, and reconnects when it is back', async () => {
 		const [zero, one, two] = await connectPeers(3);
 		expect([zero, one, two].flatMap(({logLines, disconnected}) => [...logLines, ...disconnected])).toEqual(
 			[],
@@ -135,7 +138,7 @@ describe('PeerTransport: connections', () => {
 		const again = await listen(2, two.port);
 		again.open(addressesOf([zero, one, again]));
 		await untilConnected([zero, one, again]);
-		// Messages are not queued for a peer that is away.
+		// Messages are not queued for a disconnected peer.
 		zero.transport.broadcast([vote(2)]);
 		await until(() => again.received.length > 0);
 		expect(again.received).toEqual([{from: 0, message: vote(2)}]);
@@ -169,7 +172,7 @@ describe('PeerTransport: connections', () => {
 		await until(() => one.received.length === 1);
 	});
 
-	test('replaces the connection of a peer by a newer one', async () => {
+	test("replaces a peer's connection with a newer one", async () => {
 		const zero = await openAlone();
 		const {peer: first} = await RawPeer.authenticate(zero.port, 1);
 		const {peer: second} = await RawPeer.authenticate(zero.port, 1);
@@ -180,9 +183,9 @@ describe('PeerTransport: connections', () => {
 	});
 });
 
-/** These only wait, so they do it together. */
+/** These tests mostly wait for timeouts, so they run concurrently. */
 describe('PeerTransport: time limits', () => {
-	test.concurrent('logs a peer that is away for ten seconds, and why, and that it is back', async () => {
+	test.concurrent('logs why a peer has been unreachable for ten seconds, and its return', async () => {
 		const [zero, one, two] = await listenAll(3);
 		const addresses = addressesOf([zero, one, two]);
 		await two.close();
@@ -196,7 +199,7 @@ describe('PeerTransport: time limits', () => {
 		expect([zero.logLines, one.logLines]).toEqual([lines, lines]);
 	}, 30_000);
 
-	test.concurrent('closes a connection that never says anything, in seconds', async () => {
+	test.concurrent('closes a silent connection within seconds', async () => {
 		const [zero] = await connectPeers(2);
 		const silent = connect(zero.port, '127.0.0.1');
 		onCleanup(() => silent.destroy());
@@ -259,7 +262,7 @@ describe('PeerTransport: refused handshakes', () => {
 			two.open(all, overrides);
 			const hasLogged = ({logLines}: TestPeer) => logLines.length > 0;
 			await until(() => hasLogged(zero) && hasLogged(one) && hasLogged(two), 'a line in every log');
-			// Each kind of error is logged once, also after further attempts.
+			// Each kind of error is logged only once, however many attempts follow.
 			let connections = 0;
 			zero.http.on('connection', () => connections++);
 			await until(() => connections >= 2, 'more attempts');
@@ -276,7 +279,7 @@ describe('PeerTransport: refused handshakes', () => {
 		},
 	);
 
-	test('refuses a replica with another id than configured for its address', async () => {
+	test('refuses a replica whose id differs from the one configured for its address', async () => {
 		const [zero, one, two] = await listenAll(3);
 		const [atZero, atOne, atTwo] = addressesOf([zero, one, two]);
 		zero.open([atZero!, {...atTwo!, id: 1}, {...atOne!, id: 2}]);
@@ -287,7 +290,7 @@ describe('PeerTransport: refused handshakes', () => {
 		expect(zero.connectedPeers).toEqual([]);
 	});
 
-	test('admits a replica that its log does not know yet, and tells a released one so', async () => {
+	test('admits a replica that its log does not know yet, and notifies a released one', async () => {
 		const [one, two, three] = [await listen(1), await listen(2), await listen(3)];
 		two.open(addressesOf([two]));
 		two.transport.setMembers({peers: addressesOf([{id: 0, port: 1}, two]), nextId: 3});
@@ -299,7 +302,7 @@ describe('PeerTransport: refused handshakes', () => {
 		expect(two.connectedPeers).toEqual([3]);
 	});
 
-	test('keeps the present members while it replays a log that names only former ones', async () => {
+	test('keeps the current members while it replays a log that names only former ones', async () => {
 		const [zero, one, two] = await connectPeers(3);
 		two.transport.setMembers({peers: addressesOf([zero]), nextId: 1});
 		expect(two.connectedPeers).toEqual([0, 1]);
@@ -307,7 +310,7 @@ describe('PeerTransport: refused handshakes', () => {
 		expect(two.connectedPeers).toEqual([1]);
 	});
 
-	test('does not believe a release without its proof', async () => {
+	test('ignores a release without a valid proof', async () => {
 		const server = await rawServer(socket =>
 			answerHello(socket, (send, dialed) => {
 				const storage = storageClaimOf(1);
@@ -367,7 +370,7 @@ describe('PeerTransport: refused handshakes', () => {
 		expect(peer.events.map(([name]) => name)).toEqual(['challenge', 'refused']);
 	});
 
-	test('works with programs of the version before, which name none when they dial', async () => {
+	test('interoperates with the previous version, which announces no version when it dials', async () => {
 		const hellos: unknown[] = [];
 		const {port} = await rawServer(socket => {
 			socket.on(
@@ -385,7 +388,7 @@ describe('PeerTransport: refused handshakes', () => {
 		expect(await peer.event('message')).toEqual(encodePacket([vote(1)]));
 	});
 
-	test('refuses programs of the version before, once the log needs the present one', async () => {
+	test('refuses the previous version once the log requires the current one', async () => {
 		const zero = await listen(0);
 		zero.logVersion = {version: protocolVersion, slot: 34};
 		const {port} = await rawServer(socket => welcome(socket, () => {}, protocolVersion - 1));
@@ -409,7 +412,7 @@ describe('PeerTransport: refused handshakes', () => {
 		expect(await original.event('message')).toEqual(encodePacket([vote(1)]));
 	});
 
-	test('ignores messages of a server that cannot prove itself', async () => {
+	test('ignores messages from a server that fails authentication', async () => {
 		const server = await rawServer(socket =>
 			answerHello(socket, send => {
 				send('welcome', {id: 1, ...storageClaimOf(1), proof: '0'.repeat(64)});
@@ -426,7 +429,8 @@ describe('PeerTransport: refused handshakes', () => {
 describe('PeerTransport: untrusted input', () => {
 	test('closes connections with random frames, and keeps the others', async () => {
 		const [zero, one] = await connectPeers(2);
-		// Sends the frame at first or after the challenge, then a hello that ends the connection.
+		// Sends the frame either first or after the challenge, followed by an invalid hello that ends the
+		// connection.
 		const sendFrame = async (frame: string | Buffer, index: number) => {
 			const peer = new RawPeer(zero.port);
 			await once(peer.socket, 'open');
@@ -525,7 +529,7 @@ describe('PeerTransport: untrusted input', () => {
 		const zero = await listen(0);
 		let next = 0;
 		const {port} = await rawServer(socket => {
-			// Every other time, the frame comes before the handshake of the engine.
+			// On every other connection, the frame arrives before the engine.io handshake.
 			if (next % 2 === 0) socket.send(openFrame);
 			if (next % 3 === 0) socket.send('40{"sid":"s"}');
 			socket.send(frames[next++ % frames.length]!);
@@ -538,7 +542,7 @@ describe('PeerTransport: untrusted input', () => {
 		expect(zero.logLines.length).toBeLessThanOrEqual(frames.length);
 	}, 20_000);
 
-	test('closes the connection to a peer after three malformed packets, then connects again', async () => {
+	test('closes the connection to a peer after three malformed packets, then reconnects', async () => {
 		const malformedEvents = [
 			['message', [['logRequest', '1']]],
 			['message', `${'['.repeat(200_000)}`],
@@ -581,7 +585,7 @@ describe('PeerTransport: a second process with the id of a replica', () => {
 	});
 });
 
-describe('PeerTransport: an older copy of a storage', () => {
+describe('PeerTransport: a replica with an older copy of its storage', () => {
 	test('is refused and informed, and the others continue', async () => {
 		const peers = await listenAll(3);
 		const [zero, one, two] = peers;
@@ -605,11 +609,11 @@ describe('PeerTransport: an older copy of a storage', () => {
 				/^replica 2 at 127\.0\.0\.1:\d+ runs with an older copy of its storage, and is refused/,
 			),
 		]);
-		// A replica that has not met it before remembers what it has now.
+		// A replica that has never seen this storage records its current length.
 		expect([one.durableRecords.get(storageIdOf(2)), zero.durableRecords.get(storageIdOf(2))]).toEqual([0, 2]);
 	});
 
-	test('receives only the proof of that, then the connection is closed', async () => {
+	test('receives only the proof that it is stale, and is then disconnected', async () => {
 		const zero = await listen(0);
 		zero.durableRecords.set(storageIdOf(1), 7);
 		zero.open(addressesOf([zero, {id: 1, port: 1}, {id: 2, port: 1}]));
@@ -637,12 +641,13 @@ describe('PeerTransport: an older copy of a storage', () => {
 		expect(peer.events.map(([name]) => name)).toEqual(['challenge', 'storageLost']);
 	});
 
-	test('needs a valid proof to believe it', async () => {
+	test('ignores the claim without a valid proof', async () => {
 		const server = await rawServer(socket =>
 			answerHello(socket, (send, dialed) => {
 				const storage = {...storageClaimOf(0), durableRecords: 7};
 				const handshake = {...dialed, storage};
-				// No secret; then a proof of the wrong kind; then the replica's present storage.
+				// Three bad claims: signed without the secret, signed as the wrong prover, and naming the replica's
+				// current length.
 				const proofs = [
 					{...storage, proof: proofOf(Buffer.alloc(32), 'witness', handshake)},
 					{...storage, proof: proofOf(secret, 'server', handshake)},
@@ -665,7 +670,7 @@ describe('PeerTransport: performance', () => {
 	test('passes messages to the kernel within the same turn of the event loop', async () => {
 		const [zero] = await connectPeers(3);
 		const written = () => [...zero.connections].reduce((sum, tcp) => sum + tcp.bytesWritten, 0);
-		// The pings of the engine are sent between turns, not within one.
+		// An engine.io ping cannot skew the count, because pings are sent between turns of the event loop.
 		const before = written();
 		zero.transport.broadcast([largeAccept(1000)]);
 		expect(written() - before).toBeGreaterThan(2000);
@@ -710,7 +715,7 @@ describe('PeerTransport: performance', () => {
 			await until(() => one.received.length >= count, 'the message');
 			one.received.fill({from: 0, message: vote(1)});
 		}
-		// 100 MB were sent. The queue of the slow peer is no longer held.
+		// 100 MB have been sent, so the slow peer's queue must have been freed.
 		expect(heapBytes() - before).toBeLessThan(50_000_000);
 		peer.socket.resume();
 		await peer.closed();
@@ -733,7 +738,7 @@ describe('PeerTransport: performance', () => {
 	}, 30_000);
 });
 
-/** Bytes in use, in the heap and in buffers. */
+/** Returns the bytes in use on the heap and in buffers, after a full garbage collection. */
 function heapBytes(): number {
 	setFlagsFromString('--expose-gc');
 	(runInNewContext('gc') as () => void)();
@@ -741,7 +746,7 @@ function heapBytes(): number {
 	return heapUsed + external;
 }
 
-/** Random and malicious frames, the same in every run. */
+/** Generates random and malicious frames from a fixed seed. */
 function randomFrames(count: number): Array<string | Buffer> {
 	const numbers = new Random(7);
 	const random = (sides: number) => numbers.below(sides);

@@ -1,7 +1,10 @@
 import {describe, expect, test} from '@jest/globals';
 import {RateEstimator} from '../../../source/replication/peers/rate-estimator.ts';
 
-/** Sizes of consecutive pages for a peer that requests the next one as soon as it has received the last. */
+/**
+ * Simulates a peer that requests each page as soon as it has received the previous one. Returns the page
+ * sizes.
+ */
 function requestPages(
 	estimator: RateEstimator,
 	pages: number,
@@ -53,12 +56,12 @@ describe('RateEstimator: size of a page', () => {
 		}
 	});
 
-	test('ignores delays of single pages', () => {
+	test('ignores delays of individual pages', () => {
 		const sizes = requestPages(new RateEstimator(), 300, (_, page) => (page % 3 === 0 ? 5 : 300));
 		expect(Math.min(...sizes.slice(40))).toBeGreaterThan(200 * kibibyte);
 	});
 
-	test('does not take a longer round trip for a lower bandwidth', () => {
+	test('does not mistake a longer round trip for lower bandwidth', () => {
 		const sizes = requestPages(
 			new RateEstimator(),
 			300,
@@ -87,7 +90,7 @@ describe('RateEstimator: repeated requests', () => {
 		return estimator;
 	};
 
-	test('get nothing while the page is in flight, each time for longer', () => {
+	test('get nothing while the page is in flight, with exponential backoff', () => {
 		const estimator = afterFirstPage();
 		expect([estimator.bytesFor(10, 100), estimator.bytesFor(19, 199)]).toEqual([0, 0]);
 		expect(estimator.bytesFor(10, 250)).toBe(2048);
@@ -107,7 +110,7 @@ describe('RateEstimator: repeated requests', () => {
 	});
 });
 
-test('starts again after a pause between two requests', () => {
+test('RateEstimator resets the estimate for a new series of requests', () => {
 	const estimator = new RateEstimator();
 	requestPages(estimator, 10, () => 1);
 	const end = 10_000_000;

@@ -7,7 +7,7 @@ import {type Handshake, proofOf} from '../../../source/replication/wire/authenti
 import {onCleanup} from '../../support/cleanup.ts';
 import {identity, secret, storageClaimOf} from './fixtures.ts';
 
-/** A client for single frames, including those that no library would send. */
+/** A WebSocket client that sends raw frames, including ones that no library would produce. */
 export class RawPeer {
 	readonly socket: WebSocket;
 	readonly events: unknown[][] = [];
@@ -38,7 +38,7 @@ export class RawPeer {
 		return {peer, challenge};
 	}
 
-	/** Completes the handshake as that peer. */
+	/** Connects and completes the handshake as replica `id`. */
 	static async authenticate(
 		port: number,
 		id: number,
@@ -55,7 +55,7 @@ export class RawPeer {
 		this.socket.send(`42${JSON.stringify(event)}`);
 	}
 
-	/** The payload of the first event with that name. Rejects if the connection is closed before. */
+	/** Resolves with the payload of the first event with this name. Rejects if the connection closes first. */
 	async event(name: string): Promise<unknown> {
 		for (;;) {
 			const found = this.events.find(([event]) => event === name);
@@ -76,7 +76,7 @@ export class RawPeer {
 	}
 }
 
-/** A valid hello, which tests modify. */
+/** Builds a valid hello, for tests to modify. */
 export function helloTo(challenge: Challenge, id: number, storage = storageClaimOf(id)) {
 	const nonce = newNonce();
 	const handshake: Handshake = {
@@ -102,7 +102,7 @@ export function helloTo(challenge: Challenge, id: number, storage = storageClaim
 	};
 }
 
-/** A server for single frames at the address of a peer. */
+/** Starts a WebSocket server that impersonates a peer by sending raw frames. */
 export async function rawServer(onConnection: (socket: WebSocket) => void) {
 	const listener = new WebSocketServer({port: 0, host: '127.0.0.1'});
 	onCleanup(() => {

@@ -12,7 +12,7 @@ const accept = (slot: number, length = 10_000): Message<string> => ({
 });
 const repeat = (message: Message<string>): OutgoingMessage<string> => ({to: 'all', message, isRepeat: true});
 
-/** The limiter of replica 0, which has the peers 1 and 2. */
+/** Creates the limiter of replica 0, whose peers are 1 and 2. */
 function createLimiter() {
 	const pings = new Map<number, Probe>();
 	const limiter = new RetransmissionLimiter<string>({
@@ -34,7 +34,7 @@ describe('RetransmissionLimiter', () => {
 		expect(receiversOf(repeat(accept(2, 100)))).toEqual(['all']);
 	});
 
-	test('repeats a large proposal once for each answered probe', () => {
+	test('retransmits a large proposal once for each answered probe', () => {
 		const {answer, receiversOf} = createLimiter();
 		const again = () => receiversOf(repeat(accept(1)));
 		expect([again(), again()]).toEqual([[0], [0]]);
@@ -42,7 +42,7 @@ describe('RetransmissionLimiter', () => {
 		expect([again(), again()]).toEqual([[0, 2], [0]]);
 	});
 
-	test('does not take the answer about one proposal for a later one', () => {
+	test('does not apply the probe for one proposal to a later one', () => {
 		const {answer, receiversOf} = createLimiter();
 		receiversOf(repeat(accept(1)));
 		answer(1);

@@ -1,10 +1,10 @@
-import {expect, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import type {ReplicaId, Slot} from '../../../source/consensus/index.ts';
 import {DivergenceDetector} from '../../../source/replication/replica/divergence-detector.ts';
 
 const hash = (letter: string) => letter.repeat(64);
 
-/** A detector whose own log has the hash `a` after slots 10 to 20. */
+/** Creates a detector whose own log has the hash `a` at slots 10 to 20. */
 function createDetector(replicas: number) {
 	const divergences: Array<readonly [slot: Slot, against: readonly ReplicaId[]]> = [];
 	const logged: string[] = [];
@@ -23,46 +23,48 @@ function createDetector(replicas: number) {
 	return {detector, machine, receive, divergences, logged};
 }
 
-test('logs a difference once, and reports a divergence from a majority', () => {
-	const {receive, divergences, logged} = createDetector(3);
-	receive(1, 10, 'b');
-	receive(1, 15, 'b');
-	expect(logged).toEqual(['the log up to slot 10 differs from that of r1: one of the two is damaged']);
-	expect(divergences).toEqual([]);
-	receive(2, 12, 'c');
-	expect(divergences).toEqual([[12, [1, 2]]]);
-});
+describe('DivergenceDetector', () => {
+	test('logs a difference once, and reports a divergence from a majority', () => {
+		const {receive, divergences, logged} = createDetector(3);
+		receive(1, 10, 'b');
+		receive(1, 15, 'b');
+		expect(logged).toEqual(['the log up to slot 10 differs from that of r1: one of the two is damaged']);
+		expect(divergences).toEqual([]);
+		receive(2, 12, 'c');
+		expect(divergences).toEqual([[12, [1, 2]]]);
+	});
 
-test('ignores slots whose hash it does not have, and replicas that have the same log by now', () => {
-	const {receive, divergences, logged} = createDetector(3);
-	receive(1, 9, 'b');
-	receive(1, 21, 'b');
-	expect(logged).toEqual([]);
-	receive(1, 10, 'b');
-	receive(1, 11, 'a');
-	receive(2, 11, 'b');
-	expect(divergences).toEqual([]);
-});
+	test('ignores slots whose hash it lacks, and replicas whose logs have since matched', () => {
+		const {receive, divergences, logged} = createDetector(3);
+		receive(1, 9, 'b');
+		receive(1, 21, 'b');
+		expect(logged).toEqual([]);
+		receive(1, 10, 'b');
+		receive(1, 11, 'a');
+		receive(2, 11, 'b');
+		expect(divergences).toEqual([]);
+	});
 
-test('reports the hash after a slot that the others have by now', () => {
-	const {detector, machine} = createDetector(3);
-	expect(detector.report()).toEqual([]);
-	machine.appliedSlot = 30;
-	expect(detector.report()).toEqual([{type: 'logHash', slot: 20, hash: hash('a')}]);
-	expect(detector.hasReportedAll).toBe(false);
-	detector.report();
-	expect(detector.hasReportedAll).toBe(true);
-});
+	test('reports the hash of a slot that its peers have already reached', () => {
+		const {detector, machine} = createDetector(3);
+		expect(detector.report()).toEqual([]);
+		machine.appliedSlot = 30;
+		expect(detector.report()).toEqual([{type: 'logHash', slot: 20, hash: hash('a')}]);
+		expect(detector.hasReportedAll).toBe(false);
+		detector.report();
+		expect(detector.hasReportedAll).toBe(true);
+	});
 
-test('tells a replica with another log the own hash, although it was reported before', () => {
-	const {detector, receive} = createDetector(3);
-	detector.report();
-	detector.report();
-	expect(detector.hasReportedAll).toBe(true);
-	receive(1, 20, 'b');
-	expect(detector.hasReportedAll).toBe(false);
-	expect(detector.report()).toEqual([{type: 'logHash', slot: 20, hash: hash('a')}]);
-	// Once is enough.
-	receive(1, 20, 'b');
-	expect(detector.hasReportedAll).toBe(true);
+	test("reports its hash again when a peer's log differs", () => {
+		const {detector, receive} = createDetector(3);
+		detector.report();
+		detector.report();
+		expect(detector.hasReportedAll).toBe(true);
+		receive(1, 20, 'b');
+		expect(detector.hasReportedAll).toBe(false);
+		expect(detector.report()).toEqual([{type: 'logHash', slot: 20, hash: hash('a')}]);
+		// A second mismatch from the same peer triggers no further report.
+		receive(1, 20, 'b');
+		expect(detector.hasReportedAll).toBe(true);
+	});
 });

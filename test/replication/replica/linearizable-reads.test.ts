@@ -11,7 +11,7 @@ const voters = {
 	configuration: {epoch: 1, voters: [0, 1, 2].map(id => ({id, storageId: storageIdOf(id)}))},
 };
 
-/** Replica 0, which has accepted and applied slot 3. */
+/** Creates the read tracker of replica 0, which has accepted and applied slot 3. */
 function createReads() {
 	const state = {appliedSlot: 3 as Slot, configuration: voters.configuration, voters};
 	const sent: ReadMessage[] = [];
@@ -40,13 +40,13 @@ function createReads() {
 	return {reads, clock, state, sent, begin, answer, answered: () => answered};
 }
 
-test('a read waits for a majority, and for the highest slot that one of it has accepted', () => {
+test('a read waits for a majority, and for the highest slot that any of them has accepted', () => {
 	const {answer, answered, begin, reads, sent, state} = createReads();
 	begin();
 	expect(sent).toEqual([{type: 'acceptedRequest', round: 1}]);
 	// Only this replica has answered, and others may have decided more.
 	expect(answered()).toBe(0);
-	// It has no vote.
+	// Replica 7 is not a voter, so its answer does not count.
 	answer(7, 3);
 	expect(answered()).toBe(0);
 	answer(2, 5);
@@ -69,7 +69,7 @@ test('a read asks the next voters if the epoch ends meanwhile', () => {
 	expect(answered()).toBe(1);
 });
 
-test('a read does not finish in an epoch that a fetched state has ended before the core knows', () => {
+test('a read does not complete in an epoch that a state transfer has ended ahead of the core', () => {
 	const {answer, answered, begin, reads, state} = createReads();
 	begin();
 	answer(1, 5);
@@ -84,7 +84,7 @@ test('a read does not finish in an epoch that a fetched state has ended before t
 	expect(answered()).toBe(1);
 });
 
-test('nobody is asked again for reads that have given up', () => {
+test('queries are not retransmitted for cancelled reads', () => {
 	const {clock, reads, sent} = createReads();
 	const cancels = [reads.add(() => {}), reads.add(() => {})];
 	clock.advance(0);

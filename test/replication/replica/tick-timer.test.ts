@@ -5,12 +5,14 @@ import {CoreHarness, heartbeat, request} from '../../consensus/core-harness.ts';
 
 const tickMs = 10;
 
-/** A follower whose time comes from a TickTimer, and one that gets every tick at its time. */
+/**
+ * Two followers given the same inputs: one is driven by a `TickTimer`, and the other gets every tick on time.
+ */
 class TwoFollowers {
 	readonly sleeping = new CoreHarness(1, defaultOptions);
 	readonly awake = new CoreHarness(1, defaultOptions);
 	#now = 0;
-	/** How often the process was woken. */
+	/** The number of times that the timer has woken the sleeping follower. */
 	wakes = 0;
 	#alarm: {readonly at: number; readonly run: () => void} | undefined;
 	readonly #timer = new TickTimer({
@@ -42,7 +44,7 @@ class TwoFollowers {
 		return this;
 	}
 
-	/** The process is stopped for so long. */
+	/** Simulates suspending the process for `ms` milliseconds. */
 	pause(ms: number): this {
 		this.#now += ms;
 		this.#ring();
@@ -64,7 +66,7 @@ class TwoFollowers {
 
 const hearLeader = (core: CoreHarness) => core.receive(0, heartbeat(0, {isLeading: true}));
 
-test('an idle replica is woken for its heartbeats, and does the same as if it were woken for each tick', () => {
+test('an idle replica wakes only for heartbeats, and behaves as if it woke for every tick', () => {
 	const followers = new TwoFollowers();
 	const expectSame = () => {
 		expect(followers.sleeping.replica.fingerprint()).toEqual(followers.awake.replica.fingerprint());
@@ -83,20 +85,20 @@ test('an idle replica is woken for its heartbeats, and does the same as if it we
 	expectSame();
 	followers.pass(1);
 	expectSame();
-	// Nobody leads any more.
+	// The leader goes silent.
 	followers.pass(200);
 	expect(followers.sleeping.replica.status().isSuspecting).toBe(true);
 	expectSame();
 });
 
-test('a pause of the process does not count', () => {
+test('a process pause does not make a follower suspect the leader', () => {
 	const followers = new TwoFollowers();
 	for (let round = 0; round < 20; round++) followers.pass(30).happen(hearLeader);
 	followers.pause(60_000);
 	expect(followers.sleeping.replica.status().isSuspecting).toBe(false);
 });
 
-test('ticks keep their rate, although timers are a little late', () => {
+test('ticks keep their rate even though timers fire slightly late', () => {
 	let now = 500;
 	let alarm = {at: 0, run: () => {}};
 	let ticks = 0;

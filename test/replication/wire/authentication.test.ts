@@ -18,7 +18,7 @@ const handshake: Handshake = {
 };
 
 describe('proofOf', () => {
-	test('proves one end only', () => {
+	test('is valid only for the end that produced it', () => {
 		expect(isValidProof(proofOf(secret, 'dialer', handshake), secret, 'dialer', handshake)).toBe(true);
 		expect(isValidProof(proofOf(secret, 'server', handshake), secret, 'server', handshake)).toBe(true);
 		expect(isValidProof(proofOf(secret, 'dialer', handshake), secret, 'server', handshake)).toBe(false);
@@ -51,7 +51,7 @@ describe('proofOf', () => {
 			expect(isValidProof(proof, secret, 'dialer', {...handshake, ...other})).toBe(false);
 	});
 
-	test('refuses malformed proofs without an exception', () => {
+	test('rejects malformed proofs without throwing', () => {
 		const proof = proofOf(secret, 'dialer', handshake);
 		const wrong = [
 			undefined,
