@@ -94,7 +94,7 @@ const viewlessKinds: ReadonlySet<string> = new Set(['fault', 'start', 'busy']);
 
 /** Merges identical reports, for example from five replicas that enter the same view. */
 function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
-	const all: Array<FeedEvent & {replicas: ReplicaId[]}> = [];
+	const all: Array<FeedEvent & {replicas: ReplicaId[]; text: string}> = [];
 	const indexByKey = new Map<string, number>();
 	/**
 	 * Index of each replica's latest start entry. Events after a restart are never merged into earlier entries.
@@ -118,7 +118,11 @@ function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
 		if (event.type === 'started') startIndexes.set(replica, isMerged ? index : all.length);
 		if (isMerged) {
 			if (isCount) Object.assign(same, {at, text});
-			else same.replicas.push(replica);
+			else {
+				same.replicas.push(replica);
+				same.text = describeEvent(event, undefined, same.replicas.length);
+			}
+
 			continue;
 		}
 

@@ -24,8 +24,8 @@ export type Notice = {
 	readonly conversation: string;
 	readonly at: number;
 	readonly text: string;
-	/** Set if the notice merges identical reports from several `replicas`; `ending` follows their names. */
-	readonly report?: {readonly ending: string; readonly replicas: readonly ReplicaId[]};
+	/** Set on a replica event. Reports with the same `key` are merged into one notice for all `replicas`. */
+	readonly report?: {readonly key: string; readonly replicas: readonly ReplicaId[]};
 	/** Set on a presence notice: the list of people that it compares against, and when it was created. */
 	readonly people?: {readonly before: readonly Presence[]; readonly sinceMs: number};
 	readonly isError: boolean;

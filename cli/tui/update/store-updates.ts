@@ -150,15 +150,14 @@ function withReplicaEvents(state: UiState, {monitor, info, now}: ScreenInput): U
 	for (const event of events.slice(from)) {
 		if (!isShownInChat(event) || isOwnCommand(state, event)) continue;
 		const {replica, view} = event;
-		const sentence = describeEvent(event, 'slot' in event ? `slot ${event.slot}` : undefined);
+		const slotName = 'slot' in event ? `slot ${event.slot}` : undefined;
 		// Injected faults are not tied to a view.
-		const ending = `${'by' in event ? '' : `, view ${viewName(view)}`}: ${sentence}`;
+		const viewText = 'by' in event ? '' : `, view ${viewName(view)}`;
+		const key = `${viewText}: ${describeEvent(event, slotName)}`;
 		const at = Math.min(event.at, now);
 		const earlier = notices.findIndex(
 			({report, at: reportedAt}) =>
-				report?.ending === ending &&
-				!report.replicas.includes(replica) &&
-				at - reportedAt < commandEventWindowMs,
+				report?.key === key && !report.replicas.includes(replica) && at - reportedAt < commandEventWindowMs,
 		);
 		const replicas = [...(notices[earlier]?.report?.replicas ?? []), replica].sort(
 			(one, other) => one - other,
@@ -168,8 +167,8 @@ function withReplicaEvents(state: UiState, {monitor, info, now}: ScreenInput): U
 			afterPosition: 0,
 			conversation: state.conversation,
 			at,
-			text: replicaNames(replicas) + (replicas.length > 1 ? ending.replace(/: (?=has )/, ': each ') : ending),
-			report: {ending, replicas},
+			text: `${replicaNames(replicas)}${viewText}: ${describeEvent(event, slotName, replicas.length)}`,
+			report: {key, replicas},
 			isError: false,
 			kind: 'event',
 		});

@@ -7,23 +7,26 @@ import type {Denial} from '../state/types.ts';
 import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
 
 /**
- * An event as a sentence without subject and full stop: the replica and the view are shown beside it. `slotName`: what
- * to call its slot, if that is not shown beside it too.
+ * Describes an event as a sentence without a subject or full stop; callers show the replicas and the view
+ * next to it. `slotName` is how to refer to the event's slot. `replicaCount` is the number of replicas that
+ * reported the event, and selects singular or plural verbs.
  */
-export function describeEvent(event: ReportedEvent, slotName = 'this slot'): string {
+export function describeEvent(event: ReportedEvent, slotName = 'this slot', replicaCount = 1): string {
 	const {lastSlot, suppressed} = event;
 	const series = lastSlot === undefined ? '' : `, and so for each slot up to ${lastSlot}`;
-	return `${sentenceOf(event, slotName)}${series}${suppressed === undefined ? '' : ` (and ${suppressed} more of this kind before)`}`;
+	return `${sentenceOf(event, slotName, replicaCount > 1)}${series}${suppressed === undefined ? '' : ` (and ${suppressed} more of this kind before)`}`;
 }
 
-function sentenceOf(event: ReportedEvent, slotName: string): string {
+/** Events that only the leader of a view can report have no plural form. */
+function sentenceOf(event: ReportedEvent, slotName: string, isPlural: boolean): string {
+	const inflect = (singular: string, plural: string) => (isPlural ? plural : singular);
 	switch (event.type) {
 		case 'viewEntered': {
 			const name = event.reason.type === 'voters' ? fullViewName(event.view) : viewName(event.view);
-			return `enters view ${name}: ${viewChangeReason(event.reason)}`;
+			return `${inflect('enters', 'enter')} view ${name}: ${viewChangeReason(event.reason)}`;
 		}
 		case 'leaderSuspected':
-			return `suspects the leader of view ${viewName(event.view)}: ${suspicionReason(event.reason)}`;
+			return `${inflect('suspects', 'suspect')} the leader of view ${viewName(event.view)}: ${suspicionReason(event.reason)}`;
 		case 'electionStarted':
 			return `asks for promises from slot ${event.fromSlot} on`;
 		case 'promiseReceived':
@@ -31,7 +34,7 @@ function sentenceOf(event: ReportedEvent, slotName: string): string {
 		case 'leading':
 			return `leads from slot ${event.fromSlot} on, with ${countOf(event.promises, 'promise')}`;
 		case 'following':
-			return `follows r${event.leader}`;
+			return `${inflect('follows', 'follow')} r${event.leader}`;
 		case 'holeFound':
 			return `everything waits for ${slotName}: slot ${event.highestDecidedSlot} is decided and this one is not`;
 		case 'holeFilled':
@@ -45,46 +48,49 @@ function sentenceOf(event: ReportedEvent, slotName: string): string {
 		case 'skipMissed':
 			return `cannot skip ${slotName}: it was decided earlier, or under another leader`;
 		case 'snapshotNeeded':
-			return `is too far behind: fetches the chat log of r${event.peer}, at least up to slot ${event.compactedThrough}`;
+			return `${inflect('is too far behind: fetches', 'are too far behind: fetch')} the chat log of r${event.peer}, at least up to slot ${event.compactedThrough}`;
 		case 'snapshotInstalled':
-			return 'goes on after the chat log that it has fetched';
+			return inflect('goes on after the chat log that it has fetched', 'continue after the fetched chat log');
 		case 'votersProposed':
 			return `proposes that ${listOf(event.voters)} decide from the next slot on`;
 		case 'queueFull':
-			return `holds ${event.pending} requests, and rejects more`;
+			return `${inflect('holds', 'hold')} ${event.pending} requests, and ${inflect('rejects', 'reject')} more`;
 		case 'backlogFull':
-			return 'accepts nothing until its chat log is on disk: too much was decided since it was synced';
+			return `${inflect('accepts nothing until its', 'accept nothing until their')} chat log is on disk: too much was decided since it was synced`;
 		case 'diskSpaceLow':
-			return `its disk has ${event.freeBytes} bytes left, less than ${event.freeBytes < event.reserveBytes ? '' : 'twice '}reserveBytes (${event.reserveBytes}): free some space there`;
+			return `${inflect('its disk has', 'their disks have')} ${event.freeBytes} bytes left, less than ${event.freeBytes < event.reserveBytes ? '' : 'twice '}reserveBytes (${event.reserveBytes}): free some space there`;
 		case 'diskSpaceFreed':
-			return `its disk has room again: ${event.freeBytes} bytes`;
+			return `${inflect('its disk has', 'their disks have')} room again: ${event.freeBytes} bytes`;
 		case 'messagesRefused':
-			return `takes ${event.isForStrangers ? `new messages only from ${writersOfReserve}` : 'no new messages'}: ${describeFullDisks(event.fullDisks, event.f)}`;
+			return `${inflect('takes', 'take')} ${event.isForStrangers ? `new messages only from ${writersOfReserve}` : 'no new messages'}: ${describeFullDisks(event.fullDisks, event.f)}`;
 		case 'messagesAccepted':
-			return 'takes new messages again';
+			return `${inflect('takes', 'take')} new messages again`;
 		case 'clockDiffers':
-			return clockDifference(event.differenceMs);
+			return clockDifference(event.differenceMs, isPlural);
 		case 'connectionRefused':
-			return `refuses connections from ${event.network}; its log says why`;
+			return `${inflect('refuses', 'refuse')} connections from ${event.network}; ${inflect('its log says', 'their logs say')} why`;
 		case 'clientLimited':
-			return `lets ${event.nick} wait, who ${clientLimitReasons[event.reason]}`;
+			return `${inflect('lets', 'let')} ${event.nick} wait, who ${clientLimitReasons[event.reason]}`;
 		case 'faultInjected':
 			return `${{kill: 'killed', isolate: 'isolated', heal: 'healed'}[event.fault]} by ${event.by}`;
 		case 'lossInjected':
-			return `loses ${Math.round(event.probability * 100)}% of received messages, ordered by ${event.by}`;
+			return `${inflect('loses', 'lose')} ${Math.round(event.probability * 100)}% of received messages, ordered by ${event.by}`;
 		case 'skipRequested':
 			return `will skip ${slotName}, ordered by ${event.by}`;
 		case 'started':
 			return event.ownSlot === 0
-				? 'starts with an empty log'
-				: `starts with the log up to slot ${event.ownSlot} from its own disk`;
+				? `${inflect('starts', 'start')} with an empty log`
+				: `${inflect('starts', 'start')} with the log up to slot ${event.ownSlot} from ${ownDisk(isPlural)}`;
 		case 'recovered':
-			return describeRecovery(event.ownSlot, event.appliedSlot);
+			return describeRecovery(event.ownSlot, event.appliedSlot, isPlural);
 	}
 }
 
-function clockDifference(differenceMs: number): string {
-	if (differenceMs === 0) return 'its clock agrees with most others again';
+const ownDisk = (isPlural: boolean): string => (isPlural ? 'their own disks' : 'its own disk');
+
+function clockDifference(differenceMs: number, isPlural: boolean): string {
+	if (differenceMs === 0)
+		return `${isPlural ? 'their clocks agree' : 'its clock agrees'} with most others again`;
 	const seconds = Math.round(Math.abs(differenceMs) / 1000);
 	const [count, unit] =
 		seconds < 120
@@ -94,7 +100,7 @@ function clockDifference(differenceMs: number): string {
 				: seconds < 172_800
 					? [Math.round(seconds / 3600), 'hours']
 					: [Math.round(seconds / 86_400), 'days'];
-	return `its clock is ${count} ${unit} ${differenceMs > 0 ? 'ahead of' : 'behind'} most others, whose time is used: set it`;
+	return `${isPlural ? 'their clocks are' : 'its clock is'} ${count} ${unit} ${differenceMs > 0 ? 'ahead of' : 'behind'} most others, whose time is used: set ${isPlural ? 'them' : 'it'}`;
 }
 
 function viewChangeReason(reason: ViewChangeReason): string {
@@ -118,12 +124,13 @@ function suspicionReason(reason: SuspicionReason): string {
 	}
 }
 
-function describeRecovery(ownSlot: Slot, appliedSlot: Slot): string {
-	if (ownSlot >= appliedSlot) return 'has recovered its log from its own disk';
+function describeRecovery(ownSlot: Slot, appliedSlot: Slot, isPlural: boolean): string {
+	const [has, its] = isPlural ? ['have', 'their'] : ['has', 'its'];
+	if (ownSlot >= appliedSlot) return `${has} recovered ${its} log from ${ownDisk(isPlural)}`;
 	const others = slotRange(ownSlot + 1, appliedSlot);
 	return ownSlot === 0
-		? `has got ${others} from the other replicas`
-		: `has recovered ${slotRange(1, ownSlot)} from its own disk, ${others} from the others`;
+		? `${has} got ${others} from the other replicas`
+		: `${has} recovered ${slotRange(1, ownSlot)} from ${ownDisk(isPlural)}, ${others} from the others`;
 }
 
 const listOf = (replicas: readonly ReplicaId[]): string => replicas.map(id => `r${id}`).join(' ');

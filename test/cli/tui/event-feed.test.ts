@@ -47,6 +47,18 @@ describe('eventsOf', () => {
 		expect(replicasOf(start(0), eventOf(0), start(1), eventOf(1)).map(String)).toEqual(['0,1', '0,1']);
 	});
 
+	test('uses plural verbs for an event that several replicas report', () => {
+		const textOf = (...replicas: readonly number[]) =>
+			eventsFrom(replicas.map(replica => ({type: 'following', view: 1, leader: 1, replica, at: noon}))).map(
+				({text}) => text,
+			);
+		expect([textOf(0), textOf(0, 2), textOf(0, 2, 3)]).toEqual([
+			['follows r1'],
+			['follow r1'],
+			['follow r1'],
+		]);
+	});
+
 	test('shows only the latest promise count of an election', () => {
 		const gains = [1, 2, 3].map(
 			(promises): ReplicaEvent => ({

@@ -572,7 +572,7 @@ describe('chat view', () => {
 		);
 		const input = screenInputOf({monitor: {events}, columns: 80, rows: 24});
 		const {state} = applyEvents(uiStateOf({view: 'chat'}), [news], input);
-		expect(pictureOf(state, input)).toContain('r0 r1 r2, view 7: each has recovered');
+		expect(pictureOf(state, input)).toContain('r0 r1 r2, view 7: have recovered');
 	});
 });
 
