@@ -37,12 +37,13 @@ export type ScreenInput = {
 
 /**
  * A replica's state as displayed. It refines the monitor's `down` into `down` (no connection), `silent`
- * (connected but sending nothing, like a frozen process) and `unseen` (unreachable from here, but connected
- * to other replicas).
+ * (connected but sending nothing, like a frozen process), `unseen` (unreachable from here, but connected to
+ * other replicas) and `denied` (running, but refusing this user access).
  */
-export type ReplicaState = MonitoredReplica['state'] | 'silent' | 'unseen';
-export function stateOf({state, reachedBy, isConnected}: MonitoredReplica): ReplicaState {
+export type ReplicaState = MonitoredReplica['state'] | 'silent' | 'unseen' | 'denied';
+export function stateOf({state, reachedBy, isConnected, isDenied}: MonitoredReplica): ReplicaState {
 	if (state !== 'down') return state;
+	if (isDenied) return 'denied';
 	if (reachedBy.length > 0) return 'unseen';
 	return isConnected ? 'silent' : 'down';
 }
@@ -82,7 +83,9 @@ export const availableVoters = (monitor: MonitorSnapshot): readonly ReplicaId[] 
 	monitor.replicas
 		.filter(
 			each =>
-				!['unknown', 'down', 'silent'].includes(stateOf(each)) && !isIsolated(each) && !isNonVoting(each),
+				!['unknown', 'denied', 'down', 'silent'].includes(stateOf(each)) &&
+				!isIsolated(each) &&
+				!isNonVoting(each),
 		)
 		.map(({id}) => id);
 /** Whether a majority is up; null while that depends on replicas whose state is unknown. */
@@ -90,9 +93,13 @@ export function hasQuorum(monitor: MonitorSnapshot): boolean | null {
 	const needed = neededVoters(monitor.replicas);
 	const up = availableVoters(monitor).length;
 	if (up >= needed) return true;
-	const unknown = monitor.replicas.filter(({state}) => state === 'unknown').length;
+	const unknown = monitor.replicas.filter(each => ['unknown', 'denied'].includes(stateOf(each))).length;
 	return up + unknown < needed ? false : null;
 }
+
+/** Whether any replica denies this user access, which hides that replica's state. */
+export const isAccessDenied = ({replicas}: MonitorSnapshot): boolean =>
+	replicas.some(({isDenied}) => isDenied);
 
 /** Returns the status text shown until the cluster's state is known. */
 export const waitingText = ({startupStatus}: SessionInfo): string =>

@@ -5,6 +5,7 @@ import {
 	currentLeader,
 	describeProblem,
 	hasQuorum,
+	isAccessDenied,
 	isNonVoting,
 	isUp,
 	replicaNames,
@@ -64,7 +65,8 @@ export const applicablePart = (fault: Fault, input: ScreenInput): Fault =>
 /** Returns why a fault cannot be injected now, or null if it can. */
 export function refusalOf(fault: Fault, input: ScreenInput): string | null {
 	const {info, monitor} = input;
-	if (hasQuorum(monitor) === null) return 'too few replicas have answered yet: wait a moment';
+	if (hasQuorum(monitor) === null && !isAccessDenied(monitor))
+		return 'too few replicas have answered yet: wait a moment';
 	if (fault.kind === 'restart') {
 		if (fault.ids.length === 0) return 'no replica is down';
 	} else if (info.faultsDisabledReason !== null) return info.faultsDisabledReason;
@@ -107,6 +109,7 @@ function unreachableReason(id: ReplicaId, monitor: ScreenInput['monitor']): stri
 	const problem = describeProblem(replica);
 	const reason = problem === '' ? '' : ` (${problem})`;
 	const state = stateOf(replica);
+	if (state === 'denied') return `r${id} denies access${reason}`;
 	if (state === 'unseen') return `r${id} does not answer${reason}`;
 	return state === 'silent'
 		? `r${id} is silent${reason}: /restart r${id} kills it, and starts it again`

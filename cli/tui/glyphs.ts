@@ -6,6 +6,7 @@ export const glyphs = {
 	down: '✗',
 	silent: '?',
 	unseen: '◌',
+	denied: '✗',
 	queued: '…',
 	sent: '↑',
 	retried: '↻',

@@ -7,6 +7,7 @@ import {
 	formatDuration,
 	formatTime,
 	hasQuorum,
+	isAccessDenied,
 	replicaOf,
 	requestedSkipText,
 	type ScreenInput,
@@ -21,7 +22,8 @@ import {nickTone, type Tone} from '../theme.ts';
 
 /** True until enough replicas have answered to know the state of the cluster. */
 const isStarting = ({client, monitor, info}: ScreenInput): boolean =>
-	client.connection.state !== 'online' && (info.startupStatus !== null || hasQuorum(monitor) === null);
+	client.connection.state !== 'online' &&
+	(info.startupStatus !== null || (hasQuorum(monitor) === null && !isAccessDenied(monitor)));
 
 /** Whether replica `id` can serve requests according to the monitor, which notices before the client does. */
 function isResponsive(monitor: ScreenInput['monitor'], id: ReplicaId | null): boolean {

@@ -11,6 +11,7 @@ import {
 	groupReplicas,
 	hasQuorum,
 	holesOf,
+	isAccessDenied,
 	isIsolated,
 	isNonVoting,
 	isOutdated,
@@ -39,6 +40,7 @@ const stateTones: Readonly<Record<ReplicaState, Tone>> = {
 	down: 'bad',
 	silent: 'bad',
 	unseen: 'warn',
+	denied: 'bad',
 };
 
 const isStarting = (replica: MonitoredReplica, {info}: ScreenInput): boolean =>
@@ -154,6 +156,7 @@ function stateLabel(replica: MonitoredReplica, input: ScreenInput): string {
 	if (isNonVoting(replica)) return `${glyphs.electing} learning`;
 	if (isIsolated(replica))
 		return `${glyphs.behind} ${replica.status?.faults?.isIsolated ? 'isolated' : 'deaf'}`;
+	if (state === 'denied') return `${glyphs.denied} no access`;
 	const label = `${glyphs[state]} ${state === 'electing' ? 'elect' : state}`;
 	const age = input.now - sinceMs;
 	const labelWithAge = `${label} ${formatDuration(age)}`;
@@ -276,7 +279,7 @@ function holeSpans({monitor}: ScreenInput): Row {
 
 function capacitySpans({client, monitor, info}: ScreenInput): Row {
 	const quorum = hasQuorum(monitor);
-	if (quorum === null) return [span(waitingText(info), 'dim')];
+	if (quorum === null) return isAccessDenied(monitor) ? [] : [span(waitingText(info), 'dim')];
 	const up = availableVoters(monitor).length;
 	const needed = neededVoters(monitor.replicas);
 	const spareReplicas = up - needed;

@@ -34,6 +34,8 @@ export type MonitoredReplica = {
 	readonly killedBy: string | null;
 	/** It is down, and this program starts it. */
 	readonly isStarting: boolean;
+	/** Set if the replica is `down` only in the sense that it answered and denied this user access. */
+	readonly isDenied?: true;
 };
 
 /** Whether replicas have the same chat after the same slot. */
@@ -83,6 +85,8 @@ type ReplicaRecord = {
 	disconnectReason: string;
 	killedBy: string | null;
 	isStarting: boolean;
+	/** Whether the last connection ended because the replica denied this user access. */
+	isDenied: boolean;
 };
 
 /** State of the cluster for the screen. All times are Unix milliseconds of a monotonic clock. */
@@ -134,6 +138,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 				disconnectReason: '',
 				killedBy: null,
 				isStarting: false,
+				isDenied: false,
 			};
 		});
 		this.notifySoon();
@@ -151,10 +156,16 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 	replica(id: ReplicaId): MonitoredReplica | undefined {
 		const replica = this.#find(id);
 		if (replica === undefined) return undefined;
-		const {disconnectReason, roundTrip, ...shown} = replica;
+		const {disconnectReason, roundTrip, isDenied, ...shown} = replica;
 		const isConnected = disconnectReason === '' && replica.killedBy === null && replica.lastSeenAt !== null;
 		const isStarting = replica.isStarting && replica.state === 'down';
-		return {isConnected, ...shown, roundTripMs: roundTrip.ms, isStarting};
+		return {
+			isConnected,
+			...shown,
+			roundTripMs: roundTrip.ms,
+			isStarting,
+			...(isDenied && replica.state === 'down' && {isDenied}),
+		};
 	}
 
 	onStatus(status: Status, now: number): void {
@@ -171,6 +182,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 			replica.isStarting = false;
 			replica.killedBy = null;
 			replica.disconnectReason = '';
+			replica.isDenied = false;
 		}
 
 		if (isChanged) this.notifySoon();
@@ -182,10 +194,11 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 	}
 
 	/** The connection to a replica was lost, or could not be opened. */
-	onDisconnected(id: ReplicaId, reason: string, now: number): void {
+	onDisconnected(id: ReplicaId, reason: string, now: number, isDenied = false): void {
 		const replica = this.#find(id);
 		if (replica === undefined) return;
 		replica.disconnectReason = reason;
+		replica.isDenied = isDenied;
 		replica.roundTrip = new RoundTrip();
 		replica.reachedBy = this.#peersConnectedTo(id);
 		this.notifySoon();

@@ -392,7 +392,7 @@ class ReplicaMonitor {
 			onClosed: (reason, isDenied) => {
 				const isOtherSecret = reason === unprovenSecret || reason.includes('the secret differs');
 				this.refusal = isDenied || isOtherSecret ? {reason, isOtherSecret} : undefined;
-				this.#onClosed(reason);
+				this.#onClosed(reason, isDenied);
 			},
 		});
 		this.#connection = connection;
@@ -432,13 +432,13 @@ class ReplicaMonitor {
 		if (index >= 0) this.#pendingHashes.splice(index, 1)[0]!.answer(hash);
 	}
 
-	#onClosed(reason: string): void {
+	#onClosed(reason: string, isDenied = false): void {
 		this.#connection = null;
 		this.#isOpen = false;
 		const pauseMs = Math.min(maxReconnectMs, minReconnectMs * 2 ** this.#failures++);
 		const nowMs = this.#callbacks.onClosed();
 		this.#dialAt = nowMs + pauseMs * (1 - Math.random() / 2);
-		this.#store.onDisconnected(this.id, reason, nowMs);
+		this.#store.onDisconnected(this.id, reason, nowMs, isDenied);
 		this.#cancelPendingHashes();
 	}
 

@@ -121,6 +121,7 @@ const replica = v.object({
 	description: text,
 	killedBy: v.nullable(text),
 	isStarting: v.boolean(),
+	isDenied: v.exactOptional(v.literal(true)),
 });
 const agreement = v.object({
 	state: v.picklist(['identical', 'diverged', 'unknown']),

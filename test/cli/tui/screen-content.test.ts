@@ -162,13 +162,18 @@ test('removes control characters from all untrusted text', () => {
 
 test('does not report a cluster as down when it denies access', () => {
 	const description = 'this chat is for members';
-	const input = screenInputOf({
-		connection: {state: 'offline', description, isDenied: true},
-		monitor: {replicas: [0, 1, 2].map(id => monitoredReplicaOf(id, {state: 'down', description}))},
-	});
-	const [header] = pictureOf(uiStateOf({view: 'chat'}), input).split('\n');
-	expect(header).toContain('✗ no access');
-	expect(header).not.toMatch(/offline|NO QUORUM/);
+	const store = new MonitorStore(placesOf('a b c'), noon);
+	for (const id of [0, 1, 2]) store.onDisconnected(id, description, noon, true);
+	const connection = {state: 'offline', description, isDenied: true} as const;
+	const input = screenInputOf({connection, monitor: store.getSnapshot()});
+	const text = pictureOf(uiStateOf({view: 'monitor'}), input);
+	expect(text.split('\n')[0]).toContain('✗ no access');
+	expect(text.match(/r\d +✗ no access/g)).toHaveLength(3);
+	expect(text).toContain(`r0 ${description}`);
+	expect(text).not.toMatch(/offline|NO QUORUM|\bdown\b|looking for/);
+
+	store.onDisconnected(2, 'refused', noon + 1);
+	expect([store.replica(1)?.isDenied, store.replica(2)?.isDenied]).toEqual([true, undefined]);
 });
 
 test('wraps text without losing characters or exceeding the width', () => {
