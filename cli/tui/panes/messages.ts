@@ -397,10 +397,17 @@ const decidedLabels = (
 /** Labels for the state of a pending message, from long to short. */
 function pendingStatus(
 	pending: PendingMessage,
-	{client: {connection, serviceState}, now}: ScreenInput,
+	{client: {connection, serviceState}, info, now}: ScreenInput,
 ): {readonly glyph?: string; readonly labels: readonly string[]; readonly tone: Tone} {
 	const age = now - pending.sinceMs;
 	const ageText = age >= 1000 ? `, ${formatDuration(age)}` : '';
+	// Members are not told about replicas, slots or retries.
+	if (info.isMember && (pending.state === 'sent' || pending.state === 'retried'))
+		return {
+			glyph: glyphs.sent,
+			labels: [`sending${ageText}`, 'sending'],
+			tone: pending.state === 'sent' ? 'accent' : 'warn',
+		};
 	const last = pending.replicas.at(-1);
 	const hole = connection.state === 'waiting' ? serviceState?.hole : null;
 	// The client repeats a message that waits behind a hole, although nothing was lost.

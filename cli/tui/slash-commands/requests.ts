@@ -89,9 +89,9 @@ function refusalToCancel({input, numbers: {id}}: CommandContext): string | null 
 			: 'no message failed; /cancel with an id takes back one that is queued';
 	const message = pending.find(each => each.key === id && each.state !== 'decided');
 	if (message === undefined) return `no message that waits or failed has the id ${id}`;
-	return message.state === 'failed' || message.state === 'queued'
-		? null
-		: `${id} was sent to r${message.replicas.at(-1)}: it cannot be taken back`;
+	if (message.state === 'failed' || message.state === 'queued') return null;
+	const destination = input.info.isMember ? '' : ` to r${message.replicas.at(-1)}`;
+	return `${id} was sent${destination}: it cannot be taken back`;
 }
 
 function requestLoad({state, input, numbers}: CommandContext): UpdateResult {

@@ -9,6 +9,7 @@ import {nickTone} from '../../../cli/tui/theme.ts';
 import {MonitorStore} from '../../../source/chat/client/monitor-store.ts';
 import type {Status} from '../../../source/chat/protocol/events.ts';
 import {firstViewOf} from '../../../source/consensus/views.ts';
+import {healthyState} from '../../chat/client/fake-replica.ts';
 import {placesOf, viewEntered} from '../../chat/client/fixtures.ts';
 import {
 	allReporting,
@@ -356,6 +357,20 @@ describe('an invited member', () => {
 			/^ paxos-chat +● online {2}alice {2}12:00\n╭─ Rooms .*╭─ #main [\s\S]*╭─ People /,
 		);
 		expect(textAfter('')).not.toMatch(/replica|leader|\/kill|\br\d/i);
+	});
+
+	test('sees no replicas or slots beside pending messages', () => {
+		const pending = [
+			pendingOf({key: 1, state: 'sent', replicas: [1], text: 'first'}),
+			pendingOf({key: 2, state: 'retried', retries: 1, replicas: [1, 2], text: 'second'}),
+		];
+		const client = {pending, serviceState: {...healthyState, hole: 5}};
+		for (const connection of [{state: 'online'}, {state: 'waiting'}] as const) {
+			const sending = screenInputOf({info: {isMember: true}, client, connection, now: noon + 2000});
+			const text = pictureOf(press(state, "'/cancel 1' enter", sending).state, sending);
+			expect(text).toMatch(/first +sending, 2s.*\n.*second +sending, 2s[\s\S]*1 was sent: /);
+			expect(text).not.toMatch(/\br\d|slot/);
+		}
 	});
 
 	test('is told in plain words that the chat is unavailable', () => {
