@@ -14,7 +14,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
 	'source/node': ['common', 'consensus', 'replication/index.ts'],
 	'source/chat': ['common', 'consensus', 'replication/index.ts'],
 	'source/load': ['common', 'consensus', 'chat/state', 'chat/client', 'chat/cluster.ts'],
-	// It starts replicas as processes, and never loads their code.
+	// The supervisor starts replicas as processes, and never loads their code.
 	'source/supervisor': ['common', 'consensus', 'chat/directory/paths.ts', 'chat/directory/process-file.ts'],
 	// The simulated environment, for the tests and the playground.
 	'source/simulation': ['replication/index.ts'],
@@ -65,8 +65,8 @@ describe('imports', () => {
 		expect(inner).toEqual([]);
 	});
 
-	test('form no circles', () => {
-		const isOnCircle = (start: string): boolean => {
+	test('form no cycles', () => {
+		const isInCycle = (start: string): boolean => {
 			const seen = new Set<string>();
 			const queue = [...importsOf(start)];
 			for (let path = queue.pop(); path !== undefined; path = queue.pop()) {
@@ -78,10 +78,10 @@ describe('imports', () => {
 
 			return false;
 		};
-		expect(program.filter(isOnCircle)).toEqual([]);
+		expect(program.filter(isInCycle)).toEqual([]);
 	});
 
-	test('of packages stand where they are needed, and nowhere else', () => {
+	test('of third-party packages are confined to the layers that need them', () => {
 		const users = (name: RegExp) => program.filter(path => importsOf(path).some(each => name.test(each)));
 		const places = (name: RegExp) => [
 			...new Set(users(name).map(path => path.split('/').slice(0, 2).join('/'))),
@@ -133,11 +133,11 @@ test('replicas take time, randomness and files from their environment, so that t
 			system.test(codeOf(path)) || importsOf(path).some(name => /^node:(?:fs|net|http|timers)/.test(name)),
 	);
 	expect(users).toEqual([
-		// It reads the clock only to report the progress of a long read.
+		// This file reads the clock only to report the progress of a long read.
 		'source/chat/log/log-file.ts',
 		// These implement the real environment.
 		'source/node/http-join-channel.ts',
-		// It only formats a time from the log.
+		// This file only formats a timestamp from the log.
 		'source/node/recovery.ts',
 		'source/replication/disk/directory-lock.ts',
 		'source/replication/disk/lease.ts',
@@ -148,7 +148,7 @@ test('replicas take time, randomness and files from their environment, so that t
 	]);
 });
 
-/** What would make the same inputs give other outputs, or suspend a step. */
+/** Matches the APIs and keywords that would make a step nondeterministic or asynchronous. */
 const nondeterministic =
 	/\b(?:Date|Math\.random|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|console|globalThis|Intl|localeCompare|async|await|Promise)\b/g;
 
@@ -166,7 +166,7 @@ test('the code that the model checker runs is deterministic and synchronous', ()
 		(codeOf(path).match(nondeterministic) ?? []).map(name => `${path}: ${name}`),
 	);
 	expect(found).toEqual([]);
-	// The pattern finds what it looks for.
+	// Sanity check of the pattern itself.
 	expect('new Date(); await x; Math.random()'.match(nondeterministic)).toHaveLength(3);
 });
 
@@ -175,7 +175,7 @@ test('the simulator and the model checker have no real clock and no real random 
 	const users = within('test/simulation', 'test/model-checking').filter(
 		path => !path.endsWith('.test.ts') && real.test(codeOf(path)),
 	);
-	// It measures how long a campaign takes.
+	// This file only measures how long a campaign takes.
 	expect(users).toEqual(['test/simulation/campaign.ts']);
 });
 
@@ -209,8 +209,8 @@ describe('processes', () => {
 	});
 });
 
-describe('the screen', () => {
-	/** These connect it with files, clients, the supervisor and the terminal. */
+describe('the TUI', () => {
+	/** The files that connect the TUI to the file system, clients, the supervisor and the terminal. */
 	const outer = [
 		'cli/tui/application.ts',
 		'cli/tui/conversation-file.ts',
@@ -231,7 +231,10 @@ describe('the screen', () => {
 		'cli/tui/user-actions.ts',
 	];
 	const inner = within('cli/tui').filter(path => !outer.includes(path));
-	/** Types of what is shown, what formats it, and the name of the program. */
+	/**
+	 * The files of `source` that the pure part of the TUI may import: data types, formatters and the program
+	 * name.
+	 */
 	const shown = [
 		'source/chat/state/rooms.ts',
 		'source/chat/state/types.ts',
@@ -276,10 +279,10 @@ describe('the screen', () => {
 	});
 });
 
-test('every source says in a sentence what it is for', () => {
-	const silent = within('source', 'cli/tui', 'bench').filter(
+test('every source file has a doc comment', () => {
+	const undocumented = within('source', 'cli/tui', 'bench').filter(
 		path =>
 			!path.startsWith('source/demo/scenarios/') && !/\/\*\*\s+(?:\*\s+)?\S[^*]{19,}/.test(textOf(path)),
 	);
-	expect(silent).toEqual([]);
+	expect(undocumented).toEqual([]);
 });

@@ -1,6 +1,6 @@
 const graceMs = 10_000;
 
-/** Ends a run that a failed test keeps alive, by a server or a process that it has not stopped. */
+/** Forces jest to exit if a failed test has leaked a server or a process that keeps it alive. */
 export default function endOfTests() {
 	setTimeout(() => process.exit(), graceMs).unref();
 }

@@ -2,8 +2,9 @@ import vm from 'node:vm';
 import {TestEnvironment} from 'jest-environment-node';
 
 /**
- * Jest's environment for Node, with an ordinary global object. Jest's own is a proxy, so each use of `Math`, `Map` or `JSON` is a
- * call into Node that cannot be optimized. Simulations run twice as fast without it.
+ * Jest's Node environment, but with an ordinary global object. Jest's own is a proxy, which turns every
+ * access to `Math`, `Map` or `JSON` into a native call that cannot be optimized. Simulations run twice as
+ * fast without it.
  */
 export default class Environment extends TestEnvironment {
 	constructor(...args) {

@@ -4,23 +4,23 @@ import vm from 'node:vm';
 if (!vm.SourceTextModule)
 	throw new Error('run the tests through `npm test`: --experimental-vm-modules is missing');
 
-// Hundreds of processes are started from the same sources: they are compiled once.
+// The tests start hundreds of processes from the same sources, so share one compile cache.
 process.env.NODE_COMPILE_CACHE ??= fileURLToPath(
 	new URL('../node_modules/.cache/paxos-chat', import.meta.url),
 );
 
-// Small files and short times make more happen in less time.
+// Allow small files and short timeouts, so that tests cover more in less time.
 process.env.PAXOS_CHAT_TEST_SETTINGS ??= '1';
 
-// Tests neither use nor change what belongs to the tester: the identity, the cluster that was joined, drafts.
+// Isolate the tests from the developer's own identity, joined cluster and drafts.
 for (const name of ['XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME'])
 	process.env[name] = fileURLToPath(new URL('../node_modules/.cache/home-of-tests', import.meta.url));
 
 const pathsOf = names => names.map(name => `<rootDir>/test/${name}`);
 
 /**
- * Left out of `npm test`, unless a path is given. `npm run test:slow` runs them. Of the files that start clusters of processes or
- * screens, only `cli/end-to-end` is not here.
+ * Slow tests, which `npm test` skips unless given a path; `npm run test:slow` runs them. They include every
+ * file that starts a process cluster or a TUI, except `cli/end-to-end`.
  */
 const slow = pathsOf([
 	'cli/coming-and-going.test.ts',
@@ -71,11 +71,13 @@ export default {
 	rootDir: fileURLToPath(new URL('..', import.meta.url)),
 	testMatch: isSlowRun ? slow.map(patternOf) : ['<rootDir>/test/**/*.test.{ts,tsx}'],
 	testPathIgnorePatterns: ['/node_modules/', ...(isSlowRun || hasPath ? [] : slow)],
-	// Tests wait for a third of their time, so three files keep two cores busy. Slow ones start busy processes of their own.
+	// Tests are idle a third of the time, so three workers saturate two cores. Slow tests start busy processes
+	// of their own.
 	maxWorkers: isSlowRun ? 2 : 3,
-	// Node keeps the modules of each test file for ever, and a large heap slows all later files down. So a new worker takes over.
+	// Node never frees the modules of a test file, and a large heap slows down later files, so recycle large
+	// workers.
 	workerIdleMemoryLimit: '400MB',
-	// For slow and busy machines.
+	// A generous timeout for slow or busy machines.
 	testTimeout: 20_000,
 	testEnvironment: '<rootDir>/test/environment.mjs',
 	setupFilesAfterEnv: ['<rootDir>/test/support/cleanup-hooks.ts'],

@@ -8,7 +8,10 @@ import {temporaryDirectory} from './support/temporary-directory.ts';
 
 const {exports: entries} = JSON.parse(textOf('package.json')) as {exports: Record<string, string>};
 
-/** The files and other packages that an entry of the package loads, at once or on demand. */
+/**
+ * Returns the packages that an entry point imports, statically or dynamically, and the total size of its own
+ * files.
+ */
 function loadedWith(entry: string) {
 	const files = new Set<string>();
 	const packages = new Set<string>();
@@ -26,14 +29,14 @@ function loadedWith(entry: string) {
 	return {packages: [...packages].sort(), kilobytes};
 }
 
-test('the entries exist, with their types', () => {
+test('every entry point exists and has type declarations', () => {
 	const paths = Object.values(entries).filter(path => path.endsWith('.js'));
 	expect(paths).toHaveLength(3);
 	for (const path of paths.flatMap(each => [each, each.replace(/js$/, 'd.ts')]))
 		expect([path, existsSync(join(root, path))]).toEqual([path, true]);
 });
 
-test('the package has all files to which its documents link', () => {
+test('the package contains every file that its documents link to', () => {
 	const listing = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts', '--silent'], {
 		cwd: root,
 		encoding: 'utf8',
@@ -46,7 +49,7 @@ test('the package has all files to which its documents link', () => {
 	expect(links.filter(link => !paths.includes(link))).toEqual([]);
 }, 60_000);
 
-test('the core loads no other package, and the node only what carries its messages', () => {
+test('the core has no dependencies, and the node only those for transport and serialization', () => {
 	const core = loadedWith('./consensus');
 	expect(core.packages).toEqual([]);
 	expect(core.kilobytes).toBeLessThan(200);
@@ -63,7 +66,7 @@ const runIn = (cwd: string, ...args: readonly string[]) =>
 const packNode = (directory: string) =>
 	runIn(directory, join(root, 'test/tools/pack-node.ts'), directory).trim();
 
-test('the packed node has the files that it loads on demand, and no file of the chat', () => {
+test('the packed node contains its dynamic imports and no chat files', () => {
 	const paths = execFileSync('tar', ['tzf', packNode(temporaryDirectory())], {encoding: 'utf8'}).split('\n');
 	expect(paths).toContain('package/dist/source/replication/wire/socket-network.js');
 	expect(paths.filter(path => path.includes('source/chat/'))).toEqual([]);
@@ -80,7 +83,7 @@ test('the node runs without the chat, from the file that `npm run pack:node` mak
 	expect(Object.keys(dependencies)).toEqual(['devalue', 'socket.io', 'socket.io-client', 'ws']);
 	for (const name of Object.keys(dependencies))
 		symlinkSync(join(root, 'node_modules', name), join(directory, 'node_modules', name));
-	// The program of its documentation, but it counts once.
+	// Run the example from docs/node.md, changed to increment only once.
 	const [, example] = /```js\n(.*?)```/s.exec(textOf('docs/node.md'))!;
 	const once = example!.replace(/setInterval\(async \(\) => (.*), 1000\);/, '$1;\nawait node.stop();');
 	writeFileSync(join(directory, 'counter.mjs'), once);

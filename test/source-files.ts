@@ -1,10 +1,10 @@
 import {readdirSync, readFileSync} from 'node:fs';
 import {dirname, join, resolve} from 'node:path';
 
-/** The sources as text, for tests that read them instead of running them. */
+/** The repository root, for tests that read the sources as text instead of running them. */
 export const root = resolve(import.meta.dirname, '..');
 
-/** All files below these folders, as paths from the root with `/` between their parts. */
+/** Returns all files under these folders, as `/`-separated paths relative to the repository root. */
 export function filesIn(...folders: readonly string[]): readonly string[] {
 	return folders.flatMap(folder =>
 		readdirSync(join(root, folder), {recursive: true, withFileTypes: true})
@@ -16,7 +16,10 @@ export function filesIn(...folders: readonly string[]): readonly string[] {
 
 export const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-/** What a source imports, statically or later: packages by name, files by their path from the root. */
+/**
+ * Returns a file's static and dynamic imports: packages by name, and files by their path from the repository
+ * root.
+ */
 export function importsOf(path: string): readonly string[] {
 	const pattern =
 		/(?:^|\n)(?:import|export)\b[^;'"]*?from\s*'([^']+)'|\bimport\(\s*'([^']+)'|\nimport '([^']+)'/g;
@@ -26,7 +29,7 @@ export function importsOf(path: string): readonly string[] {
 	});
 }
 
-/** A source without its comments and without what stands in quotes. */
+/** Returns the code of a source file, with comments removed and string literals emptied. */
 export const codeOf = (path: string): string =>
 	textOf(path)
 		.replace(/\/\*[\s\S]*?\*\/|(?<![:'"`\\])\/\/.*$/gm, '')

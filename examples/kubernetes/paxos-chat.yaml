@@ -15,7 +15,7 @@ kind: PodDisruptionBudget
 metadata:
   name: paxos-chat
 spec:
-  # This is f.
+  # Equal to f, the number of failures that the cluster tolerates.
   maxUnavailable: 1
   selector:
     matchLabels: {app: paxos-chat}

@@ -1,11 +1,11 @@
-// A replicated key-value store with an HTTP address. See README.md beside this file.
+// A replicated key-value store with an HTTP interface. See README.md in this directory.
 import {createServer} from 'node:http';
 import {text} from 'node:stream/consumers';
 import {startNode} from 'paxos-chat/node';
 
-// The port of this server. At the first start also `found`, or the port of another one whose cluster it joins.
+// Arguments: the HTTP port and, on the first start, either `found` or the HTTP port of a node to join.
 const [port, entry] = process.argv.slice(2);
-/** Nodes talk to each other a thousand ports above. */
+/** Returns a node's replication address, whose port is its HTTP port plus 1000. */
 const addressOf = httpPort => `127.0.0.1:${Number(httpPort) + 1000}`;
 
 let entries = new Map();

@@ -34,7 +34,7 @@ const root = temporaryDirectory();
 const workstation = join(root, 'workstation');
 const running = new Map<number, TestProcess>();
 
-/** Returns where a path of a pod's container is on this machine. */
+/** Maps a path inside a pod's container to the corresponding path on this machine. */
 const pathIn = (pod: number, path: string) => join(root, `pod-${pod}`, path);
 const mountOf = (pod: number, volume: string) =>
 	pathIn(pod, container.volumeMounts.find(({name}) => name === volume)!.mountPath);
@@ -65,7 +65,10 @@ function exec(pod: number, args: readonly string[], input = '') {
 	return program.exited;
 }
 
-/** Mounts the volumes as the kubelet does: projected files are links, and `fsGroup` opens everything to the group. */
+/**
+ * Mounts the volumes as the kubelet does: projected files are links, and `fsGroup` opens everything to the
+ * group.
+ */
 function mountVolumes(pod: number): void {
 	const config = mountOf(pod, 'config');
 	rmSync(config, {recursive: true, force: true});
@@ -95,7 +98,10 @@ const wipeVolume = (pod: number) => rmSync(mountOf(pod, 'data'), {recursive: tru
 
 let addresses = network?.addresses ?? [];
 
-/** Sends a probe as the kubelet does: to the address of the pod, without a token, and trusting any certificate. */
+/**
+ * Sends a probe as the kubelet does: to the address of the pod, without a token, and trusting any
+ * certificate.
+ */
 async function probe(pod: number, {httpGet: {scheme, port, path}}: Probe): Promise<number | undefined> {
 	const {containerPort} = container.ports.find(({name}) => name === port)!;
 	const options = JSON.stringify({
@@ -129,8 +135,8 @@ test('no pod waits for the readiness of another one', () => {
 	expect(service.spec).toMatchObject({clusterIP: 'None', publishNotReadyAddresses: true});
 });
 
-testWithTools(['ip'], network ? undefined : 'this user must not create network namespaces')(
-	'the pods of the manifest survive late names, new addresses and a wiped volume, and can be restored',
+testWithTools(['ip'], network ? undefined : 'this user is not allowed to create network namespaces')(
+	'the pods of the manifest survive late DNS records, new addresses and a wiped volume, and can be restored',
 	async () => {
 		cpSync('examples/kubernetes/cluster.json', join(workstation, 'cluster.json'));
 		expect(await runCommand(['secret', '--secret-file', 'secret'], {cwd: workstation})).toMatchObject({

@@ -17,7 +17,7 @@ import {temporaryDirectory} from '../support/temporary-directory.ts';
 /** Consistent histories, logs and reads. `logLengths` are the lengths of further logs. */
 type Run = {histories: Operation[][]; lines: ChatMessage[]; logLengths: number[]; reads: Read[]};
 
-/** Each log begins with a line that is no message. */
+/** Builds a replica log from these messages, preceded by one line that is not a message. */
 const logOf = (lines: readonly ChatMessage[], replica = 0): ReplicaLog => ({
 	replica,
 	bytes: Buffer.from(
@@ -35,9 +35,9 @@ const rulesBroken = (
 ): Rule[] => [...new Set(checkHistories(histories, logs, reads).violations.map(({rule}) => rule))].sort();
 
 /**
- * Clients that send one request at a time. Each operation takes effect at a moment between its start and its
- * end, and the log has the order of these moments. The last operation of a client may fail or have no answer,
- * with or without effect.
+ * Generates valid runs of clients that send one request at a time. Each operation takes effect at some point
+ * between its start and end, and the log is ordered by those points. A client's last operation may fail, or
+ * stay unanswered with or without taking effect.
  */
 const runs: fc.Arbitrary<Run> = fc
 	.record({
@@ -66,7 +66,7 @@ const runs: fc.Arbitrary<Run> = fc
 			}
 		}
 
-		// At equal moments the earlier start comes first, as the next operation of a client may start at once.
+		// Break ties by start time, because a client's next operation may start as soon as the previous one ends.
 		operations.sort((a, b) => a.moment - b.moment || a.start - b.start || a.sequence - b.sequence);
 		const histories = clients.map((): Operation[] => []);
 		const lines: ChatMessage[] = [];
@@ -103,7 +103,7 @@ const runs: fc.Arbitrary<Run> = fc
 
 const unanswered = {end: null, position: null, slot: null} as const;
 
-/** A run to forge: three clients, thirty messages, batches of two. */
+/** A valid run for the tests to tamper with: three clients, thirty messages, batches of two. */
 const example: Run = (() => {
 	const histories: Operation[][] = [[], [], []];
 	const lines: ChatMessage[] = [];
@@ -222,7 +222,7 @@ describe('checkHistories with a forged history or log', () => {
 			among('positions', 'session-order'),
 		],
 		['an acknowledged message that is missing at the end', lines.slice(0, -1), only('positions')],
-		['a message that is there twice', renumbered([...lines, last]), only('executed-once', 'session-order')],
+		['a duplicate message', renumbered([...lines, last]), only('executed-once', 'session-order')],
 		['two messages in the wrong order', renumbered(swapped(lines, 8, 9)), among('positions')],
 		['messages of a session in the wrong order', renumbered(swapped(lines, 0, 3)), among('session-order')],
 		[
@@ -251,7 +251,7 @@ describe('checkHistories with a forged history or log', () => {
 		['an acknowledgement with a wrong slot', withOperation(1, 3, {slot: 99}), only('positions')],
 		['an acknowledgement without an answer', withOperation(1, 3, {end: null}), among('named-once')],
 		['a message with a different text', withOperation(0, 0, {text: 'text 00'}), only('invoked')],
-		['an operation that is there twice', [...histories, [histories[0]![0]!]], only('named-once')],
+		['a duplicate operation', [...histories, [histories[0]![0]!]], only('named-once')],
 		[
 			'a failed operation that is in the log',
 			withOperation(0, 9, {status: 'failed', ...unanswered}),
@@ -267,7 +267,7 @@ describe('checkHistories with a forged history or log', () => {
 		expect(rulesBroken(forged, logsOf(example))).toEqual(rules);
 	});
 
-	test('finds a message before one that was acknowledged earlier', () => {
+	test('finds a message ordered before one that was acknowledged earlier', () => {
 		// The histories agree with the log, so only the times show the wrong order.
 		const lines = renumbered(swapped(example.lines, 2, 29)).map((line, index) => ({
 			...line,
@@ -285,7 +285,7 @@ describe('checkHistories with a forged history or log', () => {
 		expect(rulesBroken(histories, [logOf(lines)])).toContain('real-time');
 	});
 
-	test('finds a message without an answer before one that was acknowledged earlier', () => {
+	test('finds an unacknowledged message ordered before one that was acknowledged earlier', () => {
 		const first: Operation = {
 			client: 'a',
 			sequence: 1,
@@ -334,7 +334,7 @@ describe('checkHistories with a forged history or log', () => {
 		};
 		fc.assert(
 			fc.property(
-				// All acknowledged, as a message without an answer may be missing.
+				// Use only fully acknowledged runs, because an unacknowledged message may legitimately be missing.
 				runs.filter(({histories, lines}) =>
 					[lines.length > 1, histories.flat().every(({status}) => status === 'ok')].every(Boolean),
 				),
@@ -386,7 +386,7 @@ describe('OperationLog', () => {
 		expect(read()).toEqual([]);
 		await appendFile(path, two!.slice(20));
 		expect(read()).toEqual([example.histories[0]![1]]);
-		// More than one read returns.
+		// Append more data than fits into the read buffer.
 		await appendFile(path, two!.repeat(2000));
 		expect(read()).toHaveLength(2000);
 	});

@@ -11,7 +11,7 @@ import type {LoadOptions} from '../../source/load/running-load.ts';
 import {type InProcessCluster, startCluster} from '../chat/server/test-cluster.ts';
 import {runCommand, TestProcess} from '../cli/test-process.ts';
 
-/** Replicas need long on a busy machine. */
+/** Replicas are slow to start on a busy machine. */
 jest.setTimeout(60_000);
 
 let cluster: InProcessCluster;
@@ -22,12 +22,14 @@ beforeAll(async () => {
 	unreachable = parseConfig(JSON.stringify({f: 1, replicas}), 'unreachable.json');
 });
 
-/** `stopAfter`: a number of results. */
+/**
+ * Runs a load and collects its operations. If `stopAfter` is given, stops the load after that many results.
+ */
 const run = async (options: Partial<LoadOptions> = {}, stopAfter?: number) => {
 	const operations: Operation[] = [];
 	const load = startLoad({
 		cluster: cluster.config,
-		// What others may write is limited.
+		// Use the operator's credentials, because other users are rate-limited.
 		credentials: await cluster.operator(),
 		messages: 100,
 		clients: 4,
@@ -40,7 +42,7 @@ const run = async (options: Partial<LoadOptions> = {}, stopAfter?: number) => {
 		...options,
 	});
 	const end = await load.ended;
-	// Every message in the logs must be one of them.
+	// Register the operations, because the history check must account for every message in the logs.
 	if (!options.cluster) cluster.operations.push(...operations);
 	return {...end, operations};
 };
@@ -77,7 +79,7 @@ describe('runLoad', () => {
 			[max, 200],
 		] as const) {
 			const exact = sorted[rank - 1]!;
-			// A microsecond, or five digits if that is coarser.
+			// The histogram is accurate to a microsecond or five significant digits, whichever is coarser.
 			expect(Math.abs(value! - exact)).toBeLessThan(Math.max(0.002, exact / 50_000));
 		}
 	});
@@ -147,7 +149,7 @@ describe('paxos-chat --batch', () => {
 		expect(cluster.violations()).toEqual([]);
 	});
 
-	test('refuses wrong flags with one line', async () => {
+	test('rejects invalid flags with a one-line error', async () => {
 		const refused = [
 			['--via: must be the id of a replica', '--via', '3'],
 			['--batch changes the cluster', '--read-only'],
@@ -160,7 +162,7 @@ describe('paxos-chat --batch', () => {
 	});
 });
 
-test('runLoad says that replicas without a quorum were reached', async () => {
+test('runLoad reports replicas without a quorum as reachable', async () => {
 	await Promise.all([cluster.stop(1), cluster.stop(2)]);
 	const end = await run({messages: 8, clients: 2, via: 0, timeoutMs: 500});
 	expect(end).toMatchObject({reason: 'silent', wasReached: true, report: {acknowledged: 0}});

@@ -3,7 +3,8 @@ import {setTimeout as delay} from 'node:timers/promises';
 import {expect} from 'expect';
 
 /**
- * The part of jest that the tests of mutants need. It starts much faster than jest, and stops at the first failure.
+ * A minimal subset of jest for running tests against mutants. It starts much faster, and stops at the first
+ * failure.
  */
 type TestFunction = (...row: never[]) => unknown;
 type Test = {
@@ -58,7 +59,9 @@ export function describe(_name: string, run: () => void) {
 	hooks = outer;
 }
 
-/** Runs the tests whose names contain `part`. Resolves with the first failure, or with undefined if all pass. */
+/**
+ * Runs the tests whose names contain `part`. Resolves with the first failure, or with undefined if all pass.
+ */
 export async function firstFailure(part: string): Promise<string | undefined> {
 	const chosen = tests.filter(({name}) => name.includes(part));
 	if (chosen.length === 0) throw new Error(`there is no test "${part}"`);

@@ -4,8 +4,9 @@ import {textOf} from '../source-files.ts';
 import {type Mutant, mutants, ProjectCopy} from './mutants.ts';
 
 /**
- * Shows that the tests find bugs: each of these deliberate bugs fails the checks that are noted beside it. Tries those whose files
- * differ from the parent commit. `npm run campaign` tries all (MUTANTS=all).
+ * Mutation tests: each deliberate bug must fail the checks listed with it. By default, only mutants whose
+ * source or checks changed since the parent commit are run. `npm run campaign` runs all of them
+ * (MUTANTS=all).
  */
 const changed = process.env.MUTANTS === 'all' ? undefined : changedFiles();
 const checks = mutants
@@ -33,7 +34,7 @@ beforeAll(async () => {
 	await Promise.all(Array.from({length: parallelRuns}, work));
 }, 1_200_000);
 
-/** Undefined if the history is not here. */
+/** Returns the files changed since the parent commit, or undefined if the git history is unavailable. */
 function changedFiles(): readonly string[] | undefined {
 	try {
 		return execFileSync('git', ['diff', '--name-only', 'HEAD^'], {encoding: 'utf8', stdio: 'pipe'}).split(
@@ -44,7 +45,7 @@ function changedFiles(): readonly string[] | undefined {
 	}
 }
 
-/** What a check is made of. */
+/** Returns the path of the file or folder that implements a check. */
 function pathOf(check: string): string {
 	const [kind, name] = check.split(' ');
 	if (kind === 'test') return `test/${name}.test.ts`;
@@ -56,7 +57,9 @@ type Check = {readonly mutant: Mutant; readonly check: string};
 
 const titleOf = ({mutant, check}: Check) => `${mutant.name}: ${check}`;
 
-/** If the check does not find the bug any more, runs all checks, to say which one could replace it. */
+/**
+ * Runs a check against its mutant. If the mutant survives, runs all checks in order to suggest a replacement.
+ */
 async function outcomeOf(copy: ProjectCopy, {mutant, check}: Check): Promise<string> {
 	try {
 		const failure = await copy.run(mutant, check);
@@ -70,12 +73,12 @@ async function outcomeOf(copy: ProjectCopy, {mutant, check}: Check): Promise<str
 for (const title of checks.map(titleOf)) {
 	test(title, () => {
 		expect(outcomes.get(title)).toMatch(/^found/);
-		// A mutant that cannot run shows nothing.
+		// A mutant that is merely broken code proves nothing.
 		expect(outcomes.get(title)).not.toMatch(/is not defined|is not a function|Cannot read prop|SyntaxError/);
 	});
 }
 
-test('there are at least 80 mutants, with different names, and each has its place', () => {
+test('there are at least 80 mutants, their names are unique, and each edit matches exactly once', () => {
 	expect(new Set(mutants.map(({name}) => name)).size).toBe(mutants.length);
 	expect(mutants.length).toBeGreaterThanOrEqual(80);
 	for (const {name, edits} of mutants)

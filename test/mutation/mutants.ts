@@ -6,13 +6,16 @@ import {join} from 'node:path';
 /** A deliberate bug. */
 export type Mutant = {
 	readonly name: string;
-	/** The checks that must find it, as run-all-checks.ts and run-test-file.ts name them. */
+	/** The checks that must catch this mutant, in the syntax of run-all-checks.ts and run-test-file.ts. */
 	readonly caughtBy: readonly string[];
-	/** `from` must be in the file exactly once. */
+	/** The source edits that introduce the bug. Each `from` must occur exactly once in its file. */
 	readonly edits: readonly (readonly [file: string, from: string, to: string])[];
 };
 
-/** `replacements`: a text and what replaces it, which is nothing if it is left out; then the next text. */
+/**
+ * A mutant in table form. `replacements` alternates old and new text; omitting the last new text deletes the
+ * old one.
+ */
 type Row = readonly [name: string, caughtBy: string | readonly string[], ...replacements: string[]];
 
 const mutantsOf = (file: string, ...rows: readonly Row[]): readonly Mutant[] =>
@@ -24,7 +27,10 @@ const mutantsOf = (file: string, ...rows: readonly Row[]): readonly Mutant[] =>
 		),
 	}));
 
-/** The leader goes on proposing behind the end of its epoch. That is no bug, but the model checker finds others sooner. */
+/**
+ * Edits that let the leader keep proposing past the end of its epoch. That is safe, but exposes other bugs to
+ * the model checker sooner.
+ */
 const proposalsBehindTheEnd: Mutant['edits'] = [
 	['source/consensus/proposer.ts', 'if (this.#isEnding || this.#nextSlot', 'if (this.#nextSlot'],
 	['source/consensus/proposer.ts', "=== 'leading' && !this.#isEnding)", "=== 'leading')"],
@@ -80,7 +86,7 @@ const consensusMutants: readonly Mutant[] = [
 			"this.#output.broadcast({type: 'accepted'",
 		],
 		[
-			'promises report votes of the epoch before',
+			'promises report votes of the previous epoch',
 			'test consensus/voters',
 			'if (!proposal || !this.#voters.isPresent(proposal.view)) continue;',
 			'if (!proposal) continue;',
@@ -113,7 +119,7 @@ const consensusMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/consensus/voters.ts',
 		[
-			'the lost storage of a voter, and its new one, both vote',
+			'the lost and the new storage of a voter both vote',
 			'test consensus/voters',
 			'voter.id === id && voter.storageId === storageId',
 			'voter.id === id',
@@ -172,13 +178,13 @@ const consensusMutants: readonly Mutant[] = [
 			"isOwn || this.#acceptor.accepted.has(slot) ? {type: 'decided', slot}",
 		],
 		[
-			'what an epoch has decided behind its end counts',
+			'slots decided past the end of an epoch are delivered',
 			'test consensus/voters',
 			'if (this.#voters.onDelivered(value)) this.#forgetProvisional();',
 			'this.#voters.onDelivered(value);',
 		],
 		[
-			'what was decided behind a snapshot of a later epoch counts',
+			'slots decided past a snapshot of a later epoch are delivered',
 			'test consensus/voters',
 			'if (this.#voters.install(configuration)) this.#forgetProvisional();',
 			'this.#voters.install(configuration);',
@@ -307,7 +313,7 @@ const consensusMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/consensus/replica.ts',
 		[
-			'an idle replica sleeps on although it has a request',
+			'an idle replica keeps sleeping although it has a request',
 			'test consensus/idle',
 			"if (input.type !== 'tick' && input.type !== 'messages') this.#onNews();",
 		],
@@ -337,7 +343,7 @@ const consensusMutants: readonly Mutant[] = [
 			'if (message.view >= this.view) {',
 		],
 		[
-			'a restarted leader begins the first view of its epoch again',
+			'a restarted leader reuses the first view of its epoch',
 			'test consensus/voters',
 			'if (epochOf(this.view) >= epoch) return;\n\t\tthis.#enterView',
 			`const isRestart = this.view === firstViewOf(epoch) && this.proposer.phase === 'idle';
@@ -416,7 +422,7 @@ const consensusMutants: readonly Mutant[] = [
 	},
 	...[
 		...mutantsOf('source/consensus/acceptor.ts', [
-			'a new leader proposes again what the epoch before has left open',
+			'a new leader reproposes slots left open by the previous epoch',
 			'scope rivals',
 			'if (!proposal || !this.#voters.isPresent(proposal.view)) continue;',
 			'if (!proposal) continue;',
@@ -428,7 +434,7 @@ const consensusMutants: readonly Mutant[] = [
 			'voter.id === id',
 		]),
 		...mutantsOf('source/consensus/learner.ts', [
-			'a replica applies what was decided behind the end of an epoch',
+			'a replica applies slots decided past the end of an epoch',
 			'scope holes',
 			'if (this.#voters.onDelivered(value)) this.#forgetProvisional();',
 			'this.#voters.onDelivered(value);',
@@ -546,7 +552,7 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 		'if (known) return',
 	],
 	[
-		'a revoked person goes on writing',
+		'a revoked person can still write',
 		'test chat/state/members ends the sessions of whoever is revoked',
 		'if (this.members.mayWrite(known!)) {',
 		'if (known!.session > 0) {',
@@ -691,7 +697,7 @@ const replicaMutants: readonly Mutant[] = [
 			'if (',
 		],
 		[
-			'a late part of the log is taken for the next one',
+			'a late part of the log is mistaken for the next one',
 			'test chat/log/log-fetcher',
 			'if (fromByte !== this.#requestedByte) return;',
 		],
@@ -717,7 +723,7 @@ const replicaMutants: readonly Mutant[] = [
 		],
 	),
 	...mutantsOf('source/replication/replica/divergence-detector.ts', [
-		'a replica goes on whose log differs from that of a majority',
+		'a replica keeps running although its log differs from the majority',
 		'test replication/replica/divergence-detector',
 		'this.#differing.add(from);',
 	]),
@@ -798,7 +804,7 @@ const storageMutants: readonly Mutant[] = [
 			'logStart',
 		],
 		[
-			'a journal is accepted that is shorter than it was',
+			'a truncated journal is accepted',
 			'test replication/journal/journal refuses a journal that was cut between two records',
 			'if (last!.number < number)',
 			'if (last!.number < 0)',
@@ -809,7 +815,7 @@ const storageMutants: readonly Mutant[] = [
 			'\t\tif (laterRecord !== undefined) throw damagedBefore(laterRecord, path, intactBytes);',
 		],
 		[
-			'a torn write is taken for damage',
+			'a torn write is mistaken for corruption',
 			'test chat/log/power-cuts',
 			'\t\tif (laterRecord !== undefined) throw damagedBefore(laterRecord, path, intactBytes);',
 			'\t\tif (laterRecord !== undefined || scan.isTorn) throw damagedBefore(0, path, intactBytes);',
@@ -886,7 +892,7 @@ const storageMutants: readonly Mutant[] = [
 		'checksum ?',
 	]),
 	...mutantsOf('source/replication/replica/linearizable-reads.ts', [
-		'a read asks this replica only',
+		'a read consults only the local replica',
 		'test replication/replica/linearizable-reads a read waits for a majority',
 		'if (round.answers.size < voters.majority) return;',
 	]),
@@ -1035,7 +1041,7 @@ const networkMutants: readonly Mutant[] = [
 			'false',
 		],
 		[
-			'anybody can use the signature of somebody else',
+			'a signature from another connection is accepted',
 			'test chat/gateway/admission is refused with the signature of another connection',
 			'isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined',
 			'visitorOf(signed)',
@@ -1044,7 +1050,7 @@ const networkMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/chat/gateway/presence-table.ts',
 		[
-			'somebody appears under the name of somebody else',
+			'a person appears under a name that another person owns',
 			'test chat/gateway/presence shows nobody under a name',
 			'if (owner !== undefined && !connection.hasPerson(owner)) continue;',
 		],
@@ -1064,7 +1070,7 @@ const networkMutants: readonly Mutant[] = [
 			'',
 		],
 		[
-			'an invitation makes any number of members',
+			'an invitation can be used any number of times',
 			'test chat/state/members is for members',
 			"if (invitation.usedBy !== null) return 'invitationUsed';",
 			'',
@@ -1093,7 +1099,7 @@ const timeoutMs = 120_000;
 const baselineTimeoutMs = timeoutMs / 3;
 const timedOut = Symbol('timed out');
 
-/** A copy of the sources and tests, in which checks run with one mutant after the other. */
+/** A temporary copy of the sources and tests, to which mutants are applied one at a time. */
 export class ProjectCopy {
 	readonly #directory = mkdtempSync(join(tmpdir(), 'mutants-'));
 
@@ -1150,7 +1156,7 @@ export class ProjectCopy {
 		const env = {
 			...process.env,
 			NODE_OPTIONS: '',
-			// Starts take a third of the time. The cache depends on the paths, so it is useless elsewhere.
+			// Startup accounts for a third of the run time. The cache is keyed by path, so each copy has its own.
 			NODE_COMPILE_CACHE: join(this.#directory, 'cache'),
 			CRASH_STATES: '10000',
 			BIT_FLIPS: '60',

@@ -8,12 +8,13 @@ import {type ProfileName, simulate} from '../simulation/run.ts';
 import {runScript} from '../simulation/script-runner.ts';
 
 /**
- * Runs one check, or all scripts, seeds and directed runs. Prints the first failure and exits with 1 if there is one.
+ * Runs one check, or all scripts, seeds and directed runs. Prints the first failure and exits with 1 if there
+ * is one.
  *
  *   node run-all-checks.ts [CHECK]
  *
- * CHECK is `script NAME`, `simulation [MIX]`, `directed NAME, n=REPLICAS`, `hand-over MEMBERS`, or
- * `scope NAME` for a scope of the model checker.
+ * CHECK is `script NAME`, `simulation [MIX]`, `directed NAME, n=REPLICAS`, `hand-over MEMBERS`, or `scope
+ * NAME` for a scope of the model checker.
  */
 const scriptDirectory = join(import.meta.dirname, '..', 'consensus', 'scripts');
 const seedCount = 60;
@@ -28,17 +29,21 @@ const failureOf = async (script: string): Promise<string | undefined> => {
 	}
 };
 
-/** Returns the script of the violation. Throws unless running it leads to the violation, too. */
+/**
+ * Model-checks a scope, and returns the script of a violation if there is one. Throws if the script does not
+ * reproduce it.
+ */
 const checkScope = async (name: string): Promise<string | undefined> => {
 	const {violation} = checkModel(scopes[name as ScopeName], maxStates);
 	if (!violation) return undefined;
 	const {script, theorem} = violation;
 	const failure = await failureOf(script);
-	if (!failure?.endsWith(theorem)) throw new Error(`its script ends otherwise: ${failure}\n${script}`);
+	if (!failure?.endsWith(theorem))
+		throw new Error(`the script does not reproduce the violation: ${failure}\n${script}`);
 	return script;
 };
 
-/** Tries seeds until one fails. Which one that is changes with the program. */
+/** Tries seeds until one fails. No seed is fixed, because any code change alters which ones fail. */
 const checkSimulation = async (mix: string): Promise<string | undefined> => {
 	for (let seed = 0; seed < seedCount; seed++) {
 		const {ok, failure} = await simulate(mix === '' ? {seed} : {seed, profile: mix as ProfileName});

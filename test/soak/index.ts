@@ -9,7 +9,10 @@ import {slowDisk} from './scenarios/slow-disk.ts';
 import {slowLink} from './scenarios/slow-link.ts';
 import {smallHeap} from './scenarios/small-heap.ts';
 
-/** Scenarios that are no part of `paxos-chat demo`: what only real processes, disks and links show. */
+/**
+ * Scenarios that are not part of `paxos-chat demo`. They cover behaviour that needs real processes, disks and
+ * links.
+ */
 export const soakScenarios: readonly Scenario[] = [
 	asymmetricPartition,
 	slowDisk,

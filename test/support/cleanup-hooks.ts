@@ -1,7 +1,7 @@
 import {afterAll, afterEach, beforeEach} from '@jest/globals';
 import {beginTest, endFile, endTest} from './cleanup.ts';
 
-/** Loaded before each test file. Browsers and clusters of processes end slowly on a busy machine. */
+/** The timeout for cleanup. Browsers and process clusters shut down slowly on a busy machine. */
 const timeoutMs = 120_000;
 
 beforeEach(beginTest);

@@ -1,6 +1,7 @@
 /**
- * Ends what tests have started, the latest first, also if they fail. What a test starts ends with that test. What is started
- * outside of tests, as in `beforeAll`, ends with the file. Clusters, directories, terminals and test clients register themselves.
+ * Releases test resources in reverse order, even if the test fails. A resource created in a test is released
+ * after that test; one created outside a test, as in `beforeAll`, is released after the file. Clusters,
+ * directories, terminals and test clients register themselves.
  */
 type Cleanup = () => unknown;
 
@@ -28,7 +29,7 @@ export async function endTest(): Promise<void> {
 
 export const endFile = (): Promise<void> => runAll(ofFile);
 
-/** An error does not keep the others from running. */
+/** Runs every cleanup even if some throw, and then rethrows the first error. */
 async function runAll(cleanups: Cleanup[]): Promise<void> {
 	const errors: unknown[] = [];
 	for (const cleanup of cleanups.splice(0).reverse())

@@ -1,7 +1,9 @@
 import {readdirSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 
-/** The files below a directory that contain a text. Replicas may remove some meanwhile. */
+/**
+ * Returns the files under a directory that contain `text`. Ignores files that are deleted during the search.
+ */
 export const filesWith = (directory: string, text: string): readonly string[] =>
 	readdirSync(directory, {recursive: true, withFileTypes: true})
 		.filter(entry => entry.isFile())

@@ -1,7 +1,7 @@
 import type {MessageRange} from '../../source/chat/protocol/events.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 
-/** The range of messages that follow each other. */
+/** Wraps consecutive messages in a `MessageRange`. */
 export const rangeOf = (
 	messages: readonly ChatMessage[],
 	after = (messages[0]?.position ?? 1) - 1,

@@ -15,14 +15,17 @@ export class MountedDisk {
 		this.path = path;
 	}
 
-	/** Creates the directory if it is missing. Its content is hidden while the disk is mounted. */
+	/**
+	 * Mounts a tmpfs at `path`, creating the directory if needed. Existing contents are hidden until it is
+	 * unmounted.
+	 */
 	static async mount(path: string, kilobytes: number): Promise<MountedDisk> {
 		await mkdir(path, {recursive: true});
 		await run('mount', ['-t', 'tmpfs', '-o', `size=${kilobytes}k,mode=0700`, 'paxos-chat-test', path]);
 		return new MountedDisk(path);
 	}
 
-	/** Why this machine does not permit it; undefined if it does. */
+	/** Resolves with the reason why a tmpfs cannot be mounted here, or with undefined if it can. */
 	static async unavailableReason(): Promise<string | undefined> {
 		const directory = await mkdtemp(join(tmpdir(), 'paxos-chat-'));
 		try {

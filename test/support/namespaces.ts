@@ -6,15 +6,15 @@ import {onCleanup} from './cleanup.ts';
 /** Machines on one network, each with its own addresses and host names. */
 export type Namespaces = {
 	readonly addresses: readonly string[];
-	/** Prefix of a command that runs on a machine. */
+	/** Returns the prefix that makes a command run on the given machine. */
 	commandPrefix(machine: number): readonly string[];
 	unplug(machine: number): void;
 	plugIn(machine: number): void;
-	/** Replaces the host names that a machine knows, also for its running processes. */
+	/** Replaces a machine's hosts file. The change also affects processes that are already running. */
 	setHosts(machine: number, hosts: Readonly<Record<string, string>>): void;
-	/** Gives a machine another address on the network, with this last byte, and returns it. */
+	/** Changes a machine's IP address to the one ending in `lastByte`, and returns the new address. */
 	renumber(machine: number, lastByte: number): string;
-	/** Returns another address that leads to a machine, but is on none of its interfaces, as with 1:1 NAT. */
+	/** Adds and returns an address that reaches a machine but is on none of its interfaces, as with 1:1 NAT. */
 	addPublicAddress(machine: number): string;
 	/** Limits both directions of a machine's link to a rate such as `20mbit`. */
 	limitRate(machine: number, rate: string): void;
@@ -22,13 +22,16 @@ export type Namespaces = {
 
 const ip = (...args: string[]) => execFileSync('ip', args, {stdio: ['ignore', 'ignore', 'pipe']});
 
-/** Creates a network namespace for each host name, and a bridge. Undefined if this user must not do that. */
+/**
+ * Creates one network namespace per host name, connected by a bridge. Returns undefined if that is not
+ * permitted.
+ */
 export function createNamespaces(hostNames: readonly string[]): Namespaces | undefined {
 	const prefix = `px${process.pid.toString(36)}`;
 	const addressWith = (lastByte: number) => `10.213.${process.pid % 250}.${lastByte}`;
 	const addresses = hostNames.map((_, machine) => addressWith(machine + 1));
 	const machines = hostNames.map((_, machine) => machine);
-	/** `ip netns exec` puts the files of this directory over those of /etc. */
+	/** Returns the directory whose files `ip netns exec` mounts over those in /etc. */
 	const settingsOf = (machine: number) => join('/etc/netns', `${prefix}n${machine}`);
 	const setHosts: Namespaces['setHosts'] = (machine, hosts) => {
 		const lines = Object.entries({localhost: '127.0.0.1', ...hosts}).map(
@@ -45,7 +48,7 @@ export function createNamespaces(hostNames: readonly string[]): Namespaces | und
 			try {
 				ip(...command);
 			} catch {
-				// It does not exist.
+				// The link or namespace was never created.
 			}
 		}
 

@@ -4,7 +4,10 @@ import type {Slot} from '../../source/consensus/index.ts';
 import {logStart} from '../../source/replication/journal/log-point.ts';
 import {nextHash} from '../../source/replication/replica/hash-chain.ts';
 
-/** A log without the texts of these messages, as a replica stores it, and what it knows of their slots. */
+/**
+ * Redacts the messages at `positions` as a replica would. Returns the new log and the metadata of the
+ * redacted slots.
+ */
 export function redactLog(log: Buffer, positions: readonly number[]) {
 	const slots = new Map<Slot, RedactedSlot>();
 	const parts: Buffer[] = [];

@@ -58,7 +58,9 @@ export class Shell {
 		return Number(promptPattern.exec(this.#output)![1]);
 	}
 
-	/** Waits for a matching line after the one that matched last. A line that is redrawn counts as a new line. */
+	/**
+	 * Waits for a matching line after the one that matched last. A line that is redrawn counts as a new line.
+	 */
 	async waitForLine(pattern: RegExp): Promise<void> {
 		const find = () =>
 			this.#lines.findIndex((line, index) => index >= this.#matchedLines && pattern.test(line));

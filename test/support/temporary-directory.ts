@@ -3,7 +3,7 @@ import {tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {onCleanup} from './cleanup.ts';
 
-/** A new directory, which is removed at the cleanup. */
+/** Creates a temporary directory that is removed during cleanup. */
 export function temporaryDirectory(): string {
 	const path = mkdtempSync(join(tmpdir(), 'paxos-chat-'));
 	// Processes that are still starting may write while they exit, so removal is retried.

@@ -14,8 +14,8 @@ export class TestTerminal {
 	/** All output, including control sequences. */
 	rawOutput = '';
 	/**
-	 * Control sequences that the screen does not need, such as titles, links, the clipboard or device
-	 * control. Untrusted text may contain them.
+	 * The control sequences received that the TUI never needs, such as titles, links, clipboard access or
+	 * device control. Untrusted text may try to inject them.
 	 */
 	readonly controlSequences: string[] = [];
 	/** How often the alternate screen scrolled. A frame that fits the terminal never scrolls it. */
@@ -38,12 +38,12 @@ export class TestTerminal {
 			columns?: number;
 			rows?: number;
 			environment?: Record<string, string>;
-			/** The program that gets the arguments, for example a shell with a pipe. */
+			/** The program to run with `args`, for example a shell with a pipeline. Default: the CLI. */
 			program?: readonly [path: string, ...args: string[]];
 		},
 	) {
 		this.#terminal = new xterm.Terminal({cols: columns, rows, allowProposedApi: true});
-		// Grapheme clusters are as wide as in current terminals.
+		// Measure grapheme clusters as modern terminals do.
 		this.#terminal.loadAddon(new graphemes.UnicodeGraphemesAddon());
 		this.#terminal.onScroll(() => {
 			if (this.isAlternate) this.overflowCount++;
@@ -64,7 +64,7 @@ export class TestTerminal {
 			rows,
 			cwd,
 			name: environment.TERM ?? 'xterm-256color',
-			// A fixed environment, so that that of the tester has no effect.
+			// Use a fixed environment, so that the developer's own settings have no effect.
 			env: {
 				PATH,
 				HOME,
@@ -104,7 +104,7 @@ export class TestTerminal {
 	/** CPU time of all threads, from /proc. */
 	get cpuMs(): number {
 		const stat = readFileSync(`/proc/${this.pid}/stat`, 'utf8');
-		// The name is in parentheses and may contain anything.
+		// The process name is in parentheses and may contain any character.
 		const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 		return (Number(fields[11]) + Number(fields[12])) * cpuTickMs;
 	}
@@ -118,7 +118,7 @@ export class TestTerminal {
 		);
 	}
 
-	/** Its text is empty for the right half of a wide character. */
+	/** Returns the cell at a screen position. The right half of a wide character has empty text. */
 	cell(x: number, y: number): IBufferCell {
 		const {active} = this.#terminal.buffer;
 		return active.getLine(active.baseY + y)!.getCell(x)!;
@@ -156,7 +156,7 @@ export class TestTerminal {
 		return this.rawOutput.lastIndexOf('\u001b[?25h') >= this.rawOutput.lastIndexOf('\u001b[?25l');
 	}
 
-	/** Writes everything at once, like a fast typist, a slow line or a script. */
+	/** Writes the text in one chunk, as a fast typist, a laggy connection or a script would. */
 	write(text: string): void {
 		this.#pty.write(text);
 	}
@@ -208,7 +208,7 @@ export class TestTerminal {
 				throw new Error(
 					`timed out waiting for ${condition}${isComplete ? '' : ' during an update'}:\n${text}`,
 				);
-			// Conditions may depend on more than the output.
+			// Also poll, because a condition may depend on more than the output.
 			await Promise.race([promise, sleep(pollMs)]);
 		}
 	}
@@ -228,5 +228,5 @@ export class TestTerminal {
 }
 
 const pollMs = 50;
-/** Clock ticks of /proc on Linux. */
+/** The duration of one clock tick in /proc on Linux. */
 const cpuTickMs = 10;

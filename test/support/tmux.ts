@@ -6,19 +6,21 @@ import {testWithTools} from './tools.ts';
 
 export const testInTmux = testWithTools(['tmux']);
 
-/** A tmux server with one window, without the settings of the tester. */
+/** A tmux server with one window, which ignores the developer's tmux configuration. */
 export class Tmux {
 	readonly #directory: string;
 	#isClosed = false;
 
-	/** Runs a shell command in the window. The socket is in `directory`, which is also the working directory. */
+	/**
+	 * Runs a shell command in the window. The socket is in `directory`, which is also the working directory.
+	 */
 	constructor(directory: string, command: string, {columns = 120, rows = 36} = {}) {
 		this.#directory = directory;
 		this.run('new-session', '-d', '-s', 'main', '-x', `${columns}`, '-y', `${rows}`, command);
 		closeAfterTest(this);
 	}
 
-	/** Runs a command of tmux, and returns its output. */
+	/** Runs a tmux command and returns its output. */
 	run(...words: readonly string[]): string {
 		const {PATH = '', HOME = '', XDG_CONFIG_HOME = '', XDG_DATA_HOME = ''} = process.env;
 		return execFileSync('tmux', ['-S', join(this.#directory, 'tmux'), '-f', '/dev/null', ...words], {

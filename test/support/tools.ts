@@ -7,7 +7,7 @@ type DefineTest = (name: string, run: () => Promise<void>, timeoutMs?: number) =
 /** Set in `.ci/run`, which installs the tools. */
 const areToolsRequired = process.env.REQUIRE_TOOLS === '1';
 
-/** The path of a program of the system; undefined if it is not installed. */
+/** Returns the path of an executable in PATH, or undefined if it is not installed. */
 export const findTool = (name: string): string | undefined =>
 	(process.env.PATH ?? '')
 		.split(delimiter)
@@ -15,8 +15,9 @@ export const findTool = (name: string): string | undefined =>
 		.find(path => existsSync(path));
 
 /**
- * `test` for tests that need programs of the system. If one is missing the tests are skipped, or fail if
- * tools are required. They are also skipped if this machine does not permit what they do: `forbidden` is the reason.
+ * Returns a `test` function for tests that need external programs. If one is missing, the tests are skipped,
+ * or fail if REQUIRE_TOOLS is set. They are also skipped if `forbidden` gives a reason why this machine
+ * cannot run them.
  */
 export function testWithTools(
 	tools: readonly string[],

@@ -2,7 +2,7 @@ import {type ParseArgsConfig, parseArgs} from 'node:util';
 import {type ArgumentType, parseValue} from '../../cli/arguments/argument-types.ts';
 import {handleClosedOutput} from '../../cli/output.ts';
 
-/** A flag without a type is a switch. */
+/** A command-line flag. Without a `type` it is a boolean switch. */
 type Flag = {
 	readonly description: string;
 	readonly valueName?: string;
@@ -11,10 +11,10 @@ type Flag = {
 type FlagValue<Given> = Given extends {readonly type: ArgumentType<infer Value>} ? Value : true;
 
 export type Tool<Flags extends Readonly<Record<string, Flag>>> = {
-	/** The npm script that starts it. */
+	/** The name of the npm script that runs the tool. */
 	readonly name: string;
 	readonly description: string;
-	/** Name of its one argument, if it takes one. */
+	/** The name of the tool's single positional argument, if it takes one. */
 	readonly argument?: string;
 	readonly flags: Flags;
 };

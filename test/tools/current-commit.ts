@@ -1,6 +1,9 @@
 import {execFileSync} from 'node:child_process';
 
-/** With `+` behind it if files had changed; `unknown` outside of a git repository. */
+/**
+ * Returns the hash of HEAD, followed by `+` if the working tree is dirty, or `unknown` outside a git
+ * repository.
+ */
 export function currentCommit(): string {
 	const git = (...args: string[]) => execFileSync('git', args, {encoding: 'utf8', stdio: 'pipe'}).trim();
 	try {

@@ -8,7 +8,7 @@ type ScopeReport = ModelCheckReport & {readonly scope: ScopeName; readonly secon
 const {states: maxStates = 1_000_000, json} = parseCommandLine({
 	name: 'model-check',
 	description:
-		'Tries every order of events on the real core, within small bounds. Exit code 1: an invariant is violated;\nthe shortest script that shows it is printed.',
+		'Explores every order of events on the real core, within small bounds. If an invariant is violated, prints\nthe shortest script that reproduces it and exits with code 1.',
 	flags: {
 		states: {
 			valueName: 'N',
@@ -33,7 +33,7 @@ for (const scope of [...quickScopes, ...longScopes]) {
 const ok = reports.every(({violation}) => violation === null);
 const states = reports.reduce((sum, report) => sum + report.states, 0);
 if (json) process.stdout.write(`${JSON.stringify({ok, states, scopes: reports})}\n`);
-else process.stdout.write(`${reports.at(-1)?.violation?.script ?? `ok   ${states} states in all`}\n`);
+else process.stdout.write(`${reports.at(-1)?.violation?.script ?? `ok   ${states} states in total`}\n`);
 process.exitCode = ok ? 0 : 1;
 
 function formatReport({scope, states, machines, depth, isComplete, seconds, violation}: ScopeReport): string {

@@ -4,8 +4,9 @@ import {tmpdir} from 'node:os';
 import {dirname, join, relative, resolve} from 'node:path';
 
 /**
- * Packs `paxos-chat/node` and `paxos-chat/consensus` alone, under the same names, for programs that need no chat: with the files that
- * they load, and without the packages of the screens. Prints the path of the file.
+ * Packs only `paxos-chat/node` and `paxos-chat/consensus`, under the same names, for programs that do not
+ * need the chat. The archive has the files they import and none of the TUI dependencies. Prints the path of
+ * the archive.
  */
 const root = resolve(import.meta.dirname, '../..');
 const entries = ['./node', './consensus'];
@@ -17,7 +18,10 @@ const {name, version, description, license, type, exports, engines, dependencies
 const importPattern = /\b(?:from|import\s*\(?)\s*'([^']+)'/g;
 const files = new Set<string>();
 const packages = new Set<string>();
-/** Adds a file and what it imports: for a program what it loads, for declarations the types that they name. */
+/**
+ * Adds a file and its transitive imports: JavaScript modules for a module, declarations for a declaration
+ * file.
+ */
 function add(path: string): void {
 	if (files.has(path)) return;
 	files.add(path);
@@ -56,7 +60,7 @@ try {
 		cpSync(path, target, {recursive: true});
 	}
 
-	// Pages about the chat stay behind, so links to them become text.
+	// The chat's documents are not packed, so turn links to them into plain text.
 	const protocol = join(directory, 'docs/protocol.md');
 	writeFileSync(
 		protocol,

@@ -5,12 +5,12 @@ import {exitWithUsageError, parseCommandLine} from './command-line.ts';
 const tool = {
 	name: 'run-script',
 	description:
-		'Runs a script in the simulator and prints what happens. Exit code 1: an expectation or an invariant failed.',
+		'Runs a script in the simulator and prints its trace. Exits with code 1 if an expectation or invariant fails.',
 	argument: 'FILE',
 	flags: {},
 } as const;
 const {argument: path} = parseCommandLine(tool);
-// The output of an earlier run may follow the script, after this line.
+// Ignore the recorded trace that may follow the `---` separator.
 const [script = ''] = readFile(path).split('\n---\n');
 try {
 	process.stdout.write(await runScript(script));

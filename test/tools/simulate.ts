@@ -11,9 +11,13 @@ import {exitWithUsageError, parseCommandLine} from './command-line.ts';
 const tool = {
 	name: 'simulate',
 	description:
-		'Runs seeded simulations of a whole cluster with faults. The same seed gives the same run. Exit code 1: an\ninvariant is violated.',
+		'Runs seeded simulations of a whole cluster with faults. The same seed gives the same run. Exits with\ncode 1 if an invariant is violated.',
 	flags: {
-		seed: {valueName: 'S', type: integer(0, 4_294_967_295), description: 'the first seed (from the clock)'},
+		seed: {
+			valueName: 'S',
+			type: integer(0, 4_294_967_295),
+			description: 'the first seed (default: from the clock)',
+		},
 		runs: {
 			valueName: 'N',
 			type: integer(1, 1_000_000_000),
@@ -22,14 +26,13 @@ const tool = {
 		minutes: {
 			valueName: 'N',
 			type: integer(1, 100_000),
-			description: 'how long, instead of a number of runs',
+			description: 'run for this long instead of a fixed number of runs',
 		},
 		verbose: {description: 'print everything that happens in a single run'},
 		trace: {
 			valueName: 'DIR',
 			type: path,
-			description:
-				'record the inputs of each core there, for `paxos-chat replay`: of a single run, or of a failed one',
+			description: 'record the core inputs of a single or failed run in DIR, for `paxos-chat replay`',
 		},
 		json: {description: 'print JSON'},
 	},
@@ -42,7 +45,7 @@ process.exitCode = isOk ? 0 : 1;
 
 async function simulateMany(): Promise<boolean> {
 	const onProgress = (report: CampaignReport) =>
-		log(`${report.runs} runs from seed ${seed} on, in ${Math.round(report.seconds)} s`);
+		log(`${report.runs} runs starting at seed ${seed}, in ${Math.round(report.seconds)} s`);
 	const report = await campaign({seed, runs, minutes: flags.minutes, onProgress});
 	onProgress(report);
 	if (flags.json) {

@@ -10,9 +10,9 @@ import {parseCommandLine} from './command-line.ts';
 import {currentCommit} from './current-commit.ts';
 
 /**
- * Runs all scenarios many times, with many repetitions. Each run adds a line to a record file. Started again,
- * the program continues with the runs that are missing there, so the plan can be finished in parts. A failed
- * run keeps its directory, with all logs, journals and histories.
+ * The soak plan: how often each scenario runs, and with how many repetitions. Each run appends a line to a
+ * record file, and a later invocation resumes with the missing runs. A failed run keeps its directory, with
+ * all logs, journals and histories.
  */
 const plan: readonly (readonly [scenario: string, repetitions: number, runs: number])[] = [
 	['kill-loop', 50, 20],
@@ -49,11 +49,11 @@ type SoakRecord = {
 	readonly outcome: ScenarioOutcome;
 	/** If the scenario did not pass, the reason. */
 	readonly seen: string;
-	/** Over all phases. */
+	/** The number of acknowledged messages, summed over all phases. */
 	readonly acknowledged: number;
-	/** See `outageAfter` of TestCluster. */
+	/** The longest outage that `ScenarioCluster.outageAfter` measured; null if there was none. */
 	readonly longestOutageMs: number | null;
-	/** Only of `failover`: one for each killed leader. */
+	/** The outage after each killed leader. Empty for scenarios other than `failover`. */
 	readonly failoversMs: readonly number[];
 	readonly seconds: number;
 	readonly directory: string | null;
@@ -69,10 +69,14 @@ const {
 	name: 'soak',
 	description: 'Runs all scenarios many times, and records the outcome of each run.',
 	flags: {
-		runs: {valueName: 'N', type: integer(0, 100_000), description: 'number of runs now (all)'},
-		minutes: {valueName: 'N', type: integer(0, 100_000), description: 'start no run after this time'},
+		runs: {
+			valueName: 'N',
+			type: integer(0, 100_000),
+			description: 'stop after N runs (default: finish the plan)',
+		},
+		minutes: {valueName: 'N', type: integer(0, 100_000), description: 'start no new run after N minutes'},
 		only: {valueName: 'SCENARIO', type: oneOf(...names), description: 'run only this scenario'},
-		record: {valueName: 'FILE', type: path, description: 'one line for each run (data/soak.jsonl)'},
+		record: {valueName: 'FILE', type: path, description: 'file that records each run (data/soak.jsonl)'},
 	},
 });
 mkdirSync(dirname(record), {recursive: true, mode: 0o700});
@@ -103,7 +107,10 @@ process.stdout.write(formatSummary());
 const hasFailed = records.some(({outcome}) => outcome !== 'PASS');
 process.exitCode = shutdown.signal.aborted ? 130 : Number(hasFailed);
 
-/** The scenario with the smallest share of its runs in the record; undefined if the plan is finished. */
+/**
+ * Returns the plan entry with the smallest fraction of its runs completed, or undefined if the plan is
+ * finished.
+ */
 function nextScenario() {
 	const shares = plan
 		.filter(([name]) => only === undefined || name === only)
@@ -150,7 +157,7 @@ function formatOutcomes(): string {
 	return formatTable([head, ...rows]);
 }
 
-/** Duration, dates and commits of all runs, and quantiles of the outages of `failover`. */
+/** Formats the total duration, dates and commits of all runs, and the quantiles of the `failover` outages. */
 function formatSummary(): string {
 	if (records.length === 0) return '';
 	const commits = [...new Set(records.map(each => each.commit.slice(0, 10)))].join(', ');

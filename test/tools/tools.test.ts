@@ -59,7 +59,7 @@ describe('simulate', () => {
 		const [, count, traces] = /^traces of (\d) replicas: (\S+); see paxos-chat replay$/m.exec(stderr)!;
 		const names = Array.from({length: Number(count)}, (_, id) => `seed-${failedSeed}-r${id}.trace`);
 		expect(readdirSync(traces!)).toEqual(names);
-		// The core without the bug gives other outputs.
+		// Replaying on the correct core produces different outputs.
 		const replays = await Promise.all(names.map(name => replayInputs(join(traces!, name))));
 		expect(replays.some(({difference}) => difference !== null)).toBe(true);
 	}, 60_000);

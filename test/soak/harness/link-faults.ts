@@ -1,10 +1,10 @@
-/** Cuts and slows the connections between replicas. The phase needs the option `proxies`. */
+/** Helpers that cut or throttle the links between replicas. They require the `proxies` cluster option. */
 import type {TestCluster} from '../../../source/demo/harness/test-cluster.ts';
 import type {LinkDirection, TcpProxies} from './tcp-proxies.ts';
 
 /** Cuts these links and heals all others. */
 export function cutLinks(cluster: TestCluster, proxies: TcpProxies, links: readonly LinkDirection[]): void {
-	cluster.log(links.length === 0 ? 'all links work again' : `cuts ${formatLinks(links)}`);
+	cluster.log(links.length === 0 ? 'all links are restored' : `cutting ${formatLinks(links)}`);
 	proxies.cut(links);
 }
 
@@ -15,7 +15,7 @@ export function slowLinks(
 	links: readonly LinkDirection[],
 	bytesPerSecond: number,
 ): () => void {
-	cluster.log(`limits ${formatLinks(links)} to ${bytesPerSecond} bytes a second`);
+	cluster.log(`limiting ${formatLinks(links)} to ${bytesPerSecond} bytes per second`);
 	proxies.limitRate(links, bytesPerSecond);
 	return () => proxies.limitRate([], bytesPerSecond);
 }

@@ -1,4 +1,4 @@
-/** Loaded before a replica by `node --import`. Replaces the functions of node:fs with which it syncs. */
+/** Preloaded into a replica with `node --import`. Patches the sync functions of node:fs to add a delay. */
 import fs from 'node:fs';
 import {syncBuiltinESMExports} from 'node:module';
 import {syncDelayPath, syncDelaySignal} from './slow-disk.ts';
@@ -6,18 +6,18 @@ import {syncDelayPath, syncDelaySignal} from './slow-disk.ts';
 const path = syncDelayPath(process.pid);
 const {existsSync, fdatasync, fdatasyncSync, fsync, readFileSync, unlinkSync} = fs;
 let delayMs = 0;
-/** Begin the syncs that are delayed. */
+/** One function per delayed sync, which starts that sync immediately. */
 const pending = new Set<() => void>();
 
 process.on(syncDelaySignal, () => {
 	delayMs = Number(readFileSync(path, 'utf8'));
 	for (const begin of pending) begin();
-	// Tells the sender that the delay is active.
+	// Deleting the file tells the sender of the signal that the new delay is in effect.
 	unlinkSync(path);
 });
 
 const delayed = (sync: typeof fsync) => (fd: number, done: (error: Error | null) => void) => {
-	// With a timer, the replica would never take its disk for a fast one.
+	// Skip the timer when there is no delay, or the replica would never classify its disk as fast.
 	if (delayMs === 0) return sync(fd, done);
 	const begin = () => {
 		clearTimeout(timer);
@@ -28,7 +28,10 @@ const delayed = (sync: typeof fsync) => (fd: number, done: (error: Error | null)
 	pending.add(begin);
 };
 
-/** The signal cannot be handled meanwhile, so the file with the next delay ends this one. */
+/**
+ * A delayed `fdatasyncSync`. Signals are not handled while it blocks, so it ends early if a new delay file
+ * appears.
+ */
 function blocking(fd: number): void {
 	const end = performance.now() + delayMs;
 	while (performance.now() < end && !existsSync(path))

@@ -4,12 +4,17 @@ import {join} from 'node:path';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import type {TestCluster} from '../../../source/demo/harness/test-cluster.ts';
 
-/** Tells a process to read its delay. Without a terminal it gets this signal from nothing else. */
+/**
+ * The signal that makes a replica reload its sync delay. A process without a terminal never receives it
+ * otherwise.
+ */
 export const syncDelaySignal = 'SIGWINCH';
-/** The file with the delay of each sync of a process, in milliseconds. */
+/** Returns the path of the file that holds a process's sync delay, in milliseconds. */
 export const syncDelayPath = (pid: number): string => join(tmpdir(), `paxos-chat-sync-delay-${pid}`);
 
-/** Environment of replicas whose disks can become slow: the program has no switches for its tests. */
+/**
+ * Environment variables that enable sync delays through a preload, so that the product needs no test switch.
+ */
 export const slowDiskEnvironment = {
 	NODE_OPTIONS: `--import=${new URL('./slow-disk-preload.ts', import.meta.url)}`,
 };
@@ -28,7 +33,7 @@ export async function slowDownDisk(
 async function setSyncDelay(cluster: TestCluster, id: ReplicaId, delayMs: number): Promise<void> {
 	const pid = cluster.pidOf(id);
 	const path = syncDelayPath(pid);
-	// The rename makes the file appear with its whole content.
+	// Write and rename, so that the file appears atomically.
 	writeFileSync(`${path}.new`, String(delayMs));
 	renameSync(`${path}.new`, path);
 	process.kill(pid, syncDelaySignal);

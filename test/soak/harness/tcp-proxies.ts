@@ -7,32 +7,37 @@ import type {Proxies} from '../../../source/demo/harness/cluster-files.ts';
 
 export type LinkDirection = readonly [sender: ReplicaId, receiver: ReplicaId];
 
-/** Carries the protocol messages of one direction: each replica dials the others to receive from them. */
+/**
+ * A proxy for the protocol messages in one direction. Each replica dials its peers in order to receive from
+ * them.
+ */
 type TcpProxy = {
 	readonly server: Server;
 	readonly sockets: Set<Socket>;
 	isCut: boolean;
-	/** In each direction of the connection. Null: unlimited. */
+	/** The rate limit for each direction of the connection; null if unlimited. */
 	bytesPerSecond: number | null;
 };
 
 /** How often a slow link forwards data. */
 const forwardIntervalMs = 10;
-/** After a late timer, a slow link forwards the data of this time at most. */
+/**
+ * Caps the burst after a late timer: a slow link forwards at most this many milliseconds' worth of data at
+ * once.
+ */
 const maxForwardIntervalMs = 50;
 
 /**
- * Two TCP proxies between every two replicas, one for each direction. A link that is cut forwards nothing but
- * stays open, as when packets are lost: data that was sent meanwhile arrives late or never. A slow link
- * forwards everything in order. The sender does not notice how much is waiting, because the operating system
- * buffers it.
+ * Two TCP proxies for each pair of replicas, one per direction. A cut link stays open but forwards nothing,
+ * as under total packet loss, so data sent in the meantime arrives late or never. A slow link forwards
+ * everything in order. The sender cannot see the backlog, because the operating system buffers it.
  */
 export class TcpProxies implements Proxies {
 	readonly #proxies = new Map<string, TcpProxy>();
 	#forwardTimer: NodeJS.Timeout | undefined;
 	#lastForwardedAt = monotonicMs();
 
-	/** May be called again after `close`. */
+	/** Starts the proxies. May be called again after `close`. */
 	async open(replicas: readonly ReplicaAddress[]): Promise<void> {
 		this.#forwardTimer = setInterval(() => this.#forwardLimited(), forwardIntervalMs);
 		for (const {id: receiver} of replicas)
@@ -40,7 +45,7 @@ export class TcpProxies implements Proxies {
 				if (sender !== receiver) await this.#open(sender, receiver, host, port);
 	}
 
-	/** The port that the receiver dials instead of that of the sender. */
+	/** Returns the proxy port that `receiver` dials instead of the real port of `sender`. */
 	port(sender: ReplicaId, receiver: ReplicaId): number {
 		return (this.#proxies.get(`${sender} ${receiver}`)!.server.address() as AddressInfo).port;
 	}

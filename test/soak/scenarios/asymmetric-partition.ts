@@ -6,13 +6,13 @@ import {TcpProxies} from '../harness/tcp-proxies.ts';
 
 /** The view must not change for this long before the links heal. */
 const stableViewMs = 3000;
-/** View changes until another replica leads. */
+/** The maximum number of view changes before another replica takes over. */
 const maxViewChanges = 6;
 
-/** The heartbeats of the leader arrive, but it can decide nothing: heartbeats alone do not prove progress. */
+/** Checks that a leader is replaced if its heartbeats arrive but it cannot decide anything. */
 export const asymmetricPartition: Scenario = {
 	name: 'asymmetric-partition',
-	description: 'the leader sends, but receives nothing: another one leads, and stays',
+	description: 'the leader can send but not receive; another replica takes over and remains the leader',
 	repetitions: {unit: 'partitions', defaultCount: 1},
 
 	async run(runPhase, repetitions) {
@@ -44,7 +44,7 @@ export const asymmetricPartition: Scenario = {
 			}
 
 			await cluster.waitForMessages(100);
-			return `another replica led, and ${acknowledged} messages were acknowledged meanwhile`;
+			return `another replica took over, and ${acknowledged} messages were acknowledged meanwhile`;
 		});
 	},
 };

@@ -4,19 +4,19 @@ import {singleClusterScenario} from '../../../source/demo/harness/scenario.ts';
 
 /** A follower in view 0. */
 const laggingReplica = 2;
-/** From the start of its process, … */
+/** The catch-up time limit, measured from the restart of the lagging replica. */
 const maxCatchUpMs = 10_000;
-/** … or, on a slow machine, this share of the time that it was down. */
+/** On a slow machine, the catch-up may instead take up to this fraction of the replica's downtime. */
 const maxCatchUpShare = 1 / 4;
-/** For how long throughput is measured after the catch-up. */
+/** How long throughput is measured after the catch-up. */
 const observationMs = 4000;
 
-/** The lagging replica fetches the chat log in parts, while the others continue. */
+/** Checks that a lagging replica fetches the chat log in chunks while the others keep serving. */
 export const farBehind = singleClusterScenario({
 	name: 'far-behind',
 	description:
-		'a follower misses thousands of messages and several checkpoints; it comes back and has caught up within ten seconds, while the others go on',
-	repetitions: {unit: 'thousands of messages that it misses', defaultCount: 50},
+		'a follower misses thousands of messages and several checkpoints; it restarts and catches up within ten seconds, while the others keep serving',
+	repetitions: {unit: 'thousands of missed messages', defaultCount: 50},
 	options: {tunables: {checkpointBytes: 524_288, retainBytes: 0, segmentBytes: 524_288}},
 
 	async run(cluster, thousands) {
@@ -47,6 +47,6 @@ export const farBehind = singleClusterScenario({
 			perSecond(restartedAt, caughtUpAt),
 			perSecond(caughtUpAt, caughtUpAt + observationMs),
 		];
-		return `it caught up in ${catchUpMs} ms; messages/s before, meanwhile and afterwards: ${speeds.join(', ')}`;
+		return `the follower caught up in ${catchUpMs} ms; messages/s before, during and after: ${speeds.join(', ')}`;
 	},
 });

@@ -3,23 +3,23 @@ import {assume} from '../../../source/demo/harness/expectations.ts';
 import {singleClusterScenario} from '../../../source/demo/harness/scenario.ts';
 import {isQueueFull} from '../harness/replica-log.ts';
 
-/** Capacity of each replica. Far more requests arrive at once than all replicas can queue. */
+/** The queue capacity of each replica, far below the number of concurrent requests. */
 const queueRequests = 64;
 const messageBytes = 4000;
 const processes = 3;
 const clientsPerProcess = 100;
-/** Less than the size of all requests. */
+/** A heap limit smaller than the total size of all requests. */
 const heapMegabytes = 64;
-/** After the overload, earlier clients are answered within this, … */
+/** The time within which the original clients must be served again after the overload. */
 const maxRecoverySeconds = 10;
-/** … and the median latency is at most this, on a slow machine too. */
+/** The highest median latency allowed after the overload, even on a slow machine. */
 const maxMedianMs = 1000;
 
-/** Replicas reject what exceeds their queue. One that runs out of memory exits, which fails the scenario. */
+/** Checks that replicas reject requests beyond their queue capacity instead of running out of memory. */
 export const overload = singleClusterScenario({
 	name: 'overload',
-	description: `${processes * clientsPerProcess} clients come to replicas that queue ${queueRequests} requests each: they are told to wait, no view changes, and when they leave all is as before`,
-	repetitions: {unit: `thousands of messages of ${messageBytes} bytes meanwhile`, defaultCount: 17},
+	description: `${processes * clientsPerProcess} clients overload replicas that queue ${queueRequests} requests each: they get backpressure, the view is stable, and latency recovers afterwards`,
+	repetitions: {unit: `thousands of messages of ${messageBytes} bytes`, defaultCount: 17},
 	options: {heapMegabytes, tunables: {queueRequests, checkpointBytes: 4_194_304, retainBytes: 8_388_608}},
 
 	async run(cluster, thousands) {
@@ -54,6 +54,6 @@ export const overload = singleClusterScenario({
 			.sort((a, b) => a - b);
 		const medianMs = latencies[latencies.length >> 1]!;
 		cluster.expectInTime(`a median latency of ${maxMedianMs} ms at most`, medianMs <= maxMedianMs, medianMs);
-		return `${megabytes} MB came to heaps of ${heapMegabytes} MB; afterwards the median latency was ${medianMs} ms, and no view changed`;
+		return `${megabytes} MB were sent to heaps of ${heapMegabytes} MB; afterwards the median latency was ${medianMs} ms, and the view did not change`;
 	},
 });

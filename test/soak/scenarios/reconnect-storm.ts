@@ -4,13 +4,15 @@ import {type LoadClients, longestWaitMs} from '../../../source/demo/harness/load
 import {singleClusterScenario} from '../../../source/demo/harness/scenario.ts';
 import type {TestCluster} from '../../../source/demo/harness/test-cluster.ts';
 
-/** For clients of the killed leader, and for new clients after its restart. */
+/** The longest allowed wait, both for clients of the killed leader and for new clients after its restart. */
 const maxWaitSeconds = 10;
 /** A kill costs one view change, or two if the next in line is slow. */
 const maxViewChanges = 2;
-/** On a loaded machine some clients switch to another replica before the kill. */
+/**
+ * The fraction of clients that must stay on the leader. On a loaded machine some fail over before the kill.
+ */
 const minClientShare = 1 / 4;
-/** Each client has its own connection, but shares its process. */
+/** The number of client processes. Each client has its own connection. */
 const processes = 2;
 
 /** All clients of a killed leader reconnect at the same moment, during the view change. */
@@ -50,12 +52,12 @@ export const reconnectStorm = singleClusterScenario({
 	},
 });
 
-/** Resolves when the clients have been answered. */
+/** Starts clients on one replica, and resolves once each has received an acknowledgement. */
 async function connectClients(cluster: TestCluster, via: ReplicaId, clients: number): Promise<LoadClients> {
 	const load = cluster.startClients({processes, clients: Math.ceil(clients / processes), via});
 	await cluster.waitUntil(
 		`${clients} clients of replica ${via} have an answer`,
-		// The status of the replica is older than what the clients know.
+		// The status of the replica lags behind the clients' view, so wait for both.
 		() =>
 			load.answeredClients() >= clients && (cluster.status(via)?.clients ?? 0) >= minClientShare * clients,
 		{seconds: 30, progress: () => load.answeredClients()},

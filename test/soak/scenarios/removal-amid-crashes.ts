@@ -1,11 +1,11 @@
 import type {Scenario} from '../../../source/demo/harness/scenario.ts';
 
-/** Two replicas are removed at different times after the crashes have begun. */
+/** Each round delays the crashes by this much more, so that they hit a different stage of the removal. */
 const delayStepMs = 300;
 
 /**
- * One of five replicas is cut off, three are killed, and the other two are removed, in quick succession. Other systems lose
- * acknowledged messages: https://github.com/nats-io/nats-server/issues/7545.
+ * Isolates one of five replicas, kills three and removes the other two, in quick succession. This sequence
+ * has made other systems lose acknowledged messages: https://github.com/nats-io/nats-server/issues/7545.
  */
 export const removalAmidCrashes: Scenario = {
 	name: 'removal-amid-crashes',
@@ -26,7 +26,7 @@ export const removalAmidCrashes: Scenario = {
 				);
 				await cluster.runFor(delayStepMs * round);
 				await Promise.all([0, 1, 2].map(id => cluster.kill(id)));
-				// It is refused without a quorum, or waits for those that were killed.
+				// The removal is either refused for lack of a quorum, or waits for the killed replicas.
 				await Promise.race([removal, cluster.runFor(2 * cluster.cluster.electionTimeoutMs)]);
 				await Promise.all([0, 1, 2].map(id => cluster.restart(id)));
 				await cluster.waitForLeader();

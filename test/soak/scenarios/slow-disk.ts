@@ -5,19 +5,19 @@ import {singleClusterScenario} from '../../../source/demo/harness/scenario.ts';
 import type {TestCluster} from '../../../source/demo/harness/test-cluster.ts';
 import {slowDiskEnvironment, slowDownDisk} from '../harness/slow-disk.ts';
 
-/** Longer than any suspicion timeout: a disk that makes no progress. */
+/** A sync delay longer than any election timeout, which models a stalled disk. */
 const stalledSyncMs = 30_000;
-/** Not slow enough to replace a leader. */
+/** A sync delay that is too short to justify replacing the leader. */
 const slowSyncMs = 100;
-/** A leader with a stalled disk must be replaced within this, also if it still sends heartbeats. */
+/** A leader with a stalled disk must be replaced within this time, even if it still sends heartbeats. */
 const maxOutageMs = 5000;
 
-/** First a slow disk of a follower, then of the leader, then a stalled disk of the leader. */
+/** Slows down a follower's disk, then the leader's, and finally stalls the leader's disk. */
 export const slowDisk = singleClusterScenario({
 	name: 'slow-disk',
 	description:
-		'every sync takes 100 ms longer, of a follower and then of the leader, which stays; then 30 s, and another one leads',
-	repetitions: {unit: 'messages under each disk', defaultCount: 100},
+		'syncs take 100 ms longer on a follower, then on the leader, which stays in place; at 30 s it is replaced',
+	repetitions: {unit: 'messages per disk fault', defaultCount: 100},
 	options: {environment: slowDiskEnvironment},
 
 	async run(cluster, messages) {
@@ -35,7 +35,7 @@ export const slowDisk = singleClusterScenario({
 		const next = await cluster.waitForLeader();
 		expect('another replica takes over from a leader with a stalled disk', next !== stalled, next);
 		await cluster.waitForMessages(100);
-		return `a slow disk replaced no leader; one that stalled did, with an answer after ${outageMs} ms`;
+		return `a slow disk caused no failover; a stalled disk did, and service resumed after ${outageMs} ms`;
 	},
 });
 

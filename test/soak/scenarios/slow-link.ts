@@ -13,7 +13,7 @@ const links: readonly LinkDirection[] = [0, 1].flatMap((other): LinkDirection[] 
 	[other, laggingReplica],
 	[laggingReplica, other],
 ]);
-/** Long messages, so that the replica soon misses much data. */
+/** Large messages, so that the lagging replica quickly falls far behind. */
 const missedMessageBytes = 3000;
 const missedPerRepetition = 100;
 /**
@@ -29,8 +29,8 @@ const proxies = new TcpProxies();
 export const slowLink = singleClusterScenario({
 	name: 'slow-link',
 	description:
-		'a follower behind a link of 1 Mbit/s is far behind while its votes are needed: it catches up, no replica suspects the leader, and no client waits for long',
-	repetitions: {unit: 'hundreds of long messages that it misses', defaultCount: 4},
+		'a follower on a 1 Mbit/s link is far behind when its votes are needed: it catches up, no replica suspects the leader, and no client waits long',
+	repetitions: {unit: 'hundreds of large missed messages', defaultCount: 4},
 	options: {
 		proxies,
 		tunables: {checkpointBytes: 131_072, retainBytes: 131_072, segmentBytes: 524_288},
@@ -75,7 +75,7 @@ export const slowLink = singleClusterScenario({
 		heal();
 		await cluster.restart(killedReplica);
 		await cluster.waitForMessages(100);
-		return `it caught up behind 1 Mbit/s, nobody suspected the leader, and there was an answer every ${silenceMs} ms at least`;
+		return `the follower caught up over 1 Mbit/s, no replica suspected the leader, and the longest gap was ${silenceMs} ms`;
 	},
 });
 

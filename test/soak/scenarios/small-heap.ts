@@ -2,16 +2,19 @@ import {assume} from '../../../source/demo/harness/expectations.ts';
 import {singleClusterScenario} from '../../../source/demo/harness/scenario.ts';
 import {slowDiskEnvironment, slowDownDisk} from '../harness/slow-disk.ts';
 
-/** The JavaScript heap of each replica, without buffers. */
+/** The JavaScript heap limit of each replica, which excludes buffers. */
 const heapMegabytes = 64;
 const messageBytes = 4000;
-/** Delays each sync of a follower in the second half. It must not buffer what the others send. */
+/**
+ * The sync delay of one follower in the second half. That follower must not buffer everything that the others
+ * send.
+ */
 const syncDelayMs = 10_000;
 
 /** Replicas process more data than fits into their heaps. Running out of memory fails the scenario. */
 export const smallHeap = singleClusterScenario({
 	name: 'small-heap',
-	description: `replicas with a heap of ${heapMegabytes} MB apply more than that, in the end one of them with a stalled disk, and none runs out of memory`,
+	description: `replicas with a heap of ${heapMegabytes} MB apply more data than that, one of them partly with a stalled disk, and none runs out of memory`,
 	repetitions: {unit: `thousands of messages of ${messageBytes} bytes`, defaultCount: 24},
 	options: {
 		environment: slowDiskEnvironment,
@@ -26,7 +29,7 @@ export const smallHeap = singleClusterScenario({
 		const heal = await slowDownDisk(cluster, follower, syncDelayMs);
 		await cluster.waitForMessages(thousands * 500);
 		await heal();
-		// Its status may report all that it missed at once, at the end.
+		// Allow a long timeout, because the follower may report no progress until it has caught up completely.
 		await cluster.waitForCatchUp(follower, 300);
 		const megabytes = Math.round((cluster.messages * messageBytes) / 1_048_576);
 		assume(
