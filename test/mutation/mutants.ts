@@ -979,7 +979,7 @@ const networkMutants: readonly Mutant[] = [
 	]),
 	...mutantsOf('source/replication/peers/peer-connection.ts', [
 		'a peer need not prove that it knows the secret',
-		'test replication/peers/peer-transport ignores messages of a server that cannot prove itself',
+		'test replication/peers/peer-transport ignores messages from a server that fails authentication',
 		'isValidProof(proof, this.#options.secret, prover, {...handshake, storage}) ? storage : undefined;',
 		'storage;',
 	]),
