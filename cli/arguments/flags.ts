@@ -1,4 +1,4 @@
-import {builtInConfig, usualConfig} from '../../source/common/config-path.ts';
+import {builtInConfig, defaultConfigPath} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {
 	type ArgumentType,
@@ -184,7 +184,7 @@ export function parseFlags(given: FlagTexts): Flags {
 		return [name, flag.type === 'repeated' ? values : values[0]] as const;
 	});
 	const flags = Object.fromEntries(entries) as Flags;
-	const config = flags.config ?? usualConfig();
+	const config = flags.config ?? defaultConfigPath();
 	const isBuiltIn = flags.config === undefined && config === builtInConfig;
 	return {...flags, config, isBuiltIn, data: flags.data ?? 'data'};
 }

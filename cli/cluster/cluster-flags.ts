@@ -12,7 +12,7 @@ import {hasStorage} from '../../source/chat/directory/local-storage.ts';
 import {replicaPath} from '../../source/chat/directory/paths.ts';
 import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
 import {validateNick} from '../../source/chat/protocol/nick-validation.ts';
-import {usualConfig} from '../../source/common/config-path.ts';
+import {defaultConfigPath} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
@@ -163,7 +163,7 @@ export type ClusterSelection = Pick<Flags, 'config' | 'data'> & Partial<Pick<Fla
 /** Returns the shell-quoted flags that select the same cluster in another command, omitting defaults. */
 export function clusterFlags({config, data, secretFile}: ClusterSelection): string {
 	const parts = [
-		config !== usualConfig() && `--config ${shellQuote(config)}`,
+		config !== defaultConfigPath() && `--config ${shellQuote(config)}`,
 		data !== 'data' && `--data ${shellQuote(data)}`,
 	];
 	return parts.flatMap(flag => (flag ? [` ${flag}`] : [])).join('') + secretFileFlag(secretFile);

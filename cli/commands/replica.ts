@@ -8,7 +8,7 @@ import type {Logger} from '../../source/common/logger.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {isReleasedError} from '../../source/replication/index.ts';
-import {untilOwnerEnds} from '../../source/supervisor/owner.ts';
+import {waitForOwnerExit} from '../../source/supervisor/owner.ts';
 import type {ReplicaMessage} from '../../source/supervisor/replica-process.ts';
 import {refuseRequestsSignal} from '../../source/supervisor/stop-replicas.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -62,7 +62,7 @@ async function runReplica(
 	);
 	const code = await Promise.race([
 		untilShutdown(),
-		untilOwnerEnds(flags.data, id).then(() => 0),
+		waitForOwnerExit(flags.data, id).then(() => 0),
 		fatalError.promise.catch(error => exitIfReleased(error, log)),
 	]);
 	await server.stop();

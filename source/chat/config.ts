@@ -2,7 +2,7 @@ import {X509Certificate} from 'node:crypto';
 import {closeSync, openSync, readSync} from 'node:fs';
 import {isIP} from 'node:net';
 import * as v from 'valibot';
-import {usualConfig} from '../common/config-path.ts';
+import {defaultConfigPath} from '../common/config-path.ts';
 import {UserError} from '../common/errors.ts';
 import {isLoopback} from '../common/local-address.ts';
 import {programName} from '../common/program-name.ts';
@@ -44,7 +44,7 @@ export class MissingCertificate extends UserError {
  * Reads and validates cluster.json. Throws a UserError that names the wrong value, with exit code 2. Without a path, it is the
  * cluster that the command `paxos-chat` uses in this folder.
  */
-export function readConfig(path = usualConfig()): ClusterConfig {
+export function readConfig(path = defaultConfigPath()): ClusterConfig {
 	try {
 		return parseConfig(readConfigText(path), path);
 	} catch (error) {

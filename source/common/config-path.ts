@@ -18,4 +18,5 @@ export const joinedConfig = (): string => join(userDirectory('CONFIG'), 'cluster
  * Returns the default configuration path: ./cluster.json if it exists, else the joined chat's, else the
  * built-in one.
  */
-export const usualConfig = (): string => ['cluster.json', joinedConfig()].find(existsSync) ?? builtInConfig;
+export const defaultConfigPath = (): string =>
+	['cluster.json', joinedConfig()].find(existsSync) ?? builtInConfig;

@@ -19,7 +19,7 @@ type Holder = {
  * others. Over the limit, a connection is evicted from the heaviest user or network, descending into the
  * heaviest subgroup at each level. Ties go to the oldest.
  */
-export class SharedPlaces {
+export class ConnectionQuota {
 	readonly #limit: number;
 	readonly #onTooMany: (address: string) => void;
 	readonly #all: Group = {places: 0, parts: new Map()};
@@ -72,10 +72,10 @@ export class SharedPlaces {
 		if (!holder || holder.places === places) return;
 		this.#count(holder.path, places - holder.places);
 		holder.places = places;
-		while (this.#all.places > this.#limit) this.#makeRoom();
+		while (this.#all.places > this.#limit) this.#evict();
 	}
 
-	#makeRoom(): void {
+	#evict(): void {
 		let name = '';
 		for (let group = this.#all; group.parts.size > 0; group = group.parts.get(name)!) name = largestOf(group);
 		const {release} = this.#holders.get(name)!;

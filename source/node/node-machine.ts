@@ -145,7 +145,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		const release = (start: LogPoint) => snapshots.setLatest(start);
 		// Retain the log written during a peer's download, or the peer would need another snapshot. That log is
 		// smaller than the snapshot as long as the link is at least twice as fast as the command rate.
-		const extraRetainBytes = snapshots.isDownloaded ? 2 * snapshots.latest.bytes : 0;
+		const extraRetainBytes = snapshots.isBeingDownloaded ? 2 * snapshots.latest.bytes : 0;
 		if (appliedSlot === snapshots.latest.slot)
 			return {persist: async () => snapshots.latest, release, extraRetainBytes};
 		const content = this.#fetched?.slot === appliedSlot ? this.#fetched.content : this.#tryToEncode();

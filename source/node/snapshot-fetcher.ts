@@ -81,7 +81,7 @@ export class SnapshotFetcher {
 		const {appliedSlot, now, transfers} = this.#options;
 		const isAvoided = now() < (this.#avoidedUntilMs.get(peer) ?? Number.NEGATIVE_INFINITY);
 		const {slot = 0, length = 0} = this.#downloads.get(peer) ?? {};
-		if (isAvoided || !this.#source.takeTurn(peer, length)) return;
+		if (isAvoided || !this.#source.tryRequest(peer, length)) return;
 		this.#appliedAtRequest = appliedSlot();
 		transfers.send(peer, {type: 'snapshotRequest', slot, fromByte: length});
 	}

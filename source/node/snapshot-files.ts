@@ -37,7 +37,7 @@ export class SnapshotFiles {
 	}
 
 	/** True if a peer has recently asked for a part of a snapshot. */
-	get isDownloaded(): boolean {
+	get isBeingDownloaded(): boolean {
 		return [...this.#pinned.values()].some(({untilMs}) => untilMs >= this.#host.clock.now());
 	}
 

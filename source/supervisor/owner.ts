@@ -10,7 +10,7 @@ const never = new Promise<never>(() => {});
  * Called in a replica process: resolves when its owner exits for any reason. Never resolves if it has no
  * owner.
  */
-export async function untilOwnerEnds(data: string, id: ReplicaId): Promise<void> {
+export async function waitForOwnerExit(data: string, id: ReplicaId): Promise<void> {
 	if (process.send !== undefined && process.env[ownerVariable] === undefined) {
 		if (process.connected) await new Promise(ended => process.once('disconnect', ended));
 	} else if (firstOwner === null) await never;

@@ -1,15 +1,15 @@
 import {EventEmitter} from 'node:events';
 import type {Socket} from 'node:net';
 import {beforeEach, describe, expect, test} from '@jest/globals';
-import {SharedPlaces} from '../../source/common/shared-places.ts';
+import {ConnectionQuota} from '../../source/common/shared-places.ts';
 
 let closed: string[];
-let places: SharedPlaces;
+let places: ConnectionQuota;
 let port = 0;
 
 beforeEach(() => {
 	closed = [];
-	places = new SharedPlaces(8);
+	places = new ConnectionQuota(8);
 });
 
 const connect = (remoteAddress: string): Socket => {
@@ -24,7 +24,7 @@ const connect = (remoteAddress: string): Socket => {
 	return socket;
 };
 
-describe('SharedPlaces', () => {
+describe('ConnectionQuota', () => {
 	test('a customer with thousands of IPv6 subnets gets a single share', () => {
 		connect('2001:db8:2::1');
 		for (let subnet = 1; subnet <= 100; subnet++) connect(`2001:db8:1:${subnet.toString(16)}::1`);

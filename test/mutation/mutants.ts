@@ -315,7 +315,7 @@ const consensusMutants: readonly Mutant[] = [
 		[
 			'an idle replica keeps sleeping although it has a request',
 			'test consensus/idle',
-			"if (input.type !== 'tick' && input.type !== 'messages') this.#onNews();",
+			"if (input.type !== 'tick' && input.type !== 'messages') this.#onActivity();",
 		],
 		[
 			'an idle leader whose heartbeat was lost is not asked for another one',
@@ -667,7 +667,7 @@ const replicaMutants: readonly Mutant[] = [
 	...mutantsOf('source/replication/peers/flow-control.ts', [
 		'a replica that is behind asks every peer for the log at every heartbeat',
 		'simulation node',
-		'if (isLogRequest(message) && !this.#logSource.takeTurn(to, message.fromSlot)) continue;',
+		'if (isLogRequest(message) && !this.#logSource.tryRequest(to, message.fromSlot)) continue;',
 	]),
 	{
 		name: 'a request to join stays valid after other nodes have joined',

@@ -162,7 +162,7 @@ const faultActions: Readonly<
 		if (!run) return false;
 		const {options, learner, voters} = run.core;
 		const ready: Voter[] = [{id: options.id, storageId: options.storageId}];
-		for (const [id, {storageId, deliveredSlot}] of run.replica.voters.heard)
+		for (const [id, {storageId, deliveredSlot}] of run.replica.voters.livePeers)
 			if (deliveredSlot >= learner.deliveredSlot - options.windowSlots) ready.push({id, storageId});
 		while (ready.length > 1 && random.chance(0.4)) ready.splice(random.below(ready.length), 1);
 		if (random.chance(0.5)) ready.reverse();

@@ -4,7 +4,7 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {replicaPath} from '../../source/chat/directory/paths.ts';
 import {writeProcessFile} from '../../source/chat/directory/process-file.ts';
 import {lockDirectory} from '../../source/replication/disk/directory-lock.ts';
-import {untilOwnerEnds} from '../../source/supervisor/owner.ts';
+import {waitForOwnerExit} from '../../source/supervisor/owner.ts';
 
 /** A fake replica that does only what a supervisor expects. Its trailing arguments select the behaviour. */
 const [, id, , , , data] = process.argv.slice(2);
@@ -30,6 +30,6 @@ process.on('SIGURG', async () => {
 	}
 });
 process.on('SIGTERM', () => has('ignores-sigterm') || process.exit(0));
-void untilOwnerEnds(data!, Number(id)).then(() => process.exit(0));
+void waitForOwnerExit(data!, Number(id)).then(() => process.exit(0));
 process.send!({type: 'ready'});
 setInterval(() => {}, 60_000);

@@ -1,7 +1,7 @@
 import type {Server as HttpServer, IncomingMessage} from 'node:http';
 import type {AccessLog} from '../../common/access-log.ts';
 import {isRandomId} from '../../common/checks.ts';
-import type {SharedPlaces} from '../../common/shared-places.ts';
+import type {ConnectionQuota} from '../../common/shared-places.ts';
 import {createSocketServer} from '../../common/sockets/socket-server.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {ClusterIdentity} from '../../replication/index.ts';
@@ -95,7 +95,7 @@ export type GatewayOptions = {
 	/** The HTTP server to attach to. The gateway handles only its own path, so the server can be shared. */
 	readonly httpServer: HttpServer;
 	/** The connection quota of `httpServer`. */
-	readonly places: SharedPlaces;
+	readonly places: ConnectionQuota;
 	readonly handlers: GatewayHandlers;
 	readonly limits?: Partial<GatewayLimits>;
 	readonly accessLog?: AccessLog;

@@ -3,7 +3,7 @@ import {createServer as createEncryptedServer, Server as EncryptedServer} from '
 import type {Socket} from 'node:net';
 import type {AccessLog} from '../../common/access-log.ts';
 import {networksOf} from '../../common/local-address.ts';
-import {SharedPlaces} from '../../common/shared-places.ts';
+import {ConnectionQuota} from '../../common/shared-places.ts';
 import type {ConnectionLimits} from './connection-limits.ts';
 import type {WorkScheduler} from './shared-time.ts';
 
@@ -18,7 +18,7 @@ const handshakeMs = 0.25;
 export type ReplicaHttpServer = {
 	readonly httpServer: Server;
 	/** The quota for all connections that have not proved the cluster secret. */
-	readonly places: SharedPlaces;
+	readonly places: ConnectionQuota;
 };
 
 /** A plain-text response to an ordinary (non-WebSocket) HTTP request. */
@@ -52,7 +52,7 @@ export function createReplicaHttpServer(
 					respond,
 				);
 	httpServer.maxConnections = total;
-	const places = new SharedPlaces(maxPlaces, address =>
+	const places = new ConnectionQuota(maxPlaces, address =>
 		accessLog?.refuse(address, 'evicted: holds the most connections and the quota is full'),
 	);
 	httpServer.on('connection', socket => places.add(socket));

@@ -4,7 +4,7 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {createServer as createEncryptedServer} from 'node:tls';
 import {AccessLog} from '../../common/access-log.ts';
 import {safeNick} from '../../common/safe-text.ts';
-import {SharedPlaces} from '../../common/shared-places.ts';
+import {ConnectionQuota} from '../../common/shared-places.ts';
 import {Client} from '../client/client.ts';
 import type {ClientOptions} from '../client/client-options.ts';
 import type {Credentials} from '../client/credentials.ts';
@@ -89,8 +89,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	readonly #connections = new Set<IrcConnection>();
 	readonly accessLog: AccessLog;
 	readonly receipts = new DeliveryReceipts();
-	readonly #unregistered = new SharedPlaces(maxUnregistered);
-	readonly #registered = new SharedPlaces(maxConnections - maxUnregistered);
+	readonly #unregistered = new ConnectionQuota(maxUnregistered);
+	readonly #registered = new ConnectionQuota(maxConnections - maxUnregistered);
 	/** The delivery state of each logged-in connection. */
 	readonly #deliveries = new Map<IrcConnection, Delivery>();
 	readonly #presenceTimer: NodeJS.Timeout;

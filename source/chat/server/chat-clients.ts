@@ -1,6 +1,6 @@
 import type {Server as HttpServer, IncomingMessage} from 'node:http';
 import type {AccessLog} from '../../common/access-log.ts';
-import type {SharedPlaces} from '../../common/shared-places.ts';
+import type {ConnectionQuota} from '../../common/shared-places.ts';
 import {addressOf, foundedWith, rulesHash} from '../cluster.ts';
 import {saveReadMarks} from '../directory/read-marks-file.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
@@ -23,7 +23,7 @@ type ServerParts = {
 	readonly chat: ChatReplica;
 	readonly directory: ReplicaDirectory;
 	readonly httpServer: HttpServer;
-	readonly places: SharedPlaces;
+	readonly places: ConnectionQuota;
 	readonly accessLog: AccessLog;
 	/** The read marks that the last run has saved. */
 	readonly readMarks: PeopleReadMarks;
@@ -179,13 +179,13 @@ export class ChatClients {
 	#watched(): Watched {
 		const {cluster, id} = this.#options;
 		const {clusterClock, replica} = this.#parts.chat;
-		const {active, heard} = replica.voters;
+		const {active, livePeers} = replica.voters;
 		return {
 			status: this.#status.status(),
 			serviceState: this.#status.serviceState(),
 			refusalReason: this.#refusalReason(false),
 			activeVoters: active,
-			deliveredSlots: Array.from(heard.values(), ({deliveredSlot}) => deliveredSlot),
+			deliveredSlots: Array.from(livePeers.values(), ({deliveredSlot}) => deliveredSlot),
 			windowSlots: cluster.windowSlots,
 			clockDifferenceMs: clusterClock.differenceMs,
 			certificate: addressOf(cluster, id)!.certificate,

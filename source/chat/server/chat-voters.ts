@@ -41,7 +41,9 @@ export class ChatVoters {
 	/** True if this replica reaches a majority, and none of the peers that it hears has reported a later slot. */
 	get isUpToDate(): boolean {
 		const {core, voters} = this.#replica;
-		const isAhead = [...voters.heard.values()].some(peer => peer.deliveredSlot > core.learner.deliveredSlot);
+		const isAhead = [...voters.livePeers.values()].some(
+			peer => peer.deliveredSlot > core.learner.deliveredSlot,
+		);
 		return voters.hasQuorum && !isAhead;
 	}
 
@@ -59,7 +61,7 @@ export class ChatVoters {
 		const {core, voters} = this.#replica;
 		const {ids} = core.voters;
 		if (this.#isFounded || ids.length === 0) return 0;
-		const started = new Set([core.options.id, ...ids, ...voters.heard.keys()]);
+		const started = new Set([core.options.id, ...ids, ...voters.livePeers.keys()]);
 		return Math.max(0, 2 * this.#cluster.f - started.size);
 	}
 
@@ -111,7 +113,7 @@ export class ChatVoters {
 		if (this.replicasToStart > 0) return this.refusalReason;
 		if (proposer.phase === 'leading' && missing.length > 0)
 			return `waits for ${namesOf(missing)}: a replica gets its vote once it answers and has caught up`;
-		const knowsOfLog = [...this.#replica.voters.heard.values()].some(peer => peer.deliveredSlot > 0);
+		const knowsOfLog = [...this.#replica.voters.livePeers.values()].some(peer => peer.deliveredSlot > 0);
 		if (voters.ids.length === 0 && !knowsOfLog)
 			return `has no vote yet, and has met no replica that has one: start those that have the log, or, if this is a new cluster and all its replicas run, type: ${programName} found`;
 		const leaderSlot = this.#replica.voters.lastSlotOf(leader ?? options.id);

@@ -63,11 +63,11 @@ export class OperatorCommands {
 	#found(): CommandResult {
 		const {core, machine, voters} = this.#replica;
 		const [first, ...others] = machine.membership.peers.map(({id}) => id);
-		const {heard} = voters;
-		const hasLog = [...heard.values(), core.learner].some(({deliveredSlot}) => deliveredSlot > 0);
+		const {livePeers} = voters;
+		const hasLog = [...livePeers.values(), core.learner].some(({deliveredSlot}) => deliveredSlot > 0);
 		if (hasLog || machine.appliedSlot > 0) return {ok: false, reason: 'the cluster is founded already'};
 		if (core.options.id !== first) return {ok: false, reason: `only r${first} can found the cluster`};
-		const absent = others.filter(id => !heard.has(id));
+		const absent = others.filter(id => !livePeers.has(id));
 		if (absent.length > 0) return {ok: false, reason: `r${first} does not reach ${namesOf(absent)}`, absent};
 		this.#replica.found([createVersionRequest()]);
 		return {ok: true};

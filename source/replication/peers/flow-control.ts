@@ -51,7 +51,7 @@ export class FlowControl<Command, Other extends Tagged> implements Transport<Mes
 	send(to: ReplicaId, messages: readonly (Message<Command> | Other)[]): void {
 		const outgoing: (Message<Command> | Other)[] = [];
 		for (const message of messages) {
-			if (isLogRequest(message) && !this.#logSource.takeTurn(to, message.fromSlot)) continue;
+			if (isLogRequest(message) && !this.#logSource.tryRequest(to, message.fromSlot)) continue;
 			const trimmed = isLogEntries<Command>(message) ? this.#trimLogEntries(to, message) : message;
 			if (trimmed) outgoing.push(trimmed);
 		}

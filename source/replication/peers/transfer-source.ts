@@ -26,7 +26,7 @@ export class TransferSource {
 	/**
 	 * Returns whether to request the page at this position from this peer now, and if so records the request.
 	 */
-	takeTurn(peer: ReplicaId, position: number): boolean {
+	tryRequest(peer: ReplicaId, position: number): boolean {
 		const active = this.#activePeer;
 		if (active === undefined) return true;
 		if (active !== peer || position === this.#requested) return false;

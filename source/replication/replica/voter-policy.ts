@@ -51,7 +51,7 @@ export class VoterPolicy<Command> {
 	}
 
 	/** The peers with a recent heartbeat from the storage with which they are currently connected. */
-	get heard(): LivePeers {
+	get livePeers(): LivePeers {
 		const {storageIdOf} = this.#options;
 		return new Map(
 			[...this.#heartbeats].filter(
@@ -63,9 +63,9 @@ export class VoterPolicy<Command> {
 	/** The voters that are alive, including this replica if it has a vote. */
 	get active(): readonly ReplicaId[] {
 		const {options, voters} = this.#options.core;
-		const {heard} = this;
+		const {livePeers} = this;
 		return voters.configuration.voters.flatMap(({id, storageId}) => {
-			const current = id === options.id ? options.storageId : heard.get(id)?.storageId;
+			const current = id === options.id ? options.storageId : livePeers.get(id)?.storageId;
 			return current === storageId ? [id] : [];
 		});
 	}
@@ -113,7 +113,7 @@ export class VoterPolicy<Command> {
 		const {core, changeVoters} = this.#options;
 		if (core.proposer.phase !== 'leading' || this.#isPaused) return;
 		const {epoch, voters} = core.voters.configuration;
-		changeVoters({epoch: epoch + 1, voters: inLeadingOrder(voters, core.options.id, this.heard)});
+		changeVoters({epoch: epoch + 1, voters: inLeadingOrder(voters, core.options.id, this.livePeers)});
 	}
 
 	/** Forgets all heartbeats, because this replica has been isolated. */
@@ -133,16 +133,16 @@ export class VoterPolicy<Command> {
 	replace(ids: readonly ReplicaId[]): ReplaceResult {
 		const {core, changeVoters} = this.#options;
 		const {options, proposer, voters} = core;
-		const {active, heard} = this;
+		const {active, livePeers} = this;
 		if (proposer.phase !== 'leading') return {ok: false, reason: `r${options.id} is no longer the leader`};
-		const next = nextVoters(core, heard, ids);
+		const next = nextVoters(core, livePeers, ids);
 		if (next === undefined) return {ok: true};
 		// Check the quorum first: without one, no replica may discard its storage, because its votes may still be
 		// needed.
 		if (active.length < voters.majority)
 			return {ok: false, reason: `only ${namesOf(active)} can decide that, of ${namesOf(voters.ids)}`};
 		if (typeof next === 'string')
-			return {ok: false, reason: next, absent: ids.filter(id => id !== options.id && !heard.has(id))};
+			return {ok: false, reason: next, absent: ids.filter(id => id !== options.id && !livePeers.has(id))};
 		changeVoters(next);
 		return {ok: false, reason: `${namesOf(ids)} gets a vote`};
 	}
@@ -177,9 +177,9 @@ export class VoterPolicy<Command> {
 		const {missing} = this;
 		const leaving = ids.filter(id => !wantedVoters.includes(id));
 		if (missing.length + leaving.length === 0) return;
-		const {heard} = this;
+		const {livePeers} = this;
 		const ready = missing.filter(
-			id => this.#keepsUp(id) && typeof nextVoters(core, heard, [id]) === 'object',
+			id => this.#keepsUp(id) && typeof nextVoters(core, livePeers, [id]) === 'object',
 		);
 		// Candidate changes, in order of preference: the full change; to keep the count odd, one newcomer fewer
 		// or one remaining voter fewer; and finally adding the newcomers without removing anyone.
@@ -191,7 +191,7 @@ export class VoterPolicy<Command> {
 		].find(({added, removed}) =>
 			allowsVoters(ids.length + added.length - removed.length, removed.length > 0),
 		);
-		const next = change && nextVoters(core, heard, change.added, change.removed);
+		const next = change && nextVoters(core, livePeers, change.added, change.removed);
 		if (typeof next === 'object') changeVoters(next);
 	}
 
@@ -203,7 +203,7 @@ export class VoterPolicy<Command> {
 		const {options, voters} = this.#options.core;
 		const staying = voters.configuration.voters.filter(({id}) => !leaving.includes(id));
 		if (leaving.length === 0 || staying.length <= 3) return [];
-		return [inLeadingOrder(staying, options.id, this.heard).at(-1)!.id];
+		return [inLeadingOrder(staying, options.id, this.livePeers).at(-1)!.id];
 	}
 }
 
@@ -217,13 +217,13 @@ export class VoterPolicy<Command> {
  */
 export function nextVoters<Command>(
 	{options, learner, voters: {configuration}}: Replica<Command>,
-	heard: LivePeers,
+	livePeers: LivePeers,
 	wanted: readonly ReplicaId[],
 	leaving: readonly ReplicaId[] = [],
 ): Configuration | string | undefined {
 	const {id: self, storageId, windowSlots} = options;
 	const {deliveredSlot} = learner;
-	const alive = new Map([...heard, [self, {storageId, deliveredSlot}]]);
+	const alive = new Map([...livePeers, [self, {storageId, deliveredSlot}]]);
 	const isVoter = (id: ReplicaId) =>
 		configuration.voters.some(voter => voter.id === id && voter.storageId === alive.get(id)?.storageId);
 	const added = wanted.filter(id => !isVoter(id));
@@ -235,7 +235,7 @@ export function nextVoters<Command>(
 	if (behind.length > 0) return `${namesOf(behind)} catches up`;
 	const kept = configuration.voters.filter(({id}) => ![...added, ...leaving].includes(id));
 	const newcomers = added.map(id => ({id, storageId: alive.get(id)!.storageId}));
-	const voters = inLeadingOrder([...kept, ...newcomers], self, heard);
+	const voters = inLeadingOrder([...kept, ...newcomers], self, livePeers);
 	const ids = voters.map(({id}) => id);
 	const answering = ids.filter(id => added.includes(id) || (isVoter(id) && isCaughtUp(id)));
 	if (answering.length < majorityOf(ids.length))
@@ -246,8 +246,8 @@ export function nextVoters<Command>(
 /**
  * Sorts voters by preference to lead the next epoch: the current leader, then live replicas, then the rest.
  */
-function inLeadingOrder(voters: readonly Voter[], leader: ReplicaId, heard: LivePeers): readonly Voter[] {
-	const rankOf = (id: ReplicaId) => (id === leader ? 0 : heard.has(id) ? 1 : 2);
+function inLeadingOrder(voters: readonly Voter[], leader: ReplicaId, livePeers: LivePeers): readonly Voter[] {
+	const rankOf = (id: ReplicaId) => (id === leader ? 0 : livePeers.has(id) ? 1 : 2);
 	return voters.toSorted((one, other) => rankOf(one.id) - rankOf(other.id) || one.id - other.id);
 }
 

@@ -183,7 +183,7 @@ export class StatusReporter {
 			hashSlot: chat.appliedSlot,
 			compactedThrough: core.acceptor.compactedThrough,
 			clients: clients(),
-			connectedPeers: [...replica.voters.heard.keys()],
+			connectedPeers: [...replica.voters.livePeers.keys()],
 			faults: hasFaultInjection || loss > 0 ? {loss, isIsolated, dropped} : null,
 			counts: this.counts,
 			slotStates: slotSummaryOf(core),
