@@ -66,8 +66,8 @@ export class AccessLog {
 
 	#summarize(): void {
 		for (const [line, repetitions] of this.#repetitions)
-			if (repetitions > 0) this.#log(`${line} (${repetitions} more times within a minute)`, 'warn');
-		if (this.#others > 0) this.#log(`${this.#others} other lines within a minute are not listed`, 'warn');
+			if (repetitions > 0) this.#log(`${line} (${repetitions} more times in the last minute)`, 'warn');
+		if (this.#others > 0) this.#log(`${this.#others} other lines were suppressed in the last minute`, 'warn');
 		this.#repetitions.clear();
 		this.#lines.clear();
 		this.#refused.clear();

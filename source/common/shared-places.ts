@@ -81,7 +81,7 @@ export class ConnectionQuota {
 		const {release} = this.#holders.get(name)!;
 		this.#remove(name);
 		this.#onTooMany(name.split(' ')[0]!);
-		release('others need this place: try another replica');
+		release('too many connections: try another replica');
 	}
 
 	#remove(key: string): void {

@@ -46,14 +46,14 @@ export function stoppedError(reason: Error, outcome: CommandOutcome): NodeError 
 /** Creates the error with which a node stops when a majority has computed different results. */
 export const diverged = (slot: Slot, others: number): Error =>
 	new Error(
-		`this node has computed different results from ${others} other nodes up to slot ${slot}: \`apply\` depends on something besides the commands and the state, or the directory is damaged; this node stops, and the others go on without it`,
+		`this node has computed different results from ${others} other nodes up to slot ${slot}: \`apply\` depends on something besides the commands and the state, or the directory is damaged; this node stops, and the others continue without it`,
 	);
 
 const problems: Partial<Record<HandshakeError['kind'], string>> = {
 	proof: 'has a different `secret`',
 	certificate: 'presents no valid certificate: check `tls` on both nodes, and their clocks',
 	rules: 'is a different kind of program',
-	address: 'has started with an empty directory, and joins again',
+	address: 'has started with an empty directory, and is rejoining',
 	process: 'is not the one that answers at its address: two processes run with copies of one directory',
 	storage:
 		'runs with an older copy of its directory, and is refused: if this node has a quorum, start that one with an empty directory and `join`, and otherwise see `recoverCluster`',

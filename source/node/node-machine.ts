@@ -179,7 +179,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 			const content = this.state.encode();
 			if (content.length > maxStateBytes / 2)
 				log(
-					`the state has ${Math.round(content.length / 1e6)} MB: snapshots fail above ${maxStateBytes / 1e6} MB`,
+					`the state is ${Math.round(content.length / 1e6)} MB: snapshots fail above ${maxStateBytes / 1e6} MB`,
 				);
 			return content;
 		} catch (error) {
@@ -189,7 +189,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 				retryAtMs: nowMs + Math.max(snapshotRetryMs, 10 * (nowMs - startMs)),
 			};
 			log(
-				`cannot take a snapshot: ${messageOf(error)}; the log is kept, but commands wait once it has 64 MiB: shrink or repair the state, or change \`snapshot\``,
+				`cannot take a snapshot: ${messageOf(error)}; the log is kept, but commands block once it reaches 64 MiB: shrink or repair the state, or change \`snapshot\``,
 			);
 			return undefined;
 		}

@@ -135,7 +135,7 @@ export class NodeState {
 		const state = Buffer.from(serialize(this.#application.snapshot(), 'the result of `snapshot`'));
 		if (state.length > maxStateBytes)
 			throw new RangeError(
-				`the result of \`snapshot\` has ${state.length} bytes: the limit is ${maxStateBytes}`,
+				`the result of \`snapshot\` is ${state.length} bytes: the limit is ${maxStateBytes}`,
 			);
 		return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), state]);
 	}

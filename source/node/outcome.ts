@@ -39,7 +39,7 @@ function describeThrown(error: unknown): string {
 	try {
 		return String(messageOf(error)).slice(0, maxMessageLength);
 	} catch {
-		return '`apply` has thrown a value that cannot be converted to a string';
+		return '`apply` threw a value that cannot be converted to a string';
 	}
 }
 

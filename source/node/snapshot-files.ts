@@ -49,7 +49,7 @@ export class SnapshotFiles {
 		if (slot === logStart.slot) return undefined;
 		const path = this.#pathOf(slot);
 		const content = await unlessMissing(this.#host.disk.read(path));
-		if (!content) throw storageLostError(`${path} is gone`);
+		if (!content) throw storageLostError(`${path} is missing`);
 		if (hashOf(content) !== hash) throw storageLostError(`${path} is damaged`);
 		return content;
 	}

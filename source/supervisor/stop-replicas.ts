@@ -96,7 +96,7 @@ function signal({id, pid}: LocalReplica, name: NodeJS.Signals): void {
 		process.kill(pid, name);
 	} catch (error) {
 		if (codeOf(error) === 'EPERM')
-			throw new UserError(`r${id} belongs to another user, who has to stop it`, 1, {cause: error});
+			throw new UserError(`r${id} belongs to another user: stop it as that user`, 1, {cause: error});
 		// ESRCH means that the process has already exited.
 		if (codeOf(error) !== 'ESRCH') throw error;
 	}

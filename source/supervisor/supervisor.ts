@@ -144,7 +144,7 @@ export class Supervisor {
 		for (const [id, replica] of this.#replicas)
 			if (this.#owned.has(replica) && (await readProcessFile(dataDirectory, id))?.pid !== replica.pid)
 				throw new UserError(
-					`r${id} cannot run on: it could not write to ${replicaPath(dataDirectory, id)}; make room, then restart it`,
+					`r${id} cannot be left running: it could not write to ${replicaPath(dataDirectory, id)}; free some disk space, then restart it`,
 				);
 		this.#owned.clear();
 		this.#isOwner = false;

@@ -16,7 +16,7 @@ describe('AccessLog', () => {
 		accessLog.add('10.0.0.8', 'sent nonsense');
 		expect(lines).toEqual(['10.0.0.7: sent nonsense', '10.0.0.8: sent nonsense']);
 		jest.advanceTimersByTime(60_000);
-		expect(lines.slice(2)).toEqual(['10.0.0.7: sent nonsense (119 more times within a minute)']);
+		expect(lines.slice(2)).toEqual(['10.0.0.7: sent nonsense (119 more times in the last minute)']);
 		accessLog.add('10.0.0.7', 'sent nonsense');
 		expect(lines).toHaveLength(4);
 	});
@@ -28,7 +28,7 @@ describe('AccessLog', () => {
 			accessLog.add(`10.0.${count % 250}.1`, `uses protocol ${count}`);
 		expect(lines).toHaveLength(50);
 		jest.advanceTimersByTime(60_000);
-		expect(lines.slice(50)).toEqual(['950 other lines within a minute are not listed']);
+		expect(lines.slice(50)).toEqual(['950 other lines were suppressed in the last minute']);
 	});
 
 	test('one network cannot crowd out the lines of others', () => {

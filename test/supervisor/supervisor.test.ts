@@ -135,7 +135,9 @@ describe('Supervisor', () => {
 		await supervisor.launch(0);
 		// A full disk leaves the file empty.
 		truncateSync(join(replicaPath(data, 0), 'process'));
-		await expect(supervisor.leaveRunning()).rejects.toThrow('r0 cannot run on: it could not write to ');
+		await expect(supervisor.leaveRunning()).rejects.toThrow(
+			'r0 cannot be left running: it could not write to ',
+		);
 	});
 
 	test('stops replicas once their logs have converged', async () => {

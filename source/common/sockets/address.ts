@@ -7,6 +7,6 @@ export const formatAddress = ({host, port}: Address): string =>
 /** The failure reason for a connection attempt that timed out. */
 export const noAnswer = 'no answer';
 /** The failure reason for a server that does not present the expected certificate. */
-export const otherCertificate = 'has another certificate';
+export const otherCertificate = 'has a different certificate';
 /** The failure reason for a server that was expected to speak TLS but does not. */
 export const notEncrypted = 'does not encrypt';

@@ -101,9 +101,9 @@ export function describeDialError(error: unknown): string {
 export function certificateProblem(errorCode: unknown): string | undefined {
 	switch (errorCode) {
 		case 'CERT_NOT_YET_VALID':
-			return `has a certificate that is not valid yet, as the clock of this machine is wrong: it shows ${today()}`;
+			return `has a certificate that is not valid yet; check this machine's clock, which shows ${today()}`;
 		case 'CERT_HAS_EXPIRED':
-			return `has a certificate that has expired, or the clock of this machine is wrong: it shows ${today()}`;
+			return `has a certificate that has expired, or this machine's clock is wrong: it shows ${today()}`;
 		case 'DEPTH_ZERO_SELF_SIGNED_CERT':
 		case 'SELF_SIGNED_CERT_IN_CHAIN':
 		case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':

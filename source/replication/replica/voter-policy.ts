@@ -140,11 +140,11 @@ export class VoterPolicy<Command> {
 		// Check the quorum first: without one, no replica may discard its storage, because its votes may still be
 		// needed.
 		if (active.length < voters.majority)
-			return {ok: false, reason: `only ${namesOf(active)} can decide that, of ${namesOf(voters.ids)}`};
+			return {ok: false, reason: `no quorum: only ${namesOf(active)} of ${namesOf(voters.ids)} can vote`};
 		if (typeof next === 'string')
 			return {ok: false, reason: next, absent: ids.filter(id => id !== options.id && !livePeers.has(id))};
 		changeVoters(next);
-		return {ok: false, reason: `${namesOf(ids)} gets a vote`};
+		return {ok: false, reason: `${namesOf(ids)} is being made a voter`};
 	}
 
 	#trackRound(peer: ReplicaId, deliveredSlot: Slot): void {
@@ -232,14 +232,14 @@ export function nextVoters<Command>(
 	const absent = added.filter(id => !alive.has(id));
 	if (absent.length > 0) return `${namesOf(absent)} does not answer`;
 	const behind = added.filter(id => !isCaughtUp(id));
-	if (behind.length > 0) return `${namesOf(behind)} catches up`;
+	if (behind.length > 0) return `${namesOf(behind)} is still catching up`;
 	const kept = configuration.voters.filter(({id}) => ![...added, ...leaving].includes(id));
 	const newcomers = added.map(id => ({id, storageId: alive.get(id)!.storageId}));
 	const voters = inLeadingOrder([...kept, ...newcomers], self, livePeers);
 	const ids = voters.map(({id}) => id);
 	const answering = ids.filter(id => added.includes(id) || (isVoter(id) && isCaughtUp(id)));
 	if (answering.length < majorityOf(ids.length))
-		return `only ${namesOf(answering)} would answer of ${namesOf(ids.toSorted((one, other) => one - other))}`;
+		return `only ${namesOf(answering)} of ${namesOf(ids.toSorted((one, other) => one - other))} would answer`;
 	return {epoch: configuration.epoch + 1, voters};
 }
 

@@ -32,8 +32,8 @@ const describeAfter = (answers: Record<number, string | null>, change: Partial<F
 test('gives advice only once if it is the same for all replicas', () => {
 	const describeAll = (reason: string) =>
 		describeAfter({0: reason, 1: reason, 2: reason}, {hasTriedAll: true}).description;
-	expect(describeAll('has another certificate: use the same')).toBe(
-		'offline: no replica can be reached (each has another certificate: use the same)',
+	expect(describeAll('has a different certificate: use the same')).toBe(
+		'offline: no replica can be reached (each has a different certificate: use the same)',
 	);
 	expect(describeAll('refused')).toBe(
 		'offline: no replica can be reached (r0 refused, r1 refused, r2 refused)',

@@ -263,7 +263,7 @@ describe('ClientGateway: connections', () => {
 		const other = await new TestClient(port, {agent}).hello('client');
 		const greedy = [await connectClient(port), await connectMonitor(port)];
 		const late = await connectClient(port);
-		expect(await greedy[0]!.next('refused')).toBe('others need this place: try another replica');
+		expect(await greedy[0]!.next('refused')).toBe('too many connections: try another replica');
 		// Whoever knows the secret takes none.
 		await connectAdministrator(port);
 		await connectClient(port, {...newCredentials(), secret});
@@ -444,7 +444,7 @@ describe('ClientGateway: requests', () => {
 		const {port, client: other} = await startWithClient({connections});
 		const greedy = await connectClient(port);
 		grow(greedy);
-		expect(await greedy.next('refused')).toBe('others need this place: try another replica');
+		expect(await greedy.next('refused')).toBe('too many connections: try another replica');
 		await other.waitForServer();
 	});
 

@@ -89,20 +89,20 @@ describe('nextVoters', () => {
 
 	test.each([
 		['one that is silent', '0a 1a 2a', [2], '1a', 'r2 does not answer'],
-		['one that is far behind', '0a 1a 2a', [2], '1a 2b:935', 'r2 catches up'],
+		['one that is far behind', '0a 1a 2a', [2], '1a 2b:935', 'r2 is still catching up'],
 		[
 			'those who would need others that are silent',
 			'0a 1a 2a 3a 4a',
 			[4],
 			'4b',
-			'only r0 r4 would answer of r0 r1 r2 r3 r4',
+			'only r0 r4 of r0 r1 r2 r3 r4 would answer',
 		],
 		[
 			'those who would need others with lost storage',
 			'0a 1a 2a 3a 4a',
 			[4],
 			'1b 2b 4b',
-			'only r0 r4 would answer of r0 r1 r2 r3 r4',
+			'only r0 r4 of r0 r1 r2 r3 r4 would answer',
 		],
 	] as const)('waits for %s', (_, voters, wanted, heard, expected) => {
 		expect(nextOf(voters, wanted, heard)).toBe(expected);
@@ -205,7 +205,7 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		policy.onHeartbeat(1, 1000);
 		policy.onHeartbeat(2, 1000);
 		expect([proposed, policy.active]).toEqual([[], [0, 1]]);
-		expect(policy.replace([2])).toEqual({ok: false, reason: 'r2 gets a vote'});
+		expect(policy.replace([2])).toEqual({ok: false, reason: 'r2 is being made a voter'});
 		expect(proposed).toEqual([{epoch: 4, voters: votersOf('0a 1a 2b')}]);
 		core = coreOf('0a 1a 2b');
 		expect(policy.replace([2])).toEqual({ok: true});
@@ -221,7 +221,7 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		storages[1] = storageOf(1);
 		now = 1001;
 		expect(changes.hasQuorum).toBe(false);
-		expect(policy.replace([2])).toEqual({ok: false, reason: 'only r0 can decide that, of r0 r1 r2'});
+		expect(policy.replace([2])).toEqual({ok: false, reason: 'no quorum: only r0 of r0 r1 r2 can vote'});
 		core.proposer.phase = 'idle';
 		expect(policy.replace([2])).toEqual({ok: false, reason: 'r0 is no longer the leader'});
 	});

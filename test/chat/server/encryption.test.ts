@@ -78,7 +78,7 @@ test('a client refuses replicas with another certificate, and says why', async (
 		...encrypted,
 		replicas: encrypted.replicas.map(address => ({...address, certificate: certificate!})),
 	});
-	await untilDescribed(client, text => text.includes('another certificate'));
+	await untilDescribed(client, text => text.includes('different certificate'));
 });
 
 test.each([
