@@ -906,7 +906,7 @@ const storageMutants: readonly Mutant[] = [
 		],
 		[
 			'a new run of a node repeats numbers',
-			'test node/node-state starts new sequence numbers with a new run',
+			'test node/node-state restarts sequence numbers with a new run',
 			'if (known?.run === run) return known;',
 			'if (known) return known;',
 		],
@@ -947,7 +947,7 @@ const storageMutants: readonly Mutant[] = [
 		'source/replication/journal/journal-lengths.ts',
 		[
 			'an older copy of storage is accepted',
-			'test replication/journal/journal-lengths recognizes an older copy',
+			'test replication/journal/journal-lengths detects an older copy',
 			'durableRecords + 1 >= this.of(storageId);',
 			'durableRecords + this.of(storageId) >= 0;',
 		],
@@ -999,7 +999,7 @@ const networkMutants: readonly Mutant[] = [
 		],
 		[
 			'the old connection of a peer stays open',
-			'test replication/peers/peer-transport replaces the connection of a peer',
+			'test replication/peers/peer-transport connection with a newer one',
 			'previous?.destroy();',
 		],
 	),
