@@ -1,4 +1,4 @@
-# Alerts of Prometheus for paxos-chat: see "Watched by Prometheus" in operating.md.
+# Prometheus alerting rules for paxos-chat. See "Health checks and Prometheus" in operating.md.
 groups:
   - name: paxos-chat
     rules:
@@ -8,8 +8,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            The chat stands still: too few replicas reach each other. Start those that are down, with `paxos-chat cluster` on
-            their machines, or mend the network between them.
+            The chat is unavailable: too few replicas can reach each other. Start those that are down, with `paxos-chat cluster` on
+            their machines, or repair the network between them.
 
       - alert: PaxosChatOneFailureFromNoQuorum
         expr: max by (job) (paxos_chat_voters_reached - floor(paxos_chat_voters / 2) - 1 and paxos_chat_voters > 1) == 0
@@ -17,8 +17,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            If one more replica fails, the chat stands still. `paxos-chat monitor --once` says which is missing: start it, or
-            let another machine take its place with `paxos-chat replace`.
+            One more replica failure will stop the chat. `paxos-chat monitor --once` shows which one is missing. Start it, or
+            move it to another machine with `paxos-chat replace`.
 
       - alert: PaxosChatReplicaDown
         expr: max by (job) (paxos_chat_voters_reached - paxos_chat_voters) < 0
@@ -26,8 +26,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            A replica has been down for a quarter of an hour. `paxos-chat monitor --once` says which: start it, or let another
-            machine take its place with `paxos-chat replace`.
+            A replica has been down for 15 minutes. `paxos-chat monitor --once` shows which one. Start it, or move it to
+            another machine with `paxos-chat replace`.
 
       - alert: PaxosChatReplicaBehind
         expr: paxos_chat_healthy == 0 and on (job) max by (job) (paxos_chat_healthy) == 1
@@ -35,8 +35,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            The replica at {{ $labels.instance }} is behind, or does not take part, while others do. Its address /healthz says
-            why, and so does its log.
+            The replica at {{ $labels.instance }} is lagging or not voting while others are healthy. Check its /healthz
+            endpoint and its log.
 
       - alert: PaxosChatDiskNearlyFull
         expr: paxos_chat_disk_low == 1
@@ -44,7 +44,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            The disk of the replica at {{ $labels.instance }} is nearly full. Make room, or move its data to a larger disk,
+            The disk of the replica at {{ $labels.instance }} is nearly full. Free some space, or move its data to a larger disk,
             before new messages are refused.
 
       - alert: PaxosChatClocksApart
@@ -53,8 +53,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            The clock of {{ $labels.instance }} differs by {{ $value | humanizeDuration }} from those of most replicas. Set it,
-            and let NTP keep it right.
+            The clock of {{ $labels.instance }} differs by {{ $value | humanizeDuration }} from the majority. Correct it,
+            and enable NTP.
 
       - alert: PaxosChatCertificateExpires
         expr: paxos_chat_certificate_expiry_timestamp_seconds - time() < 30 * 86400
@@ -62,4 +62,4 @@ groups:
         annotations:
           summary: >-
             The certificate of the replica at {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. The chat will
-            continue, but Prometheus will not read it. Renew it with the same key in cluster.json, and restart the replicas.
+            continue, but Prometheus will stop scraping it. Renew it with the same key in cluster.json, and restart the replicas.

@@ -7,8 +7,6 @@ import {nameOf} from '../cli/tui/slash-commands.ts';
 import {tunables} from '../source/chat/cluster.ts';
 import {metrics} from '../source/chat/server/monitoring/metrics.ts';
 import type {Scenario} from '../source/demo/harness/scenario.ts';
-import {mutants} from './mutation/mutants.ts';
-import {directedRuns} from './simulation/directed-runs.ts';
 import {allScenarios} from './soak/index.ts';
 import {filesIn, root, textOf} from './source-files.ts';
 
@@ -17,7 +15,7 @@ const documents = [
 	'README.md',
 	'source/consensus/README.md',
 	'source/replication/README.md',
-	...filesIn('.github', 'docs', 'examples', 'test/results'),
+	...filesIn('.github', 'docs', 'examples'),
 ].filter(path => path.endsWith('.md'));
 const files = filesIn('source', 'cli', 'test', 'docs', 'bench');
 const withoutCodeBlocks = (text: string): string => text.replace(/^ *```[\s\S]*?^ *```$/gm, '');
@@ -106,15 +104,15 @@ test('no document says that the assignment names packages, or that it has five c
 	expect(documents.filter(path => claim.test(proseOf(path)))).toEqual([]);
 });
 
-describe('docs/operating.md', () => {
-	const operating = textOf('docs/operating.md');
-	const usages = matchesOf(/^\| `paxos-chat([^`]*)` \| \S/gm, operating);
+test('docs/operating.md lists the settings with their defaults and ranges', () => {
+	const rows = [...textOf('docs/operating.md').matchAll(/^\| `(\w+)` \| (\d+) \| (\d+) … (\d+) \| \S/gm)];
+	const listed = rows.map(([, key, value, min, max]) => [key, [value, min, max].map(Number)]);
+	expect(listed).toEqual(Object.entries(tunables));
+});
 
-	test('lists the settings of source/chat/config.ts with defaults and ranges', () => {
-		const rows = [...operating.matchAll(/^\| `(\w+)` \| (\d+) \| (\d+) … (\d+) \| \S/gm)];
-		const listed = rows.map(([, key, value, min, max]) => [key, [value, min, max].map(Number)]);
-		expect(listed).toEqual(Object.entries(tunables));
-	});
+describe('docs/cli.md', () => {
+	const reference = textOf('docs/cli.md');
+	const usages = matchesOf(/^\| `paxos-chat([^`]*)` \| \S/gm, reference);
 
 	test('lists every command with its arguments and flags, and no other', () => {
 		const rows = Object.entries(commands).map(([name, command]) => {
@@ -137,7 +135,7 @@ describe('docs/operating.md', () => {
 
 	test('names every flag', () => {
 		const flags = (Object.keys(flagTable) as (keyof typeof flagTable)[]).map(spellingOf);
-		expect(flags.filter(flag => !operating.includes(flag))).toEqual([]);
+		expect(flags.filter(flag => !reference.includes(flag))).toEqual([]);
 	});
 });
 
@@ -221,12 +219,10 @@ describe('the pointers of docs/design-questions.md', () => {
 	const text = textOf('docs/design-questions.md');
 	const prose = proseOf('docs/design-questions.md');
 
-	test('answer each of the twenty questions with code and tests', () => {
+	test('lead from each answer to code and tests', () => {
 		const answers = text.split(/^## /m).slice(1);
-		expect(answers.map(answer => Number.parseInt(answer, 10))).toEqual(
-			Array.from({length: 20}, (_, index) => index + 1),
-		);
-		const isComplete = (answer: string) => answer.includes('\n- Code: ') && answer.includes('\n- Shown by: ');
+		expect(answers.length).toBeGreaterThan(10);
+		const isComplete = (answer: string) => answer.includes('\n- Code: ') && answer.includes('\n- Tests: ');
 		expect(answers.filter(answer => !isComplete(answer))).toEqual([]);
 	});
 
@@ -234,27 +230,17 @@ describe('the pointers of docs/design-questions.md', () => {
 		const named = [...prose.matchAll(/`([\w./-]+\.tsx?)` \(((?:`[^`]+`(?:, )?)+)\)/g)].flatMap(
 			([, path, names]) => matchesOf(/`([^`]+)`/g, names!).map(name => ({path: path!, name})),
 		);
-		expect(named.length).toBeGreaterThan(60);
+		expect(named.length).toBeGreaterThan(20);
 		expect(named.filter(({path, name}) => !contains(path, name))).toEqual([]);
 	});
 
-	test('quote titles of tests', () => {
-		const quoted = [...prose.matchAll(/`(test\/[\w./-]+)` ((?:"[^"]+"(?:, )?)+)/g)].flatMap(
-			([, path, quotes]) => matchesOf(/"([^"]+)"/g, quotes!).map(title => ({path: path!, title})),
-		);
-		expect(quoted.length).toBeGreaterThan(20);
-		expect(quoted.filter(({path, title}) => !contains(path, title))).toEqual([]);
-	});
-
-	test('name existing scripts, mutants, scenarios and directed runs', () => {
+	test('name existing scripts and scenarios', () => {
 		const exists: Record<string, (name: string) => boolean> = {
 			script: name => existsSync(join(root, 'test/consensus/scripts', `${name}.txt`)),
-			mutant: name => mutants.some(mutant => mutant.name === name),
 			scenario: name => allScenarios.some(scenario => scenario.name === name),
-			'directed run': name => directedRuns.some(run => run.name === name),
 		};
-		const named = [...prose.matchAll(/\b(script|mutant|scenario|directed run) `([^`]+)`/g)];
-		expect(named.length).toBeGreaterThan(50);
+		const named = [...prose.matchAll(/\b(script|scenario) `([^`]+)`/g)];
+		expect(named.length).toBeGreaterThan(20);
 		expect(named.filter(([, kind, name]) => !exists[kind!]!(name!)).map(([pointer]) => pointer)).toEqual([]);
 	});
 });

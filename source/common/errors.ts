@@ -1,4 +1,4 @@
-/** A process exit code: 1 for a failure, 2 for a usage or setup error. docs/operating.md lists the others. */
+/** A process exit code: 1 for a failure, 2 for a usage or setup error. docs/cli.md lists the others. */
 export type ExitCode = 1 | 2 | 3 | 4 | 5 | typeof storageLostCode;
 /** The exit code for storage that is lost, damaged or an older copy, and for an incomplete backup. */
 export const storageLostCode = 6;

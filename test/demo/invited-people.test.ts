@@ -12,7 +12,8 @@ import {createNamespaces} from '../support/namespaces.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {testWithTools} from '../support/tools.ts';
 
-const [section = ''] = /^## Several machines$[\s\S]*?^### /m.exec(textOf('docs/operating.md')) ?? [];
+const [section = ''] =
+	/^## Running on several machines$[\s\S]*?^### /m.exec(textOf('docs/operating.md')) ?? [];
 const [, clusterJson = ''] = /^```json$([\s\S]*?)^```$/m.exec(section) ?? [];
 const commands = Array.from(section.matchAll(/^(\w+)\$ (.+)$/gm), ([, machine, line]) => [machine!, line!]);
 
