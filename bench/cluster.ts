@@ -6,11 +6,11 @@ import {runningReplicas} from '../source/chat/directory/process-file.ts';
 import type {ReplicaId} from '../source/consensus/index.ts';
 import {TestDirectory} from '../test/cli/test-process.ts';
 
-/** Replica processes on this machine and its real disk, of the built program, as users run it. */
+/** A cluster of replica processes that runs the built program on this machine's real disk. */
 export class BenchCluster extends TestDirectory {
 	/**
-	 * `settings` are keys of cluster.json; `f` is 1 by default. `writeLog` writes the chat.log with which the cluster begins.
-	 * `checkout`: the folder of the version that runs.
+	 * Starts a cluster. `settings` are keys of cluster.json, where `f` defaults to 1. `writeLog` writes the
+	 * initial chat.log, and `checkout` is the directory of the version to run.
 	 */
 	static async launch(
 		{f = 1, ...settings}: {readonly f?: number; readonly [key: string]: unknown} = {},
@@ -26,7 +26,7 @@ export class BenchCluster extends TestDirectory {
 			rmSync(path);
 		}
 
-		// Makes the certificate, if one is needed.
+		// With TLS, the certificate must be created first.
 		if ('tls' in settings) await bench.start(['secret'], program).exited;
 		await bench.start(['cluster'], program).waitForLog(/Ctrl\+C stops them$/m);
 		return bench;
@@ -40,7 +40,7 @@ export class BenchCluster extends TestDirectory {
 		return readConfig(this.configPath);
 	}
 
-	/** The most memory that each replica has taken so far, in MB. */
+	/** Resolves with the peak resident memory of each replica, in MB. */
 	async peakMemory(): Promise<readonly number[]> {
 		return (await this.#running()).map(({pid}) => {
 			const status = readFileSync(`/proc/${pid}/status`, 'utf8');
@@ -48,7 +48,7 @@ export class BenchCluster extends TestDirectory {
 		});
 	}
 
-	/** The processor time that each replica has taken so far, with all its threads, in milliseconds. */
+	/** Resolves with the CPU time that each replica has used so far, over all its threads, in milliseconds. */
 	async cpuMs(): Promise<readonly number[]> {
 		return (await this.#running()).map(({pid}) =>
 			readdirSync(`/proc/${pid}/task`).reduce(
@@ -59,7 +59,7 @@ export class BenchCluster extends TestDirectory {
 		);
 	}
 
-	/** False if the replica does not run. */
+	/** Kills a replica with SIGKILL. Resolves with false if it is not running. */
 	async kill(id: ReplicaId): Promise<boolean> {
 		const replica = (await this.#running()).find(each => each.id === id);
 		return replica !== undefined && process.kill(replica.pid, 'SIGKILL');

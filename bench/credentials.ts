@@ -2,7 +2,10 @@ import {dirname, join} from 'node:path';
 import {type Credentials, newCredentials} from '../dist/source/chat/client/credentials.js';
 import {readSecret} from '../dist/source/chat/directory/cluster-secret.js';
 
-/** Credentials with the secret of a BenchCluster, because the writing rate of others is limited. */
+/**
+ * Returns credentials that include the secret of a `BenchCluster`, because clients without it are
+ * rate-limited.
+ */
 export const readCredentials = async (configPath: string): Promise<Credentials> => ({
 	...newCredentials(),
 	secret: await readSecret({data: join(dirname(configPath), 'data')}),

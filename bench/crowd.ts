@@ -7,11 +7,12 @@ import {newCredentials} from '../source/chat/client/credentials.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**
- * Five lines a second in a room that thousands read at one replica: how long their author waits at the same replica, how long
- * it takes until readers have them, and the memory of that replica.
+ * Fan-out benchmark: one author sends five messages per second to thousands of readers on the same replica.
+ * Measures the acknowledgement latency, the delivery latency and that replica's memory. The argument is the
+ * number of readers.
  */
 const readers = Number(process.argv[2] ?? 10_000);
-/** They make their author a regular. */
+/** Messages sent before the measurement, so that the rate limiter treats the author as a regular. */
 const earlierLines = 8;
 const lines = 300;
 const lineMs = 200;
@@ -50,9 +51,7 @@ printTimes('acknowledged', acknowledged);
 printTimes('delivered', delivered);
 print(haveAll ? 'each reader has all lines, in order' : 'LINES ARE MISSING');
 const [memory] = await bench.peakMemory();
-print(
-	`memory: ${memory} MB, ${((1000 * (memory! - memoryBefore!)) / readers).toFixed(1)} kB for each reader`,
-);
+print(`memory: ${memory} MB, ${((1000 * (memory! - memoryBefore!)) / readers).toFixed(1)} kB per reader`);
 crowd.kill();
 client.close();
 await bench.cleanUp();

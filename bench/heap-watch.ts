@@ -3,8 +3,8 @@ import {setFlagsFromString} from 'node:v8';
 import {runInNewContext} from 'node:vm';
 
 /**
- * Preloaded into a program, it writes the used heap in MB to HEAP_FILE every
- * five seconds, each time after a garbage collection.
+ * When preloaded into a program, this module forces a garbage collection every five seconds and appends the
+ * used heap size in MB to the file named by HEAP_FILE.
  */
 const path = process.env.HEAP_FILE;
 if (path !== undefined) {

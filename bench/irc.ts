@@ -11,14 +11,14 @@ import {Client} from '../source/chat/client/client.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**
- * Measures `paxos-chat irc`: very many IRC clients in one room talk while the leader is killed again and again. Fails if
- * a client misses a message, gets one twice, or in another order than the others.
+ * Benchmark of `paxos-chat irc`: many IRC clients talk in one room while the leader is killed repeatedly.
+ * Fails if any client misses a message, receives a duplicate, or sees a different order than the others.
  */
 const {clients, kills, rate} = parseArgs({
 	options: {
 		clients: {type: 'string', default: '1000'},
 		kills: {type: 'string', default: '10'},
-		/** Messages per second of all clients. */
+		/** Total messages per second, over all clients. */
 		rate: {type: 'string', default: '200'},
 	},
 }).values;
@@ -27,11 +27,11 @@ const killCount = Number(kills);
 const perSecond = Number(rate);
 const warmupMs = 5000;
 const killIntervalMs = 6000;
-/** A killed leader stays down for this time. */
+/** How long a killed leader stays down. */
 const downMs = 2000;
 const settleMs = 30_000;
 
-/** An IRC client that keeps the numbers of the messages that it receives. */
+/** A minimal IRC client that records the number of each message it receives. */
 class BenchClient {
 	readonly received: number[] = [];
 	readonly #socket: Socket;
@@ -91,7 +91,7 @@ try {
 	const sentAt: number[] = [];
 	const delays: number[] = [];
 	const measure = (message: number) => void delays.push(performance.now() - sentAt[message]!);
-	// It only listens.
+	// This client sends nothing. It measures the latency and provides the reference order.
 	const listener = await new BenchClient(port, 'listener', measure).join();
 	const speakers: BenchClient[] = [];
 	for (let index = 0; index < clientCount - 1; index += 50)
@@ -141,10 +141,10 @@ try {
 		['leaders killed', `${killCount}, ${viewsEntered} views`, ''],
 		['messages', `${order.length} of ${sentAt.length}`, 'all, once'],
 		['lines received', String(lines), ''],
-		['clients with others', String(wrong), '0'],
+		['clients that differ', String(wrong), '0'],
 		['delay, p50', delay(0.5), ''],
 		['delay, p99', delay(0.99), ''],
-		['memory, at most', `${memory.toFixed(0)} MB`, '< 200 MB'],
+		['peak memory', `${memory.toFixed(0)} MB`, '< 200 MB'],
 	);
 } finally {
 	gateway.kill();
@@ -155,7 +155,7 @@ for (const [name, measured, budget] of results)
 	process.stdout.write(`${name.padEnd(24)}${measured.padEnd(24)}${budget}\n`);
 process.exit(isComplete ? 0 : 1);
 
-/** Returns the number of views that were entered. */
+/** Repeatedly kills and restarts the leader, and resolves with the number of view changes. */
 async function killLeaders(): Promise<number> {
 	const client = new Client({cluster: bench.cluster});
 	const state = () => client.store.getSnapshot().serviceState;

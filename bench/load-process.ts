@@ -2,7 +2,7 @@ import {readConfig} from '../dist/source/chat/config.js';
 import {runLoad} from '../dist/source/load/load-generator.js';
 import {readCredentials} from './credentials.ts';
 
-/** Runs a load with the options of its argument, and prints the report. With the built client, as users run it. */
+/** Runs a load with the built client and prints its report. The argument is the load options as JSON. */
 const {configPath, ...options} = JSON.parse(process.argv[2]!);
 const {report} = await runLoad({
 	cluster: readConfig(configPath),

@@ -7,15 +7,16 @@ import {BenchCluster} from './cluster.ts';
 import {readCredentials} from './credentials.ts';
 
 /**
- * A chat of three million messages: how long it takes until replicas serve somebody, until a new client has the last messages,
- * and until a search has found the first one; and the memory of the replicas, also under load.
+ * Benchmark of a long chat, three million messages by default. Measures the time from startup to the first
+ * acknowledgement, the time to load the latest page, the time to search back to the first message, and the
+ * replicas' memory, also under load.
  */
 const messages = Number(process.argv[2] ?? 3_000_000);
 const people = 500;
 const words = 'the release is ready and somebody has to look at that test again before it leaves'.split(' ');
 const firstText = 'needle';
 
-/** One message in each slot, with about 230 bytes a line. */
+/** Writes a chat log with one message per slot and about 230 bytes per line. */
 function writeLog(path: string): void {
 	const chat = new ReplicatedState(defaults);
 	const sessions = Array.from({length: people}, (_, index) => ({

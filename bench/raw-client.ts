@@ -2,11 +2,11 @@ import {WebSocket} from 'ws';
 import {helloOf, newCredentials} from '../source/chat/client/credentials.ts';
 import {type Challenge, paths} from '../source/chat/protocol/events.ts';
 
-/** Clients that take little time themselves, so that thousands fit into one process. */
-export type Place = {
+/** The endpoints of a raw WebSocket client. Such clients are cheap enough to run thousands in one process. */
+export type Endpoints = {
 	readonly port: number;
 	readonly certificate: string | undefined;
-	/** The own address, such as 127.0.0.1. */
+	/** The local address to connect from, such as 127.0.0.1. */
 	readonly network: string;
 };
 
@@ -14,7 +14,7 @@ export const isOpen = (socket: WebSocket) => socket.readyState === WebSocket.OPE
 export const emit = (socket: WebSocket, ...event: readonly unknown[]) =>
 	socket.send(`42${JSON.stringify(event)}`);
 
-export function connect({certificate, network, port}: Place): Promise<WebSocket> {
+export function connect({certificate, network, port}: Endpoints): Promise<WebSocket> {
 	const url = `${certificate ? 'wss' : 'ws'}://127.0.0.1:${port}${paths.clients}?EIO=4&transport=websocket`;
 	const socket = new WebSocket(url, {localAddress: network, rejectUnauthorized: false});
 	socket.on('message', data => {
@@ -26,7 +26,7 @@ export function connect({certificate, network, port}: Place): Promise<WebSocket>
 	});
 }
 
-/** The data of the next event with this name. */
+/** Resolves with the payload of the next event of this name. Rejects if the socket closes first. */
 export const next = <Data>(socket: WebSocket, name: string): Promise<Data> =>
 	new Promise((resolve, reject) => {
 		const onClose = () => reject(new Error('closed'));
@@ -39,11 +39,11 @@ export const next = <Data>(socket: WebSocket, name: string): Promise<Data> =>
 		socket.on('message', onMessage).on('close', onClose);
 	});
 
-export async function join(place: Place): Promise<WebSocket> {
-	const socket = await connect(place);
+export async function join(endpoints: Endpoints): Promise<WebSocket> {
+	const socket = await connect(endpoints);
 	socket.send('40');
 	const challenge = await next<Challenge>(socket, 'challenge');
-	emit(socket, 'hello', helloOf('client', newCredentials(), challenge, place.certificate));
+	emit(socket, 'hello', helloOf('client', newCredentials(), challenge, endpoints.certificate));
 	await next(socket, 'welcome');
 	return socket;
 }

@@ -4,12 +4,13 @@ import {decodeMessagePage} from '../source/chat/protocol/client-codec.ts';
 import {emit, join} from './raw-client.ts';
 
 /**
- * Many people who read the chat at the first replica, and write nothing. Tells its parent when all of them get new messages
- * at once, then how long each message has taken to one in a hundred, in milliseconds, and when all have each message.
+ * Child process of the `crowd` benchmark, which connects many read-only clients to replica 0. It sends its
+ * parent `live` once all have caught up, then the delivery latency in milliseconds of each message to every
+ * hundredth client, and finally `complete` once all have received every message.
  */
 const [, , configPath, count, lastPosition] = process.argv;
 const {certificate, port} = readConfig(configPath!).replicas[0]!;
-/** Handshakes at the same time. */
+/** The number of concurrent handshakes. */
 const concurrency = 50;
 let left = Number(count);
 let live = 0;

@@ -9,9 +9,9 @@ import {TestTerminal} from '../test/support/terminal.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**
- * Measures the full screen in a pseudo terminal of 120x36 with three real
- * replicas: time to the first frame, latency of keys under load, and use of CPU,
- * memory and output. The argument is the duration of the load in seconds.
+ * Benchmark of the TUI in a 120x36 pseudo terminal with three real replicas. Measures the time to the first
+ * frame, key latency under load, CPU and memory use, and output volume. The argument is the duration of the
+ * load in seconds.
  */
 const loadSeconds = Number(process.argv[2] ?? 60);
 const idleSeconds = 10;
@@ -34,10 +34,10 @@ const results: Array<readonly [name: string, measured: string, budget: string]> 
 try {
 	const first = await measureFirstFrame();
 	results.push(['first frame', `${first.ms} ms, ${first.cpuMs} ms of CPU time`, '< 800 ms']);
-	// Without heap-watch, which causes load.
+	// Measure idle CPU without heap-watch, whose garbage collections would distort it.
 	const idle = openScreen();
 	await idle.waitUntil(/up 3\/3/);
-	await sleep(8000); // Until the sparkline and the events of the start no longer change.
+	await sleep(8000); // Let the sparkline and the startup events settle.
 	results.push(['idle', `${(await measureCpuPercent(idle, idleSeconds)).toFixed(1)} % of a core`, '< 1 %']);
 	await idle.dispose();
 	const monitor = openScreen({}, ['monitor']);
@@ -45,7 +45,7 @@ try {
 	await screen.waitUntil(/up 3\/3/);
 	await monitor.waitUntil(/up 3\/3/);
 	const stop = startLoad();
-	await sleep(10_000); // Until the store holds its maximum of messages.
+	await sleep(10_000); // Let the message store fill to capacity.
 	// Under load, every number on the monitor changes between two frames.
 	const updates = {frames: frameCount(monitor), share: await measureCpuPercent(monitor, idleSeconds)};
 	const perSecond = (frameCount(monitor) - updates.frames) / idleSeconds;
@@ -82,7 +82,7 @@ for (const [name, measured, budget] of results)
 	process.stdout.write(`${name.padEnd(20)}${measured.padEnd(38)}${budget}\n`);
 process.exit(0);
 
-/** Time from exec to the prompt: medians of seven starts. */
+/** Measures the time from exec to the prompt, as the median of seven starts. */
 async function measureFirstFrame(): Promise<{readonly ms: number; readonly cpuMs: number}> {
 	const times: number[] = [];
 	const cpuTimes: number[] = [];
@@ -139,7 +139,10 @@ async function measurePageUpMs(screen: TestTerminal): Promise<readonly number[]>
 	return times;
 }
 
-/** Starts a constant load. The result stops it and returns the acknowledged messages per second. */
+/**
+ * Starts a constant load. The returned function stops it and resolves with the acknowledged messages per
+ * second.
+ */
 function startLoad(): () => Promise<number> {
 	const script = fileURLToPath(new URL('steady-load-process.ts', import.meta.url));
 	const load = spawn(process.execPath, [script, bench.configPath, String(messagesPerSecond)], {

@@ -3,19 +3,19 @@ import type {WebSocket} from 'ws';
 import {readConfig} from '../source/chat/config.ts';
 import {newNonce} from '../source/chat/protocol/nonce.ts';
 import {encodeRequest} from '../source/chat/state/requests.ts';
-import {connect, emit, isOpen, join, next, type Place} from './raw-client.ts';
+import {connect, type Endpoints, emit, isOpen, join, next} from './raw-client.ts';
 
 /**
- * A stranger who attacks the replicas of a cluster on this machine from 16 networks until SIGTERM, in the way that the
- * second argument names. One of the networks is that of everybody else.
+ * Child process of the `strangers` benchmark. It attacks the local replicas from these 16 source addresses
+ * until SIGTERM, using the attack named by the second argument. Legitimate clients share the first address.
  */
 const networks = Array.from({length: 16}, (_, index) => `127.0.${index}.1`);
 
 type Attack = {
-	/** To each replica from each network. */
+	/** The number of connections from each source address to each replica. */
 	readonly connections: number;
-	/** What each of them does until it is closed. */
-	readonly run: (place: Place) => Promise<void>;
+	/** Drives one connection until it is closed. */
+	readonly run: (endpoints: Endpoints) => Promise<void>;
 };
 
 const pauseReading = (socket: WebSocket) =>
@@ -43,7 +43,7 @@ async function openSession(socket: WebSocket, index: number) {
 	};
 }
 
-/** Sends frames as fast as they are read. */
+/** Sends frames as fast as the replica reads them. */
 async function flood(socket: WebSocket, send: (onSent?: () => void) => void): Promise<void> {
 	while (isOpen(socket)) {
 		for (let count = 0; count < 500; count++) send();
@@ -54,38 +54,38 @@ async function flood(socket: WebSocket, send: (onSent?: () => void) => void): Pr
 const attacks: Readonly<Record<string, Attack>> = {
 	pings: {
 		connections: 4,
-		async run(place) {
-			const socket = await join(place);
+		async run(endpoints) {
+			const socket = await join(endpoints);
 			pauseReading(socket);
 			await flood(socket, onSent => socket.ping('x'.repeat(100), true, onSent));
 		},
 	},
 	fragments: {
 		connections: 32,
-		async run(place) {
-			const socket = await connect(place);
+		async run(endpoints) {
+			const socket = await connect(endpoints);
 			await flood(socket, onSent => socket.send('4', {fin: false}, onSent));
 		},
 	},
 	unfinished: {
 		connections: 250,
-		async run(place) {
-			const socket = await join(place);
+		async run(endpoints) {
+			const socket = await join(endpoints);
 			socket.send(`42["submit","${'x'.repeat(200_000)}`, {fin: false});
 			while (isOpen(socket)) await pause(500);
 		},
 	},
 	sessions: {
 		connections: 10,
-		async run(place) {
-			const socket = await join(place);
+		async run(endpoints) {
+			const socket = await join(endpoints);
 			for (let index = 0; isOpen(socket); index++) (await openSession(socket, index))('x', 8);
 		},
 	},
 	presence: {
 		connections: 4,
-		async run(place) {
-			const socket = await join(place);
+		async run(endpoints) {
+			const socket = await join(endpoints);
 			while (isOpen(socket)) {
 				const people = Array.from({length: 20}, () => ({nick: random(), rooms: ['#main'], away: null}));
 				emit(socket, 'presence', people);
@@ -95,8 +95,8 @@ const attacks: Readonly<Record<string, Attack>> = {
 	},
 	places: {
 		connections: 300,
-		async run(place) {
-			const socket = await join(place);
+		async run(endpoints) {
+			const socket = await join(endpoints);
 			while (isOpen(socket)) {
 				emit(socket, 'subscribe', {after: 0});
 				await pause(1000);
@@ -105,8 +105,8 @@ const attacks: Readonly<Record<string, Attack>> = {
 	},
 	texts: {
 		connections: 10,
-		async run(place) {
-			const socket = await join(place);
+		async run(endpoints) {
+			const socket = await join(endpoints);
 			const write = await openSession(socket, 0);
 			for (; isOpen(socket); await pause(100)) write('x'.repeat(4096), 10);
 		},
@@ -117,8 +117,8 @@ const [, , configPath, attackName] = process.argv;
 const {connections, run} = attacks[attackName!]!;
 process.on('SIGTERM', () => process.exit(0));
 
-async function attack(place: Place): Promise<void> {
-	for (;;) await run(place).catch(() => pause(100));
+async function attack(endpoints: Endpoints): Promise<void> {
+	for (;;) await run(endpoints).catch(() => pause(100));
 }
 
 for (let count = 0; count < connections; count++) {

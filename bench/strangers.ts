@@ -7,8 +7,9 @@ import {newCredentials} from '../source/chat/client/credentials.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**
- * Measures how long somebody who has written eight messages in an open chat waits for the next ones, while a stranger
- * attacks an encrypted cluster from 16 networks, and how much memory each replica takes.
+ * Denial-of-service benchmark: an unauthenticated attacker hits an open TLS cluster from 16 source addresses.
+ * For each attack, measures the latency seen by a regular user with eight earlier messages, and each
+ * replica's memory.
  */
 const attacks = ['pings', 'fragments', 'unfinished', 'sessions', 'presence', 'places', 'texts'];
 const secondsOfAttack = 15;
@@ -25,7 +26,7 @@ async function measure(): Promise<readonly number[]> {
 	while (performance.now() < end) {
 		const start = performance.now();
 		const {status} = await session.submit('hello');
-		if (status !== 'ok') throw new Error(`a message was not taken: ${status}`);
+		if (status !== 'ok') throw new Error(`a message was not acknowledged: ${status}`);
 		latencies.push(performance.now() - start);
 		await pause(20);
 	}

@@ -1,7 +1,7 @@
 import {Client} from '../dist/source/chat/client/client.js';
 import {readConfig} from '../dist/source/chat/config.js';
 
-/** Subscribes to the chat at a follower, like a screen. */
+/** Subscribes to the chat on a follower, as the TUI does. */
 const client = new Client({cluster: readConfig(process.argv[2]!), via: 2, subscribeFrom: 'now'});
 client.subscribeToLoads();
 process.once('SIGTERM', () => {

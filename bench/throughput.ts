@@ -14,12 +14,15 @@ import {TestTerminal} from '../test/support/terminal.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**
- * Measures a cluster on this machine: durable, 100-byte messages, one subscriber, and three replicas without TLS unless the row
- * says otherwise. Each row is the run with the median throughput. `peak MB` is the most resident memory that any replica has used
- * since its cluster started. Machines are noisy: compare only ratios within one run of this program.
+ * Throughput benchmark on this machine, with durable writes, 100-byte messages, one subscriber, and three
+ * replicas without TLS unless the row says otherwise. Each row shows the run with the median throughput.
+ * `peak MB` is the highest resident memory of any replica since its cluster started. Results are noisy, so
+ * compare only ratios within one invocation.
  *
- * `--against FOLDER`: another checkout, after `npm ci`, is measured in turn with this one. Each uses its own clients.
- * `--load NAME`: only this row. Both may be repeated. `--rounds N`: how often each is measured.
+ * `--against FOLDER` also measures another built checkout, alternating with this one. Each uses its own
+ * clients.
+ * `--load NAME` measures only that row. Both flags may be repeated.
+ * `--rounds N` sets the number of runs per row.
  */
 const {values: flags} = parseArgs({
 	options: {
@@ -43,7 +46,10 @@ type Load = {
 	readonly cluster?: ClusterName;
 };
 
-/** The rows, named by the number of clients, the number of sockets if they share them, and the cluster. */
+/**
+ * The result rows, each named after its number of clients, its number of sockets if they are shared, and its
+ * cluster.
+ */
 const loads = new Map<string, Load>([
 	['1', {messages: 2000, clients: 1, sessionsPerConnection: 1}],
 	['16', {messages: 20_000, clients: 16, sessionsPerConnection: 1}],
@@ -103,7 +109,7 @@ async function measureLoad(name: string, versions: readonly Version[]): Promise<
 		const ratios = reports.map((other, at) => own[at]!.throughput / other.throughput).sort((a, b) => a - b);
 		const ratio = `${format(ratios[rounds >> 1])} (${format(ratios[0])} to ${format(ratios.at(-1))})`;
 		if (reports === own) printRow(name, ...cells);
-		else printRow(`  ${checkout}`, ...cells, `   this one writes ${ratio} times as much`);
+		else printRow(`  ${checkout}`, ...cells, `   this checkout is ${ratio} times as fast`);
 	}
 }
 
@@ -125,7 +131,10 @@ async function measureThroughput(): Promise<void> {
 	for (const [clusterName, rows] of rowsByCluster) await measureCluster(clusterName, rows);
 }
 
-/** Three replicas and a screen at which nobody types, minute by minute: in the first ones, Node still compiles their code. */
+/**
+ * Measures the CPU use of three idle replicas and an idle TUI per minute, because JIT compilation inflates
+ * the first few.
+ */
 async function measureIdle(): Promise<void> {
 	const cluster = await BenchCluster.launch();
 	const screen = new TestTerminal(['--nick', 'bench'], {cwd: cluster.path});
@@ -145,7 +154,7 @@ async function measureIdle(): Promise<void> {
 	}
 }
 
-/** Runs a scenario and prints what it has seen. */
+/** Runs a scenario and prints its summary. */
 async function measureScenario(scenario: Scenario, repetitions: number) {
 	const {seen} = await runScenario(scenario, repetitions, {log: () => {}});
 	process.stdout.write(`\n${scenario.name}:${repetitions}: ${seen}\n`);
@@ -161,8 +170,9 @@ function refuse(reason: string): never {
 	process.exit(2);
 }
 
-if (!Number.isInteger(rounds) || rounds < 1) refuse('--rounds needs a whole number, 1 or more');
-if (flags.load?.some(name => !loads.has(name))) refuse(`--load needs one of ${[...loads.keys()].join(', ')}`);
+if (!Number.isInteger(rounds) || rounds < 1) refuse('--rounds must be a positive integer');
+if (flags.load?.some(name => !loads.has(name)))
+	refuse(`--load must be one of ${[...loads.keys()].join(', ')}`);
 for (const checkout of flags.against)
 	if (!existsSync(resolve(checkout, 'dist'))) refuse(`${checkout} is not built: run \`npm ci\` there`);
 printRow(`${cpus().length} cores, Node ${process.versions.node}, ${cpus()[0]?.model ?? ''}`);
