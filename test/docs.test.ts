@@ -10,7 +10,7 @@ import type {Scenario} from '../source/demo/harness/scenario.ts';
 import {allScenarios} from './soak/index.ts';
 import {filesIn, root, textOf} from './source-files.ts';
 
-/** Compares the documentation with the sources. */
+/** The documents that these tests check against the sources. */
 const documents = [
 	'README.md',
 	'source/consensus/README.md',
@@ -19,9 +19,9 @@ const documents = [
 ].filter(path => path.endsWith('.md'));
 const files = filesIn('source', 'cli', 'test', 'docs', 'bench');
 const withoutCodeBlocks = (text: string): string => text.replace(/^ *```[\s\S]*?^ *```$/gm, '');
-/** The text of a document without code blocks and line breaks, so that wrapped names are found. */
+/** Returns a document's text without code blocks or line breaks, so that wrapped names can be found. */
 const proseOf = (path: string): string => withoutCodeBlocks(textOf(path)).replace(/\s+/g, ' ');
-/** The first group of each match. */
+/** Returns the first capture group of each match. */
 const matchesOf = (pattern: RegExp, text: string): readonly string[] =>
 	[...text.matchAll(pattern)].map(([, group]) => group!);
 
@@ -116,7 +116,7 @@ describe('docs/cli.md', () => {
 
 	test('lists every command with its arguments and flags, and no other', () => {
 		const rows = Object.entries(commands).map(([name, command]) => {
-			// The plain command has two rows, with and without --batch.
+			// `paxos-chat` without a subcommand has two rows, with and without --batch.
 			const isUsage = (usage: string) =>
 				name === 'chat' ? /^ \[?--/.test(usage) : usage.startsWith(` ${name}`);
 			const usage = usages.filter(isUsage).join();

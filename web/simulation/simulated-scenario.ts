@@ -139,9 +139,9 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 		await Promise.all(ids.map(id => this.#execute(id, {kind: 'loss', probability})));
 	}
 
-	async explain(caption: Caption, {keepsStill = false} = {}): Promise<void> {
+	async explain(caption: Caption, {pausesClients = false} = {}): Promise<void> {
 		await this.#present(caption);
-		this.#pauseClients(keepsStill);
+		this.#pauseClients(pausesClients);
 	}
 
 	/** Stops the clients, and expects the same log everywhere, with each acknowledged message in its place. Returns their number. */

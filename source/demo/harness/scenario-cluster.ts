@@ -72,10 +72,10 @@ export abstract class ScenarioCluster {
 	/** Makes the given replicas (default: all running ones) drop each peer message with this probability. */
 	abstract setLoss(probability: number, ids?: readonly ReplicaId[]): Promise<void>;
 	/**
-	 * Explains the next step to the audience, if there is one, and waits until the step may begin. `keepsStill`
-	 * then pauses the clients until the next explanation ends, so that the log does not grow.
+	 * Explains the next step to the audience, if there is one, and waits until the step may begin.
+	 * `pausesClients` then pauses the clients until the next explanation ends, so that the log does not grow.
 	 */
-	abstract explain(caption: Caption, options?: {readonly keepsStill?: boolean}): Promise<void>;
+	abstract explain(caption: Caption, options?: {readonly pausesClients?: boolean}): Promise<void>;
 	abstract log(line: string): void;
 	/** Throws if a background error has made it impossible to continue the phase. */
 	protected abstract checkErrors(): void;

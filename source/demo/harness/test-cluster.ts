@@ -281,14 +281,14 @@ export class TestCluster extends ScenarioCluster {
 		return {exitStatus: status, lines: this.linesOf(id)};
 	}
 
-	async explain(caption: Caption, {keepsStill = false} = {}): Promise<void> {
+	async explain(caption: Caption, {pausesClients = false} = {}): Promise<void> {
 		const {presenter} = this.context;
 		if (presenter === undefined) return;
 		// Keep the clients from filling the disk during a long discussion.
 		const timer = setTimeout(() => this.#signalClients('SIGSTOP'), maxExplanationMs);
 		await presenter.explain(caption).finally(() => clearTimeout(timer));
 		this.checkErrors();
-		this.#signalClients(keepsStill ? 'SIGSTOP' : 'SIGCONT');
+		this.#signalClients(pausesClients ? 'SIGSTOP' : 'SIGCONT');
 	}
 
 	protected checkErrors(): void {

@@ -14,7 +14,7 @@ export const normalOperation = singleClusterScenario<ScenarioCluster>({
 		await cluster.explain({
 			now: `Three replicas run the chat. ${processes} clients start now, and all write at once, in a room of their own.`,
 			look: 'APPLIED is the last slot that a replica has added to its chat. A slot can hold several messages.',
-			proves: 'Every client gets its answers, and no replica is left behind.',
+			proves: 'Every client gets its replies, and no replica is left behind.',
 		});
 		const load = cluster.startClients({processes, clients: 1});
 		// Sixteen processes start at once, possibly on two cores.

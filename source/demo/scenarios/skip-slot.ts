@@ -24,9 +24,9 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 			await cluster.waitForMessages(200);
 			for (const id of cluster.alive) await cluster.waitForCatchUp(id);
 			await cluster.explain({
-				now: 'The leader puts messages into the slots of the log. On purpose, it will now leave one slot empty, and use the next ones.',
+				now: 'The leader puts messages into the slots of the log. It will now deliberately leave one slot empty and use the next ones.',
 				look: 'Soon the empty slot shows up in the log as a hole: ○.',
-				proves: 'The same hole is left when a leader dies before its message has reached anybody.',
+				proves: 'A leader that dies before its proposal reaches another replica leaves the same hole.',
 			});
 			const leader = await cluster.waitForLeader();
 			const slot = await cluster.skip(leader);
@@ -34,34 +34,33 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 			await cluster.explain(
 				{
 					now: `Slot ${slot} is empty, and later slots are decided: a majority has accepted them. In a moment the leader, r${leader}, is killed.`,
-					look: `APPLIED, the last slot that is in the chat, stands still at ${slot - 1}. What is decided (▓) has to wait.`,
-					proves: 'Nothing is applied before everything in front of it: the order is the same everywhere.',
+					look: `APPLIED, the last slot in the chat, is stuck at ${slot - 1}. The decided slots (▓) have to wait.`,
+					proves: 'A slot is applied only after all earlier ones, so the order is the same everywhere.',
 				},
-				{keepsStill: true},
+				{pausesClients: true},
 			);
 			await cluster.kill(leader);
 			await cluster.explain(
 				{
 					now: `r${leader} is dead. May the next leader just leave out slot ${slot}? No: it sees only its own log.`,
-					look: `You see all logs. For all it knows, the two others have decided a message in slot ${slot} without it.`,
+					look: `You see all logs. For all it knows, the other two have decided a message in slot ${slot} without it.`,
 					proves:
-						'It has to ask first, or the chats could differ. It asks all: may I lead, and what have you accepted?',
+						'It has to ask first, or the chats could differ. It asks everyone: may I lead, and what have you accepted?',
 				},
-				{keepsStill: true},
+				{pausesClients: true},
 			);
 			await cluster.explain(
 				{
-					now: 'Each answers with a promise: "These slots I have accepted. I accept nothing more from an earlier leader."',
-					look: `It needs two promises, its own included. What they have for slot ${slot}, it must propose again: the latest.`,
-					proves:
-						'What is decided was accepted by two of three replicas. So of any two promises, one has it.',
+					now: 'Each answers with a promise: "Here is what I have accepted. I will accept nothing more from earlier leaders."',
+					look: `It needs two promises, its own included. It must repropose the latest value they report for slot ${slot}.`,
+					proves: 'Two of three replicas accepted every decided value, so any two promises include it.',
 				},
-				{keepsStill: true},
+				{pausesClients: true},
 			);
 			seen = await expectNoOp(cluster, leader, slot);
 			await cluster.explain({
 				now: `No promise had slot ${slot}. So nothing was decided there, and r${leader} can never get a majority for it.`,
-				look: 'The new leader was free to choose, and took a no-op (∅), which does nothing. APPLIED has moved on.',
+				look: 'The new leader was free to choose, and chose a no-op (∅), which does nothing. APPLIED has moved on.',
 				proves:
 					'It is final: a majority has accepted the no-op, so every later leader finds it in a promise.',
 			});
@@ -75,7 +74,7 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 export const abandonedHole: Scenario = {
 	name: 'abandoned-hole',
 	description: 'the leader skips a slot, and nobody kills it: the other replicas replace it after a while',
-	repetitions: {unit: 'skipped slots in each phase', defaultCount: 1},
+	repetitions: {unit: 'skipped slots per phase', defaultCount: 1},
 
 	async run(runPhase, repetitions) {
 		// A short hold time, so that the view changes soon.
