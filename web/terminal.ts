@@ -1,7 +1,7 @@
 import type {ScreenContent} from '../cli/tui/screen-content.ts';
 import type {UiEvent} from '../cli/tui/state.ts';
-import {graphemesOf, type Row, widthOf} from '../cli/tui/text-rows.ts';
-import {type Tone, themes} from '../cli/tui/theme.ts';
+import {graphemesOf, type Row, type Span, widthOf} from '../cli/tui/text-rows.ts';
+import {themes} from '../cli/tui/theme.ts';
 import {createElement, find} from './element.ts';
 
 /** Columns and rows of the view that shows everything, for which the font may become smaller. */
@@ -73,8 +73,7 @@ export class Terminal {
 	draw({columns, rows, theme, header, banner, panes, isStacked, hints, cursor}: ScreenContent): void {
 		const box = (className: string, ...children: ReadonlyArray<HTMLElement | null | undefined>) =>
 			createElement('div', {className}, ...children.flatMap(child => child ?? []));
-		const line = (row: Row) =>
-			createElement('div', {}, ...row.flatMap(({text, tone}) => spansOf(text, tone, theme)));
+		const line = (row: Row) => createElement('div', {}, ...row.flatMap(each => spansOf(each, theme)));
 		const pane = (name: keyof typeof panes) => {
 			const shown = panes[name];
 			if (!shown) return undefined;
@@ -138,7 +137,7 @@ function patchChildren(parent: Element, wanted: readonly Element[]): void {
 	}
 }
 
-function spansOf(text: string, tone: Tone, theme: ScreenContent['theme']): readonly Node[] {
+function spansOf({text, tone, link}: Span, theme: ScreenContent['theme']): readonly Node[] {
 	if (text === '') return [];
 	const {color, backgroundColor, ...style} = themes[theme][tone];
 	const span = createElement('span', {className: Object.keys(style).join(' ')});
@@ -158,5 +157,8 @@ function spansOf(text: string, tone: Tone, theme: ScreenContent['theme']): reado
 			}
 	}
 
-	return [span];
+	if (!link) return [span];
+	// The address of this page can contain an invitation, so it must not be sent as the referrer.
+	const attributes = {href: link.href, target: '_blank', rel: 'noopener noreferrer'};
+	return [Object.assign(createElement('a', {}, span), attributes)];
 }

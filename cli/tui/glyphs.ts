@@ -16,6 +16,7 @@ export const glyphs = {
 	line: '─',
 	dotted: '┄',
 	gutter: '┊',
+	codeGutter: '│',
 	more: '…',
 	ok: '✓',
 	applied: '■',
@@ -36,7 +37,7 @@ export const glyphs = {
 /** ASCII fallbacks for the symbols that the TUI draws. */
 const substitutes = new Map(
 	(
-		'●* ◐~ ✗x ◌/ …. ↑^ ↓v ←< →> ↻r ✓+ ▸> ─- ┄- ┊: ' +
+		'●* ◐~ ✗x ◌/ …. ↑^ ↓v ←< →> ↻r ✓+ ▸> ─- ┄- ┊: │| ' +
 		'■# █# ▓= ▒a ░? ·. ○o ∅n ⌂^ ▲^ ▁_ ▂. ▃- ▄= ▅+ ▆* ▇% ⏎/ ␦? \ufffd?'
 	)
 		.split(' ')

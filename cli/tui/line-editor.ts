@@ -19,8 +19,8 @@ export type Line = {
 export const emptyLine: Line = {text: '', cursor: 0, killRing: [], undoStack: [], lastEdit: 'other'};
 const maxUndo = 200;
 const maxKillRing = 20;
-/** Deliberately above the message size limit, so that the replica rejects long input with an explanation. */
-const maxCharacters = 20_000;
+/** In UTF-16 code units. A draft that exceeds the size of a message is sent in parts. */
+export const maxDraftLength = 20_000;
 
 /** Normalizes newlines, and strips a byte order mark and all control characters except newline and tab. */
 export const sanitizeInput = (text: string): string =>
@@ -32,7 +32,7 @@ export const sanitizeInput = (text: string): string =>
 
 export function insert(line: Line, input: string): Line {
 	if (line.lastEdit === 'refused' && /^\S/.test(input)) return insert(withText(line, ''), input);
-	const text = sanitizeInput(input).slice(0, Math.max(0, maxCharacters - line.text.length));
+	const text = sanitizeInput(input).slice(0, Math.max(0, maxDraftLength - line.text.length));
 	if (text === '') return line;
 	const {cursor} = line;
 	const joined = line.text.slice(0, cursor) + text + line.text.slice(cursor);

@@ -252,7 +252,6 @@ export const outcome = (isOk: boolean, text: string): UiEvent => ({
 
 export type ConfirmedAction =
 	| {readonly type: 'fault'; readonly fault: Fault}
-	| {readonly type: 'insert'; readonly text: string}
 	| {readonly type: 'machines'; readonly change: MachineChange}
 	/** Redact the message at `position`. */
 	| {readonly type: 'redact'; readonly position: number}
@@ -265,7 +264,7 @@ export type Effect =
 	| {readonly type: 'presence'}
 	/** Change the user's nick; results in a `renamed` or an `outcome` event. */
 	| {readonly type: 'rename'; readonly nick: string}
-	| Exclude<ConfirmedAction, {type: 'insert'}>
+	| ConfirmedAction
 	/** Load the messages before (-1) or after (1) a position. */
 	| {readonly type: 'loadHistory'; readonly position: number; readonly by: -1 | 1}
 	/** Read the messages in the range (`after`, `through`]; results in `missed` events. */

@@ -1,7 +1,9 @@
 import stringWidth from 'string-width';
 import type {Tone} from './theme.ts';
 
-export type Span = {readonly text: string; readonly tone: Tone};
+/** An http(s) address as it is displayed, and its target in printable ASCII. The spans of one link share this object. */
+export type Hyperlink = {readonly text: string; readonly href: string};
+export type Span = {readonly text: string; readonly tone: Tone; readonly link?: Hyperlink};
 export type Row = readonly Span[];
 
 /** Returns the display width of `text` in columns. Terminals may disagree: see `fixColumns`. */
@@ -83,11 +85,12 @@ export function sliceRow(row: Row, from: number, to: number): {readonly row: Row
 	const spans: Span[] = [];
 	let at = 0;
 	let used = 0;
-	for (const {text, tone} of row) {
+	for (const each of row) {
+		const {text, tone} = each;
 		const width = widthOf(text);
 		if (at >= to) break;
 		if (at >= from && at + width <= to) {
-			spans.push({text, tone});
+			spans.push(each);
 			used += width;
 		} else if (at + width > from) {
 			let part = '';
@@ -126,7 +129,7 @@ export function wrapText(text: string, width: number): readonly string[] {
 		line = '';
 		used = 0;
 	};
-	for (const word of text.match(/\s+|\S+/gu) ?? []) {
+	for (const word of (text.match(/\s+|\S+/gu) ?? []).flatMap(each => splitLongAddress(each, width))) {
 		const wordWidth = widthOf(word);
 		if (used + wordWidth <= width) {
 			line += word;
@@ -150,4 +153,12 @@ export function wrapText(text: string, width: number): readonly string[] {
 
 	if (line !== '' || lines.length === 0) push();
 	return lines;
+}
+
+/** Splits an address that is wider than a row after its host and after punctuation, so that it breaks there. */
+function splitLongAddress(word: string, width: number): readonly string[] {
+	const [origin] = /^.*?:\/\/[^/]*\/?/.exec(word) ?? [];
+	if (origin === undefined || widthOf(word) <= width) return [word];
+	const parts = [origin, ...word.slice(origin.length).split(/(?<=[/?&=_-])(?=\w)/)];
+	return parts.flatMap(part => (widthOf(part) <= width ? [part] : part.split(/(?<=[./])(?=\w)/)));
 }

@@ -5,6 +5,10 @@
 export type Tone =
 	| 'plain'
 	| 'bold'
+	| 'italic'
+	| 'boldItalic'
+	| 'code'
+	| 'link'
 	| 'dim'
 	| 'accent'
 	| 'good'
@@ -21,6 +25,7 @@ type TextStyle = {
 	readonly color?: string;
 	readonly backgroundColor?: string;
 	readonly bold?: boolean;
+	readonly italic?: boolean;
 	readonly dimColor?: boolean;
 	readonly inverse?: boolean;
 	readonly underline?: boolean;
@@ -35,6 +40,10 @@ export type ThemeName = (typeof themeNames)[number];
 const dark: Theme = {
 	plain: {},
 	bold: {bold: true},
+	italic: {italic: true},
+	boldItalic: {bold: true, italic: true},
+	code: {color: 'cyan'},
+	link: {color: 'cyan', underline: true},
 	dim: {dimColor: true},
 	accent: {color: 'cyan', bold: true},
 	good: {color: 'green'},
@@ -55,6 +64,8 @@ const dark: Theme = {
 /** The theme for light backgrounds. It avoids yellow and bright colours, which are hard to read on white. */
 const light: Theme = {
 	...dark,
+	code: {color: 'blue'},
+	link: {color: 'blue', underline: true},
 	accent: {color: 'blue', bold: true},
 	warn: {color: 'magenta', bold: true},
 	nick0: {color: '#005fd7'},
@@ -68,6 +79,8 @@ const light: Theme = {
 
 const contrast: Theme = {
 	...dark,
+	code: {color: 'cyanBright'},
+	link: {color: 'cyanBright', underline: true},
 	dim: {},
 	accent: {color: 'cyanBright', bold: true},
 	good: {color: 'greenBright', bold: true},
@@ -83,7 +96,12 @@ const mono = Object.fromEntries(
 	]),
 ) as Theme;
 
-export const themes: Readonly<Record<ThemeName, Theme>> = {dark, light, contrast, mono};
+export const themes: Readonly<Record<ThemeName, Theme>> = {
+	dark,
+	light,
+	contrast,
+	mono: {...mono, code: {bold: true}},
+};
 
 /** The colours assigned to the nicks currently on screen. */
 export type NickTones = ReadonlyMap<string, Tone>;

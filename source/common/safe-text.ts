@@ -10,7 +10,7 @@ export type SafeTextOptions = {
 	readonly keepsTabs?: boolean;
 };
 
-/** Sanitizes multi-line text, and truncates it to 20 lines and 4,096 code points. */
+/** Sanitizes multi-line text, and truncates it to 4,096 code points. */
 export function safeText(text: string, options: SafeTextOptions = {}): SafeText {
 	if (printableAscii.test(text)) return text as SafeText;
 	return truncate(sanitize(text, options)) as SafeText;
@@ -44,7 +44,6 @@ export const escapeUnprintable = (text: string): string =>
 
 const escapeCodeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
-const maxLines = 20;
 const maxCharacters = 4096;
 const printableAscii = /^[ -~]{0,4096}$/;
 
@@ -107,11 +106,9 @@ function sanitize(text: string, {keepsTabs = false}: SafeTextOptions): string {
 const controlPicture = (code: number): string => (code < 0x20 ? String.fromCharCode(0x2400 + code) : '␦');
 
 function truncate(text: string): string {
-	const lines = text.split('\n');
-	const limited = lines.length > maxLines ? `${lines.slice(0, maxLines).join('\n')}…` : text;
-	if (limited.length <= maxCharacters) return limited;
-	const characters = Array.from(limited);
-	if (characters.length <= maxCharacters) return limited;
+	if (text.length <= maxCharacters) return text;
+	const characters = Array.from(text);
+	if (characters.length <= maxCharacters) return text;
 	const shorter = characters.slice(0, maxCharacters - 1).join('');
 	// Remove the joiner or selector of an emoji that was truncated.
 	return `${shorter.replace(/[\u200d\ufe0f]+$/, '')}…`;

@@ -91,11 +91,9 @@ describe('limits of safeText', () => {
 		expect(safeText(long)).toBe(long);
 	});
 
-	test('shows at most 20 lines', () => {
+	test('keeps any number of lines', () => {
 		const lines = (count: number) => Array.from({length: count}, (_, index) => `line ${index}`).join('\n');
-		expect(safeText(lines(20))).toBe(lines(20));
-		expect(safeText(lines(21))).toBe(`${lines(20)}…`);
-		expect(safeText(safeText(lines(30)))).toBe(`${lines(20)}…`);
+		expect(safeText(lines(300))).toBe(lines(300));
 		expect(safeLine(lines(30))).toBe(lines(30).replaceAll('\n', '⏎'));
 	});
 

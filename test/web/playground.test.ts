@@ -17,7 +17,7 @@ const testInBrowser = testWithTools(['chromium']);
 
 test('is one small file that loads nothing', () => {
 	const page = readFileSync(new URL(address), 'utf8');
-	expect(page.length).toBeLessThan(600_000);
+	expect(page.length).toBeLessThan(750_000);
 	expect(page).toContain("default-src 'none'; script-src 'sha256-");
 	expect(page.slice(0, page.indexOf('<script'))).not.toMatch(/\b(?:src|href)=|url\(|@import/);
 });

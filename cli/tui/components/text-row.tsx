@@ -1,7 +1,7 @@
 import {Text} from 'ink';
 import {createContext, memo, use} from 'react';
 import {toAscii} from '../glyphs.ts';
-import {type Row, type Span, withFillers} from '../text-rows.ts';
+import {type Hyperlink, type Row, type Span, withFillers} from '../text-rows.ts';
 import {themes} from '../theme.ts';
 
 /** Provides the theme and the ASCII-only flag to all components. */
@@ -12,10 +12,10 @@ export const TextRow = memo(({row}: {readonly row: Row}) => {
 	const {theme, isAscii} = use(StyleContext);
 	return (
 		<Text wrap="truncate-end">
-			{mergeSpans(row).map(({text, tone}, index) => (
+			{mergeSpans(row).map(({text, tone, link}, index) => (
 				// biome-ignore lint/suspicious/noArrayIndexKey: spans are identified by their index
 				<Text key={index} {...theme[tone]}>
-					{withFillers(isAscii ? toAscii(text) : text)}
+					{withLink(withFillers(isAscii ? toAscii(text) : text), link)}
 				</Text>
 			))}
 		</Text>
@@ -25,11 +25,17 @@ export const TextRow = memo(({row}: {readonly row: Row}) => {
 /** Merges adjacent spans of the same tone, because every `Text` element adds rendering time. */
 function mergeSpans(row: Row): readonly Span[] {
 	const spans: Span[] = [];
-	for (const {text, tone} of row) {
+	for (const each of row) {
+		const {text, tone, link} = each;
 		const last = spans.at(-1);
-		if (last?.tone === tone) spans[spans.length - 1] = {text: last.text + text, tone};
-		else if (text !== '') spans.push({text, tone});
+		if (last?.tone === tone && last.link === link)
+			spans[spans.length - 1] = {...last, text: last.text + text};
+		else if (text !== '') spans.push(each);
 	}
 
 	return spans;
 }
+
+/** Makes a text a hyperlink (OSC 8). The id lets terminals highlight all rows of a wrapped link together. */
+const withLink = (text: string, link: Hyperlink | undefined): string =>
+	link ? `\u001b]8;id=chat;${link.href}\u0007${text}\u001b]8;;\u0007` : text;

@@ -1,14 +1,20 @@
+/**
+ * Turns the untrusted text of a message into rows: it is sanitized, styled (`markdown.ts`, `links.ts`), wrapped and
+ * folded. Styles and links stay data until the terminal or the browser draws them.
+ */
 import {safeText} from '../../../source/common/safe-text.ts';
 import {searchable} from '../../../source/common/searchable.ts';
 import {glyphs} from '../glyphs.ts';
-import {graphemesOf, type Row, span, wrapText} from '../text-rows.ts';
+import {formatKey} from '../terminal/key-names.ts';
+import {fill, type Row, span, wrapText} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
+import {formattedLines, plainLines, type StyledLine, sliceLine, withMatches} from './styled-lines.ts';
 
 /**
- * `plain` is for the program's own lines. The others are for text that a person wrote, which folds if it is
- * long.
+ * `plain` is for the program's own lines. The others are for text that a person wrote, which folds if it is long.
+ * A `pending` message has no position yet, so it cannot be unfolded.
  */
-export type TextFormat = 'plain' | 'folded' | 'expanded';
+export type TextFormat = 'plain' | 'pending' | 'folded' | 'expanded';
 
 type TextOptions = {
 	/** Available columns. */
@@ -19,49 +25,66 @@ type TextOptions = {
 	readonly searchText: string;
 };
 
+export const foldKey = 'alt+m';
+/** A message of more than `maxRows` rows is folded to its first `foldedRows`. */
+const maxRows = 12;
+const foldedRows = 10;
+const minWidth = 8;
+
 /**
- * Sanitizes and lays out the untrusted text of one message. Every line after the first starts with a gutter,
- * so that the text cannot imitate another message.
+ * Sanitizes and lays out the untrusted text of one message. Every line after the first starts with a gutter, so
+ * that the text cannot imitate another message. A folded message still shows its first hidden search match.
  */
-export function renderText(text: string, {width, tone, searchText}: TextOptions): readonly Row[] {
-	return safeText(text.replace(/^\n+|\n+$/g, ''))
-		.split('\n')
-		.flatMap((line, index) => {
-			const gutter = index === 0 ? '' : `${glyphs.gutter} `;
-			return wrapText(line, Math.max(8, width - gutter.length)).map(
-				(piece): Row => [
-					...(gutter === '' ? [] : [span(gutter, 'dim')]),
-					...highlightMatches(piece, searchText, tone),
-				],
-			);
-		});
+export function renderText(text: string, options: TextOptions): readonly Row[] {
+	const {width, tone, format} = options;
+	const rows = styledLines(text, options).flatMap((line, index) => wrapLine(line, index === 0, width, tone));
+	if (format === 'plain' || rows.length <= maxRows) return rows;
+	if (format === 'expanded') return [...rows, [span(`fold (${formatKey(foldKey)})`, 'accent')]];
+	const foldRows = (count: number): readonly Row[] => {
+		const key = format === 'pending' ? '' : ` (${formatKey(foldKey)})`;
+		return count <= 0 ? [] : [[span(`${count} more ${count === 1 ? 'line' : 'lines'}${key}`, 'accent')]];
+	};
+	const head = rows.slice(0, foldedRows);
+	const match = rows.findIndex((row, index) => index >= foldedRows && hasMatch(row));
+	if (match === -1) return [...head, ...foldRows(rows.length - foldedRows)];
+	const from = Math.max(foldedRows, match - 1);
+	const to = match + 2;
+	return [...head, ...foldRows(from - foldedRows), ...rows.slice(from, to), ...foldRows(rows.length - to)];
 }
 
-/** Marks what was found. Its length can differ from that of the query: `ß` and `SS` are the same. */
-function highlightMatches(text: string, searchText: string, tone: Tone): Row {
-	if (searchText === '' || !searchable(text).includes(searchText)) return [span(text, tone)];
-	const graphemes = graphemesOf(text);
-	const ends: number[] = [];
-	let folded = '';
-	for (const grapheme of graphemes) {
-		folded += searchable(grapheme);
-		ends.push(folded.length);
-	}
+/** Whether a row from `renderText` contains a search match. */
+export const hasMatch = (row: Row): boolean => row.some(({tone}) => tone === 'inverse');
 
-	const row: Row[number][] = [];
-	let from = 0;
-	for (
-		let at = folded.indexOf(searchText);
-		at !== -1;
-		at = folded.indexOf(searchText, at + searchText.length)
-	) {
-		const start = ends.findIndex(end => end > at);
-		const end = ends.findIndex(end => end >= at + searchText.length) + 1;
-		if (start > from) row.push(span(graphemes.slice(from, start).join(''), tone));
-		row.push(span(graphemes.slice(Math.max(from, start), end).join(''), 'inverse'));
-		from = end;
-	}
+/** Whether a row from `renderText` offers to unfold or fold its message. No text of a person has this tone. */
+export const isFoldRow = (row: Row): boolean => row.some(({tone}) => tone === 'accent');
 
-	if (from < graphemes.length || row.length === 0) row.push(span(graphemes.slice(from).join(''), tone));
-	return row;
+function styledLines(untrusted: string, {format, searchText}: TextOptions): readonly StyledLine[] {
+	// Tabs are expanded afterwards, because they would push a message over the sanitizer's length limit.
+	const text = safeText(untrusted, {keepsTabs: true})
+		.replaceAll('\t', '    ')
+		.replace(/^\n+|(?<!\n)\n+$/g, '');
+	const lines = format === 'plain' ? plainLines(text) : formattedLines(text);
+	if (searchText === '') return lines;
+	const isIn = (each: readonly StyledLine[]) => each.some(line => searchable(line.text).includes(searchText));
+	// The search runs on the source, so a match can include markup. Then the source is shown.
+	const source = plainLines(text);
+	return (!isIn(lines) && isIn(source) ? source : lines).map(line => withMatches(line, searchText));
+}
+
+/** A line of code has a gutter of its own, even as the first line, and its continuation rows keep its indentation. */
+function wrapLine(line: StyledLine, isFirst: boolean, width: number, tone: Tone): readonly Row[] {
+	const hasGutter = line.isCode || !isFirst;
+	const room = Math.max(minWidth, width - (hasGutter ? 2 : 0));
+	const indent = line.isCode ? Math.min(line.text.search(/[^ ]|$/), Math.floor(room / 2)) : 0;
+	let end = indent;
+	return wrapText(line.text.slice(indent), room - indent).map((piece, index) => {
+		const start = line.text.indexOf(piece, end);
+		end = start + piece.length;
+		const gutter = line.isCode && index === 0 ? glyphs.codeGutter : glyphs.gutter;
+		return [
+			...(hasGutter ? [span(`${gutter} `, 'dim')] : []),
+			...(indent > 0 ? [fill(indent)] : []),
+			...sliceLine(line, start, end, tone),
+		];
+	});
 }

@@ -2,6 +2,7 @@ import {isUnloaded} from '../../../source/chat/client/message-history.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {entriesIn} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
+import {withoutHiddenLinks} from '../message-text/links.ts';
 import type {UiState} from '../state.ts';
 import {formatKey} from '../terminal/key-names.ts';
 import {fitHeight, type Row, rowWidth, span} from '../text-rows.ts';
@@ -24,11 +25,13 @@ export function chatPane(state: UiState, input: ScreenInput, size: Size, hasRoom
 	const labelWidth = size.width - labelMargin;
 	const status = moreLabel(visible, state, input);
 	const titleWidth = labelWidth - (status.length === 0 ? 0 : rowWidth(status) + 3);
-	return createPane(size, rows, {
+	const pane = createPane(size, rows, {
 		title: conversationBar(state, input, titleWidth, !hasRoomList),
 		status,
 		footer: connectionProblemSpans(input, labelWidth),
 	});
+	const isCovered = state.popup !== null || (state.overlay !== null && state.overlay.type !== 'search');
+	return {...pane, rows: withoutHiddenLinks(pane.rows, isCovered)};
 }
 
 /**

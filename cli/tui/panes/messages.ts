@@ -13,7 +13,7 @@ import {formatDate, formatDuration, formatTime, type ScreenInput} from '../clust
 import {conversationOf, entriesIn, isByUser, messagesIn, noteOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {mentions} from '../message-search.ts';
-import {renderText, type TextFormat} from '../message-text/render-text.ts';
+import {hasMatch, isFoldRow, renderText, type TextFormat} from '../message-text/render-text.ts';
 import type {Anchor, Notice, UiState} from '../state.ts';
 import {fill, justify, type Row, rowWidth, span, truncate, widthOf, wrapText} from '../text-rows.ts';
 import {nickTone, type Tone} from '../theme.ts';
@@ -146,7 +146,29 @@ export class MessageList {
 
 	/** The position that shows a message at about the middle of the window. */
 	anchorAt(position: number, height: number): Anchor | null {
-		return this.scroll({position, hiddenRows: 0}, Math.floor(height / 2), height);
+		const rows = this.#rowsAt(indexOfPosition(this.#entries, position));
+		// In a tall message, the row with the search match must be the one that is shown.
+		const match = rows.findIndex(hasMatch);
+		const hiddenRows = match === -1 ? 0 : rows.length - 1 - match;
+		return this.scroll({position, hiddenRows}, Math.floor(height / 2), height);
+	}
+
+	/** Returns the positions of the messages in the window that are long enough to fold, oldest first. */
+	longMessages(anchor: Anchor | null, height: number): readonly number[] {
+		const {from, below} = this.visibleRows(anchor, height);
+		return this.#entries
+			.slice(indexOfPosition(this.#entries, from), this.#entries.length - below)
+			.filter(entry => !isOmission(entry) && this.#messageRows(entry).some(isFoldRow))
+			.map(({position}) => position);
+	}
+
+	/** Returns `anchor` if its window shows the first row of a message, and otherwise one that starts with that row. */
+	anchorShowingStart(position: number, anchor: Anchor | null, height: number): Anchor | null {
+		const hiddenRows = this.#rowsAt(indexOfPosition(this.#entries, position)).length - 1;
+		const top = this.scroll({position, hiddenRows}, height - 1, height);
+		if (top === null || anchor === null) return top;
+		const distance = anchor.position - top.position || top.hiddenRows - anchor.hiddenRows;
+		return distance < 0 && anchor.position > position ? anchor : top;
 	}
 
 	/** Messages that are not loaded, within some rows above the end of the window, or below it. */
@@ -248,7 +270,7 @@ export class MessageList {
 			glyph,
 			glyphTone: tone,
 			text: pending.text,
-			format: 'folded',
+			format: 'pending',
 			textTone: 'plain',
 			meta: labels,
 			metaTone: tone,

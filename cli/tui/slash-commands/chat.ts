@@ -3,9 +3,11 @@ import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import {nick as nickType} from '../../arguments/argument-types.ts';
 import {isUp} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
+import {foldKey} from '../message-text/render-text.ts';
 import {participantsText, transcript} from '../panes/participants.ts';
 import {copySelection, plainChat} from '../update/clipboard.ts';
 import {ask} from '../update/confirmations.ts';
+import {toggleVisibleFold} from '../update/folding.ts';
 import {say, showError, showNotice, withEffects, withToast} from '../update/results.ts';
 import {nickChoices, replicaChoices, replicaNumber, wholeNumber} from './arguments.ts';
 import type {SlashCommand} from './command.ts';
@@ -76,6 +78,11 @@ export const chatCommands = {
 		description: 'copy the message that was found, or the last one; in the monitor the state hash',
 		keys: {panes: ['y']},
 		run: ({state, input}) => copySelection(state, input),
+	},
+	more: {
+		description: 'unfold a long message on the screen, or fold it again',
+		keys: {line: [foldKey]},
+		run: ({state, input}) => toggleVisibleFold(state, input),
 	},
 	plain: {
 		description: 'the chat as plain text, to select it with the mouse',

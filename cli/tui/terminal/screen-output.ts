@@ -59,6 +59,9 @@ export function screenOutput(terminal: NodeJS.WriteStream): NodeJS.WriteStream {
 	return withWrite(terminal, write as typeof terminal.write);
 }
 
+/** Matches a colour or style (SGR), the start or end of a hyperlink (OSC 8), or the text between them. */
+const styleLinkOrText = /\u001b\[[\d;]*m|\u001b\]8;[!-~]*\u0007|[^\u001b]+/g;
+
 type WidthKind = 'ascii' | 'frame' | 'emoji' | 'other';
 
 /**
@@ -71,7 +74,7 @@ function fixColumns(line: string, columns: number): string {
 	let column = 0;
 	let previous: WidthKind = 'ascii';
 	const position = () => (column < columns ? `\u001b[${column + 1}G` : '');
-	for (const [part] of line.matchAll(/\u001b\[[\d;]*m|[^\u001b]+/g)) {
+	for (const [part] of line.matchAll(styleLinkOrText)) {
 		if (part.startsWith('\u001b')) {
 			output += part;
 			continue;
@@ -90,7 +93,7 @@ function fixColumns(line: string, columns: number): string {
 	return column < columns ? `${output}${position()} ${position()}\u001b[K` : output;
 }
 
-const isAscii = (text: string): boolean => /^[\u001b -~]*$/.test(text);
+const isAscii = (text: string): boolean => /^[\u0007\u001b -~]*$/.test(text);
 
 function widthKindOf(cluster: string): WidthKind {
 	if (isAscii(cluster)) return 'ascii';

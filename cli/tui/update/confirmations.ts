@@ -1,7 +1,6 @@
 import {otherClientCount, type ScreenInput, undecidedMessages} from '../cluster-view.ts';
 import {applicablePart, confirmationOf, describeFault, type Fault} from '../fault-dialogs.ts';
 import {withLineInHistory} from '../input-history.ts';
-import {insert} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
 import {
 	type ConfirmedAction,
@@ -11,8 +10,8 @@ import {
 	type UiState,
 	type UpdateResult,
 } from '../state.ts';
-import {showChat, showView} from './display.ts';
-import {maxNotices, showError, withEffects, withLine, withNotice, withToast} from './results.ts';
+import {showView} from './display.ts';
+import {maxNotices, showError, withEffects, withNotice, withToast} from './results.ts';
 
 const quitConfirmMs = 2000;
 
@@ -170,16 +169,7 @@ function quitDialog(state: UiState, input: ScreenInput): DialogContent {
 }
 
 export function runConfirmed(state: UiState, confirmed: ConfirmedAction, input: ScreenInput): UpdateResult {
-	switch (confirmed.type) {
-		case 'fault':
-			return startFault(state, confirmed.fault, input);
-		case 'insert':
-			return withEffects(
-				withLine(showChat(state), insert({...state.line, lastEdit: 'other'}, confirmed.text)),
-			);
-		case 'machines':
-		case 'redact':
-		case 'quit':
-			return withEffects(state, confirmed);
-	}
+	return confirmed.type === 'fault'
+		? startFault(state, confirmed.fault, input)
+		: withEffects(state, confirmed);
 }

@@ -1,8 +1,27 @@
-import type {UiState} from '../state.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {messageArea} from '../layout.ts';
+import {MessageList} from '../panes/messages.ts';
+import type {UiState, UpdateResult} from '../state.ts';
+import {showError, withEffects} from './results.ts';
 
 /** Unfolds the long message at this position, or folds it again. */
 export function toggleFold(state: UiState, position: number): UiState {
 	const expanded = new Set(state.expanded);
 	if (!expanded.delete(position)) expanded.add(position);
 	return {...state, expanded};
+}
+
+/**
+ * Unfolds the lowest folded message in the window, or else folds the lowest unfolded one. If the message no longer
+ * fits, the window starts with its first row.
+ */
+export function toggleVisibleFold(state: UiState, input: ScreenInput): UpdateResult {
+	const size = messageArea(state, input);
+	const long = size ? new MessageList(state, input, size.width).longMessages(state.anchor, size.height) : [];
+	const position = long.findLast(each => !state.expanded.has(each)) ?? long.at(-1);
+	if (size === null || position === undefined)
+		return showError(state, 'no long message is on the screen', input);
+	const toggled = toggleFold(state, position);
+	const list = new MessageList(toggled, input, size.width);
+	return withEffects({...toggled, anchor: list.anchorShowingStart(position, state.anchor, size.height)});
 }

@@ -1,6 +1,7 @@
 import {type MessageKind, targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import type {Line} from '../line-editor.ts';
+import {withEmoji} from '../message-text/outgoing.ts';
 import type {Effect, Notice, UiState, UpdateResult} from '../state.ts';
 
 const toastMs = 4000;
@@ -35,7 +36,7 @@ export const stopSearch = (state: UiState): UpdateResult =>
 /** Returns the effect that sends `text` to the current conversation. */
 export const say = ({conversation}: UiState, text: string, kind?: MessageKind): Effect => ({
 	type: 'say',
-	text,
+	text: withEmoji(text),
 	target: targetOf(conversation, kind),
 });
 

@@ -1,10 +1,11 @@
 import {idLimitOf, type ScreenInput} from '../cluster-view.ts';
 import {withLineInHistory} from '../input-history.ts';
+import {splitMessage} from '../message-text/outgoing.ts';
 import type {ParsedValues} from '../slash-commands/command.ts';
 import {commandOf, parseInput, refusalOfCommand, type SlashName} from '../slash-commands.ts';
 import type {Effect, UiState, UpdateResult} from '../state.ts';
 import {completeInput} from './input.ts';
-import {say, showError, withEffects} from './results.ts';
+import {say, showError, withEffects, withToast} from './results.ts';
 import {scrollToEnd} from './scrolling.ts';
 
 /** Handles Enter in the popup: submits a complete command, or else accepts the selected completion. */
@@ -28,6 +29,21 @@ export function enterPopup(state: UiState, input: ScreenInput): UpdateResult {
  * Sends the input line as a message or runs it as a command. Rejected input stays in the line for editing.
  */
 export function submitInput(state: UiState, input: ScreenInput): UpdateResult {
+	const {state: next, effects} = submitLine(state, input);
+	const split = effects.flatMap(inParts);
+	const parts = split.filter(({type}) => type === 'say').length;
+	return withEffects(
+		split.length > effects.length
+			? withToast(next, `too long for one message: sending ${parts} parts`, input)
+			: next,
+		...split,
+	);
+}
+
+const inParts = (effect: Effect): readonly Effect[] =>
+	effect.type === 'say' ? splitMessage(effect.text).map(text => ({...effect, text})) : [effect];
+
+function submitLine(state: UiState, input: ScreenInput): UpdateResult {
 	const {text} = state.line;
 	const cleared = withLineInHistory(state);
 	const refused: UiState = {...cleared, line: {...state.line, lastEdit: 'refused'}, popup: state.popup};

@@ -1,21 +1,16 @@
-import {maxTextBytes} from '../../../source/chat/protocol/events.ts';
-import {programName} from '../../../source/common/program-name.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {keyScopesOf} from '../layout.ts';
-import {insert} from '../line-editor.ts';
+import {insert, maxDraftLength, sanitizeInput} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
 import type {DialogState, UiState, UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
-import {ask, chooseReplicas} from './confirmations.ts';
+import {chooseReplicas} from './confirmations.ts';
+import {showChat} from './display.ts';
 import {withPopup} from './input.ts';
 import {bindingOf} from './overlay-keys.ts';
-import {andThen, withEffects, withLine, withToast} from './results.ts';
+import {andThen, showError, withEffects, withLine, withToast} from './results.ts';
 import {editQuery} from './scrolling.ts';
-
-/** A paste that exceeds either of these limits needs confirmation. */
-const maxPasteLines = 5;
-const maxPasteCharacters = 1000;
 
 /** Handles a run of printable characters. In views without an input line, each character is a shortcut. */
 export function onText(state: UiState, text: string, input: ScreenInput): UpdateResult {
@@ -38,24 +33,16 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 	if (state.overlay?.type === 'menu' || state.overlay?.type === 'search')
 		return onText(state, safeLine(text.trim().split(/[\r\n]/)[0] ?? ''), input);
 	const pasted = text.replace(/[\r\n]+$/, '');
-	const lines = pasted.split(/\r\n?|\n/).length;
-	const question = {
-		title: `Paste ${lines} lines?`,
-		lines: [
-			`${lines} lines, ${pasted.length} characters go into the line as one message.`,
-			...(Buffer.byteLength(pasted) > maxTextBytes
-				? [
-						`That is too long: a message has at most ${maxTextBytes} bytes. ${programName} < FILE sends each line.`,
-					]
-				: []),
-			'It is sent when you press Enter, not before.',
-		],
-		confirmLabel: 'paste',
-		onConfirm: {type: 'insert', text: pasted} as const,
-	};
-	const isSmall = lines <= maxPasteLines && pasted.length <= maxPasteCharacters;
-	// A paste dismisses an open dialog; it must never confirm one.
-	return ask({...state, overlay: null}, question, input, isSmall);
+	// A paste closes a dialog, and never confirms it.
+	const shown = showChat({...state, overlay: null});
+	const next = withLine(shown, insert({...state.line, lastEdit: 'other'}, pasted));
+	return state.line.text.length + sanitizeInput(pasted).length > maxDraftLength
+		? showError(
+				next,
+				`the paste was cut: a draft holds ${maxDraftLength} characters; paste the rest later`,
+				input,
+			)
+		: withEffects(next);
 }
 
 /** Handles text typed in a dialog. It never confirms, but in a fault dialog a digit selects a replica. */

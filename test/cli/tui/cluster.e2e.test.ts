@@ -130,7 +130,6 @@ describe('TUI on a running cluster', () => {
 		screen.write('\r');
 		await waitUntil(() => lastMessage() === 'first\nsecond\nthird', 'what was typed');
 		await screen.waitUntil(/alice ✓ first.*#\d+[\s│]+┊ second[\s│]+┊ third /);
-		// A three-line paste is inserted directly. Thirty lines need confirmation, and Enter alone cancels.
 		screen.write(`${escapeByte}[200~a\r\nb\rc${escapeByte}[201~`);
 		await screen.waitUntil(/alice> a[\s│]+b[\s│]+c/);
 		screen.write('\r');
@@ -138,15 +137,17 @@ describe('TUI on a running cluster', () => {
 		const many = Array.from({length: 30}, (_, index) => `line ${index + 1}`);
 		const paste = `${escapeByte}[200~${many.join('\r')}${escapeByte}[201~`;
 		screen.write(paste);
-		await screen.waitUntil(/Paste 30 lines\?/);
-		screen.write('\r');
-		await screen.waitUntil(text => !text.includes('Paste 30') && /alice> *│/.test(text));
-		screen.write(paste);
-		await screen.waitUntil(/Paste 30 lines\?/);
-		await screen.confirm();
 		await screen.waitUntil(/line 30 +│/);
 		screen.write('\r');
 		await waitUntil(() => lastMessage() === many.join('\n'), 'the paste of thirty lines');
+		await screen.waitUntil(/20 more lines \(Alt\+M\)/);
+		const halves = ['a', 'b'].map(letter => `${letter} `.repeat(1250).trim());
+		screen.write(`${escapeByte}[200~${halves.join('\r')}${escapeByte}[201~`);
+		await screen.waitUntil(/b b b/);
+		const before = lines(0).length;
+		screen.write('\r');
+		await waitUntil(() => lastMessage() === halves[1], 'the second part of a paste of 5,000 bytes');
+		expect(lines(0)).toHaveLength(before + 2);
 		expect(screen.overflowCount).toBe(0);
 	}, 30_000);
 

@@ -19,7 +19,7 @@ import {
 
 const messages = Array.from({length: 100}, (_, index) =>
 	chatMessageOf(index + 1, {text: index % 30 === 10 ? 'hey @alice, find me' : `message ${index + 1}`}),
-);
+).map(each => (each.position % 49 === 0 ? {...each, text: 'long\n'.repeat(20)} : each));
 const input = screenInputOf({
 	client: {messages, entries: messages},
 	monitor: {
@@ -47,6 +47,7 @@ const fullState = uiStateOf({
 	events: {filter: '', offset: 20},
 	conversations: [newConversation('#main'), {...newConversation('#ops'), unreadCount: 1, firstUnread: 99}],
 });
+const serialize = (state: UiState) => JSON.stringify({...state, expanded: [...state.expanded]});
 const stateAfter = (uiState: UiState, script: string) => press(uiState, script, input).state;
 
 const load = startedLoad({messages: 9, clients: 2, startedAt: noon});
@@ -83,7 +84,7 @@ test.each(bindings.map(binding => [binding.scope, binding.keys[0]!, binding.desc
 			const event: UiEvent = {type: 'key', key: name.length === 1 ? {text: name} : {name}};
 			const {state: after, effects} = applyEvents(uiState, [event], input);
 			// A toast alone does not count as an effect, because a rejected action also shows one.
-			const isChanged = JSON.stringify({...after, toast: null}) !== JSON.stringify({...uiState, toast: null});
+			const isChanged = serialize({...after, toast: null}) !== serialize({...uiState, toast: null});
 			expect([name, isChanged || effects.length > 0]).toEqual([name, true]);
 		}
 	},
@@ -108,8 +109,8 @@ test('every slash command has an effect', () => {
 		const example = exampleOf(name).replace('leader', 'find').replace('alice', 'eve');
 		const {state, effects} = press(before, `'${example}' enter`, inputWithFailedMessage);
 		const hasNoEffect =
-			JSON.stringify({...state, inputHistory: [], line: emptyLine, toast: null}) ===
-				JSON.stringify({...before, inputHistory: [], line: emptyLine, toast: null, firstUnread: null}) &&
+			serialize({...state, inputHistory: [], line: emptyLine, toast: null}) ===
+				serialize({...before, inputHistory: [], line: emptyLine, toast: null, firstUnread: null}) &&
 			effects.length === 1;
 		expect([example, state.toast?.isError ?? false, hasNoEffect]).toEqual([example, false, false]);
 	}

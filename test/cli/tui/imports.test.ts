@@ -8,8 +8,16 @@ test.each([
 	'cli/tui/screen-controller.ts',
 	'docs/tools/key-reference.ts',
 ])('%s imports no network, no file system and no React', path => {
-	expect(packagesOf(path).filter(name => name !== 'string-width')).toEqual([]);
+	const textPackages = ['gemoji', 'linkify-it', 'marked', 'string-width'];
+	expect(packagesOf(path).filter(name => !textPackages.includes(name))).toEqual([]);
 });
+
+test.each(['source/chat/client/index.ts', 'cli/main.ts', 'cli/line-mode/line-mode.ts'])(
+	'%s does not load the packages that format messages',
+	path => {
+		expect(packagesOf(path).filter(name => ['gemoji', 'linkify-it', 'marked'].includes(name))).toEqual([]);
+	},
+);
 
 test('finds the packages that application.ts imports', () => {
 	expect(packagesOf('cli/tui/application.ts')).toEqual(

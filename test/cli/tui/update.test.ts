@@ -128,23 +128,13 @@ describe('input line', () => {
 		expect(enterLine('/quit').state.overlay).toBeNull();
 	});
 
-	test('asks before inserting a long paste, and never sends it automatically', () => {
+	test('inserts a long paste without asking, and never sends it automatically', () => {
 		const text = Array.from({length: 30}, (_, index) => `line ${index}`).join('\n');
-		const input = screenInputOf();
-		const asked = update(uiStateOf(), {type: 'paste', text}, input);
-		expect(asked.effects).toEqual([]);
-		expect(asked.state.overlay).toMatchObject({type: 'dialog', title: 'Paste 30 lines?'});
-		expect(press(asked.state, 'enter', input).state.line.text).toBe('');
-		expect(press(asked.state, 'right enter', input).state.line.text).toBe(text);
 		// Terminals send a carriage return for each line break, including the last one.
-		const returns = `${text.replaceAll('\n', '\r')}\r`;
-		expect(update(uiStateOf(), {type: 'paste', text: returns}, input).state.overlay).toMatchObject({
-			title: 'Paste 30 lines?',
-			onConfirm: {text: returns.slice(0, -1)},
-		});
-		expect(update(uiStateOf(), {type: 'paste', text: 'one\ntwo\nthree'}, input).state.line.text).toBe(
-			'one\ntwo\nthree',
-		);
+		for (const pasted of [text, `${text.replaceAll('\n', '\r')}\r`]) {
+			const result = update(uiStateOf(), {type: 'paste', text: pasted}, screenInputOf());
+			expect(result).toMatchObject({state: {overlay: null, toast: null, line: {text}}, effects: []});
+		}
 	});
 
 	test('sends pasted text verbatim, minus leading and trailing blank lines', () => {
@@ -157,7 +147,7 @@ describe('input line', () => {
 		expect(pictureOf(draft, input)).toContain('alice> a    b');
 		expect(drawScreen(draft, input).cursor?.x).toBe('│ alice> a    b'.length);
 		const endless = update(uiStateOf(), {type: 'paste', text: 'line\n'.repeat(5000)}, input).state;
-		expect(pictureOf(endless, input)).toContain('at most 4096 bytes');
+		expect(pictureOf(endless, input)).toContain('the paste was cut: a draft holds 20000 characters');
 	});
 
 	test('completes commands, arguments and nicks with Tab', () => {

@@ -1,0 +1,86 @@
+import {Lexer, type Token} from 'marked';
+import {findLinks} from './links.ts';
+
+/** A part of a line. `markup` is a delimiter, such as `**`, which is not displayed. */
+export type Segment = {
+	readonly text: string;
+	readonly style: 'plain' | 'bold' | 'italic' | 'boldItalic' | 'code' | 'markup';
+};
+
+/** A line of a message. `fence` is the line that opened the enclosing code block, if there is one. */
+export type MarkdownLine = {
+	readonly text: string;
+	readonly kind: 'prose' | 'code' | 'opening' | 'closing';
+	readonly fence: string | null;
+};
+
+/** Three or more backticks and an optional language. Any other text on the line would be hidden, so it is no fence. */
+const fencePattern = /^ {0,3}(`{3,10})([\w+#.-]{0,20})\s*$/;
+
+/** Splits a message into lines and finds its fenced code blocks. An unclosed block runs to the end, as in CommonMark. */
+export function parseLines(message: string): readonly MarkdownLine[] {
+	let open: {readonly fence: string; readonly ticks: string} | null = null;
+	return message.split('\n').map(text => {
+		const [, ticks = '', language = ''] = fencePattern.exec(text) ?? [];
+		if (open === null) {
+			if (ticks !== '') open = {fence: ticks + language, ticks};
+			return {text, kind: ticks === '' ? 'prose' : 'opening', fence: null};
+		}
+
+		const {fence} = open;
+		if (language === '' && ticks.length >= open.ticks.length) open = null;
+		return {text, kind: open === null ? 'closing' : 'code', fence};
+	});
+}
+
+/** The parser needs more than linear time for nested delimiters, so a line with more of them stays plain. */
+const maxDelimiters = 120;
+
+/**
+ * Splits a line at inline code, bold and italic. The segments add up to the line. All other Markdown stays as typed,
+ * in particular `[label](address)`, whose label could disguise its address.
+ */
+export function parseInline(line: string): readonly Segment[] {
+	const plain = [{text: line, style: 'plain'}] as const;
+	if (!/[*_`]/.test(line)) return plain;
+	const masked = maskLiterals(line);
+	if (masked.replace(/[^*_`]/g, '').length > maxDelimiters) return plain;
+	const segments: Segment[] = [];
+	let offset = 0;
+	const take = (length: number, style: Segment['style']) => {
+		segments.push({text: line.slice(offset, offset + length), style});
+		offset += length;
+	};
+	const visit = (tokens: readonly Token[], style: Segment['style']) => {
+		for (const token of tokens) {
+			const isEmphasis = token.type === 'em' || token.type === 'strong';
+			if (token.type !== 'codespan' && (!isEmphasis || isLiteral(line, offset, token.raw))) {
+				take(token.raw.length, style);
+				continue;
+			}
+
+			const delimiterLength = (token.raw.length - token.text.length) / 2;
+			const own = token.type === 'em' ? 'italic' : 'bold';
+			take(delimiterLength, 'markup');
+			if (isEmphasis) visit(token.tokens ?? [], style === 'plain' || style === own ? own : 'boldItalic');
+			else take(token.text.length, 'code');
+			take(delimiterLength, 'markup');
+		}
+	};
+	visit(Lexer.lexInline(masked, {gfm: false}), 'plain');
+	return offset === line.length ? segments : plain;
+}
+
+/** Hides from the parser, at equal length, what is never markup here: links, HTML, `snake_case` and `__init__`. */
+function maskLiterals(line: string): string {
+	let masked = line;
+	for (const {start, end} of findLinks(line))
+		masked = masked.slice(0, start) + 'x'.repeat(end - start) + masked.slice(end);
+	return masked.replace(/[[<]/g, '(').replace(/_{2,}|(?<=\w)_(?=\w)/g, run => 'x'.repeat(run.length));
+}
+
+/** Whether CommonMark's emphasis at this offset is more likely a product or a file pattern, which needs its stars. */
+const isLiteral = (line: string, offset: number, raw: string): boolean =>
+	/[a-z\d/.]/i.test(line.charAt(offset - 1)) ||
+	/[a-z\d/]/i.test(line.charAt(offset + raw.length)) ||
+	raw.startsWith('*.');

@@ -1,0 +1,64 @@
+import {nameToEmoji} from 'gemoji';
+import {maxTextBytes} from '../../../source/chat/protocol/events.ts';
+import {graphemesOf} from '../text-rows.ts';
+import {parseInline, parseLines} from './markdown.ts';
+
+/** One or more `:name:` in a row, but not inside a time, an address or a path such as `std::x::y`. */
+const shortcodes = /(?<![\w:/=])(?::[\w+-]+:)+(?![\w:])/g;
+
+/** Replaces GitHub's shortcodes, such as `:smile:`, with their emoji, except in code and in links. */
+export function withEmoji(message: string): string {
+	const emojiOf = (code: string, name: string) =>
+		Object.hasOwn(nameToEmoji, name) ? nameToEmoji[name]! : code;
+	const inWord = (word: string) =>
+		word.includes('://') ? word : word.replace(shortcodes, run => run.replace(/:([^:]+):/g, emojiOf));
+	const inLine = (line: string) =>
+		parseInline(line)
+			.map(({text, style}) => (style === 'code' ? text : text.replace(/\S+/g, inWord)))
+			.join('');
+	return parseLines(message)
+		.map(({text, kind}) => (kind === 'prose' ? inLine(text) : text))
+		.join('\n');
+}
+
+const bytesOf = (text: string): number => Buffer.byteLength(text);
+
+/**
+ * Splits a text into messages of at most `maxTextBytes`: between lines if possible, otherwise between words or
+ * graphemes. A part that starts inside a code block repeats the opening fence. Blank parts are dropped.
+ */
+export function splitMessage(message: string): readonly string[] {
+	if (bytesOf(message) <= maxTextBytes) return [message];
+	const parts: string[] = [];
+	let part = '';
+	let bytes = 0;
+	for (const {text, kind, fence} of parseLines(message)) {
+		const reopening = fence === null ? '' : `${fence}\n`;
+		for (const piece of piecesOf(`${text}\n`, maxTextBytes - bytesOf(reopening))) {
+			if (bytes + bytesOf(piece) > maxTextBytes) {
+				parts.push(part);
+				// The end of a message closes its code block anyway.
+				part = kind === 'closing' ? '' : reopening;
+				bytes = bytesOf(part);
+				if (kind === 'closing') break;
+			}
+
+			part += piece;
+			bytes += bytesOf(piece);
+		}
+	}
+
+	return [...parts, part].map(each => each.replace(/\n$/, '')).filter(each => each.trim() !== '');
+}
+
+/** From coarse to fine: words, graphemes, and the code points of a grapheme that is too long by itself. */
+const splitters: ReadonlyArray<(text: string) => readonly string[]> = [
+	text => text.split(/(?<=\s)(?=\S)/),
+	graphemesOf,
+	text => Array.from(text),
+];
+
+const piecesOf = (text: string, maxBytes: number, level = 0): readonly string[] =>
+	bytesOf(text) <= maxBytes
+		? [text]
+		: splitters[level]!(text).flatMap(each => piecesOf(each, maxBytes, level + 1));
