@@ -296,6 +296,20 @@ describe('Monitor', () => {
 		expect(store.getSnapshot().events).toMatchObject([{view: 1, replica: 0}]);
 	}, 10_000);
 
+	test('distinguishes a replica that denies access from one that is not running', async () => {
+		const {cluster, r0} = await startFakeCluster(3, [{sendsChallenge: false}, {isDown: true}]);
+		const {store} = createMonitor({cluster});
+		await until('r0 has denied access', () => {
+			for (const socket of r0.sockets) socket.emit('refused', 'notMember');
+			return store.replica(0)?.isDenied === true;
+		});
+		await until('r1 is down', () => store.replica(1)?.state === 'down');
+		expect(store.replica(1)?.isDenied).toBeUndefined();
+		r0.behavior.sendsChallenge = true;
+		await until('r0 is up', () => store.replica(0)?.state === 'up');
+		expect(store.replica(0)?.isDenied).toBeUndefined();
+	}, 10_000);
+
 	test('dial connects immediately, and only once', async () => {
 		const {cluster, r0} = await startFakeCluster(3);
 		// Disable the monitor's timer, so that it never reconnects on its own.
