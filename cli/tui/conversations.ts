@@ -85,7 +85,7 @@ export const messagesIn = (state: Shown, input: Parameters<typeof entriesIn>[1])
  */
 export function noteOf(message: ChatMessage, redacted: ReadonlyMap<number, string>): string | undefined {
 	const {nick, position, target, text} = message;
-	if (text === '') return `${redacted.get(position) ?? 'an administrator'} removed a message of ${nick}`;
+	if (text === '') return `${redacted.get(position) ?? 'an administrator'} removed a message from ${nick}`;
 	return target?.isTopic ? describeTopic(message) : undefined;
 }
 
@@ -124,7 +124,7 @@ export function roomLines(client: ClientSnapshot, maxListed = 20, advice = ''): 
 
 /** Describes a room's topic and who set it. */
 export function topicText(name: string, client: Pick<ClientSnapshot, 'rooms'>): string {
-	if (name.startsWith('@')) return 'only a room has a topic';
+	if (name.startsWith('@')) return 'only rooms have topics';
 	const room = client.rooms.find(each => each.name === name);
 	if (!room?.topic) return `${name} has no topic; /topic TEXT sets one`;
 	return `the topic of ${name} is: ${safeLine(room.topic)} (set by ${safeLine(room.topicBy)})`;

@@ -62,10 +62,10 @@ export function drawDemo(content: DemoContent, state: UiState, input: ScreenInpu
 function keyHints({secondsLeft, isHeld}: DemoContent): Row {
 	const hint = (key: string, label: string) => [span(key, 'bold'), span(` ${label}  `)];
 	if (isHeld)
-		return [span('HELD  ', 'warn'), ...hint('Space', 'or'), ...hint('→', 'goes on'), ...hint('q', 'ends')];
+		return [span('PAUSED  ', 'warn'), ...hint('Space', 'or'), ...hint('→', 'continue'), ...hint('q', 'quit')];
 	return [
-		...hint('Space', 'holds'),
-		...(secondsLeft === null ? [] : hint('→', `goes on (${secondsLeft} s)`)),
-		...hint('q', 'ends'),
+		...hint('Space', 'pause'),
+		...(secondsLeft === null ? [] : hint('→', `next (${secondsLeft} s)`)),
+		...hint('q', 'quit'),
 	];
 }

@@ -132,13 +132,13 @@ function effectOf(
 			const states = ids.map(id => stateOf(replicaOf(input.monitor, id)!));
 			if (states.every(state => state === 'down'))
 				return {
-					one: 'It comes back with what its storage has.',
-					several: 'They come back with what their storage has.',
+					one: 'It recovers from its disk.',
+					several: 'They recover from their disks.',
 					areUp: true,
 				};
 			return {
-				one: 'It is killed, and comes back with what its storage has.',
-				several: 'They are killed, and come back with what their storage has, one after the other.',
+				one: 'It is killed, and recovers from its disk.',
+				several: 'They are killed and recover from their disks, one after the other.',
 				areUp: true,
 			};
 		}
@@ -157,11 +157,11 @@ function effectOf(
 		case 'loss': {
 			const {probability} = fault;
 			if (probability === 1) return effectOf({kind: 'isolate', ids}, ids, input);
-			const all = 'all messages of the others again';
+			const all = 'all messages from other replicas again';
 			if (probability === 0)
 				return {one: `It receives ${all}.`, several: `They receive ${all}.`, areUp: true};
-			const share = `${lossText(probability)}. The service is slower, but goes on`;
-			return {one: `Of what it is sent, ${share}.`, several: `Of what they are sent, ${share}.`};
+			const share = `${lossText(probability)}. The service slows down but keeps working`;
+			return {one: `Inbound, ${share}.`, several: `Inbound, ${share}.`};
 		}
 	}
 }

@@ -22,7 +22,7 @@ const settings = {
 		set: (_, value) => ({theme: value as ThemeName}),
 	},
 	notices: {
-		description: 'say in the chat what happens to the replicas, and who comes and goes',
+		description: 'show replica events, joins and leaves in the chat',
 		values: onOff,
 		get: ({hasNotices}) => switchText(hasNotices),
 		set: (_, value) => ({hasNotices: value === 'on'}),

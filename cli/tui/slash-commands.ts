@@ -135,7 +135,7 @@ export function refusalOfCommand(name: SlashName, context: CommandContext): stri
 	const {isWrite, needsSecret, refusal} = commandOf(name);
 	if (needsSecret && context.input.info.isMember) return onlyForOperators;
 	return isWrite && context.input.info.isReadOnly
-		? 'read-only: leave --read-only out'
+		? 'read-only: restart without --read-only'
 		: (refusal?.(context) ?? null);
 }
 
@@ -157,7 +157,7 @@ export function parseInput(line: string, idLimit: number): ParsedInput {
 		const hint = suggestion(word.slice(1).toLowerCase(), slashNames).replace('mean ', 'mean /');
 		return {
 			type: 'wrong',
-			reason: `${head} is no command${hint || '; /help lists them, // begins a message'}`,
+			reason: `unknown command ${head}${hint || '; /help lists them, // begins a message'}`,
 		};
 	}
 
@@ -200,6 +200,6 @@ function parseArguments(
 		} else texts[argument.name] = value;
 	}
 
-	if (rest !== '') return wrong(`leave this out: ${rest}`);
+	if (rest !== '') return wrong(`unexpected argument: ${rest}`);
 	return {type: 'command', name, values: {numbers, texts, ...(ids && {ids}), ...how}};
 }

@@ -58,7 +58,7 @@ testInBrowser(
 		const [page] = pages;
 		expect(await page.locator('img').count()).toBe(0);
 		await write(page, 'from a viewer');
-		await waitForScreen(page, 'leave --read-only out');
+		await waitForScreen(page, 'restart without --read-only');
 		await page.locator('[type=range]').press('Home');
 		await waitForScreen(page, 'leader r0');
 		await page.keyboard.press('F8');

@@ -101,5 +101,5 @@ function conversationSpans(
 /** Returns the placeholder text for an empty conversation. */
 export const introductionOf = ({conversation}: Pick<UiState, 'conversation'>): string =>
 	conversation.startsWith('@')
-		? `Only you and ${conversation.slice(1)} receive what is written here. It stands in the log of every replica, as all messages do: whoever runs one can read it.`
-		: `Nobody has written in ${conversation} yet.${conversation === mainRoom ? '' : ' It is there for all from the first message on.'}`;
+		? `Only you and ${conversation.slice(1)} receive these messages. They are stored in every replica's log, so anyone who runs a replica can read them.`
+		: `Nobody has written in ${conversation} yet.${conversation === mainRoom ? '' : ' Your first message creates the room.'}`;

@@ -102,7 +102,7 @@ function countsRow({metrics}: LoadState): Row {
 		span(`${value} `, isBad ? 'bad' : 'plain'),
 	];
 	return [
-		...count('under way', progress?.inFlight ?? '-'),
+		...count('in flight', progress?.inFlight ?? '-'),
 		...count('retried', progress?.retried ?? '-'),
 		...count('unknown', unknown, unknown > 0),
 		...count('failed', failed, failed > 0),

@@ -299,17 +299,17 @@ function slotDetailRows(state: UiState, input: ScreenInput, slot: Slot, width: n
 
 const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
 	message: '',
-	openSession: 'somebody opened a session',
-	endSession: 'a session lost its rights',
-	evicted: 'old sessions were forgotten',
-	voters: 'a change of the voters',
+	openSession: 'a session was opened',
+	endSession: 'a session was revoked',
+	evicted: 'old sessions were evicted',
+	voters: 'a voter change',
 	logVersion: 'a new version of the log',
 	state: 'the log begins here, with its state',
 	noOp: 'a no-op: it has no message',
 	invite: 'an invitation',
-	revoke: 'somebody was removed from the members',
+	revoke: 'a member was removed',
 	redact: 'the text of a message was removed',
-	changeReplicas: 'a change of the machines',
+	changeReplicas: 'a membership change',
 };
 
 /** Describes the value decided in a slot, or why it is not known. */

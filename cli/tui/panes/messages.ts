@@ -221,7 +221,7 @@ export class MessageList {
 
 	#otherRoomRows(first: number, last: number): readonly Row[] {
 		if (last - first + 1 < minOthers) return [];
-		return this.#gapRows(first, last, `in other rooms; those of a load in ${loadRoom}`);
+		return this.#gapRows(first, last, `in other rooms; load messages go to ${loadRoom}`);
 	}
 
 	#gapRows(first: number, last: number, where: string): readonly Row[] {

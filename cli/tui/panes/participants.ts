@@ -14,7 +14,7 @@ export function participantsText(client: ClientSnapshot, conversation = mainRoom
 	const people = peopleIn(conversation, client);
 	if (people === null) {
 		const {state, description} = client.connection;
-		return `who is here is not known${state === 'online' ? ' yet' : `: ${description}`}`;
+		return `presence is not known${state === 'online' ? ' yet' : `: ${description}`}`;
 	}
 
 	if (conversation.startsWith('@')) {

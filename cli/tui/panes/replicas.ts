@@ -286,7 +286,7 @@ function capacitySpans({client, monitor, info}: ScreenInput): Row {
 	if (!quorum) return [span(`NO QUORUM: ${up} of ${info.replicaCount} up, ${needed} needed`, 'alarm')];
 	const replicasToStart = client.serviceState?.replicasToStart ?? 0;
 	if (replicasToStart > 0) return [span(`NEW CLUSTER: start ${replicasToStart} more`, 'alarm')];
-	if (spareReplicas === 0) return [span('can lose no more', 'warn')];
+	if (spareReplicas === 0) return [span('one more failure stops the chat', 'warn')];
 	return [span(`can lose ${spareReplicas} more`, 'dim')];
 }
 
@@ -325,8 +325,8 @@ function symbolRows(): readonly Row[] {
 	return [
 		[
 			label('colours'),
-			span('in order  ', 'good'),
-			span('waits or limited  ', 'warn'),
+			span('healthy  ', 'good'),
+			span('waiting or degraded  ', 'warn'),
 			span('missing', 'bad'),
 		],
 		[label('symbols'), span(`${up} up  `, 'good'), span(`${electing} electing, no vote  `, 'warn')],
@@ -375,7 +375,7 @@ export function detailRows(state: UiState, input: ScreenInput): readonly Row[] {
 		pair(
 			'faults',
 			status.faults === null
-				? 'takes no commands'
+				? 'fault commands disabled'
 				: `loss ${Math.round(status.faults.loss * 100)}%${status.faults.isIsolated ? ', ISOLATED' : ''}, dropped ${status.faults.dropped}`,
 		),
 		pair(

@@ -20,7 +20,7 @@ export function searchRow(state: UiState, input: ScreenInput): Row {
 			...queryRow,
 			span('  '),
 			displayed,
-			span('  Enter takes it  ↑ older', 'dim'),
+			span('  Enter accepts  ↑ older', 'dim'),
 		];
 	}
 
@@ -47,5 +47,5 @@ function searchProgress({search}: UiState): string {
 	const subject = goal.type === 'text' ? `"${goal.text}"` : 'mention';
 	return reached === null
 		? `looking for ${goal.type === 'text' ? subject : 'a mention'}; Esc stops`
-		: `looked ${by < 0 ? 'back' : 'on'} to #${reached}: no ${subject} yet; Esc stops`;
+		: `searched ${by < 0 ? 'back' : 'forward'} to #${reached}: no ${subject} yet; Esc stops`;
 }

@@ -26,12 +26,12 @@ export const chatCommands = {
 			const nick = nickType.parse(texts.name ?? '');
 			return nick === undefined
 				? showError(state, `a nick is ${nickType.expected}`, input)
-				: withEffects(withToast(state, `asks for the name ${nick}`, input), {type: 'rename', nick});
+				: withEffects(withToast(state, `requesting the nick ${nick}`, input), {type: 'rename', nick});
 		},
 		runInLineMode: ({texts}) => ({state: {nick: texts.name!}}),
 	},
 	me: {
-		description: 'say what you do',
+		description: 'describe an action, as on IRC',
 		aliases: ['action'],
 		arguments: [{name: 'text', rest: 'text'}],
 		example: '/me waves',
@@ -40,7 +40,7 @@ export const chatCommands = {
 		runInLineMode: ({state: {nick}, texts}) => ({message: {text: `* ${nick} ${texts.text}`}}),
 	},
 	who: {
-		description: 'who is here, writing or not',
+		description: 'list the people in this conversation',
 		aliases: ['names'],
 		run: ({state, input}) => showNotice(state, participantsText(input.client, state.conversation), input),
 		runInLineMode: ({state: {room}, client}) => ({lines: [participantsText(client, room)]}),
@@ -75,7 +75,7 @@ export const chatCommands = {
 			withEffects(state, {type: 'save', path: texts.file ?? '', text: transcript(messagesIn(state, input))}),
 	},
 	copy: {
-		description: 'copy the message that was found, or the last one; in the monitor the state hash',
+		description: 'copy the message that was found, or the last one; in the monitor, the state hash',
 		keys: {panes: ['y']},
 		run: ({state, input}) => copySelection(state, input),
 	},
@@ -104,7 +104,7 @@ export const chatCommands = {
 				message
 					? `${safeNick(message.nick)}: ${safeLine(message.text).slice(0, maxQuoted)}`
 					: 'This message is not loaded here, or it is private.',
-				'It disappears from all logs and screens. Somebody may have read or copied it: change a password in any case.',
+				'It disappears from all logs and screens. Someone may already have read or copied it, so change any exposed password.',
 			];
 			const onConfirm = {type: 'redact', position} as const;
 			return ask(state, {title, lines, confirmLabel: 'remove', onConfirm}, input, skipConfirmation);
@@ -139,7 +139,7 @@ function toggleAway(
 	reason = '',
 ): {readonly away: string | null; readonly text: string; readonly isRefused?: true} {
 	if (reason.length > maxAwayLength)
-		return {away: before, text: `a reason has at most ${maxAwayLength} characters`, isRefused: true};
+		return {away: before, text: `the reason is limited to ${maxAwayLength} characters`, isRefused: true};
 	return reason === '' && before !== null
 		? {away: null, text: 'you are back'}
 		: {away: reason, text: 'you are away until you write, or enter /away'};

@@ -30,12 +30,12 @@ export const displayCommands = {
 		run: changeSetting,
 	},
 	clear: {
-		description: 'hide notices and the unread line, and draw the screen again',
+		description: 'hide notices and the unread line, and redraw the screen',
 		keys: {anywhere: ['ctrl+l']},
 		run: ({state}) => withEffects({...state, firstUnread: null, anchor: null, notices: []}, {type: 'redraw'}),
 	},
 	quit: {
-		description: 'quit; the full screen asks whether replicas that were started here run on',
+		description: 'quit; the TUI asks whether to stop the replicas that it started',
 		run: ({state, input}) => confirmQuit(state, input),
 		runInLineMode: () => ({quits: true}),
 	},
@@ -47,7 +47,11 @@ function changeSetting({state, input, texts: {setting: name, value}}: CommandCon
 	if (name === undefined)
 		return showNotice(state, `${settingNames.map(show).join(', ')}; /set NAME VALUE changes one`, input);
 	if (!isSetting(name))
-		return showError(state, `${name} is no setting${suggestion(name, settingNames)}; /set lists them`, input);
+		return showError(
+			state,
+			`unknown setting ${name}${suggestion(name, settingNames)}; /set lists them`,
+			input,
+		);
 	const {values, description, set} = settingOf(name);
 	if (value === undefined)
 		return showNotice(state, `${show(name)} (${values.join(', ')}): ${description}`, input);

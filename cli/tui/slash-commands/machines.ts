@@ -21,7 +21,7 @@ function machineCommand(
 		run({state, input, texts, skipConfirmation}) {
 			const words = texts[argumentName]!.split(/\s+/);
 			const title = `${question} ${words.join(' ')}?`;
-			const lines = [description, 'People go on chatting meanwhile.'];
+			const lines = [description, 'The chat stays available during the change.'];
 			const onConfirm = {type: 'machines', change: read(words)} as const;
 			return ask(state, {title, lines, confirmLabel: 'yes', onConfirm}, input, skipConfirmation);
 		},
@@ -38,14 +38,14 @@ export const machineCommands = {
 		addresses => ({leaving: [], addresses}),
 	),
 	remove: machineCommand(
-		'let replicas leave the cluster, two at a time',
+		'remove replicas from the cluster, two at a time',
 		'/remove r3 r4',
 		'replicas',
 		'Remove',
 		leaving => ({leaving, addresses: []}),
 	),
 	replace: machineCommand(
-		'let another machine take the place of a replica',
+		'replace a replica with another machine',
 		'/replace r2 dog.example.org:7100',
 		'replica and address',
 		'Replace',

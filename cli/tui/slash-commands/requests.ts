@@ -13,7 +13,7 @@ const defaultLoad = {messages: 2000, clients: 8};
 /** Commands that generate load. */
 export const loadCommands = {
 	batch: {
-		description: `send ${defaultLoad.messages} messages from ${defaultLoad.clients} clients, or as many as you say`,
+		description: `send ${defaultLoad.messages} messages from ${defaultLoad.clients} clients, unless you specify otherwise`,
 		arguments: [
 			{name: 'messages', number: wholeNumber, isOptional: true},
 			{name: 'clients', number: wholeNumber, isOptional: true},
@@ -21,7 +21,7 @@ export const loadCommands = {
 		example: '/batch 20000 16',
 		isWrite: true,
 		refusal: ({state}) =>
-			isRunning(state.load) ? 'a load runs already: /load shows it, Ctrl+C there stops it' : null,
+			isRunning(state.load) ? 'a load is already running: /load shows it, Ctrl+C there stops it' : null,
 		run: requestLoad,
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
@@ -66,7 +66,7 @@ export const requestCommands = {
 		refusal: refusalToCancel,
 		run: ({state, input, numbers: {id}}) => {
 			const isQueued = input.client.pending.some(each => each.key === id && each.state === 'queued');
-			if (isQueued) return withEffects(withToast(state, 'taken back', input), {type: 'withdraw', key: id!});
+			if (isQueued) return withEffects(withToast(state, 'cancelled', input), {type: 'withdraw', key: id!});
 			const failed = input.client.pending.filter(
 				each => each.state === 'failed' && (id === undefined || each.key === id),
 			);
@@ -86,9 +86,9 @@ function refusalToCancel({input, numbers: {id}}: CommandContext): string | null 
 	if (id === undefined)
 		return pending.some(({state}) => state === 'failed')
 			? null
-			: 'no message failed; /cancel with an id takes back one that is queued';
+			: 'no message failed; /cancel with an id withdraws a queued one';
 	const message = pending.find(each => each.key === id && each.state !== 'decided');
-	if (message === undefined) return `no message that waits or failed has the id ${id}`;
+	if (message === undefined) return `no pending or failed message has the id ${id}`;
 	if (message.state === 'failed' || message.state === 'queued') return null;
 	const destination = input.info.isMember ? '' : ` to r${message.replicas.at(-1)}`;
 	return `${id} was sent${destination}: it cannot be taken back`;

@@ -65,7 +65,8 @@ export const roomCommands = {
 		run: ({state, input, texts: {text}}) => {
 			const {conversation} = state;
 			if (text === undefined) return showNotice(state, topicText(conversation, input.client), input);
-			if (input.info.isReadOnly) return showError(state, 'read-only: leave --read-only out to set it', input);
+			if (input.info.isReadOnly)
+				return showError(state, 'read-only: restart without --read-only to set the topic', input);
 			const problem = problemOf(conversation, text, {isTopic: true});
 			// Messages cannot be empty, so a single space clears the topic.
 			return problem === undefined
@@ -102,7 +103,7 @@ function enter({rooms}: LineState, name: string): LineResult {
 const showPlace = (room: string, rooms: readonly string[]): LineResult => ({
 	state: {room, rooms},
 	lines: [
-		`you write ${room.startsWith('@') ? `to ${room.slice(1)}, privately` : `in ${room}`}; you see ${rooms.join(' ')}`,
+		`writing ${room.startsWith('@') ? `to ${room.slice(1)}, privately` : `in ${room}`}; showing ${rooms.join(' ')}`,
 	],
 });
 

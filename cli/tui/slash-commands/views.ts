@@ -58,7 +58,7 @@ export const viewCommands = {
 				? withEffects(state, {type: 'demo', scenario: scenario ?? null})
 				: showError(
 						state,
-						`${scenario} is no scenario${suggestion(scenario, scenarioNames)}; ${programName} demo --help lists them`,
+						`unknown scenario ${scenario}${suggestion(scenario, scenarioNames)}; ${programName} demo --help lists them`,
 						input,
 					),
 	},

@@ -138,7 +138,7 @@ export class TerminalSession {
 		const isCopied = process.env.TMUX !== undefined && (await copyToTmux(text));
 		if (!isCopied) this.#output.write(`\u001b]52;c;${Buffer.from(text).toString('base64')}\u0007`);
 		const done = isCopied
-			? `copied ${description} to the buffer of tmux`
+			? `copied ${description} to the tmux buffer`
 			: `asked the terminal to copy ${description}`;
 		this.#screen.dispatch({type: 'toast', text: done});
 	}

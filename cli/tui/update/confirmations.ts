@@ -150,11 +150,11 @@ function quitDialog(state: UiState, input: ScreenInput): DialogContent {
 	return {
 		title: 'Quit?',
 		lines: [
-			...(ownsReplicas ? ['The replicas were started here. They can run on without you, or stop.'] : []),
+			...(ownsReplicas ? ['The replicas were started here. You can stop them or leave them running.'] : []),
 			...(others === 0
 				? []
 				: [
-						`${others} other ${others === 1 ? 'client is' : 'clients are'} connected: if the replicas stop, the chat ends there, too.`,
+						`${others} other ${others === 1 ? 'client is' : 'clients are'} connected: if the replicas stop, they lose the chat too.`,
 					]),
 			...(undecided === 0
 				? []

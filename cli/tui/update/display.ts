@@ -35,7 +35,7 @@ export const showChat = (state: UiState): UiState =>
 
 /** Returns why a view is unavailable, or null if it can be shown. */
 export function refusalOfView(view: ScreenView, {load}: UiState, {info}: ScreenInput): string | null {
-	if (view === 'batch' && load === null) return 'no load was started: /batch does';
+	if (view === 'batch' && load === null) return 'no load has run: /batch starts one';
 	return showsChat(view) && !info.hasChat ? 'no chat is shown with --batch; Ctrl+C stops the load' : null;
 }
 

@@ -144,7 +144,7 @@ function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
 	const which = by < 0 ? 'earlier' : 'later';
 	switch (goal.type) {
 		case 'text':
-			return `no ${which} message here has "${goal.text}"`;
+			return `no ${which} message here contains "${goal.text}"`;
 		case 'mention':
 			return `no ${which} mention here`;
 		case 'slot':

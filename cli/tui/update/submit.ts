@@ -55,7 +55,7 @@ function submitLine(state: UiState, input: ScreenInput): UpdateResult {
 	if (parsed.type === 'text' && !input.info.hasChat)
 		return showError(refused, 'no chat is shown with --batch: only commands can be entered', input);
 	if (parsed.type === 'text' && input.info.isReadOnly)
-		return showError(refused, 'read-only: leave --read-only out to send messages', input);
+		return showError(refused, 'read-only: restart without --read-only to send messages', input);
 	const storeInput: Effect = {type: 'saveInput', text};
 	if (parsed.type === 'text')
 		return withEffects(

@@ -42,7 +42,7 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			const renamed = {...state, nick, ownNicks};
 			const tell: Effect = {type: 'presence'};
 			if (takenNick === null) return withEffects(withToast(renamed, `you are ${nick} now`, input), tell);
-			const text = safeLine(`${takenNick} belongs to somebody else: you are ${nick}; /nick NAME changes it`);
+			const text = safeLine(`${takenNick} is taken, so you are ${nick}; /nick NAME changes it`);
 			return withEffects(withNotice(renamed, text, input), tell);
 		}
 		case 'missed':

@@ -22,7 +22,7 @@ export const successiveLeaderCrashes: Scenario<ScenarioCluster> = {
 						killed.length === 0
 							? `This time there are ${replicaCount} replicas. In a moment the leader, r${leader}, is killed.`
 							: `r${leader} has taken over. In a moment it is killed too.`,
-					look: 'The next replica becomes the leader. The number after "can lose" goes down.',
+					look: 'The next replica becomes the leader. The cluster can now tolerate one failure fewer.',
 					proves: `A decided message is on at least ${(replicaCount + 1) / 2} of ${replicaCount} replicas. If ${f} die, at least one copy survives.`,
 				});
 				await cluster.waitForMessages(100);

@@ -283,13 +283,13 @@ describe('TUI on a running cluster', () => {
 		await screen.waitUntil(/up 3\/3/);
 		for (const command of ['/kill r0', '/skip', '/restart r1', '/me waves', '/batch 5']) {
 			await screen.type(`${command}\r`);
-			await screen.waitUntil(/read-only: leave --read-only out/);
+			await screen.waitUntil(/read-only: restart without --read-only/);
 			screen.write('\u0015');
 			await screen.waitUntil(/read-only> +│/);
 		}
 
 		await screen.type('hello\r');
-		await screen.waitUntil(/read-only: leave --read-only out/);
+		await screen.waitUntil(/read-only: restart without --read-only/);
 		screen.write(`\u0015${escapeByte}[Z`);
 		await screen.waitUntil(/Esc chat/);
 		for (const key of ['K', 'R', 'S', 'L', 'I', 'H']) {
@@ -315,13 +315,13 @@ describe('TUI on a running cluster', () => {
 		await screen.waitUntil(/online via r\d/);
 		await runLoad({cluster, messages: 200, clients: 10, messageBytes: 40, nick: 'load', timeoutMs: 20_000});
 		screen.write('/join ops\rin ops\r/part\r/msg alice to myself\r');
-		await screen.waitUntil(/you see #main #ops[\s\S]*#\d+ #ops alice: in ops/);
-		await screen.waitUntil(/you see #main$[\s\S]*#\d+ @alice alice: to myself/m);
+		await screen.waitUntil(/showing #main #ops[\s\S]*#\d+ #ops alice: in ops/);
+		await screen.waitUntil(/showing #main$[\s\S]*#\d+ @alice alice: to myself/m);
 		expect(screen.text).not.toContain('load:');
 		const answers = {
-			'/msg alice': /you write to alice, privately; you see #main$/m,
+			'/msg alice': /writing to alice, privately; showing #main$/m,
 			'also to myself': /#\d+ @alice alice: also to myself/,
-			'/part': /you write in #main; you see #main$/m,
+			'/part': /writing in #main; showing #main$/m,
 			'/away lunch': /you are away until you write/,
 			'/who': /1 person is here: alice \(away: lunch\)$/m,
 			'/me is back': /#\d+ alice: \* alice is back/,
@@ -332,7 +332,7 @@ describe('TUI on a running cluster', () => {
 			'/topic -': /#\d+ ann removed the topic/,
 			'/msg nobody hello': /^your message: nobody has this name$/m,
 			'/help away': /^\/away \[reason\]: tell the others/m,
-			'/laeve': /laeve is no command; /,
+			'/laeve': /unknown command \/laeve; /,
 			'/kill r0': /\/kill is only available in the TUI/,
 		};
 		for (const [line, answer] of Object.entries(answers)) {

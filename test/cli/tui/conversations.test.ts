@@ -276,7 +276,7 @@ describe('room commands', () => {
 		const opened = enter('/msg bob');
 		expect(opened.effects.some(({type}) => type === 'say')).toBe(false);
 		expect(paneText('chat', opened.state, input).replace(/\s+/g, ' ')).toContain(
-			'It stands in the log of every',
+			"They are stored in every replica's log",
 		);
 		expect(enter('/msg b;b x').state.toast?.text).toBe('nobody can have the name b;b');
 	});
@@ -301,8 +301,8 @@ describe('room commands', () => {
 		const {client} = input;
 		const rows = (redacted: ReadonlyMap<number, string>) =>
 			rowsOf(alice, {...input, columns: 120, client: {...client, redacted}}).join();
-		expect(rows(new Map([[1, 'ann']]))).toContain(' --   ann removed a message of bob');
-		expect(rows(new Map())).toContain('an administrator removed a message of bob');
+		expect(rows(new Map([[1, 'ann']]))).toContain(' --   ann removed a message from bob');
+		expect(rows(new Map())).toContain('an administrator removed a message from bob');
 	});
 
 	test('/list and /who show who is in which room', () => {

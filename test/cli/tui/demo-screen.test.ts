@@ -38,7 +38,7 @@ describe('drawDemo', () => {
 		expect(text).toMatch(
 			/2 of 6[\s\S]*r0 +● up[\s\S]*─ Log [\s\S]*r2 .*■[\s\S]*NOW +r0 leads[\s\S]*LOOK[\s\S]*PROVES +Two of three/,
 		);
-		expect(text).toContain('Space holds  → goes on (9 s)  q ends');
+		expect(text).toContain('Space pause  → next (9 s)  q quit');
 	});
 
 	test('fits every window size, even with more replicas or a long caption', () => {

@@ -132,12 +132,12 @@ describe('searching', () => {
 	test('covers the whole history, and reports its progress', async () => {
 		const screen = new Screen(messages, 500);
 		await screen.press("'/search café' enter");
-		expect(screen.progress[0]).toContain('looked back to #6001: no "café" yet; Esc stops');
+		expect(screen.progress[0]).toContain('searched back to #6001: no "café" yet; Esc stops');
 		expect(screen.state.foundPosition).toBe(6);
 		expect(screen.text).toContain('needle');
 		await screen.press("'/search nowhere' enter");
 		expect(screen.progress.at(-1)).toContain('#1:');
-		expect(screen.state.toast?.text).toBe('no earlier message here has "nowhere"');
+		expect(screen.state.toast?.text).toBe('no earlier message here contains "nowhere"');
 	});
 
 	test('stops at the start of the log', async () => {

@@ -98,11 +98,11 @@ describe('parseInput', () => {
 		['/kil r1', 'did you mean /kill'],
 		['/goto', 'number is missing'],
 		['/kill r3', 'r0 to r2'],
-		['/skip 1 2', 'leave this out: 2'],
+		['/skip 1 2', 'unexpected argument: 2'],
 		['/loss 2', 'from 0 to 1'],
 		['/skip 0', 'a whole number from 1'],
 		['/', '/help lists them'],
-		['/__proto__', 'is no command'],
+		['/__proto__', 'unknown command /__proto__'],
 	])('refuses %j and gives the reason', (line, why) => {
 		const parsed = parseInput(line, 3);
 		expect(parsed.type === 'wrong' && parsed.reason).toContain(why);
@@ -193,10 +193,10 @@ describe('command menu', () => {
 	});
 
 	test('explains why a command is unavailable, both in the list and when it is run', () => {
-		expect(chosen('load')).toContain('(no load was started: /batch does)');
+		expect(chosen('load')).toContain('(no load has run: /batch starts one)');
 		const {state} = press(uiStateOf(), "ctrl+g 'load' enter", size);
-		expect([state.overlay?.type, state.toast?.text]).toEqual(['menu', 'no load was started: /batch does']);
-		expect(enterLine('/load', size).state.toast?.text).toBe('no load was started: /batch does');
+		expect([state.overlay?.type, state.toast?.text]).toEqual(['menu', 'no load has run: /batch starts one']);
+		expect(enterLine('/load', size).state.toast?.text).toBe('no load has run: /batch starts one');
 	});
 
 	test.each([0, 5, 80, 200])('shows the full description of entry %d when it is selected', count => {

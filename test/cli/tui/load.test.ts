@@ -157,7 +157,7 @@ describe('load view', () => {
 		expect(pictureOf(back.state, input)).toContain('load 0%');
 		expect(press(back.state, "'/load' enter", input).state.view).toBe('batch');
 		const again = press(back.state, "'/batch 5' enter", input);
-		expect(again.state.toast?.text).toContain('a load runs already');
+		expect(again.state.toast?.text).toContain('a load is already running');
 	});
 
 	test('stops the load with Ctrl+C, and shows the summary until it is closed', () => {

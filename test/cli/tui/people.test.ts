@@ -34,9 +34,9 @@ describe('presence', () => {
 		);
 		expect(who([here('alice')])).toBe('1 person is here: alice');
 		expect(who(Array.from({length: 100}, (_, index) => here(`p${index}`)))).toMatch(/ p39 and 60 more$/);
-		expect(who(null, 'offline: refused')).toBe('who is here is not known: offline: refused');
+		expect(who(null, 'offline: refused')).toBe('presence is not known: offline: refused');
 		const joining = press(alice, "'/who' enter", screenInputOf({client: {people: null}}));
-		expect(lastNotice(joining.state)).toBe('who is here is not known yet');
+		expect(lastNotice(joining.state)).toBe('presence is not known yet');
 	});
 
 	test('/who shows whether the other party of a private conversation is present', () => {
@@ -119,6 +119,6 @@ describe('presence', () => {
 		for (const text of ['hello', '/me waves'])
 			expect(press(away.state, `'${text}' enter`, input).state.away).toBeNull();
 		const long = press(alice, `'/away ${'x'.repeat(201)}' enter`, input).state;
-		expect([long.away, long.toast?.text]).toEqual([null, 'a reason has at most 200 characters']);
+		expect([long.away, long.toast?.text]).toEqual([null, 'the reason is limited to 200 characters']);
 	});
 });

@@ -414,8 +414,8 @@ test('does not offer actions that --read-only would reject', () => {
 	expect(textAfter('chat', "'hello'")).not.toMatch(/Enter send|newline/);
 	expect(textAfter('chat', "'/goto 1'")).toContain('Enter run');
 	for (const view of ['chat', 'monitor'] as const)
-		expect(textAfter(view, 'ctrl+g')).not.toContain('leave --read-only out');
-	expect(textAfter('monitor', "ctrl+g 'kill'")).toContain('leave --read-only out');
+		expect(textAfter(view, 'ctrl+g')).not.toContain('restart without --read-only');
+	expect(textAfter('monitor', "ctrl+g 'kill'")).toContain('restart without --read-only');
 });
 
 test('explains a large gap in the message numbers', () => {
@@ -425,7 +425,7 @@ test('explains a large gap in the message numbers', () => {
 	};
 
 	expect(textWith(3, 10_004, 10_005)).toMatch(
-		/message 3 .*\n.* #4 to #10003 in other rooms; those of a load in #load .*\n.*message 10004 .*\n.*message 10005/,
+		/message 3 .*\n.* #4 to #10003 in other rooms; load messages go to #load .*\n.*message 10004 .*\n.*message 10005/,
 	);
 	expect(textWith(2001)).toContain('#1 to #2000 in other rooms');
 	expect(textWith(3, 50)).not.toContain('other rooms');
@@ -434,7 +434,7 @@ test('explains a large gap in the message numbers', () => {
 test('points to #load if the chat contains only load messages', () => {
 	const state = uiStateOf({view: 'chat', logEnd: {position: 2000, sinceMs: noon}});
 	expect(pictureOf(state, screenInputOf({client: {lastPosition: 2000}}))).toMatch(
-		/#1 to #2000 in other rooms; those of a load in #load .*\n.* Nobody has written in #main yet/,
+		/#1 to #2000 in other rooms; load messages go to #load .*\n.* Nobody has written in #main yet/,
 	);
 });
 

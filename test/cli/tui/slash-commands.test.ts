@@ -61,7 +61,7 @@ describe('slash commands', () => {
 
 	test('a search without a match clears the input line, and ↑ recalls it', () => {
 		const {state} = enterLine('/search nowhere');
-		expect([state.toast?.text, state.line.text]).toEqual(['no earlier message here has "nowhere"', '']);
+		expect([state.toast?.text, state.line.text]).toEqual(['no earlier message here contains "nowhere"', '']);
 		expect(press(state, 'up').state.line.text).toBe('/search nowhere');
 	});
 
@@ -79,7 +79,7 @@ describe('slash commands', () => {
 		const {overlay} = enterLine('/redact 1', screenInputOf({client: {messages}})).state;
 		expect(overlay).toMatchObject({
 			title: 'Remove the text of #1?',
-			lines: ['bob: hunter2', expect.stringContaining('change a password')],
+			lines: ['bob: hunter2', expect.stringContaining('change any exposed password')],
 			onConfirm: {type: 'redact', position: 1},
 		});
 		const unknown = enterLine('/redact 1').state.overlay;
@@ -90,11 +90,11 @@ describe('slash commands', () => {
 		['/kil r1 ', expect.stringContaining('did you mean /kill')],
 		['/connect r7', expect.stringContaining('r0 to r4')],
 		['/save', expect.stringContaining('file is missing')],
-		['/set themes dark', 'themes is no setting; did you mean theme?; /set lists them'],
+		['/set themes dark', 'unknown setting themes; did you mean theme?; /set lists them'],
 		['/set theme pink', 'theme is dark, light, contrast or mono'],
-		['/set __proto__ 1', '__proto__ is no setting; /set lists them'],
+		['/set __proto__ 1', 'unknown setting __proto__; /set lists them'],
 		['/cancel 5', '5 was sent to r1: it cannot be taken back'],
-		['/cancel 9', 'no message that waits or failed has the id 9'],
+		['/cancel 9', 'no pending or failed message has the id 9'],
 		['/resend 4', 'no failed message has the id 4'],
 	])('refuses %s with the reason, and keeps the input', (line, text) => {
 		const {state, effects} = enterAsTyped(line, screenInputOf({client: {pending}}));
@@ -153,7 +153,7 @@ describe('replica table', () => {
 		expect(availableVoters(all.monitor)).toEqual([0, 1, 2]);
 		const text = pictureOf(uiStateOf({view: 'monitor'}), all);
 		expect(text).toMatch(/up 3\/5 {2}alice/);
-		expect(text).toContain('can lose no more');
+		expect(text).toContain('one more failure stops the chat');
 		const asked = pressAt(1, 'K', all).state;
 		expect(asked.overlay).toMatchObject({
 			stopsService: true,
@@ -185,7 +185,7 @@ test('does not count a nonVoting replica', () => {
 	const text = pictureOf(uiStateOf({view: 'monitor'}), input);
 	expect(text).toMatch(/r2 +◐ learning/);
 	expect(text).toContain('r2 has no vote');
-	expect(text).toContain('can lose no more');
+	expect(text).toContain('one more failure stops the chat');
 	const asked = (selectedReplica: number) => pressAt(selectedReplica, 'K', input).state.overlay;
 	expect(asked(0)).toMatchObject({title: 'Kill replica r0?  THIS STOPS THE SERVICE', stopsService: true});
 	expect(asked(2)).toMatchObject({
