@@ -9,7 +9,10 @@ const linkify = new LinkifyIt({fuzzyLink: false, fuzzyEmail: false});
 /** Terminals ignore longer targets: VTE and iTerm2 accept 2,083 bytes. */
 const maxHrefLength = 2000;
 
-/** Finds the http and https addresses in a line. Addresses that could mislead are left out, and so stay plain text. */
+/**
+ * Finds the http and https addresses in a line. Addresses that could mislead are left out, and so stay plain
+ * text.
+ */
 export function findLinks(line: string): readonly LinkRange[] {
 	if (!line.includes('://')) return [];
 	return (linkify.match(line) ?? []).flatMap(({index: start, raw}) => {
@@ -22,9 +25,10 @@ export function findLinks(line: string): readonly LinkRange[] {
 }
 
 /**
- * Returns the target of an address: the same text, with letters outside ASCII percent-encoded as OSC 8 requires.
- * Returns null unless a browser would go to the host that a reader sees, which rules out user names, look-alike
- * letters and disguised IP addresses. `rest` is the remainder of the word, which must not read as more of the host.
+ * Returns the target of an address: the same text, with letters outside ASCII percent-encoded as OSC 8
+ * requires. Returns null unless a browser would go to the host that a reader sees, which rules out user
+ * names, look-alike letters and disguised IP addresses. `rest` is the remainder of the word, which must not
+ * read as more of the host.
  */
 function hrefOf(text: string, rest: string): string | null {
 	const [, host, path] = /^https?:\/\/([a-z\d.-]+|\[[a-f\d:]+\])(?::\d+)?([/?#].*)?$/i.exec(text) ?? [];
@@ -36,8 +40,9 @@ function hrefOf(text: string, rest: string): string | null {
 }
 
 /**
- * Keeps a link clickable only if these rows show its whole address, because the hidden part could change where it
- * leads. `isCovered` means that something is drawn over the rows, so that no link is known to be whole.
+ * Keeps a link clickable only if these rows show its whole address, because the hidden part could change
+ * where it leads. `isCovered` means that something is drawn over the rows, so that no link is known to be
+ * whole.
  */
 export function withoutHiddenLinks(rows: readonly Row[], isCovered: boolean): readonly Row[] {
 	const shown = new Map<Hyperlink, string>();

@@ -14,10 +14,16 @@ export type MarkdownLine = {
 	readonly fence: string | null;
 };
 
-/** Three or more backticks and an optional language. Any other text on the line would be hidden, so it is no fence. */
+/**
+ * Three or more backticks and an optional language. Any other text on the line would be hidden, so it is no
+ * fence.
+ */
 const fencePattern = /^ {0,3}(`{3,10})([\w+#.-]{0,20})\s*$/;
 
-/** Splits a message into lines and finds its fenced code blocks. An unclosed block runs to the end, as in CommonMark. */
+/**
+ * Splits a message into lines and finds its fenced code blocks. An unclosed block runs to the end, as in
+ * CommonMark.
+ */
 export function parseLines(message: string): readonly MarkdownLine[] {
 	let open: {readonly fence: string; readonly ticks: string} | null = null;
 	return message.split('\n').map(text => {
@@ -37,8 +43,8 @@ export function parseLines(message: string): readonly MarkdownLine[] {
 const maxDelimiters = 120;
 
 /**
- * Splits a line at inline code, bold and italic. The segments add up to the line. All other Markdown stays as typed,
- * in particular `[label](address)`, whose label could disguise its address.
+ * Splits a line at inline code, bold and italic. The segments add up to the line. All other Markdown stays as
+ * typed, in particular `[label](address)`, whose label could disguise its address.
  */
 export function parseInline(line: string): readonly Segment[] {
 	const plain = [{text: line, style: 'plain'}] as const;
@@ -71,7 +77,10 @@ export function parseInline(line: string): readonly Segment[] {
 	return offset === line.length ? segments : plain;
 }
 
-/** Hides from the parser, at equal length, what is never markup here: links, HTML, `snake_case` and `__init__`. */
+/**
+ * Hides from the parser, at equal length, what is never markup here: links, HTML, `snake_case` and
+ * `__init__`.
+ */
 function maskLiterals(line: string): string {
 	let masked = line;
 	for (const {start, end} of findLinks(line))
@@ -79,7 +88,10 @@ function maskLiterals(line: string): string {
 	return masked.replace(/[[<]/g, '(').replace(/_{2,}|(?<=\w)_(?=\w)/g, run => 'x'.repeat(run.length));
 }
 
-/** Whether CommonMark's emphasis at this offset is more likely a product or a file pattern, which needs its stars. */
+/**
+ * Whether CommonMark's emphasis at this offset is more likely a product or a file pattern, which needs its
+ * stars.
+ */
 const isLiteral = (line: string, offset: number, raw: string): boolean =>
 	/[a-z\d/.]/i.test(line.charAt(offset - 1)) ||
 	/[a-z\d/]/i.test(line.charAt(offset + raw.length)) ||

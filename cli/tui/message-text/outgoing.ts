@@ -24,8 +24,8 @@ export function withEmoji(message: string): string {
 const bytesOf = (text: string): number => Buffer.byteLength(text);
 
 /**
- * Splits a text into messages of at most `maxTextBytes`: between lines if possible, otherwise between words or
- * graphemes. A part that starts inside a code block repeats the opening fence. Blank parts are dropped.
+ * Splits a text into messages of at most `maxTextBytes`: between lines if possible, otherwise between words
+ * or graphemes. A part that starts inside a code block repeats the opening fence. Blank parts are dropped.
  */
 export function splitMessage(message: string): readonly string[] {
 	if (bytesOf(message) <= maxTextBytes) return [message];

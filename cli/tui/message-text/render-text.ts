@@ -1,6 +1,6 @@
 /**
- * Turns the untrusted text of a message into rows: it is sanitized, styled (`markdown.ts`, `links.ts`), wrapped and
- * folded. Styles and links stay data until the terminal or the browser draws them.
+ * Turns the untrusted text of a message into rows: it is sanitized, styled (`markdown.ts`, `links.ts`),
+ * wrapped and folded. Styles and links stay data until the terminal or the browser draws them.
  */
 import {safeText} from '../../../source/common/safe-text.ts';
 import {searchable} from '../../../source/common/searchable.ts';
@@ -11,8 +11,8 @@ import type {Tone} from '../theme.ts';
 import {formattedLines, plainLines, type StyledLine, sliceLine, withMatches} from './styled-lines.ts';
 
 /**
- * `plain` is for the program's own lines. The others are for text that a person wrote, which folds if it is long.
- * A `pending` message has no position yet, so it cannot be unfolded.
+ * `plain` is for the program's own lines. The others are for text that a person wrote, which folds if it is
+ * long. A `pending` message has no position yet, so it cannot be unfolded.
  */
 export type TextFormat = 'plain' | 'pending' | 'folded' | 'expanded';
 
@@ -32,8 +32,9 @@ const foldedRows = 10;
 const minWidth = 8;
 
 /**
- * Sanitizes and lays out the untrusted text of one message. Every line after the first starts with a gutter, so
- * that the text cannot imitate another message. A folded message still shows its first hidden search match.
+ * Sanitizes and lays out the untrusted text of one message. Every line after the first starts with a gutter,
+ * so that the text cannot imitate another message. A folded message still shows its first hidden search
+ * match.
  */
 export function renderText(text: string, options: TextOptions): readonly Row[] {
 	const {width, tone, format} = options;
@@ -55,7 +56,9 @@ export function renderText(text: string, options: TextOptions): readonly Row[] {
 /** Whether a row from `renderText` contains a search match. */
 export const hasMatch = (row: Row): boolean => row.some(({tone}) => tone === 'inverse');
 
-/** Whether a row from `renderText` offers to unfold or fold its message. No text of a person has this tone. */
+/**
+ * Whether a row from `renderText` offers to unfold or fold its message. No text of a person has this tone.
+ */
 export const isFoldRow = (row: Row): boolean => row.some(({tone}) => tone === 'accent');
 
 function styledLines(untrusted: string, {format, searchText}: TextOptions): readonly StyledLine[] {
@@ -71,7 +74,10 @@ function styledLines(untrusted: string, {format, searchText}: TextOptions): read
 	return (!isIn(lines) && isIn(source) ? source : lines).map(line => withMatches(line, searchText));
 }
 
-/** A line of code has a gutter of its own, even as the first line, and its continuation rows keep its indentation. */
+/**
+ * A line of code has a gutter of its own, even as the first line, and its continuation rows keep its
+ * indentation.
+ */
 function wrapLine(line: StyledLine, isFirst: boolean, width: number, tone: Tone): readonly Row[] {
 	const hasGutter = line.isCode || !isFirst;
 	const room = Math.max(minWidth, width - (hasGutter ? 2 : 0));

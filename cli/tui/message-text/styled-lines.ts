@@ -50,7 +50,9 @@ function proseLine(source: string): StyledLine {
 	return isSafe ? {text, isCode: false, ranges} : {text: source, isCode: false, ranges: []};
 }
 
-/** Highlights a query that `searchable` has normalized. A match can differ from it in length: `ß` equals `SS`. */
+/**
+ * Highlights a query that `searchable` has normalized. A match can differ from it in length: `ß` equals `SS`.
+ */
 export function withMatches(line: StyledLine, query: string): StyledLine {
 	if (query === '' || !searchable(line.text).includes(query)) return line;
 	/** For each code unit of the normalized text, the grapheme that it came from. */

@@ -20,10 +20,12 @@ import {nickTone, type Tone} from '../theme.ts';
 import {introductionOf} from './conversation-list.ts';
 import {firstRows} from './lists.ts';
 
-/** The chat explains a jump of its message numbers over at least this many messages of other rooms. */
+/** A gap in the message numbers is annotated if it spans at least this many messages in other rooms. */
 const minOthers = 100;
 
-/** The chat, laid out from the scroll position upwards, so that only visible messages cost time. */
+/**
+ * A virtualized message list: it is laid out upwards from the scroll position, and only as far as visible.
+ */
 export class MessageList {
 	readonly #entries: readonly HistoryEntry[];
 	readonly #tailRows: readonly Row[];
@@ -31,7 +33,7 @@ export class MessageList {
 	readonly #input: ScreenInput;
 	readonly #width: number;
 	readonly #columns: MessageColumns;
-	/** The notices below each entry, by its index. Those below the last one are in `#tailRows`. */
+	/** Notices by the index of the entry above them. Those after the last entry are in `#tailRows`. */
 	readonly #notices = new Map<number, Notice[]>();
 	readonly #pendingBySequence = new Map<string, PendingMessage>();
 
@@ -43,14 +45,14 @@ export class MessageList {
 		this.#columns = columnsOf(width);
 		const last = input.client.entries.at(-1)?.position ?? 0;
 		const latestNotices: Notice[] = [];
-		// The last message from before the notice. Others may have wrong times.
+		// Scan backwards for the last message older than each notice, as timestamps can be out of order.
 		let index = this.#entries.length - 1;
 		const isLater = (entry: HistoryEntry, at: number) => isOmission(entry) || entry.at > at;
 		for (const notice of state.notices.toReversed()) {
 			const {at, afterPosition, conversation} = notice;
 			if (conversation !== state.conversation) continue;
 			while (index >= 0 && isLater(this.#entries[index]!, at)) index--;
-			// That message may be in another conversation.
+			// The message at `afterPosition` may belong to another conversation.
 			const above = indexOfPosition(this.#entries, afterPosition + 1) - 1;
 			const after = Math.max(above, index);
 			const isLatest = after >= this.#entries.length - 1;
@@ -84,8 +86,8 @@ export class MessageList {
 	}
 
 	/**
-	 * The rows of a window of `height` rows, the position of its first entry, and the number of entries below
-	 * it.
+	 * Returns the rows of a viewport of `height` rows, the position of its first entry, and the number of
+	 * entries below it.
 	 */
 	visibleRows(
 		anchor: Anchor | null,
@@ -108,7 +110,7 @@ export class MessageList {
 		return {rows: all.slice(Math.max(0, all.length - height)), from, below: Math.max(0, below)};
 	}
 
-	/** The position after scrolling by a number of rows, up if negative. Null: the end of the chat. */
+	/** Returns the anchor after scrolling by `by` rows (up if negative); null means the end of the chat. */
 	scroll(anchor: Anchor | null, by: number, height: number): Anchor | null {
 		let {index, cut: hiddenRows} = this.#locate(anchor);
 		hiddenRows -= by;
@@ -144,7 +146,7 @@ export class MessageList {
 		return {position: this.#entries[index]?.position ?? Number.POSITIVE_INFINITY, hiddenRows};
 	}
 
-	/** The position that shows a message at about the middle of the window. */
+	/** Returns the anchor that roughly centres a message in the viewport. */
 	anchorAt(position: number, height: number): Anchor | null {
 		const rows = this.#rowsAt(indexOfPosition(this.#entries, position));
 		// In a tall message, the row with the search match must be the one that is shown.
@@ -162,7 +164,10 @@ export class MessageList {
 			.map(({position}) => position);
 	}
 
-	/** Returns `anchor` if its window shows the first row of a message, and otherwise one that starts with that row. */
+	/**
+	 * Returns `anchor` if its window shows the first row of a message, and otherwise one that starts with that
+	 * row.
+	 */
 	anchorShowingStart(position: number, anchor: Anchor | null, height: number): Anchor | null {
 		const hiddenRows = this.#rowsAt(indexOfPosition(this.#entries, position)).length - 1;
 		const top = this.scroll({position, hiddenRows}, height - 1, height);
@@ -171,7 +176,7 @@ export class MessageList {
 		return distance < 0 && anchor.position > position ? anchor : top;
 	}
 
-	/** Messages that are not loaded, within some rows above the end of the window, or below it. */
+	/** Returns the nearest unloaded range within `height` rows above (-1) or below (1) the anchor, if any. */
 	unloadedNear(anchor: Anchor | null, by: -1 | 1, height: number): Omission | undefined {
 		let {index, cut} = this.#locate(anchor);
 		for (let count = -cut; count <= height; index += by) {
@@ -184,7 +189,9 @@ export class MessageList {
 		return undefined;
 	}
 
-	/** Index of the entry that the window ends with. The index after the last one stands for `#tailRows`. */
+	/**
+	 * Finds the entry at the bottom of the viewport. An index one past the last entry refers to `#tailRows`.
+	 */
 	#locate(anchor: Anchor | null): {index: number; cut: number} {
 		const end = {index: this.#entries.length, cut: 0};
 		if (anchor === null || this.#entries.length === 0) return end;
@@ -199,7 +206,7 @@ export class MessageList {
 		if (entry === undefined) return this.#tailRows;
 		const before = this.#entries[index - 1];
 		const notices = this.#noticeRows(this.#notices.get(index));
-		// Notices from before the first message.
+		// The first entry also carries any notices that precede it.
 		const rows: Row[] = before === undefined ? [...this.#noticeRows(this.#notices.get(-1))] : [];
 		if (isOmission(entry))
 			return [...rows, ...this.#gapRows(entry.first, entry.position, 'not loaded yet'), ...notices];
@@ -282,7 +289,7 @@ export class MessageList {
 		return [...rows, ...this.#textRows(reason, 'bad', '').map((row): Row => [indent, ...row])];
 	}
 
-	/** Without this row, old messages would look like the latest ones. */
+	/** Returns the "catching up" row, which keeps old messages from being mistaken for the latest ones. */
 	#catchUpRows(last: number): readonly Row[] {
 		const {position, sinceMs} = this.#state.logEnd;
 		const {now} = this.#input;
@@ -291,7 +298,7 @@ export class MessageList {
 		return [[fill(this.#columns.prefixWidth), span(`${text}${glyphs.more}`, 'warn')]];
 	}
 
-	/** Whether a notice is shown above these later ones. All of them never fill the window. */
+	/** Whether a notice still fits above the `later` ones. The limits keep notices from filling the window. */
 	#hasRoomFor(notice: Notice, later: readonly Notice[]): boolean {
 		if (notice.kind === 'answer') return later.length < noticeLimit(this.#input);
 		if (!this.#state.hasNotices && !notice.isError) return false;
@@ -325,7 +332,7 @@ export class MessageList {
 		readonly text: string;
 		readonly textTone: Tone;
 		readonly format?: TextFormat;
-		/** Variants of the label at the right, from long to short. Space for the last one is reserved. */
+		/** Variants of the right-hand label, longest first. Space is reserved for the shortest. */
 		readonly meta: readonly string[];
 		readonly metaTone: Tone;
 	}): readonly Row[] {
@@ -367,9 +374,9 @@ function dividerRow(text: string, width: number, line: string, tone: Tone): Row 
 	return [span((before + label).padEnd(width, line), tone)];
 }
 
-/** How many answers to commands are shown at one place of the chat. */
+/** Maximum number of consecutive command answers shown in the chat. */
 export const noticeLimit = ({rows}: ScreenInput): number => Math.max(1, Math.floor(rows / 4));
-/** How many rows other notices take there. The events have what is left out. */
+/** Maximum rows for consecutive notices other than answers. Replica events remain in the events pane. */
 const maxNoticeRows = ({rows}: ScreenInput): number => (rows < 30 ? 2 : Math.floor(rows / 4));
 
 function welcomeRows({info}: ScreenInput, width: number): readonly Row[] {
@@ -404,7 +411,9 @@ function columnsOf(width: number): MessageColumns {
 	return {nickWidth, hasSeconds, prefixWidth: (hasSeconds ? 9 : 6) + nickWidth + 3};
 }
 
-/** Until a new message is here, in a cluster that works. */
+/**
+ * How long a new message may take to arrive in a healthy cluster before the chat reports that it is behind.
+ */
 const normalDelayMs = 300;
 const recentMs = 10_000;
 const recentKey = (pending: PendingMessage | undefined, now: number): string =>
@@ -416,7 +425,7 @@ const decidedLabels = (
 ): readonly string[] =>
 	recentKey(pending, now) === '' ? [`#${position}`] : [`decided #${position}`, `#${position}`];
 
-/** Labels for the state of a pending message, from long to short. */
+/** Returns the status labels of a pending message, longest first, and their tone. */
 function pendingStatus(
 	pending: PendingMessage,
 	{client: {connection, serviceState}, info, now}: ScreenInput,
@@ -432,7 +441,8 @@ function pendingStatus(
 		};
 	const last = pending.replicas.at(-1);
 	const hole = connection.state === 'waiting' ? serviceState?.hole : null;
-	// The client repeats a message that waits behind a hole, although nothing was lost.
+	// The client retries a message that is blocked by a hole even though nothing was lost, so show it as
+	// waiting.
 	if (hole != null && (pending.state === 'sent' || pending.state === 'retried')) {
 		const reason = `waits for slot ${hole}`;
 		return {glyph: glyphs.sent, labels: [reason + ageText, reason, 'waits'], tone: 'warn'};
@@ -458,7 +468,7 @@ function pendingStatus(
 	}
 }
 
-/** Messages of others since the first unread one, among all of the conversation or those that are given. */
+/** Counts other people's unread messages among `messages`, by default the current conversation. */
 export function unreadCount(
 	state: UiState,
 	input: ScreenInput,

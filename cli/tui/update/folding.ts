@@ -12,8 +12,8 @@ export function toggleFold(state: UiState, position: number): UiState {
 }
 
 /**
- * Unfolds the lowest folded message in the window, or else folds the lowest unfolded one. If the message no longer
- * fits, the window starts with its first row.
+ * Unfolds the lowest folded message in the window, or else folds the lowest unfolded one. If the message no
+ * longer fits, the window starts with its first row.
  */
 export function toggleVisibleFold(state: UiState, input: ScreenInput): UpdateResult {
 	const size = messageArea(state, input);

@@ -33,7 +33,7 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 	if (state.overlay?.type === 'menu' || state.overlay?.type === 'search')
 		return onText(state, safeLine(text.trim().split(/[\r\n]/)[0] ?? ''), input);
 	const pasted = text.replace(/[\r\n]+$/, '');
-	// A paste closes a dialog, and never confirms it.
+	// A paste dismisses an open dialog; it must never confirm one.
 	const shown = showChat({...state, overlay: null});
 	const next = withLine(shown, insert({...state.line, lastEdit: 'other'}, pasted));
 	return state.line.text.length + sanitizeInput(pasted).length > maxDraftLength
