@@ -22,7 +22,7 @@ const pauseReading = (socket: WebSocket) =>
 	(socket as unknown as {readonly _socket: {pause(): void}})._socket.pause();
 const random = () => Math.random().toString(36).slice(2, 10);
 
-/** Opens a session as the client with this index, and returns a function that writes in it. */
+/** Opens a session for the client with this index, and returns a function that sends messages in it. */
 async function openSession(socket: WebSocket, index: number) {
 	emit(socket, 'attachSessions', {secrets: [newNonce()]});
 	const request = {client: '', nick: random()};

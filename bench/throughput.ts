@@ -42,7 +42,7 @@ type Load = {
 	readonly messages: number;
 	readonly clients: number;
 	readonly sessionsPerConnection: number;
-	/** Default: `plain`. */
+	/** The cluster on which this load runs. Default: `plain`. */
 	readonly cluster?: ClusterName;
 };
 

@@ -41,11 +41,11 @@ export type LoadOptions = {
 export type LoadReport = {
 	readonly requested: number;
 	readonly acknowledged: number;
-	/** Messages that may or may not be in the log. */
+	/** The number of messages whose outcome is unknown: they may or may not be in the log. */
 	readonly unknown: number;
 	readonly failed: number;
 	readonly clients: number;
-	/** Messages that were sent more than once. */
+	/** The number of messages that were sent more than once. */
 	readonly retried: number;
 	/** Time from the start of the load to the last acknowledgement. */
 	readonly seconds: number;
@@ -65,9 +65,9 @@ export type LoadReport = {
 };
 export type LoadResult = {
 	readonly report: LoadReport;
-	/** `silent`: no message was acknowledged for `timeoutMs`. */
+	/** Why the load ended. `silent` means that no message was acknowledged for `timeoutMs`. */
 	readonly reason: 'done' | 'silent' | 'aborted';
-	/** At least one replica accepted a connection. */
+	/** True if at least one replica accepted a connection. */
 	readonly wasReached: boolean;
 	readonly firstError: string | null;
 	/** Human-readable final state of the first connection. */

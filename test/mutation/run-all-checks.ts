@@ -60,7 +60,7 @@ const checkDirectedRun = (name: string): Promise<string | undefined> => {
 };
 
 const checks: Record<string, (name: string) => Promise<string | undefined>> = {
-	// The expected trace follows the script.
+	// Drop the expected trace, which follows the `---` separator.
 	script: name => failureOf(readFileSync(join(scriptDirectory, `${name}.txt`), 'utf8').split('\n---\n')[0]!),
 	simulation: checkSimulation,
 	directed: checkDirectedRun,

@@ -16,7 +16,7 @@ import type {Simulation} from './simulation.ts';
  */
 export class SimulatedClient {
 	readonly name: string;
-	/** 32 hex digits, as on the wire. */
+	/** The client id: 32 hex digits, as on the wire. */
 	readonly id: string;
 	/** Chooses the replica for the next request. */
 	chooseReplica: () => ReplicaId;
@@ -109,7 +109,7 @@ export class SimulatedClient {
 		this.#text = undefined;
 	}
 
-	/** Handles a result from a replica that it asked. */
+	/** Handles a result from a replica to which this client has sent requests. */
 	onAnswer(result: RequestResult): void {
 		const request = this.#request;
 		if (!request || result.client !== this.id) return;

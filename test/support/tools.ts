@@ -4,7 +4,9 @@ import {test} from '@jest/globals';
 
 type DefineTest = (name: string, run: () => Promise<void>, timeoutMs?: number) => void;
 
-/** Set in `.ci/run`, which installs the tools. */
+/**
+ * If true, a missing tool fails a test instead of skipping it. Set by `.ci/run`, which installs the tools.
+ */
 const areToolsRequired = process.env.REQUIRE_TOOLS === '1';
 
 /** Returns the path of an executable in PATH, or undefined if it is not installed. */

@@ -44,7 +44,8 @@ export function parseCommandLine<const Flags extends Readonly<Record<string, Fla
 		});
 		return {...Object.fromEntries(parsed), argument: positionals[0]};
 	} catch (error) {
-		// The first sentence gives the reason. The rest is advice about arguments that begin with a dash.
+		// Keep only the first sentence of a parseArgs error. The rest is advice about arguments that start with a
+		// dash.
 		return exitWithUsageError(name, (error as Error).message.split(/\. |\n/)[0]!);
 	}
 }

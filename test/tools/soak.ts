@@ -47,7 +47,7 @@ type SoakRecord = {
 	readonly at: string;
 	readonly commit: string;
 	readonly outcome: ScenarioOutcome;
-	/** If the scenario did not pass, the reason. */
+	/** A one-sentence summary of the run, or the reason why it did not pass. */
 	readonly seen: string;
 	/** The number of acknowledged messages, summed over all phases. */
 	readonly acknowledged: number;

@@ -20,7 +20,7 @@ import type {MembershipSimulation} from './membership-simulation.ts';
 /** Interval at which a request is resubmitted until it has a result. */
 const pollMs = 50;
 
-/** The content of DATA/replicas: the latest list of replicas that any replica in that DATA has applied. */
+/** The contents of DATA/replicas: the latest replica list applied by any replica in that data directory. */
 export type KnownReplicasFile = {list: ReplicaListState};
 
 export const createKnownReplicasFile = (): KnownReplicasFile => ({list: noChange});
@@ -52,7 +52,7 @@ export class ChatHost extends MemberHost {
 		return {length: state.position, members, voters: state.configuration.voters.length};
 	}
 
-	/** Opens a session, and writes one message in it. */
+	/** Opens a session and sends one message in it. */
 	async submit(text: string): Promise<unknown> {
 		const head = this.#newClient();
 		const {client, nick} = head;

@@ -26,7 +26,7 @@ export type Move = {
  * A machine in a `MembershipSimulation`. Each subclass runs one application through its real startup code.
  */
 export abstract class MemberHost extends SimulatedMachine {
-	/** The operator's intention for this machine. One that is `off` is never started. */
+	/** The role that the operator has assigned to this machine. A machine that is `off` is never started. */
 	role: 'off' | 'member' | 'leaver' = 'off';
 	protected readonly simulation: MembershipSimulation;
 

@@ -28,7 +28,7 @@ const faults: FaultProfile = {
 const healingUnits = 12_000;
 /** The number of large commands that one member misses before the healing. */
 const backlogCommands = 24;
-/** The bandwidth, in bytes per unit of time, over which that member has to catch up: 20 KB a second. */
+/** The bandwidth over which the lagging member must catch up, in bytes per time unit (20 KB/s). */
 const backlogBandwidth = 100;
 /** Duration of the isolation in an interrupted hand-over: enough for several elections and reconnections. */
 const isolationUnits = 2000;

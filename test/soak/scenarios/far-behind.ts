@@ -2,7 +2,7 @@ import {monotonicMs} from '../../../source/common/monotonic.ts';
 import {assume} from '../../../source/demo/harness/expectations.ts';
 import {singleClusterScenario} from '../../../source/demo/harness/scenario.ts';
 
-/** A follower in view 0. */
+/** The replica that falls behind. It is a follower in view 0. */
 const laggingReplica = 2;
 /** The catch-up time limit, measured from the restart of the lagging replica. */
 const maxCatchUpMs = 10_000;

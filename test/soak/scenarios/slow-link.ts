@@ -7,7 +7,7 @@ import {type LinkDirection, TcpProxies} from '../harness/tcp-proxies.ts';
 /** Two followers in view 0. While the second one is down, every decision needs the vote of the first. */
 const laggingReplica = 2;
 const killedReplica = 1;
-/** 1 Mbit/s. */
+/** The bandwidth of the slow links: 1 Mbit/s. */
 const bytesPerSecond = 125_000;
 const links: readonly LinkDirection[] = [0, 1].flatMap((other): LinkDirection[] => [
 	[other, laggingReplica],
