@@ -32,38 +32,46 @@ import type {ChatValue} from '../state/types.ts';
 import {backupValues, JournalValues} from './journal-values.ts';
 
 export type CopyOptions = {
-	/** A chat.log, the directory of a replica, or DATA with several. Their replicas may be running. */
+	/**
+	 * A chat.log, a replica directory, or a data directory with several replicas. The replicas may be running.
+	 */
 	readonly source: string;
-	/** The chat.log to write. */
+	/** Path of the chat.log to write. */
 	readonly to: string;
 	readonly sessions: number;
 	readonly log: (line: string) => void;
 };
 
-/** With the state after the last slot. */
+/** The result of `copyChat`, including the replicated state after the last copied slot. */
 export type CopiedChat = StateCache & {
-	/** Why this is not the whole chat: a sentence for each reason. */
+	/** Reasons why the copy is incomplete, one sentence each; empty if it is complete. */
 	readonly gaps: readonly string[];
-	/** Whether the source is damaged, and nothing in it replaces what is lost. */
+	/** Whether the source has damage that none of its other files could make up for. */
 	readonly isDamaged: boolean;
-	/** If a majority is not in the source: the other replicas, which may have more messages. */
+	/**
+	 * If the source holds less than a majority of the voters, the missing ones, which may have newer messages.
+	 */
 	readonly absentReplicas: readonly ReplicaId[];
 };
 
-/** The files of a replica, which may be running. */
+/** A replica's files in the source. The replica may be running. */
 type StoredReplica = {
 	readonly chatLog: string;
 	readonly identity?: ReplicaIdentity;
-	/** Where the journal begins. Undefined if it cannot be read. */
+	/** The log point at which the journal starts; undefined if the journal is missing or unreadable. */
 	readonly start?: LogPoint;
-	/** Other replicas know of votes that are not in its journal. */
+	/** Whether the storage is stale: other replicas have seen records that are not in its journal. */
 	readonly isOlderCopy?: boolean;
 };
 
 type CopyEnd = {readonly chat: ReplicatedState; readonly marks: LogPoint[]};
 type Copy = CopyEnd & {readonly damage: string | undefined};
 
-/** Copies the log of a chat, with everything that was acknowledged before. */
+/**
+ * Copies a chat's log from the source's logs and journals. If the source holds a majority of the voters, the
+ * copy includes every message acknowledged before the call. Rejects with a UserError if the source is
+ * unusable.
+ */
 export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 	const {source, to, log} = options;
 	const chatLogs = await findChatLogs(source);
@@ -101,8 +109,8 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 }
 
 /**
- * Removes the texts from a copy that were removed later in the log: a journal may have had them. The hash chain
- * begins anew without them.
+ * Erases redacted texts from the copied log, since journals may still have contained them, and recomputes the
+ * hash chain.
  */
 async function redactCopy(path: string, {end: {bytes}, redacted}: ReplicatedState) {
 	const file = await openRegular(path, 'update');
@@ -129,11 +137,11 @@ async function redactCopy(path: string, {end: {bytes}, redacted}: ReplicatedStat
 	}
 }
 
-/** The path of the chat.log of each replica. The file may be missing. */
+/** Returns the path of each replica's chat.log in the source. The file itself may be missing. */
 async function findChatLogs(source: string): Promise<readonly string[]> {
 	const status = await unlessMissing(stat(source));
 	if (!status) throw new UserError(`${source}: there is no such file or directory`, 2);
-	// A link that the user names is followed, unlike one that is found in a directory.
+	// Follow a symlink that the user passed explicitly. Symlinks found inside a directory are not followed.
 	if (!status.isDirectory()) return [await realpath(source)];
 	const paths = [source, ...(await replicaIds(systemDisk, source)).map(id => replicaPath(source, id))]
 		.map(replicaPaths)
@@ -151,7 +159,7 @@ async function readReplicas(
 ): Promise<readonly StoredReplica[]> {
 	const onProblem = {onError: () => {}, log: () => {}};
 	const pathsOf = (chatLog: string) => replicaPaths(dirname(chatLog));
-	// Before the journals, which grow while replicas run.
+	// Read the recorded lengths before the journals, which keep growing while the replicas run.
 	const lengths = await Promise.all(
 		chatLogs.map(each =>
 			JournalLengths.open({host: systemHost, path: pathsOf(each).journalLengths, ...onProblem}),
@@ -200,7 +208,10 @@ function findVoters(replicas: readonly StoredReplica[], voters: Configuration['v
 	return {absent, unreadable};
 }
 
-/** Begins with the log of each replica in turn, until one leads to the end of the chat without damage. */
+/**
+ * Tries each replica's log as the starting point. Returns the first complete, undamaged copy, or else the
+ * longest.
+ */
 async function copyBest(
 	replicas: readonly StoredReplica[],
 	values: JournalValues,
@@ -224,8 +235,9 @@ async function copyBest(
 }
 
 /**
- * Copies the first log. Where it is damaged or ends, the next one continues, as they are the same on all replicas, and at last
- * the journals. What they have decided counts more than lines: a crash may have torn the end of a file.
+ * Copies the first replica's log. Logs are identical on all replicas, so where one is damaged or ends, the
+ * next takes over, followed by the journals. Journal decisions take precedence over log lines, because a
+ * crash may have torn the end of a log.
  */
 async function copyLogs(
 	replicas: readonly StoredReplica[],
@@ -243,7 +255,10 @@ async function copyLogs(
 	}
 
 	const {chat, marks} = begun;
-	/** Damage that only the hash shows, and damage behind which nobody knows what was there. */
+	/**
+	 * `wrongHash` is damage that only the hash chain reveals; `end` is damage beyond which the contents are
+	 * unknown.
+	 */
 	let wrongHash: string | undefined;
 	let end: {readonly damage: string; readonly slot: Slot} | undefined;
 	const applyValues = (find: (slot: Slot) => ChatValue | undefined, before = Number.POSITIVE_INFINITY) => {
@@ -255,7 +270,7 @@ async function copyLogs(
 		}
 	};
 	const latest = (slot: Slot) => values.latest(slot);
-	/** Returns false if the slot cannot follow, or if a journal has decided something else. */
+	/** Appends a slot to the copy. Returns false if it does not continue the copy or contradicts a journal. */
 	const add = ({end: {slot, hash, ...rest}, lines}: LogSlot): boolean => {
 		applyValues(each => values.decided(each), slot + 1);
 		if (chat.appliedSlot >= slot) return chat.hash === hash;
@@ -270,7 +285,7 @@ async function copyLogs(
 	};
 
 	let unfinished: LogSlot | undefined;
-	// Twice, as the first one may go on where another one is damaged.
+	// Make two passes, since an earlier log may be intact where a later one is damaged.
 	for (const {chatLog, start} of replicas.length > 1 ? [...replicas, ...replicas] : replicas) {
 		const walk = new LogWalk(
 			chat.end,
@@ -292,12 +307,13 @@ async function copyLogs(
 			if (last) last = {...last, lines: Buffer.from(last.lines)};
 		}
 
-		// Its last slot may have had more lines.
+		// Hold back the log's last slot, which may be incomplete.
 		if (last && last.end.slot > chat.appliedSlot) unfinished = last;
 		if (walk.damagedAt === undefined) continue;
 		const damage = `${chatLog} is damaged at byte ${walk.damagedAt}`;
 		if (end?.damage !== damage) log(damage);
-		// With a journal, nothing behind it was acknowledged that the journals do not have.
+		// Damage after the start of the journal loses nothing, because the journals hold every acknowledged slot
+		// from there on.
 		if (!start || walk.damagedAt < start.bytes)
 			end = {damage, slot: unfinished?.end.slot ?? chat.appliedSlot};
 	}
@@ -310,8 +326,8 @@ async function copyLogs(
 }
 
 /**
- * Copies a log up to the state that its replica has stored, so that only the rest is replayed. Undefined if the log does not lead
- * there.
+ * Copies a log up to its replica's snapshot, so that only the remainder needs replaying. Returns undefined if
+ * there is no snapshot or the log does not match it.
  */
 async function copyToSnapshot(
 	chatLog: string,
@@ -335,7 +351,7 @@ async function copyToSnapshot(
 		: undefined;
 }
 
-/** Writes many lines at once, always from the same memory. */
+/** A buffered file writer that reuses a single buffer. */
 class Output {
 	readonly #file: FileHandle;
 	#memory = Buffer.allocUnsafeSlow(1 << 20);
@@ -357,14 +373,14 @@ class Output {
 		this.#length = 0;
 	}
 
-	/** Begins anew. */
+	/** Truncates the file and discards the buffered data. */
 	async clear(): Promise<void> {
 		await this.#file.truncate(0);
 		this.#length = 0;
 	}
 }
 
-/** Reads a chat.log, which may be missing, and says how far it is. */
+/** Yields the slots of a chat.log and logs progress. A missing file yields nothing. */
 async function* readLog(path: string, walk: LogWalk, log: CopyOptions['log'], toByte?: number) {
 	const size = (await unlessMissing(stat(path)))?.size ?? 0;
 	const onProgress = logProgress(`copies ${path}`, log);

@@ -16,26 +16,27 @@ export const backupValues = createValueCodec({
 });
 
 /**
- * What journals say of each slot. Keeps lines instead of values until somebody needs them: as objects, those of a full journal
- * would take 100 MB.
+ * Merges journal entries into the best known value of each slot. It stores the encoded lines and decodes them
+ * on demand, since a full journal would take 100 MB as objects.
  */
 export class JournalValues {
 	readonly #lines = new LineStore();
 	/**
-	 * The latest line of each slot: twice its id, and one more if it was decided. In one map from which nothing is deleted: V8
-	 * keeps each table that a map has outgrown until the next full garbage collection.
+	 * The best line for each slot, encoded as twice its id, plus one if the slot is decided. A single map with
+	 * no deletions saves memory, because V8 keeps every table a map has outgrown until the next full garbage
+	 * collection.
 	 */
 	readonly #latest = new Map<Slot, number>();
 
-	/** Forgets everything, and uses its memory again. */
+	/** Removes all entries but keeps the buffers for reuse. */
 	clear(): void {
 		this.#lines.clear();
 		this.#latest.clear();
 	}
 
 	/**
-	 * Adds an entry of a journal, and the line that it comes from. If it decides a slot without a value, that is the one that was
-	 * accepted in the highest view: after a decision, all views propose the same (rule R4).
+	 * Adds a journal entry and its encoded line. A decision without a value refers to the value accepted in the
+	 * highest view, since all views after a decision propose the same value (rule R4).
 	 */
 	readonly add = (entry: ChatJournalEntry, line: string): void => {
 		if (entry.type === 'view') return;
@@ -53,14 +54,14 @@ export class JournalValues {
 		if (decided !== undefined) this.#latest.set(slot, decided + 1);
 	};
 
-	/** The value that was decided for a slot, as far as the journals know. */
+	/** Returns the slot's decided value, or undefined if no journal records a decision. */
 	decided(slot: Slot): ChatValue | undefined {
 		return isDecided(this.#latest.get(slot)) ? this.latest(slot) : undefined;
 	}
 
 	/**
-	 * The decided value, or else the one that was accepted in the highest view. A new leader would propose that (rule R4), and a
-	 * majority of the replicas has accepted whatever was acknowledged.
+	 * Returns the slot's decided value, or else the one accepted in the highest view. A new leader would
+	 * propose the same (rule R4), and any acknowledged value was accepted by a majority.
 	 */
 	latest(slot: Slot): ChatValue | undefined {
 		const entry = this.#entry(this.#latest.get(slot));
@@ -76,15 +77,17 @@ export class JournalValues {
 
 const isDecided = (latest: number | undefined): boolean => latest !== undefined && latest % 2 === 1;
 
-/** The number of a block, and an offset in it. */
+/** A line's address in a `LineStore`: block index times `blockBytes`, plus the offset. */
 type LineId = number;
 const blockBytes = 1 << 20;
 const lengthBytes = 4;
 
-/** Keeps many lines outside the JavaScript heap, where the garbage collector would need as much space again to move them. */
+/**
+ * Stores lines outside the JavaScript heap, where the copying garbage collector would double their footprint.
+ */
 class LineStore {
 	readonly #blocks: Buffer[] = [];
-	/** The block that is being filled, and what is used of it. */
+	/** Index of the block being filled, and the number of bytes used in it. */
 	#block = -1;
 	#end = blockBytes;
 

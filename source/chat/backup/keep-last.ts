@@ -10,8 +10,8 @@ import {LogWalk} from '../state/log-walk.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
 
 /**
- * Lets a chat.log begin with its last `count` messages, after the state that the others have led to. Resolves with its new
- * end, which is not durable yet, and its marks.
+ * Rewrites a chat.log to hold only its last `count` messages, preceded by a line with the state before them.
+ * Resolves with the log's new end and marks. The file is not fsynced.
  */
 export async function keepLast(count: number, path: string, end: LogPoint, sessions: number) {
 	const chat = new ReplicatedState({sessions});
@@ -43,6 +43,6 @@ export async function keepLast(count: number, path: string, end: LogPoint, sessi
 
 	await rename(shorter, path);
 	walk.finish();
-	// Without a message, the log is empty, and begins with the line that comes next.
+	// If no message was kept, the file is empty, and the log starts with the next line appended.
 	return {end: hasBegun ? walk.end : {...end, bytes: 0, hash: logStart.hash}, marks};
 }

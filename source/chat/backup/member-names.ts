@@ -4,8 +4,8 @@ import {decodeLogLines} from '../state/log-lines.ts';
 import type {MembersState} from '../state/members.ts';
 
 /**
- * Resolves with the latest nick of each member, in alphabetical order. The state has only the keys of names, in which
- * look-alike letters are merged, so the nicks are read from the log. A key stands in if the log has been shortened.
+ * Resolves with the latest nick of each member, in alphabetical order. The state holds only normalized name
+ * keys, so the nicks are read from the log. Falls back to the key if the log has been truncated.
  */
 export async function readMemberNames(chatLog: string, {members}: MembersState): Promise<readonly string[]> {
 	if (members.length === 0) return [];

@@ -15,11 +15,12 @@ import {secretPath} from '../directory/cluster-secret.ts';
 import {moveClusterInto, restoringName} from '../directory/founding.ts';
 
 /**
- * Fills an empty or missing DATA with the cluster that `create` writes into the directory that it is given. DATA itself is
- * never replaced, because it may be a mount point or a link, or have a parent that this user cannot write to. The secret
- * arrives last, so after a crash no replica starts there, and this can be called again.
+ * Fills an empty or missing data directory with a cluster, which `create` writes into a staging directory.
+ * The data directory itself is never replaced, because it may be a mount point or a symlink, or have a
+ * read-only parent. The secret is moved in last, so after a crash no replica can start there and the call can
+ * be repeated.
  *
- * Rejects with the result of `inUse` if DATA has other content.
+ * Rejects with the result of `inUse` if the directory has other contents.
  */
 export async function fillNewDirectory<Result>(
 	data: string,
@@ -50,21 +51,27 @@ export async function fillNewDirectory<Result>(
 	}
 }
 
-/** Resolves with what an interrupted restore has left, in the order of removal; undefined if DATA holds anything else. */
+/**
+ * Lists the leftovers of an interrupted restore in removal order; undefined if the directory holds anything
+ * else.
+ */
 async function findLeftovers(data: string): Promise<readonly string[] | undefined> {
 	const all = await readdir(data).catch((error: unknown) => {
 		if (codeOf(error) !== 'ENOTDIR') throw error;
 	});
 	const names = all?.filter(name => name !== lostAndFound && name !== lockName);
 	const wasMoving = existsSync(secretPath({data: join(data, restoringName)}));
-	// A start that was refused meanwhile has left its lock and its log.
+	// A failed attempt to start replicas in the meantime may have left its lock and log file.
 	const isLeftover = (name: string) =>
 		[restoringName, 'starting', 'replicas.log'].includes(name) ||
 		(wasMoving && /^replica(?:s|-\d+)$/.test(name));
 	return names?.every(isLeftover) ? names.sort().reverse() : undefined;
 }
 
-/** If root fills the directory of another user, such as that of a service, the files belong to that user. */
+/**
+ * When root restores into another user's directory, such as a service account's, gives the files to that
+ * user.
+ */
 async function keepOwner(data: string): Promise<void> {
 	const {uid, gid} = await stat(data);
 	if (process.getuid?.() !== 0 || uid === 0) return;

@@ -25,47 +25,50 @@ import {keepLast} from './keep-last.ts';
 import {readMemberNames} from './member-names.ts';
 import {fillNewDirectory} from './new-directory.ts';
 
-/** Takes about a second. */
+/** Log size above which progress is reported. Copying this much takes about a second. */
 const longCopyBytes = 100_000_000;
 
 export type RestoreOptions = {
-	/** A chat.log, the directory of a replica, or DATA with several. Their replicas may be running. */
+	/**
+	 * A chat.log, a replica directory, or a data directory with several replicas. The replicas may be running.
+	 */
 	readonly source: string;
-	/** The DATA of the new cluster. Must not exist, or be empty. */
+	/** The new cluster's data directory. Must be empty or not exist. */
 	readonly dataDirectory: string;
 	readonly cluster: Pick<ClusterConfig, 'replicas' | 'sessions'>;
-	/** A secret of the source that is kept outside it. The new cluster takes over the key of the certificate. */
+	/** The source's secret file, if it is stored outside the source. The new cluster inherits its TLS key. */
 	readonly secretFile?: string | undefined;
 	/** A backup stores the log only once, and keeps the list of replicas whatever `cluster` says. */
 	readonly isBackup?: boolean;
-	/** Use the replicas of `cluster`, even if the log names others. */
+	/** Whether to use the replicas in `cluster` even if the log names different ones. */
 	readonly asConfigured?: boolean;
 	/** The replica that gets the log if the cluster spans several machines. Default: the first one. */
 	readonly id?: ReplicaId | undefined;
-	/** How many messages to keep; undefined: all. */
+	/** Number of most recent messages to keep. Default: all. */
 	readonly last?: number | undefined;
 	readonly log: (line: string) => void;
-	/** Throws an error if the new cluster is not to be created with what was found. */
+	/** Called with what the source contains, before the cluster is created. Throw to abort the restore. */
 	readonly check?: (found: FoundChat) => void;
 };
 
-/** `messages`: the position of the last one. */
+/** What was found in the source. `messages` is the position of the last message. */
 export type FoundChat = Omit<CopiedChat, keyof StateCache> & {readonly messages: number};
 
 export type RestoredChat = FoundChat & {
 	readonly replicas: readonly ReplicaPlace[];
-	/** True if `replicas` come from the log, and not from cluster.json. */
+	/** Whether `replicas` comes from the log rather than from cluster.json. */
 	readonly areReplicasLogged: boolean;
-	/** The replicas whose storage was created. The others get the log and their votes when they start. */
+	/** The replicas whose storage was created. The others receive the log and become voters when they start. */
 	readonly founders: readonly ReplicaId[];
-	/** The nicks of the members; not read for a backup. */
+	/** The members' nicks; empty for a backup. */
 	readonly members: readonly string[];
 };
 
 /**
- * Creates a new cluster from the chat of another one, keeping everything but sessions and read marks. Its chat.log ends
- * with the state. It gets a new secret, so that replicas of the two clusters refuse each other. From there on it is
- * like a cluster that was just founded: on one machine all replicas vote, and on several, one admits the others.
+ * Creates a new cluster from another cluster's chat, keeping everything but sessions and read marks. The new
+ * cluster gets a new secret, so the replicas of the two clusters reject each other. It then behaves like a
+ * freshly founded cluster: on one machine all replicas vote, and across machines one replica admits the
+ * others.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredChat> {
 	const {dataDirectory, source} = options;
@@ -99,8 +102,9 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 }
 
 /**
- * Returns the replicas that the log names, unless it names none or cluster.json is to count. It also counts if the chat
- * evidently moves to or from a single machine: no address is shared, and one of the lists has loopback addresses.
+ * Returns the replica list from the log, or an empty change if cluster.json should be used. That is the case
+ * if the log names no replicas, if `asConfigured` is set, or if the chat is evidently moving to or from a
+ * single machine: the lists share no address, and one of them has loopback addresses.
  */
 function chooseReplicaList(
 	{replicas: logged, configuration}: StateCache['state'],
@@ -118,7 +122,10 @@ function chooseReplicaList(
 	return {slot: restoredAt, places, nextId: logged.nextId, restoredAt};
 }
 
-/** Returns the replicas that `--replicas N` has stored in the source, if they begin with the first one in cluster.json. */
+/**
+ * Returns the replica list that `--replicas N` stored in the source, if its first address matches
+ * cluster.json.
+ */
 function findSizedList({source, cluster, asConfigured}: RestoreOptions): ReplicaListState | undefined {
 	const list = asConfigured ? undefined : readKnownReplicas(knownReplicasPath(source));
 	const [first] = list?.slot === 0 ? list.places : [];
@@ -149,18 +156,18 @@ function directoryUsed(dataDirectory: string, source: string): UserError {
 }
 
 /**
- * Lets a copied chat.log end with its state, in which all sessions have ended: no request of the old cluster is meant for the
- * new one. Resolves with what a replica would read from the log.
+ * Appends a state line to a copied chat.log that ends all sessions, so that requests meant for the old
+ * cluster are not applied by the new one. Resolves with the snapshot of the resulting log.
  */
 async function appendState(path: string, {state, marks}: StateCache, sessions: number): Promise<StateCache> {
 	const {end, ...content} = state;
 	const next = {
 		...content,
 		sessions: content.sessions.map(({client, sequence}) => ({client, ...endedSession(sequence)})),
-		// A client that waits for a result cannot know whether its message is among those that were copied.
+		// Treat all sessions as evicted: a client awaiting a result cannot know whether its message was copied.
 		evictedThrough: end.slot,
 		configuration: noVoters,
-		// They follow from the messages, if there are any.
+		// Rooms are rebuilt from the messages, so they are stored only if the log is empty.
 		rooms: end.bytes > 0 ? [] : content.rooms,
 	};
 	const slot = end.slot + 1;
@@ -182,7 +189,10 @@ async function appendState(path: string, {state, marks}: StateCache, sessions: n
 	return {state: chat.state(), marks: nextMarks};
 }
 
-/** Creates the secret and the storage of these replicas. The last one gets the log itself, and the others have copies of it. */
+/**
+ * Creates the secret and these replicas' storage. The log at `copied` is moved to the last and copied to the
+ * rest.
+ */
 async function createReplicas(
 	data: string,
 	ids: readonly ReplicaId[],
@@ -192,7 +202,7 @@ async function createReplicas(
 ): Promise<void> {
 	const start = snapshot.state.end;
 	const {certificate} = cluster.replicas[0]!;
-	// With the old key, everybody who has joined can connect to the new cluster.
+	// Reuse the old TLS key, so that existing members can connect to the new cluster.
 	const secretFiles = [secretPath({data: source}), secretFile ?? ''].filter(existsSync);
 	const keys = certificate
 		? secretFiles.map(path => findServerKey(certificate, {data, secretFile: path}))
@@ -211,7 +221,7 @@ async function createReplicas(
 			await file.close();
 		}
 
-		// Also makes the name of the log durable.
+		// This also fsyncs the directory, which makes the log's directory entry durable.
 		await writeStateCache(paths.snapshot, snapshot, systemDisk);
 	}
 }

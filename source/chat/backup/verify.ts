@@ -38,7 +38,7 @@ export type Verification = {
 	readonly ok: boolean;
 	readonly diverged: boolean;
 	readonly divergence: Divergence | null;
-	/** Problems of DATA that concern no single replica. */
+	/** Problems with the data directory that are not specific to one replica. */
 	readonly problems: readonly string[];
 	readonly replicas: readonly ReplicaVerification[];
 };
@@ -49,41 +49,41 @@ type Divergence = {readonly position: number; readonly replicas: readonly [Repli
 export type ReplicaVerification = {
 	readonly id: ReplicaId;
 	readonly ok: boolean;
-	/** One line each, with file and position. */
+	/** The problems found, one line each, naming the file and position. */
 	readonly problems: readonly string[];
-	/** Whether a process has locked the directory. What it is writing looks unfinished. */
+	/** Whether a process holds the directory's lock. Its writes in progress may look torn. */
 	readonly isRunning: boolean;
 	readonly journal: {
-		/** It begins after this slot. The chat log has everything before. */
+		/** The slot after which the journal starts. Earlier slots are in the chat log. */
 		readonly startSlot: Slot;
 		readonly entries: number;
-		/** Number of records. */
+		/** Number of journal records, each of which holds a group of entries. */
 		readonly groups: number;
 		readonly bytes: number;
-		/** Where a crash left an unfinished write. The next start discards it; nothing acknowledged is lost. */
+		/** The location of a write torn by a crash. The next start discards it; nothing acknowledged is lost. */
 		readonly tornAt: {readonly path: string; readonly offset: number} | null;
 	} | null;
 	readonly log: {
 		readonly messages: number;
-		/** Size without an incomplete last line. */
+		/** Size of the log, excluding an incomplete last line. */
 		readonly bytes: number;
 		readonly sha256: string;
-		/** The last slot. `hash` is the hash chain after it, computed from the file. */
+		/** The log's last slot. `hash` is the hash chain's value after that slot, recomputed from the file. */
 		readonly hashSlot: Slot;
 		readonly hash: string;
 	} | null;
 };
 
 /**
- * Checks all files in DATA without changing them. `sessions` is the limit from cluster.json. Rejects with a
- * UserError if no replica has ever run there.
+ * Checks all files in a data directory without modifying them. `sessions` is the limit from cluster.json.
+ * Rejects with a UserError if no replica has ever run there.
  */
 export async function verifyStorage(
 	data: string,
 	sessions: number = defaults.sessions,
 	secretFile?: string,
 ): Promise<Verification> {
-	// One may have lost its directory, and left the empty file beside it.
+	// Include replicas whose directory is gone but whose `.used` marker remains.
 	const ids = await replicaIds(systemDisk, data, '.used').catch((error: unknown) => {
 		throw toUserError(data, error);
 	});
@@ -95,7 +95,7 @@ export async function verifyStorage(
 		throw new UserError(`${data}: no replica has run here; name the directory with --data`, 2);
 
 	const inspections: ReplicaInspection[] = [];
-	// All journals use the same memory.
+	// Reuse the same buffers for all journals.
 	const [values, reader] = [new JournalValues(), withReusedBuffer(systemDisk)];
 	for (const id of found)
 		inspections.push(await inspectReplica(data, id, clusterId, sessions, values, reader));
@@ -121,14 +121,16 @@ async function readClusterFiles(location: SecretLocation, hasReplicas: boolean) 
 
 type ReplicaInspection = {
 	readonly verification: ReplicaVerification;
-	/** Compared with what the peers know. Undefined if it cannot be read, or while the replica is running. */
+	/**
+	 * The storage's identity and length, to compare with the peers' records. Undefined if unreadable or in use.
+	 */
 	readonly storage: {readonly storageId: string; readonly durableRecords: number} | undefined;
 	readonly journalLengths: JournalLengths | undefined;
 };
 
 /**
- * The replica may start meanwhile, because a long log takes minutes, or remove a text from its files. Then it is inspected
- * again.
+ * Inspects one replica's files. A long log takes minutes, so the inspection is repeated if the replica
+ * started, stopped or redacted a message in the meantime.
  */
 async function inspectReplica(...replica: InspectedReplica): Promise<ReplicaInspection> {
 	const [data, id] = replica;
@@ -186,7 +188,9 @@ async function readReplica(
 	return {verification, storage, journalLengths};
 }
 
-/** Compares each storage with what the others know, because an older copy looks intact. */
+/**
+ * Finds storage that was rolled back to an older copy. It looks intact, so only the peers' records reveal it.
+ */
 const findOlderCopies = (data: string, inspections: readonly ReplicaInspection[]): string[] =>
 	inspections.flatMap(({verification: {id}, storage}) =>
 		inspections.flatMap(({verification: {id: peer}, journalLengths}) =>
@@ -211,8 +215,9 @@ const journalSummary = ({
 });
 
 /**
- * Reads a chat.log as a start without a snapshot does, and then compares it with what the journal decided. Either may end
- * before the other, because the chat log is not synced after each slot, and decisions are journaled later than votes.
+ * Replays a chat.log as a replica without a snapshot would, and compares it with the journal's decisions.
+ * Either may be ahead of the other: the chat log is not fsynced after every slot, and decisions are journaled
+ * lazily.
  */
 async function readChatLog(
 	path: string,
@@ -262,7 +267,7 @@ async function readChatLog(
 				`${path}: damaged after byte ${wrongAt}; the next start writes it again from the journal`,
 			);
 	} catch (error) {
-		// Without what the replica does, and the advice.
+		// Keep only the diagnosis; the text after the semicolon is advice for a starting replica.
 		problems.push(toUserError(path, error).message.split(';')[0]!);
 	} finally {
 		await file.close();
@@ -272,7 +277,7 @@ async function readChatLog(
 	return {messages, bytes, sha256: sha256.digest('hex'), hashSlot, hash};
 }
 
-/** Compares each chat log with the longest one, which must begin with it. */
+/** Checks that every chat log is a prefix of the longest one. Returns the earliest divergence, or null. */
 async function findDivergence(
 	data: string,
 	replicas: readonly ReplicaVerification[],
@@ -293,7 +298,9 @@ async function findDivergence(
 	return first;
 }
 
-/** Returns the position with which the first slot begins that differs in two walks over as many bytes. */
+/**
+ * Compares two equally long log walks, and returns the first message position of the first slot that differs.
+ */
 async function firstDifference(one: Walk, other: Walk): Promise<number | undefined> {
 	try {
 		let position = 1;
@@ -312,7 +319,10 @@ async function firstDifference(one: Walk, other: Walk): Promise<number | undefin
 }
 type Walk = ReturnType<typeof walkPath>;
 
-/** Runs a step of the check. Adds its error to the problems, so that the other steps still run. */
+/**
+ * Runs one step of the check. An error is added to `problems` instead of thrown, so that later steps still
+ * run.
+ */
 async function collectProblem<Result>(
 	problems: string[],
 	path: string,

@@ -17,10 +17,13 @@ import type {ReplicaAddress} from '../cluster.ts';
 import {MissingCertificate, readConfig} from '../config.ts';
 import {readSecretFile, type SecretFile, type SecretLocation, secretPath} from './cluster-secret.ts';
 
-/** The key and the certificate of a server, in PEM. */
+/** A TLS server's private key and certificate, in PEM format. */
 export type ServerCertificate = {readonly key: string; readonly cert: string};
 
-/** Returns the private key of all replicas of a cluster: the one in the secret file, or else one derived from it. */
+/**
+ * Returns the TLS key shared by a cluster's replicas: the one in the secret file, or one derived from the
+ * secret.
+ */
 function serverKey({secret, privateKey: pem}: SecretFile, location: SecretLocation): KeyObject {
 	try {
 		return pem === undefined ? deriveKey(secret) : createPrivateKey(pem);
@@ -41,8 +44,8 @@ function deriveKey(secret: Buffer): KeyObject {
 }
 
 /**
- * Resolves with the key and the certificate of a replica; undefined if its cluster does not encrypt. Rejects with a
- * UserError if the certificate belongs to another secret.
+ * Resolves with a replica's TLS key and certificate, or undefined if the cluster does not use TLS. Rejects
+ * with a UserError if the certificate belongs to a different secret.
  */
 export async function serverCertificate(
 	{certificate}: Pick<ReplicaAddress, 'certificate'>,
@@ -54,7 +57,10 @@ export async function serverCertificate(
 	return {key, cert: certificate};
 }
 
-/** Resolves with the private key of this certificate, in PEM; undefined unless the secret file has or yields it. */
+/**
+ * Resolves with the certificate's private key in PEM format, or undefined if the secret file does not provide
+ * it.
+ */
 export async function findServerKey(
 	certificate: string,
 	location: SecretLocation,
@@ -65,7 +71,10 @@ export async function findServerKey(
 	return key.export({type: 'pkcs8', format: 'pem'}).toString();
 }
 
-/** A new certificate would shut out every other replica and every member, so the advice is to copy the files. */
+/**
+ * The error for a certificate that does not match the secret. It advises copying the files, since a new
+ * certificate would lock out all other replicas and members.
+ */
 const foreignCertificate = (location: SecretLocation): UserError =>
 	new UserError(
 		`the certificate in cluster.json does not belong to the secret in ${secretPath(location)}: copy both files again from a machine on which a replica runs`,
@@ -73,8 +82,9 @@ const foreignCertificate = (location: SecretLocation): UserError =>
 	);
 
 /**
- * Writes a certificate for the secret into cluster.json, if the cluster needs one. Resolves with whether the file has
- * changed. A certificate of another secret is replaced only if `isNewCluster`; otherwise this rejects with a UserError.
+ * Adds a certificate for the secret to cluster.json if the cluster needs one, and resolves with whether the
+ * file changed. A certificate for a different secret is replaced only if `isNewCluster` is set; otherwise the
+ * call rejects with a UserError.
  */
 export async function ensureCertificate(
 	configPath: string,
@@ -107,8 +117,8 @@ export async function ensureCertificate(
 }
 
 /**
- * The key and the certificate of a server for other programs: both in `irc.pem`, which the user may replace by his own.
- * Creates the file if there is none.
+ * Reads the IRC gateway's TLS key and certificate from `irc.pem`, creating a self-signed pair if the file is
+ * missing. Users may replace the file with their own. Rejects with a UserError if it is invalid.
  */
 export async function ownCertificate(directory = userDirectory('DATA')): Promise<ServerCertificate> {
 	const path = join(directory, 'irc.pem');
@@ -132,7 +142,10 @@ const pemOf = (key: KeyObject, certificate: string): ServerCertificate => ({
 	cert: new X509Certificate(Buffer.from(certificate, 'base64')).toString(),
 });
 
-/** In base64. It never expires, because a cluster would stop on that day, and is valid for clocks that are wrong. */
+/**
+ * Creates a self-signed certificate, as base64 DER. It is valid from 1970 to 9999, so that neither expiry nor
+ * a wrong clock can stop a cluster.
+ */
 async function createCertificate(key: KeyObject): Promise<string> {
 	const {generate} = await import('selfsigned');
 	const {cert} = await generate([{name: 'commonName', value: 'paxos-chat'}], {

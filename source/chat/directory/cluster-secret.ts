@@ -3,10 +3,12 @@ import {UserError} from '../../common/errors.ts';
 import type {Disk, Host} from '../../replication/index.ts';
 import {readKey, readMountedFile, systemDisk, writeAtomically} from '../../replication/index.ts';
 
-/** The key by which replicas and administrators authenticate each other. Never shown, logged or sent. */
+/**
+ * The key with which replicas and administrators authenticate each other. Never displayed, logged or sent.
+ */
 export type ClusterSecret = Buffer;
 
-/** Where the secret is kept: in `secretFile` if that is set, and otherwise in DATA. */
+/** The location of the secret: `secretFile` if set, otherwise the file `secret` in the data directory. */
 export type SecretLocation = {readonly data: string; readonly secretFile?: string | undefined};
 
 /**
@@ -21,8 +23,9 @@ export const secretPath = ({data, secretFile}: SecretLocation): string => secret
 export const newSecret = ({randomBytes}: Host): ClusterSecret => randomBytes(secretBytes);
 
 /**
- * Resolves with undefined if there is no file. Rejects with a UserError if it is malformed, or if it is in DATA and
- * other users can read it. A `secretFile` may be a link and have any mode, because a platform mounts it.
+ * Reads the secret file, or resolves with undefined if it does not exist. Rejects with a UserError if it is
+ * malformed, or if it is in the data directory and readable by other users. An explicit `secretFile` may be a
+ * symlink and have any mode, since container platforms mount secrets that way.
  */
 export async function readSecretFile(
 	location: SecretLocation,

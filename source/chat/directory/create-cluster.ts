@@ -7,10 +7,13 @@ import {createVersionRequest} from '../state/log-version.ts';
 import {newSecret, writeSecretFile} from './cluster-secret.ts';
 import {replicaPath} from './paths.ts';
 
-/** A restored cluster inherits the end of the copied chat log, and the private key of the certificate. */
+/** What a restored cluster inherits: the end point of the copied chat log, and the TLS private key. */
 type Inheritance = {readonly start?: LogPoint; readonly privateKey?: string | undefined};
 
-/** Creates a secret, and the storage of the first voters. The slot after `start` names them and the log's version. */
+/**
+ * Creates a cluster's secret and the storage of its initial voters. The slot after `start` is written as
+ * already decided, and records the voters and the log version.
+ */
 export async function createCluster(
 	host: Host,
 	data: string,

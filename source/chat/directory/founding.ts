@@ -16,14 +16,15 @@ import type {ClusterConfig} from '../cluster.ts';
 import {type ClusterSecret, readSecret, type SecretLocation, secretPath} from './cluster-secret.ts';
 import {createCluster} from './create-cluster.ts';
 
-/** The directory in DATA in which `restore` builds its cluster. */
+/** Name of the staging directory in which `restore` builds a cluster, inside the data directory. */
 export const restoringName = '.unfinished';
 
 type Cluster = Pick<ClusterConfig, 'replicas'>;
 
 /**
- * Reads the secret. If there is none in DATA, and all replicas have loopback addresses, founds the cluster with all of
- * them: no other machine can have started it before. Any other cluster is founded only by an explicit command.
+ * Reads the cluster secret. If the data directory has none and all replicas have loopback addresses, founds
+ * the cluster first, which is safe because no other machine can have done so. Other clusters must be founded
+ * explicitly, so the call rejects with a UserError.
  */
 export async function ensureFounded(location: SecretLocation, cluster: Cluster): Promise<ClusterSecret> {
 	const {data, secretFile} = location;
@@ -50,9 +51,9 @@ export async function ensureFounded(location: SecretLocation, cluster: Cluster):
 }
 
 /**
- * Founds a cluster: creates its secret, and the storage of its first voters, the only one that ever has a vote from the
- * start (rule R12). The secret is moved to its place last. So after a crash the next call goes on, or begins anew.
- * Resolves with false if there is a secret already.
+ * Founds a cluster by creating its secret and the storage of its initial voters, the only storage that starts
+ * out with a vote (rule R12). The secret is moved into place last, so after a crash the next call resumes or
+ * starts over. Resolves with false if a secret already exists.
  */
 export async function found(data: string, voters: readonly ReplicaId[]): Promise<boolean> {
 	await ensureDataDirectory(data);
@@ -76,8 +77,8 @@ export async function found(data: string, voters: readonly ReplicaId[]): Promise
 }
 
 /**
- * Moves a complete cluster from `unfinished` into DATA, and removes that directory. The secret goes last, because no
- * replica starts without it. So after a crash this can be called again.
+ * Moves a complete cluster from the staging directory `unfinished` into the data directory. The secret is
+ * moved last, because no replica starts without it, so the call can be repeated after a crash.
  */
 export async function moveClusterInto(data: string, unfinished: string): Promise<void> {
 	const names = (await readdir(unfinished)).filter(name => name !== 'secret' && name !== lockName);

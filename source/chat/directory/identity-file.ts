@@ -11,9 +11,9 @@ import type {ClusterSecret} from './cluster-secret.ts';
 const pathIn = (directory: string) => join(directory, 'identity');
 
 /**
- * Reads who the user is, and creates the file if there is none. Where that is impossible, as in containers without a home
- * directory, whoever has the cluster secret is one person, and others are somebody new in every run. Rejects if
- * there is a file that cannot be used.
+ * Reads the user's identity, creating the file if necessary. If it cannot be created, as in a container
+ * without a home directory, the identity is derived from the cluster secret or, failing that, is new on every
+ * run. Rejects if the file exists but is unusable.
  */
 export async function readIdentity(
 	secret?: ClusterSecret,
@@ -27,7 +27,7 @@ export async function readIdentity(
 	}
 }
 
-/** The same for an identity that has to last: rejects if it cannot be stored. */
+/** Like `readIdentity`, but rejects if the identity cannot be stored. */
 export async function readStoredIdentity(directory = userDirectory('DATA')): Promise<Identity> {
 	const path = pathIn(directory);
 	if (!existsSync(path)) {

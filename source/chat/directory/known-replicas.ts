@@ -4,12 +4,14 @@ import {ignoreUnlessSpecial, openRegularSync, readAndClose} from '../../common/r
 import {decodeReplicas} from '../protocol/client-codec.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
 
-/** Written by the replicas of DATA, so that commands there find all others. */
+/**
+ * Path of the replica list that running replicas maintain, so that local commands can find the whole cluster.
+ */
 export const knownReplicasPath = (data: string): string => join(data, 'replicas');
 
 /**
- * Stores where the replicas are, for the next start of a program: cluster.json has the addresses to try first. A replica that
- * catches up comes to earlier changes, and must not undo later ones here. An error is ignored: the next change is written again.
+ * Saves the replicas' addresses for the next start. Never overwrites a newer list, since a replica that is
+ * catching up replays old changes. Errors are ignored; the next change rewrites the file.
  */
 export function writeKnownReplicas(path: string, replicas: KnownReplicas): void {
 	const newPath = `${path}.${process.pid}`;
@@ -28,7 +30,10 @@ export function writeKnownReplicas(path: string, replicas: KnownReplicas): void 
 	} catch {}
 }
 
-/** Undefined if there is none, or if it cannot be read. Throws a SpecialFileError if it is not regular. */
+/**
+ * Reads a saved replica list; undefined if missing or unreadable. Throws a SpecialFileError for a non-regular
+ * file.
+ */
 export function readKnownReplicas(path: string): KnownReplicas | undefined {
 	try {
 		return decodeReplicas(JSON.parse(readAndClose(openRegularSync(path))));

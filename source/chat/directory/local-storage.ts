@@ -7,14 +7,14 @@ import {markerPath, replicaPath} from './paths.ts';
 
 type Cluster = Pick<ClusterConfig, 'replicas' | 'invitation'>;
 
-/** Returns true if DATA holds the storage of this replica, or has held it. */
+/** Whether the data directory holds, or once held, this replica's storage. */
 export const hasStorage = (data: string, id: ReplicaId): boolean =>
 	[replicaPath(data, id), markerPath(data, id)].some(existsSync);
 
 /**
- * Returns the replicas that belong to this machine: the one with the given `id`, or else those that have storage in DATA
- * or a loopback address. Other addresses say nothing: behind NAT or in a container a machine does not have its own, and
- * names may resolve late. The replicas of a cluster that was joined belong to others.
+ * Returns the replicas that belong to this machine: the one with the given `id`, or else those with storage
+ * in the data directory or a loopback address. Other addresses prove nothing, because of NAT, containers and
+ * slow DNS. A cluster joined by invitation has no local replicas.
  */
 export function localReplicaIds(
 	{replicas, invitation}: Cluster,
@@ -27,11 +27,13 @@ export function localReplicaIds(
 	return local.map(replica => replica.id);
 }
 
-/** Throws a UserError if a replica would get new storage in a DATA that belongs to a replica on another host. */
+/**
+ * Throws a UserError if a replica would create its storage in the data directory of another host's replica.
+ */
 export function refuseForeignData(cluster: Cluster, data: string, id: ReplicaId): void {
 	const {host} = addressOf(cluster, id)!;
 	if (isLoopback(host) || hasStorage(data, id)) return;
-	// A replica that is leaving may be this machine under its former name.
+	// Ignore leaving replicas: one of them may be this machine under its previous name.
 	const owner = cluster.replicas.find(
 		other => other.host !== host && !other.isLeaving && hasStorage(data, other.id),
 	);

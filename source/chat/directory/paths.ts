@@ -4,17 +4,20 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import type {Disk} from '../../replication/index.ts';
 import {journalPaths} from '../../replication/index.ts';
 
-/** The storage directory of a replica within DATA. */
+/** Returns the path of a replica's storage directory within the data directory. */
 export const replicaPath = (data: string, id: ReplicaId): string => join(data, `replica-${id}`);
 
-/** The replicas that have a directory in DATA, or else the file with this suffix beside it, in order. */
+/** Lists, in ascending order, the replicas that have a directory or a `replica-ID<suffix>` file in `data`. */
 export async function replicaIds(disk: Disk, data: string, suffix = ''): Promise<readonly ReplicaId[]> {
 	const names = (await unlessMissing(disk.list(data))) ?? [];
 	const ids = names.flatMap(name => /^replica-(\d+)$/.exec(basename(name, suffix))?.[1] ?? []).map(Number);
 	return [...new Set(ids)].sort((one, other) => one - other);
 }
 
-/** An empty file beside the directory, from its first use on. */
+/**
+ * Path of the empty marker file that records that a replica's directory has been used, so that its loss is
+ * detected.
+ */
 export const markerPath = (data: string, id: ReplicaId): string => `${replicaPath(data, id)}.used`;
 
 export const replicaPaths = (directory: string): ReplicaPaths => ({
@@ -28,12 +31,12 @@ export const replicaPaths = (directory: string): ReplicaPaths => ({
 /** The files in a replica directory, except `meta`. */
 export type ReplicaPaths = {
 	readonly journal: string;
-	/** A cache of the state: see `writeStateCache`. The file may not exist. */
+	/** A cache of the replicated state; see `writeStateCache`. May not exist. */
 	readonly snapshot: string;
 	readonly chatLog: string;
-	/** See `writeRedactions`. The file may not exist. */
+	/** The redactions applied to the chat log; see `writeRedactions`. May not exist. */
 	readonly redactions: string;
 	readonly journalLengths: string;
-	/** The file may not exist. */
+	/** The saved read marks; see `saveReadMarks`. May not exist. */
 	readonly readMarks: string;
 };

@@ -8,32 +8,40 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import {bootId, isLocked, systemDisk, withLock} from '../../replication/index.ts';
 import {replicaIds, replicaPath} from './paths.ts';
 
-/** The process that uses a replica directory, or used it last. */
+/** Describes the process that is using a replica directory, or that last used it. */
 export type ReplicaProcessFile = v.InferOutput<typeof fileSchema>;
 
-/** A replica that runs from a data directory, and its process. */
+/** A running replica of a data directory, with the details of its process. */
 export type LocalReplica = ReplicaProcessFile & {readonly id: ReplicaId};
 
 const fileName = 'process';
 const fileSchema = v.object({
 	pid: v.pipe(v.number(), v.integer(), v.minValue(2)),
-	/** Process ids are those of a machine and a container. */
+	/** The boot id and PID namespace within which `pid` is valid. */
 	place: v.string(),
-	/** False if something else runs it, such as systemd or a shell. */
+	/** Whether paxos-chat spawned the process, as opposed to systemd or a shell. */
 	isOurs: v.boolean(),
-	/** The process with whose end it stops. */
+	/** PID of the process whose exit stops this replica; null if the replica outlives its parent. */
 	owner: v.nullable(v.number()),
 	acceptsFaults: v.boolean(),
 });
 
-/** Set for a replica that does not belong to its parent: the id of the process with whose end it stops, or empty for none. */
+/**
+ * Environment variable that overrides a replica's owner: the PID whose exit stops the replica, or empty for
+ * none.
+ */
 export const ownerVariable = 'PAXOS_CHAT_OWNER';
 
-/** The owner with which this process has started. Null also if that was its parent, and has ended already. */
+/**
+ * PID of this process's owner at startup. Null if it has none, or if the owning parent has already exited.
+ */
 export const firstOwner: number | null =
 	Number(process.env[ownerVariable] ?? (process.connected && process.ppid)) || null;
 
-/** Needs the lock of the directory. Disk errors are ignored, so that a replica starts on a full disk. */
+/**
+ * Records this process in a replica directory, whose lock the caller must hold. Disk errors are ignored, so
+ * that a replica can start on a full disk.
+ */
 export async function writeProcessFile(directory: string): Promise<void> {
 	const file: ReplicaProcessFile = {
 		pid: process.pid,
@@ -48,7 +56,9 @@ export async function writeProcessFile(directory: string): Promise<void> {
 const write = (directory: string, file: ReplicaProcessFile): Promise<void> =>
 	withRegularFile(join(directory, fileName), 'overwrite', handle => handle.writeFile(JSON.stringify(file)));
 
-/** The replica runs on when its owner ends. Rejects with a UserError if its file cannot be written. */
+/**
+ * Detaches a replica, so that it outlives its owner. Rejects with a UserError if the file cannot be written.
+ */
 export async function removeOwner(data: string, {id, ...file}: LocalReplica): Promise<void> {
 	const directory = replicaPath(data, id);
 	await write(directory, {...file, owner: null}).catch((error: unknown) => {
@@ -56,7 +66,7 @@ export async function removeOwner(data: string, {id, ...file}: LocalReplica): Pr
 	});
 }
 
-/** Undefined if the replica has never run here. */
+/** Reads a replica's process file. Resolves with undefined if it is missing or invalid. */
 export async function readProcessFile(data: string, id: ReplicaId): Promise<ReplicaProcessFile | undefined> {
 	const path = join(replicaPath(data, id), fileName);
 	const text = await withRegularFile(path, 'read', handle => handle.readFile('utf8')).catch(() => '');
@@ -65,8 +75,8 @@ export async function readProcessFile(data: string, id: ReplicaId): Promise<Repl
 }
 
 /**
- * The process to which the replicas of a data directory belong: they stop when it ends. Null if they run on; undefined if none
- * runs, and nobody who has started them before.
+ * Returns the PID of the process whose exit stops a data directory's replicas. Returns null if they are
+ * detached, and undefined if neither a replica nor a previous owner is running.
  */
 export async function ownerOf(data: string): Promise<number | null | undefined> {
 	const running = await runningReplicas(data);
@@ -74,7 +84,7 @@ export async function ownerOf(data: string): Promise<number | null | undefined> 
 	for (const id of await replicaIds(systemDisk, data)) {
 		const file = await readProcessFile(data, id);
 		if (file?.place !== (await ownPlace()) || file.owner === null || !isAlive(file.owner)) continue;
-		// By now, the number may be that of another program.
+		// Check the command line, since the PID may have been reused.
 		const command = await readFile(`/proc/${file.owner}/cmdline`, 'utf8').catch(() => 'node');
 		if (/node|paxos-chat/.test(command)) return file.owner;
 	}
@@ -89,7 +99,7 @@ export function isAlive(pid: number): boolean {
 		return codeOf(error) === 'EPERM';
 	}
 
-	// Until its parent asks for the exit code, a process that has ended is a zombie: for ever in many containers.
+	// An exited process remains a zombie until its parent reaps it, which never happens in many containers.
 	try {
 		return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
 	} catch {
@@ -97,11 +107,11 @@ export function isAlive(pid: number): boolean {
 	}
 }
 
-/** The replicas that run from a data directory in this container, whoever has started them, by id. */
+/** Lists the replicas running from a data directory in this PID namespace, ordered by id. */
 export async function runningReplicas(data: string): Promise<readonly LocalReplica[]> {
 	const ids = existsSync(data) ? await replicaIds(systemDisk, data) : [];
 	if (ids.length === 0) return [];
-	// Replicas that start have written the file before they release this lock.
+	// A starting replica writes its process file before it releases this lock.
 	const found = await withLock(data, () => Promise.all(ids.map(id => runningReplica(data, id))));
 	return found.filter(each => each !== undefined);
 }

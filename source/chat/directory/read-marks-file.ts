@@ -3,12 +3,12 @@ import {decodeChecksummed, encodeChecksummed, systemDisk, writeAtomically} from 
 import type {PeopleReadMarks} from '../protocol/events.ts';
 import {decodePeopleReadMarks} from '../protocol/read-marks-codec.ts';
 
-/** What people had read before the last stop. Nothing depends on it: a file that cannot be read is like none. */
+/** Loads the saved read marks. They are not critical, so an unreadable file is treated as empty. */
 export async function loadReadMarks(path: string): Promise<PeopleReadMarks> {
 	const file = await systemDisk.readPrivateFile(path).catch(ignoreUnlessSpecial);
 	return (file && decodePeopleReadMarks(decodeChecksummed(file.text)?.readMarks)) ?? [];
 }
 
-/** If the disk fails, the journal notices that, too. */
+/** Saves the read marks atomically. Errors are ignored, since the journal will detect a failing disk. */
 export const saveReadMarks = (path: string, readMarks: PeopleReadMarks): Promise<void> =>
 	writeAtomically(path, encodeChecksummed({readMarks}), systemDisk).catch(() => {});

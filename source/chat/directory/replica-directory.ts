@@ -17,14 +17,14 @@ import {type ClusterSecret, readSecret, secretPath} from './cluster-secret.ts';
 import type {ReplicaPaths} from './paths.ts';
 import {markerPath, replicaIds, replicaPath, replicaPaths} from './paths.ts';
 
-/** DATA/replica-ID, locked by this process. */
+/** A replica's storage directory (DATA/replica-ID), locked by this process. */
 export type ReplicaDirectory = {
 	readonly secret: ClusterSecret;
 	readonly clusterId: string;
 	readonly storageId: string;
 	readonly path: string;
 	readonly unlock: Unlock;
-	/** Rejects with a UserError if another machine begins to use the directory. */
+	/** Rejects with a UserError if another machine takes over the directory's lease. */
 	readonly lost: Promise<never>;
 } & ReplicaPaths;
 
@@ -34,17 +34,20 @@ type ReplicaDirectoryOptions = {
 	readonly secretFile?: string | undefined;
 	readonly id: ReplicaId;
 	readonly log?: Logger;
-	/** Default: the real disk and randomness. */
+	/** The source of disk access and randomness. Default: the real system. */
 	readonly host?: Host;
 };
 
 /**
- * Opens and locks the storage of a replica. If the replica has never run on this machine, creates storage without a
- * vote. Rejects with a UserError if the storage is lost, is in use, or belongs to another replica or cluster.
+ * Opens and locks a replica's storage, creating non-voting storage if the replica has never run here. Rejects
+ * with a UserError if the storage is lost, is in use, or belongs to another replica or cluster.
  */
 export async function openReplicaDirectory(
 	options: ReplicaDirectoryOptions & {
-		/** Called with the directory's path once it is locked, while DATA is locked too. */
+		/**
+		 * Called with the replica directory's path once it is locked, while the data directory's lock is still
+		 * held.
+		 */
 		onLocked?(path: string): Promise<void>;
 	},
 ): Promise<ReplicaDirectory> {
@@ -67,7 +70,7 @@ export async function openReplicaDirectory(
 			checkReplicaIdentity(path, identity, expected);
 			const paths = replicaPaths(path);
 			if (!(await disk.exists(paths.journal))) throw storageLostError(`${paths.journal} is gone`);
-			// An earlier start may have ended before the names in DATA were durable.
+			// An earlier start may have crashed before the data directory was fsynced.
 			if (await disk.exists(marker)) await disk.syncDirectory(dataDirectory);
 			else await writeAtomically(marker, '', disk);
 			await options.onLocked?.(path);
@@ -77,7 +80,7 @@ export async function openReplicaDirectory(
 			throw error;
 		}
 	});
-	// The other replicas of this machine do not wait for this.
+	// Acquire the lease outside the data directory's lock, so that a wait does not block other local replicas.
 	const lease = await disk.lease(path, log).catch(async (error: unknown) => {
 		await directory.unlock();
 		throw error;
@@ -92,8 +95,8 @@ export async function openReplicaDirectory(
 }
 
 /**
- * Sets the storage of a replica aside, and creates another without a vote. Storage that has never been used stays, and so
- * does that of a replica that is running. `setAside`: the new path of the old storage, if there was any.
+ * Moves a replica's storage aside and creates new, non-voting storage. Storage that was never used is kept.
+ * Resolves with the old storage's new path in `setAside`, or with 'inUse' if the replica is running.
  */
 export async function replaceStorage(
 	options: ReplicaDirectoryOptions,
@@ -140,7 +143,7 @@ async function readExpectedIdentity(disk: Disk, {dataDirectory, secretFile, id}:
 	return {secret, expected};
 }
 
-/** Before anything is created for another cluster.json. */
+/** Throws a UserError if the data directory already holds storage of a different cluster. */
 async function refuseOtherCluster(disk: Disk, data: string, expected: ExpectedIdentity): Promise<void> {
 	for (const id of await replicaIds(disk, data)) {
 		const path = replicaPath(data, id);

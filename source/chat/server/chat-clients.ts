@@ -25,18 +25,20 @@ type ServerParts = {
 	readonly httpServer: HttpServer;
 	readonly places: ConnectionQuota;
 	readonly accessLog: AccessLog;
-	/** The read marks that the last run has saved. */
+	/** The read marks saved by the previous run. */
 	readonly readMarks: PeopleReadMarks;
 };
 
-/** Connects a replica with its clients, monitors and administrators, on the port that the peers use too. */
+/**
+ * Connects a replica to its clients, monitors and administrators, on the port that it shares with its peers.
+ */
 export class ChatClients {
 	readonly #options: ServerOptions;
 	readonly #parts: ServerParts;
 	readonly #status: StatusReporter;
 	readonly #intake: RequestIntake;
 	readonly #gateway: ClientGateway;
-	/** Set once the replica is about to stop: why it refuses new requests. */
+	/** The reason given for refusing new requests once the replica is about to stop. */
 	#shutdownReason: string | undefined;
 
 	constructor(options: ServerOptions, parts: ServerParts) {
@@ -102,7 +104,8 @@ export class ChatClients {
 	#publishReplicas(): void {
 		const {chat, directory} = this.#parts;
 		const {cluster, replicas} = chat.replica.machine.membership;
-		// Clients of a restored cluster may remember the replicas of the one before.
+		// Publish only if cluster.json may be incomplete. Clients of a restored cluster may remember the old
+		// replicas.
 		if (replicas.slot === 0 && !cluster.listed && replicas.restoredAt === undefined) return;
 		const known = replicas.slot > 0 ? replicas : foundedWith(cluster);
 		this.#gateway.publisher.sendReplicas({...known, cluster: directory.clusterId});
@@ -120,7 +123,8 @@ export class ChatClients {
 			schedule: work => setImmediate(replica.guard(work)),
 			onAnswered: results => {
 				this.#status.counts.retriesAnswered += results.length;
-				// The result must not overtake the messages that were appended to the log before.
+				// Queue the results behind pending log writes, so that they do not overtake the messages they refer
+				// to.
 				replica.machine.storage.append('', state.end, () => this.#gateway.sendResults(results));
 			},
 			onRejected: rejections => this.#gateway.sendResults(rejections),
@@ -170,7 +174,7 @@ export class ChatClients {
 		});
 	}
 
-	/** Why new requests are refused; undefined if they are taken. */
+	/** Returns the reason for refusing new requests, or undefined if they are accepted. */
 	#refusalReason(isStranger: boolean): string | undefined {
 		const {diskSpace, voters} = this.#parts.chat;
 		return this.#shutdownReason ?? voters.refusalReason ?? diskSpace.refusalReason(isStranger);

@@ -23,26 +23,27 @@ import {DiskSpace} from './disk-space.ts';
 import {OperatorCommands} from './operator-commands.ts';
 import {stateDiverged} from './server-errors.ts';
 
-/** How to run one replica of the chat. */
+/** Options for `startChatReplica`. */
 export type ChatReplicaOptions = Pick<
 	ReplicaSetup<Request, LogTransfer>,
 	'skipSlots' | 'traceCore' | 'log'
 > & {
 	readonly cluster: ClusterConfig;
 	readonly id: ReplicaId;
-	/** Also sees the slots that are applied from the journal during the start. */
+	/** Observes applied slots, including those replayed from the journal at startup. */
 	readonly listener?: ChatListener;
-	/** Called when the connection of a supposed peer is refused. */
+	/** Called when a connection that claims to be a peer is refused. */
 	onRefused?(address: string, reason: string): void;
-	/** Returns the milliseconds for which the machine has been suspended. Default: 0. */
+	/** Returns the total time in milliseconds for which the machine has been suspended. Default: 0. */
 	sleptMs?(): number;
 };
 
 /**
- * One replica of the chat without its clients: the replication library running `ChatMachine`. The server, the
- * simulator and the playground all start it with this function, each in its own environment.
+ * Starts one chat replica without its clients: the replication library running `ChatMachine`. The server, the
+ * simulator and the playground all use this function, each with its own environment.
  *
- * Takes over the directory, and unlocks it if the start fails. Rejects with a UserError if the storage is damaged.
+ * Takes ownership of the directory, and unlocks it on failure. Rejects with a UserError if the storage is
+ * damaged.
  */
 export async function startChatReplica(
 	environment: Environment,
@@ -74,7 +75,7 @@ export async function startChatReplica(
 	let initialFreeBytes = Number.POSITIVE_INFINITY;
 	const replica: RunningChat = await startReplica(setup, async ({start, transfers, guard, fail}) => {
 		const {clock, disk} = environment;
-		// Before the replica listens, so that it never takes a message for a disk that is full already.
+		// Measure before listening, so that a replica with a full disk never accepts a message.
 		if (cluster.reserveBytes > 0) initialFreeBytes = await freeBytesIn(disk, directory);
 		const {state, chatLog} = await recoverChat({
 			disk,
@@ -122,7 +123,9 @@ type ChatReplicaParts = {
 	readonly log: Logger;
 };
 
-/** A running replica of the chat, with the conditions under which it takes requests. See `startChatReplica`. */
+/**
+ * A running chat replica, with the checks that decide whether it accepts requests. See `startChatReplica`.
+ */
 export class ChatReplica {
 	readonly replica: RunningChat;
 	readonly state: ReplicatedState;
@@ -130,7 +133,7 @@ export class ChatReplica {
 	readonly commands: OperatorCommands;
 	readonly clusterClock: ClusterClock;
 	readonly diskSpace: DiskSpace;
-	/** Receives the events of the protocol, of the clock and of the disk. */
+	/** Receives protocol, clock and disk space events. */
 	onEvents: (events: readonly ReportedEvent[]) => void = () => {};
 
 	constructor({
@@ -179,8 +182,8 @@ export class ChatReplica {
 	}
 
 	/**
-	 * Proposes requests of clients, and returns the results of those that were applied before. With a `refusal`,
-	 * nothing is proposed, and the requests without a result are returned as `refused`.
+	 * Proposes client requests, and returns the stored results of duplicates. If `refusal` is given, nothing is
+	 * proposed, and the requests without a stored result are returned as `refused`.
 	 */
 	submit(
 		requests: readonly Request[],

@@ -20,8 +20,8 @@ type VotingReplica = Pick<
 };
 
 /**
- * Decides from the voters whether a new cluster may take messages yet, what the operator has to do, and when the
- * log's version can be raised. The library's `VoterPolicy` changes the voters.
+ * Decides whether a new cluster has enough voters to accept messages, advises the operator, and raises the
+ * log version when possible. Changing the voters is left to the library's `VoterPolicy`.
  */
 export class ChatVoters {
 	readonly #replica: VotingReplica;
@@ -38,7 +38,7 @@ export class ChatVoters {
 		return this.#isFounded && this.#replica.voters.hasQuorum;
 	}
 
-	/** True if this replica reaches a majority, and none of the peers that it hears has reported a later slot. */
+	/** Whether this replica reaches a majority and no connected peer has reported a later slot. */
 	get isUpToDate(): boolean {
 		const {core, voters} = this.#replica;
 		const isAhead = [...voters.livePeers.values()].some(
@@ -47,7 +47,9 @@ export class ChatVoters {
 		return voters.hasQuorum && !isAhead;
 	}
 
-	/** Why requests are refused: every message must reach f+1 disks, even while the cluster is being founded. */
+	/**
+	 * The reason for refusing requests while the cluster has too few voters to store each message on f+1 disks.
+	 */
 	get refusalReason(): string | undefined {
 		if (this.#isFounded) return undefined;
 		const {replicasToStart} = this;
@@ -56,7 +58,7 @@ export class ChatVoters {
 			: `too few replicas have a vote: waiting for ${namesOf(this.#replica.voters.missing)}`;
 	}
 
-	/** See `ServiceState.replicasToStart`. A replica that has not met the founder yet cannot tell, and says 0. */
+	/** See `ServiceState.replicasToStart`. It is 0 on a replica that has not yet heard from the founder. */
 	get replicasToStart(): number {
 		const {core, voters} = this.#replica;
 		const {ids} = core.voters;
@@ -65,13 +67,13 @@ export class ChatVoters {
 		return Math.max(0, 2 * this.#cluster.f - started.size);
 	}
 
-	/** Stops changing the voters and the log's version, so that all logs are equal when the cluster stops. */
+	/** Stops changing the voters and the log version, so that all logs are identical when the cluster stops. */
 	quiesce(): void {
 		this.#isQuiescing = true;
 		this.#replica.voters.pause();
 	}
 
-	/** Logs what the operator has to do, and raises the log's version if possible. Call it periodically. */
+	/** Logs advice for the operator, and raises the log version if possible. Call periodically. */
 	check(): void {
 		const notice = this.#notice;
 		if (notice !== undefined && notice !== this.#lastNotice) this.#log(notice, 'warn');
@@ -83,7 +85,10 @@ export class ChatVoters {
 		return this.#replica.machine.membership.cluster;
 	}
 
-	/** True once a majority of the voters is more than f replicas, which takes 2f voters. */
+	/**
+	 * Whether founding is complete: a majority of the voters exceeds f, or the replica list has since been
+	 * changed.
+	 */
 	get #isFounded(): boolean {
 		const {core, machine} = this.#replica;
 		const {ids, majority} = core.voters;
@@ -91,7 +96,7 @@ export class ChatVoters {
 		return ids.length > 0 && (slot > restoredAt || majority > this.#cluster.f);
 	}
 
-	/** On the leader, raises the version once all voters are alive and speak a later one than the log has. */
+	/** On the leader, raises the log version once all voters are up and support a newer one. */
 	#raiseLogVersion(): void {
 		const {core, machine, peers, voters} = this.#replica;
 		const {active} = voters;

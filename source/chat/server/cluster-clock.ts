@@ -1,25 +1,31 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {ClockEvent} from '../protocol/events.ts';
 
-/** Clocks that differ by less are all believed. Longer than a report of a peer is under way. */
+/** Maximum tolerated clock skew. It must exceed the time that a peer's report spends in transit. */
 const toleranceMs = 10_000;
 
 export type ClusterClockOptions = {
-	/** This replica's clock, in Unix milliseconds. It may be wrong, and may jump. */
+	/** Returns this replica's wall clock time in Unix milliseconds. It may be wrong and may jump. */
 	wallClock(): number;
-	/** Milliseconds of a clock that never jumps. It may stand still while the machine sleeps. */
+	/** Returns milliseconds on a monotonic clock, which may stop while the machine is suspended. */
 	steadyClock(): number;
-	/** Milliseconds for which it has stood still. Called only after a jump of the wall clock. */
+	/** Returns the total milliseconds spent suspended. Called only after the wall clock has jumped. */
 	sleptMs(): number;
 };
 
-/** The time that a leader gives to messages: its own, unless most replicas disagree with it. */
+/**
+ * The clock with which a leader timestamps messages: its own, or the cluster's median if its own is an
+ * outlier.
+ */
 export class ClusterClock {
 	readonly #options: ClusterClockOptions;
-	/** Wall clock minus `#steadyMs`, as each peer last reported it. It holds for a peer that is down, too. */
+	/**
+	 * Each peer's last reported wall clock time minus `#steadyMs`. The offset stays valid while the peer is
+	 * down.
+	 */
 	readonly #peerOffsets = new Map<ReplicaId, number>();
 	#isOwnBelieved = true;
-	/** The wall clock minus the steady clock, and how long the machine had slept, after the last jump. */
+	/** The wall clock's offset from the monotonic clock, and the total time suspended, as of the last jump. */
 	#offset = 0;
 	#sleptMs = 0;
 
@@ -27,23 +33,23 @@ export class ClusterClock {
 		this.#options = options;
 	}
 
-	/** Unix milliseconds. */
+	/** Returns the cluster's time in Unix milliseconds. */
 	now(): number {
 		const own = this.#options.wallClock();
 		return own - this.#errorMs(own);
 	}
 
-	/** By how much this replica's clock differs from most clocks; 0 if it is believed. */
+	/** How far this replica's clock is ahead of the median; 0 if it is within the tolerance. */
 	get differenceMs(): number {
 		return this.#errorMs(this.#options.wallClock());
 	}
 
-	/** `time`: Unix milliseconds of the peer's clock. */
+	/** Records the wall clock time that a peer reported, in Unix milliseconds. */
 	updatePeer(peer: ReplicaId, time: number) {
 		this.#peerOffsets.set(peer, time - this.#steadyMs(this.#options.wallClock()));
 	}
 
-	/** Returns an event if this replica's clock has lost or regained credibility since the last call. */
+	/** Returns an event if this replica's clock has left or reentered the tolerance since the last call. */
 	check(): Omit<ClockEvent, 'view'> | undefined {
 		const {differenceMs} = this;
 		if ((differenceMs === 0) === this.#isOwnBelieved) return undefined;
@@ -51,7 +57,10 @@ export class ClusterClock {
 		return {type: 'clockDiffers', differenceMs};
 	}
 
-	/** With the time that the machine has slept, in which the clocks of the peers have gone on. `own`: the wall clock. */
+	/**
+	 * Returns monotonic time including suspensions, during which the peers' clocks kept running. `own` is the
+	 * wall clock time.
+	 */
 	#steadyMs(own: number): number {
 		const steady = this.#options.steadyClock();
 		if (Math.abs(own - steady - this.#offset) > toleranceMs) {
@@ -62,16 +71,16 @@ export class ClusterClock {
 		return steady + this.#sleptMs;
 	}
 
-	/** The same for a clock that shows `own`. */
+	/** Returns how far the wall clock time `own` is ahead of the median; 0 if it is within the tolerance. */
 	#errorMs(own: number): number {
 		const steady = this.#steadyMs(own);
-		// The usual case, for each step of the core: all clocks agree.
+		// Fast path for the usual case that all clocks agree, since this runs for every step of the core.
 		let largestMs = 0;
 		for (const offset of this.#peerOffsets.values())
 			largestMs = Math.max(largestMs, Math.abs(own - steady - offset));
 		if (largestMs <= toleranceMs) return 0;
 		const offsets = [own - steady, ...this.#peerOffsets.values()].sort((a, b) => a - b);
-		// Of an even number, the lower one.
+		// With an even number of clocks, take the lower median.
 		const median = offsets[Math.floor((offsets.length - 1) / 2)]!;
 		const errorMs = Math.round(own - steady - median);
 		return Math.abs(errorMs) <= toleranceMs ? 0 : errorMs;

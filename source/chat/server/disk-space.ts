@@ -2,7 +2,7 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import {describeFullDisks, writersOfReserve} from '../protocol/event-text.ts';
 import type {DiskSpaceEvent} from '../protocol/events.ts';
 
-/** An event before the view is added. */
+/** A `DiskSpaceEvent` without its `view`, which the caller adds. */
 export type DiskSpaceChange = DiskSpaceEvent extends infer Event
 	? Event extends DiskSpaceEvent
 		? Omit<Event, 'view'>
@@ -12,46 +12,46 @@ export type DiskSpaceChange = DiskSpaceEvent extends infer Event
 export type DiskSpaceOptions = {
 	readonly id: ReplicaId;
 	readonly reserveBytes: number;
-	/** How many voters may fail. */
+	/** Returns the number of voter failures that the cluster tolerates. */
 	readonly f: () => number;
 	/** Returns monotonic time in milliseconds. */
 	now(): number;
-	/** Free space when the replica started, which counts until the first measurement. Default: enough. */
+	/** Free space at startup, assumed until the first measurement. Default: unlimited. */
 	readonly initialFreeBytes?: number;
-	/** Free space on the disk of this replica. */
+	/** Measures the free space on this replica's disk. */
 	freeBytes(): Promise<number>;
-	/** `freeReserves` has changed and should be sent to the peers. */
+	/** Called when `freeReserves` has changed and should be sent to the peers. */
 	onChange(): void;
-	/** Called once for each change. */
+	/** Called once whenever this disk's state changes, or messages start or stop being refused. */
 	report(event: DiskSpaceChange): void;
 };
 
-/** `reserveBytes` must cover what is written between two measurements of the free space. */
+/** Measuring interval while writing. `reserveBytes` must cover everything written within one interval. */
 const writingIntervalMs = 200;
 const idleIntervalMs = 5000;
 
-/** With two reserves everybody may write, with one only those who are no strangers, and with none nobody. */
+/** With two reserves free, anyone may write; with one, strangers are refused; with none, everyone is. */
 const allReserves = 2;
 const reservesIn = (freeBytes: number, reserveBytes: number): number =>
 	reserveBytes === 0 ? allReserves : Math.min(allReserves, Math.floor(freeBytes / reserveBytes));
 
 /**
- * Decides whether new messages are refused because disks are nearly full. A replica exits when its disk is
- * full. To prevent that all of them exit at once, new messages are refused earlier. The reserve is enough for
- * view changes, snapshots and the messages that were accepted before. Readers are still served.
+ * Decides whether to refuse new messages because disks are nearly full. A replica exits when its disk is
+ * full, so messages are refused early to keep all replicas from exiting at once. The reserve leaves room for
+ * view changes, snapshots and messages already accepted. Reads are still served.
  *
- * A second reserve of the same size is for members and holders of the cluster secret. Otherwise a stranger
- * could end the chat by filling the disks.
+ * A second reserve of the same size is kept for members and holders of the cluster secret, so that a stranger
+ * cannot stop the chat by filling the disks.
  */
 export class DiskSpace {
-	/** Replicas whose nearly full disks are the reason to refuse all new messages. Empty if some are accepted. */
+	/** The replicas whose nearly full disks cause all new messages to be refused; otherwise empty. */
 	fullDisks: readonly ReplicaId[] = [];
-	/** The same for those of strangers. */
+	/** The replicas whose low disk space causes strangers' messages to be refused; otherwise empty. */
 	#scarceDisks: readonly ReplicaId[] = [];
 	readonly #options: DiskSpaceOptions;
-	/** How many reserves the disk of each replica, including this one, had free when it was last reported. */
+	/** The number of free reserves last reported by each replica, including this one. */
 	readonly #freeReserves = new Map<ReplicaId, number>();
-	/** The reserves of this replica according to the last event. */
+	/** This replica's number of free reserves as of the last reported event. */
 	#reportedReserves = allReserves;
 	#isMeasuring = false;
 	#measuredAtMs = Number.NEGATIVE_INFINITY;
@@ -62,17 +62,17 @@ export class DiskSpace {
 		this.#freeReserves.set(id, reservesIn(initialFreeBytes, reserveBytes));
 	}
 
-	/** Of this replica. */
+	/** The number of free reserves on this replica's disk, from 0 to 2. */
 	get freeReserves(): number {
 		return this.#freeReserves.get(this.#options.id)!;
 	}
 
-	/** Of this replica: strangers may be refused soon, and then everybody. */
+	/** Whether this replica's disk has less than two reserves free. */
 	get isLow(): boolean {
 		return this.freeReserves < allReserves;
 	}
 
-	/** Why new messages are refused, as text for the user. Undefined if they are accepted. */
+	/** Returns the user-facing reason for refusing new messages, or undefined if they are accepted. */
 	refusalReason(isStranger: boolean): string | undefined {
 		const f = this.#options.f();
 		if (this.fullDisks.length > 0) return describeFullDisks(this.fullDisks, f);
@@ -80,13 +80,13 @@ export class DiskSpace {
 		return `${describeFullDisks(this.#scarceDisks, f)}; until then only ${writersOfReserve} can write`;
 	}
 
-	/** `isWriting`: this replica may write at any time. */
+	/** Measures the free space if it is due, which is more often while `isWriting` or when space is low. */
 	async measureWhenDue(isWriting: boolean): Promise<void> {
 		const intervalMs = isWriting || this.isLow ? writingIntervalMs : idleIntervalMs;
 		if (this.#options.now() - this.#measuredAtMs >= intervalMs) await this.measure();
 	}
 
-	/** Does nothing while an earlier call waits for a slow disk. Rejects with the error of the disk. */
+	/** Measures the free space, unless a measurement is still in progress. Rejects on a disk error. */
 	async measure(): Promise<void> {
 		const {id, reserveBytes, freeBytes, onChange, report} = this.#options;
 		if (reserveBytes === 0 || this.#isMeasuring) return;
@@ -116,7 +116,7 @@ export class DiskSpace {
 		this.#freeReserves.set(peer, freeReserves);
 	}
 
-	/** `voters`: connected replicas with a vote, including this one. */
+	/** Recomputes whether messages are refused. `voters` are the connected voters, including this replica. */
 	evaluate(voters: readonly ReplicaId[]) {
 		const before = this.refusalReason(true);
 		this.fullDisks = this.#disksWithout(1, voters);
@@ -132,8 +132,8 @@ export class DiskSpace {
 	}
 
 	/**
-	 * Voters that have reported fewer free reserves, if they are the reason to refuse messages: fewer than f + 1 voters have
-	 * reported as many.
+	 * Returns the voters with fewer than `reserves` free reserves, or none if at least f + 1 voters have
+	 * enough.
 	 */
 	#disksWithout(reserves: number, voters: readonly ReplicaId[]): readonly ReplicaId[] {
 		const known = voters.filter(id => this.#freeReserves.has(id));

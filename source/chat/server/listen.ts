@@ -11,14 +11,17 @@ import {addressOf, allAddresses, type ClusterConfig} from '../cluster.ts';
 import {replicaPath} from '../directory/paths.ts';
 import type {ServerOptions} from './server-options.ts';
 
-/** Rejects like `listen`, and does not go on listening. */
+/** Checks that a replica's address can be bound, and releases it again. Rejects like `listen`. */
 export async function tryToListen(id: ReplicaId, cluster: ClusterConfig): Promise<void> {
 	const server = createServer(socket => socket.destroy());
 	await listen(server, id, cluster);
 	server.close();
 }
 
-/** A replica that cannot listen leaves no new storage behind. */
+/**
+ * Checks the address before a replica's first start, so that a failure to listen leaves no new storage
+ * behind.
+ */
 export async function tryBeforeFirstStart(
 	id: ReplicaId,
 	cluster: ClusterConfig,
@@ -27,7 +30,9 @@ export async function tryBeforeFirstStart(
 	if (!existsSync(replicaPath(data, id))) await tryToListen(id, cluster);
 }
 
-/** Rejects with a UserError if another program has the port, or if this machine does not have the address. */
+/**
+ * Listens on a replica's address. Rejects with a UserError if the port is in use or the address is not local.
+ */
 export async function listen(server: Server, id: ReplicaId, {replicas}: ClusterConfig): Promise<void> {
 	const {bind, port} = addressOf({replicas}, id)!;
 	// Without a host, Node falls back to IPv4 on a machine that has no IPv6.
@@ -38,8 +43,8 @@ export async function listen(server: Server, id: ReplicaId, {replicas}: ClusterC
 }
 
 /**
- * Why the replicas on other machines cannot reach this one, if so. Debian gives every machine a loopback address for
- * its own name, in /etc/hosts.
+ * Returns a warning if a replica binds to a loopback address although it has remote peers. This is common on
+ * Debian, whose /etc/hosts maps the machine's own name to a loopback address.
  */
 export async function findUnreachable(id: ReplicaId, {replicas}: ClusterConfig): Promise<string | undefined> {
 	const {bind, host} = addressOf({replicas}, id)!;
@@ -65,6 +70,8 @@ function listenError(error: unknown, id: ReplicaId, bind: string, port: number):
 	return new UserError(`${where}: ${toError(error).message}`);
 }
 
-/** The absolute path of DATA, if only this machine can connect. */
+/**
+ * Returns the data directory's absolute path for the handshake, but only if all replicas bind to loopback.
+ */
 export const localDirectory = ({cluster, dataDirectory}: Pick<ServerOptions, 'cluster' | 'dataDirectory'>) =>
 	cluster.replicas.every(({bind}) => isLoopback(bind)) ? {directory: resolve(dataDirectory)} : {};

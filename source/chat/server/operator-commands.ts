@@ -8,14 +8,17 @@ import type {Request} from '../state/types.ts';
 
 type Replica = RunningReplica<Request, LogTransfer, ChatMachine>;
 
-/** A permission to restart that is not used within this time goes to the next one who asks. */
+/** How long a restart reservation lasts. If it goes unused, the next caller can take it. */
 const reservationMs = 30_000;
 
-/** Executes the commands with which an administrator founds, repairs and updates a cluster. */
+/** Executes the administrative commands that found, repair and upgrade a cluster. */
 export class OperatorCommands {
 	readonly #replica: Replica;
 	readonly #clock: Pick<Clock, 'now'>;
-	/** The replica that may restart, and the process with which it was connected then. */
+	/**
+	 * The replica that may restart. `run` identifies its process at the time, so a restart ends the
+	 * reservation.
+	 */
 	#reservation:
 		| {readonly id: ReplicaId; readonly run: string | undefined; readonly untilMs: number}
 		| undefined;
@@ -37,8 +40,9 @@ export class OperatorCommands {
 	}
 
 	/**
-	 * Checking and reserving are one step on the leader, so that `roll` on several machines at once never takes two
-	 * voters down. If the leader itself restarts, its successor waits until all voters are back.
+	 * Grants a replica permission to restart. The leader checks and reserves atomically, so that concurrent
+	 * `roll` commands never take down two voters. If the leader itself restarts, its successor waits until all
+	 * voters are back.
 	 */
 	#reserveRestart(id: ReplicaId): CommandResult {
 		const {core, peers, voters} = this.#replica;
@@ -57,8 +61,8 @@ export class OperatorCommands {
 	}
 
 	/**
-	 * A replica with an empty volume cannot tell a new cluster from one whose other replicas are out of reach. So all of
-	 * them must say that they have no log, and only the first one may found.
+	 * Founds the cluster. A replica with empty storage cannot distinguish a new cluster from a partitioned one,
+	 * so every replica must report an empty log, and only the first may found.
 	 */
 	#found(): CommandResult {
 		const {core, machine, voters} = this.#replica;

@@ -2,7 +2,7 @@ import {storageLostCode, UserError} from '../../common/errors.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
 
-/** The error with which a replica stops when a majority of its peers has another state after this slot. */
+/** The fatal error of a replica whose state after `slot` differs from that of a majority. */
 export const stateDiverged = (
 	{path}: ReplicaDirectory,
 	id: ReplicaId,

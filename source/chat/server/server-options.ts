@@ -4,26 +4,26 @@ import type {Disk} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {InputRecorder} from './monitoring/input-recording.ts';
 
-/** How to run one replica. */
+/** Options for `startServer`. */
 export type ServerOptions = {
 	readonly cluster: ClusterConfig;
 	readonly id: ReplicaId;
-	/** The directory DATA. */
+	/** The data directory (DATA), which contains the replica's storage directory. */
 	readonly dataDirectory: string;
 	/** See `SecretLocation`. */
 	readonly secretFile?: string | undefined;
-	/** Slots that this replica skips if it is the leader when their turn comes. */
+	/** Fault injection: slots that this replica skips if it is the leader when they are reached. */
 	readonly skipSlots: readonly Slot[];
-	/** Share of the messages of other replicas that is dropped, from 0 to 1. */
+	/** Fault injection: the fraction of messages from peers to drop, from 0 to 1. */
 	readonly loss: number;
-	/** Accept fault commands from administrators. */
+	/** Whether to accept fault commands from administrators. */
 	readonly hasFaultInjection: boolean;
-	/** Writes a line for the operator. */
+	/** Writes a line to the operator's log. */
 	readonly log: Logger;
-	/** The replica has stopped for good, because its disk failed or an invariant broke. Called once. */
+	/** Called once if the replica stops permanently because of a disk failure or a violated invariant. */
 	readonly onFatal: (error: Error) => void;
 	/** Records all inputs of the consensus core. The caller closes it when the server has stopped. */
 	readonly recorder?: InputRecorder | undefined;
-	/** Carries the journal and the chat log. Default: the real disk. */
+	/** The disk for the journal and the chat log. Default: the real file system. */
 	readonly disk?: Disk;
 };

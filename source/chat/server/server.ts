@@ -21,14 +21,17 @@ import {startChatReplica} from './chat-replica.ts';
 import {listen, tryBeforeFirstStart} from './listen.ts';
 import type {ServerOptions} from './server-options.ts';
 
-/** One replica of the chat on real files and sockets, with its clients. */
+/** A running chat replica on real files and sockets, serving clients. */
 export type Server = {
 	readonly id: ReplicaId;
 	readonly port: number;
 	readonly appliedSlot: Slot;
-	/** Resolves when all peers have been tried: false if one has proved that this replica has lost its storage. */
+	/**
+	 * Resolves once every peer has been tried; false if one of them proved that this replica has lost its
+	 * storage.
+	 */
 	readonly isAccepted: Promise<boolean>;
-	/** Refuses new requests of clients, so that all logs become equal before the operator stops the whole cluster. */
+	/** Refuses new client requests, so that all logs converge before the operator stops the whole cluster. */
 	quiesce(): void;
 	/** Closes connections and files. Resolves when everything is closed. */
 	stop(): Promise<void>;
@@ -46,7 +49,8 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	await ensureFounded(location, cluster);
 	const certificate = await serverCertificate(address, location);
 
-	// Peers and clients share one port. It opens only after the recovery, so `clients` exists when these are called.
+	// Peers and clients share one port. It opens only after recovery, so `clients` is set before these
+	// callbacks run.
 	let clients: ChatClients | undefined;
 	const accessLog = new AccessLog(log, network => clients?.onNetworkRefused(network));
 	const {httpServer, places} = createReplicaHttpServer(connectionLimits, certificate, accessLog, request =>
@@ -59,7 +63,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	});
 	const environment = {...system, disk: options.disk ?? system.disk};
 
-	// With a secret elsewhere, nothing may have created DATA yet.
+	// If the secret is stored elsewhere, the data directory may not exist yet.
 	if (secretFile !== undefined) await ensureDataDirectory(dataDirectory);
 	const directory = await openReplicaDirectory({
 		dataDirectory,
@@ -84,7 +88,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	const {replica} = chat;
 	replica.faults.setLoss(options.loss);
 	clients = new ChatClients(options, {chat, directory, httpServer, places, accessLog, readMarks});
-	// For example, too many open files. The client tries again.
+	// Accept errors such as EMFILE are not fatal; the client will retry.
 	httpServer.on('error', error => log(`cannot take a connection: ${error.message}`, 'warn'));
 	rememberMembers(replica, dataDirectory, directory.clusterId);
 	void replica.failure.then(error =>
@@ -105,7 +109,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	};
 }
 
-/** Writes the replicas that the log names into DATA, so that commands on this machine find them. */
+/** Keeps the log's replica list saved in the data directory, so that local commands can find the replicas. */
 function rememberMembers(replica: RunningChat, dataDirectory: string, cluster: string): void {
 	const write = () => {
 		const {replicas} = replica.machine.membership;

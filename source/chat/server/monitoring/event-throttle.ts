@@ -1,26 +1,26 @@
 import type {ReportedEvent} from '../../protocol/events.ts';
 
-/** Events of one type that are reported within a second. The rest is counted. */
+/** Maximum number of events of one type reported per second. The rest are only counted. */
 const maxPerSecond = 50;
-/** Equal events of at least this many consecutive slots are one report. */
+/** A run of at least this many events that differ only in their consecutive slots is merged into one. */
 const minSeriesLength = 4;
 
 type Window = {readonly startedAtMs: number; passed: number; suppressed: number};
 
 /**
- * Keeps the number of reports small enough to read and to send: a new leader can propose no-ops for thousands
- * of slots, and a full queue rejects thousands of requests.
+ * Merges and rate-limits replica events to keep logs readable. A new leader can propose no-ops for thousands
+ * of slots, and a full queue can reject thousands of requests.
  */
 export class EventThrottle {
 	readonly #now: () => number;
 	readonly #windows = new Map<ReportedEvent['type'], Window>();
 
-	/** `now`: milliseconds of a monotonic clock. */
+	/** `now` returns milliseconds on a monotonic clock. */
 	constructor(now: () => number) {
 		this.#now = now;
 	}
 
-	/** The reports to make of these events. */
+	/** Returns the events to report, after merging and rate limiting. */
 	filter(events: readonly ReportedEvent[]): ReportedEvent[] {
 		return seriesOf(events).flatMap(series => {
 			const reports = series.length < minSeriesLength ? series : [summaryOf(series)];
@@ -47,7 +47,7 @@ export class EventThrottle {
 	}
 }
 
-/** Groups events that differ only in their slot, which is the next one each time. */
+/** Splits events into runs that are identical except for their consecutive slot numbers. */
 function seriesOf(events: readonly ReportedEvent[]): ReportedEvent[][] {
 	const all: ReportedEvent[][] = [];
 	for (const event of events) {

@@ -10,14 +10,14 @@ type FaultTarget = Pick<RunningChat, 'core' | 'skip' | 'isolate' | 'heal'> & {
 /** How long `heal` waits for the no-op of a skipped slot to be decided. */
 const healTimeoutMs = 2000;
 const healPollMs = 10;
-/** For the report of a kill to reach the monitors. */
+/** Delay before a `kill` takes effect, so that its event can reach the monitors. */
 const killReportMs = 50;
 
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
 /**
- * Carries out a fault command of an administrator on this replica, and reports who ordered it. Resolves when it has
- * taken effect. `kill` flushes nothing, and informs no peer.
+ * Executes an administrator's fault command on this replica and reports who issued it. Resolves once it has
+ * taken effect. `kill` simulates a crash: nothing is flushed and no peer is notified.
  */
 export async function executeFaultCommand(
 	command: FaultRequest,
@@ -54,7 +54,9 @@ export async function executeFaultCommand(
 	}
 }
 
-/** Waits until the slot that this leader has skipped on order is filled; 0 if it has skipped none. */
+/**
+ * Waits until the deliberately skipped slot `hole` has been delivered. A `hole` of 0 means none was skipped.
+ */
 async function waitForSlot(hole: Slot, replica: FaultTarget): Promise<CommandResult> {
 	const {learner} = replica.core;
 	const deadline = performance.now() + healTimeoutMs;

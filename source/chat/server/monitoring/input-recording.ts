@@ -27,7 +27,7 @@ type RunStart = {
 type SnapshotStart = {readonly slot: Slot; readonly configuration: Configuration};
 type RecordedStep = {readonly input: ChatInput; readonly digest?: string; readonly broken?: string};
 
-/** Stands for Infinity, which JSON does not have, in `holeTimeoutTicks`. */
+/** JSON has no Infinity, so this string represents it in `holeTimeoutTicks`. */
 const infinity = 'never';
 const encode = (line: RunStart | RecordedStep): string =>
 	`${JSON.stringify(line, (_key, value: unknown) => (value === Number.POSITIVE_INFINITY ? infinity : value))}\n`;
@@ -38,18 +38,18 @@ const decodeOptions = (options: ReplicaOptions): ReplicaOptions => ({
 });
 
 const initialDigest = '';
-/** Digest of an output and all outputs before it. */
+/** Returns the chained digest of an output and all outputs before it. */
 const outputDigest = (previous: string, output: ChatOutput): string =>
 	createHash('sha256').update(previous).update(JSON.stringify(output)).digest('hex').slice(0, 16);
 
 /**
- * Writes a recording. Each line is written synchronously, so that `kill -9` loses none. Appends to a
- * file that exists.
+ * Records the consensus core's inputs, appending to the file if it exists. Lines are written synchronously,
+ * so that `kill -9` loses none.
  */
 export class InputRecorder {
 	readonly #path: string;
 	readonly #log: Logger;
-	/** Undefined after it was closed or a write has failed. */
+	/** The file descriptor; undefined after `close` or a failed write. */
 	#file: number | undefined;
 	#digest = initialDigest;
 
@@ -65,7 +65,7 @@ export class InputRecorder {
 		}
 	}
 
-	/** Records the arguments of a new replica. Returns the observer that records its steps. */
+	/** Records a new core's constructor arguments, and returns the observer that records its steps. */
 	startRun(
 		options: ReplicaOptions,
 		entries: readonly ChatJournalEntry[],
@@ -103,7 +103,7 @@ export class InputRecorder {
 		}
 	}
 
-	/** Ends a line that a killed process left unfinished, so that the next run begins on a new one. */
+	/** Terminates a partial line left by a killed process, so that the next run starts on a new line. */
 	#terminateLastLine(file: number) {
 		const {size} = fstatSync(file);
 		const last = Buffer.alloc(1);
@@ -113,24 +113,24 @@ export class InputRecorder {
 
 /** The result of a replay. The keys are those of the JSON output. */
 export type Replay = {
-	/** True if all outputs were as recorded. */
+	/** Whether every output matched the recording. */
 	readonly ok: boolean;
-	/** Runs in the recording. */
+	/** Number of runs in the recording. */
 	readonly lives: number;
 	readonly steps: number;
-	/** Numbers of the lines that a killed process left unfinished. */
+	/** Line numbers of the partial lines left by killed processes. */
 	readonly torn: readonly number[];
-	/** The replica of the last run, at the end or at the first difference. */
+	/** Status of the last run's replica, at the end of the recording or at the first mismatch. */
 	readonly replica: ReplicaStatus & {readonly id: number};
-	/** An invariant that was violated, as recorded. */
+	/** The recorded invariant violation that the replay reproduced, if any. */
 	readonly broken: {readonly line: number; readonly text: string} | null;
-	/** The first output that was not as recorded. */
+	/** The first output that did not match the recording, if any. */
 	readonly difference: {readonly line: number; readonly text: string} | null;
 };
 
 /**
- * Runs the core with the inputs of a recording, up to the first output that is not as recorded. Throws a
- * UserError if the file is not a recording.
+ * Replays a recording through the consensus core, stopping at the first mismatch. Rejects with a UserError if
+ * the file is not a valid recording.
  */
 export async function replayInputs(path: string): Promise<Replay> {
 	let replica: Replica<Request> | undefined;

@@ -6,26 +6,26 @@ import type {PlainAnswer} from '../../gateway/http-server.ts';
 import {isMetricsToken} from '../../protocol/authentication.ts';
 import type {ServiceState, Status} from '../../protocol/events.ts';
 
-/** What a replica knows about itself, for programs that watch it. Nothing of it names people, or what they write. */
+/** The input for metrics and health checks. It contains no user names or message texts. */
 export type Watched = {
 	readonly status: Status;
 	readonly serviceState: ServiceState;
-	/** Why new messages are refused. */
+	/** The reason new messages are being refused, if they are. */
 	readonly refusalReason: string | undefined;
-	/** Voters that answer, with this replica. */
+	/** The reachable voters, including this replica. */
 	readonly activeVoters: readonly ReplicaId[];
-	/** How far the replicas are that answer. */
+	/** The last delivered slot of each reachable peer. */
 	readonly deliveredSlots: readonly Slot[];
 	readonly windowSlots: number;
 	readonly clockDifferenceMs: number;
-	/** In PEM. */
+	/** The replica's TLS certificate in PEM format, if any. */
 	readonly certificate: string | undefined;
 };
 
 const slotsBehind = ({status, deliveredSlots}: Watched): number =>
 	Math.max(0, ...deliveredSlots.map(slot => slot - status.appliedSlot));
 
-/** Why this replica does not vote, is not up to date, or decides no messages. */
+/** Returns why the replica is unhealthy (not voting, lagging, or unable to decide messages), or undefined. */
 function problemOf(watched: Watched): string | undefined {
 	const {status, serviceState, refusalReason, activeVoters, windowSlots} = watched;
 	const {id, role, voters, leader, isSuspecting} = status;
@@ -40,7 +40,10 @@ function problemOf(watched: Watched): string | undefined {
 	return missing > windowSlots ? `r${id} catches up: it has still to get ${missing} slots` : undefined;
 }
 
-/** By name: what it means, and its value; undefined if there is none. The names of counters end in `_total`. */
+/**
+ * The Prometheus metrics by name, each with its help text and a reader that returns undefined to omit it.
+ * Names ending in `_total` are counters; the rest are gauges.
+ */
 export const metrics: Readonly<
 	Record<string, readonly [help: string, read: (watched: Watched) => number | boolean | undefined]>
 > = {
@@ -83,7 +86,7 @@ export const metrics: Readonly<
 	],
 };
 
-/** The text format of Prometheus. */
+/** Renders the metrics in the Prometheus text format. */
 const formatMetrics = (watched: Watched): string =>
 	Object.entries(metrics)
 		.flatMap(([name, [help, read]]) => {
@@ -96,8 +99,8 @@ const formatMetrics = (watched: Watched): string =>
 		.join('');
 
 /**
- * Whether a program on this machine asks, or one that has the token. Not a web page in a browser on this machine, even if the
- * name of its server leads here.
+ * Whether a request may read the metrics: it has the bearer token or comes from a local program. Web pages in
+ * a local browser are rejected, even with DNS rebinding.
  */
 function mayWatch({headers, socket}: IncomingMessage, secret: Buffer): boolean {
 	const {authorization, host = '', origin, 'sec-fetch-site': site = 'none'} = headers;
@@ -107,9 +110,9 @@ function mayWatch({headers, socket}: IncomingMessage, secret: Buffer): boolean {
 }
 
 /**
- * Answers the probes and `/metrics`. `/livez` says only that the process responds, because a restart would not bring a
- * quorum back. `/readyz` and `/healthz` give their status to anyone, as platforms send no token, and the reason only to
- * those who may read the metrics.
+ * Answers the health probes and `/metrics`. `/livez` reports only that the process responds, because a
+ * restart would not restore a quorum. `/readyz` and `/healthz` give anyone the status code, since
+ * orchestrators send no token, but give the reason only to callers who may read the metrics.
  */
 export function answerWatcher(
 	request: IncomingMessage,

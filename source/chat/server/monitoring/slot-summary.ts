@@ -24,7 +24,8 @@ export function slotSummaryOf<Command>({
 		const decided = learner.decided.get(slot);
 		const isDelivered = slot <= learner.deliveredSlot;
 		views.push(accepted?.view ?? -1);
-		// What was accepted there need not be what was decided.
+		// The decision was compacted. An accepted value cannot be used instead, since it may differ from the
+		// decided one.
 		if (isDelivered && decided === undefined) states += '^';
 		else if (isDelivered) states += isNoOp(decided!) ? 'N' : 'E';
 		else if (decided !== undefined) states += 'D';

@@ -14,35 +14,41 @@ type StatusSources = {
 	readonly chat: ChatReplica;
 	readonly cluster: ClusterConfig;
 	readonly hasFaultInjection: boolean;
-	/** Clients that are connected. */
+	/** Returns the number of connected clients. */
 	readonly clients: () => number;
 	readonly log: Logger;
 	readonly hasMonitors: () => boolean;
-	/** To the monitors. */
+	/** Sends events to the connected monitors. */
 	readonly sendEvents: (events: readonly ReplicaEvent[]) => void;
 	readonly sendStatus: (status: Status) => void;
 };
 
-/** Between two statuses of a busy replica, and at most, so that monitors see that this one answers. */
+/**
+ * Interval between status updates while busy. Idle replicas use `maxStatusIntervalMs`, as a heartbeat for
+ * monitors.
+ */
 const statusIntervalMs = 200;
 const maxStatusIntervalMs = 600;
 
-/** The shortest time between two progress lines in the log. */
+/** Minimum interval between progress lines in the log. */
 const progressIntervalMs = 2000;
 
-/** Whether a replica that starts with this slot has never run: slot 1 names the first voters. */
+/** Whether a replica starting at this slot has never run before. Slot 1 only names the initial voters. */
 const isNew = (ownSlot: Slot): boolean => ownSlot <= 1;
 
-/** What a replica tells about itself: to its clients, to monitors, and to itself. */
+/** Reports a replica's status and events to clients, monitors and the operator's log. */
 export class StatusReporter {
-	/** Since the start of the process. */
+	/** Counters since the process started. */
 	readonly counts = {retriesAnswered: 0, viewsEntered: 0, noOps: 0};
 	readonly #eventThrottle = new EventThrottle(() => performance.now());
-	/** From the start until the replica has what the leader had then. `leaderSlot`: null until the leader is found. */
+	/**
+	 * Tracks catch-up after a start; null once complete. `leaderSlot` is the target, or null until a leader is
+	 * found.
+	 */
 	#recovery: {readonly ownSlot: Slot; readonly leaderSlot: Slot | null} | null = null;
 	#publishedAtMs = 0;
 	#appliedSlot: Slot = 0;
-	/** When `#appliedSlot` changed, in milliseconds of the monotonic clock. */
+	/** When `#appliedSlot` last changed, in milliseconds on the monotonic clock. */
 	#appliedAtMs = 0;
 	/** The latest progress line: its slot, and its time on the monotonic clock. */
 	#logged = {slot: 0, atMs: Number.NEGATIVE_INFINITY};
@@ -52,7 +58,7 @@ export class StatusReporter {
 		this.#sources = sources;
 	}
 
-	/** Subscribes to the replica, and reports its start. */
+	/** Subscribes to the replica's events and reports that it has started. */
 	start(): void {
 		const {chat} = this.#sources;
 		const {replica} = chat;
@@ -77,12 +83,12 @@ export class StatusReporter {
 		]);
 	}
 
-	/** After a start: up to which slot the leader had the log. */
+	/** Sets the catch-up target to the leader's last slot, unless it is already set. */
 	#setRecoveryEnd(leaderSlot: Slot): void {
 		if (this.#recovery?.leaderSlot === null) this.#recovery = {...this.#recovery, leaderSlot};
 	}
 
-	/** Writes events to the log of this replica, and sends them to the monitors. */
+	/** Writes events to the operator's log and sends them to the monitors. */
 	report(events: readonly ReportedEvent[]): void {
 		const leading = events.find(event => event.type === 'leading');
 		if (leading) this.#setRecoveryEnd(leading.fromSlot - 1);
@@ -97,7 +103,7 @@ export class StatusReporter {
 				`view ${viewName(event.view)}${'slot' in event ? ` slot ${event.slot}:` : ''} ${describeEvent(event)}`,
 				levelOf(event),
 			);
-		// First, so that monitors show no event beside an older state.
+		// Send the status first, so that monitors never show an event next to an older state.
 		this.#publish();
 		sendEvents(reported.map(event => ({...event, replica: id, at})));
 	}
@@ -113,7 +119,7 @@ export class StatusReporter {
 		const {appliedSlot} = this.#sources.chat.state;
 		const now = performance.now();
 		const hasProgress = appliedSlot !== this.#appliedSlot;
-		// Monitors compare replicas, so each reports the end of a quiet time at once.
+		// Monitors compare replicas, so report the first progress after an idle period immediately.
 		const isFirst = hasProgress && now - this.#appliedAtMs >= statusIntervalMs;
 		if (isFirst || now - this.#publishedAtMs >= statusIntervalMs) this.#publish();
 		if (hasProgress) this.#appliedAtMs = now;
@@ -121,7 +127,7 @@ export class StatusReporter {
 		this.#logProgress(now);
 	}
 
-	/** Logs the end of the chat log while it grows. The last such line is the same on all replicas that agree. */
+	/** Logs the applied slot and log hash while the log grows. Replicas that agree end on the same line. */
 	#logProgress(nowMs: number): void {
 		const {state: chat} = this.#sources.chat;
 		if (chat.appliedSlot === this.#logged.slot || nowMs - this.#logged.atMs < progressIntervalMs) return;
@@ -131,7 +137,7 @@ export class StatusReporter {
 		);
 	}
 
-	/** Reports once after a start that this replica is up to date, and what it got from the others. */
+	/** Reports, once per start, that this replica has caught up and which slots it fetched from its peers. */
 	#reportRecovery(): void {
 		if (this.#recovery === null) return;
 		const {core} = this.#sources.chat.replica;
@@ -139,7 +145,8 @@ export class StatusReporter {
 		const {ownSlot, leaderSlot} = this.#recovery;
 		if (leaderSlot === null || chat.appliedSlot < leaderSlot) return;
 		this.#recovery = null;
-		// What this replica has voted for, it has stored itself, even if it learned of the decision after the start.
+		// Slots that this replica had accepted count as its own, even if it learned the decision only after the
+		// start.
 		let storedSlot = ownSlot;
 		while (core.acceptor.accepted.has(storedSlot + 1)) storedSlot++;
 		if (isNew(ownSlot) && storedSlot >= leaderSlot) return;
@@ -193,7 +200,7 @@ export class StatusReporter {
 		};
 	}
 
-	/** To the monitors. */
+	/** Sends the current status to the monitors, if there are any. */
 	#publish(): void {
 		this.#publishedAtMs = performance.now();
 		if (this.#sources.hasMonitors()) this.#sources.sendStatus(this.status());
