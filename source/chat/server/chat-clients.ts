@@ -13,8 +13,8 @@ import {isOperatorCommand} from '../protocol/events.ts';
 import type {ChatReplica} from './chat-replica.ts';
 import {localDirectory} from './listen.ts';
 import {executeFaultCommand} from './monitoring/fault-commands.ts';
-import type {Watched} from './monitoring/metrics.ts';
-import {answerWatcher} from './monitoring/metrics.ts';
+import type {HealthSnapshot} from './monitoring/metrics.ts';
+import {answerMonitoringRequest} from './monitoring/metrics.ts';
 import {StatusReporter} from './monitoring/status.ts';
 import type {ServerOptions} from './server-options.ts';
 
@@ -77,7 +77,7 @@ export class ChatClients {
 
 	/** Answers a request for metrics or health; undefined for any other path. */
 	answerHttp(request: IncomingMessage): PlainAnswer | undefined {
-		return answerWatcher(request, this.#parts.directory.secret, () => this.#watched());
+		return answerMonitoringRequest(request, this.#parts.directory.secret, () => this.#health());
 	}
 
 	#subscribe(): void {
@@ -180,7 +180,7 @@ export class ChatClients {
 		return this.#shutdownReason ?? voters.refusalReason ?? diskSpace.refusalReason(isStranger);
 	}
 
-	#watched(): Watched {
+	#health(): HealthSnapshot {
 		const {cluster, id} = this.#options;
 		const {clusterClock, replica} = this.#parts.chat;
 		const {active, livePeers} = replica.voters;

@@ -24,7 +24,7 @@ export class ClusterClock {
 	 * down.
 	 */
 	readonly #peerOffsets = new Map<ReplicaId, number>();
-	#isOwnBelieved = true;
+	#isWithinTolerance = true;
 	/** The wall clock's offset from the monotonic clock, and the total time suspended, as of the last jump. */
 	#offset = 0;
 	#sleptMs = 0;
@@ -52,8 +52,8 @@ export class ClusterClock {
 	/** Returns an event if this replica's clock has left or reentered the tolerance since the last call. */
 	check(): Omit<ClockEvent, 'view'> | undefined {
 		const {differenceMs} = this;
-		if ((differenceMs === 0) === this.#isOwnBelieved) return undefined;
-		this.#isOwnBelieved = differenceMs === 0;
+		if ((differenceMs === 0) === this.#isWithinTolerance) return undefined;
+		this.#isWithinTolerance = differenceMs === 0;
 		return {type: 'clockDiffers', differenceMs};
 	}
 

@@ -22,7 +22,7 @@ export async function tryToListen(id: ReplicaId, cluster: ClusterConfig): Promis
  * Checks the address before a replica's first start, so that a failure to listen leaves no new storage
  * behind.
  */
-export async function tryBeforeFirstStart(
+export async function checkAddressBeforeFirstStart(
 	id: ReplicaId,
 	cluster: ClusterConfig,
 	data: string,

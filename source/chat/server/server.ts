@@ -18,7 +18,7 @@ import {createReplicaHttpServer} from '../gateway/http-server.ts';
 import {ChatClients} from './chat-clients.ts';
 import type {RunningChat} from './chat-replica.ts';
 import {startChatReplica} from './chat-replica.ts';
-import {listen, tryBeforeFirstStart} from './listen.ts';
+import {checkAddressBeforeFirstStart, listen} from './listen.ts';
 import type {ServerOptions} from './server-options.ts';
 
 /** A running chat replica on real files and sockets, serving clients. */
@@ -45,7 +45,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	const connectionLimits = chooseConnectionLimits(cluster, log);
 	const location = {data: dataDirectory, secretFile};
 	refuseForeignData(cluster, dataDirectory, id);
-	await tryBeforeFirstStart(id, cluster, dataDirectory);
+	await checkAddressBeforeFirstStart(id, cluster, dataDirectory);
 	await ensureFounded(location, cluster);
 	const certificate = await serverCertificate(address, location);
 

@@ -7,7 +7,7 @@ import {isMetricsToken} from '../../protocol/authentication.ts';
 import type {ServiceState, Status} from '../../protocol/events.ts';
 
 /** The input for metrics and health checks. It contains no user names or message texts. */
-export type Watched = {
+export type HealthSnapshot = {
 	readonly status: Status;
 	readonly serviceState: ServiceState;
 	/** The reason new messages are being refused, if they are. */
@@ -22,12 +22,12 @@ export type Watched = {
 	readonly certificate: string | undefined;
 };
 
-const slotsBehind = ({status, deliveredSlots}: Watched): number =>
+const slotsBehind = ({status, deliveredSlots}: HealthSnapshot): number =>
 	Math.max(0, ...deliveredSlots.map(slot => slot - status.appliedSlot));
 
 /** Returns why the replica is unhealthy (not voting, lagging, or unable to decide messages), or undefined. */
-function problemOf(watched: Watched): string | undefined {
-	const {status, serviceState, refusalReason, activeVoters, windowSlots} = watched;
+function problemOf(health: HealthSnapshot): string | undefined {
+	const {status, serviceState, refusalReason, activeVoters, windowSlots} = health;
 	const {id, role, voters, leader, isSuspecting} = status;
 	const {hasQuorum, hole} = serviceState;
 	if (refusalReason !== undefined) return refusalReason;
@@ -36,7 +36,7 @@ function problemOf(watched: Watched): string | undefined {
 		return `no quorum: r${id} reaches ${activeVoters.length} of ${voters.length} voters, with itself`;
 	if (leader === null || isSuspecting) return 'no leader: the replicas are about to elect one';
 	if (hole !== null) return `a hole: all messages wait until slot ${hole} is decided`;
-	const missing = slotsBehind(watched);
+	const missing = slotsBehind(health);
 	return missing > windowSlots ? `r${id} catches up: it has still to get ${missing} slots` : undefined;
 }
 
@@ -45,11 +45,11 @@ function problemOf(watched: Watched): string | undefined {
  * Names ending in `_total` are counters; the rest are gauges.
  */
 export const metrics: Readonly<
-	Record<string, readonly [help: string, read: (watched: Watched) => number | boolean | undefined]>
+	Record<string, readonly [help: string, read: (health: HealthSnapshot) => number | boolean | undefined]>
 > = {
 	paxos_chat_healthy: [
 		'Whether this replica votes and is up to date, and messages are decided; if not, /healthz says why.',
-		watched => problemOf(watched) === undefined,
+		health => problemOf(health) === undefined,
 	],
 	paxos_chat_has_quorum: [
 		'Whether this replica reaches a majority of the voters.',
@@ -87,10 +87,10 @@ export const metrics: Readonly<
 };
 
 /** Renders the metrics in the Prometheus text format. */
-const formatMetrics = (watched: Watched): string =>
+const formatMetrics = (health: HealthSnapshot): string =>
 	Object.entries(metrics)
 		.flatMap(([name, [help, read]]) => {
-			const value = read(watched);
+			const value = read(health);
 			const type = name.endsWith('_total') ? 'counter' : 'gauge';
 			return value === undefined
 				? []
@@ -102,7 +102,7 @@ const formatMetrics = (watched: Watched): string =>
  * Whether a request may read the metrics: it has the bearer token or comes from a local program. Web pages in
  * a local browser are rejected, even with DNS rebinding.
  */
-function mayWatch({headers, socket}: IncomingMessage, secret: Buffer): boolean {
+function mayReadMetrics({headers, socket}: IncomingMessage, secret: Buffer): boolean {
 	const {authorization, host = '', origin, 'sec-fetch-site': site = 'none'} = headers;
 	if (authorization) return isMetricsToken(/^Bearer (\w+)$/i.exec(authorization)?.[1], secret);
 	const [, name = ''] = /^\[?(.*?)\]?(?::\d+)?$/.exec(host) ?? [];
@@ -114,10 +114,10 @@ function mayWatch({headers, socket}: IncomingMessage, secret: Buffer): boolean {
  * restart would not restore a quorum. `/readyz` and `/healthz` give anyone the status code, since
  * orchestrators send no token, but give the reason only to callers who may read the metrics.
  */
-export function answerWatcher(
+export function answerMonitoringRequest(
 	request: IncomingMessage,
 	secret: Buffer,
-	watched: () => Watched,
+	health: () => HealthSnapshot,
 ): PlainAnswer | undefined {
 	const ok = {status: 200, text: 'ok\n'};
 	switch (request.url?.split('?', 1)[0]) {
@@ -125,13 +125,13 @@ export function answerWatcher(
 			return ok;
 		case '/readyz':
 		case '/healthz': {
-			const problem = problemOf(watched());
+			const problem = problemOf(health());
 			if (problem === undefined) return ok;
-			return {status: 503, text: `${mayWatch(request, secret) ? problem : 'not ready'}\n`};
+			return {status: 503, text: `${mayReadMetrics(request, secret) ? problem : 'not ready'}\n`};
 		}
 		case '/metrics':
-			return mayWatch(request, secret)
-				? {status: 200, text: formatMetrics(watched())}
+			return mayReadMetrics(request, secret)
+				? {status: 200, text: formatMetrics(health())}
 				: {status: 401, text: 'needs the token that `paxos-chat secret --metrics` prints\n'};
 		default:
 			return undefined;

@@ -4,7 +4,10 @@ import {text} from 'node:stream/consumers';
 import {setTimeout as pause} from 'node:timers/promises';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {metricsTokenOf} from '../../../../source/chat/protocol/authentication.ts';
-import {answerWatcher, type Watched} from '../../../../source/chat/server/monitoring/metrics.ts';
+import {
+	answerMonitoringRequest,
+	type HealthSnapshot,
+} from '../../../../source/chat/server/monitoring/metrics.ts';
 import {type InProcessCluster, startCluster} from '../test-cluster.ts';
 
 describe('a replica', () => {
@@ -55,15 +58,15 @@ describe('a replica', () => {
 });
 
 const secret = Buffer.alloc(32, 7);
-const healthy: Watched = {
+const healthy: HealthSnapshot = {
 	status: {
 		id: 0,
 		role: 'follower',
 		voters: [0, 1, 2],
 		leader: 1,
 		appliedSlot: 100,
-	} as unknown as Watched['status'],
-	serviceState: {hasQuorum: true, hole: null} as Watched['serviceState'],
+	} as unknown as HealthSnapshot['status'],
+	serviceState: {hasQuorum: true, hole: null} as HealthSnapshot['serviceState'],
 	refusalReason: undefined,
 	activeVoters: [0, 1, 2],
 	deliveredSlots: [101, 99],
@@ -74,7 +77,7 @@ const healthy: Watched = {
 
 function answer(remoteAddress: string, headers: object, watched = healthy, url = '/healthz') {
 	const request = {url, headers: {host: 'localhost:7100', ...headers}, socket: {remoteAddress}};
-	return answerWatcher(request as unknown as IncomingMessage, secret, () => watched);
+	return answerMonitoringRequest(request as unknown as IncomingMessage, secret, () => watched);
 }
 
 const bearer = (token: string) => ({authorization: `Bearer ${token}`});
@@ -105,13 +108,13 @@ test.each([
 
 test('probes need no token, may have a query, and only readiness depends on the quorum', () => {
 	const alone = {...healthy, serviceState: {...healthy.serviceState, hasQuorum: false}};
-	const statusOf = (url: string, watched: Watched) => answer('192.0.2.1', {}, watched, url)?.status;
+	const statusOf = (url: string, watched: HealthSnapshot) => answer('192.0.2.1', {}, watched, url)?.status;
 	const urls = ['/livez', '/readyz', '/healthz?x=1'];
 	expect(urls.map(url => statusOf(url, healthy))).toEqual([200, 200, 200]);
 	expect(urls.map(url => statusOf(url, alone))).toEqual([200, 503, 503]);
 });
 
-test.each<[string, Partial<Watched>]>([
+test.each<[string, Partial<HealthSnapshot>]>([
 	[
 		'r0 has no vote: its log, or that of the leader, says why',
 		{status: {...healthy.status, role: 'nonVoting'}},
