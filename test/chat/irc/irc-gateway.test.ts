@@ -425,7 +425,7 @@ describe('an IRC client', () => {
 		[
 			'a question to another client',
 			'PRIVMSG zoe :\u0001VERSION\u0001',
-			/ NOTICE alice :.* questions of clients/,
+			/ NOTICE alice :.* does not relay CTCP requests/,
 		],
 		['a question about people', 'WHOIS nobody', / 401 alice nobody [\s\S]* 318 alice nobody /],
 		['a mask', 'WHO a*?c*', / 352 alice #main u \S+ \S+ alice /],
@@ -1063,7 +1063,7 @@ describe('the IRC gateway of a cluster', () => {
 		await gateway.close();
 		await alice.waitFor(/ERROR/);
 		// The first one may have reached a replica.
-		expect(alice.text).toMatch(/not sent: .*: first\r[\s\S]* :not sent: .*: second\r/);
+		expect(alice.text).toMatch(/may not have been sent: .*: first\r[\s\S]* :not sent: .*: second\r/);
 	});
 
 	test('shows somebody with two clients as one person, in the rooms of both', async () => {
