@@ -268,7 +268,9 @@ test('refuses to chat in a different cluster that runs at the same addresses', a
 	expect(await directory.run(['restart', '0'])).toMatchObject({
 		code: 1,
 		// The error is the only line: no replica is left running.
-		stderr: expect.stringMatching(/^paxos-chat: r0 did not start: .* another program uses the port; .*\n$/),
+		stderr: expect.stringMatching(
+			/^paxos-chat: r0 did not start: .* another program is using the port; .*\n$/,
+		),
 	});
 	expect(await directory.run(['--nick', 'bob', '--data', 'new'], 'hello\n')).toEqual(
 		success('#1 bob: hello\n'),

@@ -128,10 +128,10 @@ describe('paxos-chat cluster', () => {
 			failure(1, 'already running: r0 r1 r2; to stop them: npx paxos-chat stop'),
 		);
 		expect(await directory.run(['replica', '1'])).toEqual(
-			failure(1, 'data/replica-1 is in use by another process: replica 1 runs already'),
+			failure(1, 'data/replica-1 is in use by another process: replica 1 is already running'),
 		);
 		expect(await directory.run(['replica', '1', '--data', 'elsewhere'])).toEqual(
-			failure(1, /^paxos-chat: r1 cannot listen on .*: another program uses the port; .*\n$/),
+			failure(1, /^paxos-chat: r1 cannot listen on .*: another program is using the port; .*\n$/),
 		);
 		expect(existsSync(join(directory.path, 'elsewhere'))).toBe(false);
 	});
@@ -212,7 +212,7 @@ describe('paxos-chat cluster', () => {
 		const slot = Number(stdout);
 		expect(slot).toBeGreaterThan(1);
 		expect(await directory.run(['skip', '1'])).toEqual(
-			failure(1, /^paxos-chat: slot 1 is proposed already; the next free slot is \d+\n$/),
+			failure(1, /^paxos-chat: slot 1 has already been proposed; the next free slot is \d+\n$/),
 		);
 	});
 
@@ -377,7 +377,7 @@ describe('without a majority', () => {
 		const {code, stdout, stderr} = await directory.run(['--nick', 'ann'], 'hello\n');
 		expect({code, stdout}).toEqual({code: 0, stdout: '#1 ann: hello\n'});
 		expect(stderr).toContain(
-			`r0 did not start: r0 cannot listen on 127.0.0.1:${port}: another program uses the port; stop it and restart r0, or change cluster.json\n`,
+			`r0 did not start: r0 cannot listen on 127.0.0.1:${port}: another program is using the port; stop it and restart r0, or change cluster.json\n`,
 		);
 	});
 

@@ -157,7 +157,7 @@ testWithTools(['ip'], network ? undefined : 'this user is not allowed to create 
 		expect(await exec(1, ['found'])).toMatchObject({code: 0});
 		expect(await exec(0, ['found'])).toMatchObject({
 			code: 1,
-			stderr: expect.stringContaining('founded already'),
+			stderr: expect.stringContaining('already been founded'),
 		});
 		await untilAllAreReady();
 		expect(await exec(2, ['--nick', 'alice'], 'one\n')).toMatchObject({code: 0});
@@ -177,11 +177,11 @@ testWithTools(['ip'], network ? undefined : 'this user is not allowed to create 
 		await startPod(0);
 		expect(await exec(0, ['found', '--timeout', '1'])).toMatchObject({
 			code: 3,
-			stderr: expect.stringContaining('r0 does not reach r1 r2'),
+			stderr: expect.stringContaining('r0 cannot reach r1 r2'),
 		});
 		expect(await exec(2, ['--nick', 'alice'], 'two\n')).toMatchObject({code: 0});
 		network!.plugIn(0);
-		await running.get(0)!.waitForLog(/type: paxos-chat replace 0/, 60_000);
+		await running.get(0)!.waitForLog(/run: paxos-chat replace 0/, 60_000);
 		expect(await exec(0, ['found'])).toMatchObject({code: 1});
 		expect(await probe(0, container.readinessProbe)).toBe(503);
 		expect(await exec(1, ['replace', '0'])).toMatchObject({code: 0});

@@ -79,7 +79,10 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 	const replicas = await readReplicas(chatLogs, values, log);
 	const identities = replicas.flatMap(({identity}) => identity ?? []);
 	if (new Set(identities.map(({cluster}) => cluster)).size > 1)
-		throw new UserError(`${source} has replicas of several clusters: name the directory of one`, 2);
+		throw new UserError(
+			`${source} contains replicas of several clusters: specify the directory of one replica`,
+			2,
+		);
 	const file = await openRegular(to, 'append');
 	try {
 		const known = Math.max(0, ...replicas.map(({start}) => start?.position ?? 0));
@@ -298,7 +301,7 @@ async function copyLogs(
 				if (last && isFollowing) isFollowing = add(last);
 				last = slot;
 				if ((hashes.get(chat.appliedSlot) ?? chat.hash) === chat.hash || wrongHash) continue;
-				wrongHash = `${chatLog} is damaged before byte ${chat.end.bytes}: its hash is another one`;
+				wrongHash = `${chatLog} is damaged before byte ${chat.end.bytes}: hash mismatch`;
 				log(wrongHash);
 			}
 
@@ -383,7 +386,7 @@ class Output {
 /** Yields the slots of a chat.log and logs progress. A missing file yields nothing. */
 async function* readLog(path: string, walk: LogWalk, log: CopyOptions['log'], toByte?: number) {
 	const size = (await unlessMissing(stat(path)))?.size ?? 0;
-	const onProgress = logProgress(`copies ${path}`, log);
+	const onProgress = logProgress(`copying ${path}`, log);
 	for await (const slots of walkPath(walk, path, toByte ?? size)) {
 		yield slots;
 		onProgress(walk.end.bytes / size);

@@ -93,7 +93,7 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const replicas = stored?.places ?? cluster.replicas;
 	const founders = chooseFounders(replicas, options);
 	const members = options.isBackup ? [] : await readMemberNames(to, state.members);
-	if (last < end.position && end.bytes > longCopyBytes) log('leaves out older messages');
+	if (last < end.position && end.bytes > longCopyBytes) log('dropping older messages');
 	const kept = last < end.position ? await keepLast(last, to, end, sessions) : {end, marks};
 	const copy = {state: {...state, replicas: list, end: kept.end}, marks: kept.marks};
 	await createReplicas(data, founders, to, await appendState(to, copy, sessions), options);
@@ -214,7 +214,7 @@ async function createReplicas(
 		const paths = replicaPaths(path);
 		if (id === ids.at(-1)) await rename(copied, paths.chatLog);
 		else {
-			if (start.bytes > longCopyBytes) log(`writes the log of r${id}`);
+			if (start.bytes > longCopyBytes) log(`writing the log of r${id}`);
 			await copyFile(copied, paths.chatLog, constants.COPYFILE_FICLONE);
 			const file = await openRegular(paths.chatLog, 'update');
 			await systemDisk.fsync(file.fd);

@@ -90,7 +90,7 @@ export async function verifyStorage(
 	const found = ids.filter(id => existsSync(replicaPath(data, id)));
 	const {clusterId, problems} = await readClusterFiles({data, secretFile}, ids.length > 0);
 	for (const id of ids.filter(id => !found.includes(id)))
-		problems.push(`${replicaPath(data, id)} is gone, and with it the storage of replica ${id}`);
+		problems.push(`${replicaPath(data, id)} is missing, so the storage of replica ${id} is lost`);
 	if (found.length === 0 && problems.length === 0)
 		throw new UserError(`${data}: no replica has run here; name the directory with --data`, 2);
 

@@ -38,7 +38,7 @@ export async function readStoredIdentity(directory = userDirectory('DATA')): Pro
 	const word = (await readKey(path, systemDisk))?.trim() ?? '';
 	if (isWord(word)) return createIdentity(word);
 	throw new UserError(
-		`${path} is damaged: put a copy of it back, or remove it; without it you are somebody new, and your names in the chats are taken`,
+		`${path} is damaged: put a copy of it back, or remove it; without it you get a new identity and cannot use your old names`,
 		2,
 	);
 }

@@ -64,7 +64,8 @@ export async function openReplicaDirectory(
 		}
 
 		const unlock = await disk.lock(path);
-		if (!unlock) throw new UserError(`${path} is in use by another process: replica ${id} runs already`);
+		if (!unlock)
+			throw new UserError(`${path} is in use by another process: replica ${id} is already running`);
 		try {
 			const identity = await readReplicaIdentity(path, disk);
 			checkReplicaIdentity(path, identity, expected);
@@ -87,7 +88,7 @@ export async function openReplicaDirectory(
 	});
 	if (!lease) {
 		await directory.unlock();
-		throw new UserError(`${path} is in use by another machine: replica ${id} runs there already`);
+		throw new UserError(`${path} is in use by another machine: replica ${id} is already running there`);
 	}
 
 	const release = () => lease.release().finally(directory.unlock);

@@ -105,7 +105,7 @@ export class ChatVoters {
 		const version = Math.min(latestLogVersion, ...versions);
 		if (version <= machine.logVersion.version) return;
 		this.#log(
-			`all voters speak protocol ${version}: the log needs it from now on, and earlier releases cannot take part any more`,
+			`all voters speak protocol ${version}: the log now requires it, and older releases can no longer participate`,
 		);
 		this.#replica.propose([createVersionRequest(version)]);
 	}
@@ -114,18 +114,18 @@ export class ChatVoters {
 		const {voters, proposer, leader, learner, options} = this.#replica.core;
 		const {missing} = this.#replica.voters;
 		if (addressOf(this.#cluster, options.id)?.isLeaving)
-			return 'is leaving the cluster: keep it running until it says that it may be switched off';
+			return 'is leaving the cluster: keep it running until it reports that it may be switched off';
 		if (this.replicasToStart > 0) return this.refusalReason;
 		if (proposer.phase === 'leading' && missing.length > 0)
-			return `waits for ${namesOf(missing)}: a replica gets its vote once it answers and has caught up`;
+			return `waiting for ${namesOf(missing)}: a replica gets its vote once it answers and has caught up`;
 		const knowsOfLog = [...this.#replica.voters.livePeers.values()].some(peer => peer.deliveredSlot > 0);
 		if (voters.ids.length === 0 && !knowsOfLog)
-			return `has no vote yet, and has met no replica that has one: start those that have the log, or, if this is a new cluster and all its replicas run, type: ${programName} found`;
+			return `has no vote yet and has not reached a replica that has one: start the replicas that have the log or, if this is a new cluster and all its replicas are up, run: ${programName} found`;
 		const leaderSlot = this.#replica.voters.lastSlotOf(leader ?? options.id);
 		if (leaderSlot === undefined || learner.deliveredSlot < leaderSlot) return undefined;
 		return voters.isVoting || !voters.has(options.id)
 			? undefined
-			: `has no vote, as other storage of r${options.id} has it; if this one is to be used, type: paxos-chat replace ${options.id}`;
+			: `has no vote because different storage holds the vote of r${options.id}; to use this storage, run: paxos-chat replace ${options.id}`;
 	}
 }
 

@@ -61,7 +61,7 @@ function listenError(error: unknown, id: ReplicaId, bind: string, port: number):
 	const where = `r${id} cannot listen on ${bind}:${port}`;
 	if (code === 'EADDRINUSE')
 		return new UserError(
-			`${where}: another program uses the port; stop it and restart r${id}, or change cluster.json`,
+			`${where}: another program is using the port; stop it and restart r${id}, or change cluster.json`,
 		);
 	if (code === 'EADDRNOTAVAIL')
 		return new UserError(

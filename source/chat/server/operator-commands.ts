@@ -69,10 +69,10 @@ export class OperatorCommands {
 		const [first, ...others] = machine.membership.peers.map(({id}) => id);
 		const {livePeers} = voters;
 		const hasLog = [...livePeers.values(), core.learner].some(({deliveredSlot}) => deliveredSlot > 0);
-		if (hasLog || machine.appliedSlot > 0) return {ok: false, reason: 'the cluster is founded already'};
+		if (hasLog || machine.appliedSlot > 0) return {ok: false, reason: 'the cluster has already been founded'};
 		if (core.options.id !== first) return {ok: false, reason: `only r${first} can found the cluster`};
 		const absent = others.filter(id => !livePeers.has(id));
-		if (absent.length > 0) return {ok: false, reason: `r${first} does not reach ${namesOf(absent)}`, absent};
+		if (absent.length > 0) return {ok: false, reason: `r${first} cannot reach ${namesOf(absent)}`, absent};
 		this.#replica.found([createVersionRequest()]);
 		return {ok: true};
 	}

@@ -10,6 +10,6 @@ export const stateDiverged = (
 	against: readonly ReplicaId[],
 ) =>
 	new UserError(
-		`replica ${id} has another state after slot ${slot} than ${against.map(peer => `r${peer}`).join(' and ')}, which agree: ${path} is damaged; it stops, and the others go on without it`,
+		`replica ${id} diverged after slot ${slot} from ${against.map(peer => `r${peer}`).join(' and ')}, which agree: ${path} is damaged; it is stopping, and the others continue without it`,
 		storageLostCode,
 	);

@@ -89,7 +89,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	replica.faults.setLoss(options.loss);
 	clients = new ChatClients(options, {chat, directory, httpServer, places, accessLog, readMarks});
 	// Accept errors such as EMFILE are not fatal; the client will retry.
-	httpServer.on('error', error => log(`cannot take a connection: ${error.message}`, 'warn'));
+	httpServer.on('error', error => log(`cannot accept a connection: ${error.message}`, 'warn'));
 	rememberMembers(replica, dataDirectory, directory.clusterId);
 	void replica.failure.then(error =>
 		options.onFatal(isSystemError(error) ? toUserError(directory.path, error) : error),

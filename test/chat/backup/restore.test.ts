@@ -343,7 +343,7 @@ test('says what is lost if nothing replaces it, and the caller can refuse that',
 	});
 	// Nobody knows which letter it is, so everything is kept.
 	writeFileSync(path, text.replace('message 3 ', 'massage 3 '));
-	gaps[0] = expect.stringContaining('its hash is another one');
+	gaps[0] = expect.stringContaining('hash mismatch');
 	expect(await restoreFrom(source, join(parent, 'letter'))).toMatchObject({...damaged, messages: 44, gaps});
 	rmSync(join(source, 'replica-0/snapshot'));
 	expect(await restoreFrom(source, join(parent, 'replayed'))).toMatchObject({...damaged, messages: 44, gaps});

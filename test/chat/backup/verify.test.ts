@@ -304,7 +304,7 @@ describe('verify with damaged files', () => {
 		rmSync(join(dataDirectory, 'replica-0'), {recursive: true});
 		expect(await problemsOf()).toEqual([
 			expect.stringContaining('secret is missing'),
-			expect.stringContaining('replica-0 is gone'),
+			expect.stringContaining('replica-0 is missing'),
 		]);
 	});
 

@@ -131,8 +131,8 @@ describe('openReplicaDirectory', () => {
 	test('refuses a directory of another process until that is killed', () => refuseUntilHolderIsKilled([]));
 
 	const namespaces = createNamespaces(['elsewhere']);
-	testWithTools(['ip'], namespaces ? undefined : 'this user must not create network namespaces')(
-		'refuses a directory of a process in another network namespace, as of a container',
+	testWithTools(['ip'], namespaces ? undefined : 'this user cannot create network namespaces')(
+		'refuses a directory of a process in another network namespace, such as a container',
 		() => refuseUntilHolderIsKilled(namespaces!.commandPrefix(0)),
 	);
 

@@ -252,7 +252,7 @@ test(
 
 test.each([
 	['a deeply nested list', `42["submit",${'['.repeat(200_000)}${']'.repeat(200_000)}]`],
-	['a nested list without an end', `42["submit",${'['.repeat(200_000)}`],
+	['an unterminated nested list', `42["submit",${'['.repeat(200_000)}`],
 	['a deeply nested object', `42["hello",${'{"a":'.repeat(100_000)}1${'}'.repeat(100_000)}]`],
 	['a deeply nested object in the connect packet', `40${'{"a":'.repeat(100_000)}1${'}'.repeat(100_000)}`],
 	['the largest packet', `42["submit",["${'x'.repeat(1_040_000)}"]]`],

@@ -415,19 +415,15 @@ describe('an IRC client', () => {
 
 	test.each([
 		['an unknown command', 'FLY away', / 421 alice FLY /],
-		['a room whose name is invalid', 'JOIN #a.b', / 403 alice #a\.b /],
-		['a message to a room that nobody knows', 'PRIVMSG #none :hi', / 403 alice #none /],
-		['somebody who wants to be an operator', 'MODE #main +o alice', / 482 alice #main /],
-		['nothing to say', 'PRIVMSG #main :', / 412 alice /],
+		['an invalid room name', 'JOIN #a.b', / 403 alice #a\.b /],
+		['a message to an unknown room', 'PRIVMSG #none :hi', / 403 alice #none /],
+		['a request for operator status', 'MODE #main +o alice', / 482 alice #main /],
+		['an empty message', 'PRIVMSG #main :', / 412 alice /],
 		['a very long line', `PRIVMSG #main :${'x'.repeat(9000)}`, / 417 alice /],
-		['a question about modes', 'MODE #main +b', / 368 alice #main /],
+		['a ban list query', 'MODE #main +b', / 368 alice #main /],
 		['a ban', 'MODE #main +b zoe', / 482 alice #main /],
-		[
-			'a question to another client',
-			'PRIVMSG zoe :\u0001VERSION\u0001',
-			/ NOTICE alice :.* does not relay CTCP requests/,
-		],
-		['a question about people', 'WHOIS nobody', / 401 alice nobody [\s\S]* 318 alice nobody /],
+		['a CTCP request', 'PRIVMSG zoe :\u0001VERSION\u0001', / NOTICE alice :.* does not relay CTCP requests/],
+		['WHOIS for an unknown nick', 'WHOIS nobody', / 401 alice nobody [\s\S]* 318 alice nobody /],
 		['a mask', 'WHO a*?c*', / 352 alice #main u \S+ \S+ alice /],
 	])('gets the usual reply to %s', async (_, line, reply) => {
 		const {connect: open} = await startIrc();

@@ -43,7 +43,7 @@ testWithClients(
 	'weechat-headless',
 	'tmux',
 )(
-	'ii, WeeChat and the screen see every message once, in the same order, in two rooms and privately, while the leader dies',
+	'ii, WeeChat and the TUI see every message once, in the same order, in two rooms and privately, while the leader dies',
 	async () => {
 		const {directory, startGateway, startClient, contentOf} = await startReplicas(1);
 		const port = String((await freePorts(1))[0]);
@@ -169,54 +169,50 @@ testWithClients(
 	'irssi',
 	'sic',
 	'tmux',
-)(
-	'irssi and sic talk in a room and privately, and nothing comes twice after the gateway was killed',
-	async () => {
-		const {directory, startGateway} = await startReplicas(0);
-		const port = String((await freePorts(1))[0]);
-		const gateway = await startGateway(port);
-		const irssi = new Tmux(directory.path, `irssi --home=irssi -c 127.0.0.1 -p ${port} -n irina`);
-		const sic = spawn('sic', ['-h', '127.0.0.1', '-p', port, '-n', 'sid'], {
-			stdio: ['pipe', 'pipe', 'ignore'],
-		});
-		onCleanup(() => sic.kill('SIGKILL'));
-		let received = '';
-		sic.stdout.on('data', data => {
-			received += data;
-		});
-		const untilReceived = (pattern: RegExp) =>
-			waitUntil(() => pattern.test(received), `sic to get ${pattern}`);
-		await untilReceived(/Welcome/);
-		sic.stdin.write(':j #main\n');
-		await untilReceived(/sid.*JOIN/);
-		await irssi.waitUntil(/Welcome/);
-		irssi.sendKeys('/join #main', 'Enter');
-		await untilReceived(/irina.*JOIN/);
-		await irssi.waitUntil(/has joined/);
-		irssi.sendKeys('hello sid', 'Enter');
-		await untilReceived(/<irina> hello sid/);
-		sic.stdin.write('hello irina\n');
-		await irssi.waitUntil(/< ?sid> hello irina/);
-		sic.stdin.write(':m irina psst\n');
-		await irssi.waitUntil(/Act: 3/);
-		irssi.sendKeys('M-3');
-		await irssi.waitUntil(/< ?sid> psst/);
+)('irssi and sic talk in a room and privately, with no duplicates after the gateway is killed', async () => {
+	const {directory, startGateway} = await startReplicas(0);
+	const port = String((await freePorts(1))[0]);
+	const gateway = await startGateway(port);
+	const irssi = new Tmux(directory.path, `irssi --home=irssi -c 127.0.0.1 -p ${port} -n irina`);
+	const sic = spawn('sic', ['-h', '127.0.0.1', '-p', port, '-n', 'sid'], {
+		stdio: ['pipe', 'pipe', 'ignore'],
+	});
+	onCleanup(() => sic.kill('SIGKILL'));
+	let received = '';
+	sic.stdout.on('data', data => {
+		received += data;
+	});
+	const untilReceived = (pattern: RegExp) => waitUntil(() => pattern.test(received), `sic to get ${pattern}`);
+	await untilReceived(/Welcome/);
+	sic.stdin.write(':j #main\n');
+	await untilReceived(/sid.*JOIN/);
+	await irssi.waitUntil(/Welcome/);
+	irssi.sendKeys('/join #main', 'Enter');
+	await untilReceived(/irina.*JOIN/);
+	await irssi.waitUntil(/has joined/);
+	irssi.sendKeys('hello sid', 'Enter');
+	await untilReceived(/<irina> hello sid/);
+	sic.stdin.write('hello irina\n');
+	await irssi.waitUntil(/< ?sid> hello irina/);
+	sic.stdin.write(':m irina psst\n');
+	await irssi.waitUntil(/Act: 3/);
+	irssi.sendKeys('M-3');
+	await irssi.waitUntil(/< ?sid> psst/);
 
-		irssi.sendKeys('/set server_reconnect_time 1', 'Enter');
-		irssi.sendKeys('/window 2', 'Enter');
-		sic.stdin.write('not confirmed yet\n');
-		await irssi.waitUntil(/< ?sid> not confirmed yet/);
-		await gateway.stop('SIGKILL');
-		await startGateway(port);
-		const meanwhile = await directory.run(['--nick', 'zoe'], 'meanwhile\n');
-		expect(meanwhile.code).toBe(0);
-		const text = await irssi.waitUntil(/< ?zoe> meanwhile/);
-		expect(text.match(/not confirmed yet/g)).toHaveLength(1);
-	},
-);
+	irssi.sendKeys('/set server_reconnect_time 1', 'Enter');
+	irssi.sendKeys('/window 2', 'Enter');
+	sic.stdin.write('not confirmed yet\n');
+	await irssi.waitUntil(/< ?sid> not confirmed yet/);
+	await gateway.stop('SIGKILL');
+	await startGateway(port);
+	const meanwhile = await directory.run(['--nick', 'zoe'], 'meanwhile\n');
+	expect(meanwhile.code).toBe(0);
+	const text = await irssi.waitUntil(/< ?zoe> meanwhile/);
+	expect(text.match(/not confirmed yet/g)).toHaveLength(1);
+});
 
 testWithClients('catgirl', 'tmux')(
-	'catgirl talks through TLS with the password of an invitation, and gets what it has missed',
+	'catgirl connects over TLS with an invitation as its password, and gets missed messages',
 	async () => {
 		const {directory, contentOf} = await startReplicas(0);
 		const gateway = directory.start(['irc', '--listen', '0.0.0.0:0']);

@@ -165,6 +165,6 @@ test('a replica that detects its own divergence does not apply the rest of the p
 	const wrongHash = {type: 'logHash', slot: 2, hash: 'f'.repeat(64)} as const;
 	lone.receive(one!, wrongHash);
 	lone.receive(other!, {type: 'logEntries', fromSlot: 3, values: [noOp], deliveredSlot: 3}, wrongHash);
-	expect((await replica.failure).message).toContain('has another state after slot 2');
+	expect((await replica.failure).message).toContain('diverged after slot 2');
 	expect(state.appliedSlot).toBe(2);
 });

@@ -73,11 +73,11 @@ function nextOf(
 
 describe('nextVoters', () => {
 	test.each([
-		['new storage of one', '0a 1a 2a', [2], '1a 2b', '4: 0a 1a 2b'],
+		['the new storage of one replica', '0a 1a 2a', [2], '1a 2b', '4: 0a 1a 2b'],
 		['two of five at once', '0a 1a 2a 3a 4a', [3, 4], '1a 2a 3b 4b', '4: 0a 1a 2a 3b 4b'],
 		['one that has no vote yet', '0a', [1], '1a', '4: 0a 1a'],
-		['the leader first, so that it goes on leading', '1a 0a 2a', [2], '1a 2b', '4: 0a 1a 2b'],
-		['nobody, if they have their votes', '0a 1a 2a', [1, 2], '1a 2a', undefined],
+		['the leader first, so that it stays the leader', '1a 0a 2a', [2], '1a 2b', '4: 0a 1a 2b'],
+		['no one if all already have a vote', '0a 1a 2a', [1, 2], '1a 2a', undefined],
 		['one that is nearly up to date', '0a 1a 2a', [2], '1a 2b:936', '4: 0a 1a 2b'],
 	] as const)('names %s', (_, voters, wanted, heard, expected) => {
 		expect(nextOf(voters, wanted, heard)).toBe(expected);
@@ -91,14 +91,14 @@ describe('nextVoters', () => {
 		['one that is silent', '0a 1a 2a', [2], '1a', 'r2 does not answer'],
 		['one that is far behind', '0a 1a 2a', [2], '1a 2b:935', 'r2 is still catching up'],
 		[
-			'those who would need others that are silent',
+			'a majority if other voters are silent',
 			'0a 1a 2a 3a 4a',
 			[4],
 			'4b',
 			'only r0 r4 of r0 r1 r2 r3 r4 would answer',
 		],
 		[
-			'those who would need others with lost storage',
+			'a majority if other voters have lost their storage',
 			'0a 1a 2a 3a 4a',
 			[4],
 			'1b 2b 4b',
@@ -183,7 +183,7 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		expect([changes.refusalReason, changes.hasQuorum, policy.active]).toEqual([undefined, true, [0, 1]]);
 		changes.check();
 		changes.check();
-		expect(logged).toEqual(['waits for r2: a replica gets its vote once it answers and has caught up']);
+		expect(logged).toEqual(['waiting for r2: a replica gets its vote once it answers and has caught up']);
 	});
 
 	test('refuses messages that would be on fewer than f+1 disks', () => {
@@ -257,7 +257,7 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 	test('logs that it waits for somebody who has a vote', () => {
 		core = {...coreOf('', '1a'), leader: null, proposer: {phase: 'idle'}};
 		changes.check();
-		expect(logged).toEqual([expect.stringContaining('has met no replica that has one')]);
+		expect(logged).toEqual([expect.stringContaining('has not reached a replica that has one')]);
 	});
 
 	test('logs how a replica gets a vote that runs with other storage than had one', () => {
@@ -269,6 +269,6 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		expect(logged).toEqual([]);
 		core.learner.deliveredSlot = 1000;
 		changes.check();
-		expect(logged).toEqual([expect.stringMatching(/^has no vote, .* type: paxos-chat replace 2$/)]);
+		expect(logged).toEqual([expect.stringMatching(/^has no vote because .* run: paxos-chat replace 2$/)]);
 	});
 });

@@ -126,7 +126,7 @@ describe('idle replicas', () => {
 	}
 
 	(process.platform === 'linux' ? test.concurrent : test.skip)(
-		'are woken some ten times a second',
+		'wake up about ten times per second',
 		async () => {
 			const running = await startIdle();
 			const wakes = () =>

@@ -136,7 +136,7 @@ describe('Server with lost storage', () => {
 		await cluster.shareSecret(2);
 
 		await cluster.start(2);
-		await cluster.untilLogged(2, 'has no vote, as other storage of r2 has it');
+		await cluster.untilLogged(2, 'has no vote because different storage holds the vote of r2');
 		await cluster.runLoad(50);
 		// Nothing is decided with r2, until r1 is back.
 		await cluster.stop(1);
@@ -161,7 +161,7 @@ describe('Server with lost storage', () => {
 		await cluster.start(2);
 		await cluster.runLoad(100);
 		await cluster.untilCaughtUp();
-		await cluster.untilLogged(2, 'has no vote, as other storage of r2 has it');
+		await cluster.untilLogged(2, 'has no vote because different storage holds the vote of r2');
 		expect([...cluster.fatalErrors]).toEqual([]);
 		expect(cluster.violations()).toEqual([]);
 	}, 60_000);
@@ -206,7 +206,7 @@ describe('startServer refuses', () => {
 		const error = await cluster.start(0).catch(error => error);
 		expect(error).toBeInstanceOf(UserError);
 		expect(error.message).toBe(
-			`r0 cannot listen on ${address}: another program uses the port; stop it and restart r0, or change cluster.json`,
+			`r0 cannot listen on ${address}: another program is using the port; stop it and restart r0, or change cluster.json`,
 		);
 		await new Promise(closed => otherServer.close(closed));
 		// The directory is unlocked, and all files are closed.
@@ -290,7 +290,7 @@ test('a replica whose state is another one stops because of the hashes of the ot
 	await cluster.untilFatal(2);
 	expect(cluster.fatalErrors.get(2)).toBeInstanceOf(UserError);
 	expect(cluster.fatalErrors.get(2)!.message).toMatch(
-		/^replica 2 has another state after slot \d+ than r0 and r1, which agree: [^\n]* the others go on without it$/,
+		/^replica 2 diverged after slot \d+ from r0 and r1, which agree: [^\n]* the others continue without it$/,
 	);
 	client.close();
 	await cluster.stop(2);

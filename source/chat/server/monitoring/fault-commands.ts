@@ -81,7 +81,7 @@ function skip(wanted: Slot | null, replica: FaultTarget): CommandResult {
 
 	const free = proposer.nextFreeSlot;
 	const slot = wanted ?? free;
-	if (slot < free) return {ok: false, reason: `slot ${slot} is proposed already`, slot: free};
+	if (slot < free) return {ok: false, reason: `slot ${slot} has already been proposed`, slot: free};
 	replica.skip(slot);
 	return {ok: true, slot};
 }

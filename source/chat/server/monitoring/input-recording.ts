@@ -98,7 +98,7 @@ export class InputRecorder {
 		try {
 			appendFileSync(this.#file, encode(line));
 		} catch (error) {
-			this.#log(`stops recording to ${this.#path}: ${(error as Error).message}`, 'warn');
+			this.#log(`stopped recording to ${this.#path}: ${(error as Error).message}`, 'warn');
 			this.close();
 		}
 	}

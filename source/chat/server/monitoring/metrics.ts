@@ -31,13 +31,13 @@ function problemOf(health: HealthSnapshot): string | undefined {
 	const {id, role, voters, leader, isSuspecting} = status;
 	const {hasQuorum, hole} = serviceState;
 	if (refusalReason !== undefined) return refusalReason;
-	if (role === 'nonVoting') return `r${id} has no vote: its log, or that of the leader, says why`;
+	if (role === 'nonVoting') return `r${id} has no vote: see its log or the leader's for the reason`;
 	if (!hasQuorum)
-		return `no quorum: r${id} reaches ${activeVoters.length} of ${voters.length} voters, with itself`;
+		return `no quorum: r${id} reaches ${activeVoters.length} of ${voters.length} voters, including itself`;
 	if (leader === null || isSuspecting) return 'no leader: the replicas are about to elect one';
 	if (hole !== null) return `a hole: all messages wait until slot ${hole} is decided`;
 	const missing = slotsBehind(health);
-	return missing > windowSlots ? `r${id} catches up: it has still to get ${missing} slots` : undefined;
+	return missing > windowSlots ? `r${id} is catching up: ${missing} slots behind` : undefined;
 }
 
 /**
@@ -57,7 +57,7 @@ export const metrics: Readonly<
 	],
 	paxos_chat_voters: ['Replicas that have a vote.', ({status}) => status.voters.length],
 	paxos_chat_voters_reached: [
-		'Voters that this replica reaches, with itself.',
+		'Voters that this replica reaches, including itself.',
 		({activeVoters}) => activeVoters.length,
 	],
 	paxos_chat_leading: [
@@ -68,7 +68,7 @@ export const metrics: Readonly<
 		'Views that this replica has entered since its start: each new leader begins one.',
 		({status}) => status.counts.viewsEntered,
 	],
-	paxos_chat_slots_behind: ['Slots that another replica has, and this one has not.', slotsBehind],
+	paxos_chat_slots_behind: ['Slots by which this replica trails its most advanced peer.', slotsBehind],
 	paxos_chat_messages_total: ['Messages in the log of this replica.', ({status}) => status.messages],
 	paxos_chat_clients: ['Clients that are connected to this replica.', ({status}) => status.clients],
 	paxos_chat_disk_low: [
@@ -76,7 +76,7 @@ export const metrics: Readonly<
 		({status}) => status.isDiskLow,
 	],
 	paxos_chat_clock_difference_seconds: [
-		'By how much the clock differs from those of most replicas; 0 if by less than 10 seconds.',
+		'Offset of this clock from the median of all replicas; 0 if within 10 seconds.',
 		({clockDifferenceMs}) => clockDifferenceMs / 1000,
 	],
 	paxos_chat_certificate_expiry_timestamp_seconds: [

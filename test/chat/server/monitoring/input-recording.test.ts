@@ -156,7 +156,7 @@ test('creates a file that only its owner can read', () => {
 		const observe = recorder.startRun(options, [], snapshot);
 		for (const input of [tick, accept('one')])
 			expect(observe(input, () => replica.step(input))).toBeDefined();
-		expect(logged).toEqual(['stops recording to /dev/full: ENOSPC: no space left on device, write']);
+		expect(logged).toEqual(['stopped recording to /dev/full: ENOSPC: no space left on device, write']);
 	},
 );
 

@@ -43,7 +43,7 @@ describe('a replica', () => {
 			expect(before).toContain(`\npaxos_chat_${line}\n`);
 		expect(before).toMatch(/\npaxos_chat_messages_total [1-9]/);
 		await Promise.all([cluster.stop(1), cluster.stop(2)]);
-		await untilHealthIs([503, 'no quorum: r0 reaches 1 of 3 voters, with itself\n']);
+		await untilHealthIs([503, 'no quorum: r0 reaches 1 of 3 voters, including itself\n']);
 		const [, after] = await ask('/metrics');
 		for (const line of ['healthy 0', 'has_quorum 0', 'leading 0', 'voters 3', 'voters_reached 1'])
 			expect(after).toContain(`\npaxos_chat_${line}\n`);
@@ -85,7 +85,7 @@ const bearer = (token: string) => ({authorization: `Bearer ${token}`});
 test.each([
 	['a program on this machine', '127.0.0.1', {}, 200],
 	['one that uses IPv6', '::1', {host: '[::1]:7100'}, 200],
-	['one that uses both', '::ffff:127.0.0.1', {host: '127.0.0.1'}, 200],
+	['one that uses an IPv4-mapped address', '::ffff:127.0.0.1', {host: '127.0.0.1'}, 200],
 	['another machine', '192.0.2.1', {}, 401],
 	['another machine with the token', '192.0.2.1', bearer(metricsTokenOf(secret)), 200],
 	[
@@ -95,9 +95,9 @@ test.each([
 		401,
 	],
 	['another machine with half a token', '192.0.2.1', bearer(metricsTokenOf(secret).slice(32)), 401],
-	['a web page of another server', '127.0.0.1', {origin: 'null'}, 401],
+	['a cross-origin web page', '127.0.0.1', {origin: 'null'}, 401],
 	['an image in such a page', '127.0.0.1', {'sec-fetch-site': 'cross-site'}, 401],
-	['a browser in which somebody has typed the address', '127.0.0.1', {'sec-fetch-site': 'none'}, 200],
+	['a browser with the address typed in', '127.0.0.1', {'sec-fetch-site': 'none'}, 200],
 ])('%s gets the right answer', (_, address, headers, status) => {
 	expect(answer(address, headers, {...healthy, refusalReason: 'r0 is about to stop'})).toEqual({
 		status: 503,
@@ -116,7 +116,7 @@ test('probes need no token, may have a query, and only readiness depends on the 
 
 test.each<[string, Partial<HealthSnapshot>]>([
 	[
-		'r0 has no vote: its log, or that of the leader, says why',
+		"r0 has no vote: see its log or the leader's for the reason",
 		{status: {...healthy.status, role: 'nonVoting'}},
 	],
 	['no leader: the replicas are about to elect one', {status: {...healthy.status, isSuspecting: true}}],
@@ -124,7 +124,7 @@ test.each<[string, Partial<HealthSnapshot>]>([
 		'a hole: all messages wait until slot 101 is decided',
 		{serviceState: {...healthy.serviceState, hole: 101}},
 	],
-	['r0 catches up: it has still to get 65 slots', {deliveredSlots: [99, 165]}],
+	['r0 is catching up: 65 slots behind', {deliveredSlots: [99, 165]}],
 	['r0 is about to stop', {refusalReason: 'r0 is about to stop'}],
 ])('a replica that is not healthy says: %s', (problem, change) => {
 	expect(answer('::1', {}, {...healthy, ...change})).toEqual({status: 503, text: `${problem}\n`});
