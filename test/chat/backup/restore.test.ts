@@ -55,13 +55,13 @@ const options = {cluster, log: (line: string) => logged.push(line)};
 const restoreFrom = (source: string, dataDirectory = target, check?: RestoreOptions['check']) =>
 	restoreBackup({...options, source, dataDirectory, ...(check && {check})});
 const logOf = (data: string, id: number) => readFileSync(join(data, `replica-${id}/chat.log`), 'utf8');
-/** The log that was copied, without the state that follows it. */
+/** Returns the copied part of a restored log, without the state line appended to it. */
 const copyOf = (data: string) => logOf(data, 0).replace(/.*\n$/, '');
 
-/** Starts a replica of the new cluster, which has nothing but its log. */
+/** Starts the storage of a restored replica and returns its chat state. */
 const start = async (id: number, data = target) => (await startStorage(data, id)).chat;
 
-/** The state that was stored with the log of a replica is the one that follows from the log. */
+/** Expects the restored snapshot to equal the one obtained by replaying the log. */
 async function expectSnapshot(data: string) {
 	const path = join(data, 'replica-1/snapshot');
 	const written = readFileSync(path, 'utf8');
@@ -72,7 +72,7 @@ async function expectSnapshot(data: string) {
 
 const whole = {gaps: [], isDamaged: false, absentReplicas: []};
 
-test('all replicas of the new cluster have the longest log, and the same state', async () => {
+test('gives every new replica the longest log and the same state', async () => {
 	const {chat} = await createSampleReplica(source, 0, 30, [12]);
 	await createSampleReplica(source, 1, 25);
 	expect(await restoreFrom(source)).toMatchObject({...whole, messages: chat.position});
@@ -81,7 +81,7 @@ test('all replicas of the new cluster have the longest log, and the same state',
 	for (const id of [1, 2]) expect(logOf(target, id)).toBe(logOf(target, 0));
 	await expectSnapshot(target);
 	expect(await readSecret({data: target})).not.toEqual(await readSecret({data: source}));
-	// It can be copied again.
+	// A restored cluster can itself be restored.
 	const next = join(parent, 'next');
 	expect(await restoreFrom(target, next)).toMatchObject({...whole, messages: chat.position});
 	expect(copyOf(next).startsWith(logOf(target, 0))).toBe(true);
@@ -89,7 +89,7 @@ test('all replicas of the new cluster have the longest log, and the same state',
 	expect(logged).toEqual([]);
 });
 
-test('sessions of the old cluster have ended, and their clients continue their numbers', async () => {
+test('expires the old sessions, and clients keep their sequence numbers', async () => {
 	await createSampleReplica(source, 0, 7);
 	await restoreFrom(source);
 	const chat = await start(0);
@@ -111,7 +111,9 @@ test('sessions of the old cluster have ended, and their clients continue their n
 });
 
 const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
-/** The request of somebody who has an invitation, or of an operator. */
+/**
+ * Creates an invited user's request to open a session or, given `change`, an operator's membership request.
+ */
 function opening(nameKey: string, change?: MemberChange): Request {
 	const head = {nonce: `nonce for ${nameKey}`, nick: nameKey};
 	const operator = {client: 'operator', person: hash('operator'), nameKey};
@@ -137,7 +139,7 @@ const write = (sequence: number, text: string, target: Target): Request => ({
 	target,
 });
 
-/** A closed chat: what each slot holds. */
+/** The requests in each slot of an invitation-only chat. */
 const closedChat: ReadonlyArray<readonly Request[]> = [
 	[invite('alice'), invite('eve'), invite('bob')],
 	[opening('alice'), opening('eve')],
@@ -148,7 +150,7 @@ const closedChat: ReadonlyArray<readonly Request[]> = [
 const decide = (slot: number) => ({at: 1000 + slot, requests: closedChat[slot - 1]!});
 
 test.each([[[]], [[2, 4]]])(
-	'members, names, invitations, rooms and topics are as before, with snapshots after slots %j',
+	'preserves members, names, invitations, rooms and topics, with snapshots after slots %j',
 	async snapshotSlots => {
 		const {chat} = await createSampleReplica(source, 0, 5, snapshotSlots, false, {decide});
 		await createSampleReplica(source, 1, 5, [], false, {decide});
@@ -160,13 +162,13 @@ test.each([[[]], [[2, 4]]])(
 	},
 );
 
-test('keeps the last messages only, and everything else that was known', async () => {
+test('can keep only the last messages while preserving the rest of the state', async () => {
 	await createSampleReplica(source, 0, 5, [2], false, {decide});
 	await restoreFrom(source);
 	const {end, ...state} = (await start(0)).state();
 	for (const [last, texts] of [
 		[0, []],
-		// It is the second one of its slot.
+		// The first message kept here is the second one in its slot.
 		[2, ['on call: eve', 'bye, eve']],
 		[9, ['hi', 'on call: eve', 'bye, eve']],
 	] as const) {
@@ -200,7 +202,7 @@ const accepted = (view: number, slot: number, value: ChatValue): ChatJournalEntr
 	...{type: 'accepted', view, slot, value},
 });
 
-/** Writes a replica with 14 messages in 10 slots, and then these votes. */
+/** Creates a replica with 14 messages in 10 slots, and appends these votes to its journal. */
 async function createVoter(id: number, ...votes: readonly ChatJournalEntry[]) {
 	const replica = await createSampleReplica(source, id, 10);
 	await appendVotes(replica.journal, votes);
@@ -239,9 +241,9 @@ test('a full journal fits into a small heap', async () => {
 const laterTexts = (data: string) =>
 	Array.from(logOf(data, 0).matchAll(/"text":"(.*?)"/g), ([, text]) => text).slice(14);
 
-test('has what a majority has accepted, although no replica knows yet that it was decided', async () => {
+test('includes values that a majority accepted, even if no replica knows they were decided', async () => {
 	const [eleven, twelve] = [messages(15, 'eleven'), messages(16, 'twelve')];
-	// Replica 0 was alone with its proposals of view 3.
+	// Only replica 0 accepted its own proposals in view 3.
 	await createVoter(0, accepted(3, 11, messages(15, 'lost')), accepted(3, 12, messages(16, 'lost, too')));
 	for (const id of [1, 2]) await createVoter(id, accepted(4, 11, eleven), accepted(4, 12, twelve));
 	for (const [ids, absentReplicas] of [
@@ -257,7 +259,7 @@ test('has what a majority has accepted, although no replica knows yet that it wa
 	}
 });
 
-test('copies a log that is further than its journal, and completes a slot that was being written', async () => {
+test('copies a log that is ahead of its journal, and completes a partially written slot', async () => {
 	const twelve = messages(16, 'twelve', 'and more');
 	const {chat, chatLog} = await createVoter(
 		0,
@@ -271,7 +273,7 @@ test('copies a log that is further than its journal, and completes a slot that w
 	expect(laterTexts(target)).toEqual(['eleven', 'twelve', 'and more']);
 });
 
-test('an older copy counts as absent, and the source has one cluster', async () => {
+test('treats stale storage as absent, and rejects a source with several clusters', async () => {
 	const {storageId} = await createSampleReplica(source, 0, 5);
 	const {journalLengths: path} = await createSampleReplica(source, 1, 7);
 	const lengths = await openJournalLengths(path);
@@ -288,7 +290,7 @@ test('an older copy counts as absent, and the source has one cluster', async () 
 	await expect(restoreFrom(source, join(parent, 'both'))).rejects.toThrow('replicas of several clusters');
 });
 
-test('messages of a damaged chat.log come from another one, or from the journal', async () => {
+test('recovers the messages of a damaged chat.log from another log or from the journal', async () => {
 	await createSampleReplica(source, 0, 30, [10, 20]);
 	await createSampleReplica(source, 1, 25, [10, 20]);
 	const path = (id: number) => join(source, `replica-${id}/chat.log`);
@@ -306,7 +308,7 @@ test('messages of a damaged chat.log come from another one, or from the journal'
 		});
 		expect(copyOf(join(parent, name))).toBe(text);
 	};
-	// One letter: only the hash chain shows it.
+	// A single changed letter is detected only by the hash chain.
 	writeFileSync(path(0), text.replace('message 3 ', 'massage 3 '));
 	await expectWhole('letter');
 	writeFileSync(path(0), text);
@@ -322,7 +324,7 @@ test('messages of a damaged chat.log come from another one, or from the journal'
 	await expectWhole('alone', [1, 2]);
 });
 
-test('says what is lost if nothing replaces it, and the caller can refuse that', async () => {
+test('reports unrecoverable messages, and lets the caller abort', async () => {
 	await createSampleReplica(source, 0, 30, [10, 20]);
 	const path = join(source, 'replica-0/chat.log');
 	const text = logOf(source, 0);
@@ -341,7 +343,7 @@ test('says what is lost if nothing replaces it, and the caller can refuse that',
 		messages: 5,
 		gaps: [...gaps, 'at least 23 messages after message 5 are lost'],
 	});
-	// Nobody knows which letter it is, so everything is kept.
+	// The hash cannot locate the changed letter, so all messages are kept.
 	writeFileSync(path, text.replace('message 3 ', 'massage 3 '));
 	gaps[0] = expect.stringContaining('hash mismatch');
 	expect(await restoreFrom(source, join(parent, 'letter'))).toMatchObject({...damaged, messages: 44, gaps});
@@ -349,7 +351,7 @@ test('says what is lost if nothing replaces it, and the caller can refuse that',
 	expect(await restoreFrom(source, join(parent, 'replayed'))).toMatchObject({...damaged, messages: 44, gaps});
 });
 
-test('a chat.log alone is enough, up to its unfinished end', async () => {
+test('restores from a chat.log alone, ignoring a torn last line', async () => {
 	const {chat} = await createSampleReplica(source, 0, 5, [], false, {decide});
 	const text = logOf(source, 0);
 	const path = join(parent, 'chat.log');
@@ -373,7 +375,7 @@ test('a chat.log alone is enough, up to its unfinished end', async () => {
 	]);
 });
 
-test('has the certificate that everybody knows who has joined', async () => {
+test('keeps the certificate that existing members have pinned', async () => {
 	await createSampleReplica(source, 0, 5);
 	const config = join(parent, 'cluster.json');
 	writeFileSync(config, JSON.stringify({f: 1, replicas, tls: true}));
@@ -386,7 +388,7 @@ test('has the certificate that everybody knows who has joined', async () => {
 	);
 });
 
-test('a crash on the way leaves no cluster, and a used directory is refused', async () => {
+test('cleans up after an interrupted restore, and refuses a directory that is in use', async () => {
 	await createSampleReplica(source, 0, 5);
 	const unfinished = join(target, '.unfinished');
 	for (const path of [join(unfinished, 'replica-0'), join(target, 'replica-2')])
@@ -416,7 +418,7 @@ testOnMountedDisk('restores into an empty volume, and gives the files to its own
 	}
 });
 
-test('restores through a link to an empty directory', async () => {
+test('restores through a symlink to an empty directory', async () => {
 	await createSampleReplica(source, 0, 5);
 	mkdirSync(join(parent, 'private'), {mode: 0o700});
 	symlinkSync('private', target);
@@ -424,12 +426,12 @@ test('restores through a link to an empty directory', async () => {
 	expect(await verifyStorage(join(parent, 'private'))).toMatchObject({ok: true, replicas: [{}, {}, {}]});
 });
 
-test('a replica that loses its part of the restored log has no vote', async () => {
+test('a replica that loses its restored storage has no vote', async () => {
 	await createSampleReplica(source, 0, 5);
 	await restoreFrom(source);
 	writeFileSync(join(target, 'replica-0/chat.log'), '');
 	await expect(start(0)).rejects.toThrow('chat.log is damaged after byte 0');
-	// Another machine has only the secret.
+	// Simulate another machine that has only the secret.
 	const {entries} = await recoverJournal(systemDisk, chatValues, join(target, 'replica-1/journal'));
 	const voters = entries.flatMap(entry => ('value' in entry ? (entry.value?.next?.voters ?? []) : []));
 	rmSync(join(target, 'replica-1'), {recursive: true});

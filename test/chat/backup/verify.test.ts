@@ -40,8 +40,8 @@ const problemsOf = async () => {
 	return all;
 };
 
-describe('verify', () => {
-	test('reports the content of three intact replicas of different length', async () => {
+describe('verifyStorage', () => {
+	test('reports the contents of three intact replicas of different lengths', async () => {
 		const samples = [
 			await createReplica(0, 30),
 			await createReplica(1, 25, 12, 20),
@@ -62,7 +62,7 @@ describe('verify', () => {
 		expect(JSON.parse(JSON.stringify(report))).toEqual(report);
 	});
 
-	test('changes nothing', async () => {
+	test('does not modify any file', async () => {
 		const {path, journal} = await createReplica(0, 20, 12);
 		const contents = () =>
 			[...readdirSync(journal).map(name => join('journal', name)), 'chat.log', 'snapshot', 'meta'].map(
@@ -74,7 +74,7 @@ describe('verify', () => {
 		expect([readdirSync(path), contents()]).toEqual(before);
 	});
 
-	test('keeps no replica from starting meanwhile, and reports that one is running', async () => {
+	test('does not block a replica from starting, and reports it as running', async () => {
 		await createReplica(0, 12, 8);
 		const verification = verifyStorage(dataDirectory);
 		const {unlock} = await openReplicaDirectory({dataDirectory, id: 0});
@@ -86,7 +86,7 @@ describe('verify', () => {
 		await unlock();
 	});
 
-	test('accepts a replica without any message', async () => {
+	test('accepts a replica with no messages', async () => {
 		await ensureSecret(dataDirectory);
 		const {unlock, chatLog} = await openReplicaDirectory({dataDirectory, id: 0});
 		await unlock();
@@ -98,7 +98,7 @@ describe('verify', () => {
 		});
 	});
 
-	test('refuses a directory without replicas as a wrong argument', async () => {
+	test('rejects a directory without replicas as a usage error', async () => {
 		await expect(verifyStorage(dataDirectory)).rejects.toMatchObject({
 			exitCode: 2,
 			message: expect.stringContaining('--data'),
@@ -107,8 +107,8 @@ describe('verify', () => {
 	});
 });
 
-describe('verify with diverged replicas', () => {
-	test('reports the first position at which two chat logs differ, although each fits its journal', async () => {
+describe('verifyStorage with diverged replicas', () => {
+	test('reports the first position at which two chat logs differ, even if each matches its journal', async () => {
 		await createReplica(0, 30);
 		const decide = (slot: number): ChatValue =>
 			JSON.parse(JSON.stringify(sampleValue(slot)).replace('message 9 ', 'message X '));
@@ -118,7 +118,7 @@ describe('verify with diverged replicas', () => {
 		expect(report.replicas.map(({ok}) => ok)).toEqual([true, true]);
 	});
 
-	test('finds a divergence in shorter chat logs, too, and by the hash in a journal', async () => {
+	test('also finds divergence in a shorter chat log, and checks it against the hash in its journal', async () => {
 		await createReplica(0, 30);
 		await createReplica(1, 22);
 		const {chatLog} = await createReplica(2, 21, 19);
@@ -129,7 +129,7 @@ describe('verify with diverged replicas', () => {
 	});
 });
 
-describe('verify with damaged files', () => {
+describe('verifyStorage with damaged files', () => {
 	test('reports the file and offset of damage in a journal', async () => {
 		const {journal} = await createReplica(0, 30);
 		const path = join(journal, readdirSync(journal)[0]!);
@@ -141,7 +141,7 @@ describe('verify with damaged files', () => {
 		]);
 	});
 
-	test('reports a torn end after a crash, but not as a problem', async () => {
+	test('reports a torn write after a crash, but not as a problem', async () => {
 		const {journal, path} = await createReplica(0, 3);
 		const segments = readdirSync(journal).map(name => join(journal, name));
 		const last = segments.findLast(name => readFileSync(name)[0] === 0xff)!;
@@ -155,7 +155,7 @@ describe('verify with damaged files', () => {
 		expect(report.replicas[0]?.journal?.tornAt).toEqual({path: last, offset: end});
 	});
 
-	test('reports damage to the lengths of journals', async () => {
+	test('reports a damaged file of journal lengths', async () => {
 		const {path} = await createReplica(0, 20);
 		const lengths = await openJournalLengths(join(path, 'peers'));
 		lengths.update({storageId: 'ab'.repeat(16), durableRecords: 5});
@@ -167,7 +167,7 @@ describe('verify with damaged files', () => {
 		expect(await problemsOf()).toEqual([]);
 	});
 
-	test('reports older storage than another replica knows', async () => {
+	test('reports storage that is older than a peer remembers', async () => {
 		const {path} = await createReplica(0, 5);
 		const {path: other, journal} = await createReplica(1, 20);
 		const {storageId} = await readReplicaIdentity(other, systemDisk);
@@ -185,12 +185,12 @@ describe('verify with damaged files', () => {
 			),
 		]);
 		const {unlock} = await openReplicaDirectory({dataDirectory, id: 1});
-		// A running replica writes while it is read, so this is not checked.
+		// A running replica is written to while it is being read, so the check is skipped.
 		expect(await problemsOf()).toEqual([]);
 		await unlock();
 	});
 
-	test('reports a journal that was cut between two records', async () => {
+	test('reports a journal that was truncated at a record boundary', async () => {
 		const {journal} = await createReplica(0, 20);
 		const path = join(
 			journal,
@@ -231,7 +231,7 @@ describe('verify with damaged files', () => {
 		expect(await problemsOf()).toEqual([expect.stringContaining('ENOENT')]);
 	});
 
-	test('names the slot from which the journal replaces what is damaged in a chat log', async () => {
+	test('reports the offset from which the journal will repair a damaged chat log', async () => {
 		const {chatLog, journal} = await createReplica(0, 20, 12);
 		const {bytes} = (await recoverJournal(systemDisk, chatValues, journal)).start;
 		const intact = readFileSync(chatLog);
@@ -249,7 +249,7 @@ describe('verify with damaged files', () => {
 		}
 	});
 
-	test('accepts a missing, torn or zero-filled end after the start of the journal', async () => {
+	test('accepts a missing, torn or zero-filled tail after the start of the journal', async () => {
 		const {chatLog, journal} = await createReplica(0, 20, 12);
 		const {bytes} = (await recoverJournal(systemDisk, chatValues, journal)).start;
 		const whole = readFileSync(chatLog);
@@ -264,7 +264,7 @@ describe('verify with damaged files', () => {
 	test('accepts a journal with fewer decisions than the chat log has messages', async () => {
 		await createSampleReplica(dataDirectory, 0, 20, [12], true);
 		expect(await problemsOf()).toEqual([]);
-		// The same with no decision behind the snapshot, as if all of them had been deferred.
+		// Repeat with no decisions after the snapshot, as if all of them had been deferred.
 		const {journal, ...directory} = await createReplica(1, 12, 12);
 		const lines = readFileSync(directory.chatLog, 'utf8');
 		appendFileSync(
@@ -274,7 +274,7 @@ describe('verify with damaged files', () => {
 		expect(await problemsOf()).toEqual([]);
 	});
 
-	test('applies decisions with the number of sessions in the configuration', async () => {
+	test('applies decisions with the configured session limit', async () => {
 		const opening = (client: string): Request => ({type: 'openSession', client, nonce: '', nick: 'nick'});
 		const message = (client: string, session: number): Request => ({
 			type: 'message',
@@ -322,7 +322,7 @@ describe('verify with damaged files', () => {
 		expect(await problemsOf()).toEqual([expect.stringContaining('is the storage of replica 1')]);
 	});
 
-	test('overlooks no damaged byte in any file', async () => {
+	test('detects a flipped bit anywhere in the journal or chat log', async () => {
 		const {path, journal} = await createReplica(0, 40, 20);
 		const files = [...readdirSync(journal).map(name => join('journal', name)), 'chat.log'];
 		let found = 0;

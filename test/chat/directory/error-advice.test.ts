@@ -27,7 +27,7 @@ function restore(): void {
 		chmodSync(directory, 0o700);
 }
 
-/** Starts the storage of the replica; `refusal` is empty if that works. */
+/** Starts the replica's storage. `refusal` is the error text, or empty on success. */
 async function start(): Promise<{logged?: readonly string[]; refusal: string; storageId?: string}> {
 	try {
 		const {logged, paths} = await startStorage(dataDirectory, 0);
@@ -87,7 +87,7 @@ describe('advice in storage errors', () => {
 		},
 	);
 
-	test('the error for a lost chat.log advises to copy it, and that repairs it', async () => {
+	test('the error for a lost chat.log advises copying it, and that repairs it', async () => {
 		for (const how of ['damaged', 'gone'] as const) {
 			restore();
 			damage('replica-0/chat.log', how);
@@ -100,14 +100,14 @@ describe('advice in storage errors', () => {
 		}
 	});
 
-	test('the error for a lost secret advises to put it back, and that repairs it', async () => {
+	test('the error for a lost secret advises restoring it, and that repairs it', async () => {
 		for (const how of ['damaged', 'gone'] as const) {
 			restore();
 			if (how === 'gone') rmSync(pathOf('secret'));
 			else writeFileSync(pathOf('secret'), 'no secret\n');
 			const {refusal} = await start();
 			expect(refusal).toMatch(/copy it again from another machine|put the secret of the cluster there first/);
-			// Without the secret no storage is replaced, either.
+			// `replaceStorage` needs the secret too.
 			await expect(replaceStorage({dataDirectory, id: 0})).rejects.toThrow(UserError);
 			expect(readdirSync(dataDirectory).filter(name => name.includes('lost'))).toEqual([]);
 			cpSync(join(healthy, 'secret'), pathOf('secret'));
@@ -116,7 +116,7 @@ describe('advice in storage errors', () => {
 	});
 });
 
-test('a data directory that cannot be created has to be another one', async () => {
+test('the error for a data directory that cannot be created advises choosing another', async () => {
 	expect(await ensureDataDirectory('/dev/null/data').catch(explainError)).toMatch(
 		/^\/dev\/null\/data cannot be created here \(E\w+\): start in a directory of your own, or name one with --data$/,
 	);

@@ -9,8 +9,8 @@ beforeEach(() => {
 	home = temporaryDirectory();
 });
 
-describe('the identity of the user', () => {
-	test('is created once, and can be read by the user only', async () => {
+describe('readIdentity', () => {
+	test('creates the identity once, readable only by the user', async () => {
 		const directory = join(home, '.local', 'share', 'paxos-chat');
 		const identities = await Promise.all(Array.from({length: 20}, () => readIdentity(undefined, directory)));
 		expect(new Set(identities.map(({word}) => word)).size).toBe(1);
@@ -19,9 +19,9 @@ describe('the identity of the user', () => {
 		expect(statSync(join(directory, 'identity')).mode & 0o777).toBe(0o600);
 	});
 
-	test('is new in every run if it cannot be stored, or that of the cluster secret', async () => {
+	test('falls back to a random identity, or one derived from the cluster secret, if it cannot be stored', async () => {
 		writeFileSync(join(home, 'file'), '');
-		// Below /proc nothing can be created, also by root.
+		// Not even root can create files under /proc.
 		for (const directory of [join(home, 'file', 'paxos-chat'), '/proc/home/paxos-chat']) {
 			const read = () => readIdentity(undefined, directory);
 			expect((await read()).word).not.toBe((await read()).word);
@@ -32,7 +32,7 @@ describe('the identity of the user', () => {
 		}
 	});
 
-	test('is refused if the file is damaged, not a file, or open to others', async () => {
+	test('rejects a file that is damaged, not a regular file, or readable by others', async () => {
 		const path = join(home, 'identity');
 		for (const text of ['', 'a'.repeat(31), 'A'.repeat(32)]) {
 			writeFileSync(path, text, {mode: 0o600});

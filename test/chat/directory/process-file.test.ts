@@ -5,24 +5,21 @@ import {isAlive} from '../../../source/chat/directory/process-file.ts';
 import {waitUntil} from '../../cli/test-process.ts';
 import {testWithTools} from '../../support/tools.ts';
 
-testWithTools(['sh', 'sleep'])(
-	'a process that has ended is not alive, although its parent does not ask for it',
-	async () => {
-		// `exec` replaces the parent by a program that knows nothing of the child.
-		const parent = spawn('sh', ['-c', 'sleep 0.5 & echo $!; exec sleep 60'], {
-			stdio: ['ignore', 'pipe', 'inherit'],
-		});
-		try {
-			const [output] = await once(parent.stdout, 'data');
-			const child = Number(output);
-			expect(isAlive(parent.pid!)).toBe(true);
-			await waitUntil(() => !isAlive(child), 'the child to end');
-			expect(process.kill(child, 0)).toBe(true);
-		} finally {
-			parent.kill('SIGKILL');
-			await once(parent, 'exit');
-		}
+testWithTools(['sh', 'sleep'])('isAlive is false for a zombie process', async () => {
+	// `exec` replaces the shell with a program that never reaps the child.
+	const parent = spawn('sh', ['-c', 'sleep 0.5 & echo $!; exec sleep 60'], {
+		stdio: ['ignore', 'pipe', 'inherit'],
+	});
+	try {
+		const [output] = await once(parent.stdout, 'data');
+		const child = Number(output);
+		expect(isAlive(parent.pid!)).toBe(true);
+		await waitUntil(() => !isAlive(child), 'the child to end');
+		expect(process.kill(child, 0)).toBe(true);
+	} finally {
+		parent.kill('SIGKILL');
+		await once(parent, 'exit');
+	}
 
-		expect(isAlive(parent.pid!)).toBe(false);
-	},
-);
+	expect(isAlive(parent.pid!)).toBe(false);
+});

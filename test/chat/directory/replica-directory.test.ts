@@ -128,7 +128,8 @@ describe('openReplicaDirectory', () => {
 		await open();
 	};
 
-	test('refuses a directory of another process until that is killed', () => refuseUntilHolderIsKilled([]));
+	test('refuses a directory locked by another process until that process is killed', () =>
+		refuseUntilHolderIsKilled([]));
 
 	const namespaces = createNamespaces(['elsewhere']);
 	testWithTools(['ip'], namespaces ? undefined : 'this user cannot create network namespaces')(
@@ -136,7 +137,7 @@ describe('openReplicaDirectory', () => {
 		() => refuseUntilHolderIsKilled(namespaces!.commandPrefix(0)),
 	);
 
-	test('lets one of many processes have a directory that they want at the same time', async () => {
+	test('grants the lock to exactly one of several competing processes', async () => {
 		const script = `
 			import {once} from 'node:events';
 			import {lockDirectory} from './source/replication/disk/directory-lock.ts';
@@ -174,11 +175,11 @@ describe('openReplicaDirectory', () => {
 		expect(await refusal(() => open(), 1)).toContain('in use by another machine');
 		clearInterval(otherMachine);
 
-		// That machine has crashed. Waiting for the end of its lease takes a tenth of the time here.
+		// The other machine has crashed. Speed up the clock tenfold while its lease expires.
 		const now = performance.now.bind(performance);
 		const clock = jest.spyOn(performance, 'now').mockImplementation(() => 10 * now());
 		const {lost} = await open().finally(() => clock.mockRestore());
-		// Or it was frozen, and another one has taken its place.
+		// Now simulate another machine taking over the lease while this one was frozen.
 		writeFileSync(lease, 'another machine');
 		await expect(lost).rejects.toThrow('in use by another machine, which started this replica');
 	});
@@ -233,7 +234,7 @@ describe('openReplicaDirectory', () => {
 		expect(await refusal(() => open(), 6)).toContain('meta is missing');
 	});
 
-	test('names the way to keep the messages of another version', async () => {
+	test('explains how to keep the messages of storage from another version', async () => {
 		const {path} = await openAndUnlock();
 		const {cluster} = JSON.parse(readFileSync(join(path, 'meta'), 'utf8'));
 		const identity = {cluster, id: 0, replicas: 3, incarnation: 'f'.repeat(32)};
@@ -252,7 +253,7 @@ describe('openReplicaDirectory', () => {
 describe('replaceStorage', () => {
 	const replace = (id: number) => replaceStorage({dataDirectory, id});
 
-	test('sets old storage aside, also if only the file beside it is left', async () => {
+	test('moves old storage aside, and also works if only the marker file is left', async () => {
 		const {path, storageId} = await openAndUnlock(1);
 		expect(await replace(1)).toEqual({setAside: `${path}.lost-1`});
 		const {storageId: second} = await openAndUnlock(1);
@@ -288,7 +289,7 @@ describe('replaceStorage', () => {
 });
 
 describe('the data directory', () => {
-	test('may be a symbolic link, but is refused if it holds one', async () => {
+	test('may be a symlink, but must not contain one', async () => {
 		await openAndUnlock();
 		const real = join(parent, 'real');
 		renameSync(dataDirectory, real);
@@ -334,7 +335,7 @@ describe('founding a cluster', () => {
 	const votersOf = async (id: number) =>
 		(await journalOf(id)).entries.map(entry => 'value' in entry && entry.value?.next);
 
-	test('happens once, with one storage for each of its voters', async () => {
+	test('happens only once, and creates storage for each voter', async () => {
 		const isNew = await Promise.all(Array.from({length: 8}, () => found(dataDirectory, [0, 2])));
 		expect(isNew.filter(Boolean)).toHaveLength(1);
 		expect(namesIn(dataDirectory)).toEqual(['replica-0', 'replica-2', 'secret']);
@@ -350,7 +351,7 @@ describe('founding a cluster', () => {
 		expect(await votersOf(1)).toEqual([]);
 	});
 
-	test('begins with the first start if all replicas are on this machine', async () => {
+	test('happens on the first start if all replicas are on this machine', async () => {
 		const secret = await ensureFounded({data: dataDirectory}, clusterOn(3));
 		expect(await ensureFounded({data: dataDirectory}, clusterOn(3))).toEqual(secret);
 		expect(await votersOf(1)).toMatchObject([{voters: [{id: 0}, {id: 1}, {id: 2}]}]);
@@ -361,11 +362,11 @@ describe('founding a cluster', () => {
 		expect(existsSync(join(parent, 'other'))).toBe(false);
 	});
 
-	test('goes on after a crash, or begins anew', async () => {
+	test('resumes or starts over after a crash', async () => {
 		await found(dataDirectory, [0, 1, 2]);
 		const storage = () => readFileSync(join(dataDirectory, 'replica-0/meta'), 'utf8');
 		const before = storage();
-		// After a crash the secret, which is moved last, and maybe some storage are still where they were created.
+		// After a crash, the secret and possibly some storage are still in the staging directory.
 		const unfinished = join(dataDirectory, 'founding');
 		mkdirSync(unfinished, {mode: 0o700});
 		for (const name of ['secret', 'replica-1', 'replica-0'])
@@ -374,7 +375,7 @@ describe('founding a cluster', () => {
 		expect(storage()).toBe(before);
 		expect(namesIn(dataDirectory)).toEqual(['replica-0', 'replica-1', 'replica-2', 'secret']);
 
-		// Without the secret, which is written last, nothing there was used.
+		// A staging directory without the secret, which is written last, was never used and can be discarded.
 		dataDirectory = join(parent, 'other');
 		mkdirSync(join(dataDirectory, 'founding', 'replica-0.new'), {recursive: true, mode: 0o700});
 		chmodSync(dataDirectory, 0o700);

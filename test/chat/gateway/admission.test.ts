@@ -24,8 +24,8 @@ import {
 	TestClient,
 } from './fixtures.ts';
 
-describe('the hello of a client', () => {
-	test('is refused with the signature of another connection, or an invalid proof of the secret', async () => {
+describe('the client handshake', () => {
+	test("is refused with another connection's signature or an invalid proof of the secret", async () => {
 		const {port} = await startGateway();
 		const first = new TestClient(port);
 		const hello = helloOf('client', newCredentials(), await first.next('challenge'));
@@ -39,7 +39,7 @@ describe('the hello of a client', () => {
 		await first.next('welcome');
 	});
 
-	test('cannot be passed on by a server with another certificate', async () => {
+	test('cannot be relayed by a server with a different certificate', async () => {
 		const createCertificate = async () => (await generate([], {keyType: 'ec'})).cert;
 		const [own, other] = [await createCertificate(), await createCertificate()];
 		const {port} = await startGateway({certificate: own});
@@ -53,24 +53,21 @@ describe('the hello of a client', () => {
 	test.each([
 		[true, 'invitationUnknown'],
 		[false, 'replica 1 is catching up, and cannot check invitations yet'],
-	])(
-		'with an unknown invitation is denied only by a replica that is up to date (%s)',
-		async (isUpToDate, reason) => {
-			const {port} = await startGateway({
-				isOpen: false,
-				handlers: {readDenial: () => 'invitationUnknown', isUpToDate: () => isUpToDate},
-			});
-			const credentials = {...newCredentials(), invitation: newWord()};
-			expect(await refusalOf(port, challenge => helloOf('client', credentials, challenge))).toBe(reason);
-		},
-	);
+	])('denies an unknown invitation only if the replica is up to date (%s)', async (isUpToDate, reason) => {
+		const {port} = await startGateway({
+			isOpen: false,
+			handlers: {readDenial: () => 'invitationUnknown', isUpToDate: () => isUpToDate},
+		});
+		const credentials = {...newCredentials(), invitation: newWord()};
+		expect(await refusalOf(port, challenge => helloOf('client', credentials, challenge))).toBe(reason);
+	});
 
-	test('proves nothing with the secret of another cluster', async () => {
+	test("treats a client with another cluster's secret as an ordinary client", async () => {
 		const {port} = await startGateway();
 		await connectClient(port, {...newCredentials(), secret: Buffer.alloc(32, 1)});
 	});
 
-	test('says who opens a session', async () => {
+	test('determines the opener that is recorded for a session', async () => {
 		const {port, requests} = await startGateway({isOpen: false, handlers: {readDenial: () => undefined}});
 		const [member, operator] = [newCredentials(), {...newCredentials(), secret}];
 		const word = newWord();
@@ -97,7 +94,7 @@ describe('the hello of a client', () => {
 	});
 });
 
-test('a closed chat is closed to strangers, also those who were members', async () => {
+test('an invitation-only chat refuses strangers and former members', async () => {
 	const members = new Set<string>();
 	const {port} = await startGateway({
 		isOpen: false,
@@ -115,7 +112,7 @@ test('a closed chat is closed to strangers, also those who were members', async 
 	await operator.waitForServer();
 });
 
-test('only those who know the secret may change members', async () => {
+test('only holders of the cluster secret may change the members', async () => {
 	const {port, requests} = await startGateway();
 	for (const credentials of [newCredentials(), {...newCredentials(), secret}]) {
 		const client = await connectClient(port, credentials);
@@ -131,7 +128,7 @@ test('only those who know the secret may change members', async () => {
 	expect(requests).toHaveLength(1);
 });
 
-test('people whose sessions are detached make room for others', async () => {
+test("detaching a person's sessions makes room for another person", async () => {
 	const {gateway, port, requests} = await startGateway();
 	const client = new TestClient(port);
 	const challenge = await client.next('challenge');
@@ -141,7 +138,7 @@ test('people whose sessions are detached make room for others', async () => {
 	for (const [index, credentials] of people.entries()) {
 		const person = signedPersonOf(credentials, challenge);
 		client.socket.emit('attachSessions', {secrets: [secretOf(`p${index}`)], person});
-		// The first one stays. The eighth place is free each time.
+		// The first seven people stay attached; the eighth place is freed each time.
 		if (index > 6) client.socket.emit('detachSessions', [index]);
 	}
 
@@ -157,7 +154,7 @@ test('people whose sessions are detached make room for others', async () => {
 	expect(gateway.clients).toBe(1);
 });
 
-test('a connection that is no gateway brings few people, as each signature takes time', async () => {
+test('limits the signatures verified for a connection that is not a gateway', async () => {
 	const {port} = await startGateway();
 	const client = new TestClient(port);
 	const challenge = await client.next('challenge');
@@ -172,7 +169,7 @@ test('a connection that is no gateway brings few people, as each signature takes
 	expect(await client.next('refused')).toBe('too many people on this connection');
 });
 
-test('a client can neither raise the log version nor state its own rights', async () => {
+test('a client can neither raise the log version nor claim its own privileges', async () => {
 	const {port, requests} = await startGateway();
 	const credentials = newCredentials();
 	const client = await connectClient(port, credentials);

@@ -18,10 +18,7 @@ import {
 } from './fixtures.ts';
 import type {ProcessReport, Task} from './gateway-process.ts';
 
-/**
- * Sends malformed and hostile input to a gateway in its own process, where an uncaught exception is
- * noticed.
- */
+/** The gateway runs in a child process, so that uncaught exceptions caused by hostile input are detected. */
 
 let gatewayProcess: ChildProcess;
 let port: number;
@@ -53,7 +50,7 @@ async function until(condition: (report: ProcessReport) => boolean): Promise<Pro
 	}
 }
 
-/** A client that keeps sending valid requests and expects their results. */
+/** Connects a well-behaved client that sends valid requests and expects their results. */
 async function connectActiveClient() {
 	const client = await connectClient(port);
 	client.attachSessions('active');
@@ -62,7 +59,9 @@ async function connectActiveClient() {
 		client.submit(createRequest('active', ++sequence));
 		expect(await client.next('results')).toMatchObject([{status: 'ok', sequence}]);
 	};
-	/** The gateway still serves it, forgets all clients after it has left, and has thrown nothing. */
+	/**
+	 * Expects that the gateway still serves this client, has no clients after it leaves, and has not thrown.
+	 */
 	const expectSurvival = async () => {
 		await sendRequest();
 		client.close();
@@ -86,7 +85,7 @@ const event = fc.oneof(
 	),
 	fc.oneof(fc.string(), fc.integer()),
 );
-/** Rows of requests, valid and nearly valid. */
+/** Valid and almost valid request rows. */
 const row = fc.oneof(
 	fc.constantFrom<unknown>(
 		[0, 1, 1, 'alice', 'hi'],
@@ -161,7 +160,7 @@ const payload = fc.oneof(
 		{requiredKeys: []},
 	),
 );
-/** As text, so that own keys named __proto__ are preserved. */
+/** Payloads as JSON text, so that own keys named __proto__ are preserved. */
 const json = payload.map(value =>
 	JSON.stringify(value).replace(
 		/"role"/,
@@ -170,9 +169,9 @@ const json = payload.map(value =>
 );
 const frame = fc.oneof(
 	{weight: 12, arbitrary: fc.tuple(event, json).map(([name, text]) => `42[${JSON.stringify(name)},${text}]`)},
-	// With a request for an acknowledgement, and without data.
+	// Events that request an acknowledgement and carry no data.
 	{weight: 3, arbitrary: fc.tuple(event, fc.nat()).map(([name, id]) => `42${id}[${JSON.stringify(name)}]`)},
-	// Other packets of engine.io and socket.io, broken ones, and random text.
+	// Other engine.io and socket.io packet types, malformed packets, and random text.
 	{
 		weight: 1,
 		arbitrary: fc
@@ -213,7 +212,7 @@ const frameCount = Number(process.env.FRAMES ?? 2500);
 const timeoutMs = Math.max(60_000, 24 * frameCount);
 
 test(
-	'ClientGateway survives thousands of malformed frames, and serves other clients',
+	'ClientGateway survives thousands of malformed frames while serving other clients',
 	async () => {
 		const activeClient = await connectActiveClient();
 		const frames = fc.sample(frame, {numRuns: frameCount, seed: 7});
@@ -272,7 +271,7 @@ test.each([
 	await activeClient.expectSurvival();
 });
 
-test('ClientGateway closes the connection of a packet that is too large', async () => {
+test('ClientGateway closes a connection that sends an oversized packet', async () => {
 	const activeClient = await connectActiveClient();
 	const socket = await openRawClient(port);
 	socket.send(`42["submit",["${'x'.repeat(1_100_000)}"]]`);
@@ -307,7 +306,7 @@ test('ClientGateway refuses requests that are not WebSocket connections', async 
 	expect((await report()).uncaught).toEqual([]);
 });
 
-test('ClientGateway survives connections that are closed before it notices them', async () => {
+test('ClientGateway survives connections that are reset before it accepts them', async () => {
 	const key = 'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n';
 	gatewayProcess.kill('SIGSTOP');
 	for (let count = 0; count < 20; count++) {
@@ -330,7 +329,7 @@ test('ClientGateway releases the memory of closed connections', async () => {
 		for (const [index, client] of clients.entries()) {
 			client.send(`42["subscribe",{"after":0}]`);
 			client.send(`42["attachSessions",{"secrets":["${secretOf(`v${index}`)}"]}]`);
-			// Half of the connections are closed properly.
+			// Close half of the connections gracefully, and abort the rest.
 			if (index % 2 === 0) client.close();
 			else client.terminate();
 		}
@@ -354,7 +353,7 @@ test('ClientGateway closes the connection of a subscriber that never reads', asy
 	silent.send('42["subscribe",{"after":0}]');
 	await until(report => report.connections === connections + 1);
 	tcpOf(silent).pause();
-	// Answer the pings, so that the connection is closed for no other reason.
+	// Keep answering pings, so that the connection does not time out instead.
 	const ponging = setInterval(() => silent.send('3'), 200);
 	let maxBytes = 0;
 	let published = 0;
@@ -372,8 +371,8 @@ test('ClientGateway closes the connection of a subscriber that never reads', asy
 	}
 
 	clearInterval(ponging);
-	// A slow machine publishes less than 20 MB before the connection is closed. Some are in the system's buffers,
-	// and the gateway holds little more than a megabyte.
+	// A slow machine publishes less than 20 MB before the connection is closed. Part of that sits in kernel
+	// buffers, and the gateway holds little more than a megabyte.
 	expect(published).toBeGreaterThan(5000);
 	expect(maxBytes - before).toBeLessThan(12_000_000);
 	await activeClient.expectSurvival();

@@ -46,7 +46,7 @@ async function until(condition: () => boolean): Promise<void> {
 
 const chatOf = (members: Members) => Object.assign(new ReplicatedState({sessions: 1}), {members});
 
-/** Resolves when the gateway has refused to open a WebSocket for this page. */
+/** Expects the gateway to reject a web page's WebSocket request with status 400. */
 async function expectBadRequest(port: number, query = ''): Promise<void> {
 	const page = new WebSocket(`ws://127.0.0.1:${port}${enginePath}${query}`, {origin: 'http://evil.example'});
 	const [error] = (await once(page, 'error')) as [Error];
@@ -54,7 +54,7 @@ async function expectBadRequest(port: number, query = ''): Promise<void> {
 }
 
 describe('ClientGateway: handshake', () => {
-	test('sends the identity of the server first, and the service state at the end', async () => {
+	test("sends the server's identity in the challenge and the service state in the welcome", async () => {
 		const {port, gateway} = await startGateway();
 		const client = new TestClient(port);
 		const challenge = await client.next('challenge');
@@ -87,7 +87,7 @@ describe('ClientGateway: handshake', () => {
 		expect(new Set(nonces).size).toBe(10);
 	});
 
-	test('answers a program of the version before, which names none, in that version', async () => {
+	test('uses the previous protocol version for a client that does not send one', async () => {
 		const {port} = await startGateway();
 		const client = new TestClient(port, {query: {}});
 		const challenge = await client.next('challenge');
@@ -107,24 +107,24 @@ describe('ClientGateway: handshake', () => {
 		expect(reason).toBe(`replica 1 ${versions}: update the older one`);
 	});
 
-	test('refuses replicas, and names their path', async () => {
+	test('refuses replicas and points them to the peer path', async () => {
 		const {port} = await startGateway();
 		const hello = {...identity, role: 'replica', version: protocolVersion, id: 2, proof: '0'.repeat(64)};
 		expect(await refusalOf(port, ({nonce}) => ({...hello, nonce}))).toBe('replicas connect to /peers/');
 	});
 
-	test('closes connections without a hello', async () => {
+	test('closes connections that send no hello', async () => {
 		const {port, gateway} = await startGateway({limits: {helloTimeoutMs: 500}});
 		const silent = new TestClient(port);
 		expect(await silent.next('refused')).toBe('no hello within 0.5 s');
 		await silent.closed;
-		// The same holds for a connection that never joins a namespace.
+		// The timeout also applies to a connection that never joins a namespace.
 		const silentSocket = await openRawSocket(port);
 		await waitForClose(silentSocket);
 		expect(gateway.clients).toBe(0);
 	});
 
-	test('accepts one hello for each connection', async () => {
+	test('accepts only one hello per connection', async () => {
 		const {client, gateway} = await startWithClient({limits: {protocolErrors: 2}});
 		client.socket.emit('hello', {role: 'replica', version: protocolVersion});
 		await client.waitForServer();
@@ -150,7 +150,7 @@ describe('ClientGateway: handshake', () => {
 });
 
 describe('ClientGateway: administrators', () => {
-	test('proves the secret to an administrator that has proved it, and refuses a replayed proof', async () => {
+	test('authenticates mutually with an administrator, and refuses a replayed proof', async () => {
 		const {port} = await startGateway();
 		const client = new TestClient(port);
 		const {answer, hello} = administratorHello(await client.next('challenge'));
@@ -159,7 +159,7 @@ describe('ClientGateway: administrators', () => {
 		expect(await refusalOf(port, () => hello)).toContain('invalid proof');
 	});
 
-	test('refuses another secret', async () => {
+	test('refuses a wrong secret', async () => {
 		const {port} = await startGateway();
 		const reason = await refusalOf(port, challenge => administratorHello(challenge, Buffer.alloc(32)).hello);
 		expect(reason).toBe('invalid proof: the secret differs from that of replica 1');
@@ -202,7 +202,7 @@ describe('ClientGateway: administrators', () => {
 		expect(logged).toEqual([`127.0.0.1: ta sent the command kill; refused: ${reason}`]);
 	});
 
-	test('refuses fault commands of clients and monitors, and logs who sent them', async () => {
+	test('refuses fault commands from clients and monitors, and logs the sender', async () => {
 		const commands: unknown[] = [];
 		const logged: string[] = [];
 		const {port} = await startGateway({
@@ -257,20 +257,20 @@ describe('ClientGateway: connections', () => {
 		for (const name of ['sid', 's%69d']) await expectBadRequest(port, `&${name}=${sid}`);
 	});
 
-	test('the oldest connection of the network with most makes room for another one', async () => {
+	test('evicts the oldest connection of the network that has the most', async () => {
 		const {port} = await startGateway({connections: 3});
 		const agent = new Agent({localAddress: '127.0.0.2'}) as unknown as string;
 		const other = await new TestClient(port, {agent}).hello('client');
 		const greedy = [await connectClient(port), await connectMonitor(port)];
 		const late = await connectClient(port);
 		expect(await greedy[0]!.next('refused')).toBe('too many connections: try another replica');
-		// Whoever knows the secret takes none.
+		// Holders of the cluster secret are exempt from the quota.
 		await connectAdministrator(port);
 		await connectClient(port, {...newCredentials(), secret});
 		for (const client of [other, late]) await client.waitForServer();
 	});
 
-	test('regulars keep their places, however many strangers come from their network', async () => {
+	test('never evicts a regular for strangers from the same network', async () => {
 		const credentials = newCredentials();
 		const person = personIdOf(credentials.identity.publicKey);
 		const members = new Members({...noMembers, strangers: [[person, 8, 'regular']]});
@@ -280,15 +280,15 @@ describe('ClientGateway: connections', () => {
 		await regular.waitForServer();
 	});
 
-	test('connections without a hello take no place of others', async () => {
+	test('does not let connections without a hello crowd out others', async () => {
 		const {port} = await startGateway({connections: 3});
-		// Some are closed before they are open.
+		// Some of these sockets are evicted before they finish opening.
 		await Promise.allSettled(Array.from({length: 30}, () => openRawSocket(port)));
 		for (const connect of [connectAdministrator, connectClient, connectMonitor, connectClient])
 			await connect(port);
 	});
 
-	test('shares its port with the server for peers, and closes connections to other paths', async () => {
+	test('shares its port with the peer server, and closes connections to other paths', async () => {
 		const {httpServer, port} = await startGateway();
 		const peers = createSocketServer(httpServer, {path: paths.peers});
 		const met = new Promise(resolve => peers.on('connection', resolve));
@@ -302,7 +302,7 @@ describe('ClientGateway: connections', () => {
 		peers.disconnectSockets(true);
 	});
 
-	test('lets a connection join once', async () => {
+	test('lets a connection join the namespace only once', async () => {
 		const {port, gateway} = await startGateway();
 		const many = await openRawSocket(port);
 		for (let again = 0; again < 100; again++) many.send('40');
@@ -316,7 +316,7 @@ describe('ClientGateway: connections', () => {
 });
 
 describe('ClientGateway: requests', () => {
-	test('passes on valid requests of attached clients, and refuses others with a reason', async () => {
+	test('forwards valid requests of attached clients, and refuses the rest with a reason', async () => {
 		const {client, requests} = await startWithClient();
 		client.attachSessions('a', 'b');
 		const opening = createOpenRequest('b');
@@ -334,7 +334,7 @@ describe('ClientGateway: requests', () => {
 		]);
 	});
 
-	test('limits the pending requests of a connection, and counts repeated ones once', async () => {
+	test("limits a connection's pending requests, counting retries once", async () => {
 		const {client, gateway, requests} = await startWithClient({limits: {requestsPerConnection: 3}});
 		client.attachSessions('a', 'b', 'c', 'd');
 		const opening = createOpenRequest('c');
@@ -345,7 +345,7 @@ describe('ClientGateway: requests', () => {
 			expect.objectContaining({status: 'busy', client: clientIdOf(secretOf('d')), sequence: 1}),
 		]);
 		expect(requests).toMatchObject([...first, ...first].map(({type, client}) => ({type, client})));
-		// Each result frees a place, also that of a request that opens a session.
+		// Every result makes room for another request, including the result of opening a session.
 		const {client: c} = opening;
 		gateway.sendResults([{status: 'opened', client: c, nonce: opening.nonce, session: 77, sequence: 0}]);
 		client.submit(createRequest('d', 1), createRequest('d', 2));
@@ -361,7 +361,7 @@ describe('ClientGateway: requests', () => {
 		expect(await client.next('results')).toMatchObject([{status: 'busy', sequence: 3}]);
 	});
 
-	test('does not count requests that were repeated after a later one was answered', async () => {
+	test('does not count retries that a later result has superseded', async () => {
 		const {client, gateway, requests} = await startWithClient({limits: {requestsPerConnection: 2}});
 		client.attachSessions('a');
 		for (let sequence = 2; sequence < 10; sequence++) {
@@ -374,12 +374,12 @@ describe('ClientGateway: requests', () => {
 		expect(requests).toHaveLength(16);
 	});
 
-	test('others do not wait for a connection that sends thousands of packets at once', async () => {
+	test('does not delay other clients behind a connection that floods it with packets', async () => {
 		const {port, requests} = await startGateway();
 		const [flood, other] = [await connectClient(port), await connectClient(port)];
 		flood.attachSessions('flood');
 		other.attachSessions('other');
-		// Repeated ones, because few may be pending.
+		// Reuse sequence numbers, because only a few requests may be pending.
 		for (let count = 0; count < 3000; count++) flood.submit(createRequest('flood', 1 + (count % 10)));
 		other.submit(createRequest('other', 1, 'hello'));
 		await until(() => requests.length === 3001);
@@ -404,7 +404,7 @@ describe('ClientGateway: requests', () => {
 		expect(alice.unreadCount('results')).toBe(0);
 	});
 
-	test('sends results to the connection that used the client last', async () => {
+	test('sends results to the connection that last used the client', async () => {
 		const {gateway, port} = await startGateway({limits: {requestsPerConnection: 1}});
 		const [old, fresh] = [await connectClient(port), await connectClient(port)];
 		const result = okOf(createRequest('a', 1));
@@ -440,7 +440,7 @@ describe('ClientGateway: requests', () => {
 	test.each([
 		['thousands of attached clients', 20, attachThousands],
 		['people in many rooms', 3, (client: TestClient) => void client.socket.emit('presence', people)],
-	])('a connection takes several places for %s', async (_what, connections, grow) => {
+	])('charges a connection extra quota for %s', async (_what, connections, grow) => {
 		const {port, client: other} = await startWithClient({connections});
 		const greedy = await connectClient(port);
 		grow(greedy);
@@ -448,7 +448,7 @@ describe('ClientGateway: requests', () => {
 		await other.waitForServer();
 	});
 
-	test('messages for everybody take no places of those who read them', async () => {
+	test('does not charge broadcasts to the quota of the clients that read them', async () => {
 		const {port, gateway, log} = await startGateway({connections: 12, limits: {sweepIntervalMs: 1000}});
 		const readers = await Promise.all(Array.from({length: 10}, () => connectClient(port)));
 		for (const reader of readers) reader.socket.emit('subscribe', {after: 0});
@@ -458,7 +458,7 @@ describe('ClientGateway: requests', () => {
 		for (const reader of readers) await reader.waitForServer();
 	});
 
-	test('clients that were detached take no places, and their results go nowhere', async () => {
+	test('stops counting detached clients, and drops their results', async () => {
 		const limits = {clientsPerConnection: 2, requestsPerConnection: 2};
 		const {client, gateway, requests} = await startWithClient({limits});
 		client.attachSessions('a', 'b');
@@ -473,7 +473,7 @@ describe('ClientGateway: requests', () => {
 		const results = requests.filter(request => request.type === 'message').map(request => okOf(request));
 		gateway.sendResults(results);
 		expect(await client.next('results')).toEqual(results.slice(1));
-		// Its index never stands for another client.
+		// A detached client's index is never reused.
 		client.submit(createRequest('a', 2));
 		await client.waitForServer();
 		expect(requests).toHaveLength(3);
@@ -500,7 +500,7 @@ describe('ClientGateway: protocol errors', () => {
 		await client.closed;
 	});
 
-	test('refuses requests and subscriptions of monitors and administrators', async () => {
+	test('refuses requests and subscriptions from monitors and administrators', async () => {
 		const {port, requests} = await startGateway({limits: {protocolErrors: 4}});
 		for (const connect of [connectMonitor, connectAdministrator]) {
 			const client = await connect(port);
@@ -515,19 +515,19 @@ describe('ClientGateway: protocol errors', () => {
 		expect(requests).toEqual([]);
 	});
 
-	test('refuses packets that take long to parse, and long ones of strangers before they have arrived', async () => {
+	test('refuses deeply nested packets, and oversized untrusted packets before they arrive in full', async () => {
 		const {port} = await startGateway();
 		const nested = await connectClient(port);
 		nested.socket.emit('presence', JSON.parse('['.repeat(1000) + ']'.repeat(1000)));
 		expect(await nested.closed).toBeTruthy();
-		// Brackets in texts are fine.
+		// Brackets inside strings do not count as nesting.
 		const client = await connectClient(port);
 		client.attachSessions('a');
 		client.submit(createRequest('a', 1, `\\"${'['.repeat(1000)}`));
 		await client.waitForServer();
 		const long = await openRawClient(port);
 		const tcp = tcpOf(long);
-		// The beginning of a frame of 300,000 bytes.
+		// The header of a 300,000-byte WebSocket frame.
 		tcp.write(Buffer.from([0x81, 0xff, 0, 0, 0, 0, 0, 4, 0x93, 0xe0, 0, 0, 0, 0]));
 		await waitForClose(long);
 		const operator = await connectClient(port, {...newCredentials(), secret});
@@ -535,7 +535,7 @@ describe('ClientGateway: protocol errors', () => {
 		await operator.waitForServer();
 	});
 
-	test('takes long packets as soon as somebody is a gateway', async () => {
+	test('accepts large packets as soon as a visitor becomes a gateway', async () => {
 		let members = new Members();
 		const {gateway, port} = await startGateway({handlers: {chat: () => chatOf(members)}});
 		const credentials = newCredentials();
@@ -543,7 +543,7 @@ describe('ClientGateway: protocol errors', () => {
 		const monitor = await connectMonitor(port);
 		const person = personIdOf(credentials.identity.publicKey);
 		members = new Members({...noMembers, members: [[person, 0, 'team']], gateways: [person]});
-		// The second one is sent with the next sweep.
+		// The second update is sent by a sweep, which also updates the packet limit.
 		for (const position of [1, 2]) {
 			gateway.publisher.setServiceState({...healthyState, position});
 			await monitor.next('serviceState');
@@ -553,7 +553,7 @@ describe('ClientGateway: protocol errors', () => {
 		await team.waitForServer();
 	});
 
-	test('closes connections that send a message in many parts', async () => {
+	test('closes connections that send a message in many fragments', async () => {
 		const {port} = await startGateway();
 		for (const connect of [openRawSocket, openRawClient]) {
 			const client = await connect(port);
@@ -566,7 +566,7 @@ describe('ClientGateway: protocol errors', () => {
 		const {port} = await startGateway();
 		const client = await openRawSocket(port);
 		const tcp = tcpOf(client).setNoDelay();
-		// The beginning of a text of 16,000 bytes.
+		// The header of a 16,000-byte text frame.
 		tcp.write(Buffer.from([0x81, 0xfe, 0x3e, 0x80, 0, 0, 0, 0]));
 		const closed = once(client, 'close');
 		while (client.readyState === WebSocket.OPEN) {
@@ -585,7 +585,7 @@ describe('ClientGateway: protocol errors', () => {
 		await waitForClose(client);
 	});
 
-	test('drops the data of the connect packet', async () => {
+	test('ignores the payload of the connect packet', async () => {
 		const {port} = await startGateway();
 		const client = await openRawSocket(port);
 		client.send(
@@ -638,7 +638,7 @@ describe('ClientGateway: failing handlers', () => {
 
 describe('ClientGateway: broadcasts', () => {
 	const status = () => ({id: 0, appliedSlot: 7}) as Status;
-	test('sends the service state at once if it changed, and later to monitors if only the log grew', async () => {
+	test('sends service state changes immediately, and mere log growth later and only to monitors', async () => {
 		const {client, gateway, port} = await startWithClient({limits: {sweepIntervalMs: 1_000_000}});
 		const monitor = await connectMonitor(port);
 		const nextStates = () => Promise.all([client, monitor].map(each => each.next('serviceState')));
@@ -727,7 +727,7 @@ describe('ClientGateway: broadcasts', () => {
 });
 
 describe('ClientGateway: connections that do not read', () => {
-	/** Sends a frame until the connection is closed, and returns how often. */
+	/** Sends a frame repeatedly until the connection closes, and returns the number sent. */
 	async function repeat(socket: WebSocket, send: (onSent: () => void) => void): Promise<number> {
 		let frames = 0;
 		const closed = waitForClose(socket);
@@ -740,13 +740,13 @@ describe('ClientGateway: connections that do not read', () => {
 		return frames;
 	}
 
-	test('closes them when too much is queued', async () => {
+	test('closes a connection whose send queue exceeds the hard limit', async () => {
 		const {gateway, port} = await startGateway({
 			handlers: {hash: slot => ({slot, hash: 'f'.repeat(50_000), appliedSlot: 1, position: 0})},
 		});
 		const silentSocket = await openRawClient(port);
 		tcpOf(silentSocket).pause();
-		// The system's buffers take some answers, and the queue four megabytes.
+		// Kernel buffers absorb some responses, and the send queue another four megabytes.
 		const ask = (onSent: () => void) => silentSocket.send('42["hash",{"slot":1}]', onSent);
 		expect(await repeat(silentSocket, ask)).toBeLessThan(2000);
 		await until(() => gateway.clients === 0);
@@ -755,16 +755,16 @@ describe('ClientGateway: connections that do not read', () => {
 	test.each([
 		['before', openRawSocket],
 		['after', openRawClient],
-	])('closes them when they send pings, %s the hello', async (_when, connect) => {
+	])('closes a connection that floods pings %s the hello', async (_when, connect) => {
 		const {port} = await startGateway();
 		const silentSocket = await connect(port);
 		tcpOf(silentSocket).pause();
-		// The system's buffers take the first ones.
+		// Kernel buffers absorb the first pongs.
 		const ping = (onSent: () => void) => silentSocket.ping('x'.repeat(125), true, onSent);
 		expect(await repeat(silentSocket, ping)).toBeLessThan(150_000);
 	});
 
-	test('closes them when a small queue does not shrink for too long', async () => {
+	test('closes a connection whose send queue stalls, even if it is small', async () => {
 		const {gateway, port} = await startGateway({limits: {stallMs: 200}});
 		const silentSocket = await openRawClient(port);
 		silentSocket.send(`42["attachSessions",{"secrets":["${secretOf('a')}"]}]`);
@@ -772,7 +772,7 @@ describe('ClientGateway: connections that do not read', () => {
 		await once(silentSocket, 'message');
 		tcpOf(silentSocket).pause();
 		const refused = refusedOf(createRequest('a', 1), 'x'.repeat(100_000));
-		// Enough to fill the system's buffers, but less than the hard limits.
+		// Send enough to fill the kernel buffers, but stay below the hard limits.
 		for (let answer = 0; answer < 100; answer++) {
 			gateway.sendResults([refused]);
 			await new Promise(resolve => setImmediate(resolve));
@@ -782,7 +782,7 @@ describe('ClientGateway: connections that do not read', () => {
 		await until(() => gateway.clients === 0);
 	});
 
-	test('sends monitors no new status until they have read the queued ones', async () => {
+	test('skips status updates for a monitor until it has read the queued ones', async () => {
 		const {gateway, port} = await startGateway({
 			limits: {softPackets: 20},
 			handlers: {status: () => ({now: 0}) as Status},
@@ -804,7 +804,7 @@ describe('ClientGateway: connections that do not read', () => {
 		tcpOf(silentSocket).pause();
 		for (let now = 1; now <= 200; now++) await show(now);
 		tcpOf(silentSocket).resume();
-		// It reads the oldest ones, then there is a gap, then the newest ones.
+		// The slow monitor gets the oldest statuses, then a gap, then the newest.
 		let now = 201;
 		while ((seen.at(-1) ?? 0) <= 200) await show(now++);
 		expect(seen.find(each => each > 0)).toBe(1);

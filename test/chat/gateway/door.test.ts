@@ -4,10 +4,10 @@ import {waitUntil} from '../../cli/test-process.ts';
 import {type InProcessCluster, startCluster} from '../server/test-cluster.ts';
 import {connectClient, connectMonitor, createOpenRequest, createRequest} from './fixtures.ts';
 
-/** Strangers against a replica on real files and sockets: they must not be in the way of others. */
+/** These tests attack a replica on real files and sockets, and check that other users are not affected. */
 let cluster: InProcessCluster;
 
-/** A new person, with an open session under each of these names. */
+/** Connects as a new person and opens a session for each of the names. */
 async function connectStranger(...names: readonly string[]) {
 	const client = await connectClient(cluster.config.replicas[0]!.port);
 	client.attachSessions(...names);
@@ -17,7 +17,7 @@ async function connectStranger(...names: readonly string[]) {
 	while (sessions.length < names.length)
 		for (const result of await client.next('results'))
 			if (result.status === 'opened') sessions.push(result.session);
-	/** Sends messages in all sessions at once. */
+	/** Sends `perSession` messages in every session at once. */
 	const submit = (perSession: number, text: string) => {
 		const requests = names.flatMap((name, index) =>
 			Array.from({length: perSession}, (_, sequence) => ({
@@ -26,7 +26,7 @@ async function connectStranger(...names: readonly string[]) {
 				nick,
 			})),
 		);
-		// A packet may have 256 KiB.
+		// Stay below the packet limit of 256 KiB.
 		const count = Math.floor(200_000 / (text.length + 60));
 		for (let start = 0; start < requests.length; start += count)
 			client.submit(...requests.slice(start, start + count));
@@ -34,7 +34,7 @@ async function connectStranger(...names: readonly string[]) {
 	return {client, submit};
 }
 
-test('thousands of waiting requests do not delay those of others', async () => {
+test('thousands of queued requests do not delay other users', async () => {
 	cluster = await startCluster(0, {batchBytes: 2000});
 	const session = cluster.connect().session('honest');
 	await session.open();
@@ -46,13 +46,13 @@ test('thousands of waiting requests do not delay those of others', async () => {
 	expect(result.status === 'ok' && result.position).toBeLessThan(1600);
 });
 
-test('regulars do not notice a stranger who writes without a pause, and others are told who', async () => {
-	// 64 KiB at once.
+test('a flooding stranger does not affect regulars, and is reported to monitors', async () => {
+	// This rate allows a burst of 64 KiB.
 	cluster = await startCluster(0, {writeBytesPerSecond: 64});
 	const monitor = await connectMonitor(cluster.config.replicas[0]!.port);
 	const regular = cluster.connect().session('regular');
 	for (let count = 0; count < 8; count++) await regular.submit('hello');
-	// Who appears as many people has no more than one.
+	// Several identities from one network share a single budget.
 	const strangers = await Promise.all(['eve', 'mallory'].map(name => connectStranger(name)));
 	for (const {submit} of strangers) submit(16, 'x'.repeat(4096));
 	let reported: readonly ReplicaEvent[] = [];
@@ -62,8 +62,8 @@ test('regulars do not notice a stranger who writes without a pause, and others a
 	expect(cluster.chatLog(0).length).toBeLessThan(64_000);
 });
 
-test('uninvited identities share the write budget of their network, also as regulars', async () => {
-	// A burst of 256 KiB, and twice as much text.
+test("uninvited identities share their network's write budget, even as regulars", async () => {
+	// The burst allowance is 256 KiB, and the test sends twice that.
 	cluster = await startCluster(0, {writeBytesPerSecond: 256});
 	const sessions = Array.from({length: 8}, (_, index) =>
 		cluster.connect().session(`eve${'abcdefgh'[index]}`),
@@ -79,7 +79,7 @@ test('uninvited identities share the write budget of their network, also as regu
 	expect(cluster.chatLog(0).length).toBeLessThan(320_000);
 });
 
-test('monitors show from where connections are refused', async () => {
+test('monitors are told the network of a refused connection', async () => {
 	cluster = await startCluster(0);
 	const {port} = cluster.config.replicas[0]!;
 	const monitor = await connectMonitor(port);

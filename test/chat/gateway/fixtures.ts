@@ -37,7 +37,7 @@ import {readNoSlot, sectionOf} from '../../support/message-reader.ts';
 import {healthyState, statusOf} from '../client/fake-replica.ts';
 import {messageAt} from '../client/fixtures.ts';
 
-/** A gateway on a port of its own, and clients for it. */
+/** The cluster secret of the gateways that `startGateway` creates. */
 
 export const secret = Buffer.alloc(32, 7);
 export const identity: ClusterIdentity = {
@@ -45,7 +45,7 @@ export const identity: ClusterIdentity = {
 	rules: 'r'.repeat(64),
 };
 
-/** A chat log on a slow disk. */
+/** An in-memory chat log that simulates a slow disk. */
 class SlowLog {
 	readonly messages: ChatMessage[] = [];
 	/** Called before each read returns. Tests replace it to delay or fail reads. */
@@ -64,7 +64,7 @@ class SlowLog {
 		return rangeOf(last === -1 ? page : page.slice(0, last + 1), after);
 	};
 
-	/** Each hundred messages are a section. */
+	/** Reads a section of the log. Each section holds 100 messages. */
 	readSection = async (position: number) => {
 		await this.beforeRead();
 		const last = Math.min(position, this.messages.length);
@@ -94,7 +94,7 @@ export async function startGateway({connections = 1000, handlers, ...options}: G
 	const {httpServer, places} = createReplicaHttpServer({places: connections, total: 2000});
 	const log = new SlowLog();
 	const received: SubmittedRequest[] = [];
-	/** Fail the test, unless it takes them out. */
+	/** Errors reported by the gateway. Any that the test does not remove make it fail. */
 	const errors: unknown[] = [];
 	const gateway = new ClientGateway({
 		id: 1,
@@ -142,7 +142,7 @@ export async function startGateway({connections = 1000, handlers, ...options}: G
 	return {gateway, log, requests: received, errors, httpServer, port, close};
 }
 
-/** A gateway, and a client that it has welcomed. */
+/** Starts a gateway and connects an authenticated client to it. */
 export async function startWithClient(options?: GatewayFixtureOptions) {
 	const fixture = await startGateway(options);
 	return {...fixture, client: await connectClient(fixture.port)};
@@ -157,7 +157,7 @@ type ReceivedEvents = Omit<
 	read: MessagePage;
 };
 
-/** Uses the socket.io client. Received events are queued until a test asks for them. */
+/** A socket.io client for tests. Received events are queued until a test asks for them. */
 export class TestClient {
 	readonly socket;
 	readonly #received = new Map<string, unknown[]>();
@@ -244,7 +244,9 @@ export const connectClient = (port: number, credentials?: Credentials): Promise<
 	new TestClient(port).hello('client', credentials);
 export const connectMonitor = (port: number): Promise<TestClient> => new TestClient(port).hello('monitor');
 
-/** Answers the challenge with this hello. Returns the reason of the refusal, after the connection was closed. */
+/**
+ * Answers the challenge with the given hello, and returns the refusal reason once the connection has closed.
+ */
 export async function refusalOf(port: number, helloFor: (challenge: Challenge) => object): Promise<string> {
 	const client = new TestClient(port);
 	client.socket.emit('hello', helloFor(await client.next('challenge')));
@@ -254,7 +256,9 @@ export async function refusalOf(port: number, helloFor: (challenge: Challenge) =
 	return answer;
 }
 
-/** The hello of an administrator with this secret, and the proof that the server has to answer. */
+/**
+ * Creates an administrator's hello for the secret `key`, along with the proof that the server must return.
+ */
 export function administratorHello({id, version, nonce: serverNonce, ...identity}: Challenge, key = secret) {
 	const dialerNonce = newNonce();
 	const handshake = {
@@ -286,7 +290,7 @@ export async function connectAdministrator(port: number): Promise<TestClient> {
 
 export const enginePath = `${paths.clients}?EIO=4&transport=websocket`;
 
-/** A WebSocket for single frames. */
+/** Opens a plain WebSocket for sending raw frames. */
 export async function openRawSocket(port: number): Promise<WebSocket> {
 	const socket = new WebSocket(`ws://127.0.0.1:${port}${enginePath}`);
 	socket.on('error', () => {});
@@ -295,7 +299,7 @@ export async function openRawSocket(port: number): Promise<WebSocket> {
 	return socket;
 }
 
-/** A WebSocket for single frames, after the handshake. */
+/** Opens a plain WebSocket for sending raw frames, and completes the handshake on it. */
 export async function openRawClient(port: number, role: 'client' | 'monitor' = 'client'): Promise<WebSocket> {
 	const socket = await openRawSocket(port);
 	socket.send('40');
@@ -319,7 +323,7 @@ export const waitForClose = (socket: WebSocket): Promise<void> =>
 		socket.on('close', () => resolve());
 	});
 
-/** The TCP socket, which tests pause to stop reading. */
+/** Returns a WebSocket's TCP socket, which tests pause to stop reading. */
 export const tcpOf = (socket: WebSocket): Socket => (socket as unknown as {_socket: Socket})._socket;
 
 export const secretOf = (name: string): string => name.padEnd(32, '.');

@@ -2,8 +2,8 @@ import {okOf} from '../client/fake-replica.ts';
 import {startGateway} from './fixtures.ts';
 
 /**
- * A gateway in a process of its own, for tests that could crash it. It answers
- * all requests at once, publishes messages for its parent, and reports its state.
+ * The state reported by this child process, which runs a gateway for tests that could crash it. It answers
+ * all requests immediately and publishes messages when its parent asks.
  */
 export type ProcessReport = {
 	readonly port: number;

@@ -30,7 +30,7 @@ async function start(count: number, time?: WorkScheduler) {
 	return {dial, open, places, accepted};
 }
 
-test('closes the oldest silent connection, so that a new one always finds a place', async () => {
+test('evicts the oldest unauthenticated connection to admit a new one', async () => {
 	const {open, places, accepted} = await start(3);
 	const known = await open();
 	places.free(accepted[0]!);
@@ -40,7 +40,7 @@ test('closes the oldest silent connection, so that a new one always finds a plac
 	expect([known, ...others].map(({destroyed}) => destroyed)).toEqual([false, false, false, false]);
 });
 
-test('takes the place from the network that has most', async () => {
+test('evicts from the network with the most connections', async () => {
 	const {open} = await start(4);
 	const honest = await open('127.0.0.2');
 	const idle: Socket[] = [];
@@ -69,7 +69,7 @@ test.each([
 	expect(networksOf(address)).toEqual(networks);
 });
 
-test('networks take turns for the handshakes of their connections', async () => {
+test('schedules handshakes fairly across networks', async () => {
 	const time = new WorkScheduler();
 	const {dial} = await start(1000, time);
 	const answered: string[] = [];
@@ -79,7 +79,7 @@ test('networks take turns for the handshakes of their connections', async () => 
 		await once(socket, 'data');
 		answered.push(localAddress);
 	};
-	// Until then, all of them have arrived.
+	// Stall the scheduler until all connections have arrived.
 	time.add([], () => {}, 1000);
 	await Promise.all([...Array.from({length: 20}, () => ask('127.0.0.1')), ask('127.0.0.2')]);
 	expect(answered.indexOf('127.0.0.2')).toBeLessThan(10);

@@ -17,7 +17,7 @@ async function read(request: Partial<ReadRequest>) {
 }
 
 describe('LogReader', () => {
-	test('reads back and on within a range, as many messages as are wanted', async () => {
+	test('reads backward and forward within a range, up to the limit', async () => {
 		await start();
 		fixture.log.write(450);
 		expect(await read({limit: 3})).toEqual({after: 447, end: 450, positions: [448, 449, 450]});
@@ -32,7 +32,7 @@ describe('LogReader', () => {
 		expect(await read({by: 1, after: 450})).toEqual({after: 450, end: 450, positions: []});
 	});
 
-	test('decodes only what may match, and says how far it has searched', async () => {
+	test('decodes only sections that may match, and reports how far it searched', async () => {
 		await start({limits: {searchedBytes: 40_000}});
 		fixture.log.write(250);
 		fixture.log.write(1, 'a Needle');
@@ -43,7 +43,7 @@ describe('LogReader', () => {
 		expect(fixture.log.reads).toBe(1);
 	});
 
-	test('answers with an empty range if its log does not go so far yet', async () => {
+	test('returns an empty range for positions that are not in its log yet', async () => {
 		await start();
 		expect(await read({})).toEqual({after: 0, end: 0, positions: []});
 		fixture.log.write(10);
@@ -51,7 +51,7 @@ describe('LogReader', () => {
 		expect(await read({by: 1, after: 10, before: 12})).toEqual({after: 10, end: 10, positions: []});
 	});
 
-	test('limits the size of an answer, and serves one request of a connection at a time', async () => {
+	test('limits the response size, and serves one request per connection at a time', async () => {
 		await start();
 		fixture.log.write(200, 'x'.repeat(4096));
 		for (let count = 0; count < 5; count++) client.socket.emit('read', {after: 0, by: -1, limit: 1000});
@@ -63,7 +63,7 @@ describe('LogReader', () => {
 		expect(client.unreadCount('read')).toBe(0);
 	});
 
-	test('refuses requests that are none', async () => {
+	test('refuses malformed requests', async () => {
 		await start({limits: {protocolErrors: 3}});
 		for (const wrong of [{by: 0}, {text: 'x'.repeat(101)}, {limit: 0}])
 			client.socket.emit('read', {after: 0, by: -1, limit: 1, ...wrong});

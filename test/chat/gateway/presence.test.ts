@@ -28,14 +28,14 @@ describe('PresenceTable', () => {
 		table = new PresenceTable(0, () => members);
 	});
 
-	test('lists the people of all replicas in order of their nicks', () => {
+	test('lists the people of all replicas, sorted by nick', () => {
 		table.setClient(connectionOf('a'), [here('dora'), here('alice')], true);
 		table.setPeer(2, {connected: [here('bob')], lost: []});
 		expect(everybody(1)).toBe('alice bob dora');
 		expect(nicksOf(table.lists(1).own.connected)).toBe('dora alice');
 	});
 
-	test('keeps whoever loses the connection for 10 s', () => {
+	test('keeps a disconnected person for 10 s', () => {
 		const connection = connectionOf('a');
 		table.setClient(connection, [here('alice')], true);
 		table.loseClient(connection, 1000);
@@ -46,7 +46,7 @@ describe('PresenceTable', () => {
 		expect(everybody(11_000)).toBe('');
 	});
 
-	test('keeps the people of a lost peer for 10 s, also if it is back earlier without them', () => {
+	test("keeps a lost peer's people for 10 s, even if it returns sooner without them", () => {
 		table.setPeer(2, {connected: [here('alice')], lost: [here('bob')]});
 		table.losePeer(2, 1000);
 		table.losePeer(2, 5000);
@@ -55,7 +55,7 @@ describe('PresenceTable', () => {
 		expect(everybody(11_000)).toBe('');
 	});
 
-	test('forgets at once who is not named any more', () => {
+	test('immediately drops people who are removed from a list', () => {
 		const connection = connectionOf('a');
 		table.setClient(connection, [here('alice')], true);
 		table.setClient(connection, [here('alice2')], true);
@@ -64,13 +64,13 @@ describe('PresenceTable', () => {
 		expect(everybody(1)).toBe('alice2');
 	});
 
-	test('prefers what an open connection says to a lost one', () => {
+	test('prefers the presence of an open connection to that of a lost one', () => {
 		table.setPeer(2, {connected: [], lost: [here('alice', ['#main', '#ops'])]});
 		table.setClient(connectionOf('a'), [here('alice', ['#main'], 'lunch')], true);
 		expect(table.lists(1).all.people).toEqual([here('alice', ['#main'], 'lunch')]);
 	});
 
-	test('knows what somebody said last, after several connections', () => {
+	test('keeps the latest presence across several reconnects', () => {
 		table.setPeer(2, {connected: [here('alice')], lost: []});
 		table.losePeer(2, 1);
 		const connection = connectionOf('a');
@@ -81,7 +81,7 @@ describe('PresenceTable', () => {
 		expect(everybody(11_000)).toBe('alice');
 	});
 
-	test('makes lists that peers and clients accept, also if somebody is in other rooms on each device', () => {
+	test('produces valid lists even if a person is in different rooms on each device', () => {
 		for (const device of ['a', 'b']) {
 			const rooms = Array.from({length: 50}, (_, room) => `#${device}${room}`);
 			table.setClient(connectionOf(device), [here('alice', rooms)], true);
@@ -92,7 +92,7 @@ describe('PresenceTable', () => {
 		expect(decodePeople(all)).toEqual(all);
 	});
 
-	test('joins the rooms of several connections, of which all must be away', () => {
+	test('merges the rooms of several connections, and shows away only if all are away', () => {
 		table.setClient(connectionOf('a'), [here('alice', ['#main', '#ops'], 'lunch')], true);
 		table.setPeer(1, {connected: [here('alice', ['#main', '#dev'], '')], lost: []});
 		expect(table.lists(1).all.people).toEqual([here('alice', ['#main', '#ops', '#dev'], 'lunch')]);
@@ -100,18 +100,18 @@ describe('PresenceTable', () => {
 		expect(table.lists(1).all.people).toEqual([here('alice', ['#main', '#ops', '#dev'])]);
 	});
 
-	test('shows nobody under a name that belongs to somebody else, whenever that begins', () => {
+	test('hides a nick as soon as it belongs to someone else', () => {
 		table.setClient(connectionOf('mallory'), [here('Alice')], true);
 		expect(everybody(1)).toBe('Alice');
 		claim('alice', 'alice');
 		expect(everybody(2)).toBe('');
 	});
 
-	test('says for 10 s after its start that people may be missing', () => {
+	test('marks the list as incomplete for 10 s after starting', () => {
 		expect([9999, 10_000].map(now => table.lists(now).all.isComplete)).toEqual([false, true]);
 	});
 
-	test('limits the list, at the cost of whoever brings most people', () => {
+	test('limits the list at the expense of the connections with the most people', () => {
 		const reason = 'x'.repeat(200);
 		for (let connection = 0; connection < 10; connection++)
 			table.setClient(
@@ -127,7 +127,7 @@ describe('PresenceTable', () => {
 		expect(JSON.stringify(all).length).toBeLessThan(600_000);
 	});
 
-	test('shows one name of whoever has said nothing, and few people of a network', () => {
+	test('shows one nick per silent newcomer, and few such newcomers per network', () => {
 		const names = (connection: number) =>
 			Array.from({length: 20}, (_, index) => here(`x${connection}-${index}`));
 		for (let count = 0; count < 60; count++) table.setClient(connectionOf('eve', 'net'), names(count), false);
@@ -139,7 +139,7 @@ describe('PresenceTable', () => {
 		expect(everybody(2000)).toContain('bob');
 	});
 
-	test('shows few changes of newcomers, also if they come again or as others', () => {
+	test('throttles changes by newcomers, even if they reconnect or switch identities', () => {
 		const lists = new Set<string>();
 		let connections = Array.from({length: 10}, (_, index) => connectionOf(`eve${index}`, 'net'));
 		for (let second = 0; second < 120; second++) {
@@ -154,7 +154,7 @@ describe('PresenceTable', () => {
 		expect(lists.size).toBeLessThan(40);
 	});
 
-	test('shows the text of those who have said something, and all that regulars do', () => {
+	test("shows a newcomer's away text after their first message, and every change by a regular", () => {
 		const connection = connectionOf('ann');
 		const ann = {...here('ann', ['#main'], 'see example.com'), realName: 'example.com'};
 		claim('ann', 'ann');
@@ -172,7 +172,7 @@ describe('PresenceTable', () => {
 		expect(nicksOf(change(61_000, here('ann2')))).toBe('ann2');
 	});
 
-	test('whoever was invited for reading has the name of the invitation, and shows no text', () => {
+	test("shows a read-only guest under the invitation's nick, without free text", () => {
 		const change = {type: 'invite', invitation: 'word', access: 'read', validForMs: 1000} as const;
 		members.invite(change, nameKeyOf('press'), 0);
 		const press = {...here('Press', ['#main'], 'see example.com'), realName: 'example.com', userName: 'ads'};
@@ -182,7 +182,7 @@ describe('PresenceTable', () => {
 });
 
 describe('PresenceExchange', () => {
-	test('tells the subscribers and the peers who is present', async () => {
+	test('sends presence lists to subscribers and peers', async () => {
 		const sent: PeerPeople[] = [];
 		const {port, gateway} = await startGateway({
 			handlers: {sendToPeers: (_event, people) => sent.push(people as PeerPeople)},
@@ -198,12 +198,12 @@ describe('PresenceExchange', () => {
 		expect(peerEvents.receive(0, 'people', {connected: 'bob'})).toBe(false);
 		expect(peerEvents.receive(0, 'people', {connected: [here('bob')], lost: []})).toBe(true);
 		expect(nicksOf((await reader.next('people')).people)).toBe('alice bob');
-		// Nothing is sent without a change, and nothing to those who do not follow the chat.
+		// Nothing is sent without a change, and nothing at all to clients that have not subscribed.
 		for (let round = 0; round < 5; round++) await silent.waitForServer();
 		expect([reader.unreadCount('people'), silent.unreadCount('people')]).toEqual([0, 0]);
 	});
 
-	test('accepts people from clients only, in the right form, and under their own names', async () => {
+	test('accepts presence only from clients, well-formed, and under their own nicks', async () => {
 		const owner = newCredentials();
 		const ownerId = personIdOf(owner.identity.publicKey);
 		const chat = new ReplicatedState({sessions: 1});
@@ -228,7 +228,7 @@ describe('PresenceExchange', () => {
 		expect(nicksOf((await reader.next('people')).people)).toBe('bob');
 		reader.socket.emit('presence', [here('alice', ['#ops'])]);
 		expect((await reader.next('people')).people).toEqual([here('alice', ['#ops']), here('bob')]);
-		// Only a gateway brings many.
+		// Only a gateway may announce many people.
 		const crowd = Array.from({length: 1000}, (_, index) => here(`u${index}`));
 		other.socket.emit('presence', crowd);
 		await other.waitForServer();

@@ -4,7 +4,7 @@ import {Publisher} from '../../../source/chat/gateway/publisher.ts';
 import {type Room, Rooms} from '../../../source/chat/state/rooms.ts';
 import {statusOf} from '../client/fake-replica.ts';
 
-test('many clients receive a long list of rooms seldom, and in the end the latest one', () => {
+test('throttles a long room list for many clients, but eventually sends the latest one', () => {
 	const sent: Array<readonly Room[]> = [];
 	const server = {to: () => ({emit: (_event: string, list: readonly Room[]) => sent.push(list)})};
 	const list = Array.from({length: 500}, (_, index) => {

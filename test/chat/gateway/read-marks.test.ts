@@ -21,18 +21,18 @@ const createExchange = (
 	return {exchange, sent};
 };
 
-/** As in `#main 5 @bob 8`. */
+/** Parses read marks written like `#main 5 @bob 8`. */
 const marksOf = (text: string): ReadMarks =>
 	Array.from(text.matchAll(/(\S+) (\d+)/g), ([, room, position]) => [room!, Number(position)] as const);
 
-test('read marks only grow, and the peers are told what is new', async () => {
+test('read marks only increase, and changes are sent to the peers', async () => {
 	const {exchange, sent} = createExchange();
 	exchange.add([['ann', marksOf('#main 5 #ops 3')]]);
 	exchange.add([['ann', marksOf('#main 4 @bob 8')]]);
 	exchange.publish([], 0);
 	await setImmediate();
 	expect(sent).toEqual([[['ann', marksOf('@bob 8 #main 5 #ops 3')]]]);
-	// In another order, and by way of another replica.
+	// The same marks arrive in a different order, and through another replica.
 	const other = createExchange();
 	other.exchange.add([['ann', marksOf('@bob 8 #main 4')]]);
 	other.exchange.add([['ann', marksOf('#ops 3 #main 5')]]);
@@ -50,7 +50,7 @@ test('read marks only grow, and the peers are told what is new', async () => {
 	expect(sent.slice(1)).toEqual([[['bob', marksOf('#main 1')]]]);
 });
 
-test('marks are not stored again before the last ones are on disk', async () => {
+test('does not save again until the previous save has finished', async () => {
 	const stored = Promise.withResolvers<void>();
 	const sent: PeopleReadMarks[] = [];
 	const {exchange} = createExchange(undefined, marks => {
@@ -70,7 +70,7 @@ test('marks are not stored again before the last ones are on disk', async () => 
 	expect(sent[1]).toEqual([['ann', [['#main', 2]]]]);
 });
 
-test('the conversations with the latest messages stay, and strangers displace no regulars', () => {
+test('keeps the most recent conversations, and never evicts regulars for strangers', () => {
 	const chat = new ReplicatedState({sessions: 1});
 	chat.members.open({person: 'ann', nameKey: 'ann', claimsName: true, isTrusted: true, invitation: null}, 0);
 	for (let count = 0; count < 8; count++) chat.members.countMessage('ann');
@@ -86,7 +86,7 @@ test('the conversations with the latest messages stay, and strangers displace no
 	expect([people.has('eve500'), people.has('eve700'), people.has('eve1500')]).toEqual([false, true, true]);
 });
 
-test('replicas that know more people than they keep do not go on telling each other', async () => {
+test('replicas with more readers than they can keep stop exchanging marks', async () => {
 	const [one, other] = [createExchange(), createExchange()];
 	for (let position = 1; position <= maxReaders; position++) {
 		one.exchange.add([[`ann${position}`, [['#main', position]]]]);
@@ -106,7 +106,7 @@ test('replicas that know more people than they keep do not go on telling each ot
 	}
 });
 
-test('a person may tell the replica what was read as often as the connection lasts', async () => {
+test('accepts any number of updates on one connection, and sends them only to the same person', async () => {
 	const sent: PeopleReadMarks[] = [];
 	const fixture = await startGateway({
 		handlers: {
@@ -130,7 +130,7 @@ test('a person may tell the replica what was read as often as the connection las
 	expect(fixture.requests).toEqual([]);
 });
 
-test('a peer that connects is told all read marks', async () => {
+test('sends all read marks to a peer that connects', async () => {
 	const {peerEvents} = (await startGateway()).gateway;
 	const marks = [['0a'.repeat(16), marksOf('#main 5')]];
 	expect(peerEvents.receive(0, 'readMarks', [['ann']])).toBe(false);

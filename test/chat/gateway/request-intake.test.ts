@@ -5,7 +5,7 @@ import {RequestIntake, type RequestIntakeOptions} from '../../../source/chat/gat
 import type {Rejection} from '../../../source/chat/protocol/events.ts';
 import type {SubmittedRequest} from '../../../source/chat/state/types.ts';
 
-/** A core that holds what it gets until a test says that it was decided. Each request has 100 bytes. */
+/** The requests in a fake core, which holds them until the test decides them. Each counts as 100 bytes. */
 let held: SubmittedRequest[];
 let rejected: Rejection[];
 let refusal: string | undefined;
@@ -42,7 +42,7 @@ beforeEach(() => {
 		return {results: [], refused: reason === undefined ? [] : given};
 	};
 	options = {
-		// Everybody may write 1,024 requests at once, and one a second.
+		// Each share may write a burst of 1,024 requests, and then one per second.
 		cluster: {
 			writeBytesPerSecond: 200,
 			get batchBytes() {
@@ -68,7 +68,7 @@ beforeEach(() => {
 	intake = new RequestIntake(options);
 });
 
-/** The end of a turn of the event loop. */
+/** Runs the callbacks scheduled for the end of the event loop iteration. */
 const endTurn = () => {
 	while (scheduled.length > 0) scheduled.shift()!();
 };
@@ -108,12 +108,12 @@ const submit = (connection: ClientConnection, count: number, text = '') => {
 };
 
 describe('RequestIntake', () => {
-	test('passes everything on at once while the core has room', () => {
+	test('submits requests immediately while the core has room', () => {
 		submit(connect('a', true), 4);
 		expect(held).toHaveLength(4);
 	});
 
-	test('collects requests while earlier ones are being decided, until the next tick at most', () => {
+	test('batches requests while earlier ones are being decided, for at most one tick', () => {
 		for (const name of 'abc') submit(connect(name, true), 1);
 		expect(held).toHaveLength(1);
 		intake.submitSoon();
@@ -129,7 +129,7 @@ describe('RequestIntake', () => {
 		expect(decide(4)).toContain('b1');
 	});
 
-	test('submits everything in the end, a repeated request once', () => {
+	test('eventually submits every request, and deduplicates retries', () => {
 		const a = connect('a', true);
 		submit(a, 15);
 		submit(a, 15);
@@ -147,7 +147,7 @@ describe('RequestIntake', () => {
 		expect(held).toEqual([]);
 	});
 
-	test('tells those to wait who have more than their share, when too many requests wait', () => {
+	test('rejects clients above their fair share as busy when the queue is full', () => {
 		submit(connect('a'), 25);
 		expect(rejected).toHaveLength(5);
 		expect(rejected[0]).toMatchObject({status: 'busy', client: 'a', sequence: 21});
@@ -158,7 +158,7 @@ describe('RequestIntake', () => {
 		).toEqual(['b11', 'b12']);
 	});
 
-	test('fills only a small part of a batch with requests of people, so that little is ahead of others', () => {
+	test("fills only a fraction of a batch with untrusted requests, to keep the core's queue short", () => {
 		batchBytes = 800;
 		submit(connect('regular'), 10);
 		expect(held).toHaveLength(1);
@@ -168,7 +168,7 @@ describe('RequestIntake', () => {
 		expect(held.map(({client}) => client)).toEqual(['regular', ...Array<string>(5).fill('operator')]);
 	});
 
-	test('takes a few requests of strangers, from however many networks, then none for a while', () => {
+	test('admits a few newcomer requests and then pauses, however many networks they come from', () => {
 		batchBytes = 9600;
 		for (let index = 0; index < 16; index++) submit(connect(`s${index}`, false, `10.0.0.${index}`), 10);
 		expect(held.map(({client}) => client)).toEqual(['s0', 's0', 's0']);
@@ -177,7 +177,7 @@ describe('RequestIntake', () => {
 		expect(decidedAt).toEqual([1, 1, 1, 31, 31, 31, 61, 61, 61, 91, 91, 91]);
 	});
 
-	test('lets strangers pause for longer after a long text, which all readers get', () => {
+	test('pauses newcomers for longer after a long message', () => {
 		batchBytes = 3200;
 		submit(connect('stranger'), 10, 'x'.repeat(3072));
 		const decidedAt: number[] = [];
@@ -185,27 +185,27 @@ describe('RequestIntake', () => {
 		expect(decidedAt).toEqual([1, 41, 81]);
 	});
 
-	test('reads nothing from strangers for a second when they write too much', () => {
+	test('stops reading from a newcomer for a second when they exceed their limit', () => {
 		const connections = [connect('stranger'), connect('regular'), connect('operator', true)];
 		for (const connection of connections) submit(connection, 25);
 		expect(connections.map(({pausedUntil}) => pausedUntil)).toEqual([1000, undefined, undefined]);
 	});
 
-	test('goes on reading what a regular sends on the same connection as a stranger who writes too much', () => {
+	test('keeps reading a connection that a regular shares with a flooding newcomer', () => {
 		const connection = connect('stranger');
 		(connection.others as Map<string, object>).set('regular', {person: 'regular', isTrusted: false});
 		submit(connection, 25);
 		expect([rejected.length, connection.pausedUntil]).toEqual([5, undefined]);
 	});
 
-	test('has room for a regular when strangers have taken theirs', () => {
+	test('admits a regular when newcomers have used up their allowance', () => {
 		batchBytes = 3200;
 		submit(connect('stranger'), 10);
 		submit(connect('regular'), 1);
 		expect(held.map(({client}) => client)).toEqual(['stranger', 'regular']);
 	});
 
-	test('keeps most of a large queue for those who know the cluster secret', () => {
+	test('reserves most of a large queue for holders of the cluster secret', () => {
 		queueRequests = 20_000;
 		for (const stranger of ['a', 'b', 'c']) submit(connect(stranger), 1000);
 		const count = rejected.length;
@@ -214,21 +214,21 @@ describe('RequestIntake', () => {
 		expect(rejected).toHaveLength(count);
 	});
 
-	test('limits what a member writes, and what the newcomers of a network write together', () => {
+	test('rate-limits each member separately, and the newcomers of a network together', () => {
 		const mayWrite = (connection: ClientConnection) => {
 			submit(connection, 1);
 			return decide(1).length === 1;
 		};
 		const member = connect('member');
 		const strangers = Array.from({length: 8}, (_, index) => connect(`s${index}`));
-		// As fast as strangers may write. They save up a hundredth meanwhile.
+		// Write at the newcomers' maximum rate, during which their budget refills by one percent.
 		for (; now < 10_350; now += 10) expect(mayWrite(strangers[(now / 10) % 8]!)).toBe(true);
 		for (let count = 0; count <= 1024; count++) expect(mayWrite(member)).toBe(true);
 		expect([mayWrite(member), mayWrite(strangers[0]!)]).toEqual([false, false]);
 		expect(rejected.map(({client}) => client)).toEqual(['member', 's0']);
 		expect(limited).toEqual(['127.0.0.1 s2 network', '127.0.0.1 member person']);
 		expect([mayWrite(connect('operator', true)), mayWrite(connect('member 2'))]).toEqual([true, true]);
-		// What was rejected has kept its turn, and strangers take turns.
+		// Rejected requests keep their place in the queue, and the newcomers are served round-robin.
 		submit(strangers[0]!, 8);
 		for (const stranger of strangers.slice(1)) submit(stranger, 1);
 		const decided: string[] = [];
@@ -278,7 +278,7 @@ describe('RequestIntake', () => {
 		expect(rejected).toEqual([]);
 	});
 
-	test('lets no network open thousands of sessions at once, which would end those of others', () => {
+	test('stops a network from opening thousands of sessions at once, which would evict other users', () => {
 		const mayOpen = (person: string, isTrusted = false) => {
 			const opening = {type: 'openSession', client: person, nonce: '', nick: 'a'} as const;
 			intake.add([opening], connect(person, isTrusted));
@@ -287,12 +287,12 @@ describe('RequestIntake', () => {
 		};
 		let count = 0;
 		for (; mayOpen(`stranger ${count}`); now += 10) count++;
-		// With the default settings, twenty times as many.
+		// The default settings allow twenty times as many sessions.
 		expect(count).toBe(26);
 		expect([mayOpen('late'), mayOpen('regular'), mayOpen('operator', true)]).toEqual([false, true, true]);
 	});
 
-	test('refuses waiting requests, too, when nothing new may be written', () => {
+	test('also rejects queued requests when writes are being refused', () => {
 		submit(connect('a', true), 15);
 		refusal = 'the disk is full';
 		expect(decide(4)).toHaveLength(4);
@@ -300,7 +300,7 @@ describe('RequestIntake', () => {
 		expect(rejected[0]).toMatchObject({status: 'busy', reason: refusal});
 	});
 
-	test('keeps the reserve of the disks for members and operators', () => {
+	test('keeps the disk reserve for members and operators', () => {
 		refusalOfStrangers = 'the disk is nearly full';
 		submit(connect('stranger'), 2);
 		submit(connect('regular'), 1);

@@ -6,7 +6,7 @@ const spin = (ms: number) => {
 	for (const end = performance.now() + ms; performance.now() < end; );
 };
 
-/** Stops the clock, so that a busy machine changes nothing. Returns the function by which it goes on. */
+/** Freezes `performance.now`, so that machine load has no effect. Returns a function that advances it. */
 function simulateClock(): (ms: number) => void {
 	let now = 0;
 	jest.spyOn(performance, 'now').mockImplementation(() => now);
@@ -18,7 +18,7 @@ afterEach(() => {
 	jest.restoreAllMocks();
 });
 
-test('gives many short turns as much time as a long one for a crowd', async () => {
+test('gives short tasks as much time as a broadcast took', async () => {
 	const advance = simulateClock();
 	const time = new WorkScheduler();
 	let order = '';
@@ -32,7 +32,7 @@ test('gives many short turns as much time as a long one for a crowd', async () =
 	expect(order).toBe('MssssMssMM');
 });
 
-test('leaves half of the time for other things, a few milliseconds after each other', async () => {
+test('leaves half of the time for other work, in slices of a few milliseconds', async () => {
 	const time = new WorkScheduler(0);
 	const start = performance.now();
 	let done = 0;
@@ -51,7 +51,7 @@ test('leaves half of the time for other things, a few milliseconds after each ot
 	expect(performance.now() - start).toBeGreaterThan(150);
 });
 
-test('makes no pause for a crowd that comes at once, after a calm', async () => {
+test('does not throttle a burst after an idle period', async () => {
 	const advance = simulateClock();
 	const pause = jest.spyOn(globalThis, 'setTimeout');
 	const time = new WorkScheduler(100);
@@ -65,7 +65,7 @@ test('makes no pause for a crowd that comes at once, after a calm', async () => 
 	expect(pause.mock.calls.reduce((sum, [, ms]) => sum + ms!, 0)).toBeGreaterThan(50);
 });
 
-test('counts what is done after the call', async () => {
+test('accounts for deferred work', async () => {
 	const time = new WorkScheduler();
 	let done = 0;
 	for (let count = 0; count < 20; count++) time.add(['10.0.0.1'], () => done++, 1);
@@ -74,7 +74,7 @@ test('counts what is done after the call', async () => {
 	while (done < 20) await nextTurn();
 });
 
-test('counts what a packet causes in the next tick', async () => {
+test('accounts for work that a packet triggers on the next tick', async () => {
 	const time = new WorkScheduler();
 	let done = 0;
 	const work = () => {
@@ -84,11 +84,11 @@ test('counts what a packet causes in the next tick', async () => {
 	for (let count = 0; count < 20; count++) time.add(['10.0.0.1'], () => process.nextTick(work));
 	await nextTurn();
 	expect(done).toBeLessThanOrEqual(3);
-	// The rest would spin for ever in a later test that stops the clock.
+	// Drain the queue, or the remaining work would spin forever in a later test that freezes the clock.
 	while (done < 20) await nextTurn();
 });
 
-test('gives nobody a turn before the promise of the last one resolves', async () => {
+test("starts no other work until the previous task's promise resolves", async () => {
 	const time = new WorkScheduler();
 	const page = Promise.withResolvers<void>();
 	const other = Promise.withResolvers<void>();
@@ -104,7 +104,7 @@ test('gives nobody a turn before the promise of the last one resolves', async ()
 	await other.promise;
 });
 
-test('lets people and new messages wait for one stranger, from however many networks they come', async () => {
+test('does not let newcomers from many networks delay regulars or broadcasts', async () => {
 	simulateClock();
 	const time = new WorkScheduler();
 	let strangers = 0;

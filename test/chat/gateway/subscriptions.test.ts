@@ -19,23 +19,23 @@ import {
 	tcpOf,
 } from './fixtures.ts';
 
-/** A subscriber without a network: it receives at once what is sent. */
+/** An in-memory subscriber that receives pages synchronously. */
 class FakeSubscriber {
-	/** It has all messages up to here. */
+	/** The position up to which the subscriber has all messages. */
 	position: number;
 	isLive = false;
 	isSlow = false;
 	readonly sharePath = ['network'];
 	readonly nonce = String(nextSocketId);
-	/** Pages after which it still has to request the next one. */
+	/** Number of received pages for which the subscriber has yet to request the next one. */
 	pendingPages = 0;
 	pages = 0;
 	refusals = 0;
-	/** One of those who may read the private messages. */
+	/** Whether the subscriber may read the private messages. */
 	readonly isInsider: boolean;
 	readonly hasLoads: boolean;
 	#callback: (() => void) | undefined;
-	/** It had the messages up to here at the beginning, and may receive them again. */
+	/** The position at which the subscriber started. Messages up to it may be received again. */
 	readonly #initialPosition: number;
 
 	constructor(after: number) {
@@ -49,7 +49,7 @@ class FakeSubscriber {
 		return this.isInsider || !isPrivate(message);
 	}
 
-	/** The socket.io room in which it is. */
+	/** The socket.io room that the subscriber is in, if any. */
 	room: string | undefined;
 	readonly socket = {
 		id: `${nextSocketId++}`,
@@ -97,17 +97,17 @@ class FakeSubscriber {
 	}
 }
 
-/** A chat log with control over the times at which messages are written, published and read. */
+/** A simulated chat log that lets the test control when messages are written, published and read. */
 class LogSimulation {
 	readonly subscribers: FakeSubscriber[] = [];
 	readonly reads: Array<() => void> = [];
-	/** Groups that wait for their turn to get new messages. */
+	/** The queued broadcasts of subscriber groups. */
 	readonly turns: Array<() => void> = [];
-	/** Subscribers that wait for their turn to read, if reads do not begin at once. */
+	/** The queued page reads; undefined if reads start immediately. */
 	readTurns: Array<() => void> | undefined;
 	written: number;
 	published: number;
-	/** It has no messages up to here. */
+	/** The position after which the log starts. */
 	readonly start: number;
 	readonly #subscriptions: SubscriberGroups;
 
@@ -133,7 +133,7 @@ class LogSimulation {
 			readMessages: (after, limit) =>
 				new Promise(resolve => {
 					const early = this.#read(after, limit);
-					// A read returns the log as it was when it began, or as it is when it ends.
+					// A read sees the log either as it was at the start of the read or as it is at the end.
 					this.reads.push(() => resolve(this.reads.length % 2 === 0 ? early : this.#read(after, limit)));
 				}),
 			onError: error => {
@@ -297,7 +297,7 @@ test('Subscriptions sends every message once and in order, however reads and wri
 	expect(joined).toBeGreaterThan(400);
 });
 
-test('Subscriptions reads one page in each turn of a subscriber, however often it asks', async () => {
+test('Subscriptions reads one page per turn for a subscriber, however often it asks', async () => {
 	log = new LogSimulation(false, 50);
 	log.readTurns = [];
 	const subscribers = Array.from({length: 5}, () => new FakeSubscriber(0));
@@ -310,7 +310,7 @@ test('Subscriptions reads one page in each turn of a subscriber, however often i
 	for (const subscriber of subscribers) expect(subscriber.position).toBe(50);
 });
 
-test('Subscriptions needs no turn for a subscriber that has everything', () => {
+test('Subscriptions skips the scheduler for a subscriber that is up to date', () => {
 	log = new LogSimulation(false, 50);
 	log.readTurns = [];
 	const subscriber = new FakeSubscriber(50);
@@ -318,7 +318,7 @@ test('Subscriptions needs no turn for a subscriber that has everything', () => {
 	expect([subscriber.isLive, log.readTurns.length]).toEqual([true, 0]);
 });
 
-test('SubscriberGroups sends a new message to few at a time, and to each what came meanwhile in one packet', () => {
+test('SubscriberGroups serves one group at a time, batching the messages published in between', () => {
 	log = new LogSimulation(false, 0);
 	const subscribers = Array.from({length: 6}, () => new FakeSubscriber(0));
 	for (const subscriber of subscribers) log.subscribe(subscriber);
@@ -379,7 +379,7 @@ describe('Subscriptions with real connections', () => {
 		return positions;
 	}
 
-	test('sends history in pages, of which the last one is live', async () => {
+	test('sends history in pages, the last of which is live', async () => {
 		const {client, ...fixture} = await startWithClient();
 		fixture.log.write(450);
 		client.socket.emit('subscribe', {after: 20});
@@ -412,7 +412,7 @@ describe('Subscriptions with real connections', () => {
 		expect(JSON.stringify(messages).length).toBeLessThan(270_000);
 	});
 
-	test('makes a subscriber live at once that is ahead of this replica', async () => {
+	test('makes a subscriber that is ahead of this replica live immediately', async () => {
 		const {client, ...fixture} = await startWithClient();
 		fixture.log.write(3);
 		client.socket.emit('subscribe', {after: 5});
@@ -452,7 +452,7 @@ describe('Subscriptions with real connections', () => {
 
 		for (let batch = 0; batch < 100; batch++) await publish(150);
 		expect(fixture.log.reads).toBe(0);
-		// It reads again while more is published.
+		// The slow subscriber resumes reading while more messages are published.
 		tcpOf(slow).resume();
 		for (let batch = 0; batch < 20; batch++) await publish(10);
 		while (received.length < fixture.log.messages.length) await nextTurn();
@@ -463,20 +463,20 @@ describe('Subscriptions with real connections', () => {
 		while (received.length < fixture.log.messages.length) await nextTurn();
 	});
 
-	test('sends messages once and in order that are published at random moments', async () => {
+	test('sends messages once and in order when they are published at random times', async () => {
 		const fixture = await startGateway();
 		const total = 9000;
 		const pause = async () => {
 			for (let left = Math.floor(Math.random() * 4); left > 0; left--) await nextTurn();
 		};
 
-		// Enough that no subscriber is ahead of the log.
+		// Write enough messages that no subscriber starts ahead of the log.
 		fixture.log.write(3400);
 		fixture.log.beforeRead = pause;
 		const publishing = (async () => {
 			while (fixture.log.messages.length < total) {
 				const messages = fixture.log.write(1 + Math.floor(Math.random() * 40));
-				// In the log, but not published yet.
+				// During this pause, the messages are in the log but not yet published.
 				await pause();
 				fixture.gateway.publishMessages(messages);
 				await pause();

@@ -18,19 +18,19 @@ const takeAll = (turns: FairQueue<Item>): string[] => {
 };
 
 describe('FairQueue', () => {
-	test('networks take turns, and so do the connections of each', () => {
+	test('serves networks round-robin, and the connections within each', () => {
 		const turns = createTurns(...itemsOf('n1/a', 3), ...itemsOf('n1/b', 2), ...itemsOf('n2/c', 2));
 		expect(takeAll(turns)).toEqual(['n1/a/0', 'n2/c/0', 'n1/b/0', 'n2/c/1', 'n1/a/1', 'n1/b/1', 'n1/a/2']);
 	});
 
-	test('somebody who comes late waits for one item of each other', () => {
+	test('a new sender waits for at most one item from each other sender', () => {
 		const turns = createTurns(...itemsOf('n/a', 9), ...itemsOf('n/b', 9));
 		turns.take();
 		turns.add(['n', 'c'], 'late', {path: ['n', 'c'], name: 'late'});
 		expect(takeAll(turns).indexOf('n/c/late')).toBeLessThanOrEqual(2);
 	});
 
-	test('somebody who had nothing waiting does not wait for all who have much', () => {
+	test('an idle sender goes ahead of the busy ones', () => {
 		const names = Array.from({length: 100}, (_, index) => `n${index}`);
 		const turns = createTurns(...names.flatMap(name => itemsOf(name, 3)));
 		for (let count = 0; count < 100; count++) turns.take();
@@ -38,7 +38,7 @@ describe('FairQueue', () => {
 		expect(takeAll(turns).indexOf('late/item')).toBeLessThanOrEqual(1);
 	});
 
-	test('those who have much are not kept out by others who always come back', () => {
+	test('a busy sender is not starved by senders that keep returning', () => {
 		const turns = createTurns(...itemsOf('much', 50));
 		const taken: string[] = [];
 		for (let count = 0; count < 100; count++) {
@@ -49,22 +49,22 @@ describe('FairQueue', () => {
 		expect(taken.filter(name => name === 'much').length).toBeGreaterThanOrEqual(10);
 	});
 
-	test('passes over those who may have no turn', () => {
+	test('skips branches that may not be served', () => {
 		const turns = createTurns(...itemsOf('n1/a', 2), ...itemsOf('n2/b', 2));
 		const take = () => turns.take(name => name !== 'n1')?.path[0];
 		expect([take(), take(), take(), turns.size]).toEqual(['n2', 'n2', undefined, 2]);
 		expect(takeAll(turns)).toEqual(['n1/a/0', 'n1/a/1']);
 	});
 
-	test('shares the limit equally among those who wait', () => {
+	test('divides the limit equally among the waiting branches', () => {
 		const turns = createTurns(...itemsOf('n1/a', 6), ...itemsOf('n1/b', 1), ...itemsOf('n2/c', 5));
 		const hasRoom = (path: string) => turns.hasRoom(12, path.split('/'));
 		expect(['n1/a', 'n1/b', 'n2/c', 'n3/d'].map(hasRoom)).toEqual([false, true, true, true]);
-		// Of a limit of 2, nothing is left for a third network.
+		// A limit of 2 leaves no room for a third network.
 		expect(turns.hasRoom(2, ['n3', 'd'])).toBe(false);
 	});
 
-	test('returns each item once, and those of a path in their order', () => {
+	test('returns each item once, in FIFO order within a path', () => {
 		const step = fc.oneof(
 			fc.record({
 				path: fc.tuple(fc.constantFrom('x', 'y', 'z'), fc.constantFrom('a', 'b')),

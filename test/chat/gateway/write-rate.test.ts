@@ -3,9 +3,9 @@ import {WriteRateLimiter} from '../../../source/chat/gateway/write-rate.ts';
 
 const mebibyte = 1_048_576;
 
-test('WriteRateLimiter allows a burst, then so many bytes a second', () => {
+test('WriteRateLimiter allows a burst, then a fixed number of bytes per second', () => {
 	let now = 5000;
-	// 1 MiB at once.
+	// This rate allows a burst of 1 MiB.
 	const rate = new WriteRateLimiter(1024, () => now);
 	const write = (bytes: number) => {
 		const mayWrite = rate.mayWrite('ada');
@@ -18,12 +18,12 @@ test('WriteRateLimiter allows a burst, then so many bytes a second', () => {
 	now += 1;
 	expect([write(1024), write(1)]).toEqual([true, false]);
 	expect(rate.mayWrite('bob')).toBe(true);
-	// A long silence saves up one burst, no more.
+	// However long the idle period, the bucket refills to only one burst.
 	now += 1e9;
 	expect([write(mebibyte + 1), write(1)]).toEqual([true, false]);
 });
 
-test('WriteRateLimiter has no limit if it is 0', () => {
+test('WriteRateLimiter is disabled by a rate of 0', () => {
 	const rate = new WriteRateLimiter(0, () => 0);
 	rate.add('ada', 1e15);
 	expect(rate.mayWrite('ada')).toBe(true);

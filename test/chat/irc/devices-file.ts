@@ -1,4 +1,4 @@
-/** The file in which a gateway keeps what its devices have received, in memory. */
+/** Creates an in-memory `DevicesFile`. */
 export function createDevicesFile(text = '') {
 	const file = {
 		text,

@@ -13,7 +13,10 @@ async function createDevices(file: DevicesFile, isSameChat = true) {
 	return devices;
 }
 
-/** Creates the file that a killed gateway leaves: a phone was connected, and a laptop had left. */
+/**
+ * Creates the file that a killed gateway leaves behind, with a phone still connected and a laptop
+ * disconnected.
+ */
 async function createSavedFile() {
 	const file = createDevicesFile();
 	const devices = await createDevices(file);
@@ -37,16 +40,16 @@ describe('Devices', () => {
 		{received: 6, sent: 8},
 	];
 
-	test('know after a kill what was confirmed, and what may have arrived', async () => {
+	test('remembers across a crash what was acknowledged and what may have arrived', async () => {
 		const file = await createSavedFile();
 		expect(await loadFrom(file)).toEqual(saved);
-		// The process was killed while it wrote.
+		// Simulate a write torn by the crash.
 		file.append('{"sent":9');
 		expect(await loadFrom(file)).toEqual(saved);
 		expect(await loadFrom(file, false)).toEqual([undefined, undefined]);
 	});
 
-	test('are known again if the gateway was killed before anybody had written', async () => {
+	test('remembers devices if the gateway crashed before the first message', async () => {
 		const file = createDevicesFile();
 		const devices = await createDevices(file);
 		devices.setSent(0);
@@ -56,7 +59,7 @@ describe('Devices', () => {
 		expect((await createDevices(file)).get('phone').rooms.get('#main')).toEqual({received: 0, sent: 0});
 	});
 
-	test('do not replace the file before they have read it', async () => {
+	test('does not overwrite the file before loading it', async () => {
 		const file = await createSavedFile();
 		const devices = new Devices(file);
 		devices.setSent(9, message);
@@ -64,7 +67,7 @@ describe('Devices', () => {
 		expect(await loadFrom(file)).toEqual(saved);
 	});
 
-	test('write the file anew when it grows, or could not be written', async () => {
+	test('rewrites the file when it grows too long or after a failed write', async () => {
 		const file = await createSavedFile();
 		const devices = await createDevices(file);
 		const phone = devices.get('phone');
@@ -83,7 +86,7 @@ describe('Devices', () => {
 		expect((await createDevices(file)).get('phone').note).toBe('new');
 	});
 
-	test('remember a limited number of rooms that somebody has left', () => {
+	test('remembers a limited number of rooms per device', () => {
 		const {rooms} = new Devices().get('bot');
 		for (let room = 0; room < 1000; room++) {
 			setRoom(rooms, `#${room}`, {received: 1, sent: 1});
@@ -94,7 +97,7 @@ describe('Devices', () => {
 		expect(rooms.get('#main')?.received).toBe(999);
 	});
 
-	test('give a client without a name of its own the place of the one that was here last', () => {
+	test('matches an unnamed client to the most up-to-date device', () => {
 		const devices = new Devices();
 		const old = devices.get('ann');
 		const recent = devices.get('ann', new Set([old]));
@@ -107,7 +110,7 @@ describe('Devices', () => {
 		expect(devices.get('ann server-time')).not.toBe(recent);
 	});
 
-	test('begin anew with a file that is damaged', async () => {
+	test('starts over if the file is damaged', async () => {
 		const file = createDevicesFile();
 		for (const text of ['', '{', 'null\n', '{"sent":1}\n', '{"sent":1,"knownMessage":{"position":null}}\n'])
 			expect(await loadFrom({...file, read: () => text})).toEqual([undefined, undefined]);

@@ -3,7 +3,7 @@ import {ClientStore} from '../../../source/chat/client/client-store.ts';
 import {History} from '../../../source/chat/irc/history.ts';
 import {toHistoryLines} from '../../../source/chat/irc/messages.ts';
 
-test('a removed text is not sent to IRC clients that come later', () => {
+test('a redacted text is not sent to IRC clients that connect later', () => {
 	const store = new ClientStore();
 	const history = new History(store);
 	const message = {slot: 1, client: 'c', sequence: 1, nick: 'ann', at: 1};

@@ -21,7 +21,7 @@ import {createDevicesFile} from './devices-file.ts';
 class TestIrcClient {
 	readonly socket: Socket;
 	text = '';
-	/** A dead connection does not. */
+	/** Set to false to simulate a dead connection. */
 	answersPings = true;
 
 	constructor(port: number, isEncrypted = false) {
@@ -54,7 +54,7 @@ class TestIrcClient {
 	}
 }
 
-/** The lines of a SASL login: parts of 400 characters, and a shorter one or `+` at the end. */
+/** Returns the lines of a SASL login: 400-character chunks, ended by a shorter chunk or `+`. */
 function saslLinesOf(password: string, authorizedAs = ''): string[] {
 	const text = Buffer.from(`${authorizedAs}\0alice\0${password}`).toString('base64');
 	const parts = text.match(/.{1,400}/g)!;
@@ -81,14 +81,14 @@ async function startIrc(options: Partial<IrcGatewayOptions> = {}) {
 	return {...fake, logged, replica, port, connect: () => new TestIrcClient(port)};
 }
 
-/** Adds an old message of carol. */
+/** Adds a past message from carol to the chat. */
 function say(chat: FakeChat, text: string, change: Partial<ChatMessage>): void {
 	chat.add('carol', text);
 	chat.messages.push({...chat.messages.pop()!, ...change});
 }
 
 describe('an IRC client', () => {
-	test('takes part in the chat, and does not see its own lines unless it asks for them', async () => {
+	test('can chat, and gets its own lines back only with echo-message', async () => {
 		const {chat, replica, connect: open} = await startIrc();
 		chat.add('carol', 'from before');
 		const alice = await open().join('alice');
@@ -105,7 +105,7 @@ describe('an IRC client', () => {
 		await bob.waitFor(/^@time=\S+ :alice!\S+ PRIVMSG #main :hello bob\r$/m);
 		await bob.waitFor(/:bob!\S+ PRIVMSG #main :\u0001ACTION waves\u0001/);
 		await alice.waitFor(/:bob!\S+ PRIVMSG #main :\u0001ACTION waves\u0001/);
-		// It could take old messages for new ones.
+		// Alice gets no history, since her client could not tell old messages from new ones.
 		expect(alice.text).not.toMatch(/from before|hello bob/);
 		expect(
 			chat.messages
@@ -118,7 +118,7 @@ describe('an IRC client', () => {
 		expect(replica.sockets.size).toBe(1);
 	});
 
-	test('gets what was said last in a room when it joins, however long ago', async () => {
+	test("gets a room's latest messages on joining, however old they are", async () => {
 		const {chat, connect: open} = await startIrc();
 		say(chat, 'long ago', {target: {room: '#ops'}});
 		for (let count = 0; count < 6000; count++) chat.add('carol', 'chatter');
@@ -128,7 +128,7 @@ describe('an IRC client', () => {
 		expect(alice.text).not.toContain('chatter');
 	});
 
-	test('gets what was written while the gateway had no connection as history, so that no bot does it', async () => {
+	test('gets messages from a gateway outage as history, so that bots do not act on them', async () => {
 		const {chat, replica, connect: open} = await startIrc();
 		const bot = await open().join('bot');
 		const ann = open();
@@ -141,17 +141,17 @@ describe('an IRC client', () => {
 		loseConnection();
 		await bot.waitFor(/NOTICE #main :\[.* UTC\] <carol> !deploy\r/);
 		await ann.waitFor(/BATCH \+(\S+) chathistory #main\r\n@batch=\1 :carol!\S+ PRIVMSG #main :!deploy\r/);
-		// A leader has died, and the next one has decided this.
+		// A message delayed only briefly, as by a failover, is still delivered live.
 		say(chat, '!status', {at: Date.now()});
 		loseConnection();
 		for (const client of [bot, ann]) await client.waitFor(/^:carol!\S+ PRIVMSG #main :!status\r/m);
-		// The clock of the chat is wrong.
+		// A live message is delivered as such even if the cluster's clock is wrong.
 		say(chat, '!restart', {at: 0});
 		replica.publish(chat.messages.slice(-1));
 		for (const client of [bot, ann]) await client.waitFor(/^:carol!\S+ PRIVMSG #main :!restart\r/m);
 	});
 
-	test('that logs in while the gateway catches up gets the rest as history, too', async () => {
+	test('that logs in while the gateway is catching up also gets the remainder as history', async () => {
 		const {chat, replica, connect: open} = await startIrc();
 		const bot = await open().join('bot');
 		const held: Array<() => void> = [];
@@ -176,7 +176,7 @@ describe('an IRC client', () => {
 		expect(ann.text.match(/^@batch=\S+ :carol!/gm)).toHaveLength(15);
 	});
 
-	test('is not let in before the gateway has read the history, and gets none of it as new', async () => {
+	test('is not registered until the gateway has caught up, and gets no old message as a live one', async () => {
 		const {chat, replica, connect: open} = await startIrc();
 		for (let number = 1; number <= 25; number++) chat.add('carol', `old ${number}`);
 		const held: Array<() => void> = [];
@@ -198,7 +198,7 @@ describe('an IRC client', () => {
 		expect(bot.text).not.toContain('PRIVMSG #main :old');
 	});
 
-	test('stays connected while its network is away for minutes, and its lines arrive afterwards', async () => {
+	test('stays connected through a network outage of minutes, and its lines arrive afterwards', async () => {
 		const intervals = jest.spyOn(globalThis, 'setInterval');
 		onCleanup(() => jest.restoreAllMocks());
 		const {chat, connect: open} = await startIrc();
@@ -216,7 +216,7 @@ describe('an IRC client', () => {
 		await until('it is in the chat', () => chat.messages.at(-1)?.text === 'typed meanwhile');
 	});
 
-	test('may write while the gateway reaches no replica, and its lines arrive afterwards', async () => {
+	test('can write while the gateway reaches no replica, and its lines arrive afterwards', async () => {
 		const {chat, replica, connect: open} = await startIrc();
 		const alice = await open().join('alice');
 		await replica.stop();
@@ -227,10 +227,10 @@ describe('an IRC client', () => {
 		expect(chat.messages.map(({text}) => text)).toEqual(['first', 'second']);
 	});
 
-	test('is told prefixes in a form that strict clients accept, and how names are folded', async () => {
+	test('gets a PREFIX that strict clients accept, and the case mapping for nicks', async () => {
 		const {connect: open} = await startIrc();
 		const zoe = await open().join('Zoë');
-		// catgirl ends its login if the value is empty.
+		// catgirl aborts its login if PREFIX is empty.
 		expect(zoe.text).toMatch(/ 005 .* PREFIX=\(\w+\)[^\w ]+ /);
 		expect(zoe.text).toMatch(/ 005 .* UTF8MAPPING=rfc8265 /);
 		const other = open();
@@ -240,7 +240,7 @@ describe('an IRC client', () => {
 		}
 	});
 
-	test('scrolls back with CHATHISTORY, by messages and by times', async () => {
+	test('scrolls back with CHATHISTORY, by msgid and by timestamp', async () => {
 		const {chat, connect: open} = await startIrc();
 		const start = Date.UTC(2026, 11, 24, 12);
 		for (let count = 1; count <= 300; count++)
@@ -310,7 +310,7 @@ describe('an IRC client', () => {
 			Array.from(alice.text.matchAll(/msgid=(\S+) \S+ PRIVMSG #main :(.*)/g), ([, id, text]) => ({id, text}));
 		const live = received();
 		expect(live.map(({id}) => id)).toEqual(['1', '2-1', '2-2', '2', '3-1', '3', '4']);
-		// This changes the length of her mask, which must not move the place where a long text is split.
+		// Quitting changes the length of carol's mask, which must not move the point where a long text is split.
 		carol.send('QUIT');
 		await alice.waitFor(/ QUIT /);
 		const ask = async (request: string) => {
@@ -375,7 +375,7 @@ describe('an IRC client', () => {
 		await bob.waitFor(/PRIVMSG #ops :long ago\r/);
 	});
 
-	test('gets another nick only if it is free', async () => {
+	test('can change its nick only to a free one', async () => {
 		const {replica, connect: open} = await startIrc();
 		const {submit} = replica.behavior;
 		replica.behavior.submit = (requests, socket) => {
@@ -433,7 +433,7 @@ describe('an IRC client', () => {
 		expect(alice.text).toMatch(reply);
 	});
 
-	test('that sends garbage disturbs nobody', async () => {
+	test('that sends garbage does not affect other clients', async () => {
 		const {chat, connect: open} = await startIrc();
 		const alice = await open().join('alice');
 		const eve = await open().join('eve');
@@ -454,7 +454,7 @@ describe('an IRC client', () => {
 		await alice.waitFor(/:eve!\S+ QUIT/);
 	});
 
-	test('that asks without a pause has to wait, and delays nobody', async () => {
+	test('that floods commands is rate-limited, and does not delay other clients', async () => {
 		const {connect: open} = await startIrc();
 		const alice = await open().join('alice');
 		alice.send(...Array.from({length: 2000}, () => 'WHO #main'), 'PING end');
@@ -464,12 +464,12 @@ describe('an IRC client', () => {
 		const answers = () => alice.text.split(' 315 ').length - 1;
 		await until('the burst is answered', () => answers() >= 400);
 		expect(answers()).toBeLessThan(700);
-		// It is read on.
+		// Reading resumes after the burst, at the limited rate.
 		const before = answers();
 		await until('more answers', () => answers() > before);
 	});
 
-	test('is no web page, and has a limited number of connections', async () => {
+	test('is refused if it is a web page or exceeds the connection limit', async () => {
 		const {chat, connect: open, logged} = await startIrc();
 		const page = open();
 		page.send('POST / HTTP/1.1', 'Host: 127.0.0.1', '', 'NICK eve', 'USER e 0 * :e', 'JOIN #main');
@@ -493,7 +493,7 @@ describe('an IRC client', () => {
 		]);
 	});
 
-	test('keeps the order of its messages under another nick', async () => {
+	test('keeps its messages in order across a nick change', async () => {
 		const {chat, connect: open} = await startIrc();
 		const alice = await open().join('alice');
 		const lines = Array.from({length: 10}, (_, index) => `PRIVMSG #main :${index}`);
@@ -502,7 +502,7 @@ describe('an IRC client', () => {
 		expect(chat.messages.map(({text}) => text).join('')).toBe('0123456789');
 	});
 
-	test('may say something after its end, and disturbs nobody', async () => {
+	test('has its commands ignored after QUIT', async () => {
 		const {chat, connect: open} = await startIrc();
 		const alice = await open().join('alice');
 		const eve = await open().join('eve');
@@ -514,7 +514,7 @@ describe('an IRC client', () => {
 		expect(chat.messages).toHaveLength(0);
 	});
 
-	test('gets messages with very many rows, new and old, and stays connected', async () => {
+	test('stays connected while getting live and replayed messages with thousands of lines', async () => {
 		const {chat, replica, connect: open} = await startIrc();
 		const connect = () => {
 			const client = open();
@@ -543,15 +543,15 @@ describe('an IRC client', () => {
 		await receive(await connect(), 50);
 	});
 
-	test('with a long name does not delay others by masks with many stars', async () => {
+	test('cannot stall the gateway with a long nick and a mask with many wildcards', async () => {
 		const {connect: open} = await startIrc();
-		// Each of these letters stands for 18.
+		// Each of these characters expands to 18 when normalized.
 		const eve = await open().join('\ufdfa'.repeat(16));
 		eve.send(`WHO ${'*?'.repeat(20)}x`, 'PING :done');
 		await eve.waitFor(/ 315 [\s\S]*PONG \S+ :done/);
 	});
 
-	test('may ask for more than it has read, and gets it all', async () => {
+	test('gets every reply even if it sends commands faster than it reads', async () => {
 		const {connect: open} = await startIrc({linesPerSecond: 10_000});
 		const alice = await open().join('alice');
 		alice.socket.pause();
@@ -561,20 +561,22 @@ describe('an IRC client', () => {
 		bob.send('PING :still here');
 		await bob.waitFor(/PONG \S+ :still here/);
 		alice.socket.resume();
-		// A search in so much text, again and again, would take most of the time.
+		// Poll the length first, since repeatedly matching a pattern against so much text would be slow.
 		await until('most has arrived', () => alice.text.length > 4_000_000);
 		await alice.waitFor(/PONG \S+ :done\r\n$/);
 	});
 });
 
-/** Waits until the gateway has the answer to its ping, which confirms the message "confirmed". */
+/** Waits until the gateway has received the PONG that acknowledges the message "confirmed". */
 async function untilConfirmed(client: TestIrcClient): Promise<void> {
 	await client.waitFor(/ :confirmed\r[\s\S]*PING/);
 	client.send('PING :done');
 	await client.waitFor(/PONG \S+ :done/);
 }
 
-/** A gateway for a real cluster, by default of one replica, and a client library that is connected to it. */
+/**
+ * Starts an IRC gateway for a real cluster, by default of one replica, with helpers for connecting clients.
+ */
 async function startRealIrc(
 	options: Partial<IrcGatewayOptions> = {},
 	{f = 0, ...settings}: {f?: number; open?: boolean} = {},
@@ -609,7 +611,7 @@ async function startRealIrc(
 	};
 }
 
-/** A gateway that can be restarted, and a client of the cluster that writes. */
+/** Starts a restartable IRC gateway and a chat session, zoe, for writing messages. */
 async function startWithDevices(options: Partial<IrcGatewayOptions> = {}) {
 	const devicesFile = createDevicesFile();
 	const credentials = newCredentials();
@@ -625,7 +627,7 @@ async function startWithDevices(options: Partial<IrcGatewayOptions> = {}) {
 			await client.waitFor(/ 366 /);
 			return client;
 		},
-		/** As if it was killed: the file stays as it is. */
+		/** Simulates a crash by starting a new gateway from a copy of the current devices file. */
 		async restart() {
 			const file = createDevicesFile(devicesFile.text);
 			const next = closeAfterTest(
@@ -638,7 +640,7 @@ async function startWithDevices(options: Partial<IrcGatewayOptions> = {}) {
 }
 
 describe('the IRC gateway of a cluster', () => {
-	test('lets any number of people in one after the other, also without an invitation of its own', async () => {
+	test('admits any number of people one after another, even without an invitation of its own', async () => {
 		const {open} = await startRealIrc({credentials: newCredentials()});
 		const lasting = await open().join('lasting');
 		for (let count = 0; count < 20; count++) {
@@ -648,7 +650,7 @@ describe('the IRC gateway of a cluster', () => {
 		}
 	}, 30_000);
 
-	test('shows one name of a stranger who has said nothing and names many people on many connections', async () => {
+	test('shows only one nick of a silent stranger who announces many on several connections', async () => {
 		const {cluster, open} = await startRealIrc();
 		const alice = await open().join('alice');
 		const credentials = newCredentials();
@@ -662,7 +664,7 @@ describe('the IRC gateway of a cluster', () => {
 			await stranger.waitForServer();
 		}
 
-		// The list with bob is made after all those of the stranger have arrived.
+		// Once bob appears, the presence list includes all of the stranger's announcements.
 		cluster.connect().setPresence([here('bob')]);
 		await alice.waitFor(/:bob!\S+ JOIN /);
 		alice.send('WHO #main');
@@ -671,7 +673,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(alice.text.match(/ 352 /g)).toHaveLength(3);
 	});
 
-	test('has all rooms, with their topics and their people', async () => {
+	test('exposes all rooms with their topics and members', async () => {
 		const {createClient, open} = await startRealIrc();
 		const {client} = createClient();
 		const zoe = client.session('zoe');
@@ -691,7 +693,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(alice.text).not.toContain('not here');
 	});
 
-	test('gives private messages to their recipient only, also after a time without a connection', async () => {
+	test('delivers private messages only to their recipient, even after a disconnect', async () => {
 		const {createClient, open} = await startRealIrc();
 		const [alice, bob, eve] = [
 			await open().join('alice'),
@@ -699,19 +701,19 @@ describe('the IRC gateway of a cluster', () => {
 			await open().join('eve'),
 		];
 		alice.send('PRIVMSG bob :psst', 'PRIVMSG nobody :hello?');
-		// When he has answered the ping, the message is confirmed, and does not come again.
+		// Answering the ping acknowledges the message, so it is not replayed.
 		await bob.waitFor(/:alice!\S+ PRIVMSG bob :psst\r\n[\s\S]*PING /);
 		await alice.waitFor(/ 401 alice nobody /);
 		bob.send('QUIT :lunch');
 		await eve.waitFor(/:bob!\S+ QUIT :lunch/);
 		const zoe = createClient().client.session('zoe');
 		await zoe.submit('while you were away', targetOf('@bob'));
-		// More than are read at once.
+		// Send more messages than fit in one read.
 		await Promise.all(Array.from({length: 120}, () => zoe.submit('and so on')));
 		await zoe.submit('also this', targetOf('@bob'));
 		await zoe.submit('for all');
 		const again = await open().join('bob');
-		// This client knows no times. Programs do not answer notices.
+		// This client lacks server-time, so history arrives as notices, which bots do not answer.
 		await again.waitFor(/:zoe!\S+ NOTICE bob :\[.* UTC\] <zoe> while you were away[\s\S]+<zoe> also this/);
 		await again.waitFor(/NOTICE #main :\[.* UTC\] <zoe> for all/);
 		again.send('PRIVMSG #main :I am back');
@@ -725,7 +727,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(eve.text).not.toMatch(/psst|while you/);
 	});
 
-	test('keeps private messages for somebody who uses another nick for a while', async () => {
+	test('holds private messages for a user who temporarily uses another nick', async () => {
 		const {createClient, open} = await startRealIrc();
 		const bob = await open().join('bob');
 		const zoe = createClient().client.session('zoe');
@@ -745,7 +747,7 @@ describe('the IRC gateway of a cluster', () => {
 			expect(bob.text.split(text)).toHaveLength(2);
 	});
 
-	test('gives its user the nick that he has on the screen, also if he uses it in an IRC client first', async () => {
+	test("reserves its owner's nick for them, even if they first use it from an IRC client", async () => {
 		const credentials = newCredentials();
 		const {createClient, open} = await startRealIrc({credentials, nick: 'Alice'});
 		await open().join('alice');
@@ -755,7 +757,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(await client.session('bob').open()).toMatchObject({denial: 'nameTaken'});
 	});
 
-	test.concurrent('says why nobody can log in without a quorum, and keeps the nick for whoever connects again', async () => {
+	test.concurrent('explains why logins wait without a quorum, and lets a reconnecting client keep its nick', async () => {
 		const {cluster, open} = await startRealIrc({}, {f: 1});
 		await Promise.all([cluster.stop(1), cluster.stop(2)]);
 		for (let attempt = 0; attempt < 2; attempt++) {
@@ -770,7 +772,7 @@ describe('the IRC gateway of a cluster', () => {
 		await open().join('alice');
 	});
 
-	test.concurrent('says who people are and were, and passes notices and invitations on', async () => {
+	test.concurrent('answers WHOIS and WHOWAS, and relays notices and invitations', async () => {
 		const {createClient, open} = await startRealIrc();
 		const {client, texts} = createClient();
 		const [alice, bob] = [await open().join('alice'), await open().join('bob')];
@@ -780,7 +782,7 @@ describe('the IRC gateway of a cluster', () => {
 		await bob.waitFor(/:alice!u@paxos-chat NOTICE bob :psst\r\n/);
 		await bob.waitFor(/:alice!u@paxos-chat NOTICE #main :backup done\r\n/);
 		await until('the notice is in the chat', () => texts.includes('backup done'));
-		// Other gateways know it, too.
+		// The real name also reaches other clients of the cluster.
 		const isBob = ({nick, realName}: Presence) => nick === 'bob' && realName === 'Real Name';
 		await until('his name is known', () => client.store.getSnapshot().people?.some(isBob) === true);
 		bob.send('QUIT');
@@ -791,7 +793,7 @@ describe('the IRC gateway of a cluster', () => {
 		await alice.waitFor(/ 265 alice 1 2 :/);
 	});
 
-	test('gives each device what it has missed, once, also after a restart of the gateway', async () => {
+	test('replays missed messages to each device once, even across a gateway restart', async () => {
 		const {devicesFile, open, restart, zoe} = await startWithDevices();
 		const [laptop, phone] = [await open('laptop'), await open('phone')];
 		await zoe.submit('both');
@@ -799,7 +801,7 @@ describe('the IRC gateway of a cluster', () => {
 		for (const device of [laptop, phone]) await device.waitFor(/PRIVMSG ann :privately both/);
 		laptop.send('PRIVMSG #main :from the laptop', 'PRIVMSG zoe :a secret', 'PING :said');
 		await laptop.waitFor(/PONG \S+ :said/);
-		// Also what the same person writes on another device.
+		// A device also gets the messages that the same person writes on another device.
 		await phone.waitFor(/:ann!\S+ PRIVMSG #main :from the laptop/);
 		await phone.waitFor(/:ann!\S+ PRIVMSG zoe :a secret/);
 		laptop.send('QUIT');
@@ -819,7 +821,7 @@ describe('the IRC gateway of a cluster', () => {
 		});
 		await restart();
 		await zoe.submit('while the gateway was away');
-		// Both connect again at once.
+		// Both devices reconnect at the same time.
 		for (const next of await Promise.all([open('phone'), open('laptop')])) {
 			await next.waitFor(/PRIVMSG #main :while the gateway was away/);
 			await next.waitFor(/NOTICE ann :the gateway was interrupted/);
@@ -827,7 +829,7 @@ describe('the IRC gateway of a cluster', () => {
 		}
 	});
 
-	test('says how much is left out for somebody who has missed much in a room, and how to read it', async () => {
+	test('reports how many missed messages were skipped, and how to read them', async () => {
 		const {open, zoe} = await startWithDevices({maxMissed: 10});
 		const ann = await open('laptop');
 		ann.send('QUIT');
@@ -853,7 +855,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(linesOf(again).slice(0, 5)).toEqual([1, 2, 3, 4, 5]);
 	});
 
-	test.concurrent('sends again what a dead connection has not received, and gives its nick to the next one at once', async () => {
+	test.concurrent('resends what a dead connection missed, and hands its nick to the new connection immediately', async () => {
 		const {open, zoe} = await startWithDevices();
 		const ann = await open('laptop');
 		await zoe.submit('confirmed');
@@ -868,7 +870,7 @@ describe('the IRC gateway of a cluster', () => {
 		await ann.waitFor(/ERROR :replaced by another connection/);
 	});
 
-	test.concurrent('gives the nick of a dead connection to the next one, also if the device has no name', async () => {
+	test.concurrent("hands a dead connection's nick to the new connection even if the device is unnamed", async () => {
 		const {open} = await startRealIrc();
 		const dead = await open().join('amy');
 		dead.answersPings = false;
@@ -876,7 +878,7 @@ describe('the IRC gateway of a cluster', () => {
 		await dead.waitFor(/ERROR :replaced by another connection/);
 	});
 
-	test('sends no line twice after it was killed while a client got old messages', async () => {
+	test('sends no line twice after a crash during a replay', async () => {
 		const {open, restart, zoe} = await startWithDevices();
 		const ann = await open('laptop');
 		ann.send('PING :done');
@@ -899,7 +901,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect([...before, ...linesOf(again)]).toEqual(Array.from({length: 60}, (_, index) => ` :line ${index}`));
 	});
 
-	test('repeats nothing after it was killed for a client that says what it has', async () => {
+	test('replays nothing after a crash to a client that uses CHATHISTORY', async () => {
 		const {open, restart, zoe} = await startWithDevices();
 		const openPhone = () => open('phone', 'batch message-tags draft/chathistory');
 		const phone = await openPhone();
@@ -913,7 +915,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(again.text.match(/PRIVMSG/g)).toHaveLength(1);
 	});
 
-	test('says what may be missing if it is killed right after a network has failed, and how to read it', async () => {
+	test('reports possibly missing messages after a crash right after a network failure', async () => {
 		const {devicesFile, open, restart, zoe} = await startWithDevices();
 		const ann = await open('laptop');
 		await zoe.submit('confirmed');
@@ -930,7 +932,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(again.text).not.toContain(' :confirmed');
 	});
 
-	test('sends again what a client has not confirmed that did not answer any more when it was killed', async () => {
+	test('resends unacknowledged messages after a crash to a client that had stopped answering', async () => {
 		const {open, restart, zoe} = await startWithDevices();
 		const ann = await open('laptop');
 		await zoe.submit('confirmed');
@@ -947,7 +949,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(again.text).not.toContain(' :confirmed');
 	});
 
-	test('keeps new messages for a client that does not confirm others, and sends each once', async () => {
+	test('holds back new messages while a client is not acknowledging, and then sends each once', async () => {
 		const {open, zoe} = await startWithDevices();
 		const ann = await open('laptop');
 		await zoe.submit('confirmed');
@@ -965,9 +967,9 @@ describe('the IRC gateway of a cluster', () => {
 	});
 
 	const testOnLinux = process.platform === 'linux' ? test : test.skip;
-	testOnLinux('knows at once what has arrived at the machine of a client that is asked seldom', async () => {
+	testOnLinux('uses TCP acknowledgements to confirm delivery to a client that is rarely pinged', async () => {
 		const {devicesFile, open, restart, zoe} = await startWithDevices();
-		// Like irssi, it is asked every three seconds.
+		// Like irssi, a client without message-tags is pinged only every three seconds.
 		const openPhone = () => open('phone', 'server-time');
 		const ann = await openPhone();
 		ann.answersPings = false;
@@ -981,7 +983,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(again.text).not.toMatch(/ :(in the room|privately)\r|messages? may not have arrived/);
 	});
 
-	test('shows private messages of the same person under another nick with their recipient', async () => {
+	test("shows a person's private messages from another nick in the conversation with the recipient", async () => {
 		const {createClient, open} = await startRealIrc();
 		const zoe = createClient().client.session('zoe');
 		await zoe.open();
@@ -994,7 +996,7 @@ describe('the IRC gateway of a cluster', () => {
 		await laptop.waitFor(/:ann!\S+ PRIVMSG zoe :a secret\r/);
 	});
 
-	test('refuses people whom it may not bring, instead of taking them for its user', async () => {
+	test('refuses people beyond its limit instead of treating them as its owner', async () => {
 		const {open} = await startRealIrc({credentials: newCredentials()});
 		const people = await Promise.all(Array.from({length: 8}, (_, index) => open().join(`u${index}`)));
 		const refused = async () => {
@@ -1006,11 +1008,11 @@ describe('the IRC gateway of a cluster', () => {
 		expect(await refused()).toBe(true);
 		people[0]!.send('QUIT');
 		await people[1]!.waitFor(/:u0!\S+ QUIT/);
-		// The place is free soon.
+		// Retry until the departed user's place has been freed.
 		while (await refused());
 	});
 
-	test('knows people by their passwords, if it can be reached from other machines', async () => {
+	test('identifies people by password when it is reachable from other machines', async () => {
 		const directory = temporaryDirectory();
 		const logged: string[] = [];
 		const {createClient, open} = await startRealIrc({
@@ -1039,7 +1041,7 @@ describe('the IRC gateway of a cluster', () => {
 		await bob.waitFor(/ 433 \* alice /);
 	});
 
-	test('goes on for others when a client disconnects whose lines still wait', async () => {
+	test('keeps serving others when a client disconnects with lines still pending', async () => {
 		const {open} = await startRealIrc();
 		const [alice, bob] = [await open().join('alice'), await open().join('bob')];
 		alice.send(...Array.from({length: 1000}, (_, index) => `PRIVMSG #main :line ${index}`));
@@ -1050,7 +1052,7 @@ describe('the IRC gateway of a cluster', () => {
 		await bob.waitFor(/PONG \S+ :said/);
 	});
 
-	test('says which messages may be lost when it stops', async () => {
+	test('reports which messages may be lost when it shuts down', async () => {
 		const {cluster, gateway, open} = await startRealIrc({}, {f: 1});
 		const alice = await open().join('alice');
 		await Promise.all([cluster.stop(0), cluster.stop(1)]);
@@ -1058,20 +1060,20 @@ describe('the IRC gateway of a cluster', () => {
 		await alice.waitFor(/ 318 /);
 		await gateway.close();
 		await alice.waitFor(/ERROR/);
-		// The first one may have reached a replica.
+		// The first message may have reached a replica; the second was never sent.
 		expect(alice.text).toMatch(/may not have been sent: .*: first\r[\s\S]* :not sent: .*: second\r/);
 	});
 
-	test('shows somebody with two clients as one person, in the rooms of both', async () => {
+	test('shows a user with two clients as one person, in the rooms of both', async () => {
 		const {open} = await startRealIrc();
 		const login = [`PASS ${newWord()}`, 'NICK ann', 'USER a 0 * :a'];
 		const [desktop, phone, bob] = [open(), open(), open()];
-		// Both connect again at once after an interruption.
+		// Both clients connect at the same time, as they would after an outage.
 		desktop.send(...login, 'JOIN #main');
 		phone.send(...login);
 		await desktop.waitFor(/ 366 /);
 		await phone.waitFor(/ 001 ann /);
-		// Without names, they could take the place of each other later.
+		// Unnamed devices could be confused with each other later, so the user is warned.
 		expect(desktop.text + phone.text).toContain('another of your clients looks like this one');
 		await bob.join('bob');
 		bob.send('NAMES #main');
@@ -1088,7 +1090,7 @@ describe('the IRC gateway of a cluster', () => {
 		});
 	});
 
-	test('lets members of a closed chat in with their invitations, until they are revoked', async () => {
+	test('admits members of an invitation-only chat by invitation, until they are revoked', async () => {
 		const directory = temporaryDirectory();
 		const certificate = await ownCertificate(directory);
 		const secret = newWord();
@@ -1120,7 +1122,7 @@ describe('the IRC gateway of a cluster', () => {
 		await bob.waitFor(/NOTICE #main :.* missed/);
 		expect(bob.text).not.toContain('PRIVMSG #main :hi');
 		bob.send('QUIT');
-		// The invitation is the password from now on. That of an encrypted cluster is longer than a line of IRC.
+		// The invitation remains the password. With a certificate in it, it is longer than an IRC line.
 		const replicas = cluster.config.replicas.map(replica => ({...replica, certificate: certificate.cert}));
 		const {word} = decodeInvitation(invitation).invitation;
 		const long = encodeInvitation(
@@ -1134,11 +1136,11 @@ describe('the IRC gateway of a cluster', () => {
 		expect((await login(`invitation-${word}`)).text).toContain(' 001 bob ');
 		expect(await operator.changeMembers({type: 'revoke'}, 'bob')).toBeUndefined();
 		await again.waitFor(/ERROR :you no longer have access to this chat/);
-		// A gateway with the secret of the cluster needs no membership for its user.
+		// The owner of a gateway that holds the cluster secret needs no membership.
 		expect((await login(credentials.identity.word)).text).toContain(' 001 bob ');
 	});
 
-	test('lets its user into a closed chat, and tells others on this machine which nick that is', async () => {
+	test("admits its owner to an invitation-only chat, and tells other local users the owner's nick", async () => {
 		const {open} = await startRealIrc({nick: 'ann'}, {open: false});
 		await open().join('ann');
 		const bob = open();
@@ -1146,7 +1148,7 @@ describe('the IRC gateway of a cluster', () => {
 		await bob.waitFor(/ERROR :this chat is for members: .*; only the nick ann needs none here/);
 	});
 
-	test('gives thirty clients each message once, in one order, while the leader dies', async () => {
+	test('gives thirty clients each message once and in the same order across a leader failure', async () => {
 		const {cluster, open} = await startRealIrc({}, {f: 1});
 		const clients = await Promise.all(Array.from({length: 30}, (_, index) => open().join(`u${index}`)));
 		const textsOf = ({text}: TestIrcClient) => text.match(/PRIVMSG #main :\d+ from u\d+/g) ?? [];

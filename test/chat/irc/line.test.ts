@@ -19,11 +19,11 @@ test.each([
 	expect(parseLine(line)).toEqual({command, parameters});
 });
 
-test('a line without a command is none', () => {
+test('a line without a command is ignored', () => {
 	for (const line of ['', '   ', ':prefix ', '@tag ']) expect(parseLine(line)).toBeUndefined();
 });
 
-test('long texts are split without a loss, between words where possible', () => {
+test('long texts are split losslessly, between words where possible', () => {
 	expect(splitText('one two three', 8)).toEqual(['one two ', 'three']);
 	fc.assert(
 		fc.property(fc.string({unit: 'binary', maxLength: 300}), fc.integer({min: 8, max: 60}), (text, bytes) => {
@@ -48,7 +48,7 @@ const messageOf = (text: string) => ({
 const mask = 'alice!alice@paxos-chat';
 const plain = {hasTime: false, hasIds: false};
 
-test('a message becomes lines that every client can read, with the time for those that want it', () => {
+test('a message becomes valid IRC lines, with a time tag for clients that request it', () => {
 	expect(toLines(messageOf('one\ntwo'), plain, mask)).toBe(
 		':alice!alice@paxos-chat PRIVMSG #main :one\r\n:alice!alice@paxos-chat PRIVMSG #main :two\r\n',
 	);
@@ -63,18 +63,18 @@ test('a message becomes lines that every client can read, with the time for thos
 		expect(Buffer.byteLength(line) + 2).toBeLessThanOrEqual(maxLineBytes);
 });
 
-test('actions are written as the screens write them', () => {
+test("a CTCP ACTION is converted to the chat's action format", () => {
 	expect(toText('alice', '\u0001ACTION waves\u0001')).toBe('* alice waves');
 	expect(toText('alice', '\u0001VERSION\u0001')).toBeUndefined();
 	expect(toText('alice', 'hi')).toBe('hi');
 });
 
-test('a topic that was removed is empty', () => {
+test('a cleared topic is sent as empty', () => {
 	const message = {...messageOf(' '), target: {room: '#ops', isTopic: true}} as const;
 	expect(toLines(message, plain, mask)).toBe(':alice!alice@paxos-chat TOPIC #ops :\r\n');
 });
 
-test('an invitation and a notice are what IRC clients expect', () => {
+test('invitations and notices are sent as INVITE and NOTICE', () => {
 	const invitation = {...messageOf(invitationTo('alice', '#ops')), target: {room: '@bob', readers: []}};
 	expect(toLines(invitation, plain, mask)).toBe(':alice!alice@paxos-chat INVITE bob #ops\r\n');
 	expect(toLines({...invitation, target: {room: '#dev'}}, plain, mask)).toContain(
@@ -84,7 +84,7 @@ test('an invitation and a notice are what IRC clients expect', () => {
 	expect(toLines(notice, plain, mask)).toBe(':alice!alice@paxos-chat NOTICE #main :done\r\n');
 });
 
-test('lines for many clients are made once, and each gets those of the others', () => {
+test("SharedLines formats messages once and omits each client's own", () => {
 	const messages = ['é', 'b', 'c', 'd'].map((text, index) => ({...messageOf(text), client: 'xyxz'[index]!}));
 	let count = 0;
 	const lines = new SharedLines(messages, ({text}) => {

@@ -3,7 +3,7 @@ import {People} from '../../../source/chat/irc/people.ts';
 
 const here = (nick: string, ...rooms: readonly string[]) => ({nick, rooms, away: null});
 
-test('IRC clients are told once who comes and goes elsewhere', () => {
+test('reports each remote join, part and quit once', () => {
 	const people = new People();
 	const mask = 'Zoe!Zoe@paxos-chat';
 	expect(people.update([here('Zoe', '#main', '#ops')], 0)).toEqual([
@@ -19,7 +19,7 @@ test('IRC clients are told once who comes and goes elsewhere', () => {
 	]);
 });
 
-test('the list of the replicas says nothing new about people of this gateway, until some time after they left', () => {
+test("ignores the cluster's list for local users until some time after they have left", () => {
 	const people = new People();
 	people.set(here('bob', '#main'));
 	expect(people.update([], 0)).toEqual([]);
@@ -29,11 +29,11 @@ test('the list of the replicas says nothing new about people of this gateway, un
 	people.remove('Bob', 1000);
 	expect(people.update([here('bob', '#main')], 2000)).toEqual([]);
 	expect([people.in(), people.own]).toEqual([[], []]);
-	// He is still connected from elsewhere.
+	// Bob is still listed after the grace period, so he must be connected elsewhere.
 	expect(people.update([here('bob', '#main')], 20_000)).toMatchObject([{nick: 'bob', joined: ['#main']}]);
 });
 
-test('those who have left are remembered for a while, with what they said about themselves', () => {
+test('remembers departed users, with their user names and real names', () => {
 	const people = new People();
 	const bob = (realName: string) => ({...here('bob', '#main'), userName: 'b', realName});
 	people.set(bob('Bob'));

@@ -10,7 +10,7 @@ import {testWithTools} from '../../support/tools.ts';
 
 jest.setTimeout(90_000);
 
-/** The tests mostly wait for their clients, so they do it together, each with a cluster of its own. */
+/** Runs these tests concurrently, each with its own cluster, since they mostly wait for their IRC clients. */
 const testWithClients = (...tools: readonly string[]) => testWithTools(tools, undefined, test.concurrent);
 
 async function startReplicas(f: number) {
@@ -34,7 +34,9 @@ async function startReplicas(f: number) {
 	};
 }
 
-/** Texts of the test in a log or on a screen: phase, number of the speaker, and where it was said. */
+/**
+ * Extracts the test's messages from a log or screen. Each names its phase, its speaker's number and its room.
+ */
 const textsIn = (log: string, place: string): readonly string[] =>
 	log.match(new RegExp(`(?:before|during|after) \\d in ${place}\\b`, 'g')) ?? [];
 
@@ -79,7 +81,7 @@ testWithClients(
 			screen.sendKeys('-l', text);
 			await screen.waitUntil(shown => shown.includes(`> ${text}`));
 			screen.sendKeys('Enter');
-			// Several lines in one read would be a paste.
+			// Wait for each line, because the TUI treats several lines in one read as a paste.
 			await screen.waitUntil(shown => !shown.includes(`> ${text}`));
 		};
 		const sayAll = async (phase: string) => {
@@ -131,7 +133,7 @@ testWithClients(
 			}
 		}
 
-		// Each private message is with its author and its recipient, and nowhere else.
+		// Each private message reaches its author and its recipient, and no one else.
 		const phases = ['before', 'during', 'after'];
 		const privateTexts = (speaker: number) => phases.map(phase => `${phase} ${speaker} in private`);
 		await waitUntil(
@@ -148,7 +150,7 @@ testWithClients(
 		const shown = await screen.waitUntil(text => textsIn(text, 'private').length >= 3);
 		expect(textsIn(shown, 'private')).toEqual(privateTexts(1));
 
-		// The gateway is killed. Everybody gets what was written in the meantime, and nothing again.
+		// After the gateway is killed, every client gets the messages it missed, with no duplicates.
 		const logs = () => [weechatLog('#main'), contentOf('127.0.0.1', '#main', 'out')];
 		const textsBefore = logs().map(log => textsIn(log, 'main'));
 		await gateway.stop('SIGKILL');
@@ -160,7 +162,7 @@ testWithClients(
 		await waitUntil(() => logs().every(log => log.includes('meanwhile')), 'what was missed');
 		expect(logs().map(log => textsIn(log, 'main'))).toEqual(textsBefore);
 		expect(logs()[0]).toMatch(/\tzoe\tmeanwhile\n/);
-		// It knows no times of messages.
+		// ii lacks server-time, so the timestamp is part of the text.
 		expect(logs()[1]).toMatch(/\[\d{4}-.* UTC\] <zoe> meanwhile/);
 	},
 );

@@ -18,7 +18,7 @@ const storageOf = (id: ReplicaId, storage = 'a') => `${id}${storage}`;
 const voter = (name: string) => ({id: Number(name[0]), storageId: name});
 const votersOf = (names: string) => names.split(' ').filter(Boolean).map(voter);
 
-/** What is read of a replica. */
+/** The parts of the consensus core that the code under test reads. */
 type Core = {
 	options: {id: ReplicaId; storageId: string; windowSlots: number};
 	learner: {deliveredSlot: number};
@@ -52,7 +52,9 @@ function coreOf(names: string, own = '0a'): Core {
 	};
 }
 
-/** `heard`: storages, each with the slot that it has delivered if that is not the latest. */
+/**
+ * Calls `nextVoters`. `heard` lists the live peers' storage ids, with `:SLOT` appended if a peer is lagging.
+ */
 function nextOf(
 	voters: string,
 	wanted: readonly ReplicaId[],
@@ -83,7 +85,7 @@ describe('nextVoters', () => {
 		expect(nextOf(voters, wanted, heard)).toBe(expected);
 	});
 
-	test('lets one lead that answers, if the leader leaves', () => {
+	test('puts a reachable replica first if the leader is leaving', () => {
 		expect(nextOf('0a 1a 2a 3a 4a', [], '2a 3a 4a', [0, 4])).toBe('4: 2a 3a 1a');
 	});
 
@@ -109,7 +111,7 @@ describe('nextVoters', () => {
 	});
 });
 
-describe('ChatVoters with the VoterPolicy of the library', () => {
+describe("ChatVoters with the library's VoterPolicy", () => {
 	let core: Core;
 	let storages: Record<ReplicaId, string>;
 	let now: number;
@@ -130,7 +132,7 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		logVersion = {version: latestLogVersion, slot: 1};
 		raised = [];
 		logged = [];
-		// Tests replace the core, and this follows them.
+		// A proxy, so that tests can replace `core` after the policy has been created.
 		const current = new Proxy({}, {get: (_, key) => core[key as keyof Core]}) as Replica<Request>;
 		const senderOf = (peer: ReplicaId) =>
 			storages[peer] === undefined ? undefined : {storageId: storages[peer], version: versions[peer]!};
@@ -165,7 +167,7 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		changes = create(1);
 	});
 
-	test('adds replicas that have never had a vote, when they have caught up', () => {
+	test('adds new replicas as voters once they have caught up', () => {
 		expect(changes.refusalReason).toMatch(/: start one more replica$/);
 		policy.onHeartbeat(1, 500);
 		expect(changes.refusalReason).toBe('too few replicas have a vote: waiting for r1 r2');
@@ -199,7 +201,7 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		]);
 	});
 
-	test('adds none that lost storage had a vote, until somebody wants that', () => {
+	test("does not replace a voter's lost storage until an operator asks", () => {
 		core = coreOf('0a 1a 2a');
 		storages[2] = storageOf(2, 'b');
 		policy.onHeartbeat(1, 1000);
@@ -215,7 +217,7 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		core = coreOf('0a 1a 2a');
 		policy.onHeartbeat(1, 1000);
 		expect(changes.hasQuorum).toBe(true);
-		// It has ended, and runs with other storage.
+		// Replica 1 has restarted with different storage.
 		storages[1] = storageOf(1, 'b');
 		expect(policy.active).toEqual([0]);
 		storages[1] = storageOf(1);
@@ -226,7 +228,7 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		expect(policy.replace([2])).toEqual({ok: false, reason: 'r0 is no longer the leader'});
 	});
 
-	test('raises the version of the log when all voters answer and speak it', () => {
+	test('raises the log version once all voters are up and support it', () => {
 		core = coreOf('0a 1a 2a');
 		logVersion = firstLogVersion;
 		policy.onHeartbeat(1, 1000);
@@ -241,26 +243,26 @@ describe('ChatVoters with the VoterPolicy of the library', () => {
 		core.proposer.phase = 'leading';
 		changes.check();
 		expect(raised).toEqual([createVersionRequest()]);
-		// Not while the replicas stop: their logs would differ by that slot.
+		// The version is not raised during shutdown, or the logs would differ by that slot.
 		changes.quiesce();
 		changes.check();
 		expect(raised).toHaveLength(1);
 	});
 
-	test('names those whose storage may be replaced, but none without a majority', () => {
+	test('reports absent replicas as replaceable only when it has a majority', () => {
 		core = coreOf('0a 1a 2a');
 		expect(policy.replace([2])).not.toHaveProperty('absent');
 		policy.onHeartbeat(1, 1000);
 		expect(policy.replace([1, 2])).toEqual({ok: false, reason: 'r2 does not answer', absent: [2]});
 	});
 
-	test('logs that it waits for somebody who has a vote', () => {
+	test('logs that it is waiting for a replica with a vote', () => {
 		core = {...coreOf('', '1a'), leader: null, proposer: {phase: 'idle'}};
 		changes.check();
 		expect(logged).toEqual([expect.stringContaining('has not reached a replica that has one')]);
 	});
 
-	test('logs how a replica gets a vote that runs with other storage than had one', () => {
+	test('logs how to give a vote to a replica whose storage has changed', () => {
 		core = {...coreOf('0a 1a 2a', '2b'), leader: 0, proposer: {phase: 'idle'}};
 		storages[0] = storageOf(0);
 		core.learner.deliveredSlot = 900;

@@ -3,7 +3,7 @@ import {ClusterClock} from '../../../source/chat/server/cluster-clock.ts';
 
 const day = 86_400_000;
 
-/** A replica whose clock is wrong by `machine.error` milliseconds. */
+/** Creates a `ClusterClock` whose wall clock is off by `machine.error` milliseconds. */
 function createClock() {
 	const machine = {uptime: 5000, error: 0, sleptMs: 0};
 	const reported: number[] = [];
@@ -20,7 +20,7 @@ function createClock() {
 	return {machine, reported, trueTime, clock, check};
 }
 
-test('believes its own clock while others agree, and while it is alone', () => {
+test('trusts its own clock while it is alone or the peers agree', () => {
 	const {machine, reported, trueTime, clock, check} = createClock();
 	machine.error = 30 * day;
 	expect(clock.now()).toBe(trueTime() + 30 * day);
@@ -32,7 +32,7 @@ test('believes its own clock while others agree, and while it is alone', () => {
 	expect(reported).toEqual([]);
 });
 
-test('uses the time of the others if its clock is wrong, and reports that once', () => {
+test("uses the peers' time if its own clock is wrong, and reports that once", () => {
 	const {machine, reported, trueTime, clock, check} = createClock();
 	for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
 	machine.error = 30 * day;
@@ -48,23 +48,20 @@ test('uses the time of the others if its clock is wrong, and reports that once',
 	expect(reported).toEqual([30 * day, 0]);
 });
 
-test.each([false, true])(
-	'believes its own clock after the machine has slept, heard from the others %p',
-	isHeard => {
-		const {machine, reported, trueTime, clock, check} = createClock();
-		for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
-		for (const sleptMs of [day, 8000, 8000]) {
-			machine.sleptMs += sleptMs;
-			if (isHeard) for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
-			expect(clock.now()).toBe(trueTime());
-			check();
-		}
-
-		machine.error = day;
+test.each([false, true])('trusts its own clock after a suspension (peers heard since: %p)', isHeard => {
+	const {machine, reported, trueTime, clock, check} = createClock();
+	for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
+	for (const sleptMs of [day, 8000, 8000]) {
+		machine.sleptMs += sleptMs;
+		if (isHeard) for (const peer of [1, 2]) clock.updatePeer(peer, trueTime());
 		expect(clock.now()).toBe(trueTime());
-		expect(reported).toEqual([]);
-	},
-);
+		check();
+	}
+
+	machine.error = day;
+	expect(clock.now()).toBe(trueTime());
+	expect(reported).toEqual([]);
+});
 
 test('reports nothing if a millisecond passes during the check', () => {
 	let time = 1_800_000_000_000;

@@ -6,7 +6,7 @@ import {closeAfterTest} from '../../support/cleanup.ts';
 import {connectClient, createOpenRequest, createRequest, type TestClient} from '../gateway/fixtures.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 
-/** Starts three replicas. `freeBytes` is the free space on their disks. */
+/** Starts three replicas whose free disk space is controlled through `freeBytes`. */
 async function startWithDisks() {
 	const cluster = await InProcessCluster.create(1, {reserveBytes: 1000});
 	const freeBytes = [5000, 5000, 5000];
@@ -27,7 +27,7 @@ async function untilReported(monitor: Monitor, why: string): Promise<void> {
 	}
 }
 
-/** Opens a session without a Client, so that the test sees each result. */
+/** Opens a session on a raw connection, so that the test sees every result. */
 async function openSession(
 	cluster: InProcessCluster,
 	via: ReplicaId,
@@ -40,7 +40,7 @@ async function openSession(
 }
 
 describe('a cluster with nearly full disks', () => {
-	test('refuses new messages and reports why if two of three disks are full, and applies them once there is space', async () => {
+	test('refuses new messages while two of three disks are full, and applies them once there is space', async () => {
 		const {cluster, freeBytes} = await startWithDisks();
 		await cluster.untilLogHasVersion();
 		const bob = connect(cluster, 1);
@@ -100,7 +100,7 @@ describe('a cluster with nearly full disks', () => {
 			.match(/before|"hi"|when there is room/g);
 		expect(texts).toEqual(['before', '"hi"', 'when there is room']);
 
-		// The second reserve is not for strangers.
+		// Strangers may not use the second reserve.
 		freeBytes.fill(1999);
 		await cluster.untilLogged(1, 'takes new messages only from members and holders');
 		connection.submit({...createRequest('dave', 2), session});
@@ -111,7 +111,7 @@ describe('a cluster with nearly full disks', () => {
 		expect([...cluster.fatalErrors]).toEqual([]);
 	}, 20_000);
 
-	test('accepts messages with one full disk while both other replicas run', async () => {
+	test('accepts messages with one full disk while both other replicas are up', async () => {
 		const {cluster, freeBytes, start} = await startWithDisks();
 		freeBytes[2] = 0;
 		await cluster.untilLogged(2, 'its disk has 0 bytes left');

@@ -2,7 +2,7 @@ import {expect, jest, test} from '@jest/globals';
 import {DiskSpace, type DiskSpaceChange} from '../../../source/chat/server/disk-space.ts';
 import {createDisk, LoneReplica} from '../log/lone-replica.ts';
 
-/** Creates the instance of replica 0 of 2f + 1. `disk.bytes` is its free space. */
+/** Creates the `DiskSpace` of replica 0 in a cluster of 2f + 1. `disk.bytes` controls its free space. */
 function createDiskSpace(f: number, reserveBytes = 1000) {
 	const disk = {bytes: 5000, measurements: 0};
 	const events: DiskSpaceChange[] = [];
@@ -22,7 +22,7 @@ function createDiskSpace(f: number, reserveBytes = 1000) {
 	return {diskSpace, disk, events, changes};
 }
 
-test('reports when the free space falls below a reserve, and when it is above it again', async () => {
+test('reports when the free space falls below a reserve and when it recovers', async () => {
 	const {diskSpace, disk, events, changes} = createDiskSpace(1);
 	for (const bytes of [2000, 1999, 999, 998, 1000, 5000]) {
 		disk.bytes = bytes;
@@ -68,7 +68,7 @@ test('measures less often while nothing is written, unless the disk is nearly fu
 test('a replica knows that its disk is full as soon as it has started', async () => {
 	const disk = await createDisk();
 	let measurements = 0;
-	// Only the first measurement ends.
+	// Only the first measurement ever completes.
 	disk.freeBytes = async () => (measurements++ === 0 ? 0 : new Promise(() => {}));
 	const lone = await LoneReplica.start(disk);
 	const {diskSpace, replica} = lone.chat;
@@ -76,7 +76,7 @@ test('a replica knows that its disk is full as soon as it has started', async ()
 	await replica.stop();
 });
 
-test('counts the free space at the start at once, and reports it with the first measurement', async () => {
+test('uses the initial free space immediately, and reports it with the first measurement', async () => {
 	const events: DiskSpaceChange[] = [];
 	const diskSpace = new DiskSpace({
 		id: 0,
@@ -93,7 +93,7 @@ test('counts the free space at the start at once, and reports it with the first 
 	expect(events).toEqual([{type: 'diskSpaceLow', freeBytes: 10, reserveBytes: 1000}]);
 });
 
-test('does not measure again while a slow disk replies, and rejects with its error', async () => {
+test("does not start a measurement while one is pending, and rejects with the disk's error", async () => {
 	const measurements: Array<PromiseWithResolvers<number>> = [];
 	const diskSpace = new DiskSpace({
 		id: 0,
@@ -119,31 +119,31 @@ test('does not measure again while a slow disk replies, and rejects with its err
 	expect(diskSpace.freeReserves).toBe(0);
 });
 
-// The last report of each replica: + enough free space, m for members only, - nearly full, . none yet.
+// Each replica's last report: `+` enough space, `m` enough for members only, `-` nearly full, `.` no report.
 test.each([
 	// Messages are accepted while no voter has reported a full disk, even if only a few have reported.
 	['+++', [0, 1, 2], []],
 	['+++', [0], []],
 	['+..', [0, 1, 2], []],
 	['+--', [0], []],
-	// One full disk is no problem if f + 1 others have space.
+	// One full disk is tolerated if f + 1 others have space.
 	['++-', [0, 1, 2], []],
 	['-++', [0, 1, 2], []],
 	['++---', [0, 1, 2, 3, 4], [2, 3, 4]],
 	['+++--', [0, 1, 2, 3, 4], []],
-	// Two are, and also one if another replica does not vote or has not reported.
+	// Two full disks block messages, as does one if another replica is not a voter or has not reported.
 	['+--', [0, 1, 2], [1, 2]],
 	['-+-', [2, 1, 0], [0, 2]],
 	['---', [0, 1, 2], [0, 1, 2]],
 	['++-', [0, 2], [2]],
 	['-++', [0, 1], [0]],
 	['+.-', [0, 1, 2], [2]],
-	// This replica has no vote, and two others have space, or only one.
+	// This replica is not a voter, so only the other two count.
 	['-++', [1, 2], []],
 	['++-', [1, 2], [2]],
 	['-', [0], [0]],
 	['+', [0], []],
-	// Strangers need more space.
+	// Strangers need more free space than members.
 	['mm+', [0, 1, 2], [], [0, 1]],
 	['m-+', [0, 1, 2], [], [0, 1]],
 	['--m', [0, 1, 2], [0, 1], [0, 1]],

@@ -25,7 +25,10 @@ beforeAll(async () => {
 	await Promise.all([0, 1, 2].map(id => cluster.start(id, {cluster: encrypted})));
 });
 
-/** The same cluster in a file, with a certificate that belongs to the secret in a data directory. */
+/**
+ * Returns the cluster's configuration with TLS enabled, using a certificate for the secret of replica
+ * `dataOf`.
+ */
 async function encryptedConfig(dataOf: number): Promise<ClusterConfig> {
 	const data = cluster.dataDirectory(dataOf);
 	const path = join(data, 'cluster.json');
@@ -42,7 +45,7 @@ async function encryptedConfig(dataOf: number): Promise<ClusterConfig> {
 
 const clientOf = (config: ClusterConfig) => cluster.connect({cluster: config});
 
-test('nothing that is said can be read on the wire', async () => {
+test('no plaintext is visible on the wire', async () => {
 	const captured: Buffer[] = [];
 	const tap = createServer(inner => {
 		const outer = connect(encrypted.replicas[0]!.port, '127.0.0.1');
@@ -68,7 +71,7 @@ test('nothing that is said can be read on the wire', async () => {
 	expect(cluster.chatLog(0).toString()).toContain('swordfish');
 });
 
-test('a client refuses replicas with another certificate, and says why', async () => {
+test('a client refuses replicas with a different certificate, and says why', async () => {
 	const other = await InProcessCluster.create(0);
 	const path = join(other.path, 'cluster.json');
 	writeFileSync(path, JSON.stringify({f: 0, tls: true, replicas: [{id: 0, host: 'localhost', port: 1}]}));
@@ -85,7 +88,7 @@ test.each([
 	['is not valid yet', '2100-01-01', '2200-01-01'],
 	['has expired', '1970-01-01', '2001-01-01'],
 ])(
-	'an own certificate works if it %s, and can be renewed with the same key',
+	'a custom certificate works even if it %s, and can be renewed with the same key',
 	async (_, notBefore, notAfter) => {
 		const dated = await InProcessCluster.create(1);
 		const subject = [{name: 'commonName', value: 'own'}];
@@ -121,7 +124,7 @@ test('a client without the certificate gets no answer', async () => {
 	expect(client.store.getSnapshot().connection.description).toContain('r0 connection lost');
 });
 
-test('a replica says when its certificate expires', async () => {
+test("a replica exports its certificate's expiry time as a metric", async () => {
 	const {port, certificate} = encrypted.replicas[0]!;
 	const request = get({host: 'localhost', port, path: '/metrics', ca: certificate, servername: 'paxos-chat'});
 	const [response] = (await once(request, 'response')) as [IncomingMessage];
@@ -129,7 +132,7 @@ test('a replica says when its certificate expires', async () => {
 	expect(await text(response)).toContain(`\npaxos_chat_certificate_expiry_timestamp_seconds ${expiry}\n`);
 });
 
-test('a client says nothing to a server that does not encrypt', async () => {
+test('a client sends nothing to a server without TLS', async () => {
 	const received: string[] = [];
 	const server = createHttpServer((request, response) => {
 		received.push(request.url ?? '');

@@ -18,9 +18,9 @@ async function mount(cluster: InProcessCluster, id: ReplicaId, kilobytes: number
 	return disk;
 }
 
-describe('replicas as processes on a disk that is really full', () => {
+describe('replica processes on a real full disk', () => {
 	testOnMountedDisk(
-		'one of three replicas exits with ENOSPC in one line, and catches up when there is space',
+		'one of three replicas exits with a one-line ENOSPC error, and catches up once there is space',
 		async () => {
 			const cluster = await createClusterWith(0);
 			const limited = 2;
@@ -35,7 +35,7 @@ describe('replicas as processes on a disk that is really full', () => {
 			expect(last).toMatch(/ ERROR paxos-chat: .*ENOSPC: .*free some space on the disk, then start again$/);
 			expect(replica.stderr).not.toMatch(/^\s+at |internal error/m);
 
-			// It exits with the same error while the disk is full.
+			// A restart fails with the same error while the disk is still full.
 			const stillFull = cluster.spawn(limited);
 			expect((await stillFull.exited).code).toBe(1);
 			expect(stillFull.stderr).toMatch(/ENOSPC: .*free some space on the disk, then start again\n$/);
@@ -59,14 +59,14 @@ describe('replicas as processes on a disk that is really full', () => {
 				fillers.push(join(disk.path, 'filler'));
 			}
 
-			// The mounted disks hide what was created with the cluster.
+			// Found the cluster again, since the mounts hide the files created earlier.
 			await cluster.found();
 			for (const filler of fillers) writeFileSync(filler, Buffer.alloc(2_621_440));
 
 			const replicas = await cluster.spawnAll();
 			// The first election may take longer than the timeout below.
 			await cluster.runLoad(1, {clients: 1});
-			// A small load, so that the reserve is enough until all replicas know that it is reached.
+			// Keep the load small, so that the reserve lasts until all replicas know it has been reached.
 			const {report, description} = await cluster.tryLoad(100_000, {
 				clients: 1,
 				messageBytes: 100,

@@ -2,10 +2,10 @@ import {describe, expect, test} from '@jest/globals';
 import {defaults} from '../../../source/chat/cluster.ts';
 import {findUnreachable} from '../../../source/chat/server/listen.ts';
 
-/** Stands for the name of a Debian machine, whose /etc/hosts has a line such as `127.0.1.1 ant`. */
+/** Simulates a Debian host name, which /etc/hosts maps to loopback with a line such as `127.0.1.1 ant`. */
 const ownName = '127.1';
 
-/** A cluster whose first replica has this address, and the second one that of another machine. */
+/** Creates a cluster whose first replica has this address and whose second is on another machine. */
 const clusterWith = (host: string, bind = host, other = '192.0.2.7') => ({
 	...{...defaults, f: 1, open: true},
 	replicas: [
@@ -15,7 +15,7 @@ const clusterWith = (host: string, bind = host, other = '192.0.2.7') => ({
 });
 
 describe('findUnreachable', () => {
-	test('names a replica that listens to its own machine only, as its name is a loopback address there', async () => {
+	test('warns about a replica whose host name resolves to a loopback address', async () => {
 		expect(await findUnreachable(0, clusterWith(ownName))).toMatch(
 			/^other machines cannot reach r0 at 127\.1 \(127\.0\.0\.1 on this machine\): in cluster\.json, give r0 "bind": "0\.0\.0\.0"$/,
 		);
@@ -25,7 +25,7 @@ describe('findUnreachable', () => {
 		expect(await findUnreachable(0, clusterWith('192.0.2.6', '127.0.0.1'))).toMatch(/give r0 "bind"/);
 	});
 
-	test('has nothing to say where others can reach it, or need not', async () => {
+	test('does not warn if the replica is reachable or all replicas are local', async () => {
 		expect(await findUnreachable(0, clusterWith(ownName, '0.0.0.0'))).toBeUndefined();
 		expect(await findUnreachable(1, clusterWith(ownName))).toBeUndefined();
 		expect(await findUnreachable(0, clusterWith('localhost', 'localhost', '127.0.0.2'))).toBeUndefined();

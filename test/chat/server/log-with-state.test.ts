@@ -22,7 +22,7 @@ async function subscribe(subscribeFrom: SubscriptionStart) {
 const between = (first: number, last: number) => Array.from({length: last - first + 1}, (_, i) => first + i);
 const stopAll = () => Promise.all([0, 1, 2].map(id => cluster.stop(id)));
 
-/** Begins the cluster anew with its last messages. */
+/** Restores the cluster from its own data, keeping only the `last` messages. */
 async function keepLast(last: number) {
 	await cluster.untilCaughtUp();
 	await stopAll();
@@ -37,7 +37,7 @@ async function keepLast(last: number) {
 	return restored;
 }
 
-test('replicas and clients need only the part of the chat that the log has', async () => {
+test('replicas and clients work with a log whose older messages were dropped', async () => {
 	cluster = await startCluster(1, frequentSnapshots);
 	await cluster.runLoad(1000);
 	expect(await keepLast(300)).toMatchObject({messages: 1000, gaps: []});
@@ -76,7 +76,7 @@ test('replicas and clients need only the part of the chat that the log has', asy
 	for (const id of [1, 2]) expect(cluster.chatLog(id).equals(cluster.chatLog(0))).toBe(true);
 	expect([...cluster.fatalErrors]).toEqual([]);
 
-	// All that there is, and then nothing.
+	// Keep more messages than the log has, and then none at all.
 	expect(await keepLast(1500)).toMatchObject({messages: 1800, gaps: []});
 	expect(await keepLast(0)).toMatchObject({messages: 1800, gaps: []});
 	const none = await subscribe({after: 0});

@@ -4,7 +4,7 @@ import {readSecret} from '../../../source/chat/directory/cluster-secret.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 
-test('somebody who writes nothing is present at all replicas, also while one of them is killed', async () => {
+test('a silent user is present on all replicas, even while one of them is killed', async () => {
 	const cluster = await InProcessCluster.create(1);
 	const replicas = await cluster.spawnAll();
 	const secret = await readSecret({data: cluster.dataDirectory(0)});
@@ -17,7 +17,9 @@ test('somebody who writes nothing is present at all replicas, also while one of 
 
 	const observer = connect(0, 'alice');
 	const silent = connect(2, 'bob');
-	/** Bob as alice sees him: his reason for being away, null, or undefined if he is not there. */
+	/**
+	 * Bob's states as seen by alice: his away message, null if he is not away, or undefined if he is offline.
+	 */
 	const seen: Array<string | null | undefined> = [];
 	observer.store.subscribe(() => {
 		const bob = observer.store.getSnapshot().people?.find(({nick}) => nick === 'bob');
@@ -44,9 +46,9 @@ test('somebody who writes nothing is present at all replicas, also while one of 
 	}
 
 	replicas[2]!.process.kill('SIGKILL');
-	// Only a new connection can say this.
+	// The old connection is dead, so this update can only arrive over a new one.
 	silent.setPresence([{nick: 'bob', rooms: ['#main'], away: 'moved'}]);
 	await untilSeen('moved');
-	// He has not left meanwhile.
+	// Bob never appeared to leave during the failover.
 	expect(seen).toEqual([null, 'moved']);
 });

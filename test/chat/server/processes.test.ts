@@ -31,7 +31,7 @@ function untilFileChanges(directory: string, pattern: RegExp): Promise<void> {
 }
 
 describe('replica processes that are killed', () => {
-	test('keep all acknowledged messages, also if they are killed while they take snapshots', async () => {
+	test('keep all acknowledged messages, even if killed while taking a snapshot', async () => {
 		const cluster = await InProcessCluster.create(1, {
 			...frequentSnapshots,
 			checkpointBytes: 16_384,
@@ -44,7 +44,7 @@ describe('replica processes that are killed', () => {
 		for (let round = 0; round < 6 || (interrupted === 0 && round < 18); round++) {
 			const id = round % 3;
 			const child = running[id]!;
-			// Kill it while it writes a snapshot or a journal segment, or a moment later.
+			// Kill the replica while it is writing a snapshot or a journal segment, or just after.
 			await (round % 2 === 0
 				? untilFileChanges(cluster.filePath(id, ''), /^snapshot\.new$/)
 				: untilFileChanges(cluster.filePath(id, 'journal'), /\.segment/));
@@ -63,7 +63,7 @@ describe('replica processes that are killed', () => {
 		expect(report.acknowledged).toBeGreaterThan(500);
 		await cluster.untilEqualLogs(() => running.map(({stderr}) => stderr).join('\n'));
 		expect(cluster.violations()).toEqual([]);
-		// At least one replica was killed while it wrote a file.
+		// At least one replica was killed in the middle of writing a file.
 		expect(interrupted).toBeGreaterThan(0);
 
 		const ends = await Promise.all(running.map(replica => replica.stop('SIGTERM')));
@@ -75,7 +75,7 @@ describe('replica processes that are killed', () => {
 	}, 60_000);
 });
 
-test('SIGTERM ends a busy replica within two seconds and leaves valid files', async () => {
+test('SIGTERM stops a busy replica within two seconds and leaves valid files', async () => {
 	const cluster = await InProcessCluster.create(0, frequentSnapshots);
 	const child = await cluster.spawn(0).untilListening();
 	const stop = new AbortController();
@@ -92,10 +92,10 @@ test('SIGTERM ends a busy replica within two seconds and leaves valid files', as
 	expect(existsSync(cluster.filePath(0, 'snapshot.new'))).toBe(false);
 }, 20_000);
 
-test('a replica that cannot write exits with one line, and catches up later', async () => {
+test('a replica that cannot write exits with a one-line error, and catches up later', async () => {
 	const cluster = await InProcessCluster.create(1, frequentSnapshots);
-	// Its files may not be longer than 100 KiB, so the kernel refuses a write to chat.log or to a journal segment,
-	// whichever is that long first.
+	// Limit files to 100 KiB, so that a write to chat.log or to a journal segment fails, whichever gets there
+	// first.
 	const limited = cluster.spawn(2, 'ulimit -f 100');
 	const others = [cluster.spawn(0), cluster.spawn(1)];
 	await Promise.all([limited, ...others].map(child => child.untilListening()));
@@ -113,7 +113,7 @@ test('a replica that cannot write exits with one line, and catches up later', as
 }, 30_000);
 
 describe('idle replicas', () => {
-	/** Starts three replicas. Resolves when they have had nothing to do for longer than `electionTimeoutMs`. */
+	/** Starts three replicas and resolves once they have been idle for longer than `electionTimeoutMs`. */
 	async function startIdle(): Promise<readonly TestProcess[]> {
 		const cluster = await InProcessCluster.create(1);
 		const running = await cluster.spawnAll();
@@ -134,7 +134,8 @@ describe('idle replicas', () => {
 					const status = readFileSync(`/proc/${pid}/task/${pid}/status`, 'utf8');
 					return Number(/^voluntary_ctxt_switches:\s*(\d+)$/m.exec(status)![1]);
 				});
-			// On a busy machine the main thread also waits for the compiler and the collector at first.
+			// Allow several attempts: at first, a busy machine adds waits for the JIT compiler and the garbage
+			// collector.
 			let perSecond = Number.POSITIVE_INFINITY;
 			for (let window = 0; window < 5 && perSecond >= 14; window++) {
 				const before = wakes();
@@ -147,7 +148,7 @@ describe('idle replicas', () => {
 		60_000,
 	);
 
-	test.concurrent('go on in the same view after all were stopped for longer than any time-out', async () => {
+	test.concurrent('stay in the same view after all were suspended for longer than any timeout', async () => {
 		const running = await startIdle();
 		const outputs = () => running.map(({stderr}) => stderr);
 		const before = outputs();
@@ -159,8 +160,8 @@ describe('idle replicas', () => {
 	}, 30_000);
 });
 
-describe('a limit of open files', () => {
-	test('leaves files for storage while unauthenticated connections reconnect all the time', async () => {
+describe('the open file limit', () => {
+	test('leaves descriptors for storage while unauthenticated connections keep reconnecting', async () => {
 		const cluster = await InProcessCluster.create(1, {
 			...frequentSnapshots,
 			checkpointBytes: 16_384,
@@ -207,7 +208,7 @@ describe('a limit of open files', () => {
 		expect(cluster.violations()).toEqual([]);
 	}, 60_000);
 
-	test('is refused with one line if it is too low', async () => {
+	test('causes a one-line error if it is too low', async () => {
 		const cluster = await InProcessCluster.create(0);
 		const limited = cluster.spawn(0, 'ulimit -n 100');
 		expect((await limited.exited).code).toBe(2);
@@ -217,7 +218,7 @@ describe('a limit of open files', () => {
 	}, 20_000);
 });
 
-describe('the start with a long chat log', () => {
+describe('starting with a long chat log', () => {
 	/** Creates the files of a single replica after `messages` messages, a hundred per slot, with a snapshot. */
 	async function createFiles(messages: number): Promise<InProcessCluster> {
 		const cluster = await InProcessCluster.create(0);
@@ -262,7 +263,7 @@ describe('the start with a long chat log', () => {
 		return JSON.parse(stdout) as {ms: number; bytes: number; appliedSlot: number};
 	}
 
-	test('is fast, and needs no more RAM than with a short one', async () => {
+	test('is fast, and needs no more memory than with a short log', async () => {
 		const few = await costOf(2000);
 		const many = await costOf(200_000);
 		expect([few.appliedSlot, many.appliedSlot]).toEqual([21, 2001]);

@@ -15,7 +15,7 @@ describe('reading from real replicas', () => {
 		await annSession.submit('The Schlüssel is here');
 		await annSession.submit('for ops', targetOf('#ops'));
 		const secretly = await annSession.submit('a secret Schlüssel', targetOf('@bob'));
-		// Several parts of the log, in which nothing is found.
+		// Add several log sections that contain no match.
 		await cluster.runLoad(400);
 		await bobSession.submit('no key here');
 		await cluster.untilCaughtUp();
@@ -33,7 +33,7 @@ describe('reading from real replicas', () => {
 			'no key here',
 		]);
 		expect(await eve.read({by: 1, limit: 200})).toHaveLength(200);
-		// Everybody may know what a slot is about, and only the two of them what is said there.
+		// Anyone may see what kind of request a slot holds, but only the two participants see the text.
 		const slot = 'slot' in secretly ? secretly.slot : 0;
 		const wanted = {slot, after: 0, by: 1, limit: 1} as const;
 		const about = {after: 2, end: 3, slot: {slot, kinds: ['message'], from: 1}};
@@ -41,8 +41,8 @@ describe('reading from real replicas', () => {
 		expect(await bob.store.read(wanted)).toMatchObject({...about, messages: [{text: 'a secret Schlüssel'}]});
 	});
 
-	test('a search of the screen goes on at the next replica, and loads what it has found', async () => {
-		// The first test also runs where there is no screen, with deliberate bugs.
+	test('a TUI search fails over to the next replica, and loads the match', async () => {
+		// Import the TUI lazily, because mutation testing runs the first test without it.
 		const {searchHistory} = await import('../../../cli/tui/history-search.ts');
 		const cluster = await startCluster(1);
 		const client = cluster.connect({subscribeFrom: {last: 5}});

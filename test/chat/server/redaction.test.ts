@@ -12,7 +12,7 @@ import {frequentSnapshots, type InProcessCluster, startCluster, until} from './t
 jest.setTimeout(60_000);
 
 const password = 'correct "horse" battery';
-/** As it is in files. */
+/** A part of the password that appears unescaped in files. */
 const stored = 'horse';
 
 const connect = (cluster: InProcessCluster, options: Partial<ClientOptions> = {}) =>
@@ -35,7 +35,7 @@ async function untilRemoved(cluster: InProcessCluster): Promise<void> {
 	expect([...cluster.fatalErrors]).toEqual([]);
 }
 
-test('a removed text is in no file and on no screen any more, while others write', async () => {
+test('a redacted text disappears from every file and client while others keep writing', async () => {
 	const cluster = await startCluster(1, {segmentBytes: 32_768, checkpointBytes: 65_536});
 	const ann = connect(cluster);
 	const load = cluster.runLoad(750);
@@ -77,7 +77,9 @@ test('a removed text is in no file and on no screen any more, while others write
 	});
 });
 
-/** Begins a new cluster with the files of these replicas, of which some may still have the text. */
+/**
+ * Restores from these replicas, some of which still hold the text, and expects the result not to contain it.
+ */
 async function expectNoTextInCopy(cluster: InProcessCluster, ids: readonly number[]): Promise<void> {
 	const [source, copy] = ['source', 'copy'].map(name => join(cluster.path, name)) as [string, string];
 	for (const id of ids) {
@@ -95,7 +97,7 @@ async function expectNoTextInCopy(cluster: InProcessCluster, ids: readonly numbe
 	for (const path of [source, copy]) await rm(path, {recursive: true});
 }
 
-test('replicas that were away, or are new, get the same log without the text', async () => {
+test('replicas that were down or are new end up with the same redacted log', async () => {
 	const cluster = await startCluster(1, {...frequentSnapshots, segmentBytes: 16_384});
 	const ann = connect(cluster);
 	const session = ann.session('ann');
@@ -113,7 +115,7 @@ test('replicas that were away, or are new, get the same log without the text', a
 		'the other replicas',
 	);
 	await expectNoTextInCopy(cluster, [0, 2]);
-	// Enough messages that a replica has to fetch the log of another one, and begins new journals meanwhile.
+	// Write enough that the stopped replica needs a state transfer, and the others rotate their journals.
 	await cluster.runLoad(1000);
 	expect(cluster.chatLog(2).includes(stored)).toBe(true);
 	await cluster.start(2);
@@ -128,7 +130,7 @@ test('replicas that were away, or are new, get the same log without the text', a
 	for (const {id} of cluster.config.replicas) {
 		await cluster.stop(id);
 		await cluster.start(id);
-		// A start without it reads the whole log.
+		// Without a snapshot, the replica replays the whole log.
 		await cluster.stop(id);
 		await rm(cluster.filePath(id, 'snapshot'));
 		await cluster.start(id);

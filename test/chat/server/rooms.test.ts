@@ -9,7 +9,7 @@ import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {InProcessCluster, startCluster, until} from './test-cluster.ts';
 
-test('a gateway has one connection for many people, who each get their private messages', async () => {
+test('a gateway multiplexes many people over one connection, and each gets their private messages', async () => {
 	const cluster = await startCluster(1);
 	const received: string[] = [];
 	const client = cluster.connect({
@@ -28,7 +28,7 @@ test('a gateway has one connection for many people, who each get their private m
 	const eve = other.session('eve');
 	await eve.submit('first', targetOf('@bob'));
 	await untilHas(() => received, ['first']);
-	// At another replica they are still there, without having written.
+	// After moving to another replica, both people still get private messages without having to write first.
 	client.moveTo(2);
 	await until(() => client.store.getSnapshot().connection.replica === 2, 'the other replica');
 	await eve.submit('second', targetOf('@ann'));
@@ -37,7 +37,7 @@ test('a gateway has one connection for many people, who each get their private m
 	await untilHas(() => received, ['first', 'second', 'for all']);
 });
 
-test('an answer to a private message reaches its author, and others the room', async () => {
+test('a reply goes to the author of a private message, and otherwise to the room', async () => {
 	const cluster = await startCluster(0);
 	const connect = (onMessages: (messages: readonly ChatMessage[]) => void) =>
 		cluster.connect({subscribeFrom: {after: 0}, onMessages});
@@ -54,7 +54,7 @@ test('an answer to a private message reaches its author, and others the room', a
 	await untilHas(() => received, ['@ann re: @bot', '#ops re: #ops', 'undefined re: #main']);
 });
 
-test('nobody goes on writing under a name that belongs to somebody else by now', async () => {
+test('a session cannot keep writing under a name that someone else has since claimed', async () => {
 	const cluster = await startCluster(0);
 	const [eve, ann] = [cluster.connect(), cluster.connect()];
 	const early = eve.session('ann', {claimsName: false});
@@ -65,7 +65,7 @@ test('nobody goes on writing under a name that belongs to somebody else by now',
 	expect(await early.submit('I am eve')).toMatchObject({status: 'ok'});
 });
 
-test.concurrent('who was silent while others opened more sessions than are kept writes as if nothing had happened', async () => {
+test.concurrent('a client whose idle session was evicted reopens it transparently', async () => {
 	const cluster = await InProcessCluster.create(0, {sessions: 3});
 	const server = await cluster.start(0);
 	const [ann, eve] = [cluster.connect(), cluster.connect()];
@@ -78,7 +78,7 @@ test.concurrent('who was silent while others opened more sessions than are kept 
 	expect(session.client).not.toBe(client);
 });
 
-test('a revoked member writes nothing more, also at a replica that does not hear the others', async () => {
+test('a revoked member cannot write, even through a replica that is cut off from its peers', async () => {
 	const cluster = await InProcessCluster.create(1, {open: false});
 	await Promise.all(cluster.config.replicas.map(({id}) => cluster.start(id, {hasFaultInjection: true})));
 	const operatorCredentials = await cluster.operator();
@@ -86,7 +86,7 @@ test('a revoked member writes nothing more, also at a replica that does not hear
 	const word = newWord();
 	const invitation = {invitation: invitationHashOf(word), access: 'write', validForMs: 60_000} as const;
 	expect(await operator.changeMembers({type: 'invite', ...invitation}, 'eve')).toBeUndefined();
-	// If r2 did not know the invitation yet, she would go to another replica.
+	// If r2 did not know the invitation yet, eve's client would move to another replica.
 	await cluster.untilCaughtUp();
 	const credentials = {...newCredentials(), invitation: word};
 	const client = cluster.connect({credentials, via: 2});
@@ -110,7 +110,7 @@ test('a revoked member writes nothing more, also at a replica that does not hear
 	expect(cluster.messages(2)).toEqual([expect.objectContaining({text: 'as a member'})]);
 });
 
-test.concurrent('what somebody has read is known on other devices and after a restart, and takes no place in the log', async () => {
+test.concurrent('read marks reach other devices and survive a restart, without being written to the log', async () => {
 	const cluster = await startCluster(1);
 	const credentials = newCredentials();
 	const connect = (via: number, who = credentials) => cluster.connect({credentials: who, via});
@@ -127,7 +127,7 @@ test.concurrent('what somebody has read is known on other devices and after a re
 	]);
 	await untilRead(laptop, '@bob,9 #main,7');
 	expect(marksOf(stranger)).toBe('');
-	// The last change is sent, too.
+	// The last change is still sent when the client closes right away.
 	desktop.setReadMarks([['#main', 10]]);
 	desktop.close();
 	await untilRead(laptop, '#main,10 @bob,9');
@@ -141,14 +141,14 @@ test.concurrent('what somebody has read is known on other devices and after a re
 	for (const {id} of cluster.config.replicas) await untilRead(connect(id), '#main,10 @bob,9');
 });
 
-/** Waits until a client has these messages, and no others. */
+/** Waits until a client has exactly these messages. */
 const untilHas = (texts: () => readonly string[], expected: readonly string[]) =>
 	until(
 		() => texts().join() === expected.join(),
 		() => `${expected.join()}: ${texts().join()}`,
 	);
 
-test('private messages reach two people, also when they were away, and every log has them', async () => {
+test('private messages reach only their two readers, even later, and are stored in the log', async () => {
 	const cluster = await startCluster(1);
 	const person = (nick: string, via: number, credentials = newCredentials()) => {
 		const received: ChatMessage[] = [];
@@ -166,7 +166,7 @@ test('private messages reach two people, also when they were away, and every log
 	await ann.session.submit('for bob', targetOf('@Bob'));
 	await bob.session.submit('for ann', targetOf('@ann'));
 	await eve.session.submit('for ops', targetOf('#ops'));
-	// The last two are names of the program, which reads nothing.
+	// The last two names are reserved for the program, which cannot receive messages.
 	for (const nobody of ['@zoe', '@system', '@systern'])
 		expect(await ann.session.submit('is anybody there?', targetOf(nobody))).toMatchObject({
 			status: 'failed',
@@ -176,7 +176,7 @@ test('private messages reach two people, also when they were away, and every log
 
 	const all = ['hello', 'for bob', 'for ann', 'for ops', 'bye'];
 	const publicTexts = ['hello', 'for ops', 'bye'];
-	// Somebody else who comes later, and bob on another device.
+	// Connect a new user, and bob on another device.
 	const [zoe, laterBob] = [person('zoe', 0), person('bob', 2, bob.credentials)];
 	for (const {texts} of [ann, bob, laterBob]) await untilHas(texts, all);
 	for (const {texts, client} of [eve, zoe]) {
@@ -196,7 +196,7 @@ test('private messages reach two people, also when they were away, and every log
 		.toString()
 		.split('\n')
 		.filter(line => line.includes('"text":'));
-	// Whoever has the hashes of the log cannot test a guess of the text.
+	// The salt prevents anyone who knows the log's hashes from confirming a guess of the text.
 	expect(lines[1]).toMatch(/"nick":"ann","room":"@Bob","readers":\["[^\]]+"\],"salt":"[0-9a-f]{32}","text":/);
 	expect(lines[3]).toContain('"nick":"eve","room":"#ops","text":"for ops"');
 	await until(() => eve.client.store.getSnapshot().rooms[0]?.name === '#ops', 'the room');

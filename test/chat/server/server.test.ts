@@ -27,14 +27,14 @@ import {closeAfterTest} from '../../support/cleanup.ts';
 import {frequentSnapshots, InProcessCluster, startCluster, until} from './test-cluster.ts';
 
 describe('Server in a cluster of three', () => {
-	test('brings a replica that is far behind up to date under load', async () => {
+	test('catches up a replica that is far behind, under load', async () => {
 		const cluster = await startCluster(1, frequentSnapshots);
 		await cluster.runLoad(50);
 		await cluster.untilCaughtUp();
 		await cluster.stop(2);
 		await cluster.runLoad(750, {clients: 100});
 
-		// A client of the replica that is behind reads all messages and submits one.
+		// A client of the lagging replica reads all messages and submits one.
 		const lines: number[] = [];
 		const load = cluster.runLoad(380, {via: 0});
 		const startedAt = performance.now();
@@ -61,7 +61,7 @@ describe('Server in a cluster of three', () => {
 		client.close();
 
 		expect(cluster.chatLog(2).equals(cluster.chatLog(0))).toBe(true);
-		// It can start from the fetched log, and its vote is needed for the majority.
+		// Replica 2 can restart from the fetched log, and its vote is now needed for a majority.
 		await cluster.stop(2);
 		await cluster.stop(0);
 		await cluster.start(2);
@@ -96,10 +96,10 @@ describe('Server in a cluster of three', () => {
 	});
 });
 
-test('a client finds all replicas of a cluster that was founded with more than its cluster.json names', async () => {
+test('a client finds all replicas of a cluster that has more than its cluster.json lists', async () => {
 	const cluster = await InProcessCluster.create(2);
 	const listed = cluster.config.replicas.slice(0, 3);
-	// As `--replicas 5` does.
+	// Simulate `--replicas 5` with a cluster.json that lists three.
 	Object.assign(cluster.config, {listed});
 	await cluster.startAll();
 	const monitor = new Monitor({cluster: {...cluster.config, f: 1, replicas: listed}});
@@ -112,7 +112,7 @@ test('a monitor gets a confirmation that includes acknowledged messages, but non
 	const monitor = closeAfterTest(new Monitor({cluster: cluster.config}));
 	await cluster.runLoad(10);
 	expect(confirmedLength(await monitor.once())).toBe(10);
-	// The monitor reaches all three, but they lose every message of each other.
+	// The monitor reaches all three replicas, but they drop every message from each other.
 	for (const id of [0, 1, 2]) await cluster.stop(id);
 	for (const id of [0, 1, 2]) await cluster.start(id, {loss: 1});
 	await until(
@@ -123,7 +123,7 @@ test('a monitor gets a confirmation that includes acknowledged messages, but non
 }, 30_000);
 
 describe('Server with lost storage', () => {
-	test('votes with new storage when it has the log and got a vote, and then not with the old storage', async () => {
+	test('votes with new storage once it has caught up and been given a vote, and never again with the old', async () => {
 		const cluster = await startCluster(1, frequentSnapshots);
 		await cluster.runLoad(120);
 		await cluster.untilCaughtUp();
@@ -138,7 +138,7 @@ describe('Server with lost storage', () => {
 		await cluster.start(2);
 		await cluster.untilLogged(2, 'has no vote because different storage holds the vote of r2');
 		await cluster.runLoad(50);
-		// Nothing is decided with r2, until r1 is back.
+		// Replica 2 has no vote, so nothing is decided until r1 is back.
 		await cluster.stop(1);
 		expect((await cluster.tryLoad(10, {clients: 1, timeoutMs: 1500})).report.acknowledged).toBe(0);
 		await cluster.start(1);
@@ -177,14 +177,14 @@ describe('Server with lost storage', () => {
 		const {storageId} = await readReplicaIdentity(join(cluster.dataDirectory(2), 'replica-2'), systemDisk);
 		const durableRecordsOf = (file: string): number =>
 			existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')).journals[storageId] ?? 0) : 0;
-		// More than a start with the copy writes.
+		// Write more journal records than a start from the copy would add.
 		const {lastRecord} = await recoverJournal(systemDisk, chatValues, join(backup, 'journal'));
 		while (durableRecordsOf(cluster.filePath(0, 'peers')) < lastRecord.number + 10)
 			await cluster.runLoad(100);
 		await cluster.stop(2);
 		rmSync(join(cluster.dataDirectory(2), 'replica-2'), {recursive: true});
 		cpSync(backup, join(cluster.dataDirectory(2), 'replica-2'), {recursive: true});
-		// The peers have stored what they know.
+		// Restart a peer to show that its knowledge of the journal length is persistent.
 		await cluster.stop(0);
 		await cluster.start(0);
 		await cluster.start(2);
@@ -219,8 +219,8 @@ describe('startServer refuses', () => {
 	});
 });
 
-describe('the check of the chat log', () => {
-	test('stops the replica with one line if a bit has changed, and it starts with a copy of another log', async () => {
+describe('chat log verification', () => {
+	test("stops the replica on a flipped bit, and a copy of a peer's log repairs it", async () => {
 		const cluster = await startCluster(1, {...frequentSnapshots, scrubMs: 1});
 		await cluster.runLoad(120);
 		await cluster.untilCaughtUp();
@@ -248,10 +248,10 @@ describe('the check of the chat log', () => {
 		expect([...cluster.fatalErrors]).toEqual([]);
 	}, 30_000);
 
-	test('comes before readers get a part', async () => {
+	test('runs before messages are sent to readers', async () => {
 		const cluster = await startCluster(0, {...frequentSnapshots, scrubMs: 0});
 		await cluster.runLoad(250);
-		// What the journal still has is written again.
+		// Wait for a snapshot, or the damaged part would be rewritten from the journal.
 		await cluster.untilSnapshot(0);
 		await cluster.stop(0);
 		const content = cluster.chatLog(0);
@@ -268,7 +268,7 @@ describe('the check of the chat log', () => {
 	}, 20_000);
 });
 
-test('a replica whose state is another one stops because of the hashes of the others, which continue', async () => {
+test('a replica whose state has diverged stops when the hashes differ, and the others continue', async () => {
 	const cluster = await startCluster(1, frequentSnapshots);
 	const client = cluster.connect();
 	const session = client.session('ada');
@@ -280,12 +280,12 @@ test('a replica whose state is another one stops because of the hashes of the ot
 	await cluster.stop(2);
 	const path = cluster.filePath(2, 'snapshot');
 	const {state, marks} = (await readStateCache(path, systemDisk))!;
-	// Its checksum is valid, and so is the chat log.
+	// Corrupt the snapshot's state while keeping its checksum and the chat log valid.
 	const sessions = state.sessions.map(session => ({...session, sequence: session.sequence + 1}));
 	await writeStateCache(path, {state: {...state, sessions}, marks}, systemDisk);
 
 	await cluster.start(2);
-	// It takes this for a message that the session has sent before.
+	// Replica 2 now mistakes this message for a duplicate.
 	await session.submit('1');
 	await cluster.untilFatal(2);
 	expect(cluster.fatalErrors.get(2)).toBeInstanceOf(UserError);
@@ -300,10 +300,10 @@ test('a replica whose state is another one stops because of the hashes of the ot
 	expect([...cluster.fatalErrors.keys()]).toEqual([2]);
 }, 30_000);
 
-describe('Server with a disk that fails', () => {
+describe('Server with a failing disk', () => {
 	const ioError = (call: string) => Object.assign(new Error(`EIO: i/o error, ${call}`), {code: 'EIO'});
 
-	test('stops the replica with one line, and the others continue', async () => {
+	test('stops the replica with a one-line error, and the others continue', async () => {
 		const cluster = await InProcessCluster.create(1, frequentSnapshots);
 		let isBroken = false;
 		const fdatasync: FileOperations['fdatasync'] = (fd, done) =>
@@ -326,7 +326,7 @@ describe('Server with a disk that fails', () => {
 		await load;
 		expect(cluster.server(0).appliedSlot).toBeGreaterThan(appliedSlot);
 
-		// Its files are valid.
+		// The failed replica's files are still valid, so it can restart.
 		cluster.fatalErrors.clear();
 		await cluster.start(2);
 		await cluster.runLoad(120);
@@ -335,7 +335,7 @@ describe('Server with a disk that fails', () => {
 		expect([...cluster.fatalErrors]).toEqual([]);
 	}, 30_000);
 
-	test('refuses to start with one line', async () => {
+	test('refuses to start with a one-line error', async () => {
 		const cluster = await InProcessCluster.create(0);
 		// The first segment is created during the start, the next one in the background.
 		let segments = 0;
@@ -352,10 +352,10 @@ describe('Server with a disk that fails', () => {
 		expect(cluster.violations()).toEqual([]);
 	}, 20_000);
 
-	test('stops the replica with one line if a snapshot cannot be written', async () => {
+	test('stops the replica with a one-line error if a snapshot cannot be written', async () => {
 		const cluster = await startCluster(0, frequentSnapshots);
 		await cluster.runLoad(10);
-		// With a directory of that name, the file cannot be created.
+		// A directory with this name prevents the file from being created.
 		mkdirSync(cluster.filePath(0, 'snapshot.new'));
 		await cluster.tryLoad(500, {timeoutMs: 1000});
 		const error = await cluster.untilFatal(0);

@@ -2,8 +2,8 @@ import {readConfig} from '../../../source/chat/config.ts';
 import {startServer} from '../../../source/chat/server/server.ts';
 
 /**
- * Starts replica 0 and prints the cost as JSON: milliseconds of CPU time, and bytes of RAM that are in use afterwards.
- * Arguments: cluster.json and the data directory.
+ * Starts replica 0 and prints the startup cost as JSON: CPU time in milliseconds, and memory in use in bytes.
+ * Arguments: the paths of cluster.json and the data directory.
  */
 const [config, dataDirectory] = process.argv.slice(2) as [string, string];
 const usageBefore = process.cpuUsage();

@@ -24,21 +24,21 @@ import {TestProcess} from '../../cli/test-process.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
-/** Takes a snapshot every hundred messages of a load, and keeps nothing that it covers. */
+/** Settings that take a snapshot about every hundred load messages and retain nothing that it covers. */
 export const frequentSnapshots = {segmentBytes: 32_768, checkpointBytes: 65_536, retainBytes: 0};
 
 /**
- * A cluster on free ports, with replicas in this process or in processes of their own. Each has its own data directory, as on
- * its own machine.
+ * A test cluster on free ports, whose replicas run in this process or as child processes. Each has its own
+ * data directory, as if it were on its own machine.
  */
 export class InProcessCluster {
 	readonly path = temporaryDirectory();
 	readonly config: ClusterConfig;
 	readonly servers = new Map<ReplicaId, Server>();
-	/** The log of each replica, and the error that stopped it. */
+	/** Each replica's log lines, and the fatal error that stopped it, if any. */
 	readonly logLines = new Map<ReplicaId, string[]>();
 	readonly fatalErrors = new Map<ReplicaId, Error>();
-	/** Operations of all loads. */
+	/** The operations of all loads so far, for checking histories. */
 	readonly operations: Operation[] = [];
 
 	private constructor(config: ClusterConfig) {
@@ -58,7 +58,7 @@ export class InProcessCluster {
 		return cluster;
 	}
 
-	/** Founds the cluster in the directory of replica 0, and moves the storage of the others to theirs. */
+	/** Founds the cluster in replica 0's data directory, and moves the other replicas' storage to their own. */
 	async found(): Promise<void> {
 		const data = this.dataDirectory(0);
 		await ensureFounded({data}, this.config);
@@ -71,7 +71,7 @@ export class InProcessCluster {
 		}
 	}
 
-	/** The credentials of somebody new who knows the cluster secret. */
+	/** Creates credentials for a new person who holds the cluster secret. */
 	async operator(): Promise<Credentials> {
 		return {...newCredentials(), secret: await readSecret({data: this.dataDirectory(0)})};
 	}
@@ -99,7 +99,7 @@ export class InProcessCluster {
 		return readFileSync(this.filePath(id, 'chat.log'));
 	}
 
-	/** What the chat log of a replica has of the chat itself. */
+	/** Returns the chat messages in a replica's log. */
 	messages(id: ReplicaId): readonly ChatMessage[] {
 		return parseLog({replica: id, bytes: this.chatLog(id)}).messages;
 	}
@@ -143,7 +143,7 @@ export class InProcessCluster {
 		return replica;
 	}
 
-	/** Resolves when all processes listen. */
+	/** Spawns all replicas and resolves once they are listening. */
 	spawnAll(): Promise<TestProcess[]> {
 		return Promise.all(this.config.replicas.map(({id}) => this.spawn(id).untilListening()));
 	}
@@ -161,13 +161,13 @@ export class InProcessCluster {
 		this.servers.delete(id);
 	}
 
-	/** `paxos-chat replace`: lets the log give a vote to the storage that this replica uses now. */
+	/** Gives a vote to the storage that a replica is now using, as `paxos-chat replace` does. */
 	async giveVote(id: ReplicaId): Promise<void> {
 		const secret = (await readSecret({data: this.dataDirectory(id)}))!;
 		const client = new AdminClient({cluster: this.config, secret, nick: () => 'admin', timeoutMs: 1000});
 		const end = performance.now() + 15_000;
 		for (;;) {
-			// Only the leader can do it.
+			// Ask every replica, since only the leader can execute the command.
 			const outcomes = await Promise.all(
 				[...this.servers.keys()].map(to => client.execute(to, {kind: 'replace', ids: [id]})),
 			);
@@ -184,7 +184,7 @@ export class InProcessCluster {
 		return report;
 	}
 
-	/** Sends messages, of which some may fail, until `signal` stops it. */
+	/** Runs a load in which messages may fail, until it completes or `signal` aborts it. */
 	async tryLoad(
 		messages: number,
 		{signal, ...options}: Partial<LoadOptions> & {readonly signal?: AbortSignal} = {},
@@ -215,15 +215,12 @@ export class InProcessCluster {
 		).violations;
 	}
 
-	/** A replica writes its snapshot in the background, and not at all once it stops. */
+	/** Waits for a replica's snapshot, which is written in the background and abandoned on shutdown. */
 	async untilSnapshot(id: number): Promise<void> {
 		await until(() => existsSync(this.filePath(id, 'snapshot')), `r${id} to write a snapshot`);
 	}
 
-	/**
-	 * The leader of a new cluster raises it in a slot of its own, about a second after it has heard all voters. Until then, replicas
-	 * of the release before may come back.
-	 */
+	/** Waits until every running replica's chat log records the log version. */
 	async untilLogHasVersion(): Promise<void> {
 		const hasVersion = (id: ReplicaId) => this.chatLog(id).includes('"logVersion"');
 		await until(() => [...this.servers.keys()].every(hasVersion), 'the version of the log');
@@ -245,7 +242,7 @@ export class InProcessCluster {
 		);
 	}
 
-	/** Also for replicas in processes of their own. */
+	/** Waits until all chat logs are identical. Also works for replicas in child processes. */
 	async untilEqualLogs(description: () => string): Promise<void> {
 		await until(
 			() => this.config.replicas.every(({id}) => this.chatLog(id).equals(this.chatLog(0))),
@@ -269,14 +266,14 @@ export class InProcessCluster {
 	}
 }
 
-/** A cluster whose replicas run in this process. */
+/** Creates a cluster and starts all of its replicas in this process. */
 export async function startCluster(f: number, tunables: object = {}): Promise<InProcessCluster> {
 	const cluster = await InProcessCluster.create(f, tunables);
 	await cluster.startAll();
 	return cluster;
 }
 
-/** Waits until a client describes its connection so. */
+/** Waits until a client's connection description satisfies `isExpected`. */
 export async function untilDescribed(
 	client: Client,
 	isExpected: (description: string) => boolean,

@@ -9,9 +9,9 @@ let cluster: InProcessCluster;
 let client: Client;
 let administrator: AdminClient;
 beforeAll(async () => {
-	// Nobody else closes the hole.
+	// Disable the timeouts, so that only `heal` fills the hole.
 	cluster = await InProcessCluster.create(1, {holeTimeoutMs: 0, skipHoldMs: 0});
-	// In this order, so that r0 leads.
+	// Start the replicas in order, so that r0 becomes the leader.
 	for (const id of [0, 1, 2]) await cluster.start(id, {hasFaultInjection: true});
 	await cluster.untilLogHasVersion();
 	client = cluster.connect();

@@ -68,7 +68,7 @@ describe('replay reports the line of a difference', () => {
 		);
 	});
 
-	test('in an input, by its output', async () => {
+	test('in an input, detected through its output', async () => {
 		rewrite(linesOf().map(line => line.replace('"text":"one"', '"text":"two"')));
 		expect(await replayInputs(path)).toMatchObject({ok: false, difference: {line: 3}});
 	});
@@ -96,7 +96,7 @@ test('records an infinite hole timeout', async () => {
 });
 
 describe('the recording of a killed process', () => {
-	test('has an unfinished last line, which replay skips and reports, and the next run begins a new one', async () => {
+	test('ends in a torn line, which replay skips and reports, and the next run starts on a new line', async () => {
 		record(tick, accept('one'), tick);
 		writeFileSync(path, readFileSync(path, 'utf8').slice(0, -7));
 		expect(await replayInputs(path)).toMatchObject({ok: true, steps: 2, torn: [4]});

@@ -10,7 +10,7 @@ import {
 } from '../../../../source/chat/server/monitoring/metrics.ts';
 import {type InProcessCluster, startCluster} from '../test-cluster.ts';
 
-describe('a replica', () => {
+describe("a replica's monitoring endpoints", () => {
 	let cluster: InProcessCluster;
 	beforeAll(async () => {
 		cluster = await startCluster(1);
@@ -31,9 +31,9 @@ describe('a replica', () => {
 		}
 	}
 
-	test('tells a program on its machine how it is, before and after the quorum is lost', async () => {
+	test('report health and metrics to a local program, before and after the quorum is lost', async () => {
 		await untilHealthIs([200, 'ok\n']);
-		// Then r0 has heard all voters.
+		// Once the log version is raised, r0 has heard from all voters.
 		await cluster.untilLogHasVersion();
 		await cluster.runLoad(10, {clients: 1});
 		const [status, before] = await ask('/metrics');
@@ -49,7 +49,7 @@ describe('a replica', () => {
 			expect(after).toContain(`\npaxos_chat_${line}\n`);
 	});
 
-	test('tells a web page nothing, even if the name of its server leads to this machine', async () => {
+	test('reveal no metrics to a web page, even with DNS rebinding', async () => {
 		const [status, body] = await ask('/metrics', {host: 'evil.example.org:7100'});
 		expect(status).toBe(401);
 		expect(body).not.toContain('paxos_chat_');
@@ -126,6 +126,6 @@ test.each<[string, Partial<HealthSnapshot>]>([
 	],
 	['r0 is catching up: 65 slots behind', {deliveredSlots: [99, 165]}],
 	['r0 is about to stop', {refusalReason: 'r0 is about to stop'}],
-])('a replica that is not healthy says: %s', (problem, change) => {
+])('an unhealthy replica reports: %s', (problem, change) => {
 	expect(answer('::1', {}, {...healthy, ...change})).toEqual({status: 503, text: `${problem}\n`});
 });

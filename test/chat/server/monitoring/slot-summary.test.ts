@@ -18,7 +18,7 @@ const decided = (slot: Slot): ChatJournalEntry => ({type: 'decided', slot});
 const statesOf = (entries: readonly ChatJournalEntry[], snapshotSlot = 0) =>
 	slotSummaryOf(new CoreHarness(1, {}, [{type: 'view', view: 3}, ...entries], snapshotSlot).tick().replica);
 
-test('returns a letter and the view of the vote for each slot', () => {
+test('returns a letter and the accepted view for each slot', () => {
 	const entries = [
 		accepted(0, 1),
 		decided(1),

@@ -55,7 +55,7 @@ const heartbeat = (deliveredSlot: number) =>
 	({type: 'heartbeat', isLeading: true, deliveredSlot}) as Heartbeat;
 
 describe('StatusReporter', () => {
-	test('logs its progress at most every two seconds, and not while the log stands still', () => {
+	test('logs progress at most every two seconds, and not while the log is idle', () => {
 		const {reporter, observer, chat, logged} = createReporter(false);
 		reporter.start();
 		logged.length = 0;
@@ -82,7 +82,7 @@ describe('StatusReporter', () => {
 		]);
 	});
 
-	test('sends the status with each event, and after the first progress of a quiet replica', () => {
+	test('sends the status with each event, and on the first progress after an idle period', () => {
 		const {reporter, observer, chat, sent} = createReporter();
 		jest.advanceTimersByTime(1000);
 		reporter.start();
@@ -100,7 +100,7 @@ describe('StatusReporter', () => {
 		expect(sent).toEqual([expect.objectContaining({appliedSlot: 6})]);
 	});
 
-	test('sends the status to monitors at least every 600 ms, and needs no call without them', () => {
+	test('sends the status to monitors at least every 600 ms, and needs no wakeups without monitors', () => {
 		const {reporter, observer, sent} = createReporter();
 		reporter.start();
 		observer.onWake();
@@ -117,7 +117,7 @@ describe('StatusReporter', () => {
 		expect(unwatched.observer.wakeInMs()).toBe(Number.POSITIVE_INFINITY);
 	});
 
-	test('counts down to the end of a requested skip, and never up, while ticks are late', () => {
+	test('reports a skip countdown that never increases, even when ticks are late', () => {
 		const {reporter, replica} = createReporter();
 		const remaining: number[] = [];
 		for (let ticks = 1000; ticks > 0; ticks--) {
@@ -130,7 +130,7 @@ describe('StatusReporter', () => {
 		expect(remaining[0]).toBe(10_000);
 	});
 
-	test('reports the start before the view that the core has entered meanwhile', async () => {
+	test('reports the start before a view that the core entered during startup', async () => {
 		jest.useRealTimers();
 		// A single replica enters its first view while it applies its journal.
 		const cluster = await startCluster(0);
@@ -138,7 +138,7 @@ describe('StatusReporter', () => {
 		expect(cluster.logText(0)).toMatch(/ starts [\s\S]* enters view 0/);
 	});
 
-	test('reports once after a start where the log came from', () => {
+	test('reports the catch-up once after a start', () => {
 		const {reporter, observer, chat, sent} = createReporter();
 		reporter.start();
 		observer.onWake();
@@ -158,7 +158,7 @@ describe('StatusReporter', () => {
 		[5, [7], [{ownSlot: 5, appliedSlot: 7}]],
 		[0, [1, 2, 3, 4, 5, 6, 7], []],
 	])(
-		'what it has voted for since a start with slot %i did not come from the others',
+		'does not report slots it had accepted as fetched, starting from slot %i',
 		(ownSlot, voted, reported) => {
 			const {reporter, observer, chat, replica, sent} = createReporter();
 			chat.appliedSlot = ownSlot;
@@ -175,7 +175,7 @@ describe('StatusReporter', () => {
 		['a leader', ({reporter}) => reporter.report([{type: 'leading', view: 0, fromSlot: 1, promises: 2}])],
 		['a follower', ({observer}) => observer.onHeartbeat(0, heartbeat(0))],
 	] satisfies [string, (created: ReturnType<typeof createReporter>) => void][])(
-		'reports no recovery of %s of a new cluster, even if it has applied a slot by then',
+		'reports no recovery for %s of a new cluster, even if it has applied a slot by then',
 		(_, findLeader) => {
 			const created = createReporter();
 			created.chat.appliedSlot = 0;
