@@ -711,13 +711,13 @@ const replicaMutants: readonly Mutant[] = [
 		'source/chat/server/chat-voters.ts',
 		[
 			'the log needs a version that one voter does not speak',
-			'test chat/server/chat-voters raises the version',
+			'test chat/server/chat-voters raises the log version',
 			'Math.min(latestLogVersion, ...versions)',
 			'latestLogVersion',
 		],
 		[
 			'the version of the log is raised while a voter is away',
-			'test chat/server/chat-voters raises the version',
+			'test chat/server/chat-voters raises the log version',
 			' || active.length < core.voters.ids.length) return;',
 			') return;',
 		],
@@ -869,13 +869,13 @@ const storageMutants: readonly Mutant[] = [
 	),
 	...mutantsOf('source/chat/backup/verify.ts', [
 		'the end of the chat log is not compared with the journal',
-		'test chat/backup/verify names the slot from which',
+		'test chat/backup/verify reports the offset from which',
 		'else if (!logText.startsWith(slot.lines.toString()))',
 		"else if (logText === '')",
 	]),
 	...mutantsOf('source/chat/backup/journal-values.ts', [
 		'a restored chat has a proposal that another view has replaced',
-		'test chat/backup/restore a majority has accepted',
+		'test chat/backup/restore includes values that a majority accepted',
 		'if (entry.view > view)',
 		'if (!known)',
 	]),
@@ -1023,12 +1023,12 @@ const networkMutants: readonly Mutant[] = [
 	]),
 	...mutantsOf('source/chat/gateway/session-routing.ts', [
 		'a repeated request counts twice',
-		'test chat/gateway/client-gateway limits the pending requests',
+		'test chat/gateway/client-gateway pending requests, counting retries once',
 		'if (pendingRequests.some(each => isSameRequest(each, id))) return true;',
 	]),
 	...mutantsOf('source/chat/gateway/client-gateway.ts', [
 		'clients may send fault commands',
-		'test chat/gateway/client-gateway refuses fault commands of clients',
+		'test chat/gateway/client-gateway refuses fault commands from clients',
 		"if (connection.role !== 'administrator') {",
 		'if (connection.role === null) {',
 	]),
@@ -1036,13 +1036,13 @@ const networkMutants: readonly Mutant[] = [
 		'source/chat/gateway/admission.ts',
 		[
 			'an administrator need not prove that it knows the secret',
-			'test chat/gateway/client-gateway refuses another secret',
+			'test chat/gateway/client-gateway refuses a wrong secret',
 			"!isValidProof(hello.proof, secret, 'dialer', handshake)",
 			'false',
 		],
 		[
 			'a signature from another connection is accepted',
-			'test chat/gateway/admission is refused with the signature of another connection',
+			'test chat/gateway/admission signature or an invalid proof of the secret',
 			'isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined',
 			'visitorOf(signed)',
 		],
@@ -1051,12 +1051,12 @@ const networkMutants: readonly Mutant[] = [
 		'source/chat/gateway/presence-table.ts',
 		[
 			'a person appears under a name that another person owns',
-			'test chat/gateway/presence shows nobody under a name',
+			'test chat/gateway/presence hides a nick as soon as',
 			'if (owner !== undefined && !connection.hasPerson(owner)) continue;',
 		],
 		[
 			'people leave with their replica',
-			'test chat/gateway/presence keeps the people of a lost peer',
+			'test chat/gateway/presence people for 10 s, even if it returns',
 			'this.#lose([...people.lost, ...people.connected], now, false);',
 			'',
 		],

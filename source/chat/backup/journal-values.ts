@@ -7,7 +7,7 @@ import type {ChatJournalEntry, ChatValue} from '../state/types.ts';
 /** The only request in the journal of a backup written by version 0.2.0. */
 const oldVersionRequest = '["",0,0,"","",{"logVersion":17}]';
 
-/** The codec for journals that are restored: like `chatValues`, but it also reads backups of version 0.2.0. */
+/** The codec for restoring journals: like `chatValues`, but it also reads backups from version 0.2.0. */
 export const backupValues = createValueCodec({
 	...requestCodec,
 	decode: data =>

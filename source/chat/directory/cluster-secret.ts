@@ -12,8 +12,8 @@ export type ClusterSecret = Buffer;
 export type SecretLocation = {readonly data: string; readonly secretFile?: string | undefined};
 
 /**
- * The content of the secret file: one line of hex digits, optionally followed by the private key of the cluster's
- * certificate in PEM. Without one, that key is derived from the secret.
+ * The content of the secret file: one line of hex digits, optionally followed by the private key of the
+ * cluster's certificate in PEM. Without one, that key is derived from the secret.
  */
 export type SecretFile = {readonly secret: ClusterSecret; readonly privateKey?: string | undefined};
 

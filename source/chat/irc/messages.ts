@@ -89,8 +89,8 @@ const nameOf = (message: ChatMessage): string =>
 const actionOf = (nick: string): string => `* ${nick} `;
 
 /**
- * Bytes that each line reserves for the sender's mask and the target: enough for any ASCII nick and user name.
- * Names change over time, but the places where a text is split must not, because msgids refer to them.
+ * Bytes that each line reserves for the sender's mask and the target: enough for any ASCII nick and user
+ * name. Names change over time, but the points where a text is split must not, because msgids refer to them.
  */
 const reservedNickBytes = 16;
 const reservedMaskBytes = maskOf('n'.repeat(reservedNickBytes)).length;
