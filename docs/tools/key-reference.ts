@@ -6,27 +6,27 @@ import {plainBindings} from '../../cli/tui/update/keys.ts';
 import {overlayBindings} from '../../cli/tui/update/overlay-keys.ts';
 
 const titles: Readonly<Record<KeyScope, string>> = {
-	line: 'In the input line',
-	popup: 'While completions are shown',
-	panes: 'In the views without an input line',
-	monitor: 'In the monitor',
-	log: 'In the log',
-	events: 'In the events',
-	batch: 'While a load is shown',
+	line: 'Input line',
+	popup: 'Completion popup',
+	panes: 'Outside the chat',
+	monitor: 'Monitor',
+	log: 'Log',
+	events: 'Events',
+	batch: 'Load test',
 	anywhere: 'Everywhere',
-	dialog: 'In a question (letters never confirm)',
-	menu: 'In the list of commands',
-	search: 'While searching',
+	dialog: 'Confirmation dialogs',
+	menu: 'Command list',
+	search: 'Search',
 };
-/** Where a key of a command acts, if not everywhere. */
+/** Qualifiers for command shortcuts that do not work everywhere. */
 const scopes: Readonly<Partial<Record<string, string>>> = {
 	line: 'in the input line',
-	panes: 'in other views',
+	panes: 'outside the chat',
 	monitor: 'in the monitor',
 	log: 'in the log',
 };
 
-/** The text of docs/keys.md, from the tables that the screen uses. Run as a program, this file prints it. */
+/** Renders docs/keys.md from the TUI's own tables. Running this file prints the result. */
 export function keyReference(): string {
 	const keys = Object.entries(titles).map(([scope, title]) => {
 		const rows = [...plainBindings, ...overlayBindings].filter(each => each.scope === scope);
@@ -50,18 +50,17 @@ export function keyReference(): string {
 		return `| ${inlineCode(name)} | ${description} | ${values.map(inlineCode).join(' ')} |`;
 	});
 	return [
-		'# Commands and keys of the full screen\n',
-		'**Where there is an input line, letters write. In the other views they act.** `Shift+Tab` goes from one view to the\n' +
-			'next, and `Esc` back to the chat. `Ctrl+G` lists everything, and runs it.\n',
+		'# Commands and keys\n',
+		'`Shift+Tab` cycles through the views of the TUI, and `Esc` returns to the chat. Single-letter shortcuts work only\n' +
+			'outside the chat. `Ctrl+G` opens a searchable list of all commands and keys.\n',
 		'## Commands\n',
-		'The beginning of a name is enough: Enter runs the first command that is offered. A `!` at the end, as in `/kill r1!`\n' +
-			'or `/skip!`, skips the question, unless the service would stop. `//text` sends a text that begins with a slash.\n' +
-			'The keys `R` and `H` always ask. Typed, `/heal` does not, and `/restart` only if it would kill a replica.\n',
+		'Commands can be abbreviated. A trailing `!`, as in `/kill r1!`, skips the confirmation unless the chat would lose its\n' +
+			'majority. To send a message that starts with a slash, type `//text`.\n',
 		`| command | keys | description | example |\n|---|---|---|---|\n${commands.join('\n')}\n`,
 		'## Settings\n',
-		'`/set` lists all settings, `/set NAME VALUE` changes one. All but `mouse` are saved, and so is the choice of `/chat` or `/split`.\n',
+		'`/set` lists the settings, and `/set NAME VALUE` changes one. All except `mouse` are saved.\n',
 		`| setting | description | values |\n|---|---|---|\n${settings.join('\n')}\n`,
-		'## Keys that write, edit and move\n',
+		'## Keys\n',
 		...keys.filter(text => text !== ''),
 	].join('\n');
 }

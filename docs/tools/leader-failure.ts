@@ -8,7 +8,7 @@ import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {TestTerminal} from '../../test/support/terminal.ts';
 import {SvgAnimation} from './svg-animation.ts';
 
-/** Records docs/leader-failure.svg, the picture at the top of the README, from a real cluster. */
+/** Records docs/leader-failure.svg, the animation at the top of the README, from a real cluster. */
 const [columns, rows] = [110, 28] as const;
 const home = await mkdtemp(join(tmpdir(), 'paxos-chat-animation-'));
 const ports = await freePorts(3);
@@ -26,7 +26,7 @@ try {
 	await say(carol, 'one moment, the tests are still running', 0);
 	await say(carol, 'all green', 1);
 	await type('before we do: what if the leader dies?');
-	await say(bob, 'try it, we will keep talking', 1.5);
+	await say(bob, "try it, we'll keep talking", 1.5);
 	await type('/kill r0');
 	await show(/Kill replica r0\?/, 2);
 	await screen.confirm();

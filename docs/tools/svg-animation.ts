@@ -2,7 +2,7 @@ import type {TestTerminal} from '../../test/support/terminal.ts';
 
 const cellWidth = 8.4;
 const rowHeight = 16;
-/** The sixteen colours of a dark and of a light terminal. */
+/** The 16-color ANSI palettes of a dark and a light terminal. */
 const palettes = {
 	dark: {
 		foreground: '#d0d7de',
@@ -27,9 +27,9 @@ ${colors.join('')}
 `;
 }
 
-/** Frames of a terminal as one animated SVG. They lie side by side, and are moved past the window one by one. */
+/** Renders terminal frames as one animated SVG: a filmstrip that a CSS animation steps through. */
 export class SvgAnimation {
-	/** Each different row once, with its id. */
+	/** Maps the markup of each distinct row to its id, so that frames can share rows. */
 	readonly #rows = new Map<string, string>();
 	readonly #frames: Array<{readonly seconds: number; readonly rowIds: readonly string[]}> = [];
 
@@ -69,7 +69,7 @@ export class SvgAnimation {
 	}
 }
 
-/** Expects no wide characters. Each piece of text has its exact width, so that columns are aligned in every font. */
+/** Renders one row, which must not contain wide characters. Explicit text lengths align the columns in any font. */
 function drawRow(terminal: TestTerminal, text: string, y: number): string {
 	const styles = Array.from(text, (_, x) => styleOf(terminal, x, y));
 	const starts = styles.flatMap((style, x) => (style === styles[x - 1] ? [] : [x]));
