@@ -1,6 +1,6 @@
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import type {LineResult, LineState} from '../tui/slash-commands/command.ts';
-import {commandOf, parseInput} from '../tui/slash-commands.ts';
+import {commandOf, parseInput, slashNames} from '../tui/slash-commands.ts';
 
 /** Interprets a line typed in line mode as either a message or a slash command that works without the TUI. */
 export function runLine(
@@ -10,7 +10,8 @@ export function runLine(
 	replicaCount: number,
 	monitorAdvice: string,
 ): LineResult {
-	const parsed = parseInput(line, replicaCount);
+	const offered = slashNames.filter(name => commandOf(name).runInLineMode);
+	const parsed = parseInput(line, replicaCount, offered);
 	if (parsed.type === 'text') return {message: {text: parsed.text}};
 	if (parsed.type === 'wrong') return {lines: [parsed.reason]};
 	const {name, values} = parsed;

@@ -149,6 +149,7 @@ export class Application {
 				client: this.#session.client,
 				isMember,
 				hasChat: initialView !== 'batch',
+				isMonitor: initialView === 'monitor',
 				isReadOnly,
 				isAscii,
 				ownsReplicas: false,

@@ -12,6 +12,8 @@ export type SessionInfo = {
 	readonly isMember: boolean;
 	/** Whether the client subscribes to the chat; false with --batch. */
 	readonly hasChat: boolean;
+	/** The TUI was started by `paxos-chat monitor`. */
+	readonly isMonitor?: boolean;
 	readonly isReadOnly: boolean;
 	readonly isAscii: boolean;
 	/** Whether this process started the replicas and will stop them on exit. */

@@ -14,7 +14,7 @@ import {
 	usageOf,
 } from './slash-commands.ts';
 import type {UiState} from './state.ts';
-import {formatKey} from './terminal/key-names.ts';
+import {formatKeys} from './terminal/key-names.ts';
 import {type Binding, plainBindings} from './update/keys.ts';
 
 /** An entry in the command menu: a slash command, or an editing or navigation key. */
@@ -39,7 +39,7 @@ export type MenuEntry = {
  */
 export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
 	const scopes = keyScopesOf({...state, overlay: null, popup: null});
-	const labelOf = (keys: readonly string[]) => keys.map(key => formatKey(key)).join('  ');
+	const labelOf = (keys: readonly string[]) => formatKeys(keys).join('  ');
 	const entryOf = (group: string, name: SlashName): MenuEntry => {
 		const {keys = {}, description} = commandOf(name);
 		const here = Object.entries(keys).flatMap(([scope, each]) =>

@@ -95,10 +95,22 @@ export function isOffered(name: SlashName, {isMember, isReadOnly}: SessionInfo):
 	return !(needsSecret && isMember) && !(isWrite && isReadOnly);
 }
 
+export const offeredCommands = (info: SessionInfo): readonly SlashName[] =>
+	slashNames.filter(name => isOffered(name, info));
+
 function commandChoices(_: UiState, {info}: ScreenInput): readonly Completion[] {
-	return slashNames
-		.filter(name => isOffered(name, info))
-		.map(name => choice(name, commandOf(name).description));
+	return offeredCommands(info).map(name => choice(name, commandOf(name).description));
+}
+
+/**
+ * Returns the commands that a word can mean. A full name or alias always counts, so that its refusal can be explained.
+ * A prefix matches only `offered` commands: their names, or failing that their aliases.
+ */
+export function commandsMatching(word: string, offered: readonly SlashName[]): readonly SlashName[] {
+	const exact = nameOf(word);
+	if (exact !== undefined) return [exact];
+	const byName = offered.filter(name => distanceToName(word, name) === 1);
+	return byName.length > 0 ? byName : offered.filter(name => distanceToName(word, name) === 2);
 }
 
 /** Resolves a command name or alias, with or without the leading slash. */
@@ -144,22 +156,28 @@ export type ParsedInput =
 	| {readonly type: 'command'; readonly name: SlashName; readonly values: ParsedValues}
 	| {readonly type: 'wrong'; readonly reason: string};
 
-/** Parses a line as a message or a command. A leading `//` escapes a message that starts with a slash. */
-export function parseInput(line: string, idLimit: number): ParsedInput {
+/**
+ * Parses an entered line. `//` starts a message that begins with a slash. Only `offered` commands can be abbreviated,
+ * or are suggested for a misspelled name.
+ */
+export function parseInput(line: string, idLimit: number, offered = slashNames): ParsedInput {
 	if (!line.startsWith('/')) return {type: 'text', text: line};
 	if (line.startsWith('//')) return {type: 'text', text: line.slice(1)};
 	const trimmed = line.trim();
 	const [head = ''] = trimmed.split(/\s/, 1);
 	// Treat `/skip!` as `/skip !`.
 	const word = head.replace(/!$/, '');
-	const name = nameOf(word);
+	const names = word === '/' ? [] : commandsMatching(word, offered);
+	const [name] = names;
 	if (name === undefined) {
-		const hint = suggestion(word.slice(1).toLowerCase(), slashNames).replace('mean ', 'mean /');
+		const hint = suggestion(word.slice(1).toLowerCase(), offered).replace('mean ', 'mean /');
 		return {
 			type: 'wrong',
 			reason: `unknown command ${head}${hint || '; /help lists them, // begins a message'}`,
 		};
 	}
+
+	if (names.length > 1) return {type: 'wrong', reason: `${word} is ambiguous: /${names.join(', /')}`};
 
 	const rest = trimmed.slice(word.length).trim();
 	return commandOf(name).needsConfirmation && rest.endsWith('!')

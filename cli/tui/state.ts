@@ -67,6 +67,8 @@ export type Completions = {
 	/** Start index of the text that a choice replaces, which extends to the cursor. */
 	readonly start: number;
 	readonly choices: readonly Completion[];
+	/** Part of a command, or a word of a message that Tab `requested` or that typing `@` `suggested`. */
+	readonly kind: 'command' | 'requested' | 'suggested';
 };
 
 export type Overlay =

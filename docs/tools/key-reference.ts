@@ -1,7 +1,7 @@
 import {settingNames, settingOf} from '../../cli/tui/settings.ts';
 import type {KeyScope} from '../../cli/tui/slash-commands/command.ts';
 import {commandOf, exampleOf, slashNames, usageOf} from '../../cli/tui/slash-commands.ts';
-import {formatKey} from '../../cli/tui/terminal/key-names.ts';
+import {formatKey, formatKeys} from '../../cli/tui/terminal/key-names.ts';
 import {plainBindings} from '../../cli/tui/update/keys.ts';
 import {overlayBindings} from '../../cli/tui/update/overlay-keys.ts';
 
@@ -31,7 +31,7 @@ export function keyReference(): string {
 	const keys = Object.entries(titles).map(([scope, title]) => {
 		const rows = [...plainBindings, ...overlayBindings].filter(each => each.scope === scope);
 		const lines = rows.map(
-			row => `| ${row.keys.map(key => inlineCode(formatKey(key))).join(' ')} | ${row.description} |`,
+			row => `| ${formatKeys(row.keys).map(inlineCode).join(' ')} | ${row.description} |`,
 		);
 		return lines.length === 0 ? '' : `### ${title}\n\n| keys | action |\n|---|---|\n${lines.join('\n')}\n`;
 	});
@@ -54,8 +54,8 @@ export function keyReference(): string {
 		'`Shift+Tab` cycles through the views of the TUI, and `Esc` returns to the chat. Single-letter shortcuts work only\n' +
 			'outside the chat. `Ctrl+G` opens a searchable list of all commands and keys.\n',
 		'## Commands\n',
-		'Commands can be abbreviated. A trailing `!`, as in `/kill r1!`, skips the confirmation unless the chat would lose its\n' +
-			'majority. To send a message that starts with a slash, type `//text`.\n',
+		'Any unambiguous prefix works, as in `/j dev`. A trailing `!`, as in `/kill r1!`, skips the confirmation unless the chat\n' +
+			'would lose its majority. To send a message that starts with a slash, type `//text`.\n',
 		`| command | keys | description | example |\n|---|---|---|---|\n${commands.join('\n')}\n`,
 		'## Settings\n',
 		'`/set` lists the settings, and `/set NAME VALUE` changes one. All except `mouse` are saved.\n',

@@ -1,5 +1,6 @@
 import {type ArgumentType, integer, replicaId} from '../../arguments/argument-types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
+import {describeRoom, roomNames} from '../conversations.ts';
 import type {Completion, UiState} from '../state.ts';
 
 /** Argument type for a slot, a count or a message number, which may be written as `#12`. */
@@ -18,6 +19,9 @@ export const choice = (text: string, description = ''): Completion => ({text, la
 
 export const replicaChoices = ({monitor}: ScreenInput): readonly Completion[] =>
 	monitor.replicas.map(({id}) => choice(`r${id}`, `replica ${id}`));
+
+export const roomChoices = (_: UiState, {client}: ScreenInput): readonly Completion[] =>
+	roomNames(client).map(name => choice(name, describeRoom(name, client)));
 
 const maxNicks = 50;
 

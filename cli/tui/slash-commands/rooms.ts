@@ -1,23 +1,18 @@
 import {validateTarget} from '../../../source/chat/protocol/target-validation.ts';
 import {type MessageKind, mainRoom, targetOf, toRoomName} from '../../../source/chat/state/rooms.ts';
-import {describeRoom, roomLines, roomNames, topicText} from '../conversations.ts';
+import {roomLines, topicText} from '../conversations.ts';
 import {noticeLimit} from '../panes/messages.ts';
 import type {UpdateResult} from '../state.ts';
 import {leaveConversation, refusalToLeave, showConversation} from '../update/conversations.ts';
 import {say, showError, showNotice, withEffects} from '../update/results.ts';
-import {choice, nickChoices} from './arguments.ts';
+import {nickChoices, roomChoices} from './arguments.ts';
 import type {CommandContext, LineResult, LineState, SlashCommand} from './command.ts';
 
 /** Commands about rooms and private conversations. */
 export const roomCommands = {
 	join: {
 		description: 'open a room, or go to it',
-		arguments: [
-			{
-				name: 'room',
-				choices: (_, {client}) => roomNames(client).map(name => choice(name, describeRoom(name, client))),
-			},
-		],
+		arguments: [{name: 'room', choices: roomChoices}],
 		example: '/join #ops',
 		run: context => {
 			const {room = ''} = context.texts;

@@ -83,4 +83,10 @@ export function formatKey(key: string): string {
 	return [...parts.slice(0, -1).map(capitalize), shown].join('+');
 }
 
+/** Formats the keys of one binding. Nine digits with the same modifier become a range: `Alt+1…9`. */
+export const formatKeys = (keys: readonly string[]): readonly string[] =>
+	keys.length === 9 && keys.every((key, index) => key.endsWith(`+${index + 1}`))
+		? [`${formatKey(keys[0]!)}…9`]
+		: keys.map(formatKey);
+
 const capitalize = (word: string): string => word.charAt(0).toUpperCase() + word.slice(1);

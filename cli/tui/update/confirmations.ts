@@ -143,6 +143,10 @@ export const confirmQuit = (state: UiState, input: ScreenInput): UpdateResult =>
 		undecidedMessages(input.client).length === 0 && !input.info.ownsReplicas,
 	);
 
+/** Handles `q`. A chat session always asks, because the letter may belong to a message typed on the wrong screen. */
+export const quitFromPanes = (state: UiState, input: ScreenInput): UpdateResult =>
+	input.info.isMonitor ? confirmQuit(state, input) : ask(state, quitDialog(state, input), input);
+
 function quitDialog(state: UiState, input: ScreenInput): DialogContent {
 	const undecided = undecidedMessages(input.client).length;
 	const others = dependentClientCount(state, input);

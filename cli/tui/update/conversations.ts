@@ -62,7 +62,7 @@ export function showConversation(state: UiState, name: string, input: ScreenInpu
 	};
 	if (known) return withEffects(shown, ...effects);
 	const isSecond = conversations.length === 1;
-	const told = isSecond ? withToast(shown, 'Alt+↓ and Alt+↑ switch between conversations', input) : shown;
+	const told = isSecond ? withToast(shown, 'Alt+↓, Alt+↑ and Alt+1…9 switch conversations', input) : shown;
 	return withEffects(told, ...effects, {type: 'presence'});
 }
 

@@ -6,8 +6,12 @@ import type {UiState, UpdateResult} from '../state.ts';
 import {withEffects, withLine} from './results.ts';
 
 /** Opens the completion popup for the word at the cursor, or closes it if there are no completions. */
-export function withPopup(state: UiState, input: ScreenInput): UiState {
-	const completions = completionsFor(state, input);
+export function withPopup(
+	state: UiState,
+	input: ScreenInput,
+	isRequested = state.popup?.kind === 'requested',
+): UiState {
+	const completions = completionsFor(state, input, isRequested);
 	return {...state, popup: completions && {...completions, index: 0}};
 }
 
@@ -44,7 +48,7 @@ export function browseHistory(state: UiState, by: -1 | 1): UiState {
 
 /** Handles Tab: opens the popup if there are several completions, or accepts the selected or only one. */
 export function completeInput(state: UiState, input: ScreenInput): UpdateResult {
-	const {popup} = state.popup === null ? withPopup(state, input) : state;
+	const {popup} = state.popup === null ? withPopup(state, input, true) : state;
 	if (popup === null || (state.popup === null && popup.choices.length > 1))
 		return withEffects({...state, popup});
 	const line = acceptCompletion(state.line, popup.start, popup.choices[popup.index]!);

@@ -3,16 +3,17 @@ import type {Edit} from '../line-editor.ts';
 import type {KeyScope} from '../slash-commands/command.ts';
 import {commandOf, isOffered, slashNames} from '../slash-commands.ts';
 import type {UiState, UpdateResult} from '../state.ts';
-import {confirmQuit, interrupt, isRunning, stopLoad} from './confirmations.ts';
-import {showNextConversation} from './conversations.ts';
+import {confirmQuit, interrupt, isRunning, quitFromPanes, stopLoad} from './confirmations.ts';
+import {showConversation, showNextConversation} from './conversations.ts';
 import {leaveView, refusalOfView, searchOverlay, showNextView} from './display.ts';
 import {browseHistory, completeInput, editLine} from './input.ts';
 import {moveSelection, moveSlot, openEvent, openSlot} from './navigation.ts';
-import {stopSearch, withEffects} from './results.ts';
+import {showError, stopSearch, withEffects} from './results.ts';
 import {scroll, scrollToEnd} from './scrolling.ts';
 import {runCommand, submitInput} from './submit.ts';
 
-type KeyHandler = (state: UiState, input: ScreenInput) => UpdateResult;
+/** `key` is the name of the pressed key; it is absent if the action was chosen from the menu. */
+type KeyHandler = (state: UiState, input: ScreenInput, key?: string) => UpdateResult;
 /** A key's label in the hint bar. A function returns undefined to hide a key that currently does nothing. */
 type Hint = string | ((...now: Parameters<KeyHandler>) => string | undefined);
 export type Binding = {
@@ -48,6 +49,9 @@ const {NEGATIVE_INFINITY: first, POSITIVE_INFINITY: last} = Number;
 /** Chat rows scrolled per notch of the mouse wheel. */
 const wheelRows = 3;
 
+const digitKeys = Array.from('123456789', digit => `alt+${digit}`);
+
+const quitHint: Hint = (_, {info}) => (info.isMonitor ? 'quit' : undefined);
 const stopHint: Hint = ({load}) => (isRunning(load) && !load?.isStopping ? 'stop' : 'close');
 const chatHint: Hint = (state, input) =>
 	refusalOfView(state.chatView, state, input) === null ? 'chat' : undefined;
@@ -80,6 +84,7 @@ const keyTable: KeyTable = {
 			'previous room or private conversation',
 			(state, input) => showNextConversation(state, input, -1),
 		],
+		[digitKeys, 'switch to the conversation at that position in the list', showNumberedConversation],
 		[['wheelup'], 'scroll back', (state, input) => moveSelection(state, input, -1, false, wheelRows)],
 		[['wheeldown'], 'scroll forward', (state, input) => moveSelection(state, input, 1, false, wheelRows)],
 		[['ctrl+z'], 'suspend (resume with fg)', state => withEffects(state, {type: 'suspend'})],
@@ -88,7 +93,7 @@ const keyTable: KeyTable = {
 	line: [
 		[['enter'], 'send', submitInput, lineHint('send', 'run')],
 		[['escape'], 'end of the chat; ends a search', leaveHistory],
-		[['tab'], 'complete a command, an argument, a nick', completeInput],
+		[['tab'], 'complete a command, an argument, a nick, a #room or an :emoji:', completeInput],
 		[['alt+enter', 'ctrl+j', 'shift+enter'], 'newline', edit('newline'), lineHint('newline')],
 		[['pageup'], 'scroll back', (state, input) => scroll(state, input, -1, true)],
 		[['pagedown'], 'scroll forward', (state, input) => scroll(state, input, 1, true)],
@@ -120,6 +125,7 @@ const keyTable: KeyTable = {
 	],
 	panes: [
 		[['escape'], 'back to the chat; a load continues', leaveView, chatHint],
+		[['q'], 'quit; asks first, except in paxos-chat monitor', quitFromPanes, quitHint],
 		[['up', 'k'], 'up', move(-1)],
 		[['down', 'j'], 'down', move(1)],
 		[['pageup', 'ctrl+b'], 'page up', move(-1, true)],
@@ -140,6 +146,14 @@ const keyTable: KeyTable = {
 function leaveHistory(state: UiState): UpdateResult {
 	if (state.search !== null) return stopSearch(state);
 	return state.anchor === null ? withEffects(state) : scrollToEnd(state);
+}
+
+function showNumberedConversation(state: UiState, input: ScreenInput, key = 'alt+1'): UpdateResult {
+	const number = digitKeys.indexOf(key) + 1;
+	const conversation = state.conversations[number - 1];
+	return conversation === undefined
+		? showError(state, `there is no conversation ${number}: /join #room or /msg nick opens one`, input)
+		: showConversation(state, conversation.name, input);
 }
 
 function deleteOrQuit(state: UiState, input: ScreenInput): UpdateResult {

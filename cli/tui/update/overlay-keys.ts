@@ -10,12 +10,12 @@ import {acceptSearch, completeInput, moveCompletion} from './input.ts';
 import {type Binding, commandBindings, type KeyTable, plainBindings, toBindings} from './keys.ts';
 import {showError, stopSearch, withEffects, withToast} from './results.ts';
 import {editQuery, findNext} from './scrolling.ts';
-import {enterPopup, runCommand, submitInput} from './submit.ts';
+import {acceptsWord, enterPopup, runCommand, submitInput} from './submit.ts';
 
 /** Key bindings of the overlays: completion popup, dialog, command menu and search. */
 const keyTable: KeyTable = {
 	popup: [
-		[['enter'], 'run the selected command', enterPopup, 'run'],
+		[['enter'], 'run the selected command, or insert the selected word', enterPopup, enterHint],
 		[['tab'], 'accept', completeInput, 'accept'],
 		[
 			['up', 'ctrl+p'],
@@ -56,6 +56,11 @@ const keyTable: KeyTable = {
 		[['backspace', 'ctrl+h'], 'delete', deleteCharacter],
 	],
 };
+
+function enterHint(state: UiState): string {
+	if (state.popup?.kind === 'command') return 'run';
+	return acceptsWord(state) ? 'insert' : 'send';
+}
 
 export const overlayBindings: readonly Binding[] = toBindings(keyTable);
 

@@ -2,22 +2,30 @@ import {idLimitOf, type ScreenInput} from '../cluster-view.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {splitMessage} from '../message-text/outgoing.ts';
 import type {ParsedValues} from '../slash-commands/command.ts';
-import {commandOf, parseInput, refusalOfCommand, type SlashName} from '../slash-commands.ts';
+import {commandOf, offeredCommands, parseInput, refusalOfCommand, type SlashName} from '../slash-commands.ts';
 import type {Effect, UiState, UpdateResult} from '../state.ts';
 import {completeInput} from './input.ts';
 import {say, showError, withEffects, withToast} from './results.ts';
 import {scrollToEnd} from './scrolling.ts';
 
+const parse = (line: string, {monitor, info}: ScreenInput) =>
+	parseInput(line, idLimitOf(monitor), offeredCommands(info));
+
+/** Whether Enter inserts the selected word into a message. A suggestion that the user has ignored is not inserted. */
+export const acceptsWord = ({popup}: UiState): boolean =>
+	popup?.kind === 'requested' || (popup?.kind === 'suggested' && popup.index > 0);
+
 /** Handles Enter in the popup: submits a complete command, or else accepts the selected completion. */
 export function enterPopup(state: UiState, input: ScreenInput): UpdateResult {
-	const parsed = parseInput(state.line.text, idLimitOf(input.monitor));
+	if (acceptsWord(state)) return completeInput(state, input);
+	const parsed = parse(state.line.text, input);
 	const isMoved = (state.popup?.index ?? 0) > 0;
 	// A lone slash must not run whichever command happens to be listed first.
 	const isChosenByText = parsed.type === 'command' || state.line.text.trim() === '/';
 	if (parsed.type === 'text' || (isChosenByText && !isMoved))
 		return submitInput({...state, popup: null}, input);
 	const completed = completeInput(state, input);
-	const command = parseInput(completed.state.line.text, idLimitOf(input.monitor));
+	const command = parse(completed.state.line.text, input);
 	// Completing a command's name or its last argument also runs the command.
 	const isChosen = !/\s/.test(state.line.text) || completed.state.popup === null;
 	return command.type === 'command' && isChosen
@@ -50,7 +58,7 @@ function submitLine(state: UiState, input: ScreenInput): UpdateResult {
 	if (text.trim() === '')
 		return state.anchor === null ? withEffects({...state, firstUnread: null}) : scrollToEnd(state);
 	// Strip leading and trailing blank lines.
-	const parsed = parseInput(text.trimEnd().replace(/^(?:[^\S\n]*\n)+/, ''), idLimitOf(input.monitor));
+	const parsed = parse(text.trimEnd().replace(/^(?:[^\S\n]*\n)+/, ''), input);
 	if (parsed.type === 'wrong') return showError(refused, parsed.reason, input);
 	if (parsed.type === 'text' && !input.info.hasChat)
 		return showError(refused, 'no chat is shown with --batch: only commands can be entered', input);

@@ -21,7 +21,9 @@ export function onText(state: UiState, text: string, input: ScreenInput): Update
 		const line = insert(state.line, text);
 		const isCompletable = /^\/(?!\/)|(?:^|\s)@\S*$/.test(line.text.slice(0, line.cursor));
 		const next = withLine(state, line);
-		return withEffects(isCompletable ? withPopup(next, input) : next);
+		// Completions that Tab has opened follow the word to its end.
+		const isRequested = state.popup?.kind === 'requested' && !/\s/.test(text);
+		return withEffects(isCompletable || isRequested ? withPopup(next, input, isRequested) : next);
 	}
 
 	const [key = '', ...rest] = graphemesOf(text);

@@ -86,7 +86,7 @@ const buttonOf = ({overlay}: UiState) => (overlay?.type === 'dialog' ? overlay.s
 
 function onNamedKey(state: UiState, name: string, input: ScreenInput): UpdateResult {
 	const binding = bindingOf(name, keyScopesOf(state));
-	if (binding !== undefined) return binding.run(state, input);
+	if (binding !== undefined) return binding.run(state, input, name);
 	// tmux and some terminals report Esc followed quickly by a key as Alt plus that key.
 	if (name.startsWith('alt+')) {
 		const key = name.slice(4).replace('space', ' ');

@@ -70,6 +70,11 @@ const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 /** Overrides for keys that have an effect only in a more specific state. */
 const exceptions: Readonly<Record<string, UiState>> = {
 	'dialog left': stateAfter({...fullState, view: 'monitor'}, 'K right'),
+	'anywhere alt+1': {
+		...fullState,
+		view: 'monitor',
+		conversations: ['#main', ...Array.from('23456789', digit => `#room${digit}`)].map(newConversation),
+	},
 	'line tab': stateAfter(uiStateOf(), "'/kil' escape"),
 	'search down': {...fullState, overlay: {...searching, index: 1}},
 	'line down': {...fullState, line: {...draft, cursor: 2}},

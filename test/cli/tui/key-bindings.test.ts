@@ -88,6 +88,9 @@ describe('parseInput', () => {
 		['/restart all', command('restart', {ids: 'all'})],
 		['/loss 10% r0', command('loss', {numbers: {share: 0.1}, ids: [0]})],
 		['/skip', command('skip')],
+		['/j dev', command('join', {texts: {room: 'dev'}})],
+		['/K r1', command('kill', {ids: [1]})],
+		['/lea', command('part')],
 		['/events view 3', command('events', {texts: {filter: 'view 3'}})],
 		['/query bob', command('msg', {texts: {nick: 'bob'}})],
 	])('parses %j', (line, expected) => {
@@ -95,7 +98,8 @@ describe('parseInput', () => {
 	});
 
 	test.each([
-		['/kil r1', 'did you mean /kill'],
+		['/kll r1', 'did you mean /kill'],
+		['/re r1', '/re is ambiguous: /restart, '],
 		['/goto', 'number is missing'],
 		['/kill r3', 'r0 to r2'],
 		['/skip 1 2', 'unexpected argument: 2'],

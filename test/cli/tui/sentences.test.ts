@@ -89,7 +89,7 @@ test.each(Object.keys(screens) as ScreenName[])(
 	'treats Alt plus a key as Esc followed by that key, in %s',
 	name => {
 		for (const size of [input, small])
-			for (const key of ['1', '5', 'K', 'k', 'a', 'o', 'x', 'space']) {
+			for (const key of ['0', 'K', 'k', 'a', 'o', 'x', 'space']) {
 				const soon = press(stateOf(name, size), `alt+${key}`, size);
 				const later = press(stateOf(name, size), `escape '${key.replace('space', ' ')}'`, size);
 				expect([key, soon]).toEqual([key, later]);

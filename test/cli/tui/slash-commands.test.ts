@@ -87,7 +87,7 @@ describe('slash commands', () => {
 	});
 
 	test.each([
-		['/kil r1 ', expect.stringContaining('did you mean /kill')],
+		['/kll r1 ', expect.stringContaining('did you mean /kill')],
 		['/connect r7', expect.stringContaining('r0 to r4')],
 		['/save', expect.stringContaining('file is missing')],
 		['/set themes dark', 'unknown setting themes; did you mean theme?; /set lists them'],
