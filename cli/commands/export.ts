@@ -2,6 +2,7 @@ import {once} from 'node:events';
 import {type ReadPart, readParts} from '../../source/chat/client/log-reads.ts';
 import {confirmedLength} from '../../source/chat/client/monitor-report.ts';
 import {roomPattern} from '../../source/chat/protocol/events.ts';
+import {annotatedText} from '../../source/chat/state/amendments.ts';
 import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';
@@ -58,8 +59,9 @@ export async function exportRoom([name = mainRoom]: readonly string[], flags: Fl
 }
 
 /** Formats a message as one line, with its timestamp in the local time zone. */
-function lineOf({at, nick, text, target}: ChatMessage): string {
+function lineOf(message: ChatMessage): string {
+	const {at, nick, target} = message;
 	const date = new Date(at - 60_000 * new Date(at).getTimezoneOffset()).toISOString();
 	const what = target?.isTopic ? ' sets the topic:' : ':';
-	return `${date.slice(0, 10)} ${date.slice(11, 16)} ${safeNick(nick)}${what} ${safeLine(text) || '(removed)'}\n`;
+	return `${date.slice(0, 10)} ${date.slice(11, 16)} ${safeNick(nick)}${what} ${safeLine(annotatedText(message))}\n`;
 }

@@ -16,7 +16,7 @@ export function runLine(
 	if (parsed.type === 'wrong') return {lines: [parsed.reason]};
 	const {name, values} = parsed;
 	return (
-		commandOf(name).runInLineMode?.({state, client, texts: values.texts, monitorAdvice}) ?? {
+		commandOf(name).runInLineMode?.({state, client, ...values, monitorAdvice}) ?? {
 			lines: [`/${name} is only available in the TUI; /help lists the line mode commands`],
 		}
 	);

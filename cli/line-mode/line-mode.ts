@@ -4,14 +4,17 @@ import {Client} from '../../source/chat/client/client.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readMatching} from '../../source/chat/client/log-reads.ts';
+import {isMentionOf, readMentions} from '../../source/chat/client/mentions.ts';
 import type {SubmitResult} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {maxTextBytes, type Presence, type ReadRequest} from '../../source/chat/protocol/events.ts';
+import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
 import {
 	isPrivate,
 	loadRoom,
 	mainRoom,
 	privately,
+	roomOf,
 	targetOf,
 	toRoomName,
 } from '../../source/chat/state/rooms.ts';
@@ -32,7 +35,7 @@ import {shutdownSignal} from '../shutdown.ts';
 import {conversationOf, noteOf} from '../tui/conversations.ts';
 import type {LineResult, LineState} from '../tui/slash-commands/command.ts';
 import {readLines} from './input-lines.ts';
-import {parseJsonInput, printJson, type ShownMessage, toJsonMessage} from './json-lines.ts';
+import {parseJsonInput, printJson, type ShownMessage, toJsonEvent, toJsonMessage} from './json-lines.ts';
 
 /**
  * Runs the chat for pipes, scripts and screen readers: one message per line of input and output, errors on
@@ -116,6 +119,7 @@ class LineMode {
 			subscribeFrom: 'now',
 			timeoutMs: this.#timeoutMs,
 			onMessages: messages => this.#onMessages(messages),
+			withAmendments: true,
 			onRedacted: redactions => {
 				if (!json) return;
 				for (const [position, by] of redactions) printJson({type: 'redacted', position, by});
@@ -179,8 +183,9 @@ class LineMode {
 			else if (message === undefined && this.#isJson)
 				fail(number, 'is not an object like {"text": "hello"}; it was not sent');
 			if (message === undefined) continue;
-			const {text, room = this.#state.room, kind} = message;
-			if (text.trim() === '' && !kind?.isTopic && !this.#isJson) continue;
+			// Without a room, the log files a reference where its original is.
+			const {text, kind, room = kind?.reference ? mainRoom : this.#state.room} = message;
+			if (text.trim() === '' && !kind && !this.#isJson) continue;
 			if (this.#isInteractive && this.#state.away !== null) this.#change({away: null});
 			const result = await new Promise<SubmitResult>(resolve =>
 				// Empty messages are invalid, so a topic is cleared with a single space.
@@ -257,17 +262,21 @@ class LineMode {
 	#onMessages(messages: readonly ChatMessage[]): void {
 		const rows = this.#withRooms(messages);
 		if (!this.#isJson) this.#printMessages(rows);
-		else for (const message of rows) printJson({type: 'message', ...toJsonMessage(message)});
+		else for (const message of rows) printJson(toJsonEvent(message));
 		this.#printedPosition = messages.at(-1)?.position ?? this.#printedPosition;
 		this.#nextPrint.resolve();
 		this.#nextPrint = Promise.withResolvers();
 	}
 
-	/** Prints the latest #main and private messages, which may have arrived while the user was offline. */
+	/** Prints the latest #main messages, private messages and mentions, which the user may have missed. */
 	async #printLatest(): Promise<void> {
-		const latest = await Promise.all(
-			[mainRoom, privately].map(room => this.#client.read({room, limit: latestMessages, text: ''})),
-		);
+		const {lastPosition, read} = this.#client.store;
+		const latest = await Promise.all([
+			...[mainRoom, privately].map(room => this.#client.read({room, limit: latestMessages, text: ''})),
+			readMentions(read, this.#state.nick, 0, lastPosition).then(all =>
+				all.filter(each => roomOf(each) !== mainRoom),
+			),
+		]);
 		this.#printMessages(this.#withRooms(latest.flat().sort((one, other) => one.position - other.position)));
 	}
 
@@ -292,15 +301,20 @@ class LineMode {
 	}
 
 	#printMessages(all: readonly ShownMessage[]): void {
-		const messages = this.#isInteractive
-			? all.filter(message => isPrivate(message) || this.#state.rooms.includes(message.room))
-			: all;
+		const isShown = (message: ShownMessage) =>
+			isPrivate(message) ||
+			this.#state.rooms.includes(message.room) ||
+			isMentionOf(message, this.#state.nick);
+		const messages = this.#isInteractive ? all.filter(isShown) : all;
 		const {redacted} = this.#client.store;
 		print(
 			messages
 				.map(message => {
-					const {position, room, nick, text} = message;
-					const content = noteOf(message, redacted) ?? `${safeNick(nick)}: ${text}`;
+					const {position, room} = message;
+					const nick = safeNick(message.nick);
+					const content = isAmendment(message)
+						? `${nick} ${describeAmendment(message)}`
+						: (noteOf(message, redacted) ?? `${nick}: ${annotatedText(message)}`);
 					const place = room === mainRoom ? '' : `${room} `;
 					return `#${position} ${safeLine(place + content, {keepsTabs: true})}\n`;
 				})

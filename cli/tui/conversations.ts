@@ -85,6 +85,7 @@ export const messagesIn = (state: Shown, input: Parameters<typeof entriesIn>[1])
  */
 export function noteOf(message: ChatMessage, redacted: ReadonlyMap<number, string>): string | undefined {
 	const {nick, position, target, text} = message;
+	if (message.isDeleted) return `${nick} deleted a message`;
 	if (text === '') return `${redacted.get(position) ?? 'an administrator'} removed a message from ${nick}`;
 	return target?.isTopic ? describeTopic(message) : undefined;
 }

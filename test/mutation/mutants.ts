@@ -534,8 +534,8 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 	[
 		'a request is applied each time that it is decided',
 		['script chain-partition', 'scope again'],
-		"known.position > 0) return 'retry';",
-		"known.position > 0) return 'next';",
+		"known.slot > 0) return 'retry';",
+		"known.slot > 0) return 'next';",
 	],
 	[
 		'a repeated request for a session opens another one',

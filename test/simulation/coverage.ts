@@ -34,6 +34,8 @@ export const coveragePoints = [
 	'a retry was answered from the session table of an earlier run',
 	'a client was told expired',
 	'a client was told denied',
+	'a client was told declined',
+	'a deleted text was overwritten',
 	'a client restarted with its secret',
 	'busy',
 	'a crash while a journal record was not synced',

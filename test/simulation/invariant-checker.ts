@@ -1,5 +1,6 @@
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
+import {decodeLogLines} from '../../source/chat/state/log-lines.ts';
 import type {StateSnapshot} from '../../source/chat/state/replicated-state.ts';
 import {encodeState} from '../../source/chat/state/state-codec.ts';
 import type {
@@ -73,6 +74,9 @@ export class InvariantChecker {
 	readonly #positions = new Map<string, number>();
 	/** The texts of messages that were reported to their clients as not applied, and so as safe to resend. */
 	readonly #notApplied = new Set<string>();
+	readonly #messages = new Map<number, ChatMessage>();
+	/** The positions of deleted messages and of their edits. */
+	readonly #erased = new Set<number>();
 	readonly #sequences = new Map<string, {readonly session: Slot; readonly sequence: number}>();
 	readonly #proposals = new Map<string, string>();
 	readonly #prepared = new Set<string>();
@@ -146,7 +150,10 @@ export class InvariantChecker {
 		}
 
 		const {appliedBefore} = this.#submissions.get(request.text)!;
-		if (answer.status === 'expired' && answer.unknownThrough <= appliedBefore) {
+		if (
+			answer.status === 'declined' ||
+			(answer.status === 'expired' && answer.unknownThrough <= appliedBefore)
+		) {
 			this.#notApplied.add(request.text);
 			this.notAppliedMeansNever(request.text);
 		}
@@ -245,12 +252,17 @@ export class InvariantChecker {
 
 	/** Checks a slot that a replica has applied. `after` describes the resulting chat log. */
 	onApplied(id: ReplicaId, slot: Slot, lines: readonly ChatMessage[], after: SlotResult) {
-		for (const line of lines) if (slot >= this.#slotResults.length) this.#onMessage(line);
+		if (slot >= this.#slotResults.length) {
+			for (const line of lines) this.#onMessage(line);
+			this.#onDeclined(after.text);
+		}
+
 		this.logsAreIdentical(id, slot, after);
 	}
 
 	/** Checks a chat message the first time that any replica applies it. */
-	#onMessage({slot, position, text}: ChatMessage) {
+	#onMessage(message: ChatMessage) {
+		const {slot, position, text} = message;
 		this.exactlyOnce(position, text);
 		const {request, acknowledgedBefore} = this.#submissions.get(text)!;
 		this.sessionOrder(slot, request);
@@ -258,6 +270,43 @@ export class InvariantChecker {
 		this.messageTexts[position] = text;
 		this.#positions.set(text, position);
 		this.notAppliedMeansNever(text);
+		this.referencesAreAllowed(message);
+		this.#messages.set(position, message);
+		const reference = message.target?.reference;
+		if (reference?.kind !== 'delete') return;
+		this.#erased.add(reference.position);
+		for (const {position: each, target} of this.#messages.values())
+			if (target?.reference?.kind === 'edit' && target.reference.position === reference.position)
+				this.#erased.add(each);
+	}
+
+	/** Declined requests use up their sequence numbers, too. `text`: the lines of a slot. */
+	#onDeclined(text: string) {
+		if (!text.includes('"declined"')) return;
+		for (const line of decodeLogLines(text)!) {
+			if (!('declined' in line)) continue;
+			const {client, sequence} = line.declined;
+			this.#sequences.set(client, {session: this.#sequences.get(client)?.session ?? 0, sequence});
+		}
+	}
+
+	/** A reference names a message that still exists and has the same readers, and only its author changes it. */
+	referencesAreAllowed({client, position, target}: ChatMessage) {
+		if (!target?.reference) return;
+		const {kind, position: referred} = target.reference;
+		const original = this.#messages.get(referred);
+		const readers = original?.target?.readers;
+		const isAllowed =
+			original !== undefined &&
+			!this.#erased.has(referred) &&
+			`${readers?.toSorted()}` === `${target.readers?.toSorted()}` &&
+			(readers?.includes(client) ?? true) &&
+			(kind === 'reply' || kind === 'react' || original.client === client);
+		if (!isAllowed)
+			throw new InvariantViolation(
+				'references are allowed',
+				`the ${kind} at ${position} must not refer to ${referred}`,
+			);
 	}
 
 	promisedViewNeverDecreases(id: ReplicaId, view: View) {
@@ -518,7 +567,12 @@ export class InvariantChecker {
 	 * Checks that `log`, the whole chat log of a replica that has applied `slot`, matches the applied slots.
 	 */
 	logIsComplete(id: ReplicaId, slot: Slot, log: string) {
-		if (log !== this.#log.slice(0, this.#logEnds[slot]))
+		// Replicas overwrite deleted texts at different times.
+		const withoutErased = (lines: string) =>
+			lines.replace(/^(\{"position":(\d+),.*"text":")([^"]*)/gm, (line, head, position, text) =>
+				this.#erased.has(Number(position)) ? head + ' '.repeat(text.length) : line,
+			);
+		if (withoutErased(log) !== withoutErased(this.#log.slice(0, this.#logEnds[slot])))
 			throw new InvariantViolation(
 				'identical logs',
 				`the chat.log of r${id} does not match slots 1 to ${slot}`,

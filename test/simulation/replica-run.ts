@@ -240,7 +240,11 @@ export class ReplicaRun {
 	#onSynced(path: string, content: Buffer): void {
 		const {checker, coverageTracker, trace} = this.#simulation;
 		const {id, paths} = this.#machine;
-		if (path === paths.chatLog) checker.onLogSynced(id, content.length);
+		if (path === paths.chatLog) {
+			checker.onLogSynced(id, content.length);
+			if (content.includes('"text":"  ')) this.#simulation.cover('a deleted text was overwritten');
+		}
+
 		if (!path.includes('.segment')) return;
 		let offset = this.#segmentOffsets.get(path) ?? 0;
 		for (let record = recordAt(content, offset); record; record = recordAt(content, offset)) {

@@ -318,6 +318,7 @@ class SimulationRun {
 		this.#clients = ['ada', 'bob', 'cyd'].map(
 			name => new SimulatedClient(this.#simulation, name, chooseReplica, 'everybody'),
 		);
+		for (const client of this.#clients) client.deletesMessages = config.seed % 3 === 0;
 	}
 
 	async report(): Promise<RunReport> {

@@ -1,6 +1,8 @@
+import {isAmendment} from '../../source/chat/state/amendments.ts';
 import {createTarget, normalizeRequest} from '../../source/chat/state/requests.ts';
 import type {
 	MessageRequest,
+	Reference,
 	RequestResult,
 	SessionlessRequest,
 	SubmittedRequest,
@@ -24,6 +26,10 @@ export class SimulatedClient {
 	submittedCount = 0;
 	answeredCount = 0;
 	unknownCount = 0;
+	/** Messages whose references the log has declined. */
+	declinedCount = 0;
+	/** Whether this client also deletes messages. Each deletion forces checkpoints, which keep the journal short. */
+	deletesMessages = false;
 	/** The longest wait for a result so far, in units of simulated time. */
 	longestAnsweredWait = 0;
 	#session = 0;
@@ -35,6 +41,8 @@ export class SimulatedClient {
 	#chatUntilCount = 0;
 	#isChatting = false;
 	#openings = 0;
+	/** The position of this client's last acknowledged message that is not an amendment. */
+	#lastPosition = 0;
 	/** Identifies the current request, so that scheduled retries of earlier ones do nothing. */
 	#requestNumber = 0;
 	readonly #wantedName: string;
@@ -142,7 +150,11 @@ export class SimulatedClient {
 		if (result.status !== 'ok') this.#simulation.cover(`a client was told ${result.status}`);
 		if (result.status === 'ok') {
 			this.#sequence = result.sequence;
+			if (!isAmendment(request)) this.#lastPosition = result.position;
 			this.answeredCount++;
+		} else if (result.status === 'declined') {
+			this.#sequence = result.sequence;
+			this.declinedCount++;
 		} else {
 			this.#session = 0;
 			this.unknownCount++;
@@ -168,8 +180,27 @@ export class SimulatedClient {
 			{room: '@bob', readers: [this.id]},
 			{isNotice: true},
 		];
-		const target = targets[this.submittedCount % 8];
+		const target = targets[this.submittedCount % 8] ?? this.#referringTarget();
 		return target ? {target: createTarget(target)} : {};
+	}
+
+	/**
+	 * From its second round of targets on, a client also refers to its own last message, or to one near it, which may be
+	 * private, another person's or not written yet. Unlike real deletions and reactions, these have a text, because the
+	 * checker identifies messages by it.
+	 */
+	#referringTarget(): Target | undefined {
+		const count = this.submittedCount;
+		if (count < 8 || count % 8 === 4) return undefined;
+		const position = this.#lastPosition + [0, -1, 0, -2, 0, 3, 0][count % 7]!;
+		const references: readonly Reference[] = [
+			{kind: 'edit', position},
+			{kind: 'react', position, emoji: 'tada'},
+			{kind: 'reply', position},
+			{kind: 'react', position, emoji: 'tada'},
+			{kind: this.deletesMessages ? 'delete' : 'edit', position},
+		];
+		return position < 1 ? undefined : {reference: references[count % 5]!, salt: this.id};
 	}
 
 	#messageRequest(): MessageRequest {

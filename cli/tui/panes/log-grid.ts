@@ -301,6 +301,7 @@ const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
 	message: '',
 	openSession: 'a session was opened',
 	endSession: 'a session was revoked',
+	declined: 'a reply, edit, deletion or reaction was declined',
 	evicted: 'old sessions were evicted',
 	voters: 'a voter change',
 	logVersion: 'a new version of the log',

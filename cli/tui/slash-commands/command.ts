@@ -91,7 +91,8 @@ export type LineState = {
 export type LineContext = {
 	readonly state: LineState;
 	readonly client: ClientSnapshot;
-	readonly texts: Readonly<Record<string, string>>;
+	readonly numbers: ParsedValues['numbers'];
+	readonly texts: ParsedValues['texts'];
 	/** Advice on how to view the state of all replicas. */
 	readonly monitorAdvice: string;
 };

@@ -97,7 +97,7 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 		if (!hasMajority && unreadable.length > 0)
 			gaps.push('journals are damaged, so the last messages may be missing');
 		const isDamaged = gaps.length > 0;
-		const log = chat.redacted.size > 0 ? await redactCopy(to, chat) : {end: chat.end, marks};
+		const log = chat.references.erased.size > 0 ? await redactCopy(to, chat) : {end: chat.end, marks};
 		return {
 			state: {...chat.state(), end: log.end},
 			marks: log.marks,
@@ -115,7 +115,7 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
  * Erases redacted texts from the copied log, since journals may still have contained them, and recomputes the
  * hash chain.
  */
-async function redactCopy(path: string, {end: {bytes}, redacted}: ReplicatedState) {
+async function redactCopy(path: string, {end: {bytes}, references}: ReplicatedState) {
 	const file = await openRegular(path, 'update');
 	try {
 		let end = logStart;
@@ -124,7 +124,7 @@ async function redactCopy(path: string, {end: {bytes}, redacted}: ReplicatedStat
 			for (const slot of slots) {
 				let {lines} = slot;
 				for (let position = end.position + 1; position <= slot.end.position; position++) {
-					const text = redacted.has(position) && findText(lines, end.bytes, position);
+					const text = references.erased.has(position) && findText(lines, end.bytes, position);
 					if (text) lines = withoutTexts(lines, end.bytes, {texts: [text]});
 				}
 

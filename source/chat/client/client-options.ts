@@ -17,6 +17,8 @@ export type ClientOptions = LogReadsOptions & {
 	readonly subscribeFrom?: SubscriptionStart | null;
 	/** New messages, each once and in order. The store has only the latest ones, a little later. */
 	readonly onMessages?: (messages: readonly ChatMessage[]) => void;
+	/** Also pass edits, deletions and reactions to `onMessages`; see `isAmendment` and `amend`. Default: false. */
+	readonly withAmendments?: boolean;
 	/** These messages have lost their texts, perhaps long ago. */
 	readonly onRedacted?: (redactions: Redactions) => void;
 	/** State or description changed. */

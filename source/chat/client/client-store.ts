@@ -304,6 +304,13 @@ export class ClientStore extends Store<ClientSnapshot> {
 		else this.notifySoon();
 	}
 
+	/** Replaces loaded messages with their current versions. Recordings use this instead of amendments. */
+	revise(messages: readonly ChatMessage[]): void {
+		for (const message of messages) this.#history.replace(message);
+		this.#entries = null;
+		this.notifySoon();
+	}
+
 	#insert(range: MessageRange, part?: ChatPart): void {
 		this.#history.insert(range, part);
 		this.#trim(0);

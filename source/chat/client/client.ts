@@ -8,6 +8,7 @@ import type {
 	ServiceState,
 	Welcome,
 } from '../protocol/events.ts';
+import {isAmendment} from '../state/amendments.ts';
 import {type EncodedRequest, encodeRequest} from '../state/requests.ts';
 import type {MemberChange} from '../state/types.ts';
 import {announcePresence, announceReadMarks} from './announcement.ts';
@@ -456,7 +457,9 @@ export class Client implements SessionClient {
 			onMessages: range => {
 				this.#ownMessages?.onMessages(range);
 				this.store.append(range);
-				if (range.messages.length > 0) this.#options.onMessages?.(range.messages);
+				const {onMessages, withAmendments} = this.#options;
+				const messages = withAmendments ? range.messages : range.messages.filter(each => !isAmendment(each));
+				if (messages.length > 0) onMessages?.(messages);
 			},
 		});
 	}

@@ -19,6 +19,7 @@ export type {
 	SlotReport,
 } from '../protocol/events.ts';
 export {createIdentity, type Identity} from '../protocol/identity.ts';
+export {amend, isAmendment} from '../state/amendments.ts';
 export type {MessageFilter} from '../state/message-filter.ts';
 export type {ReplicaListState} from '../state/replica-list.ts';
 export type {MessageKind, Room} from '../state/rooms.ts';
@@ -29,8 +30,12 @@ export type {
 	ClientRequest,
 	Denial,
 	Destination,
+	EmojiName,
 	MemberChange,
+	Reaction,
+	Reference,
 	ReplicaPlace,
+	Revisions,
 	Target,
 } from '../state/types.ts';
 export type {AdminCommandResult} from './admin-client.ts';

@@ -1,11 +1,12 @@
 import type {MessageRange} from '../protocol/events.ts';
+import {amend, isAmendment, withoutContent} from '../state/amendments.ts';
 import {loadRoom} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 
 /** Stands for consecutive messages that are not kept. */
 export type Omission = {
 	/**
-	 * `unsent`: private messages of other people, and those of loads, which come only for who reads their room. `unloaded`:
+	 * `unsent`: amendments, private messages of other people, and those of loads, which come only for who reads their room. `unloaded`:
 	 * any messages; they can be loaded.
 	 */
 	readonly omitted: 'unsent' | 'unloaded';
@@ -49,12 +50,21 @@ export function indexOfPosition(entries: readonly HistoryEntry[], position: numb
 	return from;
 }
 
+/** Returns the message at a position, if it is loaded. */
+export function messageAt(entries: readonly HistoryEntry[], position: number): ChatMessage | undefined {
+	const entry = entries[indexOfPosition(entries, position)];
+	return entry && isMessage(entry) && entry.position === position ? entry : undefined;
+}
+
+/** The number of amendments that are kept for pages that arrive late, or from a replica that lags behind. */
+const keptAmendments = 1000;
 /** The newest entries are kept when others are dropped. */
 const keptAtEnd = 500;
 
 /** The chat as far as it is in memory. The entries cover all positions from 1 to the last one. */
 export class MessageHistory {
 	#entries: HistoryEntry[] = [];
+	readonly #amendments: ChatMessage[] = [];
 
 	get entries(): readonly HistoryEntry[] {
 		return this.#entries;
@@ -69,7 +79,26 @@ export class MessageHistory {
 		if (range.end <= this.lastPosition) return;
 		if (this.#entries.length === 0 && range.after > 0)
 			this.#entries.push({omitted: 'unloaded', first: 1, position: range.after});
-		addRange(this.#entries, range.after + 1, range.end, range.messages);
+		const messages = range.messages.filter(message => !isAmendment(message));
+		addRange(this.#entries, range.after + 1, range.end, messages);
+		if (messages.length === range.messages.length) return;
+		for (const amendment of range.messages.filter(isAmendment)) {
+			this.#amend(amendment);
+			this.#amendments.push(amendment);
+		}
+
+		this.#amendments.splice(0, this.#amendments.length - keptAmendments);
+	}
+
+	/** Replaces a loaded message with another version of it. */
+	replace(message: ChatMessage): void {
+		if (messageAt(this.#entries, message.position))
+			this.#entries[indexOfPosition(this.#entries, message.position)] = message;
+	}
+
+	#amend(amendment: ChatMessage): void {
+		const original = messageAt(this.#entries, amendment.target!.reference!.position);
+		if (original) this.replace(amend(original, amendment));
 	}
 
 	/**
@@ -102,12 +131,16 @@ export class MessageHistory {
 		}
 
 		this.#entries = entries;
+		for (const amendment of this.#amendments) {
+			const {position} = amendment.target!.reference!;
+			if (position > range.after && position <= range.end) this.#amend(amendment);
+		}
 	}
 
 	/** These messages lose their texts. */
 	redact(positions: ReadonlyMap<number, unknown>): void {
 		this.#entries = this.#entries.map(entry =>
-			isMessage(entry) && positions.has(entry.position) ? {...entry, text: ''} : entry,
+			isMessage(entry) && positions.has(entry.position) ? withoutContent(entry) : entry,
 		);
 	}
 

@@ -55,8 +55,11 @@ export class OwnMessages {
 			client === message?.client &&
 			sequence === message.sequence &&
 			// An empty text was removed.
-			[text, ''].includes(message.text) &&
-			target?.room === message.target?.room;
+			([text, ''].includes(message.text) || message.lastEdit !== undefined) &&
+			// The log chooses the room of a message with a reference.
+			(target?.reference
+				? target.reference.position === message.target?.reference?.position
+				: target?.room === message.target?.room);
 		if (isSame) return;
 		this.#onMismatch(
 			`#${position} is not the message that was acknowledged there: a replica is not what it says; compare the logs with ${programName} verify`,

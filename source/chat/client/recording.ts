@@ -14,9 +14,10 @@ import {
 	reason,
 	replicaIdsSchema,
 } from '../protocol/client-codec.ts';
-import type {ReplicaEvent} from '../protocol/events.ts';
+import type {MessagePage, ReplicaEvent} from '../protocol/events.ts';
 import {decodePeople} from '../protocol/presence-codec.ts';
 import {isPrivate} from '../state/rooms.ts';
+import type {ChatMessage} from '../state/types.ts';
 import {type ClientSnapshot, ClientStore} from './client-store.ts';
 import {indexOfPosition, isMessage, isOmission, isUnloaded} from './message-history.ts';
 import {keptEvents, type MonitorSnapshot, MonitorStore} from './monitor-store.ts';
@@ -35,6 +36,9 @@ export class RecordingEncoder {
 	/** The texts of the parts that are written as a whole, by name. */
 	readonly #written = new Map<string, string>();
 	#position: number | null = null;
+	/** The position after which the recording has messages, and the versions of them that it has. */
+	#start = Number.POSITIVE_INFINITY;
+	readonly #recorded = new WeakSet<ChatMessage>();
 	#event: ReplicaEvent | undefined;
 
 	/** Undefined if nothing has changed. */
@@ -59,7 +63,10 @@ export class RecordingEncoder {
 			this.#written.set(name, json);
 			return `"${name}":${json}`;
 		});
+		const revised = this.#revisedMessages(client);
+		if (revised.messages.length > 0) changed.push(`"revised":${JSON.stringify(encodeMessagePage(revised))}`);
 		const messages = this.#newMessages(client);
+		for (const message of [...revised.messages, ...(messages?.messages ?? [])]) this.#recorded.add(message);
 		if (messages) changed.push(`"messages":${JSON.stringify(encodeMessagePage(messages))}`);
 		const first = this.#event
 			? events.lastIndexOf(this.#event) + 1
@@ -67,6 +74,17 @@ export class RecordingEncoder {
 		if (first < events.length) changed.push(`"events":${JSON.stringify(events.slice(first))}`);
 		this.#event = events.at(-1);
 		return changed.length === 0 ? undefined : `[${Date.now()},{${changed.join()}}]`;
+	}
+
+	/** Returns the recorded messages that have been edited, deleted, redacted or reacted to since. */
+	#revisedMessages({messages}: ClientSnapshot): MessagePage {
+		const [after, end] = [this.#start, this.#position ?? 0];
+		const isRevised = (message: ChatMessage) =>
+			message.position > after &&
+			message.position <= end &&
+			!isPrivate(message) &&
+			!this.#recorded.has(message);
+		return {after, end, messages: messages.filter(isRevised), isLive: true};
 	}
 
 	#newMessages({entries}: ClientSnapshot) {
@@ -81,6 +99,7 @@ export class RecordingEncoder {
 			? first.position
 			: (isOmission(first) ? first.first : first!.position) - 1;
 		const after = this.#position ?? before;
+		this.#start = Math.min(this.#start, after);
 		this.#position = end;
 		return {after, end, messages: added.filter(isMessage).filter(each => !isPrivate(each)), isLive: true};
 	}
@@ -148,6 +167,8 @@ const change = v.partial(
 		rooms: decodedBy(decodeRooms),
 		redacted: decodedBy(decodeRedactions),
 		messages: decodedBy(decodeMessagePage),
+		/** New versions of earlier messages. */
+		revised: decodedBy(decodeMessagePage),
 		replicas: v.pipe(v.array(replica), v.minLength(1), v.maxLength(100)),
 		agreement,
 		throughput: v.object({perSecond: count, history: v.pipe(v.array(count), v.maxLength(60))}),
@@ -188,6 +209,7 @@ export class RecordedCluster {
 		if (serviceState) client.setServiceState(serviceState);
 		if (people) client.setPeople(people);
 		if (rooms) client.setRooms(rooms);
+		if (change.revised) client.revise(change.revised.messages);
 		if (messages) client.append(messages);
 		if (redacted) client.onServerEvent({name: 'redacted', data: redacted});
 		this.monitor = {

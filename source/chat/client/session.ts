@@ -4,7 +4,7 @@ import {describeDenial, isDenial} from '../protocol/event-text.ts';
 import type {IndexedResult} from '../protocol/events.ts';
 import {clientIdOf, newNonce} from '../protocol/nonce.ts';
 import {resultIdOf} from '../state/requests.ts';
-import type {ClientRequest, Denial, Destination, MemberChange} from '../state/types.ts';
+import type {ClientRequest, Denial, Destination, EmojiName, MemberChange} from '../state/types.ts';
 import type {ClientStore} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
 
@@ -16,8 +16,8 @@ export type SubmitResult = {
 } & (
 	| {readonly status: 'ok'; readonly position: number; readonly slot: Slot}
 	/**
-	 * `failed`: the message is not in the log. `unknown`: it may be there, once. `denial`: this person may not write, or
-	 * not under this name.
+	 * `failed`: the message is not in the log. `unknown`: it may be there, once. `denial`: why the log
+	 * refused the person, the name or the reference.
 	 */
 	| {readonly status: 'failed' | 'unknown'; readonly reason: string; readonly denial?: Denial}
 );
@@ -160,6 +160,26 @@ export class Session {
 		});
 	}
 
+	/** Replies to the message at `position`, in its room or private conversation. */
+	reply(position: number, text: string): Promise<SubmitResult> {
+		return this.submit(text, {reference: {kind: 'reply', position}});
+	}
+
+	/** Replaces the text of a recent message of this person. */
+	edit(position: number, text: string): Promise<SubmitResult> {
+		return this.submit(text, {reference: {kind: 'edit', position}});
+	}
+
+	/** Removes a recent message of this person, with all its edits, from the logs of all replicas. */
+	delete(position: number): Promise<SubmitResult> {
+		return this.submit('', {reference: {kind: 'delete', position}});
+	}
+
+	/** Adds a reaction to a recent message, or takes it back if this person has added it before. */
+	react(position: number, emoji: EmojiName): Promise<SubmitResult> {
+		return this.submit('', {reference: {kind: 'react', position, emoji}});
+	}
+
 	/** Submits a message that the store does not show. `onResult` is called once, after this returns. */
 	submitUntracked(text: string, onResult: (result: SubmitResult) => void, target?: Destination): void {
 		this.#enqueue({text, onResult, key: 0, target});
@@ -248,6 +268,12 @@ export class Session {
 				this.#lastSlot = result.slot;
 				const {retries} = this.#attemptInfo();
 				this.#complete({sequence, retries, status: 'ok', position: result.position, slot: result.slot});
+				break;
+			}
+			case 'declined': {
+				const {denial} = result;
+				this.#sequence = sequence;
+				this.#complete({...this.#attemptInfo(), status: 'failed', reason: describeDenial(denial), denial});
 				break;
 			}
 			case 'busy':

@@ -11,6 +11,8 @@ import {estimateBytes, type ReadMessages} from './subscriptions.ts';
 /** The gateway's interface to the chat log. */
 export type LogHandlers = {
 	readonly readMessages: ReadMessages;
+	/** See `References.hasEdits`. */
+	readonly hasEdits: (after: number, end: number) => boolean;
 	/** See `ChatLog.readSlot`. */
 	readonly readSlot: (slot: Slot) => Promise<SlotReport & {readonly after: number; readonly end: number}>;
 	/**
@@ -74,7 +76,7 @@ export class LogReader {
 		connection: ClientConnection,
 		{after, before, by, limit, ...filter}: ReadRequest,
 	): Promise<MessageRange> {
-		const {limits, readMessages, readSection, time} = this.#options;
+		const {hasEdits, limits, readMessages, readSection, time} = this.#options;
 		const pattern = createPattern(filter);
 		const passes = createTest(filter);
 		const test = (message: ChatMessage) => connection.mayRead(message) && passes(message);
@@ -100,7 +102,8 @@ export class LogReader {
 			const from = Math.max(rest.after, section.after);
 			const to = Math.min(rest.end, section.end);
 			rest = by < 0 ? {after, end: from} : {after: to, end};
-			if (!hasHit) continue;
+			// The current text of an edited message is in a later line, so the pattern cannot rule it out.
+			if (!hasHit && !(filter.text && hasEdits(from, to))) continue;
 			// Read the range again with checksums verified, which `ChatLog.readSection` skips.
 			const range = await readMessages(from, to - from, Number.POSITIVE_INFINITY);
 			// If the log starts after `from`, the result can extend past `to`.

@@ -13,6 +13,8 @@ export function completeRequest(
 ): SubmittedRequest | Denial {
 	if (request.type === 'message') {
 		const {target} = request;
+		// Only the log knows whether the original is private. It adds the readers, or drops the salt.
+		if (target?.reference) return {...request, target: createTarget({...target, salt: newNonce()})};
 		// The hot path: a public message is complete, so it is not copied.
 		if (!target?.room?.startsWith('@')) return request as MessageRequest;
 		const recipient = members.ownerOf(nameKeyOf(target.room.slice(1)));

@@ -71,12 +71,16 @@ const maxQueuedUntrusted = 2000;
  * so an attacker who could open thousands within seconds would evict those of other people.
  */
 const sessionBytes = 8192;
+/** The rate limit's surcharge for references: amendments stay in memory, and a deletion forces two checkpoints. */
+const referenceBytes = {reply: 0, react: 1024, edit: 4096, delete: 32_768};
 /** The share of all holders of the cluster secret. It has no write budget limit. */
 const trustedShare = 'trusted';
 
 /** Returns the write budget that a request costs: for a message, its approximate size in the log. */
 const loggedBytes = (request: SubmittedRequest): number =>
-	request.type === 'message' ? 200 + Buffer.byteLength(request.text) : sessionBytes;
+	request.type === 'message'
+		? 200 + Buffer.byteLength(request.text) + referenceBytes[request.target?.reference?.kind ?? 'reply']
+		: sessionBytes;
 
 /** Whether a connection carries only newcomers, so that pausing it delays nobody else. */
 const hasOnlyNewcomers = (connection: ClientConnection, members: Standings): boolean =>

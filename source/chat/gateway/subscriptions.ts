@@ -285,4 +285,5 @@ function* splitIntoPages(
 }
 
 /** Returns the approximate size of an encoded message in bytes. */
-export const estimateBytes = ({text}: ChatMessage): number => 180 + text.length;
+export const estimateBytes = ({reactions, text}: ChatMessage): number =>
+	180 + text.length + 60 * (reactions?.length ?? 0);

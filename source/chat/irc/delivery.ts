@@ -1,12 +1,14 @@
 import {countOf} from '../../common/count-of.ts';
 import {UserError} from '../../common/errors.ts';
-import {safeNick} from '../../common/safe-text.ts';
+import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {isMentionOf} from '../client/mentions.ts';
 import type {Session} from '../client/session.ts';
 import {isPrivate, privately, roomOf, toRoomName} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {addClient, type Device, type Progress, setRoom} from './devices.ts';
 import type {History} from './history.ts';
 import type {IrcConnection} from './irc-connection.ts';
+import {splitText} from './line.ts';
 import {serverName, toHistoryLines, toLines} from './messages.ts';
 import type {People} from './people.ts';
 
@@ -18,6 +20,8 @@ const recentPositions = 1000;
 const maxUnreadBytes = 1_048_576;
 /** Approximate size of one chunk of replayed messages. A single message with many lines can exceed it. */
 const partBytes = 262_144;
+/** How much of a message is quoted in the notice about a mention. */
+const maxExcerptBytes = 300;
 /** Messages delayed by more than this are marked as history, so that bots do not act on stale commands. */
 export const lateMs = 10_000;
 /** Notice shown at a device's next login if the gateway was killed while it was connected. */
@@ -145,7 +149,31 @@ export class Delivery {
 		if (this.device.note !== '') this.#connection.notify(this.device.note);
 		this.device.note = afterKill;
 		addClient(this.device, this.speaker.session.client);
+		void this.#sendMissedMentions();
 		void this.begin(privately);
+	}
+
+	/** Tells the client about a message that addresses its user in a room that it has not joined. */
+	sendMention(message: ChatMessage): void {
+		const {nick, rooms, unreadBytes} = this.#connection;
+		const room = roomOf(message);
+		if (!this.#hasBegun || rooms.has(room) || unreadBytes > maxUnreadBytes || !isMentionOf(message, nick!))
+			return;
+		const [excerpt] = splitText(safeLine(message.text), maxExcerptBytes);
+		this.#connection.notify(`${safeNick(message.nick)} mentioned you in ${safeLine(room)}: ${excerpt}`);
+	}
+
+	/** Sends the mentions since the device's last connection, except in its own rooms, which are replayed in full. */
+	async #sendMissedMentions(): Promise<void> {
+		const {history, position} = this.#host;
+		const after = this.device.rooms.get(privately)?.received ?? Math.max(0, position - recentPositions);
+		try {
+			for (const message of await history.mentions(this.#connection.nick!, after))
+				if (!this.device.rooms.has(roomOf(message))) this.sendMention(message);
+		} catch (error) {
+			if (!(error instanceof UserError)) throw error;
+			this.#connection.notify('earlier mentions could not be read');
+		}
 	}
 
 	/**

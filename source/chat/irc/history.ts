@@ -1,5 +1,6 @@
 import type {ClientStore} from '../client/client-store.ts';
 import {readAll} from '../client/log-reads.ts';
+import {isMentionOf, maxMentions, readMentions} from '../client/mentions.ts';
 import {isUnloaded} from '../client/message-history.ts';
 import type {MessageRange, ReadRequest} from '../protocol/events.ts';
 import {isPrivate, privately, roomOf} from '../state/rooms.ts';
@@ -27,8 +28,8 @@ export class History {
 		return isUnloaded(first) ? first.position : 0;
 	}
 
-	/** Clears the page cache, which may still contain the redacted texts. */
-	onRedacted(): void {
+	/** Clears the page cache, which may hold messages as they were before an amendment or a redaction. */
+	clear(): void {
 		this.#pages.clear();
 	}
 
@@ -37,6 +38,14 @@ export class History {
 		if (after < this.#start) return undefined;
 		const {messages} = this.#store.getSnapshot();
 		return messages.slice(messages.findLastIndex(({position}) => position <= after) + 1);
+	}
+
+	/** Returns the latest mentions of a nick after a position, in any public room. */
+	async mentions(nick: string, after: number): Promise<readonly ChatMessage[]> {
+		const latest = this.latest(after)?.filter(message => isMentionOf(message, nick));
+		return (
+			latest?.slice(-maxMentions) ?? readMentions(this.#store.read, nick, after, this.#store.receivedPosition)
+		);
 	}
 
 	/** Reads the next page of a room's messages after a position from the log. */

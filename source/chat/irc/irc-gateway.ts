@@ -8,9 +8,11 @@ import {ConnectionQuota} from '../../common/shared-places.ts';
 import {Client} from '../client/client.ts';
 import type {ClientOptions} from '../client/client-options.ts';
 import type {Credentials} from '../client/credentials.ts';
+import {addressedNicks} from '../client/mentions.ts';
 import type {OpenFailure, Session, SubmitResult} from '../client/session.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {personIdOf} from '../protocol/identity.ts';
+import {isAmendment} from '../state/amendments.ts';
 import {isPrivate, type Room, roomOf, toRoomName} from '../state/rooms.ts';
 import type {ChatMessage, Destination} from '../state/types.ts';
 import {answerChatHistory} from './chat-history.ts';
@@ -117,7 +119,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			credentials,
 			subscribeFrom: {last: subscribedMessages},
 			onMessages: messages => this.#onMessages(messages),
-			onRedacted: () => this.history.onRedacted(),
+			onRedacted: () => this.history.clear(),
+			withAmendments: true,
 			readTimeoutMs: options.readTimeoutMs,
 			onReadFailed: ({message}) => log(message),
 			onMismatch: reason => this.#notifyAll(reason, log),
@@ -476,13 +479,17 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	}
 
 	#onMessages(messages: readonly ChatMessage[]): void {
+		if (messages.some(isAmendment)) this.history.clear();
 		const publicMessages = messages.filter(message => !isPrivate(message));
+		const originals = publicMessages.filter(message => !isAmendment(message));
 		for (const message of messages.filter(isPrivate))
 			for (const delivery of this.#deliveries.values()) delivery.sendPrivate(message);
 		for (const [room, group] of Map.groupBy(publicMessages, roomOf)) this.#sendToRoom(room, group);
+		for (const message of originals.filter(({text}) => addressedNicks(text).size > 0))
+			for (const delivery of this.#deliveries.values()) delivery.sendMention(message);
 		// Record this as late as possible. Sockets are flushed on a later tick, and a crash in between loses
 		// these messages.
-		this.#devices.setSent(this.position, publicMessages.at(-1));
+		this.#devices.setSent(this.position, originals.at(-1));
 	}
 
 	#sendToRoom(room: string, messages: readonly ChatMessage[]): void {

@@ -1,4 +1,5 @@
 import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {annotatedText, describeAmendment, isAmendment} from '../state/amendments.ts';
 import {isPrivate, roomOf} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {splitText} from './line.ts';
@@ -34,6 +35,14 @@ export function toLines(message: ChatMessage, tags: TagOptions, mask: string): s
 	const {nick, target, text} = message;
 	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags);
 	if (target?.isTopic) return format([`TOPIC ${nameOf(message)} :${safeLine(text.trim())}`]);
+	// IRC cannot change a line that has been shown. A notice describes the change, and bots do not answer it.
+	if (isAmendment(message))
+		return format(
+			toTextCommands(
+				{...message, text: describeAmendment(message), target: {...target, isNotice: true}},
+				mask,
+			),
+		);
 	const [, invitedTo] = (isPrivate(message) && invitation.exec(text)) || [];
 	if (invitedTo && text.startsWith(actionOf(nick))) return format([`INVITE ${nameOf(message)} ${invitedTo}`]);
 	return format(toTextCommands(message, mask));
@@ -98,8 +107,7 @@ const reservedMaskBytes = maskOf('n'.repeat(reservedNickBytes)).length;
 /** Splits a message into PRIVMSG or NOTICE commands. With a `label` before each, actions are plain text. */
 function toTextCommands(message: ChatMessage, mask: string, label = ''): readonly string[] {
 	const {nick, target} = message;
-	// A redacted message has empty text.
-	const text = message.text || '(removed)';
+	const text = annotatedText(message);
 	const action = actionOf(nick);
 	const isAction = label === '' && text.startsWith(action);
 	const [open, close] = isAction ? ['\u0001ACTION ', '\u0001'] : [label, ''];

@@ -1,10 +1,8 @@
 import {codeOf} from '../../common/system-errors.ts';
 import type {Cancel, Checkpoint, Host, LogPoint, MachineContext} from '../../replication/index.ts';
 import type {ReplicaPaths} from '../directory/paths.ts';
-import type {MessageRange} from '../protocol/events.ts';
 import type {RedactedSlot} from '../state/redaction.ts';
-import type {ReplicatedState, StateSnapshot} from '../state/replicated-state.ts';
-import type {ChatMessage} from '../state/types.ts';
+import type {StateSnapshot} from '../state/replicated-state.ts';
 import type {ChatLog, LogPart} from './chat-log.ts';
 import type {ChatStorage} from './chat-machine.ts';
 import {writeRedactions} from './redactions.ts';
@@ -42,7 +40,7 @@ export class ChatFiles implements ChatStorage {
 		return {
 			async persist() {
 				await chatLog.sync();
-				const redacted = await chatLog.redact(state.redacted.map(([position]) => position));
+				const redacted = await chatLog.redact(state.references.erased);
 				hasRedactions = redacted.size > 0;
 				if (hasRedactions) await writeRedactions(paths.redactions, redacted, host.disk);
 				marks = chatLog.marks.filter(({bytes}) => bytes <= state.end.bytes);
@@ -60,17 +58,6 @@ export class ChatFiles implements ChatStorage {
 	read(fromByte: number, maxBytes: number, done: (part: LogPart) => void): void {
 		const {fail, guard} = this.#options;
 		this.chatLog.readPart(fromByte, maxBytes).then(guard(done), fail);
-	}
-
-	/** Like `ChatLog.read`, but a redacted text is empty as soon as its redaction is applied. */
-	async readMessages(
-		{redacted}: Pick<ReplicatedState, 'redacted'>,
-		...page: Parameters<ChatLog['read']>
-	): Promise<MessageRange> {
-		const {messages, ...range} = await this.chatLog.read(...page);
-		const withoutText = (message: ChatMessage) =>
-			redacted.has(message.position) ? {...message, text: ''} : message;
-		return {...range, messages: redacted.size === 0 ? messages : messages.map(withoutText)};
 	}
 
 	async close(): Promise<void> {

@@ -117,6 +117,11 @@ export class ChatLog {
 		});
 	}
 
+	/** Resolves when everything that was appended before can be read, or has failed to be written. */
+	written(): Promise<void> {
+		return new Promise(resolve => this.#enqueue(Buffer.alloc(0), undefined, () => resolve()));
+	}
+
 	/** Resolves when everything that was appended before is durable. */
 	sync(): Promise<void> {
 		return new Promise((resolve, reject) => {
@@ -270,7 +275,7 @@ export class ChatLog {
 
 	/** Writes what was appended, and closes the file. Later appends are ignored. */
 	async close(): Promise<void> {
-		await new Promise<void>(resolve => this.#enqueue(Buffer.alloc(0), undefined, () => resolve()));
+		await this.written();
 		this.#finalError ??= new UserError(`${this.#path} is closed`);
 		await this.#file.close();
 	}

@@ -85,7 +85,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		this.#options = options;
 		this.#members = membersOf(cluster, state.replicas.state);
 		this.#checkpointBytes = state.end.bytes;
-		this.#checkpointRedactions = [0, state.redacted.size];
+		this.#checkpointRedactions = [0, state.references.erased.size];
 		this.#fetcher = new LogFetcher({
 			transfers,
 			clock,
@@ -149,7 +149,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 
 	isCheckpointDue(journalBytes: number): boolean {
 		// A redaction takes two checkpoints: the first new journal may start with a late vote that has the text.
-		if (this.state.redacted.size > this.#checkpointRedactions[0]) return true;
+		if (this.state.references.erased.size > this.#checkpointRedactions[0]) return true;
 		// Elections grow only the journal, and a state transfer only the chat log.
 		const logBytes = this.state.end.bytes - this.#checkpointBytes;
 		return Math.max(journalBytes, logBytes) > this.#options.cluster.checkpointBytes;
@@ -159,7 +159,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		if (this.#isBeforeRestore) return undefined;
 		const state = this.state.state();
 		this.#checkpointBytes = state.end.bytes;
-		this.#checkpointRedactions = [this.#checkpointRedactions[1], state.redacted.length];
+		this.#checkpointRedactions = [this.#checkpointRedactions[1], state.references.erased.length];
 		return this.storage.checkpoint(state);
 	}
 

@@ -6,7 +6,7 @@ import {decodeState, encodeState} from '../state/state-codec.ts';
 /** The state after a slot, and where the log up to there has marks: see ChatLog. */
 export type StateCache = {readonly state: StateSnapshot; readonly marks: readonly LogPoint[]};
 
-const format = 4;
+const format = 5;
 
 /**
  * Stores a state, so that the next start need not read the whole chat log. Nothing depends on this file: without it, the

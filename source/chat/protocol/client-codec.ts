@@ -81,6 +81,8 @@ export function encodeResult(clientIndex: number, result: RequestResult | Reject
 			return [clientIndex, session, sequence, status, result.nonce, result.denial];
 		case 'expired':
 			return [clientIndex, session, sequence, status, result.unknownThrough];
+		case 'declined':
+			return [clientIndex, session, sequence, status, result.denial];
 		case 'gap':
 			return [clientIndex, session, sequence, status];
 		case 'busy':
@@ -135,7 +137,10 @@ export function validateRequest(request: ClientRequest, isTrusted = false): stri
 
 	const {session, sequence, text, target} = request;
 	if (session === 0 || sequence === 0) return 'a request names its session and a sequence number from 1';
-	if (text === '') return 'the text is empty';
+	const kind = target?.reference?.kind;
+	const needsText = kind !== 'delete' && kind !== 'react';
+	if (needsText && text === '') return 'the text is empty';
+	if (!needsText && text !== '') return 'a deletion or a reaction has no text';
 	if (!text.isWellFormed()) return 'the text is not well-formed Unicode';
 	// A UTF-16 unit takes at most three bytes of UTF-8, so short texts need no counting.
 	if (text.length * 3 > maxTextBytes && Buffer.byteLength(text) > maxTextBytes)
@@ -162,6 +167,9 @@ function decodeResult(row: readonly unknown[]): IndexedResult | undefined {
 		case 'expired':
 			if (row.length !== 5 || !isCount(detail)) return undefined;
 			return {status: outcome, clientIndex, session, sequence, unknownThrough: detail};
+		case 'declined':
+			if (row.length !== 5 || !denials.includes(detail as Denial)) return undefined;
+			return {status: outcome, clientIndex, session, sequence, denial: detail as Denial};
 		case 'gap':
 			return row.length === 4 ? {status: outcome, clientIndex, session, sequence} : undefined;
 		case 'busy':

@@ -3,6 +3,7 @@ import type {LogLevel} from '../../common/logger.ts';
 import {programName} from '../../common/program-name.ts';
 import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} from '../../consensus/index.ts';
 import {fullViewName, viewName} from '../../consensus/index.ts';
+import {maxEditsPerMessage, maxReactionsPerMessage, referenceWindow} from '../state/references.ts';
 import type {Denial} from '../state/types.ts';
 import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
 
@@ -239,7 +240,11 @@ const denialTexts: Readonly<Record<Denial, string>> = {
 	replicasEven:
 		'the number of replicas would be even, and no more of them could fail than with one less: add or remove two',
 	messageUnknown: 'there is no message with this number',
-	messageRedacted: 'this message was removed already',
+	messageRedacted: 'this message has already been removed',
+	messageTooOld: `this message is too old: only the last ${referenceWindow} can be replied to, edited, deleted or reacted to`,
+	notAuthor: 'only the author can edit or delete a message',
+	tooManyEdits: `this message has been edited ${maxEditsPerMessage} times, which is the limit: send a new one`,
+	tooManyReactions: `this message has ${maxReactionsPerMessage} reactions, which is the limit`,
 	tooManyPeople: 'this program may not bring so many people: join with an invitation made with --gateway',
 };
 

@@ -91,6 +91,7 @@ export type ResultRow =
 	| readonly [clientIndex: number, session: Slot, sequence: number, status: 'opened', nonce: string]
 	| readonly [clientIndex: number, session: 0, sequence: 0, status: 'denied', nonce: string, denial: Denial]
 	| readonly [clientIndex: number, session: Slot, sequence: number, status: 'expired', unknownThrough: Slot]
+	| readonly [clientIndex: number, session: Slot, sequence: number, status: 'declined', denial: Denial]
 	| readonly [clientIndex: number, session: Slot, sequence: number, status: 'gap']
 	| readonly [
 			clientIndex: number,

@@ -10,7 +10,8 @@ const isRoomName = rememberLast(
 );
 
 /** Why nobody can write there, or not this topic. */
-export function validateTarget({room, isTopic}: Target, text: string): string | undefined {
+export function validateTarget({room, isTopic, reference}: Target, text: string): string | undefined {
+	if (isTopic && reference) return 'a topic cannot refer to a message';
 	if (isTopic && Buffer.byteLength(text) > maxTopicBytes)
 		return `the topic is longer than ${maxTopicBytes} bytes`;
 	if (room === undefined) return undefined;

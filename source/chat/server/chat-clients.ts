@@ -7,6 +7,7 @@ import type {ReplicaDirectory} from '../directory/replica-directory.ts';
 import {ClientGateway} from '../gateway/client-gateway.ts';
 import type {PlainAnswer} from '../gateway/http-server.ts';
 import {RequestIntake} from '../gateway/request-intake.ts';
+import {readCurrentMessages} from '../log/current-messages.ts';
 import {clientLimitReasons} from '../protocol/event-text.ts';
 import type {AdminRequest, CommandResult, PeopleReadMarks} from '../protocol/events.ts';
 import {isOperatorCommand} from '../protocol/events.ts';
@@ -155,8 +156,9 @@ export class ChatClients {
 				submit: replica.guard((requests, connection) => this.#intake.add(requests, connection)),
 				// Never resolves once the replica has stopped: the waiting client is disconnected.
 				readMessages: (...page) =>
-					replica.isStopped ? new Promise(() => {}) : files.readMessages(state, ...page),
+					replica.isStopped ? new Promise(() => {}) : readCurrentMessages(files.chatLog, state, ...page),
 				readSection: (...section) => files.chatLog.readSection(...section),
+				hasEdits: (after, end) => state.references.hasEdits(after, end),
 				readSlot: slot => files.chatLog.readSlot(slot),
 				lastPosition: () => state.position,
 				hash: slot => this.#status.hashAt(slot),

@@ -1,16 +1,24 @@
+import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import type {Configuration, Slot} from '../../consensus/index.ts';
 import {decodeConfiguration} from '../../replication/index.ts';
 import {decodeChatMessage, encodeChatMessage, encodeVisibly} from './message-codec.ts';
 import {decodeSessionless, isLogVersion} from './requests.ts';
 import {decodeState, encodeState, type StateContent} from './state-codec.ts';
-import type {ChatMessage, SessionlessRequest} from './types.ts';
+import {type ChatMessage, type Denial, denials, type SessionlessRequest} from './types.ts';
 
 type LineHead = {
 	/** How many messages there are up to this line. */
 	readonly position: number;
 	readonly slot: Slot;
 };
+
+type Declined = {readonly client: string; readonly sequence: number; readonly denial: Denial};
+const declinedSchema = v.object({
+	client: v.string(),
+	sequence: v.custom<number>(isCount),
+	denial: v.picklist(denials),
+});
 
 /**
  * A line of chat.log. Together the lines say everything on which the replicated state depends, so that whoever has the log
@@ -22,6 +30,8 @@ export type LogLine =
 	| (LineHead & {readonly at: number; readonly request: SessionlessRequest})
 	/** The session of this client has lost its rights, as its person may not write any more. */
 	| (LineHead & {readonly endSession: string})
+	/** A message had an invalid reference. The line uses up its sequence number, so that duplicates are declined too. */
+	| (LineHead & {readonly declined: Declined})
 	/** There were too many sessions, so those of these clients are forgotten. The limit is a setting, and may change. */
 	| (LineHead & {readonly evicted: readonly string[]})
 	/** These voters decide what follows. */
@@ -38,6 +48,7 @@ export const lineKinds = [
 	'message',
 	'openSession',
 	'endSession',
+	'declined',
 	'evicted',
 	'voters',
 	'logVersion',
@@ -103,6 +114,11 @@ function decodeLogLine(json: string): LogLine | undefined {
 	}
 
 	if (typeof endSession === 'string') return {...head, endSession};
+	if ('declined' in line) {
+		const declined = v.safeParse(declinedSchema, line.declined);
+		return declined.success ? {...head, declined: declined.output} : undefined;
+	}
+
 	if (Array.isArray(evicted))
 		return evicted.every(client => typeof client === 'string') ? {...head, evicted} : undefined;
 	if ('voters' in line) return merge(head, decodeConfiguration(line));

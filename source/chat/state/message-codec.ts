@@ -1,8 +1,10 @@
+import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import {rememberLast} from '../../common/remember-last.ts';
 import type {Slot} from '../../consensus/index.ts';
+import {maxReactionsPerMessage} from './references.ts';
 import {decodeTarget} from './requests.ts';
-import type {ChatMessage, Target} from './types.ts';
+import {type ChatMessage, emojiNames, type Reference, type Revisions, type Target} from './types.ts';
 
 /**
  * Encodes a message as a line of chat.log, with its newline. The bytes must be the same on every replica and
@@ -20,14 +22,19 @@ const nickPart = rememberLast((nick: string) => [',"nick":"', escapeText(nick), 
 const targetPart = rememberLast((target?: Target) => [target && encodeTarget(target), ',"text":"'].join(''));
 const timePart = rememberLast((at: number) => ['","at":', at, '}\n'].join(''));
 
-function encodeTarget({room, readers, salt, isTopic, isNotice}: Target): string {
+function encodeTarget({room, readers, salt, isTopic, isNotice, reference}: Target): string {
 	let text = room === undefined ? '' : `,"room":"${escapeText(room)}"`;
 	if (readers) text += `,"readers":["${readers.map(escapeText).join('","')}"]`;
 	if (salt !== undefined) text += `,"salt":"${escapeText(salt)}"`;
 	if (isTopic) text += ',"isTopic":true';
 	if (isNotice) text += ',"isNotice":true';
+	if (reference) text += `,"reference":${encodeReference(reference)}`;
 	return text;
 }
+
+/** Writes the keys in a fixed order, because the bytes are hashed. */
+const encodeReference = (reference: Reference): string =>
+	JSON.stringify(reference, ['kind', 'position', 'nick', 'emoji', 'undoes']);
 
 const messageKeys = new Set(['position', 'slot', 'client', 'sequence', 'nick', 'text', 'at']);
 
@@ -53,17 +60,29 @@ export type MessageRow = readonly [
 	nick: string,
 	text: string,
 	at: number,
-	target?: Target,
+	target?: Target | null,
+	revisions?: Revisions,
 ];
 
-export const encodeMessageRow = (message: ChatMessage): MessageRow => {
-	const {position, slot, client, sequence, nick, text, at, target} = message;
+export function encodeMessageRow(message: ChatMessage): MessageRow {
+	const {position, slot, client, sequence, nick, text, at, target, lastEdit, reactions, isDeleted} = message;
+	if (lastEdit || reactions || isDeleted) {
+		const revisions = {
+			...(lastEdit && {lastEdit}),
+			...(reactions && {reactions}),
+			...(isDeleted && {isDeleted}),
+		};
+		return [position, slot, client, sequence, nick, text, at, target ?? null, revisions];
+	}
+
 	return target
 		? [position, slot, client, sequence, nick, text, at, target]
 		: [position, slot, client, sequence, nick, text, at];
-};
+}
 
+/** Validates an untrusted `MessageRow`. Returns undefined if it is invalid. */
 export function decodeMessageRow(row: readonly unknown[]): ChatMessage | undefined {
+	if (row.length === 9) return decodeRevisedRow(row);
 	const [position, slot, client, sequence, nick, text, at] = row;
 	if (
 		(row.length !== 7 && row.length !== 8) ||
@@ -78,6 +97,24 @@ export function decodeMessageRow(row: readonly unknown[]): ChatMessage | undefin
 	if (row.length === 7) return message;
 	const target = decodeTarget(row[7]);
 	return target && {...message, target};
+}
+
+const count = v.custom<number>(isCount);
+export const reactionSchema = v.object({
+	position: count,
+	nick: v.pipe(v.string(), v.maxLength(64)),
+	emoji: v.picklist(emojiNames),
+});
+const revisionsSchema = v.object({
+	lastEdit: v.exactOptional(count),
+	reactions: v.exactOptional(v.pipe(v.array(reactionSchema), v.maxLength(maxReactionsPerMessage))),
+	isDeleted: v.exactOptional(v.literal(true)),
+});
+
+function decodeRevisedRow(row: readonly unknown[]): ChatMessage | undefined {
+	const message = decodeMessageRow(row.slice(0, row[7] === null ? 7 : 8));
+	const revisions = v.safeParse(revisionsSchema, row[8], {abortEarly: true});
+	return message && revisions.success ? {...message, ...revisions.output} : undefined;
 }
 
 /** Most texts need no escape: printable ASCII, without quotes and backslashes. */

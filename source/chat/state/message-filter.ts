@@ -1,4 +1,5 @@
 import {searchable} from '../../common/searchable.ts';
+import {isAmendment} from './amendments.ts';
 import {decodeLogLines} from './log-lines.ts';
 import {isLoad, isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
 import type {ChatMessage} from './types.ts';
@@ -16,6 +17,7 @@ export type MessageTest = (message: ChatMessage) => boolean;
 export function createTest({room, text}: MessageFilter): MessageTest {
 	const wanted = text === undefined ? undefined : searchable(text);
 	return message =>
+		!isAmendment(message) &&
 		(room === undefined || room === (isPrivate(message) ? privately : roomOf(message))) &&
 		(wanted === undefined ||
 			((room !== undefined || !isLoad(message)) && searchable(message.text).includes(wanted)));
@@ -28,7 +30,10 @@ export function createTest({room, text}: MessageFilter): MessageTest {
 export function createPattern({room, text}: MessageFilter): RegExp | undefined {
 	if (room === undefined && text === undefined) return undefined;
 	const wanted = text === undefined ? '' : textPattern(searchable(text));
-	return new RegExp(`${placePattern(room)}(?:"is\\w+":true,)*"text":"${wanted}`, 'gi');
+	return new RegExp(
+		`${placePattern(room)}(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"${wanted}`,
+		'gi',
+	);
 }
 
 function placePattern(room: string | undefined): string {

@@ -5,6 +5,7 @@ import {logStart, nextHash, RecentHashes} from '../../replication/index.ts';
 import {encodeLogLine, type LogLine} from './log-lines.ts';
 import {firstLogVersion} from './log-version.ts';
 import {Members, noMembers} from './members.ts';
+import {noReferences, References} from './references.ts';
 import {noChange, ReplicaList} from './replica-list.ts';
 import {requestFunctions} from './requests.ts';
 import {Rooms} from './rooms.ts';
@@ -32,6 +33,7 @@ const emptyState: StateContent = {
 	replicas: noChange,
 	logVersion: firstLogVersion,
 	redacted: [],
+	references: noReferences,
 };
 
 /** What a slot changed. */
@@ -63,8 +65,9 @@ export class ReplicatedState {
 	rooms = new Rooms();
 	replicas!: ReplicaList;
 	logVersion!: LogVersion;
-	/** The messages whose texts were removed, by position, and who has done it. */
+	/** The nick of the administrator who redacted a message, by its position. */
 	redacted!: ReadonlyMap<number, string>;
+	references!: References;
 	/** The voters that decide the next slot (rule R12). */
 	configuration = noVoters;
 	readonly #hashes = new RecentHashes(retainedHashes);
@@ -139,10 +142,10 @@ export class ReplicatedState {
 			switch (kind) {
 				case 'next': {
 					if (this.members.mayWrite(known!)) {
-						const message = messageOf(request, this.#position + 1, slot, at);
-						add(message);
-						messages.push(message);
-						results.push(okResult(client, known!));
+						const line = this.#lineFor(request, known!.person, slot, at);
+						add(line);
+						if ('text' in line) messages.push(line);
+						results.push(storedResult(client, known!));
 						break;
 					}
 
@@ -153,7 +156,7 @@ export class ReplicatedState {
 				}
 				case 'retry':
 					retries++;
-					results.push(okResult(client, known!));
+					results.push(storedResult(client, known!));
 					break;
 				case 'gap': {
 					const {session, sequence} = request;
@@ -209,7 +212,7 @@ export class ReplicatedState {
 		if (request.type !== 'message') return this.#sessionlessResult(request);
 		const known = this.#sessions.get(request.client);
 		const kind = classify(request, known);
-		if (kind === 'retry') return okResult(request.client, known!);
+		if (kind === 'retry') return storedResult(request.client, known!);
 		return this.#isExpired(request, kind) ? this.#expiredResult(request) : undefined;
 	}
 
@@ -225,7 +228,19 @@ export class ReplicatedState {
 			replicas: this.replicas.state,
 			logVersion: this.logVersion,
 			redacted: [...this.redacted],
+			references: this.references.state(),
 		};
+	}
+
+	/** Returns the log line for the next request of a session: its message, or the record that it was declined. */
+	#lineFor(request: MessageRequest, person: string, slot: Slot, at: number): LogLine {
+		const position = this.#position;
+		const {client, sequence, target: requested} = request;
+		if (!requested?.reference) return messageOf(request, position + 1, slot, at);
+		const target = this.references.resolve(requested, requested.reference, person);
+		return typeof target === 'string'
+			? {position, slot, declined: {client, sequence, denial: target}}
+			: messageOf({...request, target}, position + 1, slot, at);
 	}
 
 	/** The only place where the state changes, except that `apply` decides which sessions are evicted. */
@@ -244,6 +259,10 @@ export class ReplicatedState {
 		} else if ('endSession' in line) {
 			const session = this.#sessions.get(line.endSession);
 			if (session) this.#sessions.use(line.endSession, {...session, ...noRights});
+		} else if ('declined' in line) {
+			const {client, sequence, denial} = line.declined;
+			const session = this.#sessions.get(client);
+			if (session) this.#sessions.use(client, Object.assign(session, {sequence, slot: line.slot, denial}));
 		} else if ('evicted' in line) for (const client of line.evicted) this.#sessions.forget(client);
 	}
 
@@ -256,6 +275,8 @@ export class ReplicatedState {
 		session.sequence = sequence;
 		session.position = position;
 		session.slot = slot;
+		session.denial = null;
+		this.references.add(message, session.person);
 		this.members.countMessage(session.person);
 		this.#sessions.use(client, session, this.members.isRegular(session.person));
 		if (!known) this.#sessions.evict();
@@ -287,9 +308,12 @@ export class ReplicatedState {
 		}
 	}
 
-	#redact(position: number, by: string): Denial | undefined {
-		if (position < 1 || position > this.#position) return 'messageUnknown';
-		if (this.redacted.has(position)) return 'messageRedacted';
+	/** Redacts a message with all its edits. `named` may be the position of any of them. */
+	#redact(named: number, by: string): Denial | undefined {
+		if (named < 1 || named > this.#position) return 'messageUnknown';
+		if (this.references.erased.has(named)) return 'messageRedacted';
+		const position = this.references.originalOf(named);
+		this.references.erase(position);
 		this.redacted = new Map([...this.redacted, [position, by]]);
 		this.rooms.redact(position);
 		return undefined;
@@ -304,6 +328,7 @@ export class ReplicatedState {
 		this.replicas = new ReplicaList(replicas);
 		this.logVersion = content.logVersion;
 		this.redacted = new Map(content.redacted);
+		this.references = new References(content.references);
 		this.rooms = new Rooms(rooms);
 		this.rooms.version = version + 1;
 	}
@@ -344,7 +369,7 @@ function classify({session, sequence, nick}: MessageRequest, known: SessionEntry
 	if (sequence > known.sequence + 1) return 'gap';
 	if (sequence > known.sequence) return nick === known.nick ? 'next' : 'gap';
 	// A session that has applied nothing yet has no stored result, whatever number it continues from.
-	if (sequence === known.sequence && known.position > 0) return 'retry';
+	if (sequence === known.sequence && known.slot > 0) return 'retry';
 	// The result is no longer stored. No client waits for it, because it has sent a later request.
 	return 'superseded';
 }
@@ -385,6 +410,7 @@ export const endedSession = (sequence = 0): SessionEntry => ({
 	sequence,
 	position: 0,
 	slot: 0,
+	denial: null,
 });
 
 function messageOf(request: MessageRequest, position: number, slot: Slot, at: number): ChatMessage {
@@ -403,11 +429,11 @@ const openedResult = (client: string, {session, nonce, sequence}: SessionEntry):
 	sequence,
 });
 
-const okResult = (client: string, {session, sequence, position, slot}: SessionEntry): RequestResult => ({
-	status: 'ok',
-	client,
-	session,
-	sequence,
-	position,
-	slot,
-});
+/** The result of the last message of a session. */
+const storedResult = (
+	client: string,
+	{session, sequence, position, slot, denial}: SessionEntry,
+): RequestResult =>
+	denial === null
+		? {status: 'ok', client, session, sequence, position, slot}
+		: {status: 'declined', client, session, sequence, denial};

@@ -2,7 +2,15 @@ import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import {type CommandFunctions, type Slot, sizeOfValue} from '../../consensus/index.ts';
 import {latestLogVersion} from './log-version.ts';
-import type {ChatValue, ClientRequest, MessageRequest, Request, SessionlessRequest, Target} from './types.ts';
+import {
+	type ChatValue,
+	type ClientRequest,
+	emojiNames,
+	type MessageRequest,
+	type Request,
+	type SessionlessRequest,
+	type Target,
+} from './types.ts';
 
 /** The key of the latest message of each client. A leader needs it three times, and each new string would have to be hashed. */
 const latestKeys = new Map<
@@ -195,12 +203,24 @@ const requestSchema = v.variant('type', [
 	v.object({type: v.literal('raiseLogVersion'), version: v.custom<number>(isLogVersion)}),
 ]);
 
+const original = {position: count, nick: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRoomLength)))};
+const referenceSchema = v.variant('kind', [
+	v.object({kind: v.picklist(['reply', 'edit', 'delete']), ...original}),
+	v.object({
+		kind: v.literal('react'),
+		...original,
+		emoji: v.picklist(emojiNames),
+		undoes: v.exactOptional(count),
+	}),
+]);
+
 const targetSchema = v.object({
 	room: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRoomLength))),
 	readers: v.exactOptional(v.pipe(v.array(hash), v.maxLength(2))),
 	salt: v.exactOptional(hash),
 	isTopic: v.exactOptional(v.literal(true)),
 	isNotice: v.exactOptional(v.literal(true)),
+	reference: v.exactOptional(referenceSchema),
 });
 
 /** The replica says who may read a message. */

@@ -15,8 +15,8 @@ const usualName = /^[#@a-z\d_-]*$/;
 /** Where a message was said: a room, or `@` and the name to which it was sent. */
 export const roomOf = ({target}: {readonly target?: Target}): string => target?.room ?? mainRoom;
 
-/** What a message is if it is no usual line: a topic or a notice. */
-export type MessageKind = Pick<Target, 'isTopic' | 'isNotice'>;
+/** Marks a message as a topic, a notice, a reply or an amendment. */
+export type MessageKind = Pick<Target, 'isTopic' | 'isNotice' | 'reference'>;
 
 /** The target of a message to `#ops`, `@bob` or `#main`. */
 export function targetOf(room: string, kind?: MessageKind): Destination | undefined {

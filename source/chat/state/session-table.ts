@@ -1,5 +1,5 @@
 import type {Slot} from '../../consensus/index.ts';
-import type {Opener} from './types.ts';
+import type {Denial, Opener} from './types.ts';
 
 /** The session of a client, which has one at a time. */
 export type SessionState = Pick<Opener, 'person' | 'nameKey' | 'isTrusted'> & {
@@ -17,6 +17,8 @@ export type SessionState = Pick<Opener, 'person' | 'nameKey' | 'isTrusted'> & {
 	/** Where the message of that request is: the stored result. Both 0 before the first. */
 	readonly position: number;
 	readonly slot: Slot;
+	/** The stored result instead, if that request was declined; otherwise null. */
+	readonly denial: Denial | null;
 };
 
 export type SessionEntry = {-readonly [Key in Exclude<keyof SessionState, 'client'>]: SessionState[Key]};

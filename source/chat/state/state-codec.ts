@@ -4,6 +4,8 @@ import type {Configuration, Slot} from '../../consensus/index.ts';
 import type {LogVersion} from '../../replication/index.ts';
 import {decodeConfiguration} from '../../replication/index.ts';
 import type {MembersState} from './members.ts';
+import {reactionSchema} from './message-codec.ts';
+import {noReferences, type ReferencesState} from './references.ts';
 import type {ReplicaListState} from './replica-list.ts';
 import {isLogVersion, placesSchema} from './requests.ts';
 import type {Room} from './rooms.ts';
@@ -23,6 +25,7 @@ export type StateContent = {
 	readonly logVersion: LogVersion;
 	/** See ReplicatedState. */
 	readonly redacted: ReadonlyArray<readonly [position: number, by: string]>;
+	readonly references: ReferencesState;
 };
 
 /** Returns a state as compact data that JSON can carry. Sessions are rows. */
@@ -40,6 +43,7 @@ export const encodeState = ({sessions, ...rest}: StateContent) => ({
 		one.nameKey,
 		one.isTrusted,
 		one.isRegular,
+		...(one.denial === null ? [] : [one.denial]),
 	]),
 });
 
@@ -47,7 +51,11 @@ export const encodeState = ({sessions, ...rest}: StateContent) => ({
 export function decodeState(data: unknown): StateContent | undefined {
 	const result = v.safeParse(stateSchema, data);
 	const configuration = result.success ? decodeConfiguration(result.output.configuration) : undefined;
-	return result.success && configuration ? {...result.output, configuration} : undefined;
+	if (!result.success || !configuration) return undefined;
+	// Backups of release 0.2.0 have no references.
+	const {redacted, references = {...noReferences, erased: redacted.map(([position]) => position)}} =
+		result.output;
+	return {...result.output, configuration, references};
 }
 
 const text = v.string();
@@ -55,10 +63,36 @@ const count = v.custom<number>(isCount);
 const people = v.array(v.tupleWithRest([text, count], text));
 
 const sessionSchema = v.pipe(
-	v.strictTuple([text, count, text, count, count, count, text, text, text, v.boolean(), v.boolean()]),
+	v.strictTuple([
+		text,
+		count,
+		text,
+		count,
+		count,
+		count,
+		text,
+		text,
+		text,
+		v.boolean(),
+		v.boolean(),
+		v.nullish(v.picklist(denials), null),
+	]),
 	v.transform(([client, session, nonce, sequence, position, slot, ...opener]): SessionState => {
-		const [nick, person, nameKey, isTrusted, isRegular] = opener;
-		return {client, session, nonce, sequence, position, slot, nick, person, nameKey, isTrusted, isRegular};
+		const [nick, person, nameKey, isTrusted, isRegular, denial] = opener;
+		return {
+			client,
+			session,
+			nonce,
+			sequence,
+			position,
+			slot,
+			nick,
+			person,
+			nameKey,
+			isTrusted,
+			isRegular,
+			denial,
+		};
 	}),
 );
 
@@ -71,6 +105,15 @@ export const replicasSchema = v.object({
 	places: placesSchema,
 	nextId: count,
 	restoredAt: v.exactOptional(count),
+});
+
+const referencesSchema = v.object({
+	recent: v.array(
+		v.object({position: count, person: text, nick: text, room: text, readers: v.nullable(v.array(text))}),
+	),
+	edits: v.array(v.tuple([count, v.array(count)])),
+	reactions: v.array(v.tuple([count, v.array(v.object({...reactionSchema.entries, person: text}))])),
+	erased: v.array(count),
 });
 
 const stateSchema = v.object({
@@ -90,4 +133,5 @@ const stateSchema = v.object({
 	replicas: replicasSchema,
 	logVersion: v.object({version: v.custom<number>(isLogVersion), slot: count}),
 	redacted: v.array(v.tuple([count, text])),
+	references: v.exactOptional(referencesSchema),
 });

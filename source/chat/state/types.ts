@@ -67,6 +67,40 @@ export type Target = {
 	readonly isTopic?: true;
 	/** Programs do not answer it (RFC 2812, section 3.3.2), so that two of them do not go on for ever. */
 	readonly isNotice?: true;
+	/** The earlier message that this one replies to or amends. The log copies its room and readers. */
+	readonly reference?: Reference;
+};
+
+/** The reactions that can be added to a message, by name. */
+export const emojiNames = ['+1', '-1', 'heart', 'joy', 'tada', 'eyes'] as const;
+export type EmojiName = (typeof emojiNames)[number];
+
+/** A link to the message at `position`. Every kind but `reply` makes the referring message an amendment. */
+export type Reference = {
+	readonly position: number;
+	/** Set by the log: the nick under which the original was written. */
+	readonly nick?: string;
+} & (
+	| {readonly kind: 'reply' | 'edit' | 'delete'}
+	| {
+			readonly kind: 'react';
+			readonly emoji: EmojiName;
+			/** Set by the log if the sender had this reaction already: the position of the one that is taken back. */
+			readonly undoes?: number;
+	  }
+);
+
+/** One person's reaction to a message. `position` is that of the amendment that added it. */
+export type Reaction = {readonly position: number; readonly nick: string; readonly emoji: EmojiName};
+
+/** The effects of amendments on a message. They are added when it is read, and are not part of its log line. */
+export type Revisions = {
+	/** Position of the edit that supplied the current text. */
+	readonly lastEdit?: number;
+	/** Oldest first; absent if there are none. */
+	readonly reactions?: readonly Reaction[];
+	/** The author has deleted the message, and its text is empty. */
+	readonly isDeleted?: true;
 };
 
 /** Where somebody writes. That of a private message has `readers`, and would not lead back to its author: see `replyTo`. */
@@ -151,6 +185,11 @@ export const denials = [
 	/** There is no message with this position. */
 	'messageUnknown',
 	'messageRedacted',
+	/** The message is older than the window in which references are checked. */
+	'messageTooOld',
+	'notAuthor',
+	'tooManyEdits',
+	'tooManyReactions',
 ] as const;
 export type Denial = (typeof denials)[number];
 
@@ -165,7 +204,7 @@ export type ChatOutput = core.Output<Request>;
 export type ChatDecision = core.Decision<Request>;
 
 /** An applied message. A line of chat.log has its keys in this order. */
-export type ChatMessage = {
+export type ChatMessage = Revisions & {
 	/** From 1, without gaps. */
 	readonly position: number;
 	readonly slot: Slot;
@@ -206,6 +245,14 @@ export type RequestResult =
 			readonly nonce: string;
 			readonly session: 0;
 			readonly sequence: 0;
+			readonly denial: Denial;
+	  }
+	/** The message has an invalid reference. It is not in the chat, but has used up its sequence number. */
+	| {
+			readonly status: 'declined';
+			readonly client: string;
+			readonly session: Slot;
+			readonly sequence: number;
 			readonly denial: Denial;
 	  }
 	/** The session has ended. If the request was applied, that was in a slot up to `unknownThrough`. */

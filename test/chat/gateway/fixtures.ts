@@ -110,6 +110,7 @@ export async function startGateway({connections = 1000, handlers, ...options}: G
 			submit: requests => received.push(...requests),
 			readMessages: log.read,
 			readSection: log.readSection,
+			hasEdits: () => false,
 			readSlot: readNoSlot,
 			lastPosition: () => log.messages.length,
 			hash: slot => ({slot, hash: null, appliedSlot: log.messages.length, position: 0}),

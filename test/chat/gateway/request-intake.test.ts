@@ -3,7 +3,7 @@ import {defaults} from '../../../source/chat/cluster.ts';
 import type {ClientConnection} from '../../../source/chat/gateway/client-connection.ts';
 import {RequestIntake, type RequestIntakeOptions} from '../../../source/chat/gateway/request-intake.ts';
 import type {Rejection} from '../../../source/chat/protocol/events.ts';
-import type {SubmittedRequest} from '../../../source/chat/state/types.ts';
+import type {SubmittedRequest, Target} from '../../../source/chat/state/types.ts';
 
 /** The requests in a fake core, which holds them until the test decides them. Each counts as 100 bytes. */
 let held: SubmittedRequest[];
@@ -93,7 +93,7 @@ const connect = (nonce: string, isTrusted = false, network = '127.0.0.1') => {
 		isClosed: false,
 	} as unknown as ClientConnection & {isClosed: boolean};
 };
-const submit = (connection: ClientConnection, count: number, text = '') => {
+const submit = (connection: ClientConnection, count: number, text = '', target?: Target) => {
 	const client = connection.nonce;
 	const requestOf = (_: unknown, index: number): SubmittedRequest => ({
 		type: 'message',
@@ -102,12 +102,25 @@ const submit = (connection: ClientConnection, count: number, text = '') => {
 		sequence: index + 1,
 		nick: client,
 		text,
+		...(target && {target}),
 	});
 	intake.add(Array.from({length: count}, requestOf), connection);
 	endTurn();
 };
 
 describe('RequestIntake', () => {
+	test.each([
+		[{kind: 'reply', position: 1}, 300],
+		[{kind: 'react', position: 1, emoji: '+1'}, 168],
+		[{kind: 'edit', position: 1}, 48],
+		[{kind: 'delete', position: 1}, 7],
+	] as const)('admits a burst of references like %j up to %i', (reference, admitted) => {
+		batchBytes = 1_000_000;
+		queueRequests = 1000;
+		submit(connect('member'), 300, '', {reference});
+		expect(held).toHaveLength(admitted);
+	});
+
 	test('submits requests immediately while the core has room', () => {
 		submit(connect('a', true), 4);
 		expect(held).toHaveLength(4);

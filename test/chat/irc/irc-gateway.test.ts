@@ -640,6 +640,38 @@ async function startWithDevices(options: Partial<IrcGatewayOptions> = {}) {
 }
 
 describe('the IRC gateway of a cluster', () => {
+	test('describes replies, edits, reactions and deletions, and replays messages as they are now', async () => {
+		const {open, zoe} = await startWithDevices();
+		const desk = await open('desk');
+		await zoe.submit('helo');
+		await zoe.edit(1, 'hello');
+		await zoe.reply(1, 'oops');
+		await zoe.react(1, 'tada');
+		await zoe.delete(3);
+		await desk.waitFor(/deleted #3\r\n/);
+		expect(desk.text.match(/(?:PRIVMSG|NOTICE) #main :.*/g)).toEqual([
+			'PRIVMSG #main :helo',
+			'NOTICE #main :edited #1: hello',
+			"PRIVMSG #main :(reply to zoe's #1) oops",
+			"NOTICE #main :reacted with 🎉 to zoe's #1",
+			'NOTICE #main :deleted #3',
+		]);
+		const phone = await open('phone');
+		await phone.waitFor(/:hello \(edited\) \[🎉 zoe\]\r\n.*:\(deleted\)\r\n/);
+	});
+
+	test('reports mentions in rooms that the client has not joined, also those that it missed', async () => {
+		const {open, zoe} = await startWithDevices();
+		await zoe.submit('@ann are you there?', targetOf('#ops'));
+		const desk = await open('desk');
+		await desk.waitFor(/NOTICE ann :zoe mentioned you in #ops: @ann are you there\?\r\n/);
+		await zoe.submit('ann is away', targetOf('#dev'));
+		await zoe.submit('@ann hello');
+		await zoe.submit('ann: ping', targetOf('#dev'));
+		await desk.waitFor(/mentioned you in #dev: ann: ping/);
+		expect(desk.text.match(/mentioned you/g)).toHaveLength(2);
+	});
+
 	test('admits any number of people one after another, even without an invitation of its own', async () => {
 		const {open} = await startRealIrc({credentials: newCredentials()});
 		const lasting = await open().join('lasting');

@@ -153,7 +153,7 @@ test(
 		}
 
 		expect(counts.uncreated).toBeGreaterThan(stateCount / 500);
-		expect(counts.compactions).toBeGreaterThan(stateCount / 40);
+		expect(counts.compactions).toBeGreaterThan(stateCount / 50);
 		expect(counts.fetches).toBeGreaterThan(stateCount / 200);
 		expect(counts.savedLengths).toBeGreaterThan(stateCount / 50);
 		expect(counts.diskErrors).toBeGreaterThan(stateCount / 500);

@@ -12,8 +12,18 @@ const voters = [{id: 2, storageId: '0a'.repeat(16)}];
 const state: StateContent = {
 	sessions: [
 		{
-			...{client: 'a', session: 1, nonce: 'n', sequence: 2, position: 3, slot: 4},
-			...{nick: 'ann', person: 'a11', nameKey: 'ann', isTrusted: false, isRegular: true},
+			client: 'a',
+			session: 1,
+			nonce: 'n',
+			sequence: 2,
+			position: 3,
+			slot: 4,
+			denial: 'notAuthor',
+			nick: 'ann',
+			person: 'a11',
+			nameKey: 'ann',
+			isTrusted: false,
+			isRegular: true,
 		},
 	],
 	evictedThrough: 6,
@@ -29,10 +39,17 @@ const state: StateContent = {
 	logVersion: {version: 17, slot: 3},
 	rooms: [{name: '#ops', topic: 'release', topicBy: 'ann', topicAt: 900, position: 2}],
 	redacted: [[3, 'ann']],
+	references: {
+		recent: [{position: 1, person: 'a11', nick: 'ann', room: '@bob', readers: ['a11', 'b0b']}],
+		edits: [[1, [2]]],
+		reactions: [[1, [{position: 4, nick: 'bob', emoji: 'tada', person: 'b0b'}]]],
+		erased: [3],
+	},
 };
 
 test('each kind of line round-trips, as one line of printable characters', () => {
 	const lines: LogLine[] = [
+		{...head, declined: {client: 'c', sequence: 2, denial: 'messageTooOld'}},
 		{...head, client: 'c', sequence: 1, nick: 'n', text: 'a\nb', at: 5, target: {room: '#ops'}},
 		{...head, at: 5, request: {...sender, type: 'openSession', opener}},
 		{
@@ -63,7 +80,7 @@ test('each kind of line round-trips, as one line of printable characters', () =>
 		{...head, noOp: true},
 	];
 	const text = lines.map(encodeLogLine).join('');
-	expect(text).toMatch(/^(?:\{"position":3,"slot":4,[ -~]+\}\n){12}$/);
+	expect(text).toMatch(/^(?:\{"position":3,"slot":4,[ -~]+\}\n){13}$/);
 	expect(decodeLogLines(text)).toEqual(lines);
 });
 

@@ -8,7 +8,14 @@ test('does not leak memory when a session is reused', () => {
 	const session = {session: 1, nonce: '', nick: 'ann', person: 'ann', nameKey: 'ann', isTrusted: true};
 	const writeOften = () => {
 		for (let sequence = 1; sequence <= 200_000; sequence++)
-			sessions.use('a', {...session, isRegular: true, sequence, position: sequence, slot: sequence});
+			sessions.use('a', {
+				...session,
+				isRegular: true,
+				sequence,
+				position: sequence,
+				slot: sequence,
+				denial: null,
+			});
 		sessions.evict();
 		return usedMemory();
 	};

@@ -1,0 +1,104 @@
+import type {ChatMessage, EmojiName, Reaction, Target} from './types.ts';
+
+export const emojiByName: Readonly<Record<EmojiName, string>> = {
+	'+1': '👍',
+	'-1': '👎',
+	heart: '💜',
+	joy: '😂',
+	tada: '🎉',
+	eyes: '👀',
+};
+
+type Targeted = {readonly target?: Pick<Target, 'reference'> | undefined};
+
+/** Whether a message edits, deletes or reacts to another one. Readers see only its effect. */
+export const isAmendment = ({target}: Targeted): boolean =>
+	target?.reference !== undefined && target.reference.kind !== 'reply';
+
+/** Returns the position of the message that this one replies to, if it is a reply. */
+export const repliedPosition = ({target}: Targeted): number | undefined =>
+	target?.reference?.kind === 'reply' ? target.reference.position : undefined;
+
+/**
+ * Returns a message as it is after one of its amendments. Applying amendments in log order gives the same result
+ * whether or not the message already included some of them.
+ */
+export function amend(message: ChatMessage, amendment: ChatMessage): ChatMessage {
+	const {position, target, text} = amendment;
+	if (message.text === '') return message;
+	switch (target?.reference?.kind) {
+		case 'delete':
+			return {...withoutContent(message), isDeleted: true};
+		case 'edit':
+			// An edit without text belongs to a message that has been removed since.
+			return text === '' || position <= (message.lastEdit ?? 0)
+				? message
+				: {...message, text, lastEdit: position};
+		case 'react': {
+			const {reactions: before = [], ...rest} = message;
+			const reactions = applyReaction(before, amendment);
+			return reactions.length === 0 ? rest : {...rest, reactions};
+		}
+		default:
+			return message;
+	}
+}
+
+/** Returns a message as it is after a redaction: no text, edits or reactions. */
+export const withoutContent = ({
+	lastEdit: _edit,
+	reactions: _reactions,
+	...rest
+}: ChatMessage): ChatMessage => ({
+	...rest,
+	text: '',
+});
+
+/** Adds the reaction of an amendment to a list, or removes the one that it takes back. Idempotent. */
+function applyReaction(
+	reactions: readonly Reaction[],
+	{nick, position, target}: ChatMessage,
+): readonly Reaction[] {
+	if (target?.reference?.kind !== 'react') return reactions;
+	const {emoji, undoes} = target.reference;
+	const others = reactions.filter(each => each.position !== (undoes ?? position));
+	if (undoes !== undefined) return others;
+	return [...others, {position, nick, emoji}].sort((one, other) => one.position - other.position);
+}
+
+/** Groups reactions by emoji, in order of first use. */
+export const groupReactions = (
+	reactions: readonly Reaction[] = [],
+): ReadonlyArray<{readonly emoji: EmojiName; readonly nicks: readonly string[]}> =>
+	Array.from(
+		Map.groupBy(reactions, ({emoji}) => emoji),
+		([emoji, group]) => ({emoji, nicks: group.map(({nick}) => nick)}),
+	);
+
+/** Describes an amendment for interfaces that cannot change a printed line, such as `edited #12: new text`. */
+export function describeAmendment({target, text}: Targeted & {readonly text: string}): string {
+	const reference = target!.reference!;
+	const {kind, nick, position} = reference;
+	if (kind !== 'react')
+		return kind === 'edit' ? `edited #${position}: ${text || '(removed)'}` : `deleted #${position}`;
+	const emoji = emojiByName[reference.emoji];
+	const original = nick === undefined ? `#${position}` : `${nick}'s #${position}`;
+	return reference.undoes === undefined
+		? `reacted with ${emoji} to ${original}`
+		: `removed ${emoji} from ${original}`;
+}
+
+/**
+ * Returns the text of a message with everything that the TUI shows around it, for plain-text output:
+ * `(reply to ann's #12) text (edited) [👍 ann, bob]`.
+ */
+export function annotatedText({isDeleted, lastEdit, reactions, target, text}: ChatMessage): string {
+	if (text === '') return isDeleted ? '(deleted)' : '(removed)';
+	const {kind, nick, position} = target?.reference ?? {};
+	return [
+		...(kind === 'reply' ? [`(reply to ${nick}'s #${position})`] : []),
+		text,
+		...(lastEdit === undefined ? [] : ['(edited)']),
+		...groupReactions(reactions).map(({emoji, nicks}) => `[${emojiByName[emoji]} ${nicks.join(', ')}]`),
+	].join(' ');
+}

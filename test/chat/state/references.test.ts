@@ -1,0 +1,201 @@
+import {describe, expect, test} from '@jest/globals';
+import fc from 'fast-check';
+import {amend, isAmendment} from '../../../source/chat/state/amendments.ts';
+import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
+import {
+	maxEditsPerMessage,
+	maxReactionsPerMessage,
+	referenceWindow,
+} from '../../../source/chat/state/references.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
+import type {
+	ChatMessage,
+	MessageRequest,
+	Reference,
+	Request,
+	Target,
+} from '../../../source/chat/state/types.ts';
+
+const idOf = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
+const salt = '5'.repeat(32);
+
+/** A replicated state, and a second one that follows only its log. */
+class Chat {
+	readonly state = new ReplicatedState({sessions: 1000});
+	readonly follower = new ReplicatedState({sessions: 1000});
+	readonly messages: ChatMessage[] = [];
+	readonly #sessions = new Map<string, {session: number; sequence: number; nick: string}>();
+	lastRequest: MessageRequest | undefined;
+
+	apply(request: Request) {
+		const {logText, messages, results} = this.state.apply(this.state.appliedSlot + 1, {
+			at: 1,
+			requests: [request],
+		});
+		this.follower.replay(decodeLogLines(logText)!, this.state.end);
+		this.messages.push(...messages);
+		return results[0]!;
+	}
+
+	open(name: string, nick = name): void {
+		const client = idOf(name);
+		const opener = {person: client, nameKey: nick, claimsName: true, isTrusted: true, invitation: null};
+		const {session, sequence} = this.apply({type: 'openSession', client, nonce: nick, nick, opener});
+		this.#sessions.set(name, {session, sequence, nick});
+	}
+
+	/** Returns the position of the message, or its denial. */
+	say(name: string, text: string, target?: Target): number | string {
+		if (!this.#sessions.has(name)) this.open(name);
+		const session = this.#sessions.get(name)!;
+		session.sequence++;
+		this.lastRequest = {type: 'message', client: idOf(name), ...session, text, ...(target && {target})};
+		const result = this.apply(this.lastRequest);
+		if (result.status === 'declined') return result.denial;
+		return result.status === 'ok' ? result.position : result.status;
+	}
+
+	refer(name: string, reference: Reference, room?: string): number | string {
+		const text =
+			reference.kind === 'delete' || reference.kind === 'react' ? '' : `text ${this.messages.length}`;
+		return this.say(name, text, {reference, salt, ...(room && {room})});
+	}
+
+	whisper(from: string, to: string): number | string {
+		return this.say(from, 'secret', {room: `@${to}`, readers: [idOf(from), idOf(to)], salt: '1'.repeat(32)});
+	}
+}
+
+const kinds = (position: number): readonly Reference[] => [
+	{kind: 'reply', position},
+	{kind: 'edit', position},
+	{kind: 'react', position, emoji: '+1'},
+	{kind: 'delete', position},
+];
+
+describe('References', () => {
+	test('lets anyone reply and react, and only the author edit and delete', () => {
+		const chat = new Chat();
+		chat.say('ann', 'hi', {room: '#ops'});
+		expect(kinds(1).map(each => chat.refer('bob', each))).toEqual([2, 'notAuthor', 3, 'notAuthor']);
+		expect(kinds(1).map(each => chat.refer('ann', each))).toEqual([4, 5, 6, 7]);
+		expect(chat.messages[1]!.target).toEqual({
+			room: '#ops',
+			reference: {kind: 'reply', position: 1, nick: 'ann'},
+		});
+		expect([...chat.state.references.erased]).toEqual([1, 5]);
+		expect(kinds(1).map(each => chat.refer('ann', each))).toEqual(Array(4).fill('messageRedacted'));
+	});
+
+	test('decides by person, also when a name has changed owners', () => {
+		const chat = new Chat();
+		chat.say('ann', 'hi');
+		for (const nick of ['a', 'b', 'c', 'd']) chat.open('ann', nick);
+		chat.open('eve', 'ann');
+		expect(chat.refer('eve', {kind: 'edit', position: 1})).toBe('notAuthor');
+		expect(chat.refer('ann', {kind: 'edit', position: 1})).toBe(2);
+	});
+
+	test('declines references to missing and to unreadable messages alike', () => {
+		const chat = new Chat();
+		chat.whisper('ann', 'bob');
+		chat.whisper('ann', 'bob');
+		chat.refer('ann', {kind: 'delete', position: 2});
+		for (const position of [0, 1, 2, 3, 99])
+			expect(kinds(position).map(each => chat.refer('eve', each))).toEqual(Array(4).fill('messageUnknown'));
+	});
+
+	test('gives a reference to a private message the same readers and its own salt', () => {
+		const chat = new Chat();
+		chat.whisper('ann', 'bob');
+		chat.refer('bob', {kind: 'reply', position: 1}, '@eve');
+		expect(chat.messages[1]!.target).toMatchObject({room: '@ann', readers: [idOf('bob'), idOf('ann')], salt});
+		chat.refer('ann', {kind: 'delete', position: 1});
+		expect(chat.messages[2]!.target).toMatchObject({room: '@bob', readers: [idOf('ann'), idOf('bob')], salt});
+		expect(chat.state.redacted.size).toBe(0);
+	});
+
+	test('never publishes a reply that was addressed to a person', () => {
+		const chat = new Chat();
+		chat.say('ann', 'hi');
+		expect(chat.refer('bob', {kind: 'reply', position: 1}, '@ann')).toBe('messageUnknown');
+	});
+
+	test('declines a duplicate of a declined request, although it would be allowed by now', () => {
+		const chat = new Chat();
+		expect(chat.refer('bob', {kind: 'reply', position: 1})).toBe('messageUnknown');
+		const duplicate = chat.lastRequest!;
+		chat.say('ann', 'hi');
+		expect(chat.state.isObsolete(duplicate)).toBe(true);
+		expect(chat.apply(duplicate)).toMatchObject({status: 'declined', denial: 'messageUnknown'});
+		expect(chat.say('bob', 'next')).toBe(2);
+	});
+
+	test('keeps a window of recent messages that amendments and loads do not push out', () => {
+		const chat = new Chat();
+		for (let count = 0; count < 2 * referenceWindow + 5; count++) chat.say('ann', 'hi');
+		const first = referenceWindow + 6;
+		chat.say('ann', 'load', {room: '#load'});
+		expect(chat.refer('ann', {kind: 'edit', position: first - 1})).toBe('messageTooOld');
+		for (const _ of [1, 2])
+			expect(chat.refer('ann', {kind: 'edit', position: first})).toEqual(expect.any(Number));
+		expect(chat.state.state().references.recent).toHaveLength(referenceWindow);
+	});
+
+	test('limits the edits and reactions of a message, and still lets people take a reaction back', () => {
+		const chat = new Chat();
+		chat.say('ann', 'hi');
+		const react = (name: string) => chat.refer(name, {kind: 'react', position: 1, emoji: 'eyes', undoes: 2});
+		for (let count = 0; count < maxReactionsPerMessage; count++) react(`p${count}`);
+		expect(react('bob')).toBe('tooManyReactions');
+		react('p7');
+		expect(chat.state.references.reactionsOf(1)!.map(({nick}) => nick)).not.toContain('p7');
+		expect(chat.state.references.reactionsOf(1)).toHaveLength(maxReactionsPerMessage - 1);
+		for (let count = 0; count < maxEditsPerMessage; count++) chat.refer('ann', {kind: 'edit', position: 1});
+		expect(chat.refer('ann', {kind: 'edit', position: 1})).toBe('tooManyEdits');
+	});
+
+	test.each([1, 2])('redacts a message with its edits if an administrator names position %i', position => {
+		const chat = new Chat();
+		chat.say('ann', 'hi');
+		for (const _ of [1, 2]) chat.refer('ann', {kind: 'edit', position: 1});
+		chat.apply({
+			type: 'redact',
+			client: idOf('root'),
+			nonce: 'n',
+			nick: 'root',
+			person: idOf('root'),
+			position,
+		});
+		expect([...chat.state.references.erased]).toEqual([1, 2, 3]);
+		expect([...chat.state.redacted]).toEqual([[1, 'root']]);
+	});
+
+	test('reaches the same result from the log, from a snapshot, and in a client that sees amendments twice', () => {
+		const step = fc.tuple(fc.constantFrom('ann', 'bob', 'cyd'), fc.nat(7), fc.integer({min: 1, max: 6}));
+		fc.assert(
+			fc.property(fc.array(step, {maxLength: 60, size: 'max'}), steps => {
+				const chat = new Chat();
+				for (const [name, action, position] of steps)
+					if (action === 7) chat.whisper(name, 'bob');
+					else if (action === 6) chat.say(name, 'hi');
+					else chat.refer(name, kinds(position)[action > 3 ? 2 : action]!);
+
+				const {end, ...content} = chat.state.state();
+				expect(chat.follower.state()).toEqual({end, ...content});
+				expect(decodeState(JSON.parse(JSON.stringify(encodeState(content))))).toEqual(content);
+				const {references} = chat.state;
+				for (const original of chat.messages.filter(each => !isAmendment(each))) {
+					const {position} = original;
+					const amendments = chat.messages.filter(each => each.target?.reference?.position === position);
+					const current = amendments.reduce(amend, original);
+					expect(amendments.reduce(amend, current)).toEqual(current);
+					expect(current.lastEdit).toBe(references.lastEditOf(position));
+					expect(current.reactions).toEqual(references.reactionsOf(position));
+					expect(current.isDeleted === true).toBe(references.erased.has(position));
+				}
+			}),
+		);
+	});
+});
