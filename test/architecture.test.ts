@@ -222,6 +222,7 @@ describe('the TUI', () => {
 		'cli/tui/settings-file.ts',
 		'cli/tui/history-search.ts',
 		'cli/tui/input-history-file.ts',
+		'cli/tui/message-text/packages.ts',
 		'cli/tui/open-tui.ts',
 		'cli/tui/side-actions.ts',
 		'cli/tui/terminal/lean-ink.ts',

@@ -3,7 +3,7 @@ import {basename, dirname, join, resolve} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {commands} from '../cli/arguments/command-table.ts';
 import {flagTable, spellingOf} from '../cli/arguments/flags.ts';
-import {nameOf} from '../cli/tui/slash-commands.ts';
+import {commandsMatching, slashNames} from '../cli/tui/slash-commands.ts';
 import {tunables} from '../source/chat/cluster.ts';
 import {metrics} from '../source/chat/server/monitoring/metrics.ts';
 import type {Scenario} from '../source/demo/harness/scenario.ts';
@@ -151,7 +151,7 @@ test('documents name existing commands, flags and slash commands', () => {
 	expect(namedFlags.filter(flag => !flags.has(flag))).toEqual([]);
 	const namedSlashCommands = documents.flatMap(path => matchesOf(/`\/(\w+)(?![\w/])[^`]*`/g, proseOf(path)));
 	expect(namedSlashCommands).toContain('help');
-	expect(namedSlashCommands.filter(name => nameOf(name) === undefined)).toEqual([]);
+	expect(namedSlashCommands.filter(name => commandsMatching(name, slashNames).length !== 1)).toEqual([]);
 });
 
 describe('messages', () => {

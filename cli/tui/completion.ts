@@ -1,7 +1,7 @@
-import {nameToEmoji} from 'gemoji';
 import {searchable} from '../../source/common/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {type Line, withText} from './line-editor.ts';
+import {loadEmoji} from './message-text/packages.ts';
 import {choice, nickChoices, roomChoices} from './slash-commands/arguments.ts';
 import {
 	commandGroups,
@@ -66,7 +66,7 @@ function wordsFor(word: string, state: UiState, input: ScreenInput): readonly Co
 
 /** Returns the emoji whose shortcode starts with `prefix`, shortest name first. */
 const emojiFor = (prefix: string): readonly Completion[] =>
-	Object.entries(nameToEmoji)
+	Object.entries(loadEmoji())
 		.filter(([name]) => `:${name}:`.startsWith(prefix))
 		.sort(([one], [other]) => one.length - other.length)
 		.map(([name, emoji]) => ({text: `${emoji} `, label: `${emoji} :${name}:`, description: ''}));

@@ -103,6 +103,22 @@ describe('the playground in a browser', () => {
 	);
 
 	testInBrowser(
+		'formats a message, and links only to addresses that it shows',
+		async () => {
+			const page = await openAtFullSpeed();
+			await write(page, '*see* https://a.example/b [x](javascript:alert(1)) :tada:');
+			await waitForScreen(page, 'decided #1');
+			const link = page.locator('.screen a');
+			expect(await link.allTextContents()).toEqual(['https://a.example/b']);
+			expect(await link.getAttribute('href')).toBe('https://a.example/b');
+			expect(await link.getAttribute('rel')).toBe('noopener noreferrer');
+			expect(await page.locator('.screen .italic').textContent()).toBe('see');
+			expect(await screenOf(page)).toContain('🎉');
+		},
+		slowMs,
+	);
+
+	testInBrowser(
 		'holds messages back, and loses them',
 		async () => {
 			const page = await openAtFullSpeed();

@@ -1,10 +1,11 @@
-import {LinkifyIt} from 'linkify-it';
+import type {LinkifyIt} from 'linkify-it';
 import type {Hyperlink, Row} from '../text-rows.ts';
+import {loadLinkify} from './packages.ts';
 
 /** A link and its place in a line, in UTF-16 code units. `end` is exclusive. */
 type LinkRange = {readonly start: number; readonly end: number; readonly link: Hyperlink};
 
-const linkify = new LinkifyIt({fuzzyLink: false, fuzzyEmail: false});
+let linkify: LinkifyIt | undefined;
 
 /** Terminals ignore longer targets: VTE and iTerm2 accept 2,083 bytes. */
 const maxHrefLength = 2000;
@@ -15,6 +16,7 @@ const maxHrefLength = 2000;
  */
 export function findLinks(line: string): readonly LinkRange[] {
 	if (!line.includes('://')) return [];
+	linkify ??= new (loadLinkify())({fuzzyLink: false, fuzzyEmail: false});
 	return (linkify.match(line) ?? []).flatMap(({index: start, raw}) => {
 		// These characters close Markdown around the address.
 		const text = raw.replace(/`.*|(?<!\*)\*+$/, '');

@@ -1,8 +1,9 @@
-import {Lexer, type Token} from 'marked';
+import type {Token} from 'marked';
 import {findLinks} from './links.ts';
+import {loadLexer} from './packages.ts';
 
 /** A part of a line. `markup` is a delimiter, such as `**`, which is not displayed. */
-export type Segment = {
+export type InlineSegment = {
 	readonly text: string;
 	readonly style: 'plain' | 'bold' | 'italic' | 'boldItalic' | 'code' | 'markup';
 };
@@ -46,18 +47,18 @@ const maxDelimiters = 120;
  * Splits a line at inline code, bold and italic. The segments add up to the line. All other Markdown stays as
  * typed, in particular `[label](address)`, whose label could disguise its address.
  */
-export function parseInline(line: string): readonly Segment[] {
+export function parseInline(line: string): readonly InlineSegment[] {
 	const plain = [{text: line, style: 'plain'}] as const;
 	if (!/[*_`]/.test(line)) return plain;
 	const masked = maskLiterals(line);
 	if (masked.replace(/[^*_`]/g, '').length > maxDelimiters) return plain;
-	const segments: Segment[] = [];
+	const segments: InlineSegment[] = [];
 	let offset = 0;
-	const take = (length: number, style: Segment['style']) => {
+	const take = (length: number, style: InlineSegment['style']) => {
 		segments.push({text: line.slice(offset, offset + length), style});
 		offset += length;
 	};
-	const visit = (tokens: readonly Token[], style: Segment['style']) => {
+	const visit = (tokens: readonly Token[], style: InlineSegment['style']) => {
 		for (const token of tokens) {
 			const isEmphasis = token.type === 'em' || token.type === 'strong';
 			if (token.type !== 'codespan' && (!isEmphasis || isLiteral(line, offset, token.raw))) {
@@ -73,7 +74,7 @@ export function parseInline(line: string): readonly Segment[] {
 			take(delimiterLength, 'markup');
 		}
 	};
-	visit(Lexer.lexInline(masked, {gfm: false}), 'plain');
+	visit(loadLexer().lexInline(masked, {gfm: false}), 'plain');
 	return offset === line.length ? segments : plain;
 }
 

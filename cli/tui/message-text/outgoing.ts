@@ -1,7 +1,7 @@
-import {nameToEmoji} from 'gemoji';
 import {maxTextBytes} from '../../../source/chat/protocol/events.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {parseInline, parseLines} from './markdown.ts';
+import {loadEmoji} from './packages.ts';
 
 /** One or more `:name:` in a row, but not inside a time, an address or a path such as `std::x::y`. */
 const shortcodes = /(?<![\w:/=])(?::[\w+-]+:)+(?![\w:])/g;
@@ -9,7 +9,7 @@ const shortcodes = /(?<![\w:/=])(?::[\w+-]+:)+(?![\w:])/g;
 /** Replaces GitHub's shortcodes, such as `:smile:`, with their emoji, except in code and in links. */
 export function withEmoji(message: string): string {
 	const emojiOf = (code: string, name: string) =>
-		Object.hasOwn(nameToEmoji, name) ? nameToEmoji[name]! : code;
+		Object.hasOwn(loadEmoji(), name) ? loadEmoji()[name]! : code;
 	const inWord = (word: string) =>
 		word.includes('://') ? word : word.replace(shortcodes, run => run.replace(/:([^:]+):/g, emojiOf));
 	const inLine = (line: string) =>

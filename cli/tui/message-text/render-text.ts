@@ -46,7 +46,7 @@ export function renderText(text: string, options: TextOptions): readonly Row[] {
 		return count <= 0 ? [] : [[span(`${count} more ${count === 1 ? 'line' : 'lines'}${key}`, 'accent')]];
 	};
 	const head = rows.slice(0, foldedRows);
-	const match = rows.findIndex((row, index) => index >= foldedRows && hasMatch(row));
+	const match = rows.findIndex((row, index) => index >= foldedRows && isHighlighted(row));
 	if (match === -1) return [...head, ...foldRows(rows.length - foldedRows)];
 	const from = Math.max(foldedRows, match - 1);
 	const to = match + 2;
@@ -54,7 +54,7 @@ export function renderText(text: string, options: TextOptions): readonly Row[] {
 }
 
 /** Whether a row from `renderText` contains a search match. */
-export const hasMatch = (row: Row): boolean => row.some(({tone}) => tone === 'inverse');
+export const isHighlighted = (row: Row): boolean => row.some(({tone}) => tone === 'inverse');
 
 /**
  * Whether a row from `renderText` offers to unfold or fold its message. No text of a person has this tone.

@@ -53,7 +53,9 @@ function moreLabel(
 		];
 	}
 
-	const entries = below === 0 ? [] : entriesIn(state, input).slice(-below);
+	// Only the rest of the last message is below the window.
+	if (below === 0) return [span('↓ more', 'accent')];
+	const entries = entriesIn(state, input).slice(-below);
 	// Messages that are not loaded are not counted.
 	const atLeast = entries.some(isUnloaded) ? '+' : '';
 	const unread = unreadCount(

@@ -13,7 +13,7 @@ import {formatDate, formatDuration, formatTime, type ScreenInput} from '../clust
 import {conversationOf, entriesIn, isByUser, messagesIn, noteOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {mentions} from '../message-search.ts';
-import {hasMatch, isFoldRow, renderText, type TextFormat} from '../message-text/render-text.ts';
+import {isFoldRow, isHighlighted, renderText, type TextFormat} from '../message-text/render-text.ts';
 import type {Anchor, Notice, UiState} from '../state.ts';
 import {fill, justify, type Row, rowWidth, span, truncate, widthOf, wrapText} from '../text-rows.ts';
 import {nickTone, type Tone} from '../theme.ts';
@@ -150,7 +150,7 @@ export class MessageList {
 	anchorAt(position: number, height: number): Anchor | null {
 		const rows = this.#rowsAt(indexOfPosition(this.#entries, position));
 		// In a tall message, the row with the search match must be the one that is shown.
-		const match = rows.findIndex(hasMatch);
+		const match = rows.findIndex(isHighlighted);
 		const hiddenRows = match === -1 ? 0 : rows.length - 1 - match;
 		return this.scroll({position, hiddenRows}, Math.floor(height / 2), height);
 	}

@@ -8,12 +8,12 @@ test.each([
 	'cli/tui/screen-controller.ts',
 	'docs/tools/key-reference.ts',
 ])('%s imports no network, no file system and no React', path => {
-	const textPackages = ['gemoji', 'linkify-it', 'marked', 'string-width'];
-	expect(packagesOf(path).filter(name => !textPackages.includes(name))).toEqual([]);
+	const allowed = ['node:module', 'string-width'];
+	expect(packagesOf(path).filter(name => !allowed.includes(name))).toEqual([]);
 });
 
-test.each(['source/chat/client/index.ts', 'cli/main.ts', 'cli/line-mode/line-mode.ts'])(
-	'%s does not load the packages that format messages',
+test.each(['source/chat/client/index.ts', 'cli/main.ts', 'cli/tui/application.ts'])(
+	'%s does not load the packages that format messages at startup',
 	path => {
 		expect(packagesOf(path).filter(name => ['gemoji', 'linkify-it', 'marked'].includes(name))).toEqual([]);
 	},

@@ -7,6 +7,7 @@ import {splitMessage, withEmoji} from '../../../cli/tui/message-text/outgoing.ts
 import {renderText} from '../../../cli/tui/message-text/render-text.ts';
 import {drawScreen} from '../../../cli/tui/screen-content.ts';
 import {type Row, rowWidth, textOf} from '../../../cli/tui/text-rows.ts';
+import {toggleFold} from '../../../cli/tui/update/folding.ts';
 import {maxTextBytes} from '../../../source/chat/protocol/events.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {FakeTerminal} from './fake-terminal.ts';
@@ -263,6 +264,11 @@ describe('folding', () => {
 		expect(shown("'/more' enter")).toBe(shown('alt+m'));
 	});
 
+	test('says that more is below while the last message is cut off', () => {
+		const input = chatOf([numbered(50)]);
+		expect(textOf(spansOf(press(chat, 'alt+m', input).state, input))).toContain('↓ more');
+	});
+
 	test('Alt+M unfolds from the bottom up, and says if there is nothing to unfold', () => {
 		const input = chatOf([numbered(13), numbered(13)], 120, 36);
 		expect([...press(chat, 'alt+m', input).state.expanded]).toEqual([2]);
@@ -274,8 +280,8 @@ describe('folding', () => {
 
 	test.each([2, 11, 30, 50])('a search shows its match in line %d, folded or not', line => {
 		const input = chatOf([numbered(50), ...numbered(30).replaceAll('line', 'other').split('\n')]);
-		for (const expanded of [new Set<number>(), new Set([1])]) {
-			const {state} = press(uiStateOf({expanded}), `ctrl+s 'line ${line}.'`, input);
+		for (const before of [uiStateOf(), toggleFold(uiStateOf(), 1)]) {
+			const {state} = press(before, `ctrl+s 'line ${line}.'`, input);
 			expect(spansOf(state, input)).toContainEqual({text: `line ${line}.`, tone: 'inverse'});
 			expectWholeScreen(drawScreen(state, input));
 		}
