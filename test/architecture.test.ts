@@ -93,7 +93,7 @@ describe('imports', () => {
 		]);
 		expect(places(/^(?:ink|react)(?:\/|$)/)).toEqual(['cli/tui']);
 		expect(users(/^meow$/)).toEqual(['cli/arguments/parse-arguments.ts']);
-		expect(places(/^valibot$/)).toEqual(['source/chat', 'source/load', 'cli/tui']);
+		expect(places(/^valibot$/)).toEqual(['source/chat', 'source/load', 'cli/line-mode', 'cli/tui']);
 	});
 
 	test('of the consensus core are its own files only', () => {
@@ -237,6 +237,8 @@ describe('the TUI', () => {
 	 * name.
 	 */
 	const shown = [
+		'source/chat/state/addressing.ts',
+		'source/chat/state/amendments.ts',
 		'source/chat/state/rooms.ts',
 		'source/chat/state/types.ts',
 		'source/chat/client/client-store.ts',

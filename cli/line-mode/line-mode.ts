@@ -4,10 +4,11 @@ import {Client} from '../../source/chat/client/client.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readMatching} from '../../source/chat/client/log-reads.ts';
-import {isMentionOf, readMentions} from '../../source/chat/client/mentions.ts';
+import {readMentions} from '../../source/chat/client/mentions.ts';
 import type {SubmitResult} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {maxTextBytes, type Presence, type ReadRequest} from '../../source/chat/protocol/events.ts';
+import {isMentionOf} from '../../source/chat/state/addressing.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
 import {
 	isPrivate,

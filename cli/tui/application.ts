@@ -4,6 +4,7 @@ import {AdminClient} from '../../source/chat/client/admin-client.ts';
 import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readParts} from '../../source/chat/client/log-reads.ts';
+import {readMentions} from '../../source/chat/client/mentions.ts';
 import {Monitor} from '../../source/chat/client/monitor.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
@@ -22,7 +23,7 @@ import {log} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {replicaOf, undecidedMessages} from './cluster-view.ts';
 import {ConversationFile} from './conversation-file.ts';
-import {partOf} from './conversations.ts';
+import {partOf, searchedPart} from './conversations.ts';
 import {searchHistory} from './history-search.ts';
 import {InputHistory} from './input-history-file.ts';
 import type {HistorySearch} from './message-search.ts';
@@ -375,7 +376,12 @@ export class Application {
 	}
 
 	/** Reads the messages that arrived while the TUI was closed, and dispatches them page by page. */
-	async #readMissed({after, through}: Effect & {type: 'readMissed'}): Promise<void> {
+	async #readMissed({after, through, withOlderMentions}: Effect & {type: 'readMissed'}): Promise<void> {
+		if (withOlderMentions) {
+			const messages = await readMentions(this.#client.store.read, this.#session.nick, 0, after);
+			this.#screen!.dispatch({type: 'missed', messages, position: after, isLast: false});
+		}
+
 		const wanted = {after, before: through + 1, by: 1, limit: missedPageMessages, text: ''} as const;
 		for await (const {end, messages} of readParts(this.#client.store.read, wanted))
 			this.#screen!.dispatch({type: 'missed', messages, position: end, isLast: end >= through});
@@ -391,7 +397,7 @@ export class Application {
 			search,
 			signal,
 			reached => this.#screen?.dispatch({type: 'searched', reached}),
-			partOf(this.#screen!.state),
+			searchedPart(this.#screen!.state, search.goal),
 		);
 		if (!signal.aborted) this.#screen?.dispatch({type: 'found', position});
 	}

@@ -6,10 +6,11 @@ import {
 	isOmittedFrom,
 	isUnloaded,
 } from '../../source/chat/client/message-history.ts';
-import {mainRoom, privately, toRoomName} from '../../source/chat/state/rooms.ts';
+import {isLoad, loadRoom, mainRoom, privately, toRoomName} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage, Target} from '../../source/chat/state/types.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';
+import type {SearchGoal} from './message-search.ts';
 import {peopleIn} from './panes/participants.ts';
 import type {UiState} from './state.ts';
 
@@ -46,6 +47,15 @@ export const partOf = ({conversation, ownNicks}: Shown): ChatPart => ({
 	room: conversation.startsWith('@') ? privately : conversation,
 	includes: message => conversationOf(message, ownNicks) === conversation,
 });
+
+/** A part of the chat to search. Without a `room`, it covers all conversations except the load room. */
+export type SearchedPart = Pick<ChatPart, 'includes'> & {readonly room?: string};
+
+/** Texts and mentions are searched in all conversations. Load messages are searched only from their own room. */
+export function searchedPart(state: Shown, {type}: Pick<SearchGoal, 'type'>): SearchedPart {
+	if (type === 'first' || state.conversation === loadRoom) return partOf(state);
+	return {includes: message => !isLoad(message) && conversationOf(message, state.ownNicks) !== null};
+}
 
 const cache = new WeakMap<
 	readonly HistoryEntry[],

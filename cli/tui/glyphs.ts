@@ -13,6 +13,7 @@ export const glyphs = {
 	decided: '✓',
 	failed: '!',
 	selected: '▸',
+	reply: '↱',
 	line: '─',
 	dotted: '┄',
 	gutter: '┊',
@@ -37,7 +38,7 @@ export const glyphs = {
 /** ASCII fallbacks for the symbols that the TUI draws. */
 const substitutes = new Map(
 	(
-		'●* ◐~ ✗x ◌/ …. ↑^ ↓v ←< →> ↻r ✓+ ▸> ─- ┄- ┊: │| ' +
+		'●* ◐~ ✗x ◌/ …. ↑^ ↓v ←< →> ↻r ✓+ ▸> ↱> ─- ┄- ┊: │| ' +
 		'■# █# ▓= ▒a ░? ·. ○o ∅n ⌂^ ▲^ ▁_ ▂. ▃- ▄= ▅+ ▆* ▇% ⏎/ ␦? \ufffd?'
 	)
 		.split(' ')

@@ -1,8 +1,8 @@
 import type {ClientStore} from '../../source/chat/client/client-store.ts';
 import {findFirst, readMatching, readParts} from '../../source/chat/client/log-reads.ts';
-import type {ChatPart} from '../../source/chat/client/message-history.ts';
 import {maxSearchLength} from '../../source/chat/protocol/events.ts';
 import {searchable} from '../../source/common/searchable.ts';
+import type {SearchedPart} from './conversations.ts';
 import {type HistorySearch, matches, type SearchGoal} from './message-search.ts';
 
 /**
@@ -20,7 +20,7 @@ export async function searchHistory(
 	search: HistorySearch,
 	signal: AbortSignal,
 	onProgress: (position: number) => void,
-	part: ChatPart,
+	part: SearchedPart,
 ): Promise<number | null> {
 	const position = await findPosition(store, search, signal, onProgress, part);
 	return position !== null && !signal.aborted && (await store.reveal(position)) ? position : null;
@@ -31,7 +31,7 @@ async function findPosition(
 	{goal, from, by}: HistorySearch,
 	signal: AbortSignal,
 	onProgress: (position: number) => void,
-	{includes, room}: ChatPart,
+	{includes, room}: SearchedPart,
 ): Promise<number | null> {
 	if (goal.type === 'position') return goal.position;
 	if (goal.type === 'slot') return findSlot(store, goal.slot);
@@ -40,7 +40,7 @@ async function findPosition(
 		...range,
 		by,
 		limit: candidates,
-		room,
+		...(room !== undefined && {room}),
 		text: textOf(goal),
 	})) {
 		if (signal.aborted) return null;

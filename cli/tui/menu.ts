@@ -15,7 +15,8 @@ import {
 } from './slash-commands.ts';
 import type {UiState} from './state.ts';
 import {formatKeys} from './terminal/key-names.ts';
-import {type Binding, plainBindings} from './update/keys.ts';
+import type {Binding} from './update/key-table.ts';
+import {plainBindings} from './update/keys.ts';
 
 /** An entry in the command menu: a slash command, or an editing or navigation key. */
 export type MenuEntry = {
@@ -38,7 +39,7 @@ export type MenuEntry = {
  * first, and those disabled by --read-only last.
  */
 export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
-	const scopes = keyScopesOf({...state, overlay: null, popup: null});
+	const scopes = keyScopesOf({...state, overlay: null, popup: null, selectedPosition: null});
 	const labelOf = (keys: readonly string[]) => formatKeys(keys).join('  ');
 	const entryOf = (group: string, name: SlashName): MenuEntry => {
 		const {keys = {}, description} = commandOf(name);

@@ -10,8 +10,9 @@ export type SearchGoal =
 	| {readonly type: 'position'; readonly position: number}
 	| {readonly type: 'slot'; readonly slot: number};
 
-/** Whether `text` contains `nick` as a whole word, ignoring case. */
-export const mentions = (text: string, nick: string): boolean =>
+/** Whether a message replies to `nick`, or contains it as a whole word in any case. */
+export const mentions = ({target, text}: ChatMessage, nick: string): boolean =>
+	(target?.reference?.nick === nick && text !== '') ||
 	new RegExp(`(?<![\\p{L}\\p{N}_-])${searchable(nick)}(?![\\p{L}\\p{N}_-])`, 'u').test(searchable(text));
 
 export function matches(goal: SearchGoal, message: ChatMessage): boolean {
@@ -19,9 +20,7 @@ export function matches(goal: SearchGoal, message: ChatMessage): boolean {
 		case 'text':
 			return searchable(message.text).includes(goal.text);
 		case 'mention':
-			return (
-				message.client !== goal.ownClient && message.nick !== goal.nick && mentions(message.text, goal.nick)
-			);
+			return message.client !== goal.ownClient && message.nick !== goal.nick && mentions(message, goal.nick);
 		case 'first':
 			return true;
 		case 'position':

@@ -57,6 +57,7 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 	const inputSize = {width: columns, height: (line?.rows.length ?? 0) + 2};
 	const inputTop = rows - 1 - inputSize.height;
 	const isSearching = state.overlay?.type === 'search' || state.search !== null;
+	const isTyping = state.overlay === null && state.selectedPosition === null;
 	const warning = [span(`  !! ${monitor.agreement.description}`.padEnd(columns), 'alarm')];
 	return {
 		...emptyScreen(state, input),
@@ -67,13 +68,15 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 			people: sizes.people && peoplePane(state, input, sizes.people),
 			chat: sizes.chat && chatPane(state, input, sizes.chat, sizes.rooms !== undefined),
 			...clusterPanes(state, input, sizes),
-			input: line ? createPane(inputSize, line.rows, {}, 'accent') : undefined,
+			input: line
+				? createPane(inputSize, line.rows, {}, state.selectedPosition === null ? 'accent' : 'dim')
+				: undefined,
 			completions: line && state.popup ? completionsPane(state.popup, columns, inputTop - 1) : undefined,
 			dialog: dialogPane(state, input),
 		},
 		isStacked,
 		hints: fitWidth(isSearching ? searchRow(state, input) : hintBar(state, input), columns),
-		cursor: line && state.overlay === null ? {x: line.cursor.x + 1, y: inputTop + 1 + line.cursor.y} : null,
+		cursor: line && isTyping ? {x: line.cursor.x + 1, y: inputTop + 1 + line.cursor.y} : null,
 	};
 }
 

@@ -13,6 +13,7 @@ import type {
 import {displayCommands} from './slash-commands/display.ts';
 import {faultCommands, networkCommands} from './slash-commands/faults.ts';
 import {machineCommands} from './slash-commands/machines.ts';
+import {messageCommands} from './slash-commands/messages.ts';
 import {loadCommands, requestCommands} from './slash-commands/requests.ts';
 import {roomCommands} from './slash-commands/rooms.ts';
 import {paneCommands, searchCommands, viewCommands} from './slash-commands/views.ts';
@@ -59,6 +60,7 @@ const slashCommands = {
 	...networkCommands,
 	...paneCommands,
 	...searchCommands,
+	...messageCommands,
 	...chatCommands,
 	...roomCommands,
 	...requestCommands,
@@ -76,6 +78,7 @@ export const exampleOf = (name: SlashName): string => commandOf(name).example ??
 /** The sections of the help, in display order. */
 const groups = {
 	Chat: {...chatCommands, ...requestCommands},
+	Messages: messageCommands,
 	Rooms: roomCommands,
 	Search: searchCommands,
 	Screens: {...viewCommands, ...paneCommands},

@@ -81,6 +81,9 @@ export type Overlay =
 			readonly index: number;
 			/** Scroll position before the search, restored if the search is cancelled. */
 			readonly previousAnchor: Anchor | null;
+			/** The conversation that was shown before the search, and those that were open. */
+			readonly previousConversation: string;
+			readonly previouslyOpen: readonly string[];
 	  };
 
 export type LoadState = {
@@ -191,6 +194,8 @@ export type UiState = {
 		  })
 		| null;
 	readonly foundPosition: number | null;
+	/** The position of the selected message. While there is one, keys act on it instead of the input line. */
+	readonly selectedPosition: number | null;
 	/** Positions of the long messages that the user has unfolded. */
 	readonly expanded: ReadonlySet<number>;
 	readonly log: {
@@ -257,11 +262,12 @@ export type ConfirmedAction =
 	| {readonly type: 'machines'; readonly change: MachineChange}
 	/** Redact the message at `position`. */
 	| {readonly type: 'redact'; readonly position: number}
+	/** Sends a message, a reply or an amendment. */
+	| {readonly type: 'say'; readonly text: string; readonly target: Destination | undefined}
 	/** Quit. With `leavesReplicas`, the replicas started by this process keep running. */
 	| {readonly type: 'quit'; readonly leavesReplicas?: true};
 
 export type Effect =
-	| {readonly type: 'say'; readonly text: string; readonly target: Destination | undefined}
 	/** Publish the user's nick, rooms and away status. */
 	| {readonly type: 'presence'}
 	/** Change the user's nick; results in a `renamed` or an `outcome` event. */
@@ -270,7 +276,12 @@ export type Effect =
 	/** Load the messages before (-1) or after (1) a position. */
 	| {readonly type: 'loadHistory'; readonly position: number; readonly by: -1 | 1}
 	/** Read the messages in the range (`after`, `through`]; results in `missed` events. */
-	| {readonly type: 'readMissed'; readonly after: number; readonly through: number}
+	| {
+			readonly type: 'readMissed';
+			readonly after: number;
+			readonly through: number;
+			readonly withOlderMentions?: true;
+	  }
 	/** Look up a slot in the chat log; results in a `slotFound` event. */
 	| {readonly type: 'lookUp'; readonly slot: Slot}
 	/** Search the full history, cancelling any running search; results in `searched` and `found` events. */
@@ -346,6 +357,7 @@ export const initialUiState = ({
 	chatView: given.view === 'chat' ? 'chat' : 'split',
 	popup: null,
 	overlay: null,
+	selectedPosition: null,
 	selectedReplica: 0,
 	followsLeader: true,
 	isMouseOn: false,

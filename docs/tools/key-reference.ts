@@ -7,6 +7,7 @@ import {overlayBindings} from '../../cli/tui/update/overlay-keys.ts';
 
 const titles: Readonly<Record<KeyScope, string>> = {
 	line: 'Input line',
+	message: 'While a message is selected',
 	popup: 'Completion popup',
 	panes: 'Outside the chat',
 	monitor: 'Monitor',

@@ -6,9 +6,12 @@ import {testWithTools} from './tools.ts';
 
 export const testInTmux = testWithTools(['tmux']);
 
+let serverCount = 0;
+
 /** A tmux server with one window, which ignores the developer's tmux configuration. */
 export class Tmux {
 	readonly #directory: string;
+	readonly #socket = `tmux-${++serverCount}`;
 	#isClosed = false;
 
 	/**
@@ -23,7 +26,7 @@ export class Tmux {
 	/** Runs a tmux command and returns its output. */
 	run(...words: readonly string[]): string {
 		const {PATH = '', HOME = '', XDG_CONFIG_HOME = '', XDG_DATA_HOME = ''} = process.env;
-		return execFileSync('tmux', ['-S', join(this.#directory, 'tmux'), '-f', '/dev/null', ...words], {
+		return execFileSync('tmux', ['-S', join(this.#directory, this.#socket), '-f', '/dev/null', ...words], {
 			encoding: 'utf8',
 			cwd: this.#directory,
 			env: {

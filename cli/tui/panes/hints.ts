@@ -24,13 +24,14 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 		: active.includes('panes')
 			? ['panes', ...active]
 			: active;
-	const last: Row = state.overlay === null && showsChat(state.view) ? [span('/help', 'bold')] : [];
+	const last: Row = active.includes('line') ? [span('/help', 'bold')] : [];
 	const availableWidth = columns - rowWidth(last) - 3;
 	const row: Row[number][] = [span(' ')];
 	const isUnread =
 		state.conversations.some(({unreadCount}) => unreadCount > 0) ||
 		(!showsChat(state.view) && state.firstUnread !== null);
-	if (state.overlay === null && isUnread) row.push(span(formatKey(unreadKey), 'bold'), span(' unread  '));
+	if (active.includes('anywhere') && !active.includes('message') && isUnread)
+		row.push(span(formatKey(unreadKey), 'bold'), span(' unread  '));
 	const shown = new Set<string>();
 	const acting = scopes.flatMap(here => bindings.filter(({scope}) => scope === here));
 	for (const {keys, hint: label} of acting) {

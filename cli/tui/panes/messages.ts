@@ -6,6 +6,7 @@ import {
 	isUnloaded,
 	type Omission,
 } from '../../../source/chat/client/message-history.ts';
+import {describeAmendment, isAmendment} from '../../../source/chat/state/amendments.ts';
 import {loadRoom, mainRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
@@ -15,10 +16,21 @@ import {glyphs} from '../glyphs.ts';
 import {mentions} from '../message-search.ts';
 import {isFoldRow, isHighlighted, renderText, type TextFormat} from '../message-text/render-text.ts';
 import type {Anchor, Notice, UiState} from '../state.ts';
-import {fill, justify, type Row, rowWidth, span, truncate, widthOf, wrapText} from '../text-rows.ts';
+import {
+	fill,
+	justify,
+	type Row,
+	rowWidth,
+	selectedRow,
+	span,
+	truncate,
+	widthOf,
+	wrapText,
+} from '../text-rows.ts';
 import {nickTone, type Tone} from '../theme.ts';
 import {introductionOf} from './conversation-list.ts';
 import {firstRows} from './lists.ts';
+import {reactionRows, replyLine} from './message-annotations.ts';
 
 /** A gap in the message numbers is annotated if it spans at least this many messages in other rooms. */
 const minOthers = 100;
@@ -245,18 +257,21 @@ export class MessageList {
 		const tone = nickTone(message.nick, this.#state.nickTones);
 		const isExpanded = this.#state.expanded.has(message.position);
 		const format = note === undefined ? (isExpanded ? 'expanded' : 'folded') : 'plain';
-		const key = `${this.#width} ${format} ${tone} ${note} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
+		const isSelected = this.#state.selectedPosition === message.position;
+		const quoted = replyLine(message, this.#input.client.entries);
+		const key = `${this.#width} ${isSelected} ${quoted} ${format} ${tone} ${note} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
 		const cached = rowCache.get(message);
 		if (cached?.key === key) return cached.rows;
 		const {nick, at, position} = message;
 		const text = note ?? message.text;
 		const isByOther = !isOwn && !isByUser(message, this.#state, this.#input);
-		const isMention = isByOther && note === undefined && mentions(text, this.#state.nick);
-		const meta = isOwn ? decidedLabels(position, pending, this.#input.now) : [];
-		const rows = this.#layoutRows({
+		const isMention = isByOther && note === undefined && mentions(message, this.#state.nick);
+		const labels = isOwn ? decidedLabels(position, pending, this.#input.now) : [];
+		const meta = message.lastEdit === undefined ? labels : [`edited ${labels.at(-1) ?? ''}`.trim()];
+		const [first = [], ...rest] = this.#layoutRows({
 			at,
 			...(note !== undefined ? {nick: '--', tone: 'dim'} : {nick: safeNick(nick), tone}),
-			glyph: isFound ? glyphs.selected : isOwn ? glyphs.decided : isMention ? '@' : ' ',
+			glyph: isFound || isSelected ? glyphs.selected : isOwn ? glyphs.decided : isMention ? '@' : ' ',
 			glyphTone: isOwn && !isFound ? 'dim' : 'warn',
 			text,
 			format,
@@ -264,6 +279,15 @@ export class MessageList {
 			meta,
 			metaTone: 'dim',
 		});
+		const {prefixWidth} = this.#columns;
+		const textWidth = this.#width - prefixWidth;
+		const indent = (row: Row): Row => [fill(prefixWidth), ...row];
+		const rows = [
+			...(quoted === undefined ? [] : [indent([span(truncate(quoted, textWidth), 'dim')])]),
+			isSelected ? selectedRow(first, this.#width) : first,
+			...rest,
+			...reactionRows(message, this.#state.ownNicks, textWidth, this.#input.info.isAscii).map(indent),
+		];
 		rowCache.set(message, {key, rows});
 		return rows;
 	}
@@ -276,7 +300,7 @@ export class MessageList {
 			tone: nickTone(pending.nick, this.#state.nickTones),
 			glyph,
 			glyphTone: tone,
-			text: pending.text,
+			text: isAmendment(pending) ? `(${describeAmendment(pending)})` : pending.text,
 			format: 'pending',
 			textTone: 'plain',
 			meta: labels,

@@ -1,5 +1,6 @@
 import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
 import type {Presence} from '../../../source/chat/protocol/events.ts';
+import {annotatedText} from '../../../source/chat/state/amendments.ts';
 import {mainRoom, toRoomName} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
@@ -89,8 +90,9 @@ function sentence(people: readonly Presence[], predicate: string): string {
 /** Formats messages as plain text without control characters. */
 export function transcript(messages: readonly ChatMessage[]): string {
 	return messages
-		.map(({position, slot, nick, text, at}) => {
-			const rows = text
+		.map(message => {
+			const {position, slot, nick, at} = message;
+			const rows = annotatedText(message)
 				.split('\n')
 				.map(row => safeLine(row, {keepsTabs: true}))
 				.join('\n\t');

@@ -1,7 +1,7 @@
 import {safeLine} from '../../../source/common/safe-text.ts';
 import {searchable} from '../../../source/common/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {messagesIn} from '../conversations.ts';
+import {searchedPart} from '../conversations.ts';
 import {historyMatches} from '../input-history.ts';
 import type {UiState} from '../state.ts';
 import {type Row, span} from '../text-rows.ts';
@@ -25,10 +25,12 @@ export function searchRow(state: UiState, input: ScreenInput): Row {
 	}
 
 	if (progress !== '') return [span(' find: ', 'accent'), ...queryRow, span(`  ${progress}`)];
+	const {includes} = searchedPart(state, {type: 'text'});
 	const count =
 		searchText === ''
 			? 0
-			: messagesIn(state, input).filter(({text}) => searchable(text).includes(searchText)).length;
+			: input.client.messages.filter(each => includes(each) && searchable(each.text).includes(searchText))
+					.length;
 	return [
 		span(' find: ', 'accent'),
 		...queryRow,

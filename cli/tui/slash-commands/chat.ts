@@ -1,19 +1,14 @@
 import {maxAwayLength} from '../../../source/chat/protocol/events.ts';
-import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import {nick as nickType} from '../../arguments/argument-types.ts';
 import {isUp} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
 import {foldKey} from '../message-text/render-text.ts';
 import {participantsText, transcript} from '../panes/participants.ts';
 import {copySelection, plainChat} from '../update/clipboard.ts';
-import {ask} from '../update/confirmations.ts';
 import {toggleVisibleFold} from '../update/folding.ts';
 import {say, showError, showNotice, withEffects, withToast} from '../update/results.ts';
-import {nickChoices, replicaChoices, replicaNumber, wholeNumber} from './arguments.ts';
+import {nickChoices, replicaChoices, replicaNumber} from './arguments.ts';
 import type {SlashCommand} from './command.ts';
-
-/** Maximum number of characters of a message quoted in a dialog. */
-const maxQuoted = 200;
 
 /** Commands about the chat and this client's connection. */
 export const chatCommands = {
@@ -60,11 +55,11 @@ export const chatCommands = {
 			return {state: {away}, lines: [text]};
 		},
 	},
-	edit: {
+	editor: {
 		description: 'write in your own editor ($VISUAL, $EDITOR)',
 		keys: {line: ['ctrl+x']},
 		arguments: [{name: 'text', rest: 'text', isOptional: true}],
-		example: '/edit',
+		example: '/editor',
 		run: ({state, texts}) => withEffects(state, {type: 'edit', text: texts.text ?? state.line.text}),
 	},
 	save: {
@@ -87,28 +82,6 @@ export const chatCommands = {
 	plain: {
 		description: 'the chat as plain text, to select it with the mouse',
 		run: ({state, input}) => withEffects(state, {type: 'plainView', text: plainChat(state, input)}),
-	},
-	redact: {
-		needsSecret: true,
-		description: 'remove the text of a message from all logs, such as a password',
-		arguments: [{name: 'number', number: wholeNumber}],
-		example: '/redact 123',
-		needsConfirmation: true,
-		isWrite: true,
-		refusal: ({input}) => input.info.faultsDisabledReason,
-		run({state, input, numbers, skipConfirmation}) {
-			const position = numbers.number!;
-			const message = input.client.messages.find(each => each.position === position);
-			const title = `Remove the text of #${position}?`;
-			const lines = [
-				message
-					? `${safeNick(message.nick)}: ${safeLine(message.text).slice(0, maxQuoted)}`
-					: 'This message is not loaded here, or it is private.',
-				'It disappears from all logs and screens. Someone may already have read or copied it, so change any exposed password.',
-			];
-			const onConfirm = {type: 'redact', position} as const;
-			return ask(state, {title, lines, confirmLabel: 'remove', onConfirm}, input, skipConfirmation);
-		},
 	},
 	connect: {
 		description: 'connect to another replica',

@@ -8,12 +8,13 @@ import type {Completion, UiState, UpdateResult} from '../state.ts';
 
 /**
  * The context in which a key binding applies. `line` covers views with an input line, where letters are text;
- * `panes` covers all other views, where letters are shortcuts. `dialog`, `menu` and `search` are modal;
+ * `message` replaces it while a message is selected; `panes` covers all other views, where letters are shortcuts. `dialog`, `menu` and `search` are modal;
  * otherwise the most specific scope wins.
  */
 export type KeyScope =
 	| 'anywhere'
 	| 'line'
+	| 'message'
 	| 'popup'
 	| 'panes'
 	| 'monitor'

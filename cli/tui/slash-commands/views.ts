@@ -100,7 +100,7 @@ export const searchCommands = {
 		run: ({state, input}) => jumpToMention(state, input),
 	},
 	search: {
-		description: 'find text in this conversation; again: the match before',
+		description: 'find text in all conversations; again: the match before',
 		arguments: [{name: 'text', rest: 'text', isOptional: true}],
 		example: '/search leader',
 		keys: {line: ['ctrl+s']},

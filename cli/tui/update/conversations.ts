@@ -1,3 +1,4 @@
+import {isMentionOf} from '../../../source/chat/state/addressing.ts';
 import {mainRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
@@ -55,6 +56,7 @@ export function showConversation(state: UiState, name: string, input: ScreenInpu
 		// All conversations share one kill ring.
 		line: {...next.line, killRing: state.line.killRing},
 		popup: null,
+		selectedPosition: null,
 		conversation: name,
 		conversations: (known ? conversations : [...conversations, next]).map(each =>
 			each === next ? {...each, unreadCount: 0, isMentioned: false} : each,
@@ -104,8 +106,8 @@ export function leaveConversation(state: UiState, input: ScreenInput): UpdateRes
 const maxConversations = 100;
 
 /**
- * Updates the unread counts of background conversations. A private message opens its conversation, and a
- * message that the user sent from another client marks everything before it as read.
+ * Updates the unread counts of background conversations. A private message or an explicit mention opens
+ * its conversation, and a message that the user sent from another client marks everything before it as read.
  */
 export function withUnread(state: UiState, messages: readonly ChatMessage[], input: ScreenInput): UiState {
 	const open = new Map(state.conversations.map(each => [each.name, each]));
@@ -113,15 +115,16 @@ export function withUnread(state: UiState, messages: readonly ChatMessage[], inp
 		const name = conversationOf(message, state.ownNicks);
 		if (name === null || name === state.conversation) continue;
 		const isPrivate = name.startsWith('@');
-		const before = open.get(name) ?? (isPrivate ? newConversation(name) : undefined);
+		const opens = isPrivate || (open.size < maxConversations && isMentionOf(message, state.nick));
+		const before = open.get(name) ?? (opens ? newConversation(name) : undefined);
 		if (before === undefined || message.target?.isTopic) continue;
-		const {position, text} = message;
+		const {position} = message;
 		const firstUnread = before.firstUnread ?? position;
 		if (!isByUser(message, state, input))
 			open.set(name, {
 				...before,
 				unreadCount: before.unreadCount + 1,
-				isMentioned: before.isMentioned || isPrivate || mentions(text, state.nick),
+				isMentioned: before.isMentioned || isPrivate || mentions(message, state.nick),
 				firstUnread: Math.min(firstUnread, position),
 			});
 		else if (position >= firstUnread)
@@ -156,12 +159,13 @@ export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult 
 		missedThrough: through,
 		isReturningUser: countedPosition !== null && !isOther,
 	};
+	const withOlderMentions = !next.isReturningUser && after > 0;
 	return after === through
 		? withEffects({...next, countedPosition: null})
-		: withEffects(next, {type: 'readMissed', after, through});
+		: withEffects(next, {type: 'readMissed', after, through, ...(withOlderMentions && {withOlderMentions})});
 }
 
-/** Counts a page of missed messages as unread. On the first start, #main is treated as already read. */
+/** Counts a page of missed messages as unread. On the first start, #main is unread only from a mention on. */
 export function onMissed(
 	state: UiState,
 	{messages, position, isLast}: Extract<UiEvent, {type: 'missed'}>,
@@ -169,10 +173,10 @@ export function onMissed(
 ): UpdateResult {
 	const isInMain = ({target}: ChatMessage) => target?.room === undefined;
 	const read = new Map(input.client.readMarks).get(mainRoom) ?? 0;
-	const first = messages.find(
-		each => isInMain(each) && each.position > read && !isByUser(each, state, input),
-	);
-	const isMarked = state.isReturningUser && state.conversation === mainRoom && state.firstUnread === null;
+	const isUnread = (message: ChatMessage) =>
+		state.isReturningUser ? !isByUser(message, state, input) : isMentionOf(message, state.nick);
+	const first = messages.find(each => isInMain(each) && each.position > read && isUnread(each));
+	const isMarked = state.conversation === mainRoom && state.firstUnread === null;
 	const counted = withUnread(
 		state,
 		messages.filter(each => !isInMain(each)),
@@ -198,5 +202,5 @@ export const findMention = (
 		if (!conversation || isByUser(message, state, input) || message.target?.isTopic) return false;
 		const isShown = name === state.conversation;
 		const {isMuted} = isShown ? state : conversation;
-		return !isMuted && !(isShown && isSeen) && (name!.startsWith('@') || mentions(message.text, state.nick));
+		return !isMuted && !(isShown && isSeen) && (name!.startsWith('@') || mentions(message, state.nick));
 	});

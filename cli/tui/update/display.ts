@@ -8,12 +8,14 @@ export const openMenu = (state: UiState): UiState => ({
 	overlay: {type: 'menu', query: '', index: 0},
 });
 
-export const searchOverlay = (scope: 'history' | 'chat', {anchor}: UiState): Overlay => ({
+export const searchOverlay = (scope: 'history' | 'chat', state: UiState): Overlay => ({
 	type: 'search',
 	scope,
 	query: '',
 	index: 0,
-	previousAnchor: anchor,
+	previousAnchor: state.anchor,
+	previousConversation: state.conversation,
+	previouslyOpen: state.conversations.map(({name}) => name),
 });
 
 /** Switches the view, marks the visible chat as read when leaving it, and resets the replica selection. */
@@ -26,6 +28,7 @@ export function showView(state: UiState, view: ScreenView): UiState {
 		followsLeader: true,
 		showsDetail: false,
 		popup: null,
+		selectedPosition: null,
 		firstUnread: hasRead ? null : state.firstUnread,
 	};
 }

@@ -67,7 +67,11 @@ export function moveCompletion(state: UiState, by: -1 | 1): UiState {
 export function acceptSearch(state: UiState): UpdateResult {
 	const {overlay} = state;
 	if (overlay?.type !== 'search') return withEffects(state);
-	if (overlay.scope === 'chat') return withEffects({...state, overlay: null});
+	if (overlay.scope === 'chat')
+		// Accepting a match in a room that was not open joins that room.
+		return overlay.previouslyOpen.includes(state.conversation)
+			? withEffects({...state, overlay: null})
+			: withEffects({...state, overlay: null}, {type: 'presence'});
 	const text = historyMatches(state, overlay.query)[overlay.index];
 	return withEffects({
 		...state,

@@ -7,36 +7,14 @@ import {confirmQuit, interrupt, isRunning, quitFromPanes, stopLoad} from './conf
 import {showConversation, showNextConversation} from './conversations.ts';
 import {leaveView, refusalOfView, searchOverlay, showNextView} from './display.ts';
 import {browseHistory, completeInput, editLine} from './input.ts';
+import {type Binding, type Hint, type KeyHandler, type KeyTable, toBindings} from './key-table.ts';
 import {moveSelection, moveSlot, openEvent, openSlot} from './navigation.ts';
 import {showError, stopSearch, withEffects} from './results.ts';
 import {scroll, scrollToEnd} from './scrolling.ts';
+import {startSelection} from './selection.ts';
 import {runCommand, submitInput} from './submit.ts';
 
 /** `key` is the name of the pressed key; it is absent if the action was chosen from the menu. */
-type KeyHandler = (state: UiState, input: ScreenInput, key?: string) => UpdateResult;
-/** A key's label in the hint bar. A function returns undefined to hide a key that currently does nothing. */
-type Hint = string | ((...now: Parameters<KeyHandler>) => string | undefined);
-export type Binding = {
-	readonly scope: KeyScope;
-	readonly keys: readonly string[];
-	readonly description: string;
-	readonly hint?: Hint | undefined;
-	readonly run: KeyHandler;
-};
-export type KeyTable = Readonly<
-	Partial<
-		Record<
-			KeyScope,
-			ReadonlyArray<readonly [keys: readonly string[], description: string, run: KeyHandler, hint?: Hint]>
-		>
-	>
->;
-
-export const toBindings = (table: KeyTable): readonly Binding[] =>
-	Object.entries(table).flatMap(([scope, rows]) =>
-		rows.map(([keys, description, run, hint]) => ({scope: scope as KeyScope, keys, description, hint, run})),
-	);
-
 const edit =
 	(name: Edit): KeyHandler =>
 	(state, input) =>
@@ -95,6 +73,12 @@ const keyTable: KeyTable = {
 		[['escape'], 'end of the chat; ends a search', leaveHistory],
 		[['tab'], 'complete a command, an argument, a nick, a #room or an :emoji:', completeInput],
 		[['alt+enter', 'ctrl+j', 'shift+enter'], 'newline', edit('newline'), lineHint('newline')],
+		[
+			['shift+up', 'ctrl+up', 'alt+s'],
+			'select a message to reply, edit, delete or react',
+			startSelection,
+			lineHint('select'),
+		],
 		[['pageup'], 'scroll back', (state, input) => scroll(state, input, -1, true)],
 		[['pagedown'], 'scroll forward', (state, input) => scroll(state, input, 1, true)],
 		[['ctrl+home'], 'first message', (state, input) => scroll(state, input, first, false)],

@@ -7,13 +7,16 @@ import type {UiState, UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {cancelDialog, runConfirmed} from './confirmations.ts';
 import {acceptSearch, completeInput, moveCompletion} from './input.ts';
-import {type Binding, commandBindings, type KeyTable, plainBindings, toBindings} from './keys.ts';
-import {showError, stopSearch, withEffects, withToast} from './results.ts';
-import {editQuery, findNext} from './scrolling.ts';
+import {type Binding, type KeyTable, toBindings} from './key-table.ts';
+import {commandBindings, plainBindings} from './keys.ts';
+import {showError, withEffects, withToast} from './results.ts';
+import {closeSearch, editQuery, findNext} from './scrolling.ts';
+import {selectionKeys} from './selection.ts';
 import {acceptsWord, enterPopup, runCommand, submitInput} from './submit.ts';
 
-/** Key bindings of the overlays: completion popup, dialog, command menu and search. */
+/** Key bindings of the overlays: selected message, completion popup, dialog, command menu and search. */
 const keyTable: KeyTable = {
+	message: selectionKeys,
 	popup: [
 		[['enter'], 'run the selected command, or insert the selected word', enterPopup, enterHint],
 		[['tab'], 'accept', completeInput, 'accept'],
@@ -78,11 +81,6 @@ export const bindingOf = (key: string, scopes: readonly KeyScope[]): Binding | u
 /** Handles Esc followed quickly by Enter, which some terminals report as Alt+Enter. */
 function sendWithoutPopup(state: UiState, input: ScreenInput): UpdateResult {
 	return submitInput({...state, popup: null}, input);
-}
-
-function closeSearch(state: UiState): UpdateResult {
-	const anchor = state.overlay?.type === 'search' ? state.overlay.previousAnchor : state.anchor;
-	return stopSearch({...state, overlay: null, searchText: '', foundPosition: null, anchor});
 }
 
 /** Moves the dialog's selection left (-1) or right (1). Without `by`, moves right and wraps around. */

@@ -22,19 +22,20 @@ export function andThen(
 	return {state: next.state, effects: [...effects, ...next.effects]};
 }
 
-/** Replaces the input line, ends history browsing and closes the completion popup. */
+/** Replaces the input line, and ends history browsing, completion and the selection of a message. */
 export const withLine = (state: UiState, line: Line): UiState => ({
 	...state,
 	line,
 	historyCursor: null,
 	popup: null,
+	selectedPosition: null,
 });
 
 export const stopSearch = (state: UiState): UpdateResult =>
 	state.search === null ? withEffects(state) : withEffects({...state, search: null}, {type: 'stopSearch'});
 
 /** Returns the effect that sends `text` to the current conversation. */
-export const say = ({conversation}: UiState, text: string, kind?: MessageKind): Effect => ({
+export const say = ({conversation}: UiState, text: string, kind?: MessageKind): Effect & {type: 'say'} => ({
 	type: 'say',
 	text: withEmoji(text),
 	target: targetOf(conversation, kind),

@@ -1,7 +1,7 @@
 import {indexOfPosition, isOmission, isUnloaded} from '../../../source/chat/client/message-history.ts';
 import {searchable} from '../../../source/common/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {conversationOf, entriesIn} from '../conversations.ts';
+import {conversationOf, entriesIn, searchedPart} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
 import {type HistorySearch, matches, type SearchGoal} from '../message-search.ts';
 import {MessageList} from '../panes/messages.ts';
@@ -43,10 +43,38 @@ function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateRes
 	const entry = entries[indexOfPosition(entries, position)];
 	const name = isOmission(entry) || !entry ? state.conversation : conversationOf(entry, state.ownNicks);
 	if (name === null) return showError(state, privateText(position), input);
-	const {state: shown, effects} = showConversation(state, name, input);
+	const {state: shown, effects} = visitConversation(state, name, input);
 	const size = messageArea(shown, input)!;
 	const anchor = new MessageList(shown, input, size.width).anchorAt(position, size.height);
 	return withEffects({...shown, anchor, foundPosition: position}, ...effects);
+}
+
+/**
+ * Shows the conversation of a match. While the query is being typed, that is only a preview: the conversation that is
+ * left gets its scroll position back, and rooms are not joined.
+ */
+function visitConversation(state: UiState, name: string, input: ScreenInput): UpdateResult {
+	const result = showConversation(state, name, input);
+	const {overlay, conversation: left} = state;
+	if (overlay?.type !== 'search' || name === left) return result;
+	const anchor = left === overlay.previousConversation ? overlay.previousAnchor : null;
+	const conversations = result.state.conversations.flatMap(each => {
+		if (each.name !== left) return [each];
+		return overlay.previouslyOpen.includes(left) ? [{...each, anchor, foundPosition: null}] : [];
+	});
+	return withEffects(
+		{...result.state, conversations, toast: state.toast},
+		...result.effects.filter(({type}) => type !== 'presence'),
+	);
+}
+
+/** Closes the search, and returns to the conversation and the scroll position from before it. */
+export function closeSearch(state: UiState, input: ScreenInput): UpdateResult {
+	const {overlay} = state;
+	if (overlay?.type !== 'search') return withEffects(state);
+	return andThen(visitConversation(state, overlay.previousConversation, input), back =>
+		stopSearch({...back, overlay: null, searchText: '', foundPosition: null, anchor: overlay.previousAnchor}),
+	);
 }
 
 export const jumpToMention = (state: UiState, input: ScreenInput): UpdateResult =>
@@ -92,12 +120,14 @@ export function find(
 		return showError(state, notFoundText({goal, from: 0, by}, lastPosition), input);
 	const isExact = goal.type === 'position' || goal.type === 'slot';
 	const start = isExact || from === null ? (by < 0 ? lastPosition + 1 : 0) : from;
-	const entries = isExact ? input.client.entries : entriesIn(state, input);
+	const {room, includes} = searchedPart(state, goal);
+	const entries = isExact || room === undefined ? input.client.entries : entriesIn(state, input);
 	const ordered = by < 0 ? entries.toReversed() : entries;
 	let last = start;
 	for (const entry of ordered) {
 		if ((entry.position - start) * by <= 0) continue;
-		if (!isOmission(entry) && matches(goal, entry)) return jumpTo(state, entry.position, input);
+		if (!isOmission(entry) && (isExact || includes(entry)) && matches(goal, entry))
+			return jumpTo(state, entry.position, input);
 		// A lookup by position or slot also searches ranges that the replica omitted.
 		if (isUnloaded(entry) || (isExact && isOmission(entry))) {
 			// Key repeat must not restart the search, or it would never finish.
@@ -144,9 +174,9 @@ function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
 	const which = by < 0 ? 'earlier' : 'later';
 	switch (goal.type) {
 		case 'text':
-			return `no ${which} message here contains "${goal.text}"`;
+			return `no ${which} message contains "${goal.text}"`;
 		case 'mention':
-			return `no ${which} mention here`;
+			return `no ${which} mention`;
 		case 'slot':
 			return `no message is in slot ${goal.slot}`;
 		case 'first':
@@ -160,7 +190,7 @@ function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
 }
 
 const privateText = (position: number): string =>
-	`#${position} is a private message between others, or from before this log`;
+	`#${position} is not shown: it is an edit or a reaction, private, or from before this log`;
 
 /** Edits the query of the command menu or a search. A chat search reruns on every keystroke. */
 export function editQuery(state: UiState, edit: (query: string) => string, input: ScreenInput): UpdateResult {

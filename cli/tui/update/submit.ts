@@ -1,3 +1,4 @@
+import {isAmendment} from '../../../source/chat/state/amendments.ts';
 import {idLimitOf, type ScreenInput} from '../cluster-view.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {splitMessage} from '../message-text/outgoing.ts';
@@ -49,7 +50,9 @@ export function submitInput(state: UiState, input: ScreenInput): UpdateResult {
 }
 
 const inParts = (effect: Effect): readonly Effect[] =>
-	effect.type === 'say' ? splitMessage(effect.text).map(text => ({...effect, text})) : [effect];
+	effect.type === 'say' && !isAmendment(effect)
+		? splitMessage(effect.text).map(text => ({...effect, text}))
+		: [effect];
 
 function submitLine(state: UiState, input: ScreenInput): UpdateResult {
 	const {text} = state.line;
@@ -75,7 +78,7 @@ function submitLine(state: UiState, input: ScreenInput): UpdateResult {
 	const result = runCommand(cleared, parsed.name, parsed.values, input);
 	const isRefused = result.state.toast !== cleared.toast && result.state.toast?.isError === true;
 	if (isRefused) return {state: {...result.state, line: refused.line}, effects: []};
-	const hasWritten = result.effects.some(({type}) => type === 'say');
+	const hasWritten = result.effects.some(effect => effect.type === 'say' && !isAmendment(effect));
 	return {
 		state: hasWritten ? {...result.state, anchor: null, away: null} : result.state,
 		effects: [storeInput, ...result.effects],

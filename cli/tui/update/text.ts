@@ -17,7 +17,10 @@ export function onText(state: UiState, text: string, input: ScreenInput): Update
 	const {overlay} = state;
 	if (overlay?.type === 'dialog') return onDialogText(state, overlay, text, input);
 	if (overlay !== null) return editQuery(state, query => query + text, input);
-	if (showsChat(state.view)) {
+	const [key = '', ...rest] = graphemesOf(text);
+	const binding = bindingOf(key, keyScopesOf(state));
+	// A character that is no action on the selected message goes to the input line.
+	if (showsChat(state.view) && binding === undefined) {
 		const line = insert(state.line, text);
 		const isCompletable = /^\/(?!\/)|(?:^|\s)@\S*$/.test(line.text.slice(0, line.cursor));
 		const next = withLine(state, line);
@@ -26,8 +29,7 @@ export function onText(state: UiState, text: string, input: ScreenInput): Update
 		return withEffects(isCompletable || isRequested ? withPopup(next, input, isRequested) : next);
 	}
 
-	const [key = '', ...rest] = graphemesOf(text);
-	const first = bindingOf(key, keyScopesOf(state))?.run(state, input) ?? withEffects(state);
+	const first = binding?.run(state, input) ?? withEffects(state);
 	return rest.length === 0 ? first : andThen(first, next => onText(next, rest.join(''), input));
 }
 

@@ -1,8 +1,8 @@
 import {countOf} from '../../common/count-of.ts';
 import {UserError} from '../../common/errors.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
-import {isMentionOf} from '../client/mentions.ts';
 import type {Session} from '../client/session.ts';
+import {isMentionOf} from '../state/addressing.ts';
 import {isPrivate, privately, roomOf, toRoomName} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {addClient, type Device, type Progress, setRoom} from './devices.ts';

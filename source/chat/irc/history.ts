@@ -1,8 +1,9 @@
 import type {ClientStore} from '../client/client-store.ts';
 import {readAll} from '../client/log-reads.ts';
-import {isMentionOf, maxMentions, readMentions} from '../client/mentions.ts';
+import {maxMentions, readMentions} from '../client/mentions.ts';
 import {isUnloaded} from '../client/message-history.ts';
 import type {MessageRange, ReadRequest} from '../protocol/events.ts';
+import {isMentionOf} from '../state/addressing.ts';
 import {isPrivate, privately, roomOf} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 

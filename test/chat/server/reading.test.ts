@@ -54,7 +54,6 @@ describe('reading from real replicas', () => {
 		await until(() => store.receivedPosition === 402, 'the end of the chat');
 		const search = (goal: SearchGoal) =>
 			searchHistory(store, {goal, from: 402, by: -1}, new AbortController().signal, () => {}, {
-				name: '#main',
 				room: '#main',
 				includes: () => true,
 			});

@@ -203,3 +203,37 @@ test.each([
 	expect(stdout).toContain('data\\u202e\\u009b');
 	expect(stdout).not.toMatch(/[\u202e\u009b]/);
 });
+
+test('replies, edits, reacts and deletes, and export agrees with the history', async () => {
+	const run = (...requests: readonly object[]) =>
+		directory.run(['--json', '--nick', 'editor'], requests.map(each => JSON.stringify(each)).join('\n'));
+	const first = await run({text: 'helo', room: '#edits'}, {text: 'oops', room: '#edits'});
+	const [hello, oops] = eventsOf<{position: number}>(first.stdout, 'result').map(({position}) => position);
+	const {stdout} = await run(
+		{edit: hello, text: 'hello'},
+		{replyTo: hello, text: 'hi'},
+		{react: hello, emoji: 'tada'},
+		{delete: oops},
+		{delete: 999_999},
+		{react: hello, emoji: 'unknown'},
+		{read: {room: '#edits'}},
+	);
+	const statuses = eventsOf<{status: string}>(stdout, 'result').map(({status}) => status);
+	expect(statuses).toEqual(['ok', 'ok', 'ok', 'ok', 'failed', 'failed']);
+	expect(['edited', 'reacted', 'deleted'].flatMap(type => eventsOf(stdout, type))).toMatchObject([
+		{message: hello, text: 'hello', room: '#edits'},
+		{message: hello, emoji: 'tada'},
+		{message: oops},
+	]);
+	const messages = [
+		{text: 'hello', edited: true, reactions: [{emoji: 'tada', nick: 'editor'}]},
+		{text: '', deleted: true},
+		{text: 'hi', replyTo: hello},
+	];
+	expect(eventsOf(stdout, 'history')).toMatchObject([{messages}]);
+	expect((await directory.run(['export', 'edits'])).stdout.match(/editor: .*/g)).toEqual([
+		'editor: hello (edited) [🎉 editor]',
+		'editor: (deleted)',
+		`editor: (reply to editor's #${hello}) hi`,
+	]);
+});

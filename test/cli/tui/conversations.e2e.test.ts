@@ -60,3 +60,41 @@ testInTmux(
 	},
 	60_000,
 );
+
+testInTmux(
+	'three people reply, edit, react and delete while the leader is killed, and a latecomer sees the same',
+	async () => {
+		const directory = await TestDirectory.create(1);
+		const replicas = [0, 1, 2].map(id => directory.start(['replica', `${id}`]));
+		await Promise.all(replicas.map(replica => replica.untilListening()));
+		const open = async (nick: string) => {
+			const program = `'${process.execPath}' '${resolve('cli/bin.js')}' --nick ${nick}`;
+			const command = `env XDG_DATA_HOME='${join(directory.path, nick)}' ${program}`;
+			const screen = new Tmux(directory.path, command, {columns: 80, rows: 30});
+			await screen.waitUntil(/online via/);
+			return screen;
+		};
+		const [ann, bob, cyd] = await Promise.all([open('ann'), open('bob'), open('cyd')]);
+		ann.sendKeys('lunch at nono?', 'Enter');
+		await cyd.waitUntil(/lunch at nono/);
+		cyd.sendKeys('hunter2', 'Enter');
+		for (const screen of [ann, bob, cyd]) await screen.waitUntil(/cyd [^\n]*hunter2 *(?:│|decided|#2)/);
+
+		await replicas[0]!.stop('SIGKILL');
+		ann.sendKeys('S-Up', 'Up', 'e', 'C-w', 'noon?', 'Enter');
+		bob.sendKeys('S-Up', 'Up', '1', 'S-Up', 'Up', 'r', 'count me in', 'Enter');
+		cyd.sendKeys('S-Up');
+		await cyd.waitUntil(/r reply/);
+		cyd.sendKeys('Escape');
+		await cyd.waitUntil(/Enter send/);
+		cyd.sendKeys('/delete 2!', 'Enter', '/join ops', 'Enter', '@dan welcome', 'Enter', 'M-1');
+
+		const expected =
+			/ann . lunch at noon\? +edited[^\n]*\n[^\n]*\[👍 bob\][\s\S]*cyd deleted a message[\s\S]*↱ ann: lunch at noon\?[^\n]*\n[^\n]*bob . count me in/;
+		for (const screen of [ann, bob, cyd]) await screen.waitUntil(expected);
+		const dan = await open('dan');
+		await dan.waitUntil(expected);
+		await dan.waitUntil(/#ops +1!/);
+	},
+	120_000,
+);

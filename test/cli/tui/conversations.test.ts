@@ -175,7 +175,9 @@ describe('conversations', () => {
 		const {state, effects} = receive(alice, messages);
 		expect([listOf(state), effects]).toEqual(['[#main]  #ops', []]);
 		const jump = press(state, "'/goto 2' enter", inputOf(messages)).state;
-		expect(jump.toast?.text).toBe('#2 is a private message between others, or from before this log');
+		expect(jump.toast?.text).toBe(
+			'#2 is not shown: it is an edit or a reaction, private, or from before this log',
+		);
 	});
 
 	test('show a notice above the messages that arrived after it', () => {
@@ -206,13 +208,14 @@ describe('conversations', () => {
 		});
 	});
 
-	test("are searched individually, and /goto switches to the message's conversation", () => {
+	test("are searched together, and /goto switches to the message's conversation", () => {
 		const messages = [ops(1, 'needle 1'), main(2, 'needle 2'), ops(3, 'needle 3'), main(4)];
 		const input = inputOf(messages);
 		const found = press(alice, "'/search needle' enter", input).state;
-		expect([found.conversation, found.foundPosition]).toEqual(['#main', 2]);
-		expect(press(found, "'/search needle' enter", input).state.toast?.text).toContain('no earlier message');
-		const moved = press(found, "'/goto 3' enter", input).state;
+		expect([found.conversation, found.foundPosition]).toEqual(['#ops', 3]);
+		const next = press(found, "'/search needle' enter", input).state;
+		expect([next.conversation, next.foundPosition]).toEqual(['#main', 2]);
+		const moved = press(next, "'/goto 3' enter", input).state;
 		expect([moved.conversation, moved.foundPosition]).toEqual(['#ops', 3]);
 		expect(press(moved, "'/copy' enter", input).effects).toContainEqual(
 			expect.objectContaining({text: 'needle 3'}),

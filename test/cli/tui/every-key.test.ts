@@ -20,6 +20,8 @@ import {
 const messages = Array.from({length: 100}, (_, index) =>
 	chatMessageOf(index + 1, {text: index % 30 === 10 ? 'hey @alice, find me' : `message ${index + 1}`}),
 ).map(each => (each.position % 49 === 0 ? {...each, text: 'long\n'.repeat(20)} : each));
+// The examples of the commands refer to message 12, which must be a reply of the user.
+messages[11] = chatMessageOf(12, {nick: 'alice', target: {reference: {kind: 'reply', position: 11}}});
 const input = screenInputOf({
 	client: {messages, entries: messages},
 	monitor: {
@@ -51,12 +53,21 @@ const serialize = (state: UiState) => JSON.stringify({...state, expanded: [...st
 const stateAfter = (uiState: UiState, script: string) => press(uiState, script, input).state;
 
 const load = startedLoad({messages: 9, clients: 2, startedAt: noon});
-const searching = {type: 'search', scope: 'history', query: 'o', index: 0, previousAnchor: null} as const;
+const searching = {
+	type: 'search',
+	scope: 'history',
+	query: 'o',
+	index: 0,
+	previousAnchor: null,
+	previousConversation: '#main',
+	previouslyOpen: ['#main'],
+} as const;
 
 /** The UI state in which the keys of each scope are tested. */
 const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 	anywhere: fullState,
 	line: fullState,
+	message: {...fullState, selectedPosition: 12},
 	popup: stateAfter(uiStateOf(), "'/s'"),
 	panes: {...fullState, view: 'monitor'},
 	monitor: {...fullState, view: 'monitor'},

@@ -137,7 +137,7 @@ describe('searching', () => {
 		expect(screen.text).toContain('needle');
 		await screen.press("'/search nowhere' enter");
 		expect(screen.progress.at(-1)).toContain('#1:');
-		expect(screen.state.toast?.text).toBe('no earlier message here contains "nowhere"');
+		expect(screen.state.toast?.text).toBe('no earlier message contains "nowhere"');
 	});
 
 	test('stops at the start of the log', async () => {

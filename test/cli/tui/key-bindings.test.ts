@@ -147,7 +147,7 @@ describe('command menu', () => {
 
 	test('groups the commands, starting with those specific to the current view', () => {
 		const rows = shown("'/help' enter").join('\n');
-		expect(rows).toMatch(/│ Chat +│\n│▸ \/nick [\s\S]*│ Rooms +│\n│ {2}\/join /);
+		expect(rows).toMatch(/│ Chat +│\n│▸ \/nick [\s\S]*│ Messages +│\n│ {2}\/reply /);
 		expect(shown('?', 'monitor').join('\n')).toMatch(/On this screen.*\n│▸ \/kill .* K │\n.*\/skip .* S │/);
 	});
 

@@ -44,10 +44,10 @@ describe('slash commands', () => {
 		expect(text).not.toMatch(/[\u0007\u001b]/);
 	});
 
-	test('/edit and Ctrl+X open the draft in the editor, and adopt the result', () => {
+	test('/editor and Ctrl+X open the draft in the editor, and adopt the result', () => {
 		const draft = press(uiStateOf(), "'my draft' ctrl+x");
 		expect(draft.effects).toEqual([{type: 'edit', text: 'my draft'}]);
-		expect(enterLine('/edit some words').effects).toContainEqual({
+		expect(enterLine('/editor some words').effects).toContainEqual({
 			type: 'edit',
 			text: 'some words',
 		});
@@ -61,7 +61,7 @@ describe('slash commands', () => {
 
 	test('a search without a match clears the input line, and ↑ recalls it', () => {
 		const {state} = enterLine('/search nowhere');
-		expect([state.toast?.text, state.line.text]).toEqual(['no earlier message here contains "nowhere"', '']);
+		expect([state.toast?.text, state.line.text]).toEqual(['no earlier message contains "nowhere"', '']);
 		expect(press(state, 'up').state.line.text).toBe('/search nowhere');
 	});
 
