@@ -61,6 +61,8 @@ export function keyReference(): string {
 		'## Settings\n',
 		'`/set` lists the settings, and `/set NAME VALUE` changes one. All except `mouse` are saved.\n',
 		`| setting | description | values |\n|---|---|---|\n${settings.join('\n')}\n`,
+		'kitty, iTerm2, WezTerm, Ghostty, rxvt and foot show a desktop notification along with the bell. Inside tmux, this\n' +
+			'needs `set -g allow-passthrough on` and `set -g focus-events on`, and does not work with foot.\n',
 		'## Keys\n',
 		...keys.filter(text => text !== ''),
 	].join('\n');
