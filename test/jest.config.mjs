@@ -23,7 +23,7 @@ const pathsOf = names => names.map(name => `<rootDir>/test/${name}`);
  * file that starts a process cluster or a TUI, except `cli/end-to-end`.
  */
 const slow = pathsOf([
-	'cli/coming-and-going.test.ts',
+	'cli/replica-lifetime.test.ts',
 	'cli/commands/export.test.ts',
 	'cli/installed.test.ts',
 	'cli/commands/interrupted-removal.test.ts',

@@ -972,9 +972,9 @@ const networkMutants: readonly Mutant[] = [
 		'return Math.max(...this.#samples);',
 		'return this.#samples.at(-1)!;',
 	]),
-	...mutantsOf('source/replication/peers/fault-injection.ts', [
+	...mutantsOf('source/replication/peers/network-faults.ts', [
 		'a peer that disconnects during an isolation is not reported',
-		'test replication/peers/fault-injection',
+		'test replication/peers/network-faults',
 		'for (const peer of disconnected) this.#disconnected(peer);',
 	]),
 	...mutantsOf('source/replication/peers/peer-connection.ts', [
@@ -1021,7 +1021,7 @@ const networkMutants: readonly Mutant[] = [
 		'test chat/server/reading finds old messages by room and text',
 		'connection.mayRead(message) && ',
 	]),
-	...mutantsOf('source/chat/gateway/session-routing.ts', [
+	...mutantsOf('source/chat/gateway/session-router.ts', [
 		'a repeated request counts twice',
 		'test chat/gateway/client-gateway pending requests, counting retries once',
 		'if (pendingRequests.some(each => isSameRequest(each, id))) return true;',

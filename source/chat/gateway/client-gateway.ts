@@ -1,7 +1,7 @@
 import type {Server as HttpServer, IncomingMessage} from 'node:http';
 import type {AccessLog} from '../../common/access-log.ts';
 import {isRandomId} from '../../common/checks.ts';
-import type {ConnectionQuota} from '../../common/shared-places.ts';
+import type {ConnectionQuota} from '../../common/connection-quota.ts';
 import {createSocketServer} from '../../common/sockets/socket-server.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {ClusterIdentity} from '../../replication/index.ts';
@@ -56,9 +56,9 @@ import {limitPackets, scheduleReads, setMaxPacketBytes, strangerPacketBytes} fro
 import {PresenceExchange} from './presence-exchange.ts';
 import {Publisher} from './publisher.ts';
 import {ReadMarkExchange} from './read-mark-exchange.ts';
-import {SessionRouter} from './session-routing.ts';
-import {WorkScheduler} from './shared-time.ts';
+import {SessionRouter} from './session-router.ts';
 import {SubscriberGroups} from './subscriber-groups.ts';
+import {WorkScheduler} from './work-scheduler.ts';
 
 /** The gateway's interface to its replica. Handlers must not throw on client input; doing so is a bug. */
 export type GatewayHandlers = LogHandlers & {

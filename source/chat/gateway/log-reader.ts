@@ -5,8 +5,8 @@ import {createPattern, createTest, hasMatch} from '../state/message-filter.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {GatewayLimits} from './limits.ts';
-import type {WorkScheduler} from './shared-time.ts';
 import {estimateBytes, type ReadMessages} from './subscriptions.ts';
+import type {WorkScheduler} from './work-scheduler.ts';
 
 /** The gateway's interface to the chat log. */
 export type LogHandlers = {

@@ -1,7 +1,7 @@
 import {networksOf} from '../../common/local-address.ts';
 import {maxPartsOf} from '../../common/sockets/socket-server.ts';
 import type {ClientConnection, EngineConnection} from './client-connection.ts';
-import type {WorkScheduler} from './shared-time.ts';
+import type {WorkScheduler} from './work-scheduler.ts';
 
 /** Maximum packet size until the hello has been accepted. */
 const helloPacketBytes = 16_384;

@@ -5,7 +5,7 @@ import {mayMultiplex} from './admission.ts';
 import type {ClientConnection, ClientServer} from './client-connection.ts';
 import {type GatewayLimits, maxListCharactersPerMs} from './limits.ts';
 import {charactersOf, PresenceTable} from './presence-table.ts';
-import type {WorkScheduler} from './shared-time.ts';
+import type {WorkScheduler} from './work-scheduler.ts';
 
 type PresenceExchangeOptions = {
 	readonly sendToPeers: (event: 'people', people: PeerPeople) => void;

@@ -6,9 +6,9 @@ import {requestFunctions} from '../state/requests.ts';
 import type {Request, RequestResult, SubmittedRequest} from '../state/types.ts';
 import type {Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
+import {FairQueue} from './fair-queue.ts';
 import {isNetwork, isNewcomerShare, type Standings, shareOf} from './fair-share.ts';
-import {FairQueue} from './turns.ts';
-import {WriteRateLimiter} from './write-rate.ts';
+import {WriteRateLimiter} from './write-rate-limiter.ts';
 
 export type RequestIntakeOptions = {
 	readonly cluster: Pick<ClusterConfig, 'batchBytes' | 'queueRequests' | 'writeBytesPerSecond'>;

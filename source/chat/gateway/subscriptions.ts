@@ -3,7 +3,7 @@ import type {MessageRange} from '../protocol/events.ts';
 import {isLoad, isPrivate} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection, ClientServer} from './client-connection.ts';
-import type {WorkScheduler} from './shared-time.ts';
+import type {WorkScheduler} from './work-scheduler.ts';
 
 export type SubscriptionLimits = {
 	/** Maximum number of messages in a page of history. */

@@ -3,8 +3,8 @@ import {type AddressInfo, createServer, type Server, type Socket} from 'node:net
 import {setTimeout as sleep} from 'node:timers/promises';
 import {createServer as createEncryptedServer} from 'node:tls';
 import {AccessLog} from '../../common/access-log.ts';
+import {ConnectionQuota} from '../../common/connection-quota.ts';
 import {safeNick} from '../../common/safe-text.ts';
-import {ConnectionQuota} from '../../common/shared-places.ts';
 import {Client} from '../client/client.ts';
 import type {ClientOptions} from '../client/client-options.ts';
 import type {Credentials} from '../client/credentials.ts';

@@ -1,6 +1,6 @@
 import type {Server as HttpServer, IncomingMessage} from 'node:http';
 import type {AccessLog} from '../../common/access-log.ts';
-import type {ConnectionQuota} from '../../common/shared-places.ts';
+import type {ConnectionQuota} from '../../common/connection-quota.ts';
 import {addressOf, foundedWith, rulesHash} from '../cluster.ts';
 import {saveReadMarks} from '../directory/read-marks-file.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';

@@ -1,7 +1,7 @@
 import {EventEmitter} from 'node:events';
 import type {Socket} from 'node:net';
 import {beforeEach, describe, expect, test} from '@jest/globals';
-import {ConnectionQuota} from '../../source/common/shared-places.ts';
+import {ConnectionQuota} from '../../source/common/connection-quota.ts';
 
 let closed: string[];
 let places: ConnectionQuota;

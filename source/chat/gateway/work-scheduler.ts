@@ -1,5 +1,5 @@
+import {FairQueue} from './fair-queue.ts';
 import {isNewcomerShare} from './fair-share.ts';
-import {FairQueue} from './turns.ts';
 
 /** Length of a time slice: how long client work may delay everything else, such as messages from peers. */
 const workMs = 5;
