@@ -93,7 +93,7 @@ const attacks: Readonly<Record<string, Attack>> = {
 			}
 		},
 	},
-	places: {
+	connections: {
 		connections: 300,
 		async run(endpoints) {
 			const socket = await join(endpoints);

@@ -11,7 +11,7 @@ import {BenchCluster} from './cluster.ts';
  * For each attack, measures the latency seen by a regular user with eight earlier messages, and each
  * replica's memory.
  */
-const attacks = ['pings', 'fragments', 'unfinished', 'sessions', 'presence', 'places', 'texts'];
+const attacks = ['pings', 'fragments', 'unfinished', 'sessions', 'presence', 'connections', 'texts'];
 const secondsOfAttack = 15;
 
 const strangerPath = fileURLToPath(new URL('stranger-process.ts', import.meta.url));

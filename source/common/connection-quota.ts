@@ -4,13 +4,13 @@ import {networksOf} from './local-address.ts';
 /**
  * A node in the usage tree: the total weight of the connections below it, and its subgroups, oldest first.
  */
-type Group = {places: number; readonly parts: Map<string, Group>};
+type Group = {weight: number; readonly subgroups: Map<string, Group>};
 
 type Holder = {
 	readonly socket: Socket;
 	/** The connection's path in the usage tree: its user or its networks, followed by its own key. */
 	readonly path: readonly string[];
-	places: number;
+	weight: number;
 	release: (reason: string) => void;
 };
 
@@ -21,14 +21,14 @@ type Holder = {
  */
 export class ConnectionQuota {
 	readonly #limit: number;
-	readonly #onTooMany: (address: string) => void;
-	readonly #all: Group = {places: 0, parts: new Map()};
+	readonly #onEvicted: (address: string) => void;
+	readonly #root: Group = {weight: 0, subgroups: new Map()};
 	readonly #holders = new Map<string, Holder>();
 
-	/** `onTooMany` is called with the address of each evicted connection. */
-	constructor(limit: number, onTooMany: (address: string) => void = () => {}) {
+	/** `onEvicted` is called with the address of each evicted connection. */
+	constructor(limit: number, onEvicted: (address: string) => void = () => {}) {
 		this.#limit = limit;
-		this.#onTooMany = onTooMany;
+		this.#onEvicted = onEvicted;
 	}
 
 	/** Charges a new connection to its network. Call it for every TCP connection, before the TLS handshake. */
@@ -36,7 +36,7 @@ export class ConnectionQuota {
 		const key = keyOf(socket);
 		this.#remove(key);
 		const path = [...networksOf(socket.remoteAddress), key];
-		this.#holders.set(key, {socket, path, places: 0, release: () => socket.destroy()});
+		this.#holders.set(key, {socket, path, weight: 0, release: () => socket.destroy()});
 		socket.once('close', () => {
 			if (this.#holders.get(key)?.socket === socket) this.#remove(key);
 		});
@@ -55,8 +55,8 @@ export class ConnectionQuota {
 		const path = [...owner, key];
 		if (path.join() === holder.path.join()) return;
 		this.#remove(key);
-		this.#holders.set(key, {...holder, path, places: 0});
-		this.resize(socket, holder.places);
+		this.#holders.set(key, {...holder, path, weight: 0});
+		this.resize(socket, holder.weight);
 	}
 
 	free(socket: Socket): void {
@@ -67,20 +67,21 @@ export class ConnectionQuota {
 	 * Sets the weight of a connection, which grows with the memory that it holds, and evicts connections if
 	 * necessary.
 	 */
-	resize(socket: Socket, places: number): void {
+	resize(socket: Socket, weight: number): void {
 		const holder = this.#holders.get(keyOf(socket));
-		if (!holder || holder.places === places) return;
-		this.#count(holder.path, places - holder.places);
-		holder.places = places;
-		while (this.#all.places > this.#limit) this.#evict();
+		if (!holder || holder.weight === weight) return;
+		this.#count(holder.path, weight - holder.weight);
+		holder.weight = weight;
+		while (this.#root.weight > this.#limit) this.#evict();
 	}
 
 	#evict(): void {
 		let name = '';
-		for (let group = this.#all; group.parts.size > 0; group = group.parts.get(name)!) name = largestOf(group);
+		for (let group = this.#root; group.subgroups.size > 0; group = group.subgroups.get(name)!)
+			name = heaviestOf(group);
 		const {release} = this.#holders.get(name)!;
 		this.#remove(name);
-		this.#onTooMany(name.split(' ')[0]!);
+		this.#onEvicted(name.split(' ')[0]!);
 		release('too many connections: try another replica');
 	}
 
@@ -88,22 +89,22 @@ export class ConnectionQuota {
 		const holder = this.#holders.get(key);
 		if (!holder) return;
 		this.#holders.delete(key);
-		this.#count(holder.path, -holder.places);
+		this.#count(holder.path, -holder.weight);
 	}
 
-	#count(path: readonly string[], places: number): void {
-		let group = this.#all;
-		group.places += places;
+	#count(path: readonly string[], weight: number): void {
+		let group = this.#root;
+		group.weight += weight;
 		for (const name of path) {
-			const part = group.parts.get(name) ?? {places: 0, parts: new Map()};
-			part.places += places;
-			if (part.places === 0) {
-				group.parts.delete(name);
+			const subgroup = group.subgroups.get(name) ?? {weight: 0, subgroups: new Map()};
+			subgroup.weight += weight;
+			if (subgroup.weight === 0) {
+				group.subgroups.delete(name);
 				return;
 			}
 
-			group.parts.set(name, part);
-			group = part;
+			group.subgroups.set(name, subgroup);
+			group = subgroup;
 		}
 	}
 }
@@ -111,14 +112,14 @@ export class ConnectionQuota {
 /** Identifies a connection by its remote endpoint, because TLS wraps the socket in a different object. */
 const keyOf = ({remoteAddress, remotePort}: Socket): string => `${remoteAddress} ${remotePort}`;
 
-function largestOf({parts}: Group): string {
-	let largest = '';
-	let most = 0;
-	for (const [name, {places}] of parts) {
-		if (places <= most) continue;
-		largest = name;
-		most = places;
+function heaviestOf({subgroups}: Group): string {
+	let heaviest = '';
+	let maxWeight = 0;
+	for (const [name, {weight}] of subgroups) {
+		if (weight <= maxWeight) continue;
+		heaviest = name;
+		maxWeight = weight;
 	}
 
-	return largest;
+	return heaviest;
 }

@@ -4,12 +4,12 @@ import {beforeEach, describe, expect, test} from '@jest/globals';
 import {ConnectionQuota} from '../../source/common/connection-quota.ts';
 
 let closed: string[];
-let places: ConnectionQuota;
+let quota: ConnectionQuota;
 let port = 0;
 
 beforeEach(() => {
 	closed = [];
-	places = new ConnectionQuota(8);
+	quota = new ConnectionQuota(8);
 });
 
 const connect = (remoteAddress: string): Socket => {
@@ -20,7 +20,7 @@ const connect = (remoteAddress: string): Socket => {
 			socket.emit('close');
 		},
 	}) as unknown as Socket;
-	places.add(socket);
+	quota.add(socket);
 	return socket;
 };
 
@@ -42,19 +42,19 @@ describe('ConnectionQuota', () => {
 
 	test('a user has a separate share, and a heavy connection is evicted first', () => {
 		const person = connect('10.0.0.1');
-		places.assign(person, ['ada'], () => closed.push('ada'));
+		quota.assign(person, ['ada'], () => closed.push('ada'));
 		const others = Array.from({length: 7}, () => connect('10.0.0.1'));
 		connect('10.0.0.1');
 		expect(closed).toEqual(['10.0.0.1']);
-		places.resize(others[6]!, 3);
+		quota.resize(others[6]!, 3);
 		expect(closed).toHaveLength(2);
 		expect(others[6]!.listenerCount('close')).toBe(0);
-		places.resize(person, 8);
+		quota.resize(person, 8);
 		expect(closed.at(-1)).toBe('ada');
 	});
 
 	test('closed and freed connections do not count', () => {
-		for (let count = 0; count < 20; count++) places.free(connect('10.0.0.1'));
+		for (let count = 0; count < 20; count++) quota.free(connect('10.0.0.1'));
 		for (let count = 0; count < 20; count++) connect('10.0.0.1').emit('close');
 		expect(closed).toEqual([]);
 	});

@@ -23,8 +23,8 @@ export type QueueLimits = {
 	readonly stallMs: number;
 };
 
-/** Memory covered by one place in the connection quota. A connection that buffers more takes extra places. */
-const placeBytes = 32_768;
+/** Memory covered by one unit of weight in the connection quota. A connection that buffers more weighs more. */
+const bytesPerWeight = 32_768;
 /** Estimated memory used by one attached client. */
 const clientBytes = 600;
 /** Estimated memory overhead of each buffered chunk of a partially received packet. */
@@ -97,19 +97,19 @@ export class ClientConnection {
 	#onDrained: (() => void) | undefined;
 	/** Upper bound on the memory held for a partially received packet. */
 	#partialBytes = 0;
-	#places = 1;
+	#weight = 1;
 	readonly #onRefused: (reason: string) => void;
-	readonly #onResized: (places: number) => void;
+	readonly #onResized: (weight: number) => void;
 
 	/**
-	 * `onResized` is called whenever the connection's memory use changes the number of quota places it needs.
+	 * `onResized` is called whenever the connection's memory use changes its weight in the quota.
 	 */
 	constructor(
 		socket: ClientSocket,
 		nonce: string,
 		limits: QueueLimits,
 		onRefused: (reason: string) => void,
-		onResized: (places: number) => void,
+		onResized: (weight: number) => void,
 	) {
 		this.#onRefused = onRefused;
 		this.#onResized = onResized;
@@ -224,10 +224,10 @@ export class ClientConnection {
 		const {recent, earlier} = this.#broadcastBytes;
 		const unreadBytes = Math.max(0, this.#queuedBytes + this.#inFlightBytes - recent - earlier);
 		const bytes = unreadBytes + this.#partialBytes + this.presenceBytes + clientBytes * this.clientIds.size;
-		const places = 1 + Math.floor(bytes / placeBytes);
-		if (places === this.#places || this.isClosed) return;
-		this.#places = places;
-		this.#onResized(places);
+		const weight = 1 + Math.floor(bytes / bytesPerWeight);
+		if (weight === this.#weight || this.isClosed) return;
+		this.#weight = weight;
+		this.#onResized(weight);
 	}
 
 	#onQueued(data: unknown, isBroadcast: boolean): void {

@@ -95,7 +95,7 @@ export type GatewayOptions = {
 	/** The HTTP server to attach to. The gateway handles only its own path, so the server can be shared. */
 	readonly httpServer: HttpServer;
 	/** The connection quota of `httpServer`. */
-	readonly places: ConnectionQuota;
+	readonly quota: ConnectionQuota;
 	readonly handlers: GatewayHandlers;
 	readonly limits?: Partial<GatewayLimits>;
 	readonly accessLog?: AccessLog;
@@ -132,7 +132,7 @@ export class ClientGateway {
 	readonly #limits: GatewayLimits;
 	readonly #admission: Admission;
 	readonly #server: ClientServer;
-	readonly #time = new WorkScheduler();
+	readonly #scheduler = new WorkScheduler();
 	readonly #connections = new Map<EngineConnection, ClientConnection>();
 	/** All open connections, including those that have not joined a namespace. */
 	readonly #engineConnections = new Set<EngineConnection>();
@@ -227,14 +227,14 @@ export class ClientGateway {
 		this.#subscriptions = new SubscriberGroups({
 			server: this.#server,
 			...this.#handlers,
-			time: this.#time,
+			scheduler: this.#scheduler,
 			limits: this.#limits,
 		});
-		this.#logReader = new LogReader({...this.#handlers, time: this.#time, limits: this.#limits});
+		this.#logReader = new LogReader({...this.#handlers, scheduler: this.#scheduler, limits: this.#limits});
 		this.#presence = new PresenceExchange({
 			...options.handlers,
 			server: this.#server,
-			time: this.#time,
+			scheduler: this.#scheduler,
 			limits: this.#limits,
 			subscribers: () => this.#subscriptions.connections,
 		});
@@ -278,12 +278,12 @@ export class ClientGateway {
 	/** Hardens engine.io: limits packet sizes, schedules handshakes and reads fairly, and refuses upgrades. */
 	#restrictEngine(httpServer: HttpServer): void {
 		const {engine} = this.#server;
-		scheduleHandshakes(httpServer, this.#time);
+		scheduleHandshakes(httpServer, this.#scheduler);
 		engine.use(refuseUpgrade);
 		engine.on('connection', (conn: EngineConnection) => {
 			this.#engineConnections.add(conn);
 			limitPackets(conn, () => this.#connections.get(conn));
-			scheduleReads(conn, this.#time, () => this.#connections.get(conn));
+			scheduleReads(conn, this.#scheduler, () => this.#connections.get(conn));
 			conn.once('close', () => {
 				this.#engineConnections.delete(conn);
 				void closeEngineConnection(conn);
@@ -309,7 +309,7 @@ export class ClientGateway {
 		socket.handshake.auth = {};
 		const {address} = socket.handshake;
 		const onRefused = (reason: string) => this.#options.accessLog?.refuse(address, reason);
-		const resize = (places: number) => this.#options.places.resize(socket.conn.request.socket, places);
+		const resize = (weight: number) => this.#options.quota.resize(socket.conn.request.socket, weight);
 		const connection = new ClientConnection(socket, newNonce(), this.#limits, onRefused, resize);
 		this.#connections.set(socket.conn, connection);
 		socket.on('disconnect', () => this.#onDisconnect(connection));
@@ -375,7 +375,7 @@ export class ClientGateway {
 	#assignShare(connection: ClientConnection, isRepeated = false): void {
 		const {socket, visitor} = connection;
 		if (!visitor) return;
-		const {places} = this.#options;
+		const {quota} = this.#options;
 		const {members} = this.#handlers.chat();
 		const tcp = socket.conn.request.socket;
 		connection.isGateway = mayMultiplex(visitor, members);
@@ -384,8 +384,8 @@ export class ClientGateway {
 		// Fast path: the share rarely changes, and there may be thousands of connections.
 		if (isRepeated && sharePath[0] === connection.sharePath[0]) return;
 		connection.sharePath = sharePath;
-		if (visitor.isTrusted) places.free(tcp);
-		else places.assign(tcp, connection.sharePath, reason => connection.refuse(reason));
+		if (visitor.isTrusted) quota.free(tcp);
+		else quota.assign(tcp, connection.sharePath, reason => connection.refuse(reason));
 	}
 
 	#onSubmit(connection: ClientConnection, requests: readonly ClientRequest[]): void {

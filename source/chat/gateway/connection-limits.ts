@@ -23,8 +23,8 @@ function maxOpenFiles(): number {
 /** Limits on the number of connections that a replica accepts. */
 export type ConnectionLimits = {
 	/** Quota for untrusted connections, including those that have not authenticated yet. */
-	readonly places: number;
-	/** Limit on all connections. The excess over `places` is reserved for holders of the cluster secret. */
+	readonly untrusted: number;
+	/** Limit on all connections. The excess over `untrusted` is reserved for holders of the cluster secret. */
 	readonly total: number;
 };
 
@@ -45,11 +45,11 @@ export function chooseConnectionLimits(
 			`a replica needs ${reservedFiles + minConnections} open files, but the limit is ${files}: raise the limit (ulimit -n), then start again`,
 			2,
 		);
-	const places = Math.max(1, Math.floor((connections * total) / wanted));
-	if (places < connections)
+	const untrusted = Math.max(1, Math.floor((connections * total) / wanted));
+	if (untrusted < connections)
 		log(
-			`the open file limit is ${files}: accepting ${places} connections instead of ${connections}; raise it with ulimit -n`,
+			`the open file limit is ${files}: accepting ${untrusted} connections instead of ${connections}; raise it with ulimit -n`,
 			'warn',
 		);
-	return {places, total};
+	return {untrusted, total};
 }

@@ -18,7 +18,7 @@ const handshakeMs = 0.25;
 export type ReplicaHttpServer = {
 	readonly httpServer: Server;
 	/** The quota for all connections that have not proved the cluster secret. */
-	readonly places: ConnectionQuota;
+	readonly quota: ConnectionQuota;
 };
 
 /** A plain-text response to an ordinary (non-WebSocket) HTTP request. */
@@ -29,7 +29,7 @@ export type PlainAnswer = {readonly status: number; readonly text: string};
  * requests and returns undefined for a 404.
  */
 export function createReplicaHttpServer(
-	{places: maxPlaces, total}: ConnectionLimits,
+	{untrusted, total}: ConnectionLimits,
 	certificate?: {readonly key: string; readonly cert: string},
 	accessLog?: AccessLog,
 	answer: (request: IncomingMessage) => PlainAnswer | undefined = () => undefined,
@@ -52,18 +52,18 @@ export function createReplicaHttpServer(
 					respond,
 				);
 	httpServer.maxConnections = total;
-	const places = new ConnectionQuota(maxPlaces, address =>
+	const quota = new ConnectionQuota(untrusted, address =>
 		accessLog?.refuse(address, 'evicted: holds the most connections and the quota is full'),
 	);
-	httpServer.on('connection', socket => places.add(socket));
-	return {httpServer, places};
+	httpServer.on('connection', socket => quota.add(socket));
+	return {httpServer, quota};
 }
 
 /**
  * Schedules the handshakes of new connections fairly across networks. Sockets that close while queued are
  * skipped.
  */
-export function scheduleHandshakes(httpServer: Server, time: WorkScheduler): void {
+export function scheduleHandshakes(httpServer: Server, scheduler: WorkScheduler): void {
 	const [accept] = httpServer.listeners('connection');
 	const deferredMs = httpServer instanceof EncryptedServer ? handshakeMs : 0;
 	httpServer.off('connection', accept as () => void).prependListener('connection', (socket: Socket) => {
@@ -73,7 +73,7 @@ export function scheduleHandshakes(httpServer: Server, time: WorkScheduler): voi
 			if (!httpServer.listening) socket.destroy();
 			if (!socket.destroyed) accept!.call(httpServer, socket);
 		};
-		time.add(networksOf(socket.remoteAddress), start, deferredMs);
+		scheduler.add(networksOf(socket.remoteAddress), start, deferredMs);
 	});
 }
 

@@ -30,7 +30,7 @@ export type LogHandlers = {
 };
 
 export type LogReaderOptions = LogHandlers & {
-	readonly time: WorkScheduler;
+	readonly scheduler: WorkScheduler;
 	readonly limits: Pick<GatewayLimits, 'pageBytes' | 'searchedBytes'>;
 };
 
@@ -65,8 +65,8 @@ export class LogReader {
 	}
 
 	async #readSlot(connection: ClientConnection, slot: Slot, limit: number): Promise<MessageRange> {
-		const {limits, readMessages, readSlot, time} = this.#options;
-		await new Promise<void>(resolve => time.add(connection.sharePath, resolve));
+		const {limits, readMessages, readSlot, scheduler} = this.#options;
+		await new Promise<void>(resolve => scheduler.add(connection.sharePath, resolve));
 		const {after, end, ...report} = await readSlot(slot);
 		const {messages} = await readMessages(after, Math.min(limit, end - after), limits.pageBytes);
 		return {after, end, messages: messages.filter(message => connection.mayRead(message)), slot: report};
@@ -76,7 +76,7 @@ export class LogReader {
 		connection: ClientConnection,
 		{after, before, by, limit, ...filter}: ReadRequest,
 	): Promise<MessageRange> {
-		const {hasEdits, limits, readMessages, readSection, time} = this.#options;
+		const {hasEdits, limits, readMessages, readSection, scheduler} = this.#options;
 		const pattern = createPattern(filter);
 		const passes = createTest(filter);
 		const test = (message: ChatMessage) => connection.mayRead(message) && passes(message);
@@ -95,7 +95,7 @@ export class LogReader {
 			if (bytes.length > spare.length) spare = bytes;
 			searchedBytes += bytes.length;
 			const hasHit = await new Promise<boolean>(resolve =>
-				time.add(connection.sharePath, () =>
+				scheduler.add(connection.sharePath, () =>
 					resolve(!pattern || hasMatch(bytes.toString('latin1'), pattern, test)),
 				),
 			);

@@ -49,7 +49,7 @@ export function limitPackets(conn: EngineConnection, connectionOf: () => ClientC
  */
 export function scheduleReads(
 	conn: EngineConnection,
-	time: WorkScheduler,
+	scheduler: WorkScheduler,
 	connectionOf: () => ClientConnection | undefined,
 ): void {
 	const receiver = receiverOf(conn);
@@ -70,7 +70,7 @@ export function scheduleReads(
 			return;
 		}
 
-		time.add(connection?.sharePath ?? networks, () => {
+		scheduler.add(connection?.sharePath ?? networks, () => {
 			const rest = data.subarray(turnBytes);
 			write(data.subarray(0, turnBytes), encoding, error => {
 				if (error || rest.length === 0) onHandled(error);

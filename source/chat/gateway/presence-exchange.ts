@@ -12,7 +12,7 @@ type PresenceExchangeOptions = {
 	/** Returns the replicated state, which records who owns each nick. */
 	readonly chat: () => {readonly members: Members};
 	readonly server: ClientServer;
-	readonly time: Pick<WorkScheduler, 'addBroadcast'>;
+	readonly scheduler: Pick<WorkScheduler, 'addBroadcast'>;
 	readonly limits: Pick<GatewayLimits, 'connectionsPerTurn'>;
 	/** Returns the connections that are subscribed to the chat. */
 	readonly subscribers: () => Iterable<ClientConnection>;
@@ -75,12 +75,12 @@ export class PresenceExchange {
 		if (receivers.length === 0) return;
 		for (const connection of receivers) this.#received.set(connection, this.#all);
 		this.#pausedUntil = now + (allText.length * receivers.length) / maxListCharactersPerMs;
-		const {limits, server, time} = this.#options;
+		const {limits, server, scheduler} = this.#options;
 		const list = this.#all;
 		const ids = receivers.map(({socket}) => socket.id);
 		while (ids.length > 0) {
 			const some = ids.splice(0, limits.connectionsPerTurn);
-			time.addBroadcast(() => server.to(some).emit('people', list));
+			scheduler.addBroadcast(() => server.to(some).emit('people', list));
 		}
 	}
 }

@@ -47,7 +47,7 @@ export class SubscriberGroups {
 			if (index === 0 || group.size === 0) group.publish(messages);
 			else if (!this.#waiting.has(group)) {
 				this.#waiting.add(group);
-				this.#options.time.addBroadcast(() => this.#publishTo(group));
+				this.#options.scheduler.addBroadcast(() => this.#publishTo(group));
 			}
 		}
 

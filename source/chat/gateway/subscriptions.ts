@@ -25,7 +25,7 @@ export type SubscriptionsOptions = {
 	/** Name of the socket.io room for live subscribers. */
 	readonly room: string;
 	/** The scheduler that page reads go through. */
-	readonly time: Pick<WorkScheduler, 'add' | 'addBroadcast'>;
+	readonly scheduler: Pick<WorkScheduler, 'add' | 'addBroadcast'>;
 	readonly readMessages: ReadMessages;
 	/** Returns the position of the last message in the log. Called when the first client subscribes. */
 	readonly lastPosition: () => number;
@@ -209,7 +209,7 @@ export class Subscriptions {
 		if (after >= this.#publishedPosition!) this.#sendPage(subscriber, {after, end: after, messages: []});
 		else if (!isWaiting) {
 			subscriber.isWaiting = true;
-			this.#options.time.add(connection.sharePath, () => this.#readPage(subscriber));
+			this.#options.scheduler.add(connection.sharePath, () => this.#readPage(subscriber));
 		}
 	}
 

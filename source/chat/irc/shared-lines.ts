@@ -7,7 +7,7 @@ import type {ChatMessage} from '../state/types.ts';
 export class SharedLines {
 	readonly all: Buffer;
 	/** The byte ranges of the messages in `all`, keyed by the sender's client id. */
-	readonly #places = new Map<string, Array<readonly [begin: number, end: number]>>();
+	readonly #ranges = new Map<string, Array<readonly [begin: number, end: number]>>();
 
 	constructor(messages: readonly ChatMessage[], toLines: (message: ChatMessage) => string) {
 		const texts = messages.map(toLines);
@@ -17,9 +17,9 @@ export class SharedLines {
 			const end = begin + Buffer.byteLength(texts[index]!);
 			// Clients display their own topic change only when the server echoes it.
 			if (!target?.isTopic) {
-				const places = this.#places.get(client) ?? [];
-				places.push([begin, end]);
-				this.#places.set(client, places);
+				const ranges = this.#ranges.get(client) ?? [];
+				ranges.push([begin, end]);
+				this.#ranges.set(client, ranges);
 			}
 
 			begin = end;
@@ -27,11 +27,11 @@ export class SharedLines {
 	}
 
 	without(clients: readonly string[]): readonly Buffer[] {
-		const places = clients.flatMap(client => this.#places.get(client) ?? []);
-		if (places.length === 0) return [this.all];
-		places.sort(([one], [other]) => one - other);
-		const begins = [0, ...places.map(([, end]) => end)];
-		const ends = [...places.map(([begin]) => begin), this.all.length];
+		const ranges = clients.flatMap(client => this.#ranges.get(client) ?? []);
+		if (ranges.length === 0) return [this.all];
+		ranges.sort(([one], [other]) => one - other);
+		const begins = [0, ...ranges.map(([, end]) => end)];
+		const ends = [...ranges.map(([begin]) => begin), this.all.length];
 		return begins.map((begin, index) => this.all.subarray(begin, ends[index]));
 	}
 }

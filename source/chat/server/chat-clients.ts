@@ -24,7 +24,7 @@ type ServerParts = {
 	readonly chat: ChatReplica;
 	readonly directory: ReplicaDirectory;
 	readonly httpServer: HttpServer;
-	readonly places: ConnectionQuota;
+	readonly quota: ConnectionQuota;
 	readonly accessLog: AccessLog;
 	/** The read marks saved by the previous run. */
 	readonly readMarks: PeopleReadMarks;
@@ -139,7 +139,7 @@ export class ChatClients {
 
 	#createGateway(): ClientGateway {
 		const {cluster, hasFaultInjection, id} = this.#options;
-		const {accessLog, chat, directory, httpServer, places} = this.#parts;
+		const {accessLog, chat, directory, httpServer, quota} = this.#parts;
 		const {clusterClock, replica, state} = chat;
 		const files = replica.machine.storage;
 		return new ClientGateway({
@@ -147,7 +147,7 @@ export class ChatClients {
 			hasFaultInjection,
 			accessLog,
 			httpServer,
-			places,
+			quota,
 			identity: {cluster: directory.clusterId, rules: rulesHash(cluster), ...localDirectory(this.#options)},
 			secret: directory.secret,
 			isOpen: cluster.open,

@@ -53,13 +53,13 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	// callbacks run.
 	let clients: ChatClients | undefined;
 	const accessLog = new AccessLog(log, network => clients?.onNetworkRefused(network));
-	const {httpServer, places} = createReplicaHttpServer(connectionLimits, certificate, accessLog, request =>
+	const {httpServer, quota} = createReplicaHttpServer(connectionLimits, certificate, accessLog, request =>
 		clients?.answerHttp(request),
 	);
 	const system = await createSystemEnvironment({
 		httpServer,
 		listen: () => listen(httpServer, id, cluster),
-		onAdmitted: socket => places.free(socket),
+		onAdmitted: socket => quota.free(socket),
 	});
 	const environment = {...system, disk: options.disk ?? system.disk};
 
@@ -87,7 +87,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	});
 	const {replica} = chat;
 	replica.faults.setLoss(options.loss);
-	clients = new ChatClients(options, {chat, directory, httpServer, places, accessLog, readMarks});
+	clients = new ChatClients(options, {chat, directory, httpServer, quota, accessLog, readMarks});
 	// Accept errors such as EMFILE are not fatal; the client will retry.
 	httpServer.on('error', error => log(`cannot accept a connection: ${error.message}`, 'warn'));
 	rememberMembers(replica, dataDirectory, directory.clusterId);

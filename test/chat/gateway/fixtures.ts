@@ -91,7 +91,7 @@ type GatewayFixtureOptions = Partial<Omit<GatewayOptions, 'handlers'>> & {
 };
 
 export async function startGateway({connections = 1000, handlers, ...options}: GatewayFixtureOptions = {}) {
-	const {httpServer, places} = createReplicaHttpServer({places: connections, total: 2000});
+	const {httpServer, quota} = createReplicaHttpServer({untrusted: connections, total: 2000});
 	const log = new SlowLog();
 	const received: SubmittedRequest[] = [];
 	/** Errors reported by the gateway. Any that the test does not remove make it fail. */
@@ -103,7 +103,7 @@ export async function startGateway({connections = 1000, handlers, ...options}: G
 		isOpen: true,
 		hasFaultInjection: true,
 		httpServer,
-		places,
+		quota,
 		...options,
 		limits: {sweepIntervalMs: 20, ...options.limits},
 		handlers: {

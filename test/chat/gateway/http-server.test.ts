@@ -6,9 +6,9 @@ import {WorkScheduler} from '../../../source/chat/gateway/work-scheduler.ts';
 import {networksOf} from '../../../source/common/local-address.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 
-async function start(count: number, time?: WorkScheduler) {
-	const {httpServer, places} = createReplicaHttpServer({places: count, total: 1000});
-	if (time) scheduleHandshakes(httpServer, time);
+async function start(count: number, scheduler?: WorkScheduler) {
+	const {httpServer, quota} = createReplicaHttpServer({untrusted: count, total: 1000});
+	if (scheduler) scheduleHandshakes(httpServer, scheduler);
 	await once(httpServer.listen(0, '127.0.0.1'), 'listening');
 	onCleanup(() => httpServer.close().closeAllConnections());
 	const accepted: Socket[] = [];
@@ -27,13 +27,13 @@ async function start(count: number, time?: WorkScheduler) {
 		await Promise.all([once(httpServer, 'connection'), once(socket, 'connect')]);
 		return socket;
 	};
-	return {dial, open, places, accepted};
+	return {dial, open, quota, accepted};
 }
 
 test('evicts the oldest unauthenticated connection to admit a new one', async () => {
-	const {open, places, accepted} = await start(3);
+	const {open, quota, accepted} = await start(3);
 	const known = await open();
-	places.free(accepted[0]!);
+	quota.free(accepted[0]!);
 	const oldest = await open();
 	const others = [await open(), await open(), await open()];
 	await once(oldest, 'close');
@@ -70,8 +70,8 @@ test.each([
 });
 
 test('schedules handshakes fairly across networks', async () => {
-	const time = new WorkScheduler();
-	const {dial} = await start(1000, time);
+	const scheduler = new WorkScheduler();
+	const {dial} = await start(1000, scheduler);
 	const answered: string[] = [];
 	const ask = async (localAddress: string) => {
 		const socket = dial(localAddress);
@@ -80,7 +80,7 @@ test('schedules handshakes fairly across networks', async () => {
 		answered.push(localAddress);
 	};
 	// Stall the scheduler until all connections have arrived.
-	time.add([], () => {}, 1000);
+	scheduler.add([], () => {}, 1000);
 	await Promise.all([...Array.from({length: 20}, () => ask('127.0.0.1')), ask('127.0.0.2')]);
 	expect(answered.indexOf('127.0.0.2')).toBeLessThan(10);
 });

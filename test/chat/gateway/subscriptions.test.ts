@@ -102,9 +102,9 @@ class LogSimulation {
 	readonly subscribers: FakeSubscriber[] = [];
 	readonly reads: Array<() => void> = [];
 	/** The queued broadcasts of subscriber groups. */
-	readonly turns: Array<() => void> = [];
+	readonly queuedBroadcasts: Array<() => void> = [];
 	/** The queued page reads; undefined if reads start immediately. */
-	readTurns: Array<() => void> | undefined;
+	queuedReads: Array<() => void> | undefined;
 	written: number;
 	published: number;
 	/** The position after which the log starts. */
@@ -125,9 +125,9 @@ class LogSimulation {
 					}),
 				}),
 			} as unknown as ClientServer,
-			time: {
-				add: (_path, run) => void (this.readTurns ? this.readTurns.push(run) : run()),
-				addBroadcast: run => void this.turns.push(run),
+			scheduler: {
+				add: (_path, run) => void (this.queuedReads ? this.queuedReads.push(run) : run()),
+				addBroadcast: run => void this.queuedBroadcasts.push(run),
 			},
 			lastPosition: () => last,
 			readMessages: (after, limit) =>
@@ -242,7 +242,7 @@ async function execute(step: Step): Promise<void> {
 			log.subscribers[step.index]?.drain();
 			break;
 		case 'turn':
-			log.turns.shift()?.();
+			log.queuedBroadcasts.shift()?.();
 			break;
 		case 'read':
 			log.reads.splice(step.index % Math.max(1, log.reads.length), 1)[0]?.();
@@ -254,7 +254,7 @@ async function execute(step: Step): Promise<void> {
 /** Completes all reads and requests until nothing is pending. */
 async function drainAll(): Promise<void> {
 	for (;;) {
-		for (const turn of log.turns.splice(0)) turn();
+		for (const run of log.queuedBroadcasts.splice(0)) run();
 		for (const subscriber of log.subscribers) subscriber.drain();
 		const waiting = log.subscribers.filter(({pendingPages}) => pendingPages > 0);
 		for (const subscriber of waiting) log.subscribe(subscriber);
@@ -299,23 +299,23 @@ test('Subscriptions sends every message once and in order, however reads and wri
 
 test('Subscriptions reads one page per turn for a subscriber, however often it asks', async () => {
 	log = new LogSimulation(false, 50);
-	log.readTurns = [];
+	log.queuedReads = [];
 	const subscribers = Array.from({length: 5}, () => new FakeSubscriber(0));
 	for (const subscriber of subscribers) for (let round = 0; round < 10; round++) log.subscribe(subscriber);
-	expect([log.readTurns.length, log.reads.length]).toEqual([5, 0]);
-	for (const turn of log.readTurns.splice(0)) turn();
+	expect([log.queuedReads.length, log.reads.length]).toEqual([5, 0]);
+	for (const run of log.queuedReads.splice(0)) run();
 	expect(log.reads).toHaveLength(5);
-	log.readTurns = undefined;
+	log.queuedReads = undefined;
 	await drainAll();
 	for (const subscriber of subscribers) expect(subscriber.position).toBe(50);
 });
 
 test('Subscriptions skips the scheduler for a subscriber that is up to date', () => {
 	log = new LogSimulation(false, 50);
-	log.readTurns = [];
+	log.queuedReads = [];
 	const subscriber = new FakeSubscriber(50);
 	log.subscribe(subscriber);
-	expect([subscriber.isLive, log.readTurns.length]).toEqual([true, 0]);
+	expect([subscriber.isLive, log.queuedReads.length]).toEqual([true, 0]);
 });
 
 test('SubscriberGroups serves one group at a time, batching the messages published in between', () => {
@@ -326,12 +326,12 @@ test('SubscriberGroups serves one group at a time, batching the messages publish
 	log.written = 2;
 	log.publish(1);
 	expect(positions()).toEqual([1, 1, 0, 0, 0, 0]);
-	log.turns.shift()!();
+	log.queuedBroadcasts.shift()!();
 	expect(positions()).toEqual([1, 1, 1, 1, 0, 0]);
 	const pages = subscribers[4]!.pages;
 	log.publish(1);
-	expect(log.turns).toHaveLength(2);
-	for (const turn of log.turns.splice(0)) turn();
+	expect(log.queuedBroadcasts).toHaveLength(2);
+	for (const run of log.queuedBroadcasts.splice(0)) run();
 	expect(positions()).toEqual([2, 2, 2, 2, 2, 2]);
 	expect(subscribers[4]!.pages).toBe(pages + 1);
 });
@@ -352,7 +352,7 @@ test('Subscriptions sends nothing beyond a gap in the log', async () => {
 	const subscriptions = new Subscriptions({
 		server: {} as unknown as ClientServer,
 		room: 'chat',
-		time: {add: (_path, run) => void run(), addBroadcast: () => {}},
+		scheduler: {add: (_path, run) => void run(), addBroadcast: () => {}},
 		lastPosition: () => 9,
 		readMessages: () => Promise.resolve(rangeOf([messageAt(1), messageAt(2), messageAt(4)])),
 		onError: () => {},

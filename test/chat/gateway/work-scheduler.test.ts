@@ -20,24 +20,24 @@ afterEach(() => {
 
 test('gives short tasks as much time as a broadcast took', async () => {
 	const advance = simulateClock();
-	const time = new WorkScheduler();
+	const scheduler = new WorkScheduler();
 	let order = '';
 	const work = (name: string, ms: number) => () => {
 		advance(ms);
 		order += name;
 	};
-	for (let count = 0; count < 4; count++) time.addBroadcast(work('M', 2));
-	for (let count = 0; count < 6; count++) time.add(['10.0.0.1'], work('s', 0.5));
+	for (let count = 0; count < 4; count++) scheduler.addBroadcast(work('M', 2));
+	for (let count = 0; count < 6; count++) scheduler.add(['10.0.0.1'], work('s', 0.5));
 	while (order.length < 10) await nextTurn();
 	expect(order).toBe('MssssMssMM');
 });
 
 test('leaves half of the time for other work, in slices of a few milliseconds', async () => {
-	const time = new WorkScheduler(0);
+	const scheduler = new WorkScheduler(0);
 	const start = performance.now();
 	let done = 0;
 	for (let count = 0; count < 50; count++)
-		time.add(['10.0.0.1'], () => {
+		scheduler.add(['10.0.0.1'], () => {
 			spin(2);
 			done++;
 		});
@@ -54,10 +54,10 @@ test('leaves half of the time for other work, in slices of a few milliseconds', 
 test('does not throttle a burst after an idle period', async () => {
 	const advance = simulateClock();
 	const pause = jest.spyOn(globalThis, 'setTimeout');
-	const time = new WorkScheduler(100);
+	const scheduler = new WorkScheduler(100);
 	const work = async (count: number) => {
-		for (let left = count; left > 1; left--) time.add(['10.0.0.1'], () => advance(2));
-		await new Promise<void>(done => time.add(['10.0.0.1'], done));
+		for (let left = count; left > 1; left--) scheduler.add(['10.0.0.1'], () => advance(2));
+		await new Promise<void>(done => scheduler.add(['10.0.0.1'], done));
 	};
 	await work(40);
 	expect(pause).not.toHaveBeenCalled();
@@ -66,22 +66,22 @@ test('does not throttle a burst after an idle period', async () => {
 });
 
 test('accounts for deferred work', async () => {
-	const time = new WorkScheduler();
+	const scheduler = new WorkScheduler();
 	let done = 0;
-	for (let count = 0; count < 20; count++) time.add(['10.0.0.1'], () => done++, 1);
+	for (let count = 0; count < 20; count++) scheduler.add(['10.0.0.1'], () => done++, 1);
 	await nextTurn();
 	expect(done).toBeLessThanOrEqual(5);
 	while (done < 20) await nextTurn();
 });
 
 test('accounts for work that a packet triggers on the next tick', async () => {
-	const time = new WorkScheduler();
+	const scheduler = new WorkScheduler();
 	let done = 0;
 	const work = () => {
 		spin(2);
 		done++;
 	};
-	for (let count = 0; count < 20; count++) time.add(['10.0.0.1'], () => process.nextTick(work));
+	for (let count = 0; count < 20; count++) scheduler.add(['10.0.0.1'], () => process.nextTick(work));
 	await nextTurn();
 	expect(done).toBeLessThanOrEqual(3);
 	// Drain the queue, or the remaining work would spin forever in a later test that freezes the clock.
@@ -89,12 +89,12 @@ test('accounts for work that a packet triggers on the next tick', async () => {
 });
 
 test("starts no other work until the previous task's promise resolves", async () => {
-	const time = new WorkScheduler();
+	const scheduler = new WorkScheduler();
 	const page = Promise.withResolvers<void>();
 	const other = Promise.withResolvers<void>();
 	let isPageRead = false;
-	time.add(['10.0.0.1'], () => page.promise);
-	time.add(['10.0.0.2'], () => {
+	scheduler.add(['10.0.0.1'], () => page.promise);
+	scheduler.add(['10.0.0.2'], () => {
 		expect(isPageRead).toBe(true);
 		other.resolve();
 	});
@@ -106,11 +106,11 @@ test("starts no other work until the previous task's promise resolves", async ()
 
 test('does not let newcomers from many networks delay regulars or broadcasts', async () => {
 	simulateClock();
-	const time = new WorkScheduler();
+	const scheduler = new WorkScheduler();
 	let strangers = 0;
 	let isDone = false;
 	const addStranger = (network: string) => {
-		time.add(
+		scheduler.add(
 			[network],
 			() => {
 				strangers++;
@@ -124,8 +124,8 @@ test('does not let newcomers from many networks delay regulars or broadcasts', a
 	for (let network = 0; network < 100; network++) addStranger(`10.0.0.${network}`);
 	for (let count = 0; count < 10; count++) {
 		const before = strangers;
-		await turnOf(run => time.add(['ada'], run));
-		await turnOf(run => time.addBroadcast(run));
+		await turnOf(run => scheduler.add(['ada'], run));
+		await turnOf(run => scheduler.addBroadcast(run));
 		waits.push(strangers - before);
 	}
 
