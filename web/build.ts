@@ -4,7 +4,7 @@ import {resolve} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {build, type Plugin} from 'esbuild';
 
-/** Writes the playground: one HTML file that loads nothing. */
+/** Builds dist/playground.html, a single self-contained file. */
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const node = pathOf('node.ts');
 const alias = {'node:crypto': node, 'node:path': 'pathe', 'node:perf_hooks': node, 'node:zlib': node};
@@ -37,7 +37,7 @@ const {metafile, outputFiles} = await build({
 	metafile: true,
 	alias,
 	plugins: [withoutSystem],
-	// What these files export takes the place of the globals with the same names, in all other files.
+	// The exports of these files replace the globals of the same names throughout the bundle.
 	inject: [node, pathOf('simulation/virtual-time.ts')],
 });
 const missing = new Set(
@@ -48,7 +48,9 @@ if (missing.size > 0)
 		`the playground uses ${[...missing].join(', ')}, which browsers lack: avoid that code, or add a replacement to web/node.ts`,
 	);
 const script = outputFiles[0]!.text.replaceAll('</script', '<\\/script');
-const style = readFileSync(pathOf('style.css'), 'utf8');
+const style = ['style.css', 'diagram/diagram.css', 'terminal.css']
+	.map(name => readFileSync(pathOf(name), 'utf8'))
+	.join('');
 const sourceOf = (text: string) => `'sha256-${hash('sha256', text, 'base64')}'`;
 const policy = `default-src 'none'; script-src ${sourceOf(script)}; style-src ${sourceOf(style)}; connect-src 'self'; base-uri 'none'; form-action 'none'`;
 const parts: Readonly<Record<string, string>> = {

@@ -1,10 +1,16 @@
+/** Returns the first element that matches `selector`, which must exist. */
 export const find = <Type extends HTMLElement>(selector: string): Type =>
 	document.querySelector<Type>(selector)!;
 
-/** Creates an element. Texts of people become text, and never markup. */
+type Properties = Pick<HTMLElement, 'className' | 'title' | 'onclick' | 'ariaLabel' | 'ariaCurrent'> & {
+	href: string;
+	disabled: boolean;
+};
+
+/** Creates an element. Strings in `content` become text nodes, so they are never parsed as markup. */
 export function createElement<Tag extends keyof HTMLElementTagNameMap>(
 	tag: Tag,
-	properties: Partial<Pick<HTMLElement, 'className' | 'title' | 'onclick'>>,
+	properties: Partial<Properties>,
 	...content: ReadonlyArray<Node | string>
 ): HTMLElementTagNameMap[Tag] {
 	const element = Object.assign(document.createElement(tag), properties);

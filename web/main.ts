@@ -1,17 +1,29 @@
 import {find} from './element.ts';
-import {addressedMode} from './page.ts';
+import {addressedMode} from './mode.ts';
 
 const mode = addressedMode();
-addEventListener('hashchange', () => {
-	if (addressedMode() !== mode) location.reload();
+
+function markCurrentSection(): void {
+	const section = location.hash.startsWith('#challenge') ? 'challenges' : 'story';
+	for (const link of document.querySelectorAll<HTMLElement>('header a'))
+		link.ariaCurrent = link.dataset.section === (mode === 'lesson' ? section : mode) ? 'page' : null;
+}
+
+addEventListener('hashchange', event => {
+	if (addressedMode() === mode) return markCurrentSection();
+	// The listeners of the old mode must not act on an address of the new one.
+	event.stopImmediatePropagation();
+	location.reload();
 });
-document.title = `Paxos ${mode}`;
-find('h1').textContent = document.title;
+document.body.dataset.mode = mode;
 for (const element of document.querySelectorAll<HTMLElement>('[data-modes]'))
 	element.hidden = !element.dataset.modes!.includes(mode);
-find('#other').textContent = mode === 'playground' ? 'Play a recording' : 'Playground';
-find('#other').onclick = () =>
-	location.assign({playground: '#recording', recording: '#', live: 'playground'}[mode]);
+markCurrentSection();
+if (mode === 'live') {
+	document.title = 'paxos-chat live';
+	find('h1').textContent = document.title;
+}
 
-if (mode === 'playground') await import('./playground-page.ts');
+if (mode === 'lesson') (await import('./lesson/lesson-page.ts')).startLesson();
+else if (mode === 'playground') await import('./playground-page.ts');
 else await import('./viewer-page.ts');

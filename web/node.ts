@@ -31,16 +31,16 @@ export const createHmac = (_algorithm: 'sha256', key: Uint8Array): HexHasher =>
 export const hash = (algorithm: 'sha256', data: Data): string =>
 	createHash(algorithm).update(data).digest('hex');
 
-/** Does not take constant time, because a simulated cluster has no secrets. */
+/** This comparison is not constant-time, which is fine because a simulated cluster has no secrets. */
 export const timingSafeEqual = (one: Buffer, other: Buffer): boolean => one.equals(other);
 
 export const crc32 = (data: Uint8Array): number => signedCrc32(data) >>> 0;
 
-/** From the seed of the simulation: nothing here is a secret. */
+/** Returns bytes derived from the simulation's seed. They are not cryptographically secure. */
 export const randomBytes = (length: number): Buffer =>
 	Buffer.from(Array.from({length}, () => Math.floor(randomNumber() * 256)));
 
-/** Keeps all values, as a simulated load is small. */
+/** Returns a histogram that stores every value, which is affordable because simulated loads are small. */
 export function createHistogram() {
 	const values: number[] = [];
 	return {

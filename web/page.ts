@@ -7,24 +7,18 @@ import type {MonitorSnapshot} from '../source/chat/client/monitor-store.ts';
 import {createElement, find} from './element.ts';
 import {Terminal} from './terminal.ts';
 
-/** What the address asks for: a recording, the cluster behind `paxos-chat web`, or the playground. */
-export function addressedMode(): 'recording' | 'live' | 'playground' {
-	if (location.hash === '#recording') return 'recording';
-	return document.documentElement.dataset.events ? 'live' : 'playground';
-}
-
-/** What lets time pass on the page: a simulation, or the lines of a real cluster. */
+/** The source of the page's time: a simulation, a recording, or a live cluster. */
 type Player = {
-	/** Factors by name. The first one is chosen. */
+	/** Speed factors by label. The first is the default. */
 	readonly speeds: Readonly<Record<string, number>>;
-	/** Real milliseconds between two calls of `onFrame`, at least. */
+	/** The minimum interval between calls of `onFrame`, in real milliseconds. */
 	readonly frameMs: number;
 	onFrame(passedMs: number, speed: number): void;
 	toggle(): void;
 	step(): void;
-	/** A text was read that stood in the place of the caption. */
+	/** Called when the user closes a text that had replaced the caption. */
 	onTextClosed(): void;
-	/** Gets keys and pasted texts first. True: the screen does not get this one. */
+	/** Intercepts keys and pasted text. Returning true keeps the event from the screen. */
 	takeInput?(event: UiEvent): boolean;
 };
 
@@ -36,7 +30,7 @@ type ScreenOptions = Pick<ScreenControllerOptions, 'draw' | 'now' | 'onError' | 
 	readonly view: ScreenView;
 };
 
-/** What the playground and the viewer of real clusters share: the terminal with its screen, and the controls of time. */
+/** The parts that the playground and the viewer share: the terminal with its TUI, and the playback controls. */
 export class Page {
 	readonly terminal: Terminal;
 	screen: ScreenController | undefined;
@@ -52,6 +46,8 @@ export class Page {
 		resize();
 		new ResizeObserver(resize).observe(find('#terminal'));
 		this.#listenForKeys();
+		for (const button of document.querySelectorAll<HTMLButtonElement>('#screens button'))
+			button.onclick = () => this.screen?.dispatch({type: 'showView', view: button.value as ScreenView});
 		this.terminal.focus();
 		const speed = find<HTMLSelectElement>('#speed');
 		for (const name of Object.keys(player.speeds)) speed.add(new Option(name));
@@ -66,7 +62,7 @@ export class Page {
 		requestAnimationFrame(onFrame);
 	}
 
-	/** In the place of the one before. The player says when there is `news`, and not the stores: its time may stand still. */
+	/** Replaces the current screen. The player triggers redraws, not the stores, because its time may be paused. */
 	openScreen({client, monitor, info, nick, view, ...options}: ScreenOptions): void {
 		this.screen?.close();
 		const subscribe = () => () => {};
@@ -92,7 +88,7 @@ export class Page {
 		this.terminal.draw(screen.getContent());
 	}
 
-	/** Effects of a screen that a browser has instead of a terminal. */
+	/** Runs the browser's equivalent of a TUI effect. */
 	runEffect(effect: Effect): void {
 		switch (effect.type) {
 			case 'copy':
@@ -105,13 +101,13 @@ export class Page {
 				});
 				break;
 			case 'search':
-				// All messages that a page can get are there, and the screen has searched them.
+				// The page has no older history to load, and the screen has already searched the rest.
 				this.screen?.dispatch({type: 'found', position: null});
 				break;
 			case 'quit':
 			case 'edit':
 			case 'mouse':
-				this.toast('the browser does that');
+				this.toast('not available in the browser');
 				break;
 			default:
 		}
@@ -121,7 +117,7 @@ export class Page {
 		this.screen?.dispatch({type: 'toast', text});
 	}
 
-	/** `description` ends the sentence that says whether it is copied. */
+	/** Copies `text` to the clipboard and shows a toast: "copied `description`". */
 	async copy(text: string, description: string): Promise<void> {
 		try {
 			await navigator.clipboard.writeText(text);
@@ -131,7 +127,7 @@ export class Page {
 		}
 	}
 
-	/** Keys that work everywhere on the page. F6 leads out of the terminal and back, as Tab is one of its keys. */
+	/** Installs the page-wide shortcuts. F6 moves the focus out of the terminal and back, because the terminal uses Tab. */
 	#listenForKeys(): void {
 		const {toggle, step} = this.#player;
 		const leaveTerminal = () =>
@@ -144,19 +140,19 @@ export class Page {
 		});
 		find('#play').onclick = toggle;
 		find('#step').onclick = step;
-		// Whoever uses the mouse goes on writing. Keys stay where they are.
+		// After a mouse click the user can keep typing. Keyboard users keep their focus, and a tap opens no keyboard.
 		addEventListener('click', event => {
-			if (event.detail > 0 && (event.target as Element).closest('button')) this.terminal.focus();
+			if (event.pointerType === 'mouse' && (event.target as Element).closest('button')) this.terminal.focus();
 		});
 	}
 }
 
 export function showTime(isPlaying: boolean, time: string): void {
-	find('#play').textContent = isPlaying ? '❚❚ Stop' : '▶ Go on';
+	find('#play').textContent = isPlaying ? 'Pause' : 'Play';
 	find('#time').textContent = time;
 }
 
-/** Shows paragraphs of text, and buttons below them. */
+/** Replaces the caption with a title, paragraphs and a row of buttons. */
 export function explain(
 	title: string,
 	paragraphs: ReadonlyArray<string | readonly [label: string, text: string]>,
@@ -166,7 +162,9 @@ export function explain(
 	caption.replaceChildren(createElement('h2', {}, title));
 	for (const paragraph of paragraphs) {
 		const [label, text] = typeof paragraph === 'string' ? ['', paragraph] : paragraph;
-		caption.append(createElement('p', {}, createElement('b', {}, label), text));
+		caption.append(
+			createElement('p', {className: label.trim().toLowerCase()}, createElement('b', {}, label), text),
+		);
 	}
 
 	const row = Object.entries(buttons).map(([label, onclick]) => createElement('button', {onclick}, label));

@@ -5,42 +5,48 @@ import {decodeLink, encodeLink, type Link, type Script} from './link.ts';
 import {explain, Page, showTime} from './page.ts';
 import {Playground} from './playground.ts';
 
-/** How much faster simulated time runs than real time. `auto` slows down when there is something to see. */
+/** The ratio of simulated to real time. `auto` slows down when there is something to see. */
 const speeds = {auto: 0, '1×': 1, '1/10': 0.1, '1/80': 0.0125, '1/200': 0.005} as const;
 const slow = speeds['1/80'];
-/** For how long something that has happened is worth slow motion, in simulated milliseconds. */
+/** How long slow motion lasts after an interesting event, in simulated milliseconds. */
 const focusMs = 60;
 const focusEvents: ReadonlySet<string> = new Set(
 	'leaderSuspected electionStarted promiseReceived leading noOpProposed skipRequested holeFilled'.split(' '),
 );
-/** Real milliseconds of slow motion after a key or click. Then a long scenario comes to its end. */
+/** Slow motion ends this many real milliseconds after the last key or click, so that long scenarios finish. */
 const slowMotionMs = 15_000;
-/** Real milliseconds that one frame may take, so that 30 are drawn in a second. */
+/** The real time that the simulation may take in each frame, which leaves enough for 30 frames a second. */
 const frameBudgetMs = 14;
+/** At full speed nobody can follow the diagram, so it is redrawn only this often, which leaves the time to the simulation. */
+const fullSpeedDrawMs = 400;
 
 let playground: Playground;
-/** Simulated time as it is shown. The simulation follows it in whole milliseconds. */
+/** The displayed simulated time. The simulation follows it in whole milliseconds. */
 let shownMs = 0;
 /** Real time of the last key or click. */
 let usedAt = 0;
+/** Real time at which the diagram was last drawn. */
+let drawnAt = 0;
+/** While a link is being replayed, the simulated time at which the replay ends. */
+let replayTargetMs: number | undefined;
 
 const showCases = () => introduce('');
 const startCase = (scenario: number) => open({...newScript(), scenario});
-const beginAnew = () => open(newScript());
 const toggle = () => playground.toggle();
 const page = new Page({speeds, frameMs: 30, onFrame, toggle, step, onTextClosed: showCases});
 
+/** Starts a new run without a scenario. `note` says why, if the reader asked for something else. */
+function startOver(note = ''): void {
+	open(newScript());
+	introduce(note);
+}
+
 function introduce(note: string): void {
 	explain(
-		'One chat, kept by several machines',
+		'The real chat',
 		[
-			note,
-			'Each replica keeps the whole chat, as a log of numbered slots. With Paxos they agree on what is in each slot. This is the real program on a simulated network.',
-			[
-				'TRY ',
-				'Write something in the chat, and follow it: the leader asks all to write it into the next slot. When a majority has, it is decided. Click a replica to kill it, or a message to hold it back: the leader repeats what is not answered. Grey dots only say “I am here”.',
-			],
-			['WATCH ', 'The four cases of the assignment, the last in two parts, and the bonus:'],
+			...(note ? [['NOTE ', `${note} A new run has started instead.`] as const] : []),
+			'This is the whole program on a simulated network. Type a message below and watch it get decided. Kill the leader, hold a message back, or watch a case:',
 		],
 		Object.fromEntries(tour.map(({title}, index) => [title, () => startCase(index)])),
 	);
@@ -56,22 +62,25 @@ const newScript = (): Script => ({
 function open(script: Script): void {
 	playground?.close();
 	shownMs = 0;
+	replayTargetMs = undefined;
 	playground = new Playground({page, script, startCase, showCases});
 }
 
-/** Repeats what somebody else has seen, and stops there. */
+/** Replays a shared run as fast as possible, showing its progress, and pauses at its end. */
 async function replay({script, atMs, log}: Link): Promise<void> {
 	open(script);
-	const repeated = playground;
-	await repeated.advance(atMs);
-	if (repeated !== playground) return;
+	const replayed = playground;
+	replayTargetMs = atMs;
+	await replayed.advance(atMs);
+	if (replayed !== playground) return;
+	replayTargetMs = undefined;
 	playground.isPlaying = false;
 	shownMs = atMs;
 	if (playground.isExplaining) return;
 	const note =
-		logHash() === log ? '' : ' The log differs, as the link was made by another version of this page.';
-	explain('From a link', [`This is what was there after ${(atMs / 1000).toFixed(1)} s.${note}`], {
-		'Play it from the beginning': () => open(script),
+		logHash() === log ? '' : ' The log differs, because the link was made by another version of this page.';
+	explain('A shared run', [`This is the state after ${(atMs / 1000).toFixed(1)} s.${note}`], {
+		'Play from the start': () => open(script),
 		'All cases': showCases,
 	});
 }
@@ -82,22 +91,25 @@ const logHash = (): string =>
 		.map(end => (end ? `${end.slot} ${end.hash.slice(0, 8)}` : 'down'))
 		.join();
 
-/** The address leads to what is on the screen now. */
+/** Puts a link to the current state into the address bar and the clipboard. */
 function share(): void {
 	const link = encodeLink({script: playground.script, atMs: playground.now, log: logHash()});
 	history.replaceState(null, '', link);
-	void page.copy(location.href, 'the address of this page, which leads here now');
+	void page.copy(location.href, 'a link to this run');
 }
 
 function openAddress(): void {
-	showCases();
+	if (location.hash === '#chat') {
+		startOver();
+		return;
+	}
+
 	try {
 		const link = decodeLink(location.hash);
-		if (link) void replay(link);
-		else beginAnew();
+		explain('A shared run', ['Replaying the run behind this link…'], {'Stop replaying': () => startOver()});
+		replay(link).catch(() => startOver('This link does not describe a valid run.'));
 	} catch (error) {
-		introduce(messageOf(error));
-		beginAnew();
+		startOver(messageOf(error));
 	}
 }
 
@@ -106,7 +118,7 @@ async function step(): Promise<void> {
 	while (playground.isBusy) await new Promise(requestAnimationFrame);
 	await playground.step();
 	shownMs = Math.max(shownMs, playground.now);
-	playground.networkView.draw(shownMs);
+	playground.draw();
 }
 
 function autoSpeed(): number {
@@ -121,29 +133,38 @@ function autoSpeed(): number {
 }
 
 async function onFrame(passedMs: number, speed: number): Promise<void> {
+	if (replayTargetMs) showTime(true, `replaying ${Math.floor((100 * playground.now) / replayTargetMs)}%`);
 	if (playground.isBusy) return;
 	const isStopped = () => !playground.isPlaying || playground.isExplaining;
-	if (!isStopped()) {
-		shownMs = Math.max(shownMs, playground.now) + Math.min(100, passedMs) * (speed || autoSpeed());
+	const factor = isStopped() ? 0 : speed || autoSpeed();
+	if (factor > 0) {
+		shownMs = Math.max(shownMs, playground.now) + Math.min(100, passedMs) * factor;
 		const end = window.performance.now() + frameBudgetMs;
 		await playground.advance(Math.floor(shownMs), () => isStopped() || window.performance.now() > end);
 		shownMs = Math.min(shownMs, playground.now + 1);
 	}
 
-	playground.networkView.draw(shownMs);
+	if (factor < 1 || isStopped() || window.performance.now() - drawnAt > fullSpeedDrawMs) {
+		playground.draw();
+		drawnAt = window.performance.now();
+	}
+
 	showTime(!isStopped(), `${(shownMs / 1000).toFixed(3)} s`);
 }
 
 function onError(error: unknown): void {
-	explain('The simulation has stopped', [String(error)], {'Begin anew': beginAnew});
+	explain('The simulation has stopped', [`It ran into an error: ${messageOf(error)}`], {
+		'Start over': () => startOver(),
+	});
 }
 
 function onUse({timeStamp}: Event): void {
 	usedAt = timeStamp;
 }
 
+document.title = 'The real chat · Break Paxos';
 find('#share').onclick = share;
-find('#replicas').onchange = beginAnew;
+find('#replicas').onchange = () => startOver();
 find('#cases').onclick = showCases;
 addEventListener('error', ({error}) => error && onError(error));
 addEventListener('unhandledrejection', ({reason}) => onError(reason));

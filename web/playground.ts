@@ -5,9 +5,9 @@ import {messageOf} from '../source/common/errors.ts';
 import {safeLine} from '../source/common/safe-text.ts';
 import type {Caption} from '../source/demo/harness/presenter.ts';
 import {tour} from '../source/demo/tour.ts';
+import {drawCluster} from './cluster-diagram.ts';
 import {find} from './element.ts';
 import type {Action, Script} from './link.ts';
-import {NetworkView} from './network-view.ts';
 import {explain, type Page} from './page.ts';
 import {SimulatedClient} from './simulation/simulated-client.ts';
 import {SimulatedCluster, type SimulatedSettings} from './simulation/simulated-cluster.ts';
@@ -17,29 +17,28 @@ import {passMillisecond, resetTime, settle} from './simulation/virtual-time.ts';
 type PlaygroundOptions = {
 	readonly page: Page;
 	readonly script: Script;
-	/** Begins another playground, with this scenario of `tour`. */
+	/** Replaces this playground with one that runs the given scenario of `tour`. */
 	readonly startCase: (index: number) => void;
 	readonly showCases: () => void;
 };
 
-/** Simulated milliseconds; the replicas send each other something more often. */
+/** A step ends after this much simulated time even if no message was sent or delivered. */
 const maxStepMs = 1000;
 
-/** A simulated cluster with the screen of one user, in a time of its own. The same script always leads to the same log. */
+/** A simulated cluster and one user's TUI, running in virtual time. The same script always produces the same log. */
 export class Playground {
 	cluster!: SimulatedCluster;
 	client!: SimulatedClient;
-	networkView!: NetworkView;
-	/** Time passes by itself. */
+	/** False while the user has paused the simulation. */
 	isPlaying = true;
-	/** `advance` has not ended. After an exception it stays so, and the simulation has stopped. */
+	/** True while `advance` runs. It stays true after an exception, which stops the simulation. */
 	isBusy = false;
 	#isClosed = false;
 	readonly #options: PlaygroundOptions;
 	readonly #done: Array<readonly [number, Action]> = [];
 	#future: Script['actions'];
 	#actions!: UserActions;
-	/** Lets the scenario go on, while it waits at a caption. */
+	/** Resumes the scenario. Set while it waits at a caption. */
 	#endCaption: (() => void) | undefined;
 
 	constructor(options: PlaygroundOptions) {
@@ -47,7 +46,7 @@ export class Playground {
 		const {seed, replicas, scenario, actions} = options.script;
 		this.#future = actions;
 		resetTime(seed);
-		// Either opens a cluster by promises alone, so it is there before the next frame or input.
+		// Both start the cluster in microtasks alone, so it exists before the next frame or input event.
 		void (scenario === null ? this.#open((replicas - 1) / 2) : this.#runScenario(scenario));
 	}
 
@@ -55,7 +54,7 @@ export class Playground {
 		return performance.now();
 	}
 
-	/** With what has happened so far. */
+	/** The script that reproduces this run up to now. */
 	get script(): Script {
 		return {...this.#options.script, actions: this.#done};
 	}
@@ -64,10 +63,10 @@ export class Playground {
 		return this.#endCaption !== undefined;
 	}
 
-	/** Runs up to a time, past all captions, unless `isOver` ends it earlier. Then draws the state. */
+	/** Runs until the simulated time `until`, skipping captions, or until `isOver` returns true. Then updates the TUI. */
 	async advance(until: number, isOver = () => false): Promise<void> {
 		this.isBusy = true;
-		// A replay begins before the cluster has started. A frame must not wait here, or it may use up its budget.
+		// Only a replay gets here before the cluster has started. Yielding in every frame would use up its budget.
 		if (!this.cluster) await settle();
 		while (!this.#isClosed) {
 			const [next] = this.#future;
@@ -77,19 +76,23 @@ export class Playground {
 			} else if (this.now >= until || isOver()) {
 				await this.#observe();
 				break;
-			} else await (this.isExplaining ? this.#goOn() : passMillisecond());
+			} else await (this.isExplaining ? this.#resume() : passMillisecond());
 		}
 
 		this.isBusy = false;
 	}
 
-	/** Stops time, or lets it go on. */
+	draw(): void {
+		if (this.cluster) drawCluster(this.cluster, action => this.#perform(action));
+	}
+
+	/** Pauses or resumes the simulation, or continues past a caption. */
 	toggle(): void {
-		if (this.isExplaining) void this.#goOn();
+		if (this.isExplaining) void this.#resume();
 		else this.isPlaying = !this.isPlaying;
 	}
 
-	/** Goes on until a message is sent or arrives, or a caption is shown. Then time stands still. */
+	/** Runs until a message is sent or delivered, or a caption appears, and then pauses. */
 	async step(): Promise<void> {
 		const visible = () => this.cluster.network.visible.map(({id}) => id).join();
 		const before = visible();
@@ -99,13 +102,14 @@ export class Playground {
 		this.isPlaying = false;
 	}
 
-	/** Another one begins, which needs the time for itself. */
+	/** Ends this run. There is only one virtual clock, so call this before creating another playground. */
 	close(): void {
 		this.#isClosed = true;
 	}
 
 	async #observe(): Promise<void> {
 		await this.cluster.observe();
+		if (this.#isClosed) return;
 		this.client.observe();
 		this.#dispatch({type: 'storeUpdate'});
 	}
@@ -114,10 +118,10 @@ export class Playground {
 
 	async #open(f: number, settings?: SimulatedSettings): Promise<void> {
 		const cluster = await SimulatedCluster.start(f, settings);
+		if (this.#isClosed) return;
 		const client = new SimulatedClient(cluster, 0, 'you');
 		this.cluster = cluster;
 		this.client = client;
-		this.networkView = new NetworkView(cluster, action => this.#perform(action));
 		find<HTMLSelectElement>('#replicas').value = `${cluster.ids.length}`;
 		const session = client.session('you', {
 			onRenamed: (nick, takenNick) => this.#dispatch({type: 'renamed', nick, takenNick}),
@@ -144,7 +148,7 @@ export class Playground {
 			monitor: cluster.monitor.getSnapshot,
 			info: {client: session.client, isReadOnly: false, faultsDisabledReason: null, startAdvice},
 			nick: 'you',
-			// The clients of a case write in another room, and a small screen would show nothing but the empty chat.
+			// A scenario's clients write in another room, so a small screen would show only an empty chat.
 			view: this.#options.script.scenario === null ? 'split' : 'monitor',
 			runEffect: effect => this.#runEffect(effect),
 		});
@@ -159,10 +163,11 @@ export class Playground {
 		const buttons = {...(next && {[next.title]: () => startCase(index + 1)}), 'All cases': showCases};
 		const log = (line: string) => this.#dispatch({type: 'notice', text: safeLine(line)});
 		let acknowledged = 0;
-		explain(title, [['NOW ', 'The replicas start.']]);
+		this.#explain(title, [['NOW ', 'The replicas are starting.']]);
 		try {
 			const seen = await scenario.run(async ({f, tunables}, runPhase) => {
 				await this.#open(f, tunables);
+				if (this.#isClosed) throw new Error('the run was replaced');
 				const cluster = new SimulatedScenarioCluster(
 					this.cluster,
 					caption => this.#present(title, caption),
@@ -173,25 +178,30 @@ export class Playground {
 				acknowledged = await cluster.finish();
 				return seenInPhase;
 			}, repetitions);
-			const text = `${seen}. All ${acknowledged} acknowledged messages are in the log, each in its place, and the logs of all running replicas are the same.`;
-			explain(title, [['PASS ', text]], buttons);
+			const text = `${seen}. All ${acknowledged} acknowledged messages are in the log at their positions, and all running replicas have identical logs.`;
+			this.#explain(title, [['PASS ', text]], buttons);
 		} catch (error) {
-			explain(title, [['FAIL ', messageOf(error)]], buttons);
+			this.#explain(title, [['FAIL ', messageOf(error)]], buttons);
 		}
 	}
 
-	/** Shows a caption. Time stands still until the reader goes on. */
+	/** Shows a caption, unless another run has replaced this one. */
+	#explain(...caption: Parameters<typeof explain>): void {
+		if (!this.#isClosed) explain(...caption);
+	}
+
+	/** Shows a scenario's caption, and pauses until the reader continues. */
 	#present(title: string, {now, look, proves}: Caption): Promise<void> {
 		const paragraphs = Object.entries({'NOW ': now, 'LOOK ': look, 'PROVES ': proves});
-		explain(title, paragraphs, {'Go on ▸': () => this.toggle()});
-		find('#caption button').focus({preventScroll: true});
+		this.#explain(title, paragraphs, {'Continue →': () => this.toggle()});
+		find('#caption button')?.focus({preventScroll: true});
 		void this.#observe();
 		return new Promise(resolve => {
 			this.#endCaption = resolve;
 		});
 	}
 
-	async #goOn(): Promise<void> {
+	async #resume(): Promise<void> {
 		this.isPlaying = true;
 		find('#caption button')?.remove();
 		this.#options.page.terminal.focus();
@@ -223,28 +233,27 @@ export class Playground {
 				this.#dispatch(outcome(false, 'this needs a real cluster'));
 				break;
 			case 'demo': {
-				// Without a name all cases are meant, which begin with the first one.
+				// Without a name, start with the first case.
 				const index = tour.findIndex(({scenario: {name}}) => name === (effect.scenario ?? name));
 				if (index === -1) page.toast('this scenario needs real processes');
 				else startCase(index);
 				break;
 			}
-			case 'suspend':
-				this.toggle();
-				break;
 			default:
 				if (isUserAction(effect)) this.#perform(effect);
 				else page.runEffect(effect);
 		}
 	}
 
-	/** `future`: the rest of the script. After something that the user does now, it does not happen any more. */
+	/** Performs and records an action. `future` is the rest of the script being replayed; a live action discards it. */
 	#perform(action: Action, future: Script['actions'] = []): void {
 		this.#future = future;
 		this.#done.push([this.now, action]);
-		// What a message does may depend on the state of the cluster.
+		// The effect of a chat message can depend on the state of the cluster.
 		this.client.observe();
 		if (action.type === 'packet') this.cluster.network[action.to](action.id);
 		else void this.#actions.perform(action);
+		// No frame updates the TUI while the simulation is paused.
+		if (!this.isBusy) void settle().then(() => this.#observe());
 	}
 }

@@ -4,27 +4,24 @@ import {graphemesOf, type Row, type Span, widthOf} from '../cli/tui/text-rows.ts
 import {themes} from '../cli/tui/theme.ts';
 import {createElement, find} from './element.ts';
 
-/** Columns and rows of the view that shows everything, for which the font may become smaller. */
-const wantedColumns = 112;
-const wantedRows = 29;
-const fontSizes = {least: 9, most: 16};
-/** Relative to the size of the font. */
-const lineHeight = 1.25;
+/** The only Ctrl and Alt shortcuts that the terminal takes. Zoom, find, tabs, history and the rest stay with the browser. */
+const terminalShortcuts =
+	/^(?:ctrl\+(?:[cg]|up|down|left|right|home|end|backspace)|alt\+(?:[ms]|enter|backspace|up|down))$/;
 
-/** The screen knows these keys by the same names, in lower case and without `Arrow`. */
+/** Keys that the TUI knows by the same name, in lower case and without `Arrow`. */
 const namedKeys =
 	/^(?:Arrow)?(Up|Down|Left|Right|PageUp|PageDown|Home|End|Enter|Escape|Tab|Backspace|Delete)$/;
 
-/** Letters that every font with fixed widths has, or others, which a browser may take from a wider font. */
+/** Splits text into characters that every monospace font has (group 1) and others, whose fallback font may be wider. */
 const partPattern = /([ -~\u00a0-\u00ff\u2500-\u259f]+)|[^ -~\u00a0-\u00ff\u2500-\u259f]+/gu;
 
-/** A grid of text rows that can be selected, found and read aloud, with the keys of a terminal. */
+/** Renders the TUI as selectable, searchable HTML text, and turns keyboard input into TUI events. */
 export class Terminal {
 	size = {columns: 80, rows: 24};
 	readonly #element = find('#terminal');
 	readonly #screen = find('#terminal .screen');
 	readonly #cursor = find('#terminal .cursor');
-	/** Gets the text, also from input methods and from the keyboards of phones. */
+	/** An invisible text area that receives typed text, including from input methods and on-screen keyboards. */
 	readonly #input = find<HTMLTextAreaElement>('#terminal textarea');
 	readonly #dispatch: (event: UiEvent) => void;
 
@@ -52,20 +49,17 @@ export class Terminal {
 		this.#input.focus({preventScroll: true});
 	}
 
-	/** Chooses the font for the present size of the window. */
+	/** Measures how many columns and rows fit. The font size comes from the style sheet, so it follows the browser's zoom. */
 	fit(): void {
 		const {clientWidth, clientHeight, style} = this.#element;
-		const fontSize = Math.min(clientWidth / wantedColumns / 0.602, clientHeight / wantedRows / lineHeight);
-		const {least, most} = fontSizes;
-		const size = Math.max(least, Math.min(most, Math.floor(fontSize * 4) / 4));
-		style.setProperty('--size', `${size}px`);
-		style.setProperty('--line', `${Math.round(size * lineHeight)}px`);
+		const lineHeight = Math.round(Number.parseFloat(getComputedStyle(this.#element).fontSize) * 1.25);
+		style.setProperty('--line', `${lineHeight}px`);
 		this.#cursor.textContent = '0'.repeat(100);
 		const width = this.#cursor.getBoundingClientRect().width / 100;
 		this.#cursor.textContent = '';
 		this.size = {
 			columns: Math.max(1, Math.floor(clientWidth / width)),
-			rows: Math.max(1, Math.floor(clientHeight / Math.round(size * lineHeight))),
+			rows: Math.max(1, Math.floor(clientHeight / lineHeight)),
 		};
 	}
 
@@ -101,31 +95,29 @@ export class Terminal {
 		screen.style.height = `calc(${rows} * var(--line))`;
 		patchChildren(this.#screen, [screen]);
 		this.#element.dataset.theme = theme;
-		// Not `hidden`, as `fit` measures the font with it.
+		// The cursor cannot be `hidden`, because `fit` uses it to measure the font.
 		this.#cursor.style.opacity = cursor === null ? '0' : '';
 		const place = `translate(${cursor?.x ?? 0}ch, calc(${cursor?.y ?? 0} * var(--line)))`;
 		this.#cursor.style.transform = place;
-		// Input methods open their window there.
+		// Input methods open their candidate window at the text area.
 		this.#input.style.transform = place;
 	}
 
 	#onKeyDown(event: KeyboardEvent): void {
 		const {key, ctrlKey, altKey, shiftKey, metaKey, isComposing} = event;
 		if (isComposing || metaKey || event.getModifierState('AltGraph')) return;
-		// The browser copies what is selected.
-		if (ctrlKey && /^[cv]$/i.test(key) && (key === 'v' || getSelection()?.isCollapsed === false)) return;
 		const special = namedKeys.exec(key)?.[1]?.toLowerCase();
-		const letter =
-			(ctrlKey || altKey) && key.length === 1 ? key.toLowerCase().replace(' ', 'space') : undefined;
-		const name = special ?? letter;
-		if (name === undefined) return;
+		const modifiers = `${ctrlKey ? 'ctrl+' : ''}${altKey ? 'alt+' : ''}${shiftKey ? 'shift+' : ''}`;
+		const name = modifiers + (special ?? key.toLowerCase());
+		if (ctrlKey || altKey ? !terminalShortcuts.test(name) : !special) return;
+		// With a selection, Ctrl+C copies.
+		if (name === 'ctrl+c' && getSelection()?.isCollapsed === false) return;
 		event.preventDefault();
-		const modifiers = `${ctrlKey ? 'ctrl+' : ''}${altKey ? 'alt+' : ''}${special && shiftKey ? 'shift+' : ''}`;
-		this.#dispatch({type: 'key', key: {name: modifiers + name}});
+		this.#dispatch({type: 'key', key: {name: name === 'ctrl+backspace' ? 'alt+backspace' : name}});
 	}
 }
 
-/** Makes the children of `parent` equal to these. It keeps the rows that have not changed, and with them a selection. */
+/** Updates the children of `parent` to match `wanted`. Unchanged rows are kept, so a text selection survives. */
 function patchChildren(parent: Element, wanted: readonly Element[]): void {
 	while (parent.childElementCount > wanted.length) parent.lastElementChild!.remove();
 	for (const [index, element] of wanted.entries()) {
@@ -141,7 +133,7 @@ function spansOf({text, tone, link}: Span, theme: ScreenContent['theme']): reado
 	if (text === '') return [];
 	const {color, backgroundColor, ...style} = themes[theme][tone];
 	const span = createElement('span', {className: Object.keys(style).join(' ')});
-	// The style sheet has a bright colour only where it differs.
+	// The style sheet defines a bright colour only where it differs from the normal one.
 	if (backgroundColor) span.classList.add('selected');
 	else if (color)
 		span.style.color = color.startsWith('#')

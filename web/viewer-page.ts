@@ -4,32 +4,64 @@ import {drawScreen} from '../cli/tui/screen-content.ts';
 import type {Effect, UiEvent} from '../cli/tui/state.ts';
 import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/chat/client/recording.ts';
 import type {MessageRange} from '../source/chat/protocol/events.ts';
+import type {ChatMessage} from '../source/chat/state/types.ts';
 import type {Slot} from '../source/consensus/index.ts';
 import {find} from './element.ts';
-import {addressedMode, explain, Page, showTime} from './page.ts';
+import {addressedMode} from './mode.ts';
+import {explain, Page, showTime} from './page.ts';
 
-/** Sends the lines of a real cluster: see `paxos-chat web`. Undefined: the page plays files. */
+/** The URL of the event stream of `paxos-chat web`, or undefined if the page plays recordings. */
 const address = addressedMode() === 'live' ? document.documentElement.dataset.events : undefined;
 const speeds = {'1×': 1, '4×': 4, '16×': 16, '1/4': 0.25};
-/** After so many, a browser that follows asks for the present state, and forgets what was before. */
+/** After this many lines, a live viewer discards its history and reconnects, which bounds its memory. */
 const maxLines = 10_000;
-/** Whoever follows sees changes when they arrive, and between them only the clock. */
+/** A live viewer redraws whenever a line arrives, so its frames only advance the clock. */
 const frameMs = address ? 500 : 50;
 
 let lines: RecordedLine[] = [];
-/** How many lines the screen shows, and the time that it shows, in Unix milliseconds. */
+/** The playback position: the number of lines applied, and the displayed time in Unix milliseconds. */
 let shown = 0;
 let now = 0;
 let cluster = new RecordedCluster();
 let isPlaying = address !== undefined;
-/** Nothing comes from the cluster: the screen shows what was there before. */
+/** True while the connection is down and the screen shows stale data. */
 let isLost = false;
 
 const clearCaption = () => find('#caption').replaceChildren();
 const page = new Page({speeds, frameMs, onFrame, toggle, step, takeInput, onTextClosed: clearCaption});
 const timeLine = find<HTMLInputElement>('#line');
 
-/** Shows what was there after so many lines. */
+/** Appends a line. Texts that it redacts or deletes are erased from all earlier lines, so rewinding cannot reveal them. */
+function addLine(line: RecordedLine): void {
+	const {redacted = [], revised} = line.change;
+	const emptied = revised?.messages.filter(({text}) => text === '') ?? [];
+	const positions = new Set([
+		...redacted.map(([position]) => position),
+		...emptied.map(({position}) => position),
+	]);
+	const erase = (message: ChatMessage): ChatMessage => {
+		const reference = message.target?.reference;
+		// An edit repeats the text of the message that it changes.
+		if (!positions.has(reference?.kind === 'edit' ? reference.position : message.position)) return message;
+		return emptied.find(({position}) => position === message.position) ?? {...message, text: ''};
+	};
+	if (positions.size > 0) {
+		lines = lines.map(each => mapMessages(each, erase));
+		// A paused screen may be showing one of the texts.
+		cluster.apply({revised: revised && {...revised, messages: emptied}, redacted});
+	}
+
+	lines.push(line);
+}
+
+function mapMessages({at, change}: RecordedLine, map: (message: ChatMessage) => ChatMessage): RecordedLine {
+	const [messages, revised] = [change.messages, change.revised].map(
+		page => page && {...page, messages: page.messages.map(map)},
+	);
+	return {at, change: {...change, messages, revised}};
+}
+
+/** Shows the state after the first `count` lines. */
 function show(count: number, time = lines[count - 1]?.at ?? 0): void {
 	const before = cluster;
 	for (const {change} of lines.slice(count < shown ? 0 : shown, count)) {
@@ -47,14 +79,15 @@ function draw(): void {
 	timeLine.max = `${lines.length}`;
 	timeLine.value = `${shown}`;
 	const seconds = `${((now - (lines[0]?.at ?? 0)) / 1000).toFixed(1)} s`;
-	const clock = isLost ? 'connection lost, trying again' : new Date(now).toLocaleTimeString();
+	const clock = isLost ? 'connection lost, reconnecting' : new Date(now).toLocaleTimeString();
 	showTime(isPlaying, page.screen ? (address ? clock : seconds) : '');
+	find('#screens').hidden = !page.screen || cluster.demo !== undefined;
 	find('.screen').style.opacity = isLost ? '0.5' : '';
 	page.screen?.dispatch({type: 'storeUpdate'});
 }
 
 function openScreen(): void {
-	const faultsDisabledReason = 'here you can only watch';
+	const faultsDisabledReason = 'this page is read-only';
 	page.openScreen({
 		client: () => cluster.client,
 		monitor: () => cluster.monitor,
@@ -74,7 +107,7 @@ function openScreen(): void {
 	});
 }
 
-/** A demonstration has only the keys that hold it and let it go on. */
+/** A recorded demonstration has no TUI to control: Space and Right toggle playback, and other keys do nothing. */
 function takeInput(event: UiEvent): boolean {
 	if (!cluster.demo || event.type !== 'key') return false;
 	if ('text' in event.key ? event.key.text === ' ' : event.key.name === 'right') toggle();
@@ -86,7 +119,7 @@ function runEffect(effect: Effect): void {
 	else page.runEffect(effect);
 }
 
-/** What is known here about a slot. Messages of loads are not sent. */
+/** Describes a slot from the data on this page, which does not include the messages of load tests. */
 function lookUp(slot: Slot): MessageRange {
 	const messages = cluster.client.messages.filter(each => each.slot === slot);
 	const noOps = irregularSlots(page.screen!.state, page.screen!.input).filter(each => each === slot);
@@ -98,7 +131,7 @@ function lookUp(slot: Slot): MessageRange {
 	};
 }
 
-/** Gets the present state, and then what changes. The browser connects again by itself. */
+/** Streams the current state and then every change. The browser reconnects automatically. */
 function follow(url: string): void {
 	lines = [];
 	shown = 0;
@@ -109,9 +142,9 @@ function follow(url: string): void {
 	};
 	source.onmessage = ({data}) => {
 		const line = decodeRecordedLine(data);
-		if (!line) return end('Another version', 'The program was updated: load this page again.');
+		if (!line) return end('Another version', 'The server was updated. Reload this page.');
 		isLost = false;
-		lines.push(line);
+		addLine(line);
 		if (isPlaying) show(lines.length);
 		else draw();
 		if (lines.length < maxLines) return;
@@ -122,11 +155,14 @@ function follow(url: string): void {
 		isLost = true;
 		draw();
 		if (source.readyState === EventSource.CLOSED)
-			end('No access', 'This chat is closed: open the whole link, with everything behind the question mark.');
+			end(
+				'No access',
+				'This chat is private. Open the full link, including the part after the question mark.',
+			);
 	};
 }
 
-function askForFile(note = 'It was written by paxos-chat record. You can also drop it here.'): void {
+function askForFile(note = 'Choose a file written by paxos-chat record, or drop it on this page.'): void {
 	const input = document.createElement('input');
 	input.type = 'file';
 	input.addEventListener('change', () => void play(input.files![0]));
@@ -136,15 +172,17 @@ function askForFile(note = 'It was written by paxos-chat record. You can also dr
 async function play(file: File | undefined): Promise<void> {
 	if (!file) return;
 	const texts = (await file.text()).split('\n');
-	// Behind the last line, or what was written of it when the program was killed.
+	// The last element is empty, or a partial line if the recorder was killed.
 	texts.pop();
 	const decoded = texts.map(decodeRecordedLine);
 	const damaged = decoded.indexOf(undefined);
-	if (!decoded[0]?.change.recording) return askForFile(`${file.name} is no recording of this version.`);
-	if (damaged !== -1) return askForFile(`${file.name} is damaged: line ${damaged + 1} cannot be read.`);
-	clearCaption();
-	lines = decoded as RecordedLine[];
+	if (!decoded[0]?.change.recording)
+		return askForFile(`${file.name} is not a recording, or was made by another version.`);
+	if (damaged === -1) clearCaption();
+	else askForFile(`Line ${damaged + 1} of ${file.name} is damaged, so playback ends before it.`);
+	lines = [];
 	shown = 0;
+	for (const line of damaged === -1 ? decoded : decoded.slice(0, damaged)) addLine(line!);
 	isPlaying = true;
 	show(1);
 }
@@ -152,7 +190,7 @@ async function play(file: File | undefined): Promise<void> {
 function toggle(): void {
 	isPlaying = !isPlaying;
 	if (address && isPlaying && lines.length >= maxLines) follow(address);
-	// A recording begins again after its end. Whoever follows gets the present state.
+	// A finished recording restarts, and a live viewer jumps to the present.
 	if (isPlaying && (address || shown === lines.length)) show(address ? lines.length : 1);
 	else draw();
 }
@@ -166,7 +204,7 @@ function onFrame(passedMs: number, speed: number): void {
 	if (!isPlaying || isLost || lines.length === 0) return;
 	const next = lines[shown];
 	isPlaying = address !== undefined || next !== undefined;
-	// Nothing happens between two recordings.
+	// Skip the gap between two concatenated recordings.
 	const time = next?.change.recording ? next.at : now + Math.min(2 * frameMs, passedMs) * speed;
 	const later = lines.findIndex(({at}, index) => index >= shown && at > time);
 	show(later === -1 ? lines.length : later, time);

@@ -11,6 +11,6 @@ export async function record([path = '']: readonly string[], flags: Flags): Prom
 	const cluster = loadCluster(flags);
 	const credentials = await credentialsOf(cluster, flags);
 	const {recorder, ended} = followCluster(cluster, credentials, flags, createRecording(path));
-	log(`recording until Ctrl+C; to play ${path}: ${programName} playground, then "Recording"`);
+	log(`recording until Ctrl+C; to play ${path}: ${programName} playground, then "Recordings"`);
 	return ended.finally(() => recorder.close());
 }

@@ -224,6 +224,8 @@ export type UiState = {
 export type UiEvent =
 	| {readonly type: 'key'; readonly key: Key}
 	| {readonly type: 'paste'; readonly text: string}
+	/** A button outside the terminal selected a screen. Only the browser has such buttons. */
+	| {readonly type: 'showView'; readonly view: ScreenView}
 	/** A store changed, or the clock ticked. */
 	| {readonly type: 'storeUpdate'}
 	| {readonly type: 'outcome'; readonly isOk: boolean; readonly text: SafeText}

@@ -56,7 +56,7 @@ describe('installed package', () => {
 
 	test('includes the playground', async () => {
 		const {stdout} = await runCommand(['playground'], {cwd: folder, script});
-		expect(textOf(fileURLToPath(stdout.trim()))).toContain('<title>Paxos playground</title>');
+		expect(textOf(fileURLToPath(stdout.trim()))).toContain('<title>Break Paxos</title>');
 	});
 
 	test('starts the built-in cluster in an empty directory', async () => {

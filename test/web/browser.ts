@@ -1,21 +1,29 @@
+import {join} from 'node:path';
+import {pathToFileURL} from 'node:url';
 import {afterAll, afterEach, beforeAll, expect} from '@jest/globals';
+import axe from 'axe-core';
 import {type Browser, chromium, type Page} from 'playwright-core';
+import {root} from '../source-files.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
-import {findTool} from '../support/tools.ts';
+import {findTool, testWithTools} from '../support/tools.ts';
 
-/** For machines that are slow or busy. */
+export const pageAddress = pathToFileURL(join(root, 'dist/playground.html')).href;
+export const testInBrowser = testWithTools(['chromium']);
+export const uprightPhone = {width: 390, height: 664};
+
+/** A timeout that is generous enough for slow or busy machines. */
 export const slowMs = 120_000;
 
 /**
- * Chromium for the tests of a file. Returns the function that opens pages. They load nothing from elsewhere, and report no
- * errors.
+ * Starts Chromium for the tests of one file, and returns a function that opens a page. A test fails if one of its
+ * pages throws, logs to the console or loads another resource.
  */
 export function startBrowser() {
 	let browser: Browser | undefined;
 	const problems: string[] = [];
 	beforeAll(async () => {
 		const executablePath = findTool('chromium');
-		// Without it, the tests are skipped.
+		// Without Chromium, the tests are skipped.
 		if (executablePath) browser = await chromium.launch({executablePath, args: ['--no-sandbox']});
 	}, slowMs);
 	afterAll(() => browser?.close());
@@ -24,8 +32,8 @@ export function startBrowser() {
 		expect(problems.splice(0)).toEqual([]);
 	});
 	return async (url: string, size = {width: 1280, height: 800}): Promise<Page> => {
-		// It is closed before the server of the page, whose end it would report.
-		const context = closeAfterTest(await browser!.newContext({viewport: size}));
+		// The context must close before the page's server does, or the page would log the lost connection.
+		const context = closeAfterTest(await browser!.newContext({viewport: size, reducedMotion: 'reduce'}));
 		const page = await context.newPage();
 		page.setDefaultTimeout(slowMs);
 		page.on('pageerror', error => problems.push(String(error.stack)));
@@ -44,4 +52,32 @@ export const waitForScreen = (page: Page, text: string) =>
 export async function write(page: Page, text: string): Promise<void> {
 	await page.keyboard.type(text);
 	await page.keyboard.press('Enter');
+}
+
+/** Returns the diagram's labels and buttons that overlap each other or leave the diagram, and any sideways scrolling. */
+export const layoutFaults = (page: Page): Promise<string[]> =>
+	page.evaluate(`{
+		const frame = diagram.getBoundingClientRect();
+		const boxes = [...document.querySelectorAll('#history li > div')].map(each => [each.textContent, each.getBoundingClientRect()]);
+		const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom - 1 && b.top < a.bottom - 1;
+		const isFaulty = box =>
+			box.left < frame.left || box.right > frame.right || boxes.some(([, other]) => other !== box && overlap(box, other));
+		const faults = boxes.filter(([, box]) => isFaulty(box)).map(([text]) => text);
+		document.documentElement.scrollWidth > innerWidth ? [...faults, 'the page scrolls sideways'] : faults;
+	}`);
+
+/** Runs axe-core in both colour schemes, and returns one line for each violation. */
+export async function accessibilityFindings(page: Page): Promise<string[]> {
+	await page.evaluate(axe.source);
+	const findings: string[] = [];
+	for (const colorScheme of ['dark', 'light'] as const) {
+		await page.emulateMedia({colorScheme});
+		const {violations} = await page.evaluate<axe.AxeResults>('axe.run({resultTypes: ["violations"]})');
+		for (const {id, nodes} of violations)
+			findings.push(
+				...nodes.map(({html, failureSummary}) => `${colorScheme} ${id}: ${html} ${failureSummary}`),
+			);
+	}
+
+	return findings;
 }

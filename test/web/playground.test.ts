@@ -1,50 +1,69 @@
 import {execFileSync} from 'node:child_process';
+import {hash} from 'node:crypto';
 import {readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import type {Page} from 'playwright-core';
 import {tour} from '../../source/demo/tour.ts';
 import {root} from '../source-files.ts';
-import {testWithTools} from '../support/tools.ts';
-import {slowMs, startBrowser, waitForScreen, write} from './browser.ts';
+import {
+	accessibilityFindings,
+	layoutFaults,
+	slowMs,
+	startBrowser,
+	testInBrowser,
+	uprightPhone,
+	waitForScreen,
+	write,
+} from './browser.ts';
 
-/** What the command prints. */
-const address = execFileSync(process.execPath, [join(root, 'cli/bin.js'), 'playground'], {
+/** The address that `paxos-chat playground` prints. */
+const printedAddress = execFileSync(process.execPath, [join(root, 'cli/bin.js'), 'playground'], {
 	encoding: 'utf8',
 }).trim();
+const address = `${printedAddress}#chat`;
 const phone = {width: 844, height: 390};
-const testInBrowser = testWithTools(['chromium']);
 
-test('is one small file that loads nothing', () => {
-	const page = readFileSync(new URL(address), 'utf8');
-	expect(page.length).toBeLessThan(750_000);
+/** Returns an address with a valid checksum for arbitrary content. */
+function forgeLink(content: unknown): string {
+	const text = Buffer.from(JSON.stringify(content))
+		.toString('base64')
+		.replaceAll('+', '-')
+		.replaceAll('/', '_');
+	return `${printedAddress}#1.${hash('sha256', text).slice(0, 8)}.${text.replace(/=+$/, '')}`;
+}
+
+test('the page is one small file that loads nothing', () => {
+	const page = readFileSync(new URL(printedAddress), 'utf8');
+	expect(page.length).toBeLessThan(850_000);
 	expect(page).toContain("default-src 'none'; script-src 'sha256-");
-	expect(page.slice(0, page.indexOf('<script'))).not.toMatch(/\b(?:src|href)=|url\(|@import/);
+	expect(page.slice(0, page.indexOf('<script'))).not.toMatch(/\bsrc=|<link|url\(|@import/);
 });
 
 describe('the playground in a browser', () => {
 	const open = startBrowser();
-	/** By itself the page is 80 times as slow while something happens. */
+	/** By default, the page slows down 80-fold whenever something happens. */
 	const openAtFullSpeed = async (size?: typeof phone) => {
 		const page = await open(address, size);
 		await page.locator('#speed').selectOption('1×');
-		// Before that, a fault is refused, or its question changes.
-		await waitForScreen(page, 'leader r0 up 3/3');
+		// Until then, a fault would be refused or ask for a different confirmation.
+		await waitForScreen(page, 'leader r0');
+		await page.locator('.lane').nth(2).filter({hasText: 'applied 2'}).waitFor();
 		return page;
 	};
 	const screenOf = (page: Page) => page.locator('.screen').textContent();
-	/** The address that leads to the present state. It names the hashes of all logs. */
+	/** Returns the link to the current state, which includes the hashes of all logs. */
 	const share = async (page: Page) => {
-		await page.getByText('Link to this').click();
+		await page.getByText('Copy link').click();
 		return page.url();
 	};
-	/** Nobody scrolls to read. */
+	/** Whether the caption can be read without scrolling. */
 	const hasWholeCaption = (page: Page) => page.evaluate('caption.scrollHeight <= caption.clientHeight');
 	const logIn = (url: string): string =>
 		JSON.parse(Buffer.from(url.split('.').at(-1)!, 'base64url').toString()).log;
 
 	testInBrowser(
-		'plays the cases of the assignment, and a seed always leads to the same logs',
+		'passes the cases of the assignment, and a link reproduces the same logs',
 		async () => {
 			const page = await open(address);
 			expect(await hasWholeCaption(page)).toBe(true);
@@ -52,19 +71,19 @@ describe('the playground in a browser', () => {
 			for (const {title} of tour) {
 				await page.getByText('Cases', {exact: true}).click();
 				await page.getByRole('button', {name: title}).click();
-				const goOn = page.getByText('Go on ▸');
+				const proceed = page.getByText('Continue →');
 				const result = page.locator('#caption b').filter({hasText: /PASS|FAIL/});
 				for (;;) {
-					await goOn.or(result).first().waitFor();
+					await proceed.or(result).first().waitFor();
 					expect(await hasWholeCaption(page)).toBe(true);
 					if (await result.isVisible()) break;
-					await goOn.click();
+					await proceed.click();
 				}
 
 				expect(await page.locator('#caption').textContent()).toContain('PASS');
 				const url = await share(page);
 				const other = await open(url);
-				await other.getByText('This is what was there').waitFor();
+				await other.getByText('This is the state after').waitFor();
 				expect(await other.locator('#caption').textContent()).not.toContain('differs');
 				expect(logIn(await share(other))).toBe(logIn(url));
 				await other.context().close();
@@ -74,24 +93,30 @@ describe('the playground in a browser', () => {
 	);
 
 	testInBrowser(
-		'repeats behind a link what somebody has written and broken',
+		'replays messages and faults from a link, and rejects damaged or forged links',
 		async () => {
 			const page = await openAtFullSpeed();
 			await write(page, 'first');
 			await waitForScreen(page, 'decided #1');
-			await page.getByTitle('Kill r0').click();
+			await page.getByLabel('r0: Kill').click();
 			await waitForScreen(page, 'leader r1');
 			await write(page, '<img src=x onerror=alert(1)>');
 			await waitForScreen(page, 'decided #2');
+			await write(page, '/topic with a target');
+			await waitForScreen(page, 'decided #3');
 			const url = await share(page);
 			const other = await open(url);
-			await other.getByText('This is what was there').waitFor();
+			await other.getByText('This is the state after').waitFor();
 			expect(await screenOf(other)).toContain('<img src=x onerror=alert(1)>');
 			expect(await other.locator('img').count()).toBe(0);
 			expect(logIn(await share(other))).toBe(logIn(url));
 
 			for (const [damaged, reason] of [
-				[url.slice(0, -5), 'not complete'],
+				[url.slice(0, -5), 'is incomplete'],
+				[
+					forgeLink({script: {seed: 1, replicas: 3, scenario: 99, actions: 5}}),
+					'does not describe a valid run',
+				],
 				[url.replace('#1.', '#999.'), 'another version'],
 			] as const) {
 				await other.goto(damaged);
@@ -101,6 +126,15 @@ describe('the playground in a browser', () => {
 		},
 		slowMs,
 	);
+
+	/** Pauses, sends a message, and steps until the leader's two `accept` messages are in flight. */
+	const pauseInMidRound = async (page: Page) => {
+		await page.keyboard.press('F8');
+		await page.locator('#play').getByText('Play').waitFor();
+		await write(page, 'slow');
+		while ((await page.getByLabel(/^Hold accept slow/).count()) < 2) await step(page);
+	};
+	const step = (page: Page) => page.evaluate('document.querySelector("#step").onclick()');
 
 	testInBrowser(
 		'formats a message, and links only to addresses that it shows',
@@ -119,66 +153,125 @@ describe('the playground in a browser', () => {
 	);
 
 	testInBrowser(
-		'holds messages back, and loses them',
+		'holds, drops and releases messages',
 		async () => {
 			const page = await openAtFullSpeed();
-			await write(page, 'first');
-			await waitForScreen(page, 'decided #1');
-			// Time stands still while this test looks for messages.
-			await page.keyboard.press('F8');
-			await page.getByText('▶ Go on').waitFor();
-			await write(page, 'held');
-			// Without the votes of both others, nothing is decided.
-			for (let step = 0; (await page.locator('[data-type=accept]').count()) < 2; step++) {
-				expect(step).toBeLessThan(50);
-				const time = page.locator('#time');
-				const before = (await time.textContent())!;
-				await page.keyboard.press('F9');
-				// Two steps may be at the same time.
-				await time
-					.filter({hasNotText: before})
-					.waitFor({timeout: 1000})
-					.catch(() => {});
-			}
-
-			const held = page.locator('[data-held]');
-			for (const count of [1, 2]) {
-				await page.locator('[data-type=accept]:not([data-held]) button').first().press('Enter');
-				await held.nth(count - 1).waitFor();
-			}
-
-			await held.getByTitle('Lose it').first().press('Enter');
-			await held.nth(1).waitFor({state: 'detached'});
+			await pauseInMidRound(page);
+			for (const to of [1, 2]) await page.getByLabel(new RegExp(`^Hold accept slow.*to r${to}$`)).click();
+			await page.getByLabel(/^Drop accept slow.*to r1$/).click();
+			await page.locator('li.lost').waitFor();
 			expect(await screenOf(page)).toContain('sent to r0');
-			await held.getByTitle('Let it go on').press('Enter');
+			await page.getByLabel(/^Release accept slow.*to r2$/).click();
 			await page.keyboard.press('F8');
-			await waitForScreen(page, 'decided #2');
+			await waitForScreen(page, 'decided #1');
 		},
 		slowMs,
 	);
 
 	testInBrowser(
-		'shows on a phone the dead leader and the hole, and step by step the promise without that slot',
+		'kills a replica at the click, even in the middle of a round',
 		async () => {
-			const page = await openAtFullSpeed(phone);
-			await page.getByRole('button', {name: 'a skipped slot'}).click();
-			for (let caption = 0; caption < 2; caption++) await page.getByText('Go on ▸').click();
+			const page = await openAtFullSpeed();
+			await pauseInMidRound(page);
+			const time = await page.locator('#time').textContent();
+			await page.getByLabel('r0: Kill').click();
+			await page.getByLabel('r0: Restart').waitFor();
 			await waitForScreen(page, 'up 2/3');
-			const [, hole] = /hole at (\d+)/.exec((await screenOf(page))!)!;
-			// This screen has no cursor.
-			await page.setViewportSize({width: 800, height: 390});
-			// The next step may begin before a test could look.
-			await page.evaluate(`new MutationObserver(() => {
-				window.promised ??= document.querySelector('[data-type=promise]')?.textContent;
-			}).observe(network, {childList: true})`);
-			while (!(await page.evaluate('window.promised'))) await page.locator('#step').click();
-			expect(await page.evaluate('promised')).toMatch(new RegExp(`^promise ${Number(hole) + 1}(?!\\d)`));
+			expect(await page.locator('#time').textContent()).toBe(time);
 		},
 		slowMs,
 	);
 
 	testInBrowser(
-		'works with the keyboard alone, and on a phone in landscape',
+		'abandons a case when the number of replicas changes',
+		async () => {
+			const page = await openAtFullSpeed();
+			await page.getByText('Case 2').click();
+			await page.getByText('Continue →').waitFor();
+			await page.locator('#replicas').selectOption('5');
+			await waitForScreen(page, 'up 5/5');
+			expect(await page.locator('#caption h2').textContent()).toBe('The real chat');
+			expect(await page.getByText('Continue →').count()).toBe(0);
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'explains the election while the hole is open, then shows the promise without that slot',
+		async () => {
+			const page = await openAtFullSpeed();
+			await page.getByRole('button', {name: 'a skipped slot'}).click();
+			for (let caption = 0; caption < 3; caption++) await page.getByText('Continue →').click();
+			await page.getByText('will answer with a promise').waitFor();
+			// Real replicas do not pause for a caption: only a living leader keeps the hole open.
+			await waitForScreen(page, 'leader r0 up 3/3');
+			const [, hole] = /for slot (\d+)/.exec((await page.locator('#caption').textContent())!)!;
+			const promise = page.locator('.label').filter({hasText: 'promise · view 1'}).first();
+			while (!(await promise.isVisible())) await step(page);
+			expect(await promise.textContent()).toMatch(new RegExp(`slots? ${Number(hole) + 1}(?!\\d)`));
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'shows the progress of a long replay, which can be stopped',
+		async () => {
+			const script = {seed: 1, replicas: 3, scenario: null, actions: []};
+			const page = await open(forgeLink({script, atMs: 600_000, log: ''}));
+			await page.getByText(/replaying [1-9]\d?%/).waitFor();
+			await page.getByText('Stop replaying').click();
+			await page.getByRole('heading', {name: 'The real chat'}).waitFor();
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'fits an upright phone, where buttons reach the cases and every screen',
+		async () => {
+			const page = await openAtFullSpeed(uprightPhone);
+			const bonus = (await page.getByRole('button', {name: 'Bonus'}).boundingBox())!;
+			expect(bonus.y + bonus.height).toBeLessThan(uprightPhone.height);
+			for (const [name, text] of Object.entries({
+				Log: 'latest slot',
+				Monitor: 'LOG HASH',
+				Events: 'start:',
+			})) {
+				await page.getByRole('button', {name, exact: true}).click();
+				await waitForScreen(page, text);
+			}
+
+			expect(await accessibilityFindings(page)).toEqual([]);
+			await page.locator('#replicas').selectOption('5');
+			await page
+				.getByText(/decided.*3.of.5/)
+				.first()
+				.waitFor();
+			expect(await layoutFaults(page)).toEqual([]);
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'leaves the browser its shortcuts, and grows with its zoom',
+		async () => {
+			const page = await openAtFullSpeed();
+			await page.evaluate(`window.taken = [];
+			addEventListener('keydown', event => event.defaultPrevented && taken.push(event.key))`);
+			for (const key of ['Equal', 'Minus', '0', 'f', 'l', 'w', 'g'])
+				await page.keyboard.press(`Control+${key}`);
+			expect(await page.evaluate('taken')).toEqual(['g']);
+
+			const fontSize = () => page.evaluate<number>('Number.parseFloat(getComputedStyle(terminal).fontSize)');
+			const before = await fontSize();
+			// At 125%, the window holds fewer CSS pixels, and each is larger.
+			await page.setViewportSize({width: 1280 / 1.25, height: 800 / 1.25});
+			expect(1.25 * (await fontSize())).toBeGreaterThan(1.1 * before);
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'works with the keyboard alone, on a phone in landscape',
 		async () => {
 			const page = await openAtFullSpeed(phone);
 			await write(page, '/kill 0');

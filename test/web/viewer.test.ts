@@ -1,23 +1,27 @@
 import {readFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {pathToFileURL} from 'node:url';
 import {expect, test} from '@jest/globals';
+import type {Page} from 'playwright-core';
 import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {MonitorStore} from '../../source/chat/client/monitor-store.ts';
 import {decodeRecordedLine, RecordedCluster, RecordingEncoder} from '../../source/chat/client/recording.ts';
 import {messageAt, placesOf} from '../chat/client/fixtures.ts';
 import {TestDirectory, waitUntil} from '../cli/test-process.ts';
-import {root} from '../source-files.ts';
 import {rangeOf} from '../support/message-range.ts';
 import {TestTerminal} from '../support/terminal.ts';
-import {testWithTools} from '../support/tools.ts';
-import {slowMs, startBrowser, waitForScreen, write} from './browser.ts';
+import {
+	accessibilityFindings,
+	pageAddress,
+	slowMs,
+	startBrowser,
+	testInBrowser,
+	waitForScreen,
+	write,
+} from './browser.ts';
 
-const playground = pathToFileURL(join(root, 'dist/playground.html')).href;
 const open = startBrowser();
-const testInBrowser = testWithTools(['chromium']);
 
-/** A cluster of three replicas, and the address at which browsers see it. */
+/** Starts a cluster of three replicas and `paxos-chat web`, and returns the address that it prints. */
 async function start(config: object = {}) {
 	const directory = await TestDirectory.create(1, config);
 	const cluster = directory.start(['cluster']);
@@ -27,10 +31,18 @@ async function start(config: object = {}) {
 	return {directory, web, address: web.stdout.trim()};
 }
 
+async function chooseFile(page: Page, name: string, content: string): Promise<void> {
+	const [chooser] = await Promise.all([
+		page.waitForEvent('filechooser'),
+		page.getByRole('button', {name: 'Choose a file'}).click(),
+	]);
+	await chooser.setFiles({name, mimeType: '', buffer: Buffer.from(content)});
+}
+
 const readLines = (directory: TestDirectory, name: string) =>
 	readFileSync(join(directory.path, name), 'utf8').trimEnd().split('\n');
 
-/** What a recording shows in the end. */
+/** Returns the state at the end of a recording. */
 function readRecording(directory: TestDirectory, name: string): RecordedCluster {
 	const cluster = new RecordedCluster();
 	for (const line of readLines(directory, name)) cluster.apply(decodeRecordedLine(line)!.change);
@@ -38,13 +50,13 @@ function readRecording(directory: TestDirectory, name: string): RecordedCluster 
 }
 
 testInBrowser(
-	'three browsers follow a cluster while its leader is killed, and go back in time',
+	'three browsers follow a cluster while its leader is killed, and can rewind',
 	async () => {
 		const {directory, address} = await start();
 		const recorder = directory.start(['record', 'class.jsonl']);
 		const phone = {width: 844, height: 390};
 		const first = await open(address, phone);
-		// So the others know the leader from their first line on.
+		// Wait, so that the other pages know the leader from their first line.
 		await waitForScreen(first, 'leader r0');
 		const pages = await Promise.all([open(address), open(address), first] as const);
 		const everywhere = (text: string) => Promise.all(pages.map(page => waitForScreen(page, text)));
@@ -74,7 +86,7 @@ testInBrowser(
 );
 
 test(
-	'a closed chat needs the whole link, which ends with its invitation',
+	'a private chat requires the full link, which stops working when its invitation is revoked',
 	async () => {
 		const {directory, web, address} = await start({open: false});
 		const {origin, search} = new URL(address);
@@ -90,7 +102,7 @@ test(
 );
 
 testInBrowser(
-	'a recording is played forwards and back, unless it is damaged',
+	'a recording plays forwards and backwards, up to its first damaged line',
 	async () => {
 		const client = new ClientStore();
 		const monitor = new MonitorStore(placesOf('a b c'), Date.now());
@@ -99,25 +111,43 @@ testInBrowser(
 			client.append(rangeOf([messageAt(index + 1, {text, at: Date.now()})]));
 			return encoder.encode(client.getSnapshot(), monitor.getSnapshot())!;
 		});
-		const page = await open(`${playground}#recording`);
-		const choose = async (name: string, texts: readonly string[]) => {
-			const [chooser] = await Promise.all([
-				page.waitForEvent('filechooser'),
-				page.getByText('Choose a file').click(),
-			]);
-			await chooser.setFiles({name, mimeType: '', buffer: Buffer.from(texts.join('\n'))});
-		};
+		const page = await open(`${pageAddress}#recording`);
+		const choose = (name: string, texts: readonly string[]) => chooseFile(page, name, texts.join('\n'));
 		await choose('photo.jpeg', ['\u0000\u0001', '']);
-		await page.getByText('photo.jpeg is no recording').waitFor();
+		await page.getByText('photo.jpeg is not a recording').waitFor();
 		await choose('damaged', [lines[0]!, lines[1]!.slice(1), '']);
-		await page.getByText('damaged is damaged: line 2').waitFor();
-		// The program was killed while it wrote the third line.
+		await page.getByText('Line 2 of damaged is damaged').waitFor();
+		await waitForScreen(page, '<b>first</b>');
+		expect(await accessibilityFindings(page)).toEqual([]);
+		// The recorder was killed while it was writing the third line.
 		await choose('whole', [...lines, lines[1]!.slice(0, 20)]);
 		await waitForScreen(page, 'second');
 		await page.locator('[type=range]').press('Home');
 		await page.locator('.screen').filter({hasText: '<b>first</b>', hasNotText: 'second'}).waitFor();
 		await page.keyboard.press('F9');
 		await waitForScreen(page, 'second');
+	},
+	slowMs,
+);
+
+testInBrowser(
+	'rewinding does not reveal a redacted text',
+	async () => {
+		const client = new ClientStore();
+		const monitor = new MonitorStore(placesOf('a b c'), Date.now());
+		const encoder = new RecordingEncoder();
+		const encode = () => `${encoder.encode(client.getSnapshot(), monitor.getSnapshot())}\n`;
+		client.append(
+			rangeOf(['my password', 'harmless'].map((text, index) => messageAt(index + 1, {text, at: Date.now()}))),
+		);
+		const first = encode();
+		client.onServerEvent({name: 'redacted', data: [[1, 'root']]});
+		const page = await open(`${pageAddress}#recording`);
+		await chooseFile(page, 'redacted', first + encode());
+		await waitForScreen(page, 'root removed');
+		await page.locator('[type=range]').press('Home');
+		await waitForScreen(page, 'an administrator removed');
+		expect(await page.locator('.screen').textContent()).not.toContain('my password');
 	},
 	slowMs,
 );

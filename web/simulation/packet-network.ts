@@ -1,45 +1,47 @@
 import type {ReplicaId} from '../../source/consensus/index.ts';
+import type {Arrow} from '../diagram/trace.ts';
 
-/** `clients`: all of them. */
-export type Place = ReplicaId | 'clients';
+/** An endpoint of the network. All clients share one. */
+type Place = ReplicaId | 'clients';
 
-/** What is on its way from one place to another. */
-export type Packet = {
-	/** From 1, in the order in which they were sent. */
+/** A packet in flight. */
+type Packet = {
+	/** Counts from 1, in the order of sending. */
 	readonly id: number;
-	readonly from: Place;
-	readonly to: Place;
-	/** What is in it, as `accept 12`. */
-	readonly labels: readonly string[];
-	readonly sentAt: number;
-	/** Undefined: it is held back until somebody lets it go on. */
+	/** Undefined if the diagram does not show the packet. */
+	readonly arrow: Arrow | undefined;
+	/** Simulated milliseconds; undefined while the user holds the packet back. */
 	readonly arrivesAt: number | undefined;
 	readonly deliver: () => void;
 };
 
-/** Milliseconds that a packet takes. */
 const minLatencyMs = 8;
 const jitterMs = 6;
 
-/** A network whose packets can be seen, held back and lost. Those of one link stay in order, as long as nobody holds one. */
+/** A network whose packets the user can hold back and drop. Each link delivers in order unless a packet is held. */
 export class PacketNetwork {
-	/** By id. A packet that is held back or let go is replaced by another object. */
+	/** Keyed by id. Holding or releasing a packet replaces its object, which cancels the pending delivery. */
 	readonly #packets = new Map<number, Packet>();
 	readonly #lastArrivals = new Map<string, number>();
+	readonly #onLost: (arrow: Arrow) => void;
 	#lastId = 0;
 
-	/** Those with labels. */
+	/** `onLost` is called when the user drops a visible packet. */
+	constructor(onLost: (arrow: Arrow) => void) {
+		this.#onLost = onLost;
+	}
+
+	/** The packets in flight that have an arrow. */
 	get visible(): readonly Packet[] {
-		return [...this.#packets.values()].filter(({labels}) => labels.length > 0);
+		return [...this.#packets.values()].filter(({arrow}) => arrow);
 	}
 
-	send(from: Place, to: Place, labels: readonly string[], deliver: () => void): void {
-		const sentAt = performance.now();
+	send(from: Place, to: Place, deliver: () => void, arrow?: Arrow): void {
 		const arrivesAt = this.#reserveArrival(from, to, minLatencyMs + Math.floor(Math.random() * jitterMs));
-		this.#carry({id: ++this.#lastId, from, to, labels, sentAt, arrivesAt, deliver});
+		this.#carry({id: ++this.#lastId, arrow, arrivesAt, deliver});
 	}
 
-	/** Carries what is not drawn, such as a handshake. It takes no time, but does not overtake packets. */
+	/** Carries connection events, such as handshakes. They have no latency, but do not overtake packets. */
 	signal(from: Place, to: Place, deliver: () => void): void {
 		setTimeout(deliver, this.#reserveArrival(from, to, 0) - performance.now());
 	}
@@ -49,16 +51,17 @@ export class PacketNetwork {
 		if (packet) this.#packets.set(id, {...packet, arrivesAt: undefined});
 	}
 
-	/** Lets a packet that was held arrive. */
+	/** Sends a held packet on its way again. */
 	release(id: number): void {
 		const packet = this.#packets.get(id);
-		if (packet?.arrivesAt !== undefined || !packet) return;
-		const sentAt = performance.now();
-		this.#carry({...packet, sentAt, arrivesAt: sentAt + minLatencyMs});
+		if (packet && packet.arrivesAt === undefined)
+			this.#carry({...packet, arrivesAt: performance.now() + minLatencyMs});
 	}
 
 	lose(id: number): void {
+		const arrow = this.#packets.get(id)?.arrow;
 		this.#packets.delete(id);
+		if (arrow) this.#onLost(arrow);
 	}
 
 	#reserveArrival(from: Place, to: Place, latencyMs: number): number {
@@ -72,7 +75,7 @@ export class PacketNetwork {
 		const {id, arrivesAt, deliver} = packet;
 		this.#packets.set(id, packet);
 		setTimeout(() => {
-			// It may have been held or lost meanwhile.
+			// The packet may have been held or dropped in the meantime.
 			if (this.#packets.get(id) !== packet) return;
 			this.#packets.delete(id);
 			deliver();

@@ -13,10 +13,10 @@ import type {ClusterClient, SimulatedCluster} from './simulated-cluster.ts';
 /** After this time without a result, a request is sent to the next replica. */
 const requestTimeoutMs = 1500;
 const redialMs = 300;
-/** Shorter holes are normal while messages overtake each other. */
+/** A hole is reported only after this long, because reordered messages cause brief ones. */
 const minHoleMs = 300;
 
-/** A client of a simulated cluster: sessions of production, connected to one replica at a time. */
+/** A client of a simulated cluster: production sessions, connected to one replica at a time. */
 export class SimulatedClient implements ClusterClient, LoadClient, SessionClient {
 	readonly store = new ClientStore(request => Promise.resolve(this.#read(request)));
 	readonly wasReached = true;
@@ -24,7 +24,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 	readonly #cluster: SimulatedCluster;
 	readonly #person: string;
 	readonly #sessions = new Set<Session>();
-	/** Requests wait until it is false again. */
+	/** While true, requests are held back. */
 	#isPaused = false;
 	#hole: {readonly slot: number | null; readonly sinceMs: number} = {slot: null, sinceMs: 0};
 
@@ -58,13 +58,13 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 
 	moveTo(id: ReplicaId): void {
 		this.replica = id;
-		this.#readNews();
+		this.#readNewMessages();
 		this.#resend();
 	}
 
 	// SessionClient
 
-	/** Results are compared with the present id. */
+	/** Nothing to do: results are always matched against the current client id. */
 	onClientIdChanged(): void {}
 
 	sendRequest(session: Session): void {
@@ -72,12 +72,12 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 		const {request} = session;
 		if (request === null || to === null || this.#isPaused) return;
 		const {network} = this.#cluster;
-		network.send('clients', to, [request.type === 'message' ? 'request' : 'open'], () =>
+		network.send('clients', to, () =>
 			this.#answer(to, this.#cluster.replica(to)?.submit(request, this.#person) ?? []),
 		);
 		session.onSent(to);
 		setTimeout(() => {
-			if (session.request === request && this.replica === to && !this.#isPaused) this.#moveOn();
+			if (session.request === request && this.replica === to && !this.#isPaused) this.#failOver();
 		}, requestTimeoutMs);
 	}
 
@@ -91,8 +91,8 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 		);
 	}
 
-	/** Gets the messages that are new at its replica. */
-	#readNews(): void {
+	/** Copies new chat messages from the connected replica into the store. */
+	#readNewMessages(): void {
 		const {replica, store} = this;
 		const after = store.receivedPosition;
 		const messages = this.#cluster.replica(replica)?.messages ?? [];
@@ -103,10 +103,10 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 
 	onDisconnected(): void {
 		this.replica = null;
-		this.#moveOn();
+		this.#failOver();
 	}
 
-	/** Shows the present state of the connection. */
+	/** Updates the store with the current state of the connection. */
 	observe(): void {
 		const {alive, config, ids} = this.#cluster;
 		const run = this.#cluster.replica(this.replica);
@@ -135,20 +135,20 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 	}
 
 	#answer(from: ReplicaId, results: readonly RequestResult[]): void {
-		this.#cluster.network.send(from, 'clients', results.length > 0 ? ['result'] : [], () => {
-			this.#readNews();
+		this.#cluster.network.send(from, 'clients', () => {
+			this.#readNewMessages();
 			for (const session of this.#sessions)
 				for (const result of results)
 					if (result.client === session.client) session.onResult({...result, clientIndex: 0});
 		});
 	}
 
-	/** To the next replica that runs. */
-	#moveOn(): void {
+	/** Connects to the next running replica, or retries later if all are down. */
+	#failOver(): void {
 		if (!this.#cluster.clients.has(this)) return;
 		const {alive} = this.#cluster;
 		const next = alive.find(id => id > (this.replica ?? -1)) ?? alive[0];
-		if (next === undefined) setTimeout(() => this.#moveOn(), redialMs);
+		if (next === undefined) setTimeout(() => this.#failOver(), redialMs);
 		else this.moveTo(next);
 	}
 
@@ -156,7 +156,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 		for (const session of this.#sessions) this.sendRequest(session);
 	}
 
-	/** Only slots are looked up: all messages come by themselves. */
+	/** Serves slot lookups only. The client receives every message, so it never pages through history. */
 	#read({slot = 0}: ReadRequest): MessageRange {
 		const lines = decodeLogLines(this.#cluster.chatLog(this.replica ?? 0)) ?? [];
 		const found = lines.filter(line => line.slot === slot);

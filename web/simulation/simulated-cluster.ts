@@ -10,20 +10,21 @@ import {Random} from '../../source/simulation/random.ts';
 import {SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
 import {SimulatedNetwork} from '../../source/simulation/simulated-network.ts';
 import {SimulatedProcess} from '../../source/simulation/simulated-process.ts';
+import {ClusterTrace} from './cluster-trace.ts';
 import {PacketNetwork} from './packet-network.ts';
 import {createPeerLinks, hostOf} from './peer-links.ts';
 import {dataDirectory, SimulatedReplica} from './simulated-replica.ts';
 import {timeline} from './virtual-time.ts';
 
-/** What a cluster tells a client that is connected to one of its replicas. */
+/** The callbacks through which a cluster notifies a connected client. */
 export type ClusterClient = {
 	readonly replica: ReplicaId | null;
-	/** The chat log of its replica has grown. */
+	/** Called when the client's replica has applied more of the log. */
 	onApplied(id: ReplicaId, results: readonly RequestResult[]): void;
 	onDisconnected(): void;
 };
 
-/** What differs from the defaults. */
+/** Overrides of the default cluster settings. */
 export type SimulatedSettings = Readonly<Partial<Record<keyof typeof defaults, number>>>;
 
 /** Duration of a sync on the disk of a running replica. */
@@ -42,24 +43,25 @@ type Machine = {
 export class SimulatedCluster {
 	readonly config: ClusterConfig;
 	readonly ids: readonly ReplicaId[];
-	readonly network = new PacketNetwork();
+	readonly trace = new ClusterTrace(() => this.ids.map(id => this.replica(id)?.chat.replica.core));
+	readonly network = new PacketNetwork(arrow => this.trace.onLost(arrow));
 	readonly monitor: MonitorStore;
 	readonly clients = new Set<ClusterClient>();
-	/** When a replica was started or killed last. */
+	/** The simulated time at which a replica was last started or killed. */
 	changedAt = performance.now();
 	readonly #random = new Random(Math.floor(Math.random() * 2 ** 32));
 	readonly #peerNetwork = new SimulatedNetwork(
 		timeline,
-		createPeerLinks(this.network, id => this.replica(id)),
+		createPeerLinks(this.network, this.trace, id => this.replica(id)),
 	);
-	/** By id. */
+	/** Indexed by replica id. */
 	#machines: Machine[] = [];
 
 	/** Founds a cluster and starts its replicas, which takes no simulated time. */
 	static async start(f: number, settings: SimulatedSettings = {}): Promise<SimulatedCluster> {
 		const cluster = new SimulatedCluster(f, settings);
 		await cluster.#found();
-		await Promise.all(cluster.ids.map(id => cluster.restart(id)));
+		await Promise.all(cluster.ids.map(id => cluster.#boot(id)));
 		return cluster;
 	}
 
@@ -70,12 +72,12 @@ export class SimulatedCluster {
 		this.monitor = new MonitorStore(replicas, Date.now());
 	}
 
-	/** Undefined while it does not run. */
+	/** Returns the current run of a replica, or undefined while it is down. */
 	replica(id: ReplicaId | null): SimulatedReplica | undefined {
 		return id === null ? undefined : this.#machines[id]?.replica;
 	}
 
-	/** The replicas that run, in order of id. */
+	/** The ids of the running replicas, in ascending order. */
 	get alive(): readonly ReplicaId[] {
 		return this.ids.filter(id => this.replica(id));
 	}
@@ -91,8 +93,13 @@ export class SimulatedCluster {
 
 	/** Starts a replica unless it is running. Its recovery takes no simulated time. */
 	async restart(id: ReplicaId): Promise<void> {
+		if (this.#machines[id]!.process) return;
+		this.trace.addNote(id, ['restarts'], 'up');
+		await this.#boot(id);
+	}
+
+	async #boot(id: ReplicaId): Promise<void> {
 		const machine = this.#machines[id]!;
-		if (machine.process) return;
 		this.changedAt = performance.now();
 		const host = hostOf(id);
 		machine.disk.schedule = (run, syncedPath) => {
@@ -108,19 +115,19 @@ export class SimulatedCluster {
 	kill(id: ReplicaId): void {
 		if (!this.replica(id)) return;
 		const {disk, process} = this.#machines[id]!;
+		this.trace.addNote(id, ['killed'], 'down');
 		process!.kill();
 		this.#machines[id] = {disk: disk.killProcess()};
 		this.changedAt = performance.now();
 		this.monitor.onDisconnected(id, 'refused', Date.now());
-		for (const client of this.clientsOf(id))
-			this.network.send(id, 'clients', [], () => client.onDisconnected());
+		for (const client of this.clientsOf(id)) this.network.send(id, 'clients', () => client.onDisconnected());
 	}
 
 	async execute(id: ReplicaId, command: FaultRequest): Promise<CommandResult> {
-		return this.replica(id)?.execute(command) ?? {ok: false, reason: `r${id} is down already`};
+		return this.replica(id)?.execute(command) ?? {ok: false, reason: `r${id} is already down`};
 	}
 
-	/** Lets the monitor know the present state of all replicas, and whether their logs are the same. */
+	/** Updates the monitor with the status of every replica and a comparison of their logs. */
 	async observe(): Promise<void> {
 		const statuses = this.alive.map(id => this.replica(id)!.status.status());
 		for (const status of statuses) this.monitor.onStatus(status, Date.now());

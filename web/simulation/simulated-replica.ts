@@ -78,7 +78,7 @@ export class SimulatedReplica {
 		this.status.start();
 	}
 
-	/** Returns the results that are known already; others come later. */
+	/** Submits a request. Returns the results that are already known; the rest arrive through `onApplied`. */
 	submit(request: ClientRequest, person: string): readonly RequestResult[] {
 		const visitor = {person, isTrusted: true, invitation: null};
 		const completed = completeRequest(request, visitor, this.chat.state, true);
@@ -92,8 +92,15 @@ export class SimulatedReplica {
 	}
 
 	execute(command: FaultRequest): Promise<CommandResult> {
-		const kill = () => this.#cluster.kill(this.#id);
-		return executeFaultCommand(command, this.chat.replica, event => this.status.report([event]), kill);
+		const result = executeFaultCommand(
+			command,
+			this.chat.replica,
+			event => this.status.report([event]),
+			() => {},
+		);
+		// A real replica lives on briefly to flush its report. In slow motion it would visibly keep voting.
+		if (command.kind === 'kill') this.#cluster.kill(this.#id);
+		return result;
 	}
 
 	/** Delivers messages that have outlived their connection. Injected faults still apply. */

@@ -10,7 +10,7 @@ import {type LoadOptions, RunningLoad} from '../../source/load/running-load.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import type {SimulatedCluster} from './simulated-cluster.ts';
 
-/** Runs a load on a simulated cluster. `onClient` gets each of its connections. */
+/** Runs a load on a simulated cluster. `onClient` is called with each client that the load creates. */
 export const startSimulatedLoad = (
 	cluster: SimulatedCluster,
 	options: Omit<LoadOptions, 'cluster' | 'messageBytes' | 'timeoutMs'>,
@@ -25,7 +25,7 @@ export const startSimulatedLoad = (
 		},
 	);
 
-/** What a scenario does on a simulated cluster, with the same steps and expectations as on real processes. */
+/** Runs demo scenarios on a simulated cluster, with the same steps and checks as on real processes. */
 export class SimulatedScenarioCluster extends ScenarioCluster {
 	readonly log: (line: string) => void;
 	readonly #cluster: SimulatedCluster;
@@ -135,7 +135,7 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 	}
 
 	async setLoss(probability: number, ids = this.alive): Promise<void> {
-		this.log(`replicas ${ids.join(', ')} drop ${probability * 100} % of the messages they get`);
+		this.log(`replicas ${ids.join(', ')} drop ${probability * 100}% of incoming messages`);
 		await Promise.all(ids.map(id => this.#execute(id, {kind: 'loss', probability})));
 	}
 
@@ -144,7 +144,10 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 		this.#pauseClients(pausesClients);
 	}
 
-	/** Stops the clients, and expects the same log everywhere, with each acknowledged message in its place. Returns their number. */
+	/**
+	 * Stops the clients, then checks that all logs are identical and hold every acknowledged message at its position.
+	 * Returns the number of acknowledged messages.
+	 */
 	async finish(): Promise<number> {
 		await this.stopClients();
 		for (const id of this.alive) await this.#execute(id, {kind: 'heal'});

@@ -3,28 +3,28 @@ import {Random} from '../../source/simulation/random.ts';
 import type {Timeline} from '../../source/simulation/timeline.ts';
 
 /**
- * Time and chance of a simulation, under the names that the code of production uses. The bundler puts these in the place of
- * `setTimeout`, `Date.now`, `Math.random` and so on, so that the same classes run from a seed, at any speed.
+ * The simulation's clock and random numbers. The bundler substitutes these exports for `setTimeout`, `Date.now`,
+ * `Math.random` and so on, so production code runs deterministically from a seed, at any speed.
  */
 let queue = new EventQueue();
 let random = new Random(0);
-/** The date at time 0. */
+/** The Unix time at which every simulation starts. */
 const startTimeMs = Date.UTC(2026, 0, 1, 12);
 
-/** Begins again at time 0. */
+/** Resets the clock to 0, discards all timers and reseeds the random numbers. */
 export function resetTime(seed: number): void {
 	queue = new EventQueue();
 	random = new Random(seed);
 }
 
-/** The same time, for simulated processes and their network. */
+/** The virtual clock, as simulated processes and their network expect it. */
 export const timeline: Timeline = {now: () => queue.now, after: (ms, run) => queue.schedule(ms, run)};
 
 const channel = new MessageChannel();
 const settling: Array<() => void> = [];
 channel.port1.onmessage = () => settling.shift()!();
 
-/** Lets everything happen that waits for promises. */
+/** Resolves in a new task, after all pending promise callbacks have run. */
 export const settle = () =>
 	new Promise<void>(resolve => {
 		settling.push(resolve);
@@ -55,7 +55,7 @@ export {
 	steadyNow as 'performance.now',
 };
 
-/** As Node returns it. */
+/** Mimics the handle that Node's `setTimeout` returns. */
 class Timer {
 	isCancelled = false;
 	unref(): this {

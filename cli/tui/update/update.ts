@@ -8,6 +8,7 @@ import type {Key} from '../terminal/key-names.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {refreshDialog} from './confirmations.ts';
 import {onMissed} from './conversations.ts';
+import {showView} from './display.ts';
 import {lookUpSlot} from './navigation.ts';
 import {bindingOf} from './overlay-keys.ts';
 import {andThen, withEffects, withLine, withNotice, withToast} from './results.ts';
@@ -34,6 +35,8 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			const {text, isOk} = event;
 			return withEffects(withNotice(withToast(state, text, input, !isOk), text, input, {isError: !isOk}));
 		}
+		case 'showView':
+			return withEffects(showView(state, event.view));
 		case 'toast':
 			return withEffects(withToast(state, event.text, input));
 		case 'renamed': {

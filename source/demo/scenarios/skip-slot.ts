@@ -39,24 +39,25 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 				},
 				{pausesClients: true},
 			);
-			await cluster.kill(leader);
+			// Real replicas elect a new leader within milliseconds of the kill, so the election is explained beforehand.
 			await cluster.explain(
 				{
-					now: `r${leader} is dead. May the next leader just leave out slot ${slot}? No: it sees only its own log.`,
-					look: `You see all logs. For all it knows, the other two have decided a message in slot ${slot} without it.`,
+					now: `Once r${leader} is dead, may the next leader simply leave out slot ${slot}? No: it sees only its own log.`,
+					look: `You see all logs. For all the next leader knows, the other two have decided a message in slot ${slot}.`,
+					proves: 'It must ask first, or the chats could differ: "May I lead, and what have you accepted?"',
+				},
+				{pausesClients: true},
+			);
+			await cluster.explain(
+				{
+					now: 'Each replica will answer with a promise: "I have accepted these slots, and I will refuse earlier leaders."',
+					look: `Two promises are needed. The latest value that they report for slot ${slot} must be proposed again.`,
 					proves:
-						'It has to ask first, or the chats could differ. It asks everyone: may I lead, and what have you accepted?',
+						'A decided value was accepted by two of three replicas, so one of any two promises reports it.',
 				},
 				{pausesClients: true},
 			);
-			await cluster.explain(
-				{
-					now: 'Each answers with a promise: "Here is what I have accepted. I will accept nothing more from earlier leaders."',
-					look: `It needs two promises, its own included. It must repropose the latest value they report for slot ${slot}.`,
-					proves: 'Two of three replicas accepted every decided value, so any two promises include it.',
-				},
-				{pausesClients: true},
-			);
+			await cluster.kill(leader);
 			seen = await expectNoOp(cluster, leader, slot);
 			await cluster.explain({
 				now: `No promise had slot ${slot}. So nothing was decided there, and r${leader} can never get a majority for it.`,

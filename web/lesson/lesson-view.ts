@@ -1,0 +1,117 @@
+import type {ReplicaId} from '../../source/consensus/index.ts';
+import {Diagram, type DiagramAction, type Lane, renderPhrase} from '../diagram/diagram.ts';
+import type {Phrase} from '../diagram/trace.ts';
+import {createElement, find} from '../element.ts';
+import type {Move} from './moves.ts';
+import type {Sandbox} from './sandbox.ts';
+
+const diagram = new Diagram();
+const symbols: Partial<Record<Move['type'], string>> = {deliver: '✓', drop: '✕'};
+
+/** Renders text in which `**term**` is bold and `{A}` is a value's badge. */
+function renderProse(text: string): ReadonlyArray<Node | string> {
+	return text.split(/(\*\*.+?\*\*|\{.+?\})/).flatMap(part => {
+		if (part.startsWith('**')) return createElement('strong', {}, part.slice(2, -2));
+		return part.startsWith('{') ? renderPhrase([{value: part.slice(1, -1)}]) : part;
+	});
+}
+
+export const paragraph = (className: string, text: string): HTMLElement =>
+	createElement('p', {className}, ...renderProse(text));
+
+/** A button below the text. It is disabled if it has nothing to run. */
+export type Control = {
+	readonly label: string;
+	readonly run: (() => void) | undefined;
+	readonly isPrimary?: boolean;
+};
+
+type LessonText = {
+	/** Links to all chapters or challenges, and the index of the one that is shown, or -1. */
+	readonly contents: ReadonlyArray<{readonly title: string; readonly href: string}>;
+	readonly current: number;
+	/** The small line above the title. */
+	readonly kicker: string;
+	readonly title: string;
+	readonly body: readonly HTMLElement[];
+	readonly controls: readonly Control[];
+};
+
+/** Shows everything beside the diagram. The keyboard focus stays on the same control. */
+export function showText({contents, current, kicker, title, body, controls}: LessonText): void {
+	const links = contents.map((entry, index) =>
+		createElement(
+			'a',
+			{...entry, ariaCurrent: index === current ? 'page' : null},
+			createElement('span', {className: 'number'}, `${index + 1}`),
+			' ',
+			createElement('span', {className: 'title'}, entry.title),
+		),
+	);
+	document.title = `${title} · Break Paxos`;
+	find('#contents').replaceChildren(...links);
+	const caption = find('#caption');
+	caption.replaceChildren(paragraph('kicker', kicker), createElement('h2', {}, title), ...body);
+	caption.scrollTop = 0;
+
+	const row = find('#controls');
+	const focused = [...row.children].indexOf(document.activeElement!);
+	const buttons = controls.map(({label, run, isPrimary}) =>
+		createElement(
+			'button',
+			{className: isPrimary ? 'primary' : '', disabled: !run, onclick: run ?? null},
+			label,
+		),
+	);
+	row.replaceChildren(...buttons);
+	buttons[focused]?.focus();
+}
+
+/** Draws a sandbox, highlighting the rows after `highlightAfter`. With `play`, the offered moves become buttons. */
+export function showSandbox(sandbox: Sandbox, highlightAfter: number, play?: (move: Move) => void): void {
+	const offered = play ? sandbox.offeredMoves : [];
+	const actionOf = (move: Move): DiagramAction => ({
+		label: labelOf(sandbox, move),
+		symbol: symbols[move.type],
+		run: () => play!(move),
+	});
+	diagram.show({
+		lanes: sandbox.ids.map(id => ({
+			...laneOf(sandbox, id),
+			actions: offered.filter(move => 'replica' in move && move.replica === id).map(actionOf),
+		})),
+		rows: sandbox.trace.rows,
+		// After a conflict the leftover messages no longer matter, and would only distract from it.
+		inFlight: (sandbox.conflict ? [] : sandbox.inFlight).map(({from, to, sentAfter, label, selector}) => {
+			const types = play ? (['deliver', 'drop'] as const) : [];
+			return {from, to, sentAfter, label, actions: types.map(type => actionOf({type, ...selector}))};
+		}),
+		highlightAfter,
+	});
+}
+
+function labelOf(sandbox: Sandbox, move: Move): string {
+	if (move.type === 'propose') return `Propose ${move.value}`;
+	if (move.type === 'elect') return `Start view ${sandbox.nextViewOf(move.replica)}`;
+	return move.type[0]!.toUpperCase() + move.type.slice(1);
+}
+
+function laneOf(sandbox: Sandbox, id: ReplicaId): Omit<Lane, 'actions'> {
+	const {role, view} = sandbox.core(id).status();
+	const slots = Array.from({length: sandbox.slots}, (_, index) => index + 1);
+	const badges = (valueIn: (slot: number) => string | undefined): Phrase =>
+		slots.flatMap(slot => {
+			const value = valueIn(slot);
+			return [' ', value ? {value} : '–'];
+		});
+	const only = slots.length === 1 ? sandbox.accepted(id, 1) : undefined;
+	const isDown = sandbox.isDown(id);
+	const accepted = [
+		'accepted',
+		...badges(slot => sandbox.accepted(id, slot)?.value),
+		only ? ` view\u00a0${only.view}` : '',
+	];
+	const decided = ['decided', ...badges(slot => sandbox.decided(id, slot))];
+	const facts = sandbox.ids.length === 1 ? [decided] : [[`promised view ${view}`], accepted, decided];
+	return {role: isDown ? 'down' : role, isDown, facts};
+}
