@@ -42,7 +42,7 @@ const slow = pathsOf([
 	'chat/irc/real-clients.test.ts',
 	'examples/',
 	'model-checking/',
-	'mutation/',
+	'mutation/mutants.test.ts',
 	'node/linearizability.test.ts',
 	'replication/peers/peer-transport.test.ts',
 	'releases/',

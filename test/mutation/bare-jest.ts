@@ -1,3 +1,4 @@
+import {registerHooks} from 'node:module';
 import {mock as nodeMock} from 'node:test';
 import {setTimeout as delay} from 'node:timers/promises';
 import {expect} from 'expect';
@@ -57,6 +58,21 @@ export function describe(_name: string, run: () => void) {
 	const outer = hooks;
 	run();
 	hooks = outer;
+}
+
+/** Redirects later imports of `@jest/globals` to this module. */
+export function replaceJest(): void {
+	registerHooks({
+		resolve: (specifier, context, next) =>
+			specifier === '@jest/globals' ? {url: import.meta.url, shortCircuit: true} : next(specifier, context),
+	});
+}
+
+/** Loads a test file, given by its path in `test` without `.test.ts`, and returns the names of its tests. */
+export async function loadTests(file: string): Promise<readonly string[]> {
+	const start = tests.length;
+	await import(new URL(`../${file}.test.ts`, import.meta.url).href);
+	return tests.slice(start).map(({name}) => name);
 }
 
 /**

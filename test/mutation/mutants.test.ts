@@ -1,6 +1,5 @@
 import {execFileSync} from 'node:child_process';
 import {beforeAll, expect, test} from '@jest/globals';
-import {textOf} from '../source-files.ts';
 import {type Mutant, mutants, ProjectCopy} from './mutants.ts';
 
 /**
@@ -77,10 +76,3 @@ for (const title of checks.map(titleOf)) {
 		expect(outcomes.get(title)).not.toMatch(/is not defined|is not a function|Cannot read prop|SyntaxError/);
 	});
 }
-
-test('there are at least 80 mutants, their names are unique, and each edit matches exactly once', () => {
-	expect(new Set(mutants.map(({name}) => name)).size).toBe(mutants.length);
-	expect(mutants.length).toBeGreaterThanOrEqual(80);
-	for (const {name, edits} of mutants)
-		for (const [file, from] of edits) expect([name, textOf(file).split(from).length]).toEqual([name, 2]);
-});

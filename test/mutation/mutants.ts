@@ -553,13 +553,13 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 	],
 	[
 		'a revoked person can still write',
-		'test chat/state/members ends the sessions of whoever is revoked',
+		'test chat/state/members ends the sessions of the revoked user',
 		'if (this.members.mayWrite(known!)) {',
 		'if (known!.session > 0) {',
 	],
 	[
 		'a message of a revoked person is applied when the person is invited again',
-		'test chat/state/members ends the sessions of whoever is revoked',
+		'test chat/state/members ends the sessions of the revoked user',
 		'if (hasRights(known!)) add({position: this.#position, slot, endSession: client});',
 	],
 	['a snapshot omits the sessions', 'test chat/state/replicated-state', 'this.#sessions.state()', '[]'],
@@ -580,7 +580,7 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 
 const logWalkMutants: readonly Mutant[] = mutantsOf('source/chat/state/log-walk.ts', [
 	'a log may lack its beginning',
-	'test chat/state/log-walk only a line with a state',
+	'test chat/state/log-walk only a state line',
 	"statePattern.test(buffer.toString('latin1', 0, 64))",
 	'true',
 ]);
@@ -848,7 +848,7 @@ const storageMutants: readonly Mutant[] = [
 		],
 		[
 			'a start keeps the unfinished end of the chat log',
-			'test chat/log/chat-log opens a file',
+			'test chat/log/chat-log opens the file',
 			'await file.truncate(end.bytes);',
 		],
 	),
@@ -862,7 +862,7 @@ const storageMutants: readonly Mutant[] = [
 		],
 		[
 			'the hash of the chat log is not compared',
-			'test chat/log/chat-log a flipped bit is noticed',
+			'test chat/log/chat-log a flipped bit fails reads',
 			'if (end.hash !== to.hash)',
 			"if (end.hash === '')",
 		],
@@ -1071,13 +1071,13 @@ const networkMutants: readonly Mutant[] = [
 		],
 		[
 			'an invitation can be used any number of times',
-			'test chat/state/members is for members',
+			'test chat/state/members admits members by invitation',
 			"if (invitation.usedBy !== null) return 'invitationUsed';",
 			'',
 		],
 		[
 			'an invitation that was made while the clocks were wrong is valid for a year',
-			'test chat/state/members is for members',
+			'test chat/state/members admits members by invitation',
 			'Math.abs(time - invitation.madeAt)',
 			'time - invitation.madeAt',
 		],
