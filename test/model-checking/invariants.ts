@@ -47,7 +47,7 @@ export function findViolation(nodes: readonly ObservedNode[], first: Configurati
 				each => each.slot === slot && each.text === log[slot] && epochOf(each.view) === epochs[slot],
 			)
 		)
-			return `decided by a majority: slot ${slot} was applied without one of its epoch, ${log[slot]}`;
+			return `decided by a majority: slot ${slot} was applied without a majority of its epoch, ${log[slot]}`;
 
 	const proposals = new Map<string, string>();
 	for (const {name, observations} of nodes) {
@@ -64,7 +64,7 @@ export function findViolation(nodes: readonly ObservedNode[], first: Configurati
 					each.text !== text,
 			);
 			if (other)
-				return `a value that may be decided is proposed again: ${name} proposes ${text} for slot ${slot} in view ${view}, a majority voted for ${other.text} in view ${other.view}`;
+				return `a possibly decided value is reproposed: ${name} proposes ${text} for slot ${slot} in view ${view}, a majority voted for ${other.text} in view ${other.view}`;
 		}
 	}
 

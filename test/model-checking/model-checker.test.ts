@@ -98,7 +98,9 @@ describe('findViolation', () => {
 				node(2, votesOfNew, [], [], 'b'),
 			);
 		expect(cluster([], votes)).toBeUndefined();
-		expect(cluster(votes, [])).toMatch(/^decided by a majority: slot 3 was applied without one of its epoch/);
+		expect(cluster(votes, [])).toMatch(
+			/^decided by a majority: slot 3 was applied without a majority of its epoch/,
+		);
 		// The previous epoch may have decided a different, void value for the same slot.
 		expect(
 			check(

@@ -167,9 +167,9 @@ function describeStep(owner: string, step: Exclude<Step, {type: 'receive'}>): st
 		case 'suspect':
 			return `suspect ${owner} # its connection to the leader is reported closed`;
 		case 'write':
-			return `write ${owner} # its write ends`;
+			return `write ${owner} # its write completes`;
 		case 'campaign':
-			return `campaign ${owner} # whatever it thinks of the leader`;
+			return `campaign ${owner} # even if it trusts the leader`;
 		case 'change':
 			return `change ${owner} to ${step.voters.map(nameOf).join(' ')}`;
 		case 'heartbeat':

@@ -426,7 +426,7 @@ export class SteppedReplica implements Observations {
 		const {view, type} = message;
 		if (view > this.promisedView)
 			this.#fail(
-				'no view on the wire that is not on disk',
+				'a view is durable before it is sent',
 				`sent ${type} of view ${view}, its disk has view ${this.promisedView}`,
 			);
 		if (type === 'accepted') this.#voteDurableBeforeSent(message);
@@ -434,7 +434,7 @@ export class SteppedReplica implements Observations {
 		if (type === 'heartbeat') return;
 		const voters = this.#votersByEpoch[epochOf(view)] ?? [];
 		if (!voters.some(voter => nameOf(voter) === nameOf(this.#options)))
-			this.#fail('only voters take part', `sent ${type} of view ${view}`);
+			this.#fail('only voters participate', `sent ${type} of view ${view}`);
 		if (type !== 'prepare' && type !== 'accept') return;
 		if (leaderOf(view, voters) !== this.#options.id)
 			this.#fail('only the leader proposes', `proposed in view ${view}`);
@@ -444,7 +444,7 @@ export class SteppedReplica implements Observations {
 		}
 
 		if (!this.#prepared.has(view))
-			this.#fail('nothing is led that was not prepared in this run', `proposed in view ${view}`);
+			this.#fail('a leader proposes only in views prepared since its start', `proposed in view ${view}`);
 		this.#neverChanges(this.proposed, 'one proposal per view and slot', message);
 	}
 
@@ -470,7 +470,10 @@ export class SteppedReplica implements Observations {
 
 	#nothingIsForgotten({view, acceptor}: Replica<Request>) {
 		if (view < this.promisedView)
-			this.#fail('promise never falls', `promised view ${this.promisedView} and starts in ${view}`);
+			this.#fail(
+				'the promised view never decreases',
+				`promised view ${this.promisedView} and starts in ${view}`,
+			);
 		for (const key of this.#votes) {
 			const [votedView, slot] = key.split(' ').map(Number) as [View, Slot];
 			const known = acceptor.accepted.get(slot);

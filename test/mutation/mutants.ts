@@ -54,9 +54,9 @@ const consensusMutants: readonly Mutant[] = [
 	),
 	...mutantsOf(
 		'source/consensus/acceptor.ts',
-		['views are not written', 'script accept-lost', "this.#output.write({type: 'view', view});"],
+		['views are not persisted', 'script accept-lost', "this.#output.write({type: 'view', view});"],
 		[
-			'votes are not written',
+			'votes are not persisted',
 			['script accept-lost', 'scope message'],
 			"this.#output.write({type: 'accepted', ...proposal});",
 		],
@@ -67,7 +67,7 @@ const consensusMutants: readonly Mutant[] = [
 			'Math.max(fromSlot + 1, this.compactedThrough + 1)',
 		],
 		[
-			'a promise does not say what was compacted',
+			'a promise does not report compacted slots',
 			'test consensus/acceptor',
 			'unknownThrough: this.compactedThrough,',
 			'unknownThrough: 0,',
@@ -78,9 +78,9 @@ const consensusMutants: readonly Mutant[] = [
 			'const untilSlot = slot <= this.highestAcceptedSlot ? slot : null;',
 			'const untilSlot = null;',
 		],
-		['a replica without a vote promises', 'test consensus/voters', 'if (!this.#voters.isVoting) return;'],
+		['a non-voter sends promises', 'test consensus/voters', 'if (!this.#voters.isVoting) return;'],
 		[
-			'a replica without a vote votes',
+			'a non-voter votes',
 			'test consensus/voters',
 			"if (this.#voters.isVoting) this.#output.broadcast({type: 'accepted'",
 			"this.#output.broadcast({type: 'accepted'",
@@ -125,7 +125,7 @@ const consensusMutants: readonly Mutant[] = [
 			'voter.id === id',
 		],
 		[
-			'every epoch decides with the majority of the first one',
+			'every epoch uses the quorum size of the first one',
 			'test consensus/voters',
 			'return majorityOf(this.configuration.voters.length);',
 			'return majorityOf(this.#first || this.configuration.voters.length);',
@@ -137,15 +137,19 @@ const consensusMutants: readonly Mutant[] = [
 	),
 	...mutantsOf(
 		'source/consensus/learner.ts',
-		['one vote decides', 'script highest-view-wins', 'if (votes.size < this.#voters.majority) return;'],
 		[
-			'repeated votes of a replica count',
+			'a single vote decides a slot',
+			'script highest-view-wins',
+			'if (votes.size < this.#voters.majority) return;',
+		],
+		[
+			'duplicate votes are counted',
 			'test consensus/learner',
 			'votes.add(from)',
 			'votes.add(from + 100 * votes.size)',
 		],
 		[
-			'votes of older views count',
+			'votes from older views are counted',
 			'script leader-sends-nothing',
 			'enterView() {\n\t\tthis.#votes.clear();',
 			'enterView() {',
@@ -206,7 +210,7 @@ const consensusMutants: readonly Mutant[] = [
 			'// Deliver',
 		],
 		[
-			'a page of the log is taken as a whole',
+			'a page of the log is decided in full before any of it is delivered',
 			'test consensus/voters',
 			'\t\t\tdeliver();\n\t\t}\n',
 			'\t\t}\n\n\t\tdeliver();\n',
@@ -231,7 +235,7 @@ const consensusMutants: readonly Mutant[] = [
 			'known.length < this.#voters.majority - 1',
 		],
 		[
-			'slots are filled that others have compacted',
+			'a leader fills slots that its peers have compacted',
 			'test consensus/proposer',
 			'unknownThrough <= this.#learner.deliveredSlot',
 			'true',
@@ -255,7 +259,7 @@ const consensusMutants: readonly Mutant[] = [
 			'decided ?? noOp',
 		],
 		[
-			'new requests take slots that were reported',
+			'new requests overwrite slots reported in promises',
 			'script highest-view-wins',
 			'Math.max(this.#learner.deliveredSlot, ...proposals.keys());',
 			'this.#learner.deliveredSlot;',
@@ -279,7 +283,7 @@ const consensusMutants: readonly Mutant[] = [
 			'if (proposal) this.#propose(value);\n\t\t\t\telse this.#nextSlot++;',
 		],
 		[
-			'above a hole, a repeated request takes another slot',
+			'a request retried above a hole takes a second slot',
 			'script skipped-slot-times-out',
 			'\t\tthis.inFlight.delete(slot);\n',
 			`		for (const request of this.inFlight.get(slot)?.value.requests ?? [])
@@ -299,12 +303,12 @@ const consensusMutants: readonly Mutant[] = [
 			'if (this.#skippedSlots.size > 0) return;',
 		],
 		[
-			'prepare is sent once',
+			'prepare is never retransmitted',
 			'directed an isolated candidate returns, n=3',
 			"this.#output.broadcast({type: 'prepare', view: this.#view, fromSlot: this.#firstSlot});",
 		],
 		[
-			'accept is sent once',
+			'accept is never retransmitted',
 			'script accept-lost',
 			'if (accept.slot >= this.#resendBefore || size >= this.#options.batchBytes) break;',
 			'break;',
@@ -368,29 +372,29 @@ const consensusMutants: readonly Mutant[] = [
 		],
 		[
 			'a replica that is behind does not count as pending work',
-			'directed one is behind, only a leader that receives nothing knows, n=5',
+			'directed followers lack a decision known only to a leader that receives nothing, n=5',
 			"return leaderSlot > ownSlot ? {type: 'lag', leaderSlot, ownSlot} : undefined;",
 			'return undefined;',
 		],
 		[
-			'a hole is tolerated for ever',
+			'a hole is tolerated forever',
 			'script skipped-slot-replica-down',
 			'if (this.#holeTicks >= this.#holeTimeoutTicks(skippedSlot))',
 			'if (this.#holeTicks < 0)',
 		],
 		[
-			'a hole is not tolerated',
+			'a hole triggers suspicion immediately',
 			'script skipped-slot-leader-killed',
 			'if (this.#holeTicks >= this.#holeTimeoutTicks(skippedSlot))',
 		],
 		[
-			'a snapshot undoes what was delivered after it',
+			'a snapshot rolls back slots delivered after it',
 			'test consensus/learner',
 			'if (slot > this.learner.deliveredSlot) this',
 			'this',
 		],
 		[
-			'an order to skip one slot excuses every hole',
+			'a skip command for one slot excuses every hole',
 			'test consensus/replica',
 			'const isOrdered = skippedSlot === this.learner.deliveredSlot + 1;',
 			'const isOrdered = skippedSlot > 0;',
@@ -449,7 +453,7 @@ const consensusMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/consensus/failure-detector.ts',
 		[
-			'one suspicion is enough for an election',
+			'a single suspicion triggers an election',
 			'script highest-view-wins',
 			'return this.#suspectingReplicas.size >= this.#voters.majority;',
 			'return this.isSuspecting;',
@@ -461,7 +465,7 @@ const consensusMutants: readonly Mutant[] = [
 		],
 		[
 			'suspicions cannot be withdrawn',
-			'directed suspicions that ended do not count, n=3',
+			'directed withdrawn suspicions do not count, n=3',
 			'else this.#suspectingReplicas.delete(from);',
 		],
 		['suspicions outlive the view', 'script leader-crashes', 'this.#suspectingReplicas.clear();'],
@@ -490,7 +494,7 @@ const consensusMutants: readonly Mutant[] = [
 			"if (!this.#madeProgress) {\n\t\t\tpending ??= {type: 'requests', count: 0};",
 		],
 		[
-			'a leader with pending work is suspected in spite of progress',
+			'a leader with pending work is suspected despite making progress',
 			'directed no majority, many clients, n=3',
 			'if (pending && !this.#madeProgress) {',
 			'if (pending) {',
@@ -520,7 +524,7 @@ const consensusMutants: readonly Mutant[] = [
 			'late.slice(1)',
 			'late',
 		],
-		['requests are not repeated', 'script requests-lost', 'late.length > 1 &&', 'false &&'],
+		['requests are not retransmitted', 'script requests-lost', 'late.length > 1 &&', 'false &&'],
 		[
 			'a new leader does not receive pending requests',
 			'script request-to-crashed-leader',
@@ -532,13 +536,13 @@ const consensusMutants: readonly Mutant[] = [
 const chatMutants: readonly Mutant[] = mutantsOf(
 	'source/chat/state/replicated-state.ts',
 	[
-		'a request is applied each time that it is decided',
+		'a request is applied every time it is decided',
 		['script chain-partition', 'scope again'],
 		"known.slot > 0) return 'retry';",
 		"known.slot > 0) return 'next';",
 	],
 	[
-		'a repeated request for a session opens another one',
+		'a retried session request opens a second session',
 		'script quorum-loss',
 		'if (!this.#sessionlessResult(request)) add(',
 		'add(',
@@ -563,15 +567,19 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 		'if (hasRights(known!)) add({position: this.#position, slot, endSession: client});',
 	],
 	['a snapshot omits the sessions', 'test chat/state/replicated-state', 'this.#sessions.state()', '[]'],
-	['a state does not restore the voters', 'test chat/state/log-walk', 'this.configuration = configuration;'],
 	[
-		'a slot that changes nothing has no line',
+		'loading a state does not restore the voters',
+		'test chat/state/log-walk',
+		'this.configuration = configuration;',
+	],
+	[
+		'a slot that changes nothing writes no log line',
 		'test chat/state/replicated-state',
 		"if (logText === '') add({position: this.#position, slot, noOp: true});",
 	],
 	['a replay forgets an eviction', 'test chat/state/log-walk', 'this.#sessions.forget(client)'],
 	[
-		'a state does not restore the version of the log',
+		'loading a state does not restore the log version',
 		'test chat/state/replicated-state is raised once',
 		'this.logVersion = content.logVersion;',
 		'this.logVersion = firstLogVersion;',
@@ -579,7 +587,7 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 );
 
 const logWalkMutants: readonly Mutant[] = mutantsOf('source/chat/state/log-walk.ts', [
-	'a log may lack its beginning',
+	'a log with a missing prefix is accepted',
 	'test chat/state/log-walk only a state line',
 	"statePattern.test(buffer.toString('latin1', 0, 64))",
 	'true',
@@ -607,14 +615,14 @@ const replicaMutants: readonly Mutant[] = [
 		],
 	),
 	...mutantsOf('source/replication/replica/tick-timer.ts', [
-		'the ticks of a sleep are counted after the input that ends it',
+		'ticks that elapsed during sleep are counted after the waking input',
 		'test replication/replica/tick-timer',
 		'this.#count(Math.min(this.#ticks - 1, Math.floor((now() - this.#countedMs) / tickMs)));',
 	]),
 	...mutantsOf(
 		'source/replication/replica/checkpoints.ts',
 		[
-			'a new journal omits votes that were given while it waited',
+			'a new journal omits votes cast during the checkpoint',
 			'test chat/log/chat-machine',
 			'const start = await checkpoint.persist();',
 			'const entries = compact(appliedSlot, configuration);\n\t\tconst start = await checkpoint.persist();',
@@ -622,7 +630,7 @@ const replicaMutants: readonly Mutant[] = [
 			'entries}',
 		],
 		[
-			'the old snapshot is deleted while the journal still names it',
+			'the old snapshot is deleted while the journal still refers to it',
 			'simulation node',
 			'\t\tawait checkpoint.release(start);\n',
 			'',
@@ -631,7 +639,7 @@ const replicaMutants: readonly Mutant[] = [
 		],
 	),
 	...mutantsOf('source/replication/replica/running-replica.ts', [
-		'decisions that a fetched log covers are applied again',
+		'decisions covered by a fetched log are applied again',
 		'test chat/log/chat-machine',
 		'decisions.filter(({slot}) => slot > machine.appliedSlot)',
 		'decisions',
@@ -639,25 +647,25 @@ const replicaMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/replication/replica/hand-over.ts',
 		[
-			'a leaver is released by the slot that ends its epoch',
+			'a departing replica is released by the slot that ends its epoch',
 			['simulation nodeMoves', 'hand-over 3'],
 			'!hasVote(ending, leaver) && ',
 		],
 		[
-			'a leaver gets slots beyond its epoch',
+			'a departing replica receives slots beyond its epoch',
 			'simulation nodeMoves',
 			'const isDeparted = this.departed.includes(to);',
 			'const isDeparted = false;',
 		],
 	),
 	...mutantsOf('source/chat/state/replica-list.ts', [
-		'the stored list of replicas drops a leaver before the hand-over is confirmed',
+		'the stored list of replicas drops a departing replica before the hand-over is confirmed',
 		'hand-over 3',
 		'releases(ending, next, id)',
 		'releases(next, next, id)',
 	]),
 	...mutantsOf('source/replication/peers/peer-transport.ts', [
-		'a replica that replays old members refuses the present ones',
+		'a replica replaying an old membership refuses current members',
 		'simulation nodeMoves',
 		'if (this.isReleased(peer.id)) this.#removePeer(peer);',
 		'if (members.nextId > 0 && !members.peers.some(({id}) => id === peer.id)) this.#removePeer(peer);',
@@ -678,13 +686,13 @@ const replicaMutants: readonly Mutant[] = [
 		],
 	},
 	...mutantsOf('source/node/node-session.ts', [
-		'the commands of a node are applied in the order of the log',
+		'the commands of a node are applied in log order instead of call order',
 		'simulation node',
 		'this.#early.set(request.sequence, request.change);',
 		'this.#early.set(request.sequence, null);\n\t\tapply(request.sequence, request.change);',
 	]),
 	...mutantsOf('source/chat/log/chat-files.ts', [
-		'a journal begins where the chat log is not durable',
+		'the journal is truncated before the chat log is durable',
 		'test chat/log/power-cuts',
 		'await chatLog.sync();',
 	]),
@@ -710,13 +718,13 @@ const replicaMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/chat/server/chat-voters.ts',
 		[
-			'the log needs a version that one voter does not speak',
+			'the log requires a version that one voter does not support',
 			'test chat/server/chat-voters raises the log version',
 			'Math.min(latestLogVersion, ...versions)',
 			'latestLogVersion',
 		],
 		[
-			'the version of the log is raised while a voter is away',
+			'the log version is raised while a voter is down',
 			'test chat/server/chat-voters raises the log version',
 			' || active.length < core.voters.ids.length) return;',
 			') return;',
@@ -733,7 +741,7 @@ const storageMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/replication/journal/journal.ts',
 		[
-			'the journal ignores that a write was partial',
+			'the journal ignores a short write',
 			'test chat/log/power-cuts',
 			'else if (from + written < length) this.#writeRest(record, from + written, length);',
 		],
@@ -750,7 +758,7 @@ const storageMutants: readonly Mutant[] = [
 			'this.#onSynced(record, length)',
 		],
 		[
-			'the journal repeats a failed sync',
+			'the journal retries a failed sync',
 			'test chat/log/power-cuts',
 			'(failed ? this.#fail(failed) :',
 			'(failed ? this.#files.fdatasync(fd, () => this.#onSynced(record, length)) :',
@@ -762,7 +770,7 @@ const storageMutants: readonly Mutant[] = [
 			'this.#onSynced(record, length);',
 		],
 		[
-			'a start does not write the last record again',
+			'recovery does not rewrite the last record',
 			'test chat/log/power-cuts',
 			'\t\t\t\tlastRecord.bytes,',
 			'\t\t\t\tBuffer.alloc(0),',
@@ -774,13 +782,13 @@ const storageMutants: readonly Mutant[] = [
 			'this.#whenDurable(record).catch(() => {});\n\t\tconst {directory',
 		],
 		[
-			'the known length of the journal has a record that is not durable',
+			'the reported journal length includes a record that is not durable',
 			'test chat/log/power-cuts',
 			'record.segment = this.#segment.number;',
 			'record.segment = this.#segment.number;\n\t\tthis.#options.lengths?.updateOwn(this.#lastRecord, true);',
 		],
 		[
-			'the name of a new journal is not durable',
+			'the directory entry of a new journal is not synced',
 			'test chat/log/power-cuts',
 			'await files.syncDirectory(dirname(directory));',
 		],
@@ -789,7 +797,7 @@ const storageMutants: readonly Mutant[] = [
 		'source/replication/journal/segment.ts',
 		['a segment is renamed before it is durable', 'test chat/log/power-cuts', 'await files.fsync(fd);'],
 		[
-			'the name of a segment is not durable',
+			'the directory entry of a segment is not synced',
 			'test chat/log/power-cuts',
 			'await files.syncDirectory(directory);\n\t} catch',
 			'} catch',
@@ -798,7 +806,7 @@ const storageMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/replication/journal/recovery.ts',
 		[
-			'a start ignores where the journal begins in the chat log',
+			'recovery ignores where the journal begins in the chat log',
 			'test chat/log/power-cuts',
 			'(first && decodeStart(first)) ?? logStart',
 			'logStart',
@@ -810,7 +818,7 @@ const storageMutants: readonly Mutant[] = [
 			'if (last!.number < 0)',
 		],
 		[
-			'a damaged record ends the journal like a torn write',
+			'a corrupt record is mistaken for a torn write',
 			'test replication/journal/journal refuses any flipped bit before the last record',
 			'\t\tif (laterRecord !== undefined) throw damagedBefore(laterRecord, path, intactBytes);',
 		],
@@ -834,7 +842,7 @@ const storageMutants: readonly Mutant[] = [
 		],
 	),
 	...mutantsOf('source/replication/journal/record.ts', [
-		'the checksum of a record is not compared',
+		'the checksum of a record is not verified',
 		'test chat/log/power-cuts',
 		'if (crc32(buffer.subarray(offset + 8, end)) !== checksum) return undefined;',
 	]),
@@ -847,7 +855,7 @@ const storageMutants: readonly Mutant[] = [
 			'() => resolve()',
 		],
 		[
-			'a start keeps the unfinished end of the chat log',
+			'recovery keeps the incomplete tail of the chat log',
 			'test chat/log/chat-log opens the file',
 			'await file.truncate(end.bytes);',
 		],
@@ -855,13 +863,13 @@ const storageMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/chat/log/log-file.ts',
 		[
-			'the chat log ignores that a write was partial',
+			'the chat log ignores a short write',
 			'test chat/log/power-cuts',
 			'from += count;',
 			'from = bytes.length;',
 		],
 		[
-			'the hash of the chat log is not compared',
+			'the hash of the chat log is not verified',
 			'test chat/log/chat-log a flipped bit fails reads',
 			'if (end.hash !== to.hash)',
 			"if (end.hash === '')",
@@ -874,19 +882,19 @@ const storageMutants: readonly Mutant[] = [
 		"else if (logText === '')",
 	]),
 	...mutantsOf('source/chat/backup/journal-values.ts', [
-		'a restored chat has a proposal that another view has replaced',
+		'a restored chat includes a proposal superseded by a later view',
 		'test chat/backup/restore includes values that a majority accepted',
 		'if (entry.view > view)',
 		'if (!known)',
 	]),
 	...mutantsOf('source/replication/disk/disk.ts', [
-		'the name of a small file is not durable',
+		'the directory entry of an atomically written file is not synced',
 		'test chat/log/power-cuts',
 		'await files.rename(temporary, path);\n\tawait files.syncDirectory(dirname(path));',
 		'await files.rename(temporary, path);',
 	]),
 	...mutantsOf('source/replication/disk/checksummed-json.ts', [
-		'the checksum of a small file is not compared',
+		'the checksum of a JSON file is not verified',
 		'test replication/journal/journal-lengths',
 		"hash('sha256', text) === checksum ?",
 		'checksum ?',
@@ -899,25 +907,25 @@ const storageMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/node/node-state.ts',
 		[
-			'a command is applied again when its node repeats it',
+			'a command is applied again when its node retries it',
 			'test node/node-state applies each request once',
 			' || session.has(sequence);',
 			';',
 		],
 		[
-			'a new run of a node repeats numbers',
+			'a restarted node reuses sequence numbers',
 			'test node/node-state restarts sequence numbers with a new run',
 			'if (known?.run === run) return known;',
 			'if (known) return known;',
 		],
 	),
 	...mutantsOf('source/replication/journal/create-storage.ts', [
-		'the name of new storage is not durable',
+		'the directory entry of new storage is not synced',
 		'test chat/log/power-cuts',
 		'await files.syncDirectory(dirname(path));',
 	]),
 	...mutantsOf('source/chat/directory/replica-directory.ts', [
-		'a replica starts as a new one after it has lost its storage',
+		'a replica that lost its storage starts afresh',
 		'test chat/directory/replica-directory does not create new storage',
 		'if (await disk.exists(marker)) throw',
 		'if (path === marker) throw',
@@ -925,7 +933,7 @@ const storageMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/replication/disk/replica-identity.ts',
 		[
-			'a replica uses the storage of another one',
+			'a replica uses the storage of another replica',
 			'test chat/directory/replica-directory refuses storage of another replica',
 			'if (found.id !== id)',
 			'if (found.id < 0)',
@@ -938,7 +946,7 @@ const storageMutants: readonly Mutant[] = [
 		],
 	),
 	...mutantsOf('source/chat/directory/founding.ts', [
-		'a cluster is founded beside the storage of another one',
+		'a cluster is founded in a directory that holds other storage',
 		'test chat/directory/replica-directory refuses storage of another replica',
 		'if ((await readdir(data)).some(name => /^replica-\\d/.test(name)))',
 		'if (data === undefined)',
@@ -952,7 +960,7 @@ const storageMutants: readonly Mutant[] = [
 			'durableRecords + this.of(storageId) >= 0;',
 		],
 		[
-			'the lengths of journals are not durable',
+			'journal lengths are not synced',
 			'test chat/log/power-cuts',
 			'await writeAtomically(path, text, host.disk).catch',
 			'await writeAtomically(path, text, {...host.disk, fsync: async () => {}}).catch',
@@ -992,7 +1000,7 @@ const networkMutants: readonly Mutant[] = [
 			'false',
 		],
 		[
-			'two processes have the id of one replica',
+			'two processes can use the same replica id',
 			'test replication/peers/peer-transport is refused while the first one answers',
 			'this.#peers.get(hello.id)?.connection.isConnectedToOtherRun(hello.run)',
 			'false',
@@ -1017,12 +1025,12 @@ const networkMutants: readonly Mutant[] = [
 		],
 	),
 	...mutantsOf('source/chat/gateway/log-reader.ts', [
-		'a search finds private messages of others',
+		'a search returns private messages of other users',
 		'test chat/server/reading finds old messages by room and text',
 		'connection.mayRead(message) && ',
 	]),
 	...mutantsOf('source/chat/gateway/session-router.ts', [
-		'a repeated request counts twice',
+		'a retried request is counted twice',
 		'test chat/gateway/client-gateway pending requests, counting retries once',
 		'if (pendingRequests.some(each => isSameRequest(each, id))) return true;',
 	]),
@@ -1055,7 +1063,7 @@ const networkMutants: readonly Mutant[] = [
 			'if (owner !== undefined && !connection.hasPerson(owner)) continue;',
 		],
 		[
-			'people leave with their replica',
+			'users disappear as soon as their replica disconnects',
 			'test chat/gateway/presence people for 10 s, even if it returns',
 			'this.#lose([...people.lost, ...people.connected], now, false);',
 			'',
@@ -1076,7 +1084,7 @@ const networkMutants: readonly Mutant[] = [
 			'',
 		],
 		[
-			'an invitation that was made while the clocks were wrong is valid for a year',
+			'an invitation dated in the future does not expire',
 			'test chat/state/members admits members by invitation',
 			'Math.abs(time - invitation.madeAt)',
 			'time - invitation.madeAt',

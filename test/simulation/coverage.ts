@@ -12,55 +12,55 @@ export const coveragePoints = [
 	'the journal was truncated during a view change',
 	'a log was fetched from a peer',
 	'a log was fetched by a candidate',
-	'a candidate was behind what a peer had compacted',
-	'a transfer continued with another peer',
-	'a part of a log ended within a slot',
-	'a promise came in pages',
-	'a no-op was proposed beside a value that was proposed again',
-	'a value that was decided already was proposed again',
-	'a skipped slot was closed by a no-op',
-	'a hole was fetched, not filled',
-	'an accept arrived for a slot before the journal',
-	'a decision was learned without a vote of our own',
+	'a candidate lacked slots that a peer had compacted',
+	'a log transfer resumed from another peer',
+	'a log chunk ended in the middle of a slot',
+	'a promise was split into pages',
+	'a new leader proposed both a no-op and a recovered value',
+	'an already decided value was reproposed',
+	'a skipped slot was filled with a no-op',
+	'a missing slot was fetched from a peer',
+	'an accept arrived for a compacted slot',
+	'a replica learned a decision that it had not voted for',
 	'the window was full above a hole',
-	'two candidates at once',
+	'two candidates campaigned at once',
 	'a campaign was superseded',
-	'a replica led again in a later run',
+	'a former leader led again after a restart',
 	'a leader crashed with proposals in flight',
-	'a leader that had been paused came back in an older view',
+	'a paused leader resumed in a stale view',
 	'a late request was broadcast',
-	'a request was in two slots and applied once',
+	'a request was decided twice and applied once',
 	'a retry was answered from the session table',
-	'a retry was answered from the session table of an earlier run',
-	'a client was told expired',
-	'a client was told denied',
-	'a client was told declined',
+	'a retry was answered from a recovered session table',
+	'a client received the status expired',
+	'a client received the status denied',
+	'a client received the status declined',
 	'a deleted text was overwritten',
 	'a client restarted with its secret',
-	'busy',
-	'a crash while a journal record was not synced',
+	'a request was rejected as busy',
+	'a replica crashed with an unsynced journal record',
 	'a power cut lost some sectors',
 	'a power cut garbled a sector',
 	'a crash tore a line of the chat log',
-	'a crash while the log was synced',
-	'a crash while journal segments were added or removed',
-	'a crash while the state was cached',
-	'a crash while a fetched log was only in the file',
-	'started from the cached state',
-	'started from an older cache',
-	'started from the log alone',
+	'a replica crashed while syncing the chat log',
+	'a replica crashed while adding or removing journal segments',
+	'a replica crashed while writing the state cache',
+	'a replica crashed before the core learned of a fetched log',
+	'a replica started from a current state cache',
+	'a replica started from an older state cache',
+	'a replica started without a state cache',
 	'a vote had to wait for a checkpoint',
 	'a sync failed, and the replica stopped',
 	'the disk was full, and the replica stopped',
 	'a replica could not start on a full disk',
 	'a replica with unusable storage was not started',
 	'the voters changed',
-	'the end of an epoch was proposed again by the next leader',
-	'new storage got a vote',
+	'the next leader reproposed the end of an epoch',
+	'replacement storage became a voter',
 	'an old directory was restored',
 	'all replicas crashed at once',
-	'a torn tail was cut',
-	'the power went while a write was only in the cache',
+	'a torn write was discarded',
+	'power failed while a write was only in the page cache',
 	'a flipped bit was refused',
 	'a flipped bit did no harm',
 	'a misdirected write was refused',
@@ -71,14 +71,14 @@ export const coveragePoints = [
 	'a node started from a snapshot',
 	'a released member stopped',
 	'a dead member was replaced',
-	'a change of members was cancelled',
+	'a membership change was cancelled',
 	'a running cluster was founded',
 	'a majority was replaced at once',
 	'all members were replaced at once',
 	'a member caught up with a large backlog',
 	'a command was retried with its id',
-	'a request was refused during the founding',
-	'a proposal went to only one follower at first',
+	'a request was refused during bootstrap',
+	'a proposal was initially sent to only one follower',
 ] as const;
 export type CoveragePoint = (typeof coveragePoints)[number];
 
@@ -101,7 +101,7 @@ export class CoverageTracker {
 		for (const event of events) this.#onEvent(id, event, currentRun);
 		const types = new Set(events.map(({type}) => type));
 		if (types.has('noOpProposed') && types.has('reproposed'))
-			this.#simulation.cover('a no-op was proposed beside a value that was proposed again');
+			this.#simulation.cover('a new leader proposed both a no-op and a recovered value');
 	}
 
 	onReceived({core}: ReplicaMachine, messages: readonly ChatPeerMessage[]): void {
@@ -109,15 +109,15 @@ export class CoverageTracker {
 		const {learner, acceptor} = core;
 		for (const message of messages) {
 			if (message.type === 'logBytes' && message.hash === null && message.data !== '')
-				this.#simulation.cover('a part of a log ended within a slot');
+				this.#simulation.cover('a log chunk ended in the middle of a slot');
 			if (message.type === 'logEntries' && message.values.length > 0 && learner.hasHole) {
 				const isNext = message.fromSlot <= learner.deliveredSlot + 1;
-				if (isNext) this.#simulation.cover('a hole was fetched, not filled');
+				if (isNext) this.#simulation.cover('a missing slot was fetched from a peer');
 			}
 
 			if (message.type === 'accept' && message.view >= core.view) {
 				if (message.slot <= acceptor.compactedThrough)
-					this.#simulation.cover('an accept arrived for a slot before the journal');
+					this.#simulation.cover('an accept arrived for a compacted slot');
 				if (learner.isBacklogFull) this.#simulation.cover('a vote had to wait for a checkpoint');
 			}
 		}
@@ -130,13 +130,13 @@ export class CoverageTracker {
 			if (message.type === 'accept' && message.value.next)
 				this.#onEndingProposed(message.view, message.value.next);
 			if (message.type === 'accept' && machines.length === 3 && to.length === 1 && messages.length === 1)
-				this.#simulation.cover('a proposal went to only one follower at first');
+				this.#simulation.cover('a proposal was initially sent to only one follower');
 			if (message.type !== 'promise') continue;
-			if (message.untilSlot !== null) this.#simulation.cover('a promise came in pages');
+			if (message.untilSlot !== null) this.#simulation.cover('a promise was split into pages');
 			const candidate = machines[to[0]!]!.core;
 			const isBehind =
 				candidate?.view === message.view && candidate.learner.deliveredSlot < message.unknownThrough;
-			if (isBehind) this.#simulation.cover('a candidate was behind what a peer had compacted');
+			if (isBehind) this.#simulation.cover('a candidate lacked slots that a peer had compacted');
 		}
 	}
 
@@ -156,14 +156,14 @@ export class CoverageTracker {
 	onDurable(entries: readonly ChatJournalEntry[]): void {
 		for (const entry of entries)
 			if (entry.type === 'decided' && entry.value)
-				this.#simulation.cover('a decision was learned without a vote of our own');
+				this.#simulation.cover('a replica learned a decision that it had not voted for');
 	}
 
 	onApplied({next}: ChatValue, retries: number): void {
 		if (next && next.epoch > 0) this.#simulation.cover('the voters changed');
 		if (next?.voters.some(({id, storageId}) => storageId !== storageIdOf(id, 0)))
-			this.#simulation.cover('new storage got a vote');
-		if (retries > 0) this.#simulation.cover('a request was in two slots and applied once');
+			this.#simulation.cover('replacement storage became a voter');
+		if (retries > 0) this.#simulation.cover('a request was decided twice and applied once');
 	}
 
 	onFetched({core}: ReplicaMachine): void {
@@ -176,11 +176,11 @@ export class CoverageTracker {
 		const isOpen = core?.proposer.phase === 'leading' && core.proposer.inFlight.size > 0;
 		if (isOpen) this.#simulation.cover('a leader crashed with proposals in flight');
 		if (syncing.some(path => path.includes('.segment')))
-			this.#simulation.cover('a crash while a journal record was not synced');
+			this.#simulation.cover('a replica crashed with an unsynced journal record');
 		const phase = currentRun?.checkpointPhase;
-		if (phase) this.#simulation.cover(`a crash ${phase}`);
+		if (phase) this.#simulation.cover(`a replica crashed ${phase}`);
 		if (core && currentRun!.state.appliedSlot > core.learner.deliveredSlot)
-			this.#simulation.cover('a crash while a fetched log was only in the file');
+			this.#simulation.cover('a replica crashed before the core learned of a fetched log');
 	}
 
 	onPowerCut(chatLog: Buffer | undefined): void {
@@ -194,20 +194,22 @@ export class CoverageTracker {
 	 */
 	onStarted(slot: Slot, cachedSlot: Slot | undefined): void {
 		if (cachedSlot !== undefined)
-			this.#simulation.cover(`started from ${cachedSlot < slot ? 'an older cache' : 'the cached state'}`);
-		else if (slot > 0) this.#simulation.cover('started from the log alone');
+			this.#simulation.cover(
+				`a replica started from ${cachedSlot < slot ? 'an older' : 'a current'} state cache`,
+			);
+		else if (slot > 0) this.#simulation.cover('a replica started without a state cache');
 	}
 
 	onUnpause({core}: ReplicaMachine): void {
 		if (core?.proposer.phase === 'leading' && this.#simulation.highestView > core.view)
-			this.#simulation.cover('a leader that had been paused came back in an older view');
+			this.#simulation.cover('a paused leader resumed in a stale view');
 	}
 
 	#onEndingProposed(view: View, next: Configuration): void {
 		const text = JSON.stringify(next);
 		const first = this.#firstEndingViews.get(text) ?? view;
 		this.#firstEndingViews.set(text, first);
-		if (view > first) this.#simulation.cover('the end of an epoch was proposed again by the next leader');
+		if (view > first) this.#simulation.cover('the next leader reproposed the end of an epoch');
 	}
 
 	#onEvent(id: ReplicaId, event: ProtocolEvent, run: ReplicaRun | undefined): void {
@@ -218,25 +220,25 @@ export class CoverageTracker {
 				if (this.#candidates.delete(id)) simulation.cover('a campaign was superseded');
 				break;
 			case 'electionStarted':
-				if (this.#candidates.size > 0) simulation.cover('two candidates at once');
+				if (this.#candidates.size > 0) simulation.cover('two candidates campaigned at once');
 				this.#candidates.add(id);
 				break;
 			case 'leading':
 				if (!run) break;
 				this.#candidates.delete(id);
 				if ((this.#lastLeadingRun.get(id) ?? run.number) !== run.number)
-					simulation.cover('a replica led again in a later run');
+					simulation.cover('a former leader led again after a restart');
 				this.#lastLeadingRun.set(id, run.number);
 				break;
 			case 'reproposed':
 				if (simulation.checker.decided.has(event.slot))
-					simulation.cover('a value that was decided already was proposed again');
+					simulation.cover('an already decided value was reproposed');
 				break;
 			case 'slotSkipped':
 				this.#skippedSlots.add(event.slot);
 				break;
 			case 'noOpProposed':
-				if (this.#skippedSlots.has(event.slot)) simulation.cover('a skipped slot was closed by a no-op');
+				if (this.#skippedSlots.has(event.slot)) simulation.cover('a skipped slot was filled with a no-op');
 				break;
 			default:
 		}

@@ -83,14 +83,18 @@ function unresponsiveLeader(n: number, at: ReplicaId): DirectedRun[] {
 	return [
 		withFault('leader sends only heartbeats', ({links}) => links.heartbeatsOnly.add(0)),
 		withFault('leader with a stalled disk', ({machines}) => machines[0]!.stallDisk()),
-		withFault('leader receives from f-1 only', ({links, ids}) => links.cut(ids.slice(f), [0])),
+		withFault('leader receives from only f-1 peers', ({links, ids}) => links.cut(ids.slice(f), [0])),
 	];
 }
 
 /** Runs in which a faulty or returning follower must not disturb a healthy leader. */
 function weakFollower(n: number, id: ReplicaId): DirectedRun[] {
 	const elsewhere: [string, ReplicaId[]] = ['clients elsewhere', [0, n === 3 ? 3 - id : 2]];
-	const clientLocations: [string, ReplicaId[]][] = [['no clients', []], ['clients at it', [id]], elsewhere];
+	const clientLocations: [string, ReplicaId[]][] = [
+		['no clients', []],
+		['clients connected to it', [id]],
+		elsewhere,
+	];
 	return clientLocations.flatMap(([name, at]) => {
 		const quiet = {at, views: 0};
 		const unaffected = {...quiet, ...(at.includes(id) ? {} : {wait: 13})};
@@ -143,7 +147,7 @@ function suspicions(n: number): DirectedRun[] {
 			reportDisconnected(simulation, 1, 0);
 			await chat(simulation, 5 * unitsPerSecond);
 		}),
-		directedRun('suspicions that ended do not count', n, undisturbed, async simulation => {
+		directedRun('withdrawn suspicions do not count', n, undisturbed, async simulation => {
 			// After two heartbeats every peer knows that the suspicion was withdrawn, two ticks before it would
 			// have expired.
 			for (let round = 0; round < 10; round++) {
@@ -186,7 +190,7 @@ function pendingWork(n: number): DirectedRun[] {
 	const manyClients = Array.from({length: 20}, (_, index) => index % f);
 	const overloaded = {at: manyClients, options: {queueRequests: 8}, views: 1};
 	return [
-		directedRun('a hole that stays until the leader crashes', n, withLastingHole, async simulation => {
+		directedRun('a hole persists until the leader crashes', n, withLastingHole, async simulation => {
 			await chat(simulation, 20 * unitsPerSecond);
 			expectView(simulation, 0);
 			simulation.crash(0);
@@ -195,21 +199,26 @@ function pendingWork(n: number): DirectedRun[] {
 			for (const client of clientsOf(simulation)) client.stopChatting();
 			await simulation.advance(unitsPerSecond);
 			expectSameLogs(simulation, simulation.ids.slice(1));
-			expectThat(clientsOf(simulation)[1]!.answeredCount >= 3, 'not closed');
-		}),
-		directedRun('one is behind, the leader receives nothing', n, {at: [0], views: 0}, async simulation => {
-			const {links, ids} = simulation;
-			links.cut(ids, [n - 1]);
-			await chat(simulation, 5 * unitsPerSecond);
-			for (const client of clientsOf(simulation)) client.stopChatting();
-			await simulation.advance(2 * unitsPerSecond);
-			links.restoreAll();
-			links.cut(ids, [0]);
-			await simulation.advance(10 * unitsPerSecond);
-			expectSameLogs(simulation, ids);
+			expectThat(clientsOf(simulation)[1]!.answeredCount >= 3, 'the hole was not filled');
 		}),
 		directedRun(
-			'one is behind, only a leader that receives nothing knows',
+			'a follower lags while the leader receives nothing',
+			n,
+			{at: [0], views: 0},
+			async simulation => {
+				const {links, ids} = simulation;
+				links.cut(ids, [n - 1]);
+				await chat(simulation, 5 * unitsPerSecond);
+				for (const client of clientsOf(simulation)) client.stopChatting();
+				await simulation.advance(2 * unitsPerSecond);
+				links.restoreAll();
+				links.cut(ids, [0]);
+				await simulation.advance(10 * unitsPerSecond);
+				expectSameLogs(simulation, ids);
+			},
+		),
+		directedRun(
+			'followers lack a decision known only to a leader that receives nothing',
 			n,
 			{at: [0], views: 1},
 			async simulation => {
@@ -222,9 +231,12 @@ function pendingWork(n: number): DirectedRun[] {
 				await simulation.advance(25);
 				links.restoreAll();
 				links.cut(ids, [0]);
-				expectThat(machines[0]!.currentRun!.state.position === 1, 'the leader does not know the message');
+				expectThat(machines[0]!.currentRun!.state.position === 1, 'the leader has not applied the message');
 				await simulation.advance(10 * unitsPerSecond);
-				expectThat(machines[1]!.currentRun!.state.position === 1, 'the others do not know the message');
+				expectThat(
+					machines[1]!.currentRun!.state.position === 1,
+					'the followers have not applied the message',
+				);
 				expectSameLogs(simulation, others);
 			},
 		),
@@ -232,7 +244,7 @@ function pendingWork(n: number): DirectedRun[] {
 			const {links, ids} = simulation;
 			for (const id of ids.slice(f)) if (id > 0) links.isolate(id);
 			await chat(simulation, 20 * unitsPerSecond);
-			expectThat(simulation.rejectedCount > 0, 'no request is rejected');
+			expectThat(simulation.rejectedCount > 0, 'no request was rejected');
 			links.restoreAll();
 			await simulation.advance(10 * unitsPerSecond);
 			expectThat(!clientsOf(simulation).some(({answeredCount}) => answeredCount < 5), 'no recovery');
@@ -296,11 +308,11 @@ function partiallyConnected(): DirectedRun[] {
 	return [
 		...[0, 1, 2, 4].map(hub => {
 			const bounds = {at: five, views: 4, wait: 120};
-			return linked(`quorum loss: all are connected to ${hub} only`, 5, bounds, star(hub, five));
+			return linked(`quorum loss: every replica reaches only ${hub}`, 5, bounds, star(hub, five));
 		}),
 		...[1, 2, 4].map(hub => {
 			const at = five.filter(id => id !== hub && id > 0);
-			const name = `constrained: 0 is gone, all are connected to ${hub}, which is behind`;
+			const name = `constrained election: 0 is unreachable, and the others reach only ${hub}, which is behind`;
 			return directedRun(name, 5, {at, views: 4, wait: 120}, async simulation => {
 				simulation.links.isolate(hub);
 				await chat(simulation, 5 * unitsPerSecond);
@@ -313,7 +325,7 @@ function partiallyConnected(): DirectedRun[] {
 		),
 		...['0-1-2', '1-0-2', '0-2-1'].map(order => chained(order, {views: 1, wait: 60})),
 		linked('ring', 5, {at: five, views: 3, wait: 150}, chain([0, 1, 2, 3, 4, 0])),
-		directedRun('one-way ring, and a hub', 5, {at: five, views: 3, wait: 150}, async simulation => {
+		directedRun('one-way ring with a hub', 5, {at: five, views: 3, wait: 150}, async simulation => {
 			simulation.links.connectOnly(...star(2, five));
 			for (const [from, to] of chain([0, 1, 3, 4, 0])) simulation.links.restore([from], [to]);
 			await chat(simulation, 40 * unitsPerSecond);
@@ -330,7 +342,8 @@ export async function runDirected(
 	const clients = at.map((id, index) => new SimulatedClient(simulation, `client${index}`, () => id));
 	try {
 		await simulation.advance(100);
-		if (!faults.writeDelay && simulation.leader !== 0) return `starts with view ${simulation.highestView}`;
+		if (!faults.writeDelay && simulation.leader !== 0)
+			return `the run starts in view ${simulation.highestView}`;
 		for (const client of clients) client.openSession();
 		await simulation.advance(500);
 		await run(simulation);
@@ -339,7 +352,7 @@ export async function runDirected(
 	}
 
 	const slowest = Math.max(0, ...clients.map(client => client.longestWait)) / unitsPerTick;
-	if (wait !== undefined && slowest > wait) return `a client waits ${slowest} ticks`;
+	if (wait !== undefined && slowest > wait) return `a client waited ${slowest} ticks`;
 	if (views !== undefined && simulation.highestView > views) return `view ${simulation.highestView}`;
 	return undefined;
 }

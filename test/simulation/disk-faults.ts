@@ -35,7 +35,7 @@ const diskFaults = {
 	},
 
 	'short write': {
-		description: 'the disk takes only parts of each write, and then power fails',
+		description: 'the disk accepts only part of each write, and then power fails',
 		chances: {crashes: 0.0003, all: 0.0002},
 		inject(simulation, machine) {
 			if (!machine.currentRun) return false;
@@ -45,7 +45,7 @@ const diskFaults = {
 		},
 	},
 
-	'failed sync reads well': {
+	'failed sync masked by the cache': {
 		description: 'a sync fails, the next start reads the data from the cache, and then power fails',
 		chances: {crashes: 0.0003, all: 0.0002},
 		inject(simulation, machine) {
@@ -55,7 +55,7 @@ const diskFaults = {
 				startLater(simulation, machine);
 				// The power cut loses data that was only in the page cache. It may come before or after the restart.
 				scheduleFault(simulation, random.between(1, 1500), () => {
-					if (!machine.currentRun) simulation.cover('the power went while a write was only in the cache');
+					if (!machine.currentRun) simulation.cover('power failed while a write was only in the page cache');
 					cutPower(simulation, machine);
 				});
 			});
@@ -64,21 +64,21 @@ const diskFaults = {
 	},
 
 	'flipped bit': {
-		description: 'a replica crashes, and a bit of its journal flips: refused, or harmless',
+		description: 'a replica crashes, and a bit of its journal flips; this must be detected or harmless',
 		chances: {crashes: 0.0003, all: 0.0002},
 		inject: (simulation, machine) => corruptStoredData(simulation, machine, flippedBit, 'a flipped bit'),
 	},
 
 	'misdirected write': {
 		description:
-			'a replica crashes, and a sector of its journal holds other data or zeros: refused, or harmless',
+			'a replica crashes, and a sector of its journal is overwritten; this must be detected or harmless',
 		chances: {crashes: 0.0003, all: 0.0002},
 		inject: (simulation, machine) =>
 			corruptStoredData(simulation, machine, misdirectedWrite, 'a misdirected write'),
 	},
 
 	'old copy': {
-		description: 'an older copy of a directory takes its place; peers that know the replica refuse it',
+		description: 'a directory is replaced with an older copy; peers that know the replica refuse it',
 		chances: {crashes: 0.001, all: 0.0005},
 		inject(simulation, machine) {
 			const {random} = simulation;

@@ -65,13 +65,13 @@ const faultActions: Readonly<
 		return startLater(simulation, machine, 1500);
 	},
 
-	'crash in a write'(simulation, machine) {
+	'crash during a write'(simulation, machine) {
 		if (!machine.isWriting) return false;
 		simulation.crash(machine.id);
 		return startLater(simulation, machine);
 	},
 
-	'crash in a compaction'(simulation) {
+	'crash during compaction'(simulation) {
 		const moments = simulation.machines.filter(({currentRun}) => currentRun?.checkpointPhase !== undefined);
 		if (moments.length === 0) return false;
 		const machine = simulation.random.pick(moments);
@@ -156,7 +156,7 @@ const faultActions: Readonly<
 		});
 	},
 
-	'change of voters'(simulation) {
+	'voter change'(simulation) {
 		const {leader, machines, random} = simulation;
 		const run = leader === undefined ? undefined : machines[leader]!.currentRun;
 		if (!run) return false;
@@ -235,7 +235,7 @@ const faultActions: Readonly<
 		return undefined;
 	},
 
-	mend({links}) {
+	reconnect({links}) {
 		links.restoreAll();
 		return undefined;
 	},
@@ -288,7 +288,7 @@ const faultActions: Readonly<
 		return restoreLinksLater(simulation);
 	},
 
-	constrained(simulation, {id}) {
+	'constrained election'(simulation, {id}) {
 		const {links, ids, leader, random} = simulation;
 		if (leader === undefined || leader === id) return false;
 		links.isolate(id);
@@ -317,7 +317,7 @@ const faultActions: Readonly<
 		return scheduleFault(simulation, random.between(50, 1000), () => links.restore(from, to));
 	},
 
-	'compaction in election'({machines}, {currentRun}) {
+	'compaction during an election'({machines}, {currentRun}) {
 		const isCampaign = machines.some(({core}) => core?.proposer.phase === 'preparing');
 		if (!isCampaign || !currentRun) return false;
 		currentRun.handle(replica => replica.requestCheckpoint());
@@ -397,7 +397,7 @@ const permanentFaults: Readonly<Record<string, (simulation: Simulation, machine:
 	dead: (simulation, {id}) => simulation.crash(id),
 	'inbound cut': ({links, ids}, {id}) => links.cut(ids, [id]),
 	'outbound cut': ({links, ids}, {id}) => links.cut([id], ids),
-	'some links cut'({random, links, ids}, {id}) {
+	'partially partitioned'({random, links, ids}, {id}) {
 		for (const other of ids) {
 			if (random.chance(0.5)) links.cut([id], [other]);
 			if (random.chance(0.5)) links.cut([other], [id]);
@@ -412,7 +412,7 @@ const permanentFaults: Readonly<Record<string, (simulation: Simulation, machine:
 			() => machine.start(),
 		),
 	lossy: ({links}, {id}) => links.lossRates.set(id, 0.6),
-	'isolated at times': (simulation, {id}) =>
+	'intermittently isolated': (simulation, {id}) =>
 		alternate(
 			simulation,
 			() => simulation.links.isolate(id),

@@ -5,19 +5,19 @@ const continuousFaults = {
 	loss: 'a message is lost',
 	duplicate: 'a message arrives twice',
 	late: 'a message takes up to twenty times as long as usual, and others overtake it',
-	drift: 'the ticks of a replica are shorter or longer than those of others, and its timers late',
-	'slow writes': 'writes take longer, each for a different time',
+	drift: 'the clock of a replica runs fast or slow, and its timers fire late',
+	'slow writes': 'each write is delayed by a random amount',
 	'lost cache': 'a replica starts without its cached state',
 } as const;
 
 /** One-off faults, each of which is injected with a given probability per event. */
 const suddenFaults = {
-	crash: 'a process or its machine stops, and starts later; a power cut loses unsynced data',
-	'crash in a write': 'a process is killed between a write and its sync',
-	'crash in a compaction': 'a replica crashes while it truncates its journal behind the chat log',
+	crash: 'a process or its machine crashes and restarts later; a power cut loses unsynced data',
+	'crash during a write': 'a process is killed between a write and its sync',
+	'crash during compaction': 'a replica crashes while truncating its journal',
 	blackout: 'all replicas crash at once, and restart one after the other',
 	'sync error': 'a sync fails; the replica stops and is restarted later',
-	'full disk': 'a write finds no space; the replica stops, and cannot start until there is space',
+	'full disk': 'a write fails with ENOSPC; the replica stops, and cannot start until space is freed',
 	'stalled disk': 'writes hang, or resume after a stall',
 	'slow disk': 'the disk of one replica is thirty times slower for a while',
 	'lost directory': 'a replica crashes and its directory is lost; it may not vote again until it is replaced',
@@ -25,31 +25,31 @@ const suddenFaults = {
 	'old directory': 'a lost directory is found and restored, in place of its replacement',
 	'lost promise':
 		'a replica that promised a candidate loses its directory, is replaced, and receives only the older view',
-	'change of voters':
-		'the leader is told that some of the replicas that answer shall decide, and later all again',
+	'voter change': 'the voters shrink to a subset of the reachable replicas, and later grow back to all',
 	'early storage restore':
-		'the old storage is restored while its replacement is being decided, and later the new one again',
+		'the old storage is restored while its replacement is being decided, and is later swapped for the new one again',
 	'missed replacement':
-		'a replica that voted for new storage does not learn that it was decided, and meets the old one',
-	pause: 'a replica is paused, and then receives at once what it missed',
-	'clock jump': 'the time of day of a replica jumps by up to a day',
+		'a replica votes for a storage replacement, misses the decision, and then meets the old storage',
+	pause: 'a replica is paused, and then receives all delayed messages at once',
+	'clock jump': 'the wall clock of a replica jumps by up to a day',
 	'false disconnect': 'a healthy peer is reported as disconnected',
 	reset: 'all connections of a replica are reset',
 	cut: 'links of a replica are cut in both directions',
 	'one-way cut': 'links of a replica are cut, each in one direction or both',
-	mend: 'all links work again',
+	reconnect: 'all links are restored',
 	flap: 'a link goes down and comes up repeatedly',
 	'slow link': 'a link is thirty times slower for a while',
 	'narrow link': 'the links to a replica carry only 10 KB a second for a while',
-	'inbound cut': 'a replica sends and does not receive, for a while',
-	'outbound cut': 'a replica receives and does not send, for a while',
+	'inbound cut': 'a replica can send but not receive for a while',
+	'outbound cut': 'a replica can receive but not send for a while',
 	'quorum loss': 'all replicas are connected only to one hub (Omni-Paxos, figure 1a)',
-	constrained: 'the leader is gone, and the others are connected only to one that was isolated (figure 1b)',
+	'constrained election':
+		'the leader is unreachable, and the others reach only a formerly isolated replica (figure 1b)',
 	chained: 'each replica is connected to at most two neighbours (figure 1c)',
-	'interrupted transfer': 'the link that carries a part of the chat log is cut',
-	'compaction in election': 'a replica truncates its journal while another one collects promises',
+	'interrupted transfer': 'a link is cut during a chat log transfer',
+	'compaction during an election': 'a replica truncates its journal while another one collects promises',
 	skip: 'the leader is told to skip a slot',
-	'client restart': 'a client restarts and knows only its secret',
+	'client restart': 'a client restarts, keeping only its secret',
 } as const;
 export type SuddenFault = keyof typeof suddenFaults;
 

@@ -68,7 +68,7 @@ const violations: Record<string, () => void> = {
 		checker.onSubmitted(request(2));
 		checker.realTimeOrder(1, 'ada 2', 1);
 	},
-	'what was not applied is never applied'() {
+	'a request reported as not applied is never applied'() {
 		const checker = withVotes(value(request(1)));
 		const expired = {status: 'expired', client: 'ada', session: 1, sequence: 1, unknownThrough: 0} as const;
 		checker.onAnswered(request(1), expired);
@@ -93,7 +93,7 @@ const violations: Record<string, () => void> = {
 		checker.statesAreEqual(0, state);
 		checker.statesAreEqual(1, {...state, evictedThrough: 1});
 	},
-	'promise never falls'() {
+	'the promised view never decreases'() {
 		const checker = new InvariantChecker(firstVoters(3));
 		checker.onDurable(0, [{type: 'view', view: 3}]);
 		checker.onWritten(0, [{type: 'view', view: 2}]);
@@ -105,7 +105,7 @@ const violations: Record<string, () => void> = {
 	'no vote is forgotten'() {
 		withVotes(value(request(1))).onStarted(0, 0, 0, new Map());
 	},
-	'no view on the wire that is not on disk'() {
+	'a view is durable before it is sent'() {
 		new InvariantChecker(firstVoters(3)).onSent(1, 1, {type: 'prepare', view: 1, fromSlot: 1});
 	},
 	'a vote is durable before it is sent'() {
@@ -114,17 +114,17 @@ const violations: Record<string, () => void> = {
 	'only the leader proposes'() {
 		withVotes().onSent(1, 1, {type: 'prepare', view: 0, fromSlot: 1});
 	},
-	'nothing is led that was not prepared in this run'() {
+	'a leader proposes only in views prepared since its start'() {
 		const checker = withVotes();
 		checker.onSent(0, 1, {type: 'prepare', view: 0, fromSlot: 1});
 		checker.onSent(0, 2, {type: 'accept', view: 0, slot: 1, value: value(request(1))});
 	},
-	'only voters take part'() {
+	'only voters participate'() {
 		const checker = withVotes();
 		checker.onStorageChanged(2, 'new');
 		checker.onSent(2, 1, {type: 'accepted', view: 0, slot: 1});
 	},
-	'an epoch begins when its voters are delivered'() {
+	'an epoch begins only after its configuration is delivered'() {
 		withVotes().onSent(1, 1, {type: 'prepare', view: firstViewOf(1), fromSlot: 1});
 	},
 	'one proposal per view and slot'() {

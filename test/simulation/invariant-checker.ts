@@ -193,7 +193,7 @@ export class InvariantChecker {
 		const state = this.#currentStates[id]!;
 		if (view < state.view) {
 			throw new InvariantViolation(
-				'promise never falls',
+				'the promised view never decreases',
 				`r${id} promised view ${state.view} and starts in ${view}`,
 			);
 		}
@@ -304,7 +304,7 @@ export class InvariantChecker {
 			(kind === 'reply' || kind === 'react' || original.client === client);
 		if (!isAllowed)
 			throw new InvariantViolation(
-				'references are allowed',
+				'references are valid',
 				`the ${kind} at ${position} must not refer to ${referred}`,
 			);
 	}
@@ -312,7 +312,7 @@ export class InvariantChecker {
 	promisedViewNeverDecreases(id: ReplicaId, view: View) {
 		if (view < this.#currentStates[id]!.view) {
 			throw new InvariantViolation(
-				'promise never falls',
+				'the promised view never decreases',
 				`r${id} wrote view ${view} after ${this.#currentStates[id]!.view}`,
 			);
 		}
@@ -356,7 +356,7 @@ export class InvariantChecker {
 	viewDurableBeforeSent(id: ReplicaId, view: View, type: string) {
 		if (view <= this.#currentStates[id]!.view) return;
 		throw new InvariantViolation(
-			'no view on the wire that is not on disk',
+			'a view is durable before it is sent',
 			`r${id} sent ${type} of view ${view}, view ${this.#currentStates[id]!.view} is durable`,
 		);
 	}
@@ -380,7 +380,7 @@ export class InvariantChecker {
 	preparedInThisRun(id: ReplicaId, run: number, view: View) {
 		if (this.#prepared.has(`${run} ${view}`)) return;
 		throw new InvariantViolation(
-			'nothing is led that was not prepared in this run',
+			'a leader proposes only in views prepared since its start',
 			`r${id} proposed in view ${view}`,
 		);
 	}
@@ -435,11 +435,11 @@ export class InvariantChecker {
 		const {storageId} = this.#currentStates[id]!;
 		if (!configuration)
 			throw new InvariantViolation(
-				'an epoch begins when its voters are delivered',
+				'an epoch begins only after its configuration is delivered',
 				`r${id} sent ${type} of view ${view}`,
 			);
 		if (type === 'heartbeat' || configuration.voters.some(voter => voter.storageId === storageId)) return;
-		throw new InvariantViolation('only voters take part', `r${id} sent ${type} of view ${view}`);
+		throw new InvariantViolation('only voters participate', `r${id} sent ${type} of view ${view}`);
 	}
 
 	validity(slot: Slot, value: ChatValue) {
@@ -481,8 +481,8 @@ export class InvariantChecker {
 		const position = this.#positions.get(text);
 		if (position === undefined || !this.#notApplied.has(text)) return;
 		throw new InvariantViolation(
-			'what was not applied is never applied',
-			`a client was told that "${text}" was not applied, and it is at ${position}`,
+			'a request reported as not applied is never applied',
+			`a client was told that "${text}" was not applied, but it is at ${position}`,
 		);
 	}
 

@@ -22,8 +22,7 @@ const packets = createPacketCodec(chatCodecs);
 
 export function decodePacket(packet: unknown): readonly ChatPeerMessage[] {
 	const messages = packets.decode(packet);
-	if (!messages)
-		throw new Error(`a replica has sent a packet that it cannot read: ${JSON.stringify(packet)}`);
+	if (!messages) throw new Error(`a replica sent a packet that it cannot decode: ${JSON.stringify(packet)}`);
 	return messages;
 }
 
@@ -78,9 +77,11 @@ export class ReplicaRun {
 	/** The step of a checkpoint that the disk is working on. */
 	get checkpointPhase(): string | undefined {
 		const {paths, syncing} = this.#machine;
-		if (syncing.includes(paths.chatLog)) return 'while the log was synced';
-		if (syncing.includes(paths.journal)) return 'while journal segments were added or removed';
-		return syncing.some(path => path.startsWith(paths.snapshot)) ? 'while the state was cached' : undefined;
+		if (syncing.includes(paths.chatLog)) return 'while syncing the chat log';
+		if (syncing.includes(paths.journal)) return 'while adding or removing journal segments';
+		return syncing.some(path => path.startsWith(paths.snapshot))
+			? 'while writing the state cache'
+			: undefined;
 	}
 
 	/** The peer whose log is being fetched. */
@@ -113,11 +114,11 @@ export class ReplicaRun {
 			const chat = this.#chat!;
 			const refusal = this.#simulation.hasVoterPolicy ? chat.voters.refusalReason : undefined;
 			const {results, refused} = chat.submit([request], refusal);
-			if (refused.length > 0) this.#simulation.cover('a request was refused during the founding');
+			if (refused.length > 0) this.#simulation.cover('a request was refused during bootstrap');
 			for (const result of results) {
 				this.#simulation.cover('a retry was answered from the session table');
 				if (result.status === 'ok' && result.slot <= this.#recoveredSlot)
-					this.#simulation.cover('a retry was answered from the session table of an earlier run');
+					this.#simulation.cover('a retry was answered from a recovered session table');
 			}
 
 			this.#sendResults(results);
@@ -151,7 +152,7 @@ export class ReplicaRun {
 			onEvents: events => this.#onEvents(events),
 			onRejected: requests => {
 				simulation.rejectedCount += requests.length;
-				simulation.cover('busy');
+				simulation.cover('a request was rejected as busy');
 			},
 			onWake: () => this.#replaceVoters(),
 		});
@@ -170,7 +171,7 @@ export class ReplicaRun {
 	}
 
 	#onLogLine(line: string): void {
-		if (line.includes('torn write')) this.#simulation.cover('a torn tail was cut');
+		if (line.includes('torn write')) this.#simulation.cover('a torn write was discarded');
 		else if (/damaged|differs|cannot be used/.test(line))
 			this.#simulation.checker.noFalseAlarm(this.#machine.id, line);
 	}
@@ -220,7 +221,10 @@ export class ReplicaRun {
 				const output = observer ? observer(input, step) : step();
 				if (maySleep) simulation.cover('an idle replica slept');
 				if (maySleep && Object.values(output).some(part => Array.isArray(part) && part.length > 0))
-					throw new InvariantViolation('an idle replica may sleep', `r${id} had something to do earlier`);
+					throw new InvariantViolation(
+						'a replica sleeps only while idle',
+						`r${id} slept through pending work`,
+					);
 				if (input.type === 'changeVoters') checker.onVotersOrdered(input.next);
 				if (input.type === 'compact') deliveredSlot = Math.max(deliveredSlot, input.slot);
 				else checker.onWritten(id, output.writes);
@@ -293,7 +297,7 @@ export class ReplicaRun {
 	#onLogBytesRequest(peer: ReplicaId): void {
 		const {appliedSlot} = this.state;
 		if (this.#logSource?.slot === appliedSlot && this.#logSource.peer !== peer)
-			this.#simulation.cover('a transfer continued with another peer');
+			this.#simulation.cover('a log transfer resumed from another peer');
 		this.#logSource = {peer, slot: appliedSlot};
 	}
 

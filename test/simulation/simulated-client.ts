@@ -138,7 +138,7 @@ export class SimulatedClient {
 
 		if (result.status === 'denied') {
 			if (request.type === 'message' || result.nonce !== request.nonce) return;
-			this.#simulation.cover('a client was told denied');
+			this.#simulation.cover('a client received the status denied');
 			this.#nextRequest();
 			return;
 		}
@@ -147,7 +147,7 @@ export class SimulatedClient {
 		if (result.session !== request.session || result.sequence !== request.sequence) return;
 		this.#simulation.checker.onAnswered(request, result);
 		this.#simulation.trace.add('client', () => `${this.name} gets result: ${describeResult(result)}`);
-		if (result.status !== 'ok') this.#simulation.cover(`a client was told ${result.status}`);
+		if (result.status !== 'ok') this.#simulation.cover(`a client received the status ${result.status}`);
 		if (result.status === 'ok') {
 			this.#sequence = result.sequence;
 			if (!isAmendment(request)) this.#lastPosition = result.position;

@@ -129,8 +129,8 @@ export class Simulation extends World {
 			| CoveragePoint
 			| 'a majority of the voters lost its storage'
 			| `fault: ${string}`
-			| `a client was told ${string}`
-			| `a crash ${string}`,
+			| `a client received the status ${string}`
+			| `a replica crashed ${string}`,
 	): void {
 		super.cover(situation);
 	}

@@ -58,7 +58,7 @@ export class CatchUpTraffic {
 			for (const [slot, bytes] of this.#valueBytes) if (slot >= fromSlot) neededBytes += bytes + headerBytes;
 			if (receivedBytes > 2 * neededBytes + peers * firstPageBytes)
 				throw new InvariantViolation(
-					'catching up sends at most twice what is needed',
+					'catch-up transfers at most twice the missing data',
 					`n${machine} needed ${neededBytes} bytes, and received ${receivedBytes}`,
 				);
 		}

@@ -28,8 +28,8 @@ export class MembershipFaults {
 		const host = random.pick(hosts.filter(({role}) => role !== 'off'));
 		this.#injectOneOf({
 			crash: () => this.#crash(host),
-			'crash in a write': () => this.#crash(hosts.find(({isWriting}) => isWriting)),
-			'crash in a compaction': () => this.#crashAfterSnapshot(host),
+			'crash during a write': () => this.#crash(hosts.find(({isWriting}) => isWriting)),
+			'crash during compaction': () => this.#crashAfterSnapshot(host),
 			blackout: () => this.#crashAll(),
 			pause: () => {
 				host.pause();
@@ -55,12 +55,12 @@ export class MembershipFaults {
 		if (!random.chance(aimedChance)) return;
 		const staying = hosts.filter(({role}) => role === 'member');
 		this.#injectOneOf({
-			'blackout in a hand-over': () =>
+			'blackout during a hand-over': () =>
 				eventQueue.schedule(
 					random.below(4 * unitsPerTick),
 					() => this.#simulation.isHealed || this.#crashAll(),
 				),
-			'successors cut off in a hand-over': () => {
+			'successors isolated during a hand-over': () => {
 				for (const host of staying) this.#isolate(host);
 				this.#later(() => this.#crashAll());
 			},

@@ -64,7 +64,7 @@ export class MembershipSimulation extends World {
 	readonly startsEmpty: boolean;
 	readonly hosts: readonly MemberHost[];
 	isHealed = false;
-	/** The longest wait for a result after the healing, in ticks. */
+	/** The longest wait for a result after recovery, in ticks. */
 	slowestTicks = 0;
 	readonly #options: MembershipOptions;
 	readonly #faults: MembershipFaults;
@@ -215,7 +215,7 @@ export class MembershipSimulation extends World {
 			({status}) => status?.members === founders && status.voters === founders,
 		);
 		if (this.#options.application === 'chat' && isSettled && random.chance(0.5)) {
-			this.cover('a change of members was cancelled');
+			this.cover('a membership change was cancelled');
 			return {newcomers, leavers, isCancelled: true};
 		}
 
@@ -366,7 +366,7 @@ export class MembershipSimulation extends World {
 		if (host)
 			throw new InvariantViolation(
 				'liveness',
-				`n${host.id} ${problem}${this.isHealed ? ' after the healing' : ''}`,
+				`n${host.id} ${problem}${this.isHealed ? ' after recovery' : ''}`,
 			);
 	}
 }

@@ -108,7 +108,10 @@ export class NodeHost extends MemberHost {
 		this.#hasVoted ||= own?.isVoting === true;
 		if (this.#hasVoted && own?.isLeaving && !own.isVoting)
 			this.simulation.fail(
-				new InvariantViolation('a leaver gets no slot beyond its epoch', `n${this.id} applies slot ${slot}`),
+				new InvariantViolation(
+					'a departing member receives no slot beyond its epoch',
+					`n${this.id} applies slot ${slot}`,
+				),
 			);
 	}
 }
