@@ -1,6 +1,6 @@
 /**
- * The replication library says only what is wrong. This file adds what a user of the chat can do about it, in
- * terms of the chat's commands, flags and files.
+ * Advice for each kind of storage error. The replication library only reports what is wrong; this file adds
+ * what to do about it, in terms of the chat's commands, flags and files.
  */
 
 import type {StorageErrorKind} from '../common/errors.ts';
@@ -32,11 +32,11 @@ export function explainDialProblem(problem: string): string {
 	return problem === notEncrypted ? `${problem}: ${advice}` : problem;
 }
 
-/** Says why a peer cannot be connected, and what to do about it. The result follows the name of the peer. */
+/** Explains why a peer connection failed and how to fix it. The text is meant to follow the peer's name. */
 export function explainPeerProblem({kind, text, replica}: HandshakeError): string {
 	const copySecret = 'copy DATA/secret of one replica to all the others';
 	switch (kind) {
-		// The id of a chat's cluster is derived from its secret.
+		// The cluster id is derived from the secret, so a different id means a different secret.
 		case 'cluster':
 			return `has another secret: ${copySecret}`;
 		case 'proof':

@@ -3,45 +3,54 @@ import type {ReplicaId} from '../consensus/index.ts';
 import {defaultSettings} from '../replication/index.ts';
 import {clientIdPattern, type KnownReplicas, maxTextBytes, nickPattern} from './protocol/events.ts';
 
-/** Clients and other replicas connect to `host`; the replica listens on `bind`. */
+/** A replica's address. Clients and peers connect to `host`; the replica listens on `bind`. */
 export type ReplicaAddress = {
 	readonly id: ReplicaId;
 	readonly host: string;
 	readonly port: number;
 	readonly bind: string;
-	/** See ReplicaPlace. */
+	/** Set if the replica is being removed; see `ReplicaPlace`. */
 	readonly isLeaving?: true;
-	/** In PEM. If there is one, connections to the replica are encrypted. It is the same for all replicas. */
+	/**
+	 * The cluster's TLS certificate in PEM, shared by all replicas. If absent, connections are not encrypted.
+	 */
 	readonly certificate?: string;
 };
 
-/** The content of cluster.json, with defaults. All keys are at the top level of the file. */
+/** The parsed cluster.json, with defaults applied. All keys are at the top level of the file. */
 export type ClusterConfig = {
-	/** Number of replicas that may fail. */
+	/** The number of replica failures that the cluster tolerates. */
 	readonly f: number;
-	/** 2f + 1 replicas, sorted by id. Their ids are no indexes once machines have come and gone: see `addressOf`. */
+	/**
+	 * The 2f + 1 replicas, sorted by id. After a membership change, ids are not array indexes: use `addressOf`.
+	 */
 	readonly replicas: readonly ReplicaAddress[];
-	/** Those of the file, if the log names others. */
+	/** The replicas listed in the file, if `replicas` was replaced with the list from the log. */
 	readonly listed?: readonly ReplicaAddress[];
 	readonly invitation?: Invitation;
-	/** Everybody may read and write, not only members. So it is if nobody can connect from other machines. */
+	/**
+	 * Whether anyone may read and write, not only members. Defaults to true if only this machine can connect.
+	 */
 	readonly open: boolean;
 
-	/** Suspicion timeout: how long a leader may send nothing, or deliver nothing while work is pending. */
+	/** How long a leader may stay silent, or make no progress on pending work, before it is suspected. */
 	readonly electionTimeoutMs: number;
-	/** How long a hole that the command `skip` has made may stay before the leader is suspected for it; 0: for ever. */
+	/** How long a hole created by `skip` is tolerated before the leader is suspected; 0 means forever. */
 	readonly skipHoldMs: number;
-	/** A disk with less free space is nearly full; 0: never. New messages need f + 1 disks that are not. */
+	/**
+	 * The free space below which a disk counts as nearly full; 0 disables the check. Writes need f + 1 healthy
+	 * disks.
+	 */
 	readonly reserveBytes: number;
-	/** What a person may write to a replica, in the long run; 0: no limit. See WriteRateLimiter. */
+	/** The sustained write rate allowed per user and replica; 0 means unlimited. */
 	readonly writeBytesPerSecond: number;
-	/** Connections of people who do not know the cluster secret, per replica. One takes up to 90 KB. */
+	/** The per-replica limit on connections without the cluster secret. Each uses up to 90 KB. */
 	readonly connections: number;
 } & Constants;
 
 const {electionTimeoutMs, skipHoldMs, ...libraryConstants} = defaultSettings;
 
-/** The settings: default, smallest and largest value of each key. */
+/** The settings that cluster.json may change, each with its default, minimum and maximum. */
 export const tunables = {
 	electionTimeoutMs: [electionTimeoutMs, 300, 600_000],
 	skipHoldMs: [skipHoldMs, 0, 86_400_000],
@@ -56,25 +65,25 @@ export const constants = {
 	retainBytes: 4_194_304,
 	/** Twice `checkpointBytes`. */
 	backlogBytes: 16_777_216,
-	/** Enough until the next checkpoint starts a new journal. */
+	/** The size of a journal segment, large enough to last until the next checkpoint. */
 	segmentBytes: 10_485_760,
-	/** A new journal begins when `chat.log`, or the journal, has grown by this much. */
+	/** A checkpoint starts a new journal when `chat.log` or the journal has grown by this much. */
 	checkpointBytes: 8_388_608,
-	/** Interval at which a chunk of the stored files is read again and checked; 0: never. */
+	/** The interval at which the scrubber verifies the next chunk of the stored files; 0 disables it. */
 	scrubMs: 4000,
-	/** Maximum number of sessions. Part of the replicated state, so it must be equal on all replicas. */
+	/** The maximum number of sessions. It affects the replicated state, so all replicas must agree on it. */
 	sessions: 10_000,
 };
 export type Constants = Readonly<typeof constants>;
 
-/** What `paxos-chat join` adds to cluster.json. */
+/** The invitation that `paxos-chat join` stores in cluster.json. */
 export type Invitation = {
-	/** The id of the cluster. */
+	/** The id of the cluster that issued the invitation. */
 	readonly cluster: string;
 	readonly word: string;
-	/** The name that was proposed to whoever is invited. */
+	/** The nick suggested to the invitee. */
 	readonly nick?: string;
-	/** The user is known by its word here, and not by the own identity. */
+	/** Set if the invitation was redeemed over IRC, so the user's identity is derived from its word. */
 	readonly isUsedInIrc?: true;
 };
 
@@ -84,23 +93,26 @@ export const mapKeys = <Key extends string, Result>(keys: object, map: (name: Ke
 
 export const defaults = {...constants, ...mapKeys<Tunable, number>(tunables, name => tunables[name][0])};
 
-/** As `bind`, all addresses of the machine: IPv6 if it has that, and IPv4. */
+/** The `bind` address for all interfaces: IPv4, and IPv6 if available. */
 export const allAddresses = '::';
 
-/** Returns where a replica listens unless `bind` says so. A name may not resolve yet, so it is never looked up. */
+/**
+ * Returns the default `bind` address for a host. Host names are never looked up, as they may not resolve yet.
+ */
 export const defaultBind = (host: string): string => (literalHostPattern.test(host) ? host : allAddresses);
 const literalHostPattern = /^localhost$|^[\d.]+$|:/;
 
 /**
- * Returns the cluster with the replicas that its log names, if they were ever changed. A replica that cluster.json lists
- * keeps the address given there, which may be the only one that works from here, such as a forwarded port.
+ * Returns the configuration with the replica list from the log, unless that list is empty. A replica listed
+ * in cluster.json keeps the address given there, which may be the only one that works from this machine (a
+ * forwarded port, for example).
  */
 export function withReplicas(cluster: ClusterConfig, {places}: Pick<KnownReplicas, 'places'>): ClusterConfig {
 	if (places.length === 0) return cluster;
 	const {listed = cluster.replicas} = cluster;
 	const [first] = listed;
 	const certificate = first?.certificate;
-	// A machine that came later listens like the others.
+	// If all listed replicas bind to a wildcard address, so do replicas added later.
 	const isWildcard = listed.every(({bind}) => wildcardAddresses.has(bind));
 	const replicas = places.map(({id, host, port, isLeaving}) => {
 		const bind = isWildcard && first ? first.bind : defaultBind(host);
@@ -111,7 +123,9 @@ export function withReplicas(cluster: ClusterConfig, {places}: Pick<KnownReplica
 	return {...cluster, f, replicas, listed};
 }
 
-/** Returns the replicas of a cluster that has never changed, for clients whose cluster.json names others. */
+/**
+ * Returns the replica list of a cluster that has never changed, for clients with an outdated cluster.json.
+ */
 export const foundedWith = ({replicas}: ClusterConfig): KnownReplicas => ({
 	slot: 0,
 	places: replicas.map(({id, host, port}) => ({id, host, port})),
@@ -123,7 +137,7 @@ export const addressOf = ({replicas}: Pick<ClusterConfig, 'replicas'>, id: Repli
 
 export const wildcardAddresses = new Set(['0.0.0.0', '::', '0:0:0:0:0:0:0:0']);
 
-/** Hash of the settings that change the replicated state. It must be equal on all replicas. */
+/** Hashes the settings that affect the replicated state. All replicas must have the same hash. */
 export function rulesHash(cluster: ClusterConfig): string {
 	const rules = {
 		sessions: cluster.sessions,

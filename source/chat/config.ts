@@ -22,12 +22,12 @@ import {
 import {nickPattern, nickRule} from './protocol/events.ts';
 import {isWord} from './protocol/nonce.ts';
 
-/** With this environment variable, cluster.json may contain the constants, too. */
+/** The environment variable that allows cluster.json to override the constants, for tests. */
 export const testSettings = 'PAXOS_CHAT_TEST_SETTINGS';
 
 const maxFailures = 50;
 
-/** cluster.json needs a certificate and has none. */
+/** Thrown if cluster.json requires TLS but has no certificate. */
 export class MissingCertificate extends UserError {
 	readonly replicas: ClusterConfig['replicas'];
 
@@ -41,8 +41,8 @@ export class MissingCertificate extends UserError {
 }
 
 /**
- * Reads and validates cluster.json. Throws a UserError that names the wrong value, with exit code 2. Without a path, it is the
- * cluster that the command `paxos-chat` uses in this folder.
+ * Reads and validates cluster.json. The default path is the one that `paxos-chat` would use in this
+ * directory. Throws a UserError with exit code 2 that names the invalid value.
  */
 export function readConfig(path = defaultConfigPath()): ClusterConfig {
 	try {
@@ -53,7 +53,7 @@ export function readConfig(path = defaultConfigPath()): ClusterConfig {
 	}
 }
 
-/** Validates the text of a cluster.json. Error messages begin with `name`. */
+/** Parses and validates the text of a cluster.json. Throws a UserError prefixed with `name`. */
 export function parseConfig(
 	text: string,
 	name: string,
@@ -101,7 +101,7 @@ const integerSchema = (min: number, max: number) =>
 		({input}) => `must be a whole number from ${min} to ${max}, ${describeInput(input)}`,
 	);
 
-/** A host name or IP address. Others cannot connect to a wildcard address, so only `bind` may be one. */
+/** A host name or IP address. Only `bind` may be a wildcard address, because peers cannot connect to one. */
 const hostSchema = (allowsWildcard: boolean) =>
 	v.pipe(
 		v.custom<string>(
@@ -137,7 +137,7 @@ const addressSchema = strictObjectSchema({
 	bind: v.optional(hostSchema(true)),
 });
 
-/** As base64 in the file, because JSON has no lines; in PEM afterwards. */
+/** The certificate is stored as base64, because JSON strings cannot span lines, and is parsed into PEM. */
 const certificateSchema = v.pipe(
 	v.string(({input}) => `must be a certificate in base64, ${describeInput(input)}`),
 	v.rawTransform(({dataset, addIssue, NEVER}) => {
@@ -158,10 +158,9 @@ const textSchema = (pattern: RegExp, expected: string) =>
 
 const invitationSchema = strictObjectSchema({
 	cluster: textSchema(/^[0-9a-f]{32}$/, 'the id of a cluster'),
-	// Not shown, because it is a secret.
+	// The error does not quote the word, because it is secret.
 	word: v.custom<string>(value => typeof value === 'string' && isWord(value), 'is damaged: join again'),
 	nick: v.exactOptional(textSchema(nickPattern, nickRule)),
-	// The user is known by its word here, and not by the own identity.
 	isUsedInIrc: v.exactOptional(v.literal(true, ({input}) => `must be true, ${describeInput(input)}`)),
 });
 
@@ -180,7 +179,7 @@ const configSchema = (allowsConstants: boolean) =>
 		...(allowsConstants ? mapKeys(constants, () => v.exactOptional(v.unknown())) : {}),
 	});
 
-/** Checks rules that concern several values. Returns the first violation. */
+/** Checks the constraints that involve several values, and returns the first violation. */
 function findContradiction(
 	settings: Pick<ClusterConfig, 'f' | 'invitation'>,
 	replicas: ReadonlyArray<Pick<ReplicaAddress, 'id' | 'host' | 'port'>>,
@@ -192,7 +191,7 @@ function findContradiction(
 	const indexByAddress = new Map<string, number>();
 	const indexById = new Map<ReplicaId, number>();
 	for (const [index, {id, host, port}] of replicas.entries()) {
-		// An invitation names the replicas of that time, whose ids may be higher.
+		// An invitation lists the replicas at the time it was issued, so their ids may be higher.
 		if (id >= count && !settings.invitation)
 			return [`replicas[${index}].id`, `must be from 0 to ${count - 1}, is ${id}`];
 		if (indexById.has(id))
@@ -239,8 +238,8 @@ function parseJson(text: string, name: string): unknown {
 }
 
 /**
- * Node does not report the position of an unexpected token. Finds it by binary search: it ends the shortest
- * prefix that is wrong, and not only incomplete.
+ * Returns the position of a JSON syntax error. Node does not report it for an unexpected token, so
+ * binary-search for the shortest prefix that is invalid rather than merely incomplete.
  */
 function indexOfError(text: string, message: string): number {
 	const position = /at position (\d+)/.exec(message)?.[1];
@@ -266,7 +265,7 @@ function hasUnexpectedToken(text: string): boolean {
 	}
 }
 
-/** A hundred times what a hundred replicas need. A device that was named by mistake may have no end. */
+/** The size limit of cluster.json. It is generous, and only guards against endless files such as devices. */
 const maxConfigBytes = 1_048_576;
 
 function readConfigText(path: string): string {

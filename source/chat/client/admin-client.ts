@@ -10,24 +10,26 @@ import {
 import {connectTimeoutAfter, ReplicaConnection} from './connection.ts';
 import {administratorHandshake} from './credentials.ts';
 
-/** `isReached`: the replica accepted the connection, and both ends proved that they have the secret. */
+/**
+ * The result of an admin command. `isReached` is true if the mutual authentication with the replica
+ * succeeded.
+ */
 export type AdminCommandResult = CommandResult & {readonly isReached: boolean};
 
 export type AdminClientOptions = {
-	/** Read for each command, as machines come and go. */
+	/** The cluster configuration. It is read for every command, because replicas can be added and removed. */
 	readonly cluster: ClusterConfig;
-	/** The cluster secret: DATA/secret. */
+	/** The cluster secret, from DATA/secret. */
 	readonly secret: Buffer;
-	/** Monitors show it with the commands. */
+	/** Returns the administrator's nick, which monitors show next to each command. */
 	readonly nick: () => string;
-	/** Limit for connecting and executing a command. Default 10,000. */
+	/** The timeout for connecting and executing a command, in milliseconds. Default: 10,000. */
 	readonly timeoutMs?: number;
 };
 
 /**
- * Sends fault commands, each over its own mutually authenticated connection. A
- * command is sent once. If its result is lost, the monitor shows whether it was
- * executed.
+ * Sends fault and operator commands, each over its own mutually authenticated connection. Commands are never
+ * retried; if a result is lost, the monitor shows whether the command was executed.
  */
 export class AdminClient {
 	readonly #options: AdminClientOptions;
@@ -37,7 +39,7 @@ export class AdminClient {
 		this.#options = options;
 	}
 
-	/** Never rejects: errors are part of the result. */
+	/** Executes a command on replica `id`. Never rejects: errors are reported in the result. */
 	execute(id: ReplicaId, command: FaultCommand | OperatorCommand): Promise<AdminCommandResult> {
 		const {cluster, secret, nick, timeoutMs = 10_000} = this.#options;
 		const address = addressOf(cluster, id);
@@ -56,7 +58,7 @@ export class AdminClient {
 			};
 			const connection = new ReplicaConnection({
 				address,
-				// There is only one attempt, so it gets the longest timeout.
+				// There is only one attempt, so use the longest connect timeout.
 				connectTimeoutMs: Math.min(timeoutMs, connectTimeoutAfter(Number.POSITIVE_INFINITY)),
 				...administratorHandshake(secret, address.certificate),
 				onWelcome: ({hasFaultInjection}) => {
@@ -69,7 +71,7 @@ export class AdminClient {
 					if (event.name === 'commandResult') end(event.data);
 				},
 				onClosed: reason => {
-					// A process that kills itself sends no result.
+					// A replica that kills itself cannot send a result.
 					if (isReached && command.kind === 'kill') end({ok: true});
 					else if (command.kind === 'kill' && reason === 'refused')
 						end({ok: false, reason: `r${id} is down already (${formatAddress(address)} ${reason})`});
@@ -84,7 +86,7 @@ export class AdminClient {
 		});
 	}
 
-	/** Ends pending commands as failed; they may still be executed. */
+	/** Resolves all pending commands as failed. The replicas may still execute them. */
 	close(): void {
 		for (const end of this.#pendingCommands)
 			end({ok: false, reason: 'closed before the result arrived; see the monitor'});

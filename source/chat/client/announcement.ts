@@ -4,10 +4,12 @@ import {decodePresence, maxPeoplePerClient} from '../protocol/presence-codec.ts'
 import {decodeReadMarks, maxReadMarks} from '../protocol/read-marks-codec.ts';
 import type {ReplicaConnection} from './connection.ts';
 
-/** A gateway can change its list of people many times a second. */
+/** The minimum time between updates, since a gateway's presence list can change many times per second. */
 const minIntervalMs = 1000;
 
-/** A list that the replica has from this client. It is sent after each change, and again after each connection. */
+/**
+ * A list that the client publishes to its replica. It is resent, rate-limited, on every change and reconnect.
+ */
 class Announcement<Item> {
 	readonly #name: 'presence' | 'readMarks';
 	readonly #decode: (value: unknown) => readonly Item[] | undefined;
@@ -16,7 +18,7 @@ class Announcement<Item> {
 	#isSent = true;
 	#sentAt = Number.NEGATIVE_INFINITY;
 
-	/** `decode`: how the replica reads the list. */
+	/** `decode` is the replica's decoder for this list, used to filter out invalid items before sending. */
 	constructor(
 		name: 'presence' | 'readMarks',
 		decode: (value: unknown) => readonly Item[] | undefined,
@@ -39,10 +41,13 @@ class Announcement<Item> {
 		this.sendIfDue(connection, now);
 	}
 
-	/** To be called at intervals. `now`: in milliseconds; Infinity when there is no later time. */
+	/**
+	 * Sends the list if it has changed. Call periodically with the time in milliseconds, or with Infinity to
+	 * flush.
+	 */
 	sendIfDue(connection: ReplicaConnection, now: number): void {
 		if (this.#isSent || now - this.#sentAt < minIntervalMs) return;
-		// The replica would refuse the whole list because of one item that is invalid.
+		// Drop invalid items, because a single one would make the replica reject the whole list.
 		const items = this.#items.flatMap(each => this.#decode([each]) ?? []).slice(0, this.#maxItems);
 		this.#isSent = connection.emit(this.#name, items as never);
 		this.#sentAt = now;

@@ -1,15 +1,15 @@
 import type {ReplicaConnection} from './connection.ts';
 import type {Session} from './session.ts';
 
-/** The sessions that the current replica knows. It has a limited number of places for them. */
+/** Tracks the sessions attached to the current connection. The replica limits how many there can be. */
 export class AttachedSessions {
-	/** By client index, which counts the secrets that were sent on the connection. */
+	/** The attached sessions by client index, which is the order in which their secrets were sent. */
 	readonly #sessions = new Map<number, Session>();
 	#nextIndex = 0;
-	/** Not used any more, which the replica does not know yet. */
+	/** Client indexes that were detached locally but not yet reported to the replica. */
 	#detached: number[] = [];
 
-	/** A new connection knows none. */
+	/** Forgets all attachments. Call it for each new connection. */
 	clear(): void {
 		for (const session of this.#sessions.values()) session.clientIndex = null;
 		this.#sessions.clear();
@@ -21,7 +21,7 @@ export class AttachedSessions {
 		return this.#sessions.get(clientIndex);
 	}
 
-	/** Its place is free from the next update on. */
+	/** Detaches a session. The replica frees its client index at the next `update`. */
 	detach(session: Session): void {
 		if (session.clientIndex === null) return;
 		this.#sessions.delete(session.clientIndex);
@@ -29,7 +29,7 @@ export class AttachedSessions {
 		session.clientIndex = null;
 	}
 
-	/** Tells the replica which sessions are not used any more, and attaches those of `sessions` that are not yet. */
+	/** Reports detached sessions to the replica, and attaches any of `sessions` that are not attached yet. */
 	update(connection: ReplicaConnection, sessions: Iterable<Session>): void {
 		if (this.#detached.length > 0) connection.emit('detachSessions', this.#detached);
 		this.#detached = [];

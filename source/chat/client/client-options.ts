@@ -9,33 +9,43 @@ import type {SubscriptionStart} from './subscription.ts';
 
 export type ClientOptions = LogReadsOptions & {
 	readonly cluster: ClusterConfig;
-	/** The identity and the rights of the user. Default: a new identity; with `connect`, the user who runs this program. */
+	/** The user's identity and rights. Default: a new identity, or with `connect` the current user's. */
 	readonly credentials?: Credentials;
-	/** The replica to try first. Default 0, which is the first leader. */
+	/** The replica to try first. Default: 0, the initial leader. */
 	readonly via?: ReplicaId;
-	/** Where to begin to follow the chat; null or absent: it is not followed. */
+	/** Where to start the subscription. If null or omitted, the client receives no messages. */
 	readonly subscribeFrom?: SubscriptionStart | null;
-	/** New messages, each once and in order. The store has only the latest ones, a little later. */
+	/**
+	 * Called with new messages, exactly once and in order. The store keeps only recent ones, and updates later.
+	 */
 	readonly onMessages?: (messages: readonly ChatMessage[]) => void;
-	/** Also pass edits, deletions and reactions to `onMessages`; see `isAmendment` and `amend`. Default: false. */
+	/**
+	 * Also pass edits, deletions and reactions to `onMessages`; see `isAmendment` and `amend`. Default: false.
+	 */
 	readonly withAmendments?: boolean;
-	/** These messages have lost their texts, perhaps long ago. */
+	/** Called with redacted messages, including some that were redacted before this client connected. */
 	readonly onRedacted?: (redactions: Redactions) => void;
-	/** State or description changed. */
+	/** Called when the connection's state or description changes. */
 	readonly onConnectionStatus?: (connection: ConnectionStatus) => void;
-	/** After this, an unanswered request is sent to another replica. Default 1,500. */
+	/** Milliseconds after which an unanswered request is retried on another replica. Default: 1,500. */
 	readonly requestTimeoutMs?: number;
-	/** Calls `onTimeout` if requests are pending and none is acknowledged for this long. Default: never. */
+	/**
+	 * Calls `onTimeout` if messages are pending and none is acknowledged for this many milliseconds. Default:
+	 * never.
+	 */
 	readonly timeoutMs?: number;
 	/**
-	 * The log shows another message than the one of this client that was acknowledged there. So a replica is faulty, or
-	 * another program poses as one. Only with a subscription.
+	 * Called if the log holds a different message at a position that was acknowledged to this client, which
+	 * means that a replica is faulty or an impostor. Requires a subscription.
 	 */
 	readonly onMismatch?: (reason: string) => void;
-	/** Machines have come or gone. What is given here finds them at the next start: see `withReplicas`. */
+	/**
+	 * Called when the replica list changes. Store it and pass it to `withReplicas` to find the replicas next
+	 * time.
+	 */
 	readonly onReplicas?: (replicas: KnownReplicas) => void;
-	/** Other people whose sessions this client has may not read the chat any more. See `personIdOf`. */
+	/** Called with the ids (see `personIdOf`) of other users on this connection who have lost read access. */
 	readonly onPeopleDenied?: (people: readonly string[]) => void;
-	/** Called at most once. The client continues until it is closed. */
+	/** Called at most once, when `timeoutMs` expires. The client keeps retrying until it is closed. */
 	readonly onTimeout?: (reason: 'unreachable' | 'no quorum') => void;
 };

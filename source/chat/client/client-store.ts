@@ -28,26 +28,29 @@ export type ConnectionStatus = {
 		| 'electing' // connected, but the view has no leader
 		| 'no quorum' // connected, but too few replicas reach each other
 		| 'waiting' // connected, but messages wait for a hole, for disk space, or for the replica
-		| 'offline'; // all replicas have failed; the next round begins at `retryAt`
-	/** Start of this state, in Unix milliseconds. */
+		| 'offline'; // no replica is reachable; the next round of attempts starts at `retryAt`
+	/** When this state began, in Unix milliseconds. */
 	readonly sinceMs: number;
-	/** The replica that the client is connected to, or dials. */
+	/** The replica that the client is connected or connecting to. */
 	readonly replica: ReplicaId | null;
 	readonly address: string | null;
 	readonly roundTripMs: number | null;
-	/** In Unix milliseconds; only while offline. */
+	/** When the next round of connection attempts starts, in Unix milliseconds. Null unless offline. */
 	readonly retryAt: number | null;
-	/** State and reason for people, like `waiting: slot 12 is a hole`. */
+	/** A human-readable state and reason, such as `waiting: slot 12 is a hole`. */
 	readonly description: string;
-	/** Offline because this person may not read the chat. */
+	/** True if the client is offline because the user is not allowed to read the chat. */
 	readonly isDenied?: boolean;
 };
 
-/** A message of this user, from its submission on. */
+/** A message submitted by this user, with its delivery state. */
 export type PendingMessage = {
 	readonly key: number;
 	readonly client: string;
-	/** Null until it is sent. With `client` it identifies the message in the chat. */
+	/**
+	 * The sequence number, or null until the message is sent. Together with `client`, it identifies the
+	 * message.
+	 */
 	readonly sequence: number | null;
 	readonly nick: string;
 	readonly text: string;
@@ -58,17 +61,17 @@ export type PendingMessage = {
 		| 'retried' // sent more than once with the same sequence, so it is applied at most once
 		| 'decided' // acknowledged: its position is final
 		| 'failed'; // refused, withdrawn or unknown: see `reason`
-	/** The last replicas that it was sent to, in order. */
+	/** The replicas that the message was most recently sent to, oldest first. */
 	readonly replicas: readonly ReplicaId[];
 	readonly retries: number;
-	/** Time of submission, in Unix milliseconds. */
+	/** When the message was submitted, in Unix milliseconds. */
 	readonly sinceMs: number;
-	/** Time of the result, in Unix milliseconds. */
+	/** When the result arrived, in Unix milliseconds. */
 	readonly completedAt?: number;
 	readonly position?: number;
 	readonly slot?: Slot;
 	readonly reason?: string;
-	/** Failed, but it may be in the log: only the chat shows. */
+	/** True if the outcome is unknown: the message is marked as failed, but may be in the log. */
 	readonly isUnknown?: boolean;
 };
 
@@ -76,44 +79,49 @@ export type ClientSnapshot = {
 	readonly connection: ConnectionStatus;
 	readonly serviceState: ServiceState | null;
 	readonly hasFaultInjection: boolean;
-	/** Everybody who is present, in order of nicks; null until a replica has said so. */
+	/** Everyone who is online, sorted by nick. Null until a replica has sent the list. */
 	readonly people: readonly Presence[] | null;
-	/** False while the replica has just started, so that others may be about to connect to it again. */
+	/** False while the replica has only just started, since other users may still be reconnecting. */
 	readonly hasAllPeople: boolean;
-	/** What this user has read, on all devices. */
+	/** This user's read positions, merged across devices. */
 	readonly readMarks: ReadMarks;
-	/** The rooms in which somebody has written; #main only if it has a topic. */
+	/** The rooms that have messages. #main is included only if it has a topic. */
 	readonly rooms: readonly Room[];
-	/** Nicks of those who removed the texts of messages, by position, as far as they are known here. The texts are empty. */
+	/**
+	 * Maps the position of each known redacted message to the nick that redacted it. The message's text is
+	 * empty.
+	 */
 	readonly redacted: ReadonlyMap<number, string>;
-	/** The loaded messages in order. */
+	/** The loaded messages, in order. */
 	readonly messages: readonly ChatMessage[];
-	/** The whole chat: the messages, and what stands for those that are not here. */
+	/** The whole chat: loaded messages, with placeholders for the ranges that are not loaded. */
 	readonly entries: readonly HistoryEntry[];
-	/** The highest position reported; messages up to it may still be missing here. */
+	/** The highest position reported by a replica. Messages up to it may not have arrived yet. */
 	readonly lastPosition: number;
-	/** Messages of the history were requested and have not arrived. */
+	/** True while a request for history is outstanding. */
 	readonly isLoading: boolean;
-	/** Messages of this user: all without a result, and of those with one the latest decided and the latest failed. */
+	/** This user's messages: all unresolved ones, plus the most recent decided and failed ones. */
 	readonly pending: readonly PendingMessage[];
 };
 
-/** Number of entries kept while the reader is at the end, and after scrolling back. */
+/** How many entries are kept while the user is at the end of the chat, and while scrolled back. */
 const keptMessages = 5000;
 const keptHistoryMessages = 20_000;
-/** Messages in one read of the history. */
+/** The number of messages requested per page of history. */
 const pageMessages = 500;
-/** Reading goes on until people wrote this many messages, or the limit of pages: other things may be between them. */
+/**
+ * History is loaded until it yields this many matching messages, or until `maxPages` pages have been read.
+ */
 const minNewMessages = 50;
 const maxPages = 100;
-/** Surplus before trimming, so that the array is not moved for each message. */
+/** How far the history may exceed its limit before it is trimmed, so that trimming is amortized. */
 const trimSlackMessages = 1000;
 const keptCompleted = 200;
 const keptReplicas = 4;
 
 /**
- * State of a client for the chat screen. Readers call only `loadHistory`, `reveal`,
- * `read`, `releaseHistory` and `forget`; the other methods are for Client.
+ * The observable state of a client, for user interfaces. Consumers call only `loadHistory`, `reveal`, `read`,
+ * `releaseHistory` and `forget`; the other mutators are for `Client`.
  */
 export class ClientStore extends Store<ClientSnapshot> {
 	#connection: ConnectionStatus = {
@@ -129,20 +137,20 @@ export class ClientStore extends Store<ClientSnapshot> {
 	#hasFaultInjection = false;
 	#people: readonly Presence[] | null = null;
 	#hasAllPeople = false;
-	/** As the replica has sent them, with what new messages have changed. */
+	/** The room list sent by the replica, updated by the messages received since. */
 	#rooms = new Rooms();
 	#redacted: ReadonlyMap<number, string> = new Map();
 	#readMarks: ReadMarks = [];
 	readonly #history = new MessageHistory();
 	#entries: readonly HistoryEntry[] | null = [];
 	#messages: readonly ChatMessage[] = [];
-	/** The position at which the history was read last; null while the reader is at the end. */
+	/** The position where history was last loaded, or null while the user is at the end of the chat. */
 	#readPosition: number | null = null;
 	#isLoading = false;
 	#lastPosition = 0;
 	#lastKey = 0;
 	readonly #pending = new Map<number, PendingMessage>();
-	/** Reads messages without adding them. */
+	/** Reads messages from the log without adding them to the store. */
 	readonly read: ReadPart;
 
 	constructor(read: ReadPart = ({after}) => Promise.resolve(emptyRange(after))) {
@@ -151,8 +159,8 @@ export class ClientStore extends Store<ClientSnapshot> {
 	}
 
 	/**
-	 * Loads messages of the history: those before a position (`by` -1) or after it (1), of a part of the chat or of all.
-	 * More messages are kept until `releaseHistory` is called.
+	 * Loads history before (`by` is -1) or after (`by` is 1) a position, optionally for one part of the chat
+	 * only. The store then keeps more messages until `releaseHistory` is called.
 	 */
 	async loadHistory(position: number, by: -1 | 1, part?: ChatPart): Promise<void> {
 		if (this.#isLoading) return;
@@ -172,7 +180,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		for (let page = 0; next > 0 && page < maxPages && count < minNewMessages; page++) {
 			const gap = this.#history.nextGap(next, by, part);
 			if (gap === undefined) break;
-			// What is not loaded for this part may be in many small pieces.
+			// A gap left by loading another part may be fragmented, so read past its bounds.
 			const [first, last] = gap.without === undefined ? [gap.first, gap.position] : [1, this.#lastPosition];
 			next = by < 0 ? Math.min(next, gap.position) : Math.max(next, gap.first);
 			const [after, before] = by < 0 ? [first - 1, next + 1] : [next - 1, last + 1];
@@ -186,7 +194,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		}
 	}
 
-	/** Loads a message with its neighbours. Returns whether it exists. */
+	/** Loads the message at `position` and its neighbors. Resolves with whether the message exists. */
 	async reveal(position: number): Promise<boolean> {
 		const isKept = () => {
 			const entry = this.#history.entries[indexOfPosition(this.#history.entries, position)];
@@ -207,7 +215,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		return isKept();
 	}
 
-	/** Drops old messages again. Call it when the reader is back at the end. */
+	/** Drops the extra history. Call it when the user has scrolled back to the end. */
 	releaseHistory(): void {
 		if (this.#readPosition === null) return;
 		this.#readPosition = null;
@@ -216,7 +224,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.notifyNow();
 	}
 
-	/** Removes a message that has its result from `pending`. */
+	/** Removes a completed message from `pending`. */
 	forget(key: number): void {
 		const pending = this.#pending.get(key);
 		if (pending?.completedAt === undefined) return;
@@ -229,12 +237,12 @@ export class ClientStore extends Store<ClientSnapshot> {
 		return this.#lastPosition;
 	}
 
-	/** The position up to which all messages have arrived here, apart from private ones of others. */
+	/** The position up to which all messages visible to this user have been received. */
 	get receivedPosition(): number {
 		return this.#history.lastPosition;
 	}
 
-	/** As in a snapshot, which would copy the whole history after each message. */
+	/** Same as `getSnapshot().redacted`, but without building a snapshot, which copies the whole history. */
 	get redacted(): ClientSnapshot['redacted'] {
 		return this.#redacted;
 	}
@@ -245,7 +253,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.notifySoon();
 	}
 
-	/** A slot that is applied already, so that a new request can only get a later one. */
+	/** The last slot known to be applied. A new request can only be decided in a later slot. */
 	get appliedSlot(): number {
 		return this.#serviceState?.appliedSlot ?? 0;
 	}
@@ -257,7 +265,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.notifySoon();
 	}
 
-	/** What the replica says beside the messages. */
+	/** Handles the replica's presence, read mark, room and redaction events. */
 	onServerEvent(event: ServerEvent): void {
 		if (event.name === 'people') this.setPeople(event.data);
 		else if (event.name === 'readMarks') this.setReadMarks(event.data);
@@ -272,7 +280,10 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.notifySoon();
 	}
 
-	/** Whoever is missing in an incomplete list may be about to return. */
+	/**
+	 * Updates the presence list. Users missing from an incomplete list are kept, since they may be
+	 * reconnecting.
+	 */
 	setPeople({people, isComplete}: PeopleList): void {
 		const nicks = new Set(people.map(({nick}) => nick));
 		const missing = isComplete ? [] : (this.#people ?? []).filter(({nick}) => !nicks.has(nick));
@@ -291,7 +302,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.notifySoon();
 	}
 
-	/** Adds messages that follow the last one. */
+	/** Appends a range that directly follows the last message. */
 	append(range: MessageRange): void {
 		const isFirst = this.receivedPosition === 0;
 		this.#history.append(range);
@@ -299,7 +310,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.#entries = null;
 		this.#lastPosition = Math.max(this.#lastPosition, range.end);
 		this.#trim(trimSlackMessages);
-		// A user who has just opened the chat waits for it.
+		// Skip throttling for the first page, because the user is waiting for it.
 		if (isFirst) this.notifyNow();
 		else this.notifySoon();
 	}
@@ -364,7 +375,8 @@ export class ClientStore extends Store<ClientSnapshot> {
 		const pending = this.#pending.get(key);
 		if (pending === undefined) return;
 		this.#pending.set(key, {...pending, ...change, completedAt: Date.now()});
-		// Failed messages stay here longer: somebody may want to send them again.
+		// Limit each state separately, so that decided messages never evict failed ones that the user may want to
+		// resend.
 		const same = [...this.#pending.values()].filter(({state}) => state === change.state);
 		if (same.length > keptCompleted) this.#pending.delete(same[0]!.key);
 		this.notifyNow();

@@ -25,13 +25,13 @@ import {RoundTrip} from './round-trip.ts';
 import {type OpenFailure, Session, type SessionClient, type SessionOptions} from './session.ts';
 import {Subscription, type SubscriptionStart} from './subscription.ts';
 
-/** Interval of all periodic checks, with and without something to wait for. */
+/** The interval of the periodic checks while work is pending, and while the client is idle. */
 const scanMs = 100;
 const idleScanMs = 500;
-/** The client's clock advances by at most this per scan, so that a stopped process has no timeouts. */
+/** Caps how far the client's clock advances per scan, so that suspending the process causes no timeouts. */
 const maxScanMs = 500;
 const probeIntervalMs = 1000;
-/** Holes and missing leaders are reported after this time. */
+/** How long a hole or a missing leader must persist before it is reported. */
 const minReportedMs = 300;
 /** The request timeout doubles after each timeout, up to this factor. */
 const maxTimeoutFactor = 4;
@@ -40,22 +40,24 @@ const minBusyRetryMs = 50;
 const maxBusyRetryMs = 2000;
 
 /**
- * A client of the cluster: sessions and a subscription over one connection,
- * which moves between replicas. Requests without a result are sent again with
- * the same sequence, without limit, until the client is closed.
+ * A chat client: multiplexes sessions and a subscription over one connection, which fails over between
+ * replicas. Unanswered requests are retried with the same sequence number until the client is closed.
  */
 export class Client implements SessionClient {
 	readonly #reads: LogReads;
 	readonly store: ClientStore;
-	/** Reads the last messages that this user may see, or some of a room or a range: see `ReadRequest`. */
+	/**
+	 * Reads messages visible to this user: by default the latest ones, or those of a room or range (see
+	 * `ReadRequest`).
+	 */
 	readonly read: LogReads['readMessages'];
-	/** Number of requests that were sent again, openings included. */
+	/** The number of retried requests, including session openings. */
 	retries = 0;
 
 	readonly #options: ClientOptions;
-	/** With the replicas that there are now. */
+	/** The cluster configuration, updated with the current replica list. */
 	#cluster: ClusterConfig;
-	/** The slot of the change that has led to them. */
+	/** The slot of the last known change to the replica list. */
 	#replicasSlot = 0;
 	readonly #requestTimeoutMs: number;
 	readonly #selector: ReplicaSelector;
@@ -64,7 +66,7 @@ export class Client implements SessionClient {
 	readonly #presence = announcePresence();
 	readonly #readMarks = announceReadMarks();
 	readonly #sessions = new Map<string, Session>();
-	/** Sessions whose requests are sent at the end of this turn. */
+	/** Sessions whose requests will be sent at the end of this event loop turn. */
 	#outbox = new Set<Session>();
 	#isFlushScheduled = false;
 	readonly #attachedSessions = new AttachedSessions();
@@ -72,7 +74,7 @@ export class Client implements SessionClient {
 	#timer: NodeJS.Timeout;
 	#isIdle = false;
 	#closeReason: string | null = null;
-	/** Clock of this client: milliseconds without the time in which the process was stopped. */
+	/** The client's clock in milliseconds, excluding time during which the process was suspended. */
 	#clockMs = 0;
 	#scannedAt = performance.now();
 	#seenEventCount = 0;
@@ -80,7 +82,7 @@ export class Client implements SessionClient {
 	#serviceState: ServiceState | null = null;
 	#hole: {readonly slot: number | null; readonly sinceMs: number} = {slot: null, sinceMs: 0};
 	#leaderlessSince: number | null = null;
-	/** A hash request that shows that the replica is alive, and the round trip time. */
+	/** The outstanding hash request, which serves as a liveness probe and measures the round-trip time. */
 	#probe: {readonly slot: number; readonly at: number} | null = null;
 	#probedAt = Number.NEGATIVE_INFINITY;
 	#roundTrip = new RoundTrip();
@@ -90,7 +92,10 @@ export class Client implements SessionClient {
 	#wasReached = false;
 	#hasTimedOut = false;
 	#connectionStatus: ConnectionStatus | null = null;
-	/** Start of the next connection round, on this client's clock and in Unix milliseconds. */
+	/**
+	 * When the next round of connection attempts starts, on the client's clock. `#retryAt` is the same in Unix
+	 * time.
+	 */
 	#nextRoundAt: number | null = null;
 	#retryAt: number | null = null;
 
@@ -120,8 +125,8 @@ export class Client implements SessionClient {
 	}
 
 	/**
-	 * Creates a session, which counts until it is removed: a connection has at most 4,096. Without the secret, 512 can be
-	 * opened at once.
+	 * Creates a session. A connection can have at most 4,096 sessions until some are removed, and without the
+	 * cluster secret at most 512 can be opening at once.
 	 */
 	session(nick: string, options: SessionOptions = {}): Session {
 		const session = new Session(this, nick, options);
@@ -133,37 +138,42 @@ export class Client implements SessionClient {
 	}
 
 	/**
-	 * Invites or revokes `nick`; needs the cluster secret in the credentials. Resolves when it is decided, or
-	 * with the reason why it is not possible.
+	 * Submits an administrative change, such as inviting or revoking `nick`. Requires the cluster secret in the
+	 * credentials. Resolves with undefined once the change is applied, or with the reason it failed.
 	 */
 	changeMembers(change: MemberChange, nick: string): Promise<OpenFailure | undefined> {
 		const session = this.session(nick);
 		return session.change(change).finally(() => this.remove(session));
 	}
 
-	/** Says who is here, writing or not, until the next call or the end of this client. The store has everybody. */
+	/**
+	 * Announces who is online through this client, replacing the previous list. The store lists all online
+	 * users.
+	 */
 	setPresence(people: readonly Presence[]): void {
 		this.#presence.set(people);
 		if (this.#isIdle) this.#wake();
 	}
 
-	/** Lets the messages of loads come, too, like those of other rooms. There may be very many. */
+	/** Also subscribes to the load-test room, which is skipped by default because of its volume. */
 	subscribeToLoads(): void {
 		this.#subscription?.addLoads();
 	}
 
-	/** Says what this user has read here: the highest positions count. The store has those of all devices. */
+	/**
+	 * Publishes this user's read positions. The highest position per room wins; the store merges all devices.
+	 */
 	setReadMarks(marks: ReadMarks): void {
 		this.#readMarks.set(marks.toSorted(([, one], [, other]) => other - one));
 		if (this.#isIdle) this.#wake();
 	}
 
-	/** At least one replica has accepted a connection. */
+	/** Whether any replica has ever accepted a connection from this client. */
 	get wasReached(): boolean {
 		return this.#wasReached;
 	}
 
-	/** Ends pending messages as failed or unknown, and disconnects. */
+	/** Disconnects, and completes all pending messages as `failed` or `unknown`. */
 	close(reason = 'the client was closed'): void {
 		this.#closeReason = reason;
 		clearTimeout(this.#timer);
@@ -174,13 +184,13 @@ export class Client implements SessionClient {
 		for (const session of this.#sessions.values()) session.close(reason);
 	}
 
-	/** Moves to this replica, if it accepts the connection. Without an id: to a new connection. */
+	/** Switches to replica `id` if it accepts the connection. Without an id, switches to any new connection. */
 	moveTo(id?: ReplicaId): void {
 		this.#selector.switchTo(id);
 		if (this.#isIdle) this.#wake();
 	}
 
-	/** Closes a session for good. Its pending messages end as failed or unknown. */
+	/** Closes a session permanently, and completes its pending messages as `failed` or `unknown`. */
 	remove(session: Session): void {
 		session.close('the session was closed');
 		this.#sessions.delete(session.client);
@@ -193,7 +203,7 @@ export class Client implements SessionClient {
 		this.#sessions.delete(oldClientId);
 		this.#sessions.set(session.client, session);
 		this.#attachedSessions.detach(session);
-		// Attached again at once, as private messages come only for people who have a session.
+		// Reattach immediately, because private messages are only delivered to users with an attached session.
 		this.#queueRequest(session);
 	}
 
@@ -213,7 +223,7 @@ export class Client implements SessionClient {
 		this.#roundTrip = new RoundTrip();
 		this.#attachedSessions.clear();
 		this.#onServiceState(serviceState, hasFaultInjection);
-		// Private messages of other people come only after the replica knows these people.
+		// Attach other users' sessions before subscribing, so that the replica includes their private messages.
 		const others = [...this.#sessions.values()].filter(({credentials}) => credentials);
 		this.#attachedSessions.update(connection, others);
 		this.#subscription?.onConnected(serviceState.position);
@@ -254,7 +264,7 @@ export class Client implements SessionClient {
 				this.#options.onPeopleDenied?.(event.data);
 				break;
 			case 'replicas':
-				// A replica that is behind, or has left long ago, knows only earlier ones.
+				// Ignore an outdated list from a replica that is lagging or was removed.
 				if (event.data.slot < this.#replicasSlot) break;
 				this.#replicasSlot = event.data.slot;
 				this.#cluster = withReplicas(this.#options.cluster, event.data);
@@ -304,7 +314,9 @@ export class Client implements SessionClient {
 		this.store.setServiceState(serviceState, hasFaultInjection);
 	}
 
-	/** Replicas announce only other changes of their state. */
+	/**
+	 * Updates the service state from a probe response, because replicas do not push it when only the log grows.
+	 */
 	#onLogGrown({appliedSlot, position}: HashResponse): void {
 		const state = this.#serviceState;
 		if (state !== null && appliedSlot > state.appliedSlot)
@@ -320,11 +332,12 @@ export class Client implements SessionClient {
 	#flushSoon(): void {
 		if (this.#isFlushScheduled) return;
 		this.#isFlushScheduled = true;
-		// After all packets of this turn were read, so that the next requests are sent in one batch.
+		// Wait until all packets of this event loop turn are handled, so that the next requests go out in one
+		// batch.
 		setImmediate(() => this.#flush());
 	}
 
-	/** Sends all requests without a result to the current replica. */
+	/** Resends all unanswered requests to the current replica. */
 	#resubmitAll(): void {
 		if (this.#hasOverdueRequest()) this.#timeoutFactor = Math.min(maxTimeoutFactor, this.#timeoutFactor * 2);
 		this.#outbox.clear();
@@ -342,11 +355,11 @@ export class Client implements SessionClient {
 		const {connection} = this.#selector;
 		const sessions = this.#outbox;
 		this.#outbox = new Set();
-		// The next connection sends all pending requests.
+		// Pending requests are resent when the next connection opens.
 		if (connection === null) return;
 		this.#attachedSessions.update(connection, sessions);
 		const rows: Array<EncodedRequest<number>> = [];
-		// Its result may have arrived in the meantime.
+		// Skip sessions whose result arrived after they were queued.
 		for (const {clientIndex, request} of sessions)
 			if (request !== null && clientIndex !== null) rows.push(encodeRequest(clientIndex, request));
 		connection.submit(rows);
@@ -379,7 +392,7 @@ export class Client implements SessionClient {
 		this.#scannedAt = now;
 	}
 
-	/** Returns to the short scan interval. */
+	/** Leaves idle mode, returning to the short scan interval. */
 	#wake(): void {
 		this.#isIdle = false;
 		this.#advanceClock();
@@ -387,7 +400,7 @@ export class Client implements SessionClient {
 		this.#timer = setTimeout(() => this.#scan(), scanMs);
 	}
 
-	/** Searches for another replica if the current one is silent, slow or without a quorum. */
+	/** Looks for another replica if the current one is silent, slow or has no quorum. */
 	#checkConnection(connection: ReplicaConnection): void {
 		if (connection.eventCount !== this.#seenEventCount) {
 			this.#seenEventCount = connection.eventCount;
@@ -407,7 +420,10 @@ export class Client implements SessionClient {
 		this.#reads.check(this.#clockMs);
 	}
 
-	/** True if a request has had no result for longer than the timeout, which is longer after `busy`. */
+	/**
+	 * Whether any request has been unanswered for longer than its timeout, which is extended after a `busy`
+	 * result.
+	 */
 	#hasOverdueRequest(): boolean {
 		const timeoutMs = this.#requestTimeoutMs * this.#timeoutFactor;
 		for (const {sentAt, busyCount} of this.#sessions.values()) {
@@ -436,7 +452,7 @@ export class Client implements SessionClient {
 	#checkTimeout(): void {
 		const {timeoutMs, onTimeout} = this.#options;
 		if (timeoutMs === undefined || this.#hasTimedOut) return;
-		// A session that is opened in advance keeps nobody waiting.
+		// Only messages can time out, not a session that is being opened in advance.
 		if (![...this.#sessions.values()].some(session => session.hasPendingMessage)) {
 			this.#acknowledgedAt = null;
 			return;

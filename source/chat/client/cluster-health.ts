@@ -6,18 +6,21 @@ import type {MonitoredReplica} from './monitor-store.ts';
 import {neededVoters} from './needed-voters.ts';
 
 export type ClusterHealth = {
-	/** `degraded`: messages are decided, but not all replicas take part. `unavailable`: no message is decided. */
+	/**
+	 * `degraded`: messages are decided, but some replica is unhealthy. `unavailable`: no message can be
+	 * decided.
+	 */
 	readonly state: 'ok' | 'degraded' | 'unavailable';
-	/** Null if it is ok. */
+	/** A human-readable reason, or null if the state is `ok`. */
 	readonly why: string | null;
 };
 
 export type ObservedReplica = Pick<MonitoredReplica, 'id' | 'state' | 'status'> & {
-	/** As this replica last reported it. */
+	/** The service state that the replica last reported. */
 	readonly serviceState: ServiceState | null;
 };
 
-/** The replica that leads the newest view, if it can be reached, and can reach the others. */
+/** Returns the leader of the newest view, provided that it is reachable and not cut off from its peers. */
 export function findLeader(replicas: readonly ObservedReplica[]): ObservedReplica | undefined {
 	const live = replicas.filter(({state, status}) => state !== 'down' && status !== null);
 	const newestView = Math.max(...live.map(({status}) => status!.view));
@@ -26,7 +29,10 @@ export function findLeader(replicas: readonly ObservedReplica[]): ObservedReplic
 	);
 }
 
-/** `hole`: a slot that has been undecided for so long that it counts as a problem. */
+/**
+ * Classifies the cluster's health. `hole` is a slot that has been undecided long enough to count as an
+ * outage.
+ */
 export function assessHealth(
 	replicas: readonly ObservedReplica[],
 	{f}: Pick<ClusterConfig, 'f'>,

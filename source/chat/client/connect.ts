@@ -6,8 +6,8 @@ import type {Credentials} from './credentials.ts';
 import {identityOfInvitation} from './invitation.ts';
 
 /**
- * The user who runs this program, as the command `paxos-chat` knows the same user: one person, to whom names belong, at
- * each start. `secret`: see `Credentials`.
+ * Loads the current user's credentials. The identity is the one that the `paxos-chat` command uses, so the
+ * user keeps their names across runs. For `secret`, see `Credentials`.
  */
 export const readCredentials = async (
 	{invitation}: ClusterConfig,
@@ -18,6 +18,6 @@ export const readCredentials = async (
 	secret,
 });
 
-/** Creates a client, by default of the user who runs this program. */
+/** Creates a client. Unless credentials are given, it acts as the current user. */
 export const connect = async (options: ClientOptions): Promise<Client> =>
 	new Client({...options, credentials: options.credentials ?? (await readCredentials(options.cluster))});

@@ -9,25 +9,25 @@ import type {ConnectionStatus} from './client-store.ts';
 export type ConnectionFacts = {
 	readonly cluster: ClusterConfig;
 	readonly connectedTo: ReplicaId | null;
-	/** `connectedTo` has sent nothing for longer than the request timeout. */
+	/** True if the connected replica has sent nothing for longer than the request timeout. */
 	readonly isSilent: boolean;
 	readonly roundTripMs: number | null;
 	readonly serviceState: ServiceState | null;
-	/** The hole has been open for a while: in a busy cluster short ones are normal. */
+	/** True if a hole has persisted for a while. Short-lived holes are normal in a busy cluster. */
 	readonly isHolePersistent: boolean;
-	/** The view has been without a leader for a while. */
+	/** True if the view has had no leader for a while. */
 	readonly isLeaderless: boolean;
 	readonly dialing: ReplicaId | null;
-	/** Why each replica that was tried cannot be used; null if it answered. */
+	/** The failure reason for each replica tried, or null if it answered. */
 	readonly attempts: ReadonlyMap<ReplicaId, string | null>;
 	readonly hasTriedAll: boolean;
-	/** Why this person may not read the chat; null if no replica has said so. */
+	/** Why the user is denied read access, or null if the replicas have not denied it. */
 	readonly denial: string | null;
-	/** Start of the next round of attempts, in Unix milliseconds; null during a round. */
+	/** When the next round of attempts starts, in Unix milliseconds. Null during a round. */
 	readonly retryAt: number | null;
 };
 
-/** Describes the connection of a client to the cluster, with the reason if messages wait. */
+/** Describes a client's connection to the cluster, including why messages are waiting, if they are. */
 export function describeConnection(facts: ConnectionFacts, now: number): ConnectionStatus {
 	const {cluster, connectedTo, roundTripMs, dialing} = facts;
 	const replica = connectedTo ?? dialing;
@@ -65,11 +65,11 @@ function describeSearch({cluster, dialing, attempts, denial, hasTriedAll}: Conne
 		const reason = attempts.get(id);
 		return typeof reason === 'string' ? [{id, reason}] : [];
 	});
-	// The text must not change from round to round: line mode prints every change.
+	// Keep the text stable across rounds, because line mode prints every change.
 	if (hasTriedAll && denial !== null) return denial;
 	if (hasTriedAll) {
 		const [first = ''] = failures.map(({reason}) => reason);
-		// A reason with advice is said once.
+		// If all replicas fail with the same advice, give it only once.
 		const isCommon = first.includes(': ') && failures.every(({reason}) => reason === first);
 		const list = isCommon ? `each ${first}` : failures.map(({id, reason}) => `r${id} ${reason}`).join(', ');
 		return `offline: no replica can be reached (${list})`;

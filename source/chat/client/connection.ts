@@ -40,7 +40,7 @@ import {describeMismatch, isSupported} from '../protocol/versions.ts';
 import type {EncodedRequest} from '../state/requests.ts';
 import {type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
 
-/** The events that a replica sends after its welcome. */
+/** Decoders for the events that a replica sends after its welcome. */
 const decoders = {
 	results: decodeResults,
 	messages: decodeMessagePage,
@@ -60,47 +60,56 @@ const decoders = {
 };
 type Decoders = typeof decoders;
 
-/** An event of a replica, validated and decoded. */
+/** A validated and decoded event from a replica. */
 export type ServerEvent = {
 	[Name in keyof Decoders]: {readonly name: Name; readonly data: NonNullable<ReturnType<Decoders[Name]>>};
 }[keyof Decoders];
 
 export type ReplicaConnectionOptions = {
 	readonly address: ReplicaAddress;
-	/** For each step to the welcome: reaching the machine, opening the connection, and the answers of the replica. */
+	/**
+	 * The timeout for each step of the handshake: reaching the host, opening the connection, and each reply.
+	 */
 	readonly connectTimeoutMs: number;
-	/** The cluster secret. Unless the address has a certificate, the replica must prove it before the hello. */
+	/**
+	 * The cluster secret. Without TLS, the replica must prove that it knows the secret before the hello is
+	 * sent.
+	 */
 	readonly secret?: Buffer | undefined;
-	/** Answers the challenge. */
+	/** Builds the hello that answers the replica's challenge. */
 	readonly hello: (challenge: Challenge) => Hello;
-	/** Returns why the replica must not be used. Called after the challenge and after the welcome. */
+	/**
+	 * Returns a reason to reject the replica, or undefined. Called after the challenge and again after the
+	 * welcome.
+	 */
 	readonly validateReplica?: (challenge: Challenge, welcome: Welcome | null) => string | undefined;
 	readonly onWelcome: (welcome: Welcome) => void;
 	readonly onServerEvent: (event: ServerEvent) => void;
 	/**
-	 * Called once when dialing failed or the connection ended; not after `close`. `isDenied`: this person may not read
-	 * the chat, or not with this program.
+	 * Called once when the connection fails or ends, but not after `close`. `isDenied` is true if the user has
+	 * no read access or the protocol versions are incompatible.
 	 */
 	readonly onClosed: (reason: string, isDenied: boolean) => void;
 };
 
-/** Approximate limit of one `submit` event. The overhead is that of the JSON around each text. */
+/** The approximate size limit of one `submit` event, and the estimated JSON overhead per request. */
 const maxSubmitBytes = 131_072;
 const requestOverheadBytes = 160;
 
 /**
- * Timeout for each step to the welcome, in milliseconds. It grows with the number of
- * failures: clients that give up too early dial again, and so keep an
- * overloaded replica overloaded.
+ * Returns the timeout for each handshake step, in milliseconds. It grows with the number of failures, because
+ * clients that give up early and redial would keep an overloaded replica overloaded.
  */
 export const connectTimeoutAfter = (failures: number): number => Math.min(4000, 1000 * 2 ** failures);
 
-/** The longest frame accepted from a replica; more than it ever queues for a client (`hardBytes`). */
+/**
+ * The largest frame accepted from a replica. This exceeds what a replica ever queues for a client
+ * (`hardBytes`).
+ */
 const maxFrameBytes = 4_194_304;
 
 /**
- * One connection to one replica. It never reconnects. Events that do not match
- * their schema are dropped.
+ * A single connection to one replica. It never reconnects, and drops events that do not match their schema.
  */
 export class ReplicaConnection {
 	readonly id: number;
@@ -109,12 +118,15 @@ export class ReplicaConnection {
 	eventCount = 0;
 	readonly #options: ReplicaConnectionOptions;
 	readonly #socket: Socket<Record<string, (value: unknown) => void>, ClientToServer>;
-	/** The secret that the replica has to prove. With TLS, its certificate authenticates it instead. */
+	/**
+	 * The secret that the replica must prove it knows. Undefined with TLS, where the certificate authenticates
+	 * it.
+	 */
 	readonly #secret: Buffer | undefined;
 	readonly #nonce = newNonce();
-	/** Runs until the welcome. */
+	/** The handshake timeout, cleared when the welcome arrives. */
 	#timer: NodeJS.Timeout | undefined;
-	/** A welcome is ignored before this, while the replica may still be unauthenticated. */
+	/** A welcome is ignored until the hello has been sent, because the replica may not be authenticated yet. */
 	#hasSentHello = false;
 	#state: 'dialing' | 'open' | 'closed' = 'dialing';
 
@@ -147,14 +159,17 @@ export class ReplicaConnection {
 			});
 	}
 
-	/** Attaches sessions, which belong to somebody else than this connection if there are `credentials`. */
+	/**
+	 * Attaches sessions to this connection. With `credentials`, they belong to that user instead of the
+	 * connection's.
+	 */
 	attachSessions(secrets: readonly string[], credentials?: Credentials): void {
 		const person =
 			credentials && signedPersonOf(credentials, this.challenge!, this.#options.address.certificate);
 		this.emit('attachSessions', person ? {secrets, person} : {secrets});
 	}
 
-	/** Sends requests in events of limited size. */
+	/** Sends requests, split into events of bounded size. */
 	submit(rows: ReadonlyArray<EncodedRequest<number>>): void {
 		let start = 0;
 		let bytes = 0;
@@ -172,7 +187,9 @@ export class ReplicaConnection {
 		if (start < rows.length) this.emit('submit', start === 0 ? rows : rows.slice(start));
 	}
 
-	/** Returns whether the event was sent. Nothing is buffered. */
+	/**
+	 * Sends an event, and returns whether it was sent. Nothing is buffered while the connection is not open.
+	 */
 	emit<Name extends Exclude<keyof ClientToServer, 'hello'>>(
 		name: Name,
 		...values: Parameters<ClientToServer[Name]>
@@ -188,7 +205,10 @@ export class ReplicaConnection {
 		this.#socket.disconnect();
 	}
 
-	/** Where every answer takes long, the connection is slow, and the replica is not. */
+	/**
+	 * Restarts the handshake timeout. Each step gets the full time, so that high latency alone causes no
+	 * failure.
+	 */
 	#restartTimer(): void {
 		if (this.#state !== 'dialing') return;
 		clearTimeout(this.#timer);

@@ -6,21 +6,24 @@ import type {Challenge, Hello, SignedPerson, Welcome} from '../protocol/events.t
 import {createIdentity, type Identity, signHello} from '../protocol/identity.ts';
 import {newNonce} from '../protocol/nonce.ts';
 
-/** The identity of a client, and what gives it the right to read and write. */
+/** A client's identity, and the proofs that grant it read and write access. */
 export type Credentials = {
 	readonly identity: Identity;
-	/** The word of an invitation. Members need none. */
+	/** The secret word of an invitation. Existing members do not need one. */
 	readonly invitation?: string | undefined;
-	/** The cluster secret. Who knows it may read and write without being a member, and without a limit. */
+	/** The cluster secret. It grants read and write access without membership or rate limits. */
 	readonly secret?: Buffer | undefined;
-	/** Uses the secret only to authenticate the replicas, and claims no rights with it. */
+	/** If set, the secret is used only to authenticate the replicas, not to claim any rights. */
 	readonly isGuest?: true;
 };
 
-/** A new identity without rights. */
+/** Creates credentials with a new identity and no rights. */
 export const newCredentials = (): Credentials => ({identity: createIdentity()});
 
-/** Returns the fields of a challenge that signatures and proofs cover. `certificate` is the one in cluster.json. */
+/**
+ * Returns the fields of a challenge that signatures and proofs cover. `certificate` is the one in
+ * cluster.json.
+ */
 const signedPartOf = ({version, cluster, rules, id, nonce}: Challenge, certificate?: string) => ({
 	version,
 	cluster,
@@ -30,7 +33,7 @@ const signedPartOf = ({version, cluster, rules, id, nonce}: Challenge, certifica
 	certificate: certificate && pinOf(certificate),
 });
 
-/** Shows who somebody is to the replica that sent this challenge. */
+/** Signs a replica's challenge to prove the user's identity. */
 export function signedPersonOf(
 	{identity, invitation}: Credentials,
 	challenge: Challenge,
@@ -40,7 +43,7 @@ export function signedPersonOf(
 	return {publicKey: identity.publicKey, signature, invitation: invitation ?? null};
 }
 
-/** Answers the challenge of a replica. */
+/** Builds the hello with which a client or monitor answers a replica's challenge. */
 export function helloOf(
 	role: 'client' | 'monitor',
 	credentials: Credentials,
@@ -55,7 +58,7 @@ export function helloOf(
 		role,
 		version,
 		...person,
-		// The secret of another cluster proves nothing here.
+		// Send no proof if the secret belongs to a different cluster.
 		proof:
 			secret && clusterIdOf(secret) === cluster
 				? proofOf(secret, 'dialer', {...hello, role: 'client', dialer: null, dialerNonce: person.publicKey})
@@ -65,7 +68,10 @@ export function helloOf(
 
 export const unprovenSecret = 'it does not know the secret of this cluster';
 
-/** Connection options for one administrator handshake, in which both ends prove the secret. */
+/**
+ * Returns the connection options for one administrator handshake, in which both sides prove they know the
+ * secret.
+ */
 export function administratorHandshake(secret: Buffer, certificate?: string) {
 	const nonce = newNonce();
 	const handshakeOf = (challenge: Challenge): Handshake => ({

@@ -1,4 +1,4 @@
-/** For other programs: chat with a cluster, watch it, and command its replicas. */
+/** The public client API: chat with a cluster, monitor it, and send admin commands to its replicas. */
 
 export type {ExitCode} from '../../common/errors.ts';
 export {UserError} from '../../common/errors.ts';

@@ -5,24 +5,27 @@ import type {ClusterConfig, Invitation} from '../cluster.ts';
 import {parseConfig} from '../config.ts';
 import {createIdentity, type Identity, newWord} from '../protocol/identity.ts';
 
-/** The word of another identity, which only those can make who know these parts. */
+/**
+ * Derives a secret word from `parts` by hashing them, so that it cannot be computed without knowing all of
+ * them.
+ */
 export const deriveWord = (...parts: readonly string[]): string =>
 	newWord(createHash('sha256').update(JSON.stringify(parts)).digest());
 
-/** The identity of somebody whose only password is an invitation, such as in an IRC client. */
+/** Derives the identity of a user whose only password is an invitation, as in an IRC client. */
 export const identityOfInvitation = (word: string): Identity =>
 	createIdentity(deriveWord('invitation', word));
 
-/** Marks an invitation, and its format. */
+/** Identifies a string as an invitation, and gives its format version. */
 const prefix = 'paxos-chat-1-';
-/** What most invitations contain, so that it needs no space in them. Part of the format. */
+/** A preset deflate dictionary of the strings common to most invitations. Changing it changes the format. */
 const dictionary = Buffer.from(
 	'{"id":2,"host":"192.168.","port":7100}{"id":1,"host":"10.0.","port":7100},{"id":2,"host":""}],"tls":true,"certificate":"","invitation":{"cluster":"","word":"","nick":""}}{"f":1,"replicas":[{"id":0,"host":"',
 );
 const maxBytes = 65_536;
 const checksumBytes = 4;
 
-/** The cluster and the right to take part in it, in one line without spaces that people can send to each other. */
+/** Encodes a cluster's addresses and an invitation as a single shareable line without spaces. */
 export function encodeInvitation({f, replicas}: ClusterConfig, invitation: Invitation): string {
 	const certificate = replicas[0]?.certificate;
 	const text = JSON.stringify({
@@ -39,8 +42,8 @@ export function encodeInvitation({f, replicas}: ClusterConfig, invitation: Invit
 }
 
 /**
- * Decodes untrusted text. `text` is the content of cluster.json for whoever is invited. Throws a UserError that does
- * not repeat the line, because it is a secret.
+ * Decodes an untrusted invitation line. The result's `text` is the invitee's cluster.json. Throws a
+ * UserError, which never quotes the line because it is secret.
  */
 export function decodeInvitation(line: string): {
 	readonly text: string;
@@ -58,11 +61,11 @@ export function decodeInvitation(line: string): {
 	return {text, cluster, invitation: cluster.invitation};
 }
 
-/** Undefined if a character is missing, wrong or too many. */
+/** Decompresses an invitation's payload. Returns undefined if it is truncated or corrupted. */
 function unpack(data: string): string | undefined {
 	const bytes = Buffer.from(data, 'base64url');
 	const body = bytes.subarray(0, -checksumBytes);
-	// Node ignores characters that are not base64url.
+	// Re-encode and compare, because Node silently skips characters that are not base64url.
 	if (bytes.toString('base64url') !== data || !bytes.subarray(-checksumBytes).equals(checksumOf(body)))
 		return undefined;
 	try {

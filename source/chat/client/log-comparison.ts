@@ -3,17 +3,16 @@ import type {HashResponse} from '../protocol/events.ts';
 import type {Agreement} from './monitor-store.ts';
 
 export type ComparableReplica = {readonly id: ReplicaId; readonly appliedSlot: Slot};
-/** Requests the hash after a slot from a replica; null if it did not answer in time. */
+/** Requests a replica's log hash after a slot. Resolves with null on timeout. */
 export type RequestHash = (id: ReplicaId, slot: Slot) => Promise<HashResponse | null>;
 
 const emptyLogHash = '0'.repeat(64);
-/** Each round excludes a replica or compares a lower slot. The limit protects against wrong answers. */
+/** Bounds the comparison in case of bogus answers. Each round excludes a replica or moves to a lower slot. */
 const maxRounds = 20;
 
 /**
- * Compares the hashes of live replicas at the highest slot that all of them have
- * applied. Replicas keep only recent hashes: one that is too far behind for the
- * others is left out.
+ * Compares the log hashes of live replicas at the highest slot that all of them have applied. Replicas keep
+ * only recent hashes, so one that lags too far behind the others is excluded.
  */
 export async function compareLogs(
 	replicas: readonly ComparableReplica[],
@@ -40,7 +39,7 @@ export async function compareLogs(
 		);
 		const hashes = answers.flatMap(({id, answer}) => (answer?.hash ? [{id, hash: answer.hash}] : []));
 		if (hashes.length === included.length) return createAgreement(slot, hashes, leftOut);
-		// A replica without an answer is down. One that has not applied the slot was restarted.
+		// A replica that did not answer is down, and one that has not applied the slot has restarted.
 		const stillUp = answers.flatMap(({id, answer}) => {
 			if (answer === null) return [];
 			return [

@@ -5,16 +5,17 @@ import type {ChatMessage} from '../state/types.ts';
 import type {ReplicaConnection} from './connection.ts';
 
 /**
- * Reads messages of the log. Resolves with the part of the range that a replica has searched so far, or with
- * an empty range if nothing is left or the client is closed. Waits for a connection. Rejects with a TypeError
- * if the request is invalid, and with a UserError if the replicas do not answer it or lack these messages.
+ * Reads messages from the log, waiting for a connection if necessary. Resolves with the part of the range
+ * that the replica has searched, or with an empty range if nothing is left or the client is closed. Rejects
+ * with a TypeError if the request is invalid, and with a UserError if the replicas do not answer or lack the
+ * messages.
  */
 export type ReadPart = (request: ReadRequest) => Promise<MessageRange>;
 
 export const emptyRange = (after: number): MessageRange => ({after, end: after, messages: []});
 
 export type LogReadsOptions = {
-	/** A read without an answer after this time is retried on a new connection. Default 10,000. */
+	/** Milliseconds after which an unanswered read is retried on a new connection. Default: 10,000. */
 	readonly readTimeoutMs?: number | undefined;
 	/** Called when a read is rejected because no replica has answered it. */
 	readonly onReadFailed?: (error: Error) => void;
@@ -26,19 +27,19 @@ const maxAttempts = 3;
 type PendingRead = {
 	readonly request: ReadRequest;
 	readonly result: PromiseWithResolvers<MessageRange>;
-	/** Number of connections on which it has been sent. */
+	/** The number of connections on which the read has been sent. */
 	attempts: number;
 };
 
 /**
- * The queue of a client's read requests. They are sent one at a time, so each has a time limit: without an
- * answer it is retried on a new connection, and fails after `maxAttempts`. Time offline does not count.
+ * The queue of a client's read requests. They are sent one at a time, so each needs a timeout: an unanswered
+ * read is retried on a new connection, and fails after `maxAttempts`. Time spent offline does not count.
  */
 export class LogReads {
 	readonly #timeoutMs: number;
 	readonly #onFailed: LogReadsOptions['onReadFailed'];
 	#connection: ReplicaConnection | null = null;
-	/** The first one was sent. */
+	/** The queued reads. Only the first is in flight. */
 	readonly #waiting: PendingRead[] = [];
 	/** When the current attempt times out, on the client's clock; null until the next `check`. */
 	#deadline: number | null = null;
@@ -89,7 +90,7 @@ export class LogReads {
 		if (this.#send()) this.#waiting[0]!.attempts++;
 	}
 
-	/** Sends the first request, and returns whether it could be sent. */
+	/** Sends the first queued read, and returns whether it could be sent. */
 	#send(): boolean {
 		this.#isBehind = false;
 		const [first] = this.#waiting;
@@ -107,13 +108,13 @@ export class LogReads {
 	}
 
 	/**
-	 * Enforces the time limit, and repeats a request for messages that the replica did not have yet. Call it at
-	 * intervals while connected, with the client's clock in milliseconds.
+	 * Enforces the read timeout, and retries a request for messages that the replica did not have yet. Call it
+	 * periodically while connected, with the client's clock in milliseconds.
 	 */
 	check(now: number): void {
 		if (this.#waiting.length === 0 || this.#connection === null) return;
 		this.#deadline ??= now + this.#timeoutMs;
-		// Answers carry no request id, so a late one on this connection would be matched to the next request.
+		// Responses carry no request id, so drop the connection: a late one would be matched to the next request.
 		if (now >= this.#deadline) this.#connection.fail('did not answer a read request');
 		else if (this.#isBehind) this.#send();
 	}
@@ -124,7 +125,7 @@ export class LogReads {
 	}
 }
 
-/** Reads a range part by part, with at most `limit` messages in each. Whoever does not iterate on stops the search. */
+/** Reads a range lazily, in parts of at most `limit` messages. The search stops when iteration stops. */
 export async function* readParts(read: ReadPart, wanted: ReadRequest): AsyncGenerator<MessageRange, void> {
 	for (let rest = wanted; ; ) {
 		const part = await read(rest);
@@ -134,7 +135,7 @@ export async function* readParts(read: ReadPart, wanted: ReadRequest): AsyncGene
 	}
 }
 
-/** Reads until at least `limit` messages have passed a test, or the whole range is searched. */
+/** Reads until at least `limit` messages satisfy `passes`, or the whole range has been searched. */
 export async function readAll(
 	read: ReadPart,
 	wanted: ReadRequest,
@@ -151,7 +152,7 @@ export async function readAll(
 	return all ?? emptyRange(wanted.after);
 }
 
-/** The same without the range, and with no more than `limit` messages. */
+/** Like `readAll`, but returns only the messages, and at most `limit` of them. */
 export async function readMatching(...request: Parameters<typeof readAll>): Promise<readonly ChatMessage[]> {
 	const [, {by, limit}] = request;
 	if (limit === 0) return [];
@@ -160,8 +161,8 @@ export async function readMatching(...request: Parameters<typeof readAll>): Prom
 }
 
 /**
- * The first position whose message has reached something that all later ones have, too; the one after `last` if there is
- * none.
+ * Binary-searches the log for the first position at which the monotonic predicate `hasReached` holds. Returns
+ * `last + 1` if there is none.
  */
 export async function findFirst(
 	read: ReadPart,
@@ -171,7 +172,7 @@ export async function findFirst(
 	let [first, end] = [1, last + 1];
 	while (first < end) {
 		const middle = (first + end) >>> 1;
-		// Private messages between other people are not there.
+		// Read the next visible message, because other users' private messages leave gaps.
 		const range = {after: middle - 1, before: last + 1, by: 1, limit: 1} as const;
 		const [message] = await readMatching(read, range);
 		if (message && !hasReached(message)) first = message.position + 1;

@@ -5,10 +5,12 @@ import {type ReadPart, readMatching} from './log-reads.ts';
 
 /** The number of mentions that a returning user is told about. */
 export const maxMentions = 20;
-/** The number of positions that are searched for them, which takes a replica about a second. */
+/** The maximum number of positions searched for mentions, which takes a replica about a second. */
 const maxSearched = 1_000_000;
 
-/** Reads the latest mentions of `nick` in all public rooms after one position and up to another, oldest first. */
+/**
+ * Reads the latest mentions of `nick` in all public rooms after one position and up to another, oldest first.
+ */
 export function readMentions(
 	read: ReadPart,
 	nick: string,

@@ -3,25 +3,25 @@ import {amend, isAmendment, withoutContent} from '../state/amendments.ts';
 import {loadRoom} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 
-/** Stands for consecutive messages that are not kept. */
+/** A placeholder for a run of consecutive messages that are not in memory. */
 export type Omission = {
 	/**
-	 * `unsent`: amendments, private messages of other people, and those of loads, which come only for who reads their room. `unloaded`:
-	 * any messages; they can be loaded.
+	 * `unsent`: messages that are not displayed or were withheld, namely amendments, other users' private
+	 * messages and unsubscribed load-test messages. `unloaded`: any messages, which can be loaded on demand.
 	 */
 	readonly omitted: 'unsent' | 'unloaded';
-	/** Name of a part of the chat that has no message among them. */
+	/** The name of a `ChatPart` known to have no messages in this run. */
 	readonly without?: string;
-	/** Positions of the first and the last of them. */
+	/** The position of the first omitted message. `position` is that of the last. */
 	readonly first: number;
 	readonly position: number;
 };
 export type HistoryEntry = ChatMessage | Omission;
 
-/** A part of the chat, such as a room: its history is loaded without that of the others. */
+/** A subset of the chat, such as a room, whose history can be loaded on its own. */
 export type ChatPart = {
 	readonly name: string;
-	/** Where all its messages are: see `MessageFilter`. */
+	/** The room filter that covers all of this part's messages; see `MessageFilter`. */
 	readonly room: string;
 	readonly includes: (message: ChatMessage) => boolean;
 };
@@ -31,14 +31,14 @@ export const isOmission = (entry: HistoryEntry | undefined): entry is Omission =
 	entry !== undefined && 'omitted' in entry;
 export const isUnloaded = (entry: HistoryEntry | undefined): entry is Omission =>
 	isOmission(entry) && entry.omitted === 'unloaded';
-/** Whether messages of a part may be missing here. */
+/** Whether `entry` is an omission that may hide messages of `part`. */
 export const isOmittedFrom = (entry: HistoryEntry, part?: ChatPart): entry is Omission =>
 	isOmission(entry) &&
 	(entry.omitted === 'unloaded' || part?.room === loadRoom) &&
 	(part === undefined || entry.without !== part.name);
 const firstOf = (entry: HistoryEntry): number => (isOmission(entry) ? entry.first : entry.position);
 
-/** Index of the entry that contains a position, or of the next one. */
+/** Returns the index of the entry that contains `position`, or else of the next entry. */
 export function indexOfPosition(entries: readonly HistoryEntry[], position: number): number {
 	let [from, to] = [0, entries.length];
 	while (from < to) {
@@ -58,10 +58,13 @@ export function messageAt(entries: readonly HistoryEntry[], position: number): C
 
 /** The number of amendments that are kept for pages that arrive late, or from a replica that lags behind. */
 const keptAmendments = 1000;
-/** The newest entries are kept when others are dropped. */
+/** How many of the newest entries always survive trimming. */
 const keptAtEnd = 500;
 
-/** The chat as far as it is in memory. The entries cover all positions from 1 to the last one. */
+/**
+ * The in-memory chat history. Its entries cover every position from 1 to the last, with omissions for the
+ * gaps.
+ */
 export class MessageHistory {
 	#entries: HistoryEntry[] = [];
 	readonly #amendments: ChatMessage[] = [];
@@ -74,7 +77,7 @@ export class MessageHistory {
 		return this.#entries.at(-1)?.position ?? 0;
 	}
 
-	/** Adds messages that follow the last one. */
+	/** Appends a range that directly follows the last entry. */
 	append(range: MessageRange): void {
 		if (range.end <= this.lastPosition) return;
 		if (this.#entries.length === 0 && range.after > 0)
@@ -102,7 +105,8 @@ export class MessageHistory {
 	}
 
 	/**
-	 * The next messages that are not loaded, from a position back (-1) or on (1), if none of the part is before them.
+	 * Returns the nearest omission before (-1) or after (1) a position that may hide messages of `part`.
+	 * Returns undefined if a loaded message of the part comes first.
 	 */
 	nextGap(position: number, by: -1 | 1, part?: ChatPart): Omission | undefined {
 		for (let index = indexOfPosition(this.#entries, position); ; index += by) {
@@ -113,7 +117,10 @@ export class MessageHistory {
 		}
 	}
 
-	/** Adds messages in place of what stands for them. `part`: the range has all messages of this part, and no others. */
+	/**
+	 * Replaces omissions with loaded messages. If `part` is given, the range contains exactly that part's
+	 * messages.
+	 */
 	insert(range: MessageRange, part?: ChatPart): void {
 		const entries: HistoryEntry[] = [];
 		for (const entry of this.#entries) {
@@ -137,14 +144,17 @@ export class MessageHistory {
 		}
 	}
 
-	/** These messages lose their texts. */
+	/** Clears the texts of the messages at the given positions. */
 	redact(positions: ReadonlyMap<number, unknown>): void {
 		this.#entries = this.#entries.map(entry =>
 			isMessage(entry) && positions.has(entry.position) ? withoutContent(entry) : entry,
 		);
 	}
 
-	/** Drops all but `count` entries: the oldest ones, or those between the end and `near`, if that is far away. */
+	/**
+	 * Trims the history to `count` entries. Drops the oldest, unless `near` is far back; then it drops entries
+	 * between `near` and the end.
+	 */
 	trim(count: number, near = this.lastPosition): void {
 		const surplus = this.#entries.length - count;
 		if (surplus <= 0) return;
@@ -159,7 +169,7 @@ export class MessageHistory {
 	}
 }
 
-/** Adds what was found between two positions, and what stands for the rest. */
+/** Appends the messages found between two positions, with omissions for the gaps between them. */
 function addRange(
 	entries: HistoryEntry[],
 	first: number,
@@ -180,7 +190,7 @@ function addRange(
 	addOthers(last);
 }
 
-/** Appends an entry. An omission extends one of its kind that it follows. */
+/** Appends an entry, merging adjacent omissions of the same kind. */
 function add(entries: HistoryEntry[], entry: HistoryEntry): void {
 	const last = entries.at(-1);
 	const isSame = isOmission(entry) && isOmission(last) && last.omitted === entry.omitted;

@@ -5,7 +5,10 @@ import type {Agreement, MonitoredReplica} from './monitor-store.ts';
 
 /** Output of `monitor --once --json`. Unknown values are null. */
 export type MonitorReport = ClusterHealth & {
-	/** It includes everything that was acknowledged before it was requested: up to this slot. Null if that is not certain. */
+	/**
+	 * The report includes every write acknowledged before it was requested, up to this slot. Null if
+	 * unconfirmed.
+	 */
 	readonly freshThrough: Slot | null;
 	readonly agreement: Agreement['state'];
 	readonly comparedAt: Slot | null;
@@ -15,24 +18,24 @@ export type MonitorReport = ClusterHealth & {
 };
 export type ReplicaReport = {
 	readonly id: ReplicaId;
-	/** host:port. */
+	/** The replica's address, as `host:port`. */
 	readonly address: string;
 	readonly state: MonitoredReplica['state'];
-	/** Why it is not up; null if it is. */
+	/** Why the replica is not up, or null if it is. */
 	readonly why: string | null;
-	/** Grows with every change of voters. Null until the replica knows any voters. */
+	/** The epoch, which increases with every change of voters. Null until the replica knows any voters. */
 	readonly epoch: Epoch | null;
-	/** Counted from 0 within `epoch`. */
+	/** The view number, counted from 0 within `epoch`. */
 	readonly view: number | null;
 	readonly leader: ReplicaId | null;
 	readonly role: Status['role'] | null;
-	/** The replicas that vote, as far as this replica knows the log. */
+	/** The current voters, according to this replica's log. */
 	readonly voters: readonly ReplicaId[] | null;
 	readonly accepted: Slot | null;
 	readonly decided: Slot | null;
 	readonly executed: Slot | null;
 	readonly messages: number | null;
-	/** The hash chain after `hashSlot`, in hex. `hashSlot` is `comparedAt` if it was compared. */
+	/** The log hash after `hashSlot`, in hex. If the replica was compared, `hashSlot` equals `comparedAt`. */
 	readonly hash: string | null;
 	readonly hashSlot: Slot | null;
 	readonly holes: readonly Slot[] | null;
@@ -45,8 +48,8 @@ export type ReplicaReport = {
 };
 
 /**
- * A length of the chat, in messages, that covers everything acknowledged before the report was requested (a
- * linearizable read). Null if no majority confirmed the report.
+ * Returns a chat length, in messages, that covers everything acknowledged before the report was requested (a
+ * linearizable read). Returns null if no majority confirmed the report.
  */
 export const confirmedLength = ({freshThrough, replicas}: MonitorReport): number | null =>
 	freshThrough === null ? null : Math.max(...replicas.map(({messages}) => messages ?? 0));
@@ -64,7 +67,7 @@ function createReplicaReport(
 ): ReplicaReport {
 	const compared = hashes.find(each => each.id === id);
 	const leftOutReason = leftOut.includes(id) ? 'too far behind to be compared' : '';
-	// The last status of a replica that is down is out of date.
+	// Ignore the last status of a replica that is down, since it is stale.
 	const status = state === 'down' ? null : replica.status;
 	const view = status?.view ?? noView;
 	return {

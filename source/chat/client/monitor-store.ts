@@ -9,38 +9,41 @@ import {Store} from './store.ts';
 
 export type MonitoredReplica = {
 	readonly id: ReplicaId;
-	/** host:port. */
+	/** The replica's address, as `host:port`. */
 	readonly address: string;
 	/**
-	 * `unknown`: neither a status nor an error since the monitor started. `down`: not reachable, or no
-	 * status for 1 s. `electing`: knows no leader in its view. `behind`: more than 1,000 slots or 2 s
-	 * behind the highest applied slot.
+	 * - `unknown`: no status and no error since the monitor started.
+	 * - `down`: unreachable, or no status for 1 s.
+	 * - `electing`: the replica knows no leader in its view.
+	 * - `behind`: more than 1,000 slots or 2 s behind the highest applied slot.
 	 */
 	readonly state: 'unknown' | 'up' | 'electing' | 'behind' | 'down';
-	/** Start of this state, in Unix milliseconds. */
+	/** When this state began, in Unix milliseconds. */
 	readonly sinceMs: number;
-	/** The last one received, also while the replica is down. */
+	/** The last status received, which is kept while the replica is down. */
 	readonly status: Status | null;
 	/** When `status` was received, in Unix milliseconds. */
 	readonly lastSeenAt: number | null;
 	readonly roundTripMs: number | null;
-	/** True also for a replica that is `down` because it sends nothing. */
+	/** Whether a connection is open. This can be true for a replica that is `down` because it is silent. */
 	readonly isConnected: boolean;
-	/** While it is down here: replicas that were connected to it when the last attempt to connect from here failed. */
+	/**
+	 * For a replica that appears down: the peers that still reached it when our last connection attempt failed.
+	 */
 	readonly reachedBy: readonly ReplicaId[];
-	/** Why it is not up; empty if it is. */
+	/** Why the replica is not up, or '' if it is. */
 	readonly description: string;
-	/** The nick of the person who killed it; null if nobody did, or if it has answered since. */
+	/** The nick that killed the replica. Null if it was not killed, or has responded since. */
 	readonly killedBy: string | null;
-	/** It is down, and this program starts it. */
+	/** True if the replica is down and this process is starting it. */
 	readonly isStarting: boolean;
 	/** Set if the replica is `down` only in the sense that it answered and denied this user access. */
 	readonly isDenied?: true;
 };
 
-/** Whether replicas have the same chat after the same slot. */
+/** The result of comparing the replicas' log hashes at the same slot. */
 export type Agreement = {
-	/** `diverged` is final. */
+	/** The verdict. Once it is `diverged`, it never changes. */
 	readonly state: 'identical' | 'diverged' | 'unknown';
 	/** The slot after which the hashes were compared. */
 	readonly comparedAt: Slot | null;
@@ -51,18 +54,20 @@ export type Agreement = {
 };
 
 export type MonitorSnapshot = {
-	/** In order of id. */
+	/** The replicas, sorted by id. */
 	readonly replicas: readonly MonitoredReplica[];
 	readonly agreement: Agreement;
-	/** Messages applied per second, and that of each of the last sixty seconds, oldest first. */
+	/** Messages applied per second: the current rate, and the rates for the last 60 seconds, oldest first. */
 	readonly throughput: {readonly perSecond: number; readonly history: readonly number[]};
-	/** Events of all replicas in order of arrival, at most 2,000. */
+	/** The latest 2,000 events from all replicas, in order of arrival. */
 	readonly events: readonly ReplicaEvent[];
 };
 
-/** A replica without a status for this long is down. */
+/** A replica that sends no status for this long is considered down. */
 const downMs = 1000;
-/** Limit of `unknown`. On a busy machine the first answer takes longer than a later one. */
+/**
+ * How long a replica may stay `unknown`. On a busy machine, the first response takes longer than later ones.
+ */
 const unknownMs = 3 * downMs;
 /** How long replicas may still report a connection to a peer that has stopped. */
 const staleReportMs = 2000;
@@ -81,7 +86,7 @@ type ReplicaRecord = {
 	sinceMs: number;
 	reachedBy: readonly ReplicaId[];
 	description: string;
-	/** Why there is no connection; empty while there is one. */
+	/** Why the replica is disconnected, or '' while it is connected. */
 	disconnectReason: string;
 	killedBy: string | null;
 	isStarting: boolean;
@@ -89,14 +94,19 @@ type ReplicaRecord = {
 	isDenied: boolean;
 };
 
-/** State of the cluster for the screen. All times are Unix milliseconds of a monotonic clock. */
+/**
+ * The observable state of the cluster, for user interfaces. Times are Unix milliseconds from a monotonic
+ * clock.
+ */
 export class MonitorStore extends Store<MonitorSnapshot> {
-	/** In order of id. */
+	/** The replicas, sorted by id. */
 	#replicas: readonly ReplicaRecord[] = [];
 	readonly #startedAt: number;
-	/** When this process continued after a pause: silence before that is not the fault of the replicas. */
+	/**
+	 * When this process last resumed after a pause. Silence before that time is not held against the replicas.
+	 */
 	#resumedAt = Number.NEGATIVE_INFINITY;
-	/** The highest applied slot over time, for the last `behindMs`. */
+	/** Timestamped samples of the highest applied slot, covering the last `behindMs`. */
 	readonly #appliedMarks: Array<{readonly at: number; readonly appliedSlot: Slot}> = [];
 	#agreement: Agreement = {
 		state: 'unknown',
@@ -106,7 +116,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		description: 'not compared yet',
 	};
 	#events: ReplicaEvent[] = [];
-	/** Keys of `#events` and of some older events. */
+	/** The keys of `#events` and of some older events, for deduplication. */
 	#knownEventKeys = new Set<string>();
 	#messageCount: number | null = null;
 	#countedAt = 0;
@@ -119,7 +129,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		this.setReplicas(replicas, now);
 	}
 
-	/** Machines have come or gone. */
+	/** Updates the replica list, keeping the records of replicas whose address is unchanged. */
 	setReplicas(replicas: readonly ReplicaPlace[], now: number): void {
 		this.#replicas = replicas.map(({id, ...place}) => {
 			const address = formatAddress(place);
@@ -171,13 +181,13 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 	onStatus(status: Status, now: number): void {
 		const replica = this.#find(status.id);
 		if (replica === undefined) return;
-		// What a replica had before it was connected was not said just now.
+		// Messages that a replica applied before it connected do not count toward the current throughput.
 		if (replica.status === null || replica.disconnectReason !== '')
 			this.#countedMessages += Math.max(0, status.messages - (this.#messageCount ?? status.messages));
 		const isChanged = replica.status === null || !isSameStatus(replica.status, status);
 		replica.status = status;
 		replica.lastSeenAt = now;
-		// A process that is about to end may still report.
+		// Clear the kill state only after a reconnect, because a dying process may still send a status.
 		if (replica.disconnectReason !== '') {
 			replica.isStarting = false;
 			replica.killedBy = null;
@@ -193,7 +203,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		this.refresh(now);
 	}
 
-	/** The connection to a replica was lost, or could not be opened. */
+	/** Records that the connection to a replica was lost or could not be opened. */
 	onDisconnected(id: ReplicaId, reason: string, now: number, isDenied = false): void {
 		const replica = this.#find(id);
 		if (replica === undefined) return;
@@ -209,7 +219,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		this.#resumedAt = now;
 	}
 
-	/** This program starts the replica, or has failed to. */
+	/** Records whether this process is currently starting the replica. */
 	setStarting(id: ReplicaId, isStarting: boolean): void {
 		const replica = this.#find(id);
 		if (replica === undefined) return;
@@ -226,7 +236,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 	}
 
 	onEvents(events: readonly ReplicaEvent[], now: number): void {
-		// After a reconnect a replica sends its latest events again.
+		// Deduplicate, because a replica resends its latest events after a reconnect.
 		const newEvents = events.filter(event => !this.#knownEventKeys.has(eventKey(event)));
 		if (newEvents.length === 0) return;
 		this.#events = [...this.#events, ...newEvents].slice(-keptEvents);
@@ -250,7 +260,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		if (agreement.state !== state || agreement.description !== description) this.notifySoon();
 	}
 
-	/** Updates everything that depends on time. */
+	/** Recomputes all time-dependent state. */
 	refresh(now: number): void {
 		while ((this.#appliedMarks[1]?.at ?? Number.POSITIVE_INFINITY) <= now - behindMs)
 			this.#appliedMarks.shift();
@@ -259,7 +269,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 			const {id, state, description, reachedBy} = replica;
 			Object.assign(replica, this.#assess(replica, now));
 			if (state !== replica.state) replica.sinceMs = now;
-			// No attempt to connect will fail while a connection is open.
+			// `onDisconnected` is not called while a connection is open, so update `reachedBy` here.
 			if (replica.disconnectReason === '') replica.reachedBy = this.#peersConnectedTo(id);
 			const isSame =
 				state === replica.state &&
@@ -286,7 +296,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		{status, lastSeenAt, disconnectReason, killedBy, state, description}: ReplicaRecord,
 		now: number,
 	): {state: MonitoredReplica['state']; description: string} {
-		// Connections end while this process is stopped; the next attempt tells more.
+		// Connections drop while this process is suspended, so keep the old state until the next attempt.
 		const isReconnecting = disconnectReason !== '' && killedBy === null && now - this.#resumedAt <= downMs;
 		if (isReconnecting && state !== 'unknown') return {state, description};
 		const isEarly = status === null && now - Math.max(this.#startedAt, this.#resumedAt) <= unknownMs;

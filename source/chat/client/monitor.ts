@@ -19,35 +19,40 @@ import {neededVoters} from './needed-voters.ts';
 
 export type MonitorOptions = {
 	readonly cluster: ClusterConfig;
-	/** The identity and the rights of the user. Default: a new identity. */
+	/** The user's identity and rights. Default: a new identity. */
 	readonly credentials?: Credentials;
-	/** Default 1,000. */
+	/** How often the logs are compared, in milliseconds. Default: 1,000. */
 	readonly compareIntervalMs?: number;
 };
 
-/** `isOtherSecret`: the user has the secret of another cluster. Otherwise the user is not a member. */
+/** Why access was denied. `isOtherSecret` is true if the user has another cluster's secret. */
 type Refusal = {readonly reason: string; readonly isOtherSecret: boolean};
 
 const scanMs = 200;
-/** The same while the status of each replica comes in time, and leads to a scan, too. */
+/** The scan interval while all replicas report on time, since their status reports trigger scans anyway. */
 const quietScanMs = 600;
-/** After a longer time between two scans, silence says nothing about the replicas. */
+/**
+ * A longer gap between scans means that this process was paused, so silence says nothing about the replicas.
+ */
 const maxScanDelayMs = quietScanMs + scanMs;
 const answerTimeoutMs = 1000;
 /** Replicas are compared at least this often, even if their statuses have not changed. */
 const maxComparisonAgeMs = 10_000;
-/** Limit of state `behind`. `once` waits this long to find out whether a replica exceeds it, and for elections and holes. */
+/**
+ * The lag at which a replica counts as `behind`. `once` also waits this long for elections and holes to
+ * resolve.
+ */
 const behindMs = 2000;
 const probeIntervalMs = 5000;
 const minReconnectMs = 100;
 const maxReconnectMs = 500;
 
-/** Receives the status of every replica, and compares their logs. */
+/** Receives status reports from every replica, and compares their logs. */
 export class Monitor {
 	readonly store: MonitorStore;
-	/** With the replicas that there are now. */
+	/** The cluster configuration, updated with the current replica list. */
 	#cluster: ClusterConfig;
-	/** What the log says about them. */
+	/** The replica list according to the log. */
 	known: KnownReplicas = {slot: 0, places: [], nextId: 0};
 	readonly #credentials: Credentials;
 	readonly #replicaMonitors: Map<ReplicaId, ReplicaMonitor>;
@@ -56,9 +61,9 @@ export class Monitor {
 	#scannedAt = now();
 	#comparedAt = Number.NEGATIVE_INFINITY;
 	#isComparing = false;
-	/** To which cluster each replica belongs that has answered. */
+	/** The cluster id reported by each replica that has responded. */
 	readonly #clusterIds = new Map<ReplicaId, string>();
-	/** Replicas, slots and hashes of the last comparison. */
+	/** A fingerprint of the replicas, slots and hashes at the last comparison. */
 	#comparedStatuses = '';
 	/** The number of the latest `confirm` request. */
 	#lastRound = 0;
@@ -73,8 +78,8 @@ export class Monitor {
 	}
 
 	/**
-	 * Reports the current state of the cluster. Waits until no replica is `unknown`, which takes at
-	 * most three seconds, and two more if a replica is behind, there is no leader, or a slot is a hole.
+	 * Reports the current state of the cluster. Waits up to three seconds until no replica is `unknown`, and up
+	 * to two more if a replica is behind, there is no leader, or a slot is a hole.
 	 */
 	async once(): Promise<MonitorReport> {
 		await this.#waitUntil(Number.POSITIVE_INFINITY, () =>
@@ -103,14 +108,14 @@ export class Monitor {
 			this.#cluster,
 			this.#findHole() === hole ? hole : null,
 		);
-		// The snapshot may be up to 100 ms old if the store has listeners.
+		// Read the records directly, because the store's snapshot can be up to 100 ms old.
 		return {...health, freshThrough, ...createReport(this.#replicas, this.store.agreement)};
 	}
 
 	/**
-	 * Asks the live replicas for a linearizable read, and waits until the status of one includes its result. Returns the
-	 * slot up to which the log has everything that was acknowledged before this call; null if too few voters answer, or a
-	 * slot stays undecided.
+	 * Requests a linearizable read from the live replicas, and waits until a status report includes its slot.
+	 * Returns that slot, which covers everything acknowledged before this call, or null if too few voters
+	 * answer or a slot stays undecided.
 	 */
 	async #confirm(deadline: number): Promise<Slot | null> {
 		const live = this.#liveReplicas();
@@ -127,18 +132,18 @@ export class Monitor {
 		return findSlot() ?? null;
 	}
 
-	/** The status of the replica that leads the newest view; undefined if it cannot be reached, or cannot reach the others. */
+	/** The status of the newest view's leader, or undefined if it is unreachable or cut off from its peers. */
 	get leader(): Status | undefined {
 		return findLeader(this.#observedReplicas)?.status ?? undefined;
 	}
 
-	/** Why the replicas do not admit this user; undefined if one does, or if none has answered. */
+	/** Why the replicas deny this user access. Undefined if any replica grants it, or if none has responded. */
 	get refusal(): Refusal | undefined {
 		if (this.#replicas.some(({state}) => state !== 'down')) return undefined;
 		return [...this.#replicaMonitors.values()].find(({refusal}) => refusal)?.refusal;
 	}
 
-	/** The cluster with the replicas that there are now. */
+	/** The cluster configuration, updated with the current replica list. */
 	get cluster(): ClusterConfig {
 		return this.#cluster;
 	}
@@ -157,7 +162,10 @@ export class Monitor {
 		});
 	}
 
-	/** A replica of another cluster may use an address of this one, which is the cluster of most replicas. */
+	/**
+	 * Records a replica's cluster id, and disconnects replicas that disagree with the largest group. Returns a
+	 * reason if replica `id` itself is rejected.
+	 */
 	#onClusterId(id: ReplicaId, cluster: string): string | undefined {
 		this.#clusterIds.set(id, cluster);
 		const [own, ...others] = this.#clusters();
@@ -167,15 +175,15 @@ export class Monitor {
 		return foreign.includes(id) ? reason : undefined;
 	}
 
-	/** The replicas of each cluster that answers at these addresses, the largest one first. */
+	/** Groups the responding replicas by cluster id, largest group first. */
 	#clusters(): ReadonlyArray<readonly ReplicaId[]> {
 		const groups = Map.groupBy(this.#clusterIds.keys(), id => this.#clusterIds.get(id));
 		return [...groups.values()].toSorted((one, other) => other.length - one.length);
 	}
 
-	/** Machines have come or gone, as a replica says: perhaps one that is behind. */
+	/** Applies a replica list, unless it is outdated because its sender is lagging. */
 	#setReplicas(known: KnownReplicas): void {
-		// The first list always counts, because the one that this monitor began with may predate a restore.
+		// Always accept the first list, because the monitor's initial configuration may predate a restore.
 		if (known.slot <= this.known.slot && this.known.places.length > 0) return;
 		this.known = known;
 		this.#cluster = withReplicas(this.#cluster, known);
@@ -202,7 +210,7 @@ export class Monitor {
 		clearTimeout(this.#timer);
 	}
 
-	/** Returns the time. If this process was stopped or busy, what the replicas sent is not read yet. */
+	/** Detects whether this process was suspended or busy, leaving reports unread. Returns the current time. */
 	#checkPause(): number {
 		const nowMs = now();
 		if (nowMs - this.#scannedAt > maxScanDelayMs) this.store.onResumed(nowMs);
@@ -250,7 +258,7 @@ export class Monitor {
 		);
 	}
 
-	/** The slot that everything waits for, if there is one. */
+	/** Returns the hole that is blocking the leader, or null. */
 	#findHole(): Slot | null {
 		return findLeader(this.#observedReplicas)?.serviceState?.hole ?? null;
 	}
@@ -272,7 +280,7 @@ export class Monitor {
 	}
 
 	#liveReplicas(): readonly MonitoredReplica[] {
-		// As long as no cluster has more replicas here than the others, those of another one stay connected.
+		// Filter by cluster, because foreign replicas stay connected while the groups are tied.
 		const [own = []] = this.#clusters();
 		return this.#replicas.filter(
 			({id, state, status}) => state !== 'down' && status !== null && own.includes(id),
@@ -286,9 +294,9 @@ export class Monitor {
 
 type ReplicaMonitorCallbacks = {
 	readonly onStatus: () => void;
-	/** Returns why the replica must not be used. */
+	/** Returns a reason to reject the replica, or undefined. */
 	readonly onChallenge: (challenge: Challenge) => string | undefined;
-	/** Returns the time. */
+	/** Called when the connection ends. Returns the current time. */
 	readonly onClosed: () => number;
 	readonly onReplicas: (replicas: KnownReplicas) => void;
 };
@@ -296,9 +304,9 @@ type ReplicaMonitorCallbacks = {
 class ReplicaMonitor {
 	readonly id: ReplicaId;
 	serviceState: ServiceState | null = null;
-	/** The latest answer to `requestConfirmation`. */
+	/** The latest response to `requestConfirmation`. */
 	confirmed: ConfirmResponse | null = null;
-	/** Set if the last attempt reached the replica, which did not admit this user. */
+	/** Set if the last attempt reached the replica, but access was denied. */
 	refusal: Refusal | undefined;
 	readonly address: ReplicaAddress;
 	readonly #credentials: Credentials;
@@ -311,7 +319,10 @@ class ReplicaMonitor {
 	#failures = 0;
 	#dialAt = 0;
 	#probedAt = 0;
-	/** Oldest first. Each has an answer of its own, which tells more than the hash. */
+	/**
+	 * Outstanding hash requests, oldest first. They are not coalesced, since each response also reports
+	 * progress.
+	 */
 	#pendingHashes: Array<{readonly slot: Slot; readonly answer: (hash: HashResponse | null) => void}> = [];
 
 	constructor(
@@ -335,12 +346,14 @@ class ReplicaMonitor {
 		const sentAt = performance.now();
 		void this.requestHash(0).then(hash => {
 			const ms = performance.now() - sentAt;
-			// Otherwise one of the processes was paused meanwhile.
+			// Discard slower samples, which mean that one of the two processes was paused.
 			if (hash !== null && ms <= answerTimeoutMs) this.#store.onRoundTrip(this.id, ms);
 		});
 	}
 
-	/** Requests the hash after a slot; null if the replica does not answer within a second. */
+	/**
+	 * Requests the log hash after a slot. Resolves with null if the replica does not answer within a second.
+	 */
 	requestHash(slot: Slot): Promise<HashResponse | null> {
 		return new Promise(resolve => {
 			if (this.#connection === null || !this.#connection.emit('hash', {slot})) {
@@ -450,7 +463,10 @@ class ReplicaMonitor {
 }
 
 let clockOffsetMs = performance.timeOrigin;
-/** Unix milliseconds that never go back. The steady clock does not count the time that the machine sleeps. */
+/**
+ * Returns monotonic Unix milliseconds. Follows the wall clock forward, because `performance.now` stops during
+ * sleep.
+ */
 function now(): number {
 	clockOffsetMs = Math.max(clockOffsetMs, Date.now() - performance.now());
 	return clockOffsetMs + performance.now();

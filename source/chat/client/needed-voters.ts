@@ -1,7 +1,9 @@
 import {majorityOf} from '../../consensus/index.ts';
 import type {MonitoredReplica} from './monitor-store.ts';
 
-/** How many votes decide. Some of the replicas may be about to come or to go. */
+/**
+ * Returns the quorum size, based on the most recent voter set, since some replicas may be joining or leaving.
+ */
 export function neededVoters(replicas: readonly Pick<MonitoredReplica, 'status'>[]): number {
 	const statuses = replicas.flatMap(({status}) => status ?? []);
 	const newest = Math.max(...statuses.map(({appliedSlot}) => appliedSlot));

@@ -3,19 +3,22 @@ import type {MessageRange} from '../protocol/events.ts';
 import {isLoad} from '../state/rooms.ts';
 import type {ChatMessage, ClientMessage} from '../state/types.ts';
 
-/** Number of received messages that are kept, because results arrive a little later. */
+/** How many received messages are kept for comparison with results that arrive after them. */
 const keptMessages = 1000;
 
 /**
- * Compares what this client has written with what the log shows at the same position. So a program that poses as a
- * replica cannot acknowledge a message that it never put into the log.
+ * Checks this client's acknowledged messages against the log at the same positions, so that an impostor
+ * cannot acknowledge a message that it never committed.
  */
 export class OwnMessages {
-	/** Requests whose messages have not been received yet, and messages whose results may follow, by position. */
+	/**
+	 * Acknowledged requests whose messages have not arrived yet, by position. `#messages` holds the opposite
+	 * case.
+	 */
 	readonly #requests = new Map<number, ClientMessage>();
 	readonly #messages = new Map<number, ChatMessage>();
 	#lastPosition = 0;
-	/** Messages up to here are not kept; null before the first range. */
+	/** Messages up to this position are not retained. Null before the first range. */
 	#droppedPosition: number | null = null;
 	readonly #onMismatch: (reason: string) => void;
 
@@ -23,15 +26,15 @@ export class OwnMessages {
 		this.#onMismatch = onMismatch;
 	}
 
-	/** A replica says that this request has led to the message at `position`. */
+	/** Records that a replica acknowledged `request` at `position`. */
 	onAcknowledged(request: ClientMessage, position: number): void {
-		// Only those who ask for them get the messages of that room.
+		// Load-test messages cannot be checked, because they are only delivered on request.
 		if (isLoad(request)) return;
 		if (position > this.#lastPosition) this.#requests.set(position, request);
 		else if (position > (this.#droppedPosition ?? position)) this.#compare(request, position);
 	}
 
-	/** The next messages of the log. */
+	/** Processes the next range of messages from the log. */
 	onMessages({after, end, messages}: MessageRange): void {
 		this.#droppedPosition ??= after;
 		for (const message of messages) if (!isLoad(message)) this.#messages.set(message.position, message);
@@ -54,7 +57,7 @@ export class OwnMessages {
 		const isSame =
 			client === message?.client &&
 			sequence === message.sequence &&
-			// An empty text was removed.
+			// An empty text means that the message was redacted.
 			([text, ''].includes(message.text) || message.lastEdit !== undefined) &&
 			// The log chooses the room of a message with a reference.
 			(target?.reference

@@ -5,10 +5,10 @@ import {Monitor} from './monitor.ts';
 import type {MonitorStore} from './monitor-store.ts';
 import {type DemoText, earlierEntries, RecordingEncoder} from './recording.ts';
 
-/** Changes within this time are written together. Replicas report as often. */
+/** Changes within this interval are batched into one line. It matches the replicas' status interval. */
 const intervalMs = 200;
 
-/** Writes down what a screen shows of its stores, line by line. */
+/** Records the changes to a client store and a monitor store as lines of JSON. */
 export class Recorder {
 	readonly #client: ClientStore;
 	readonly #monitor: MonitorStore;
@@ -25,13 +25,15 @@ export class Recorder {
 		this.#unsubscribers = [client, monitor].map(store => store.subscribe(this.#onChange));
 	}
 
-	/** The line with which a recording begins now. `onLine` gets those that follow. */
+	/**
+	 * Returns a line with the full current state, to start a new recording. Later lines are passed to `onLine`.
+	 */
 	begin(): string {
 		this.#write();
 		return this.#encode(new RecordingEncoder())!;
 	}
 
-	/** What a demonstration says from now on. */
+	/** Sets the demo narration to record from now on. */
 	setDemoText(text: DemoText): void {
 		this.#demo = text;
 		this.#onChange();
@@ -58,7 +60,7 @@ export class Recorder {
 	}
 }
 
-/** Follows a cluster as a screen does, and writes down what that would show. */
+/** A `Recorder` with its own client and monitor, which records a cluster without a TUI. */
 export class ClusterRecorder extends Recorder {
 	readonly #connections: ReadonlyArray<Client | Monitor>;
 

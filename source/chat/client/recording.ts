@@ -23,17 +23,17 @@ import {indexOfPosition, isMessage, isOmission, isUnloaded} from './message-hist
 import {keptEvents, type MonitorSnapshot, MonitorStore} from './monitor-store.ts';
 
 /**
- * What the screens show of a cluster, as lines of JSON: browsers follow them, and files keep them. Each line says what has
- * changed: `[Unix milliseconds, {part: value, …}]`. The first one has everything, and the version of the format.
+ * The version of the recording format. A recording is a sequence of JSON lines, streamed to browsers or saved
+ * to a file. Each line is a delta, `[Unix milliseconds, {part: value, …}]`; the first has the full state.
  */
 const format = 1;
 
-/** Messages and events that whoever begins to follow gets from before. */
+/** How many earlier messages and events a new recording starts with. */
 export const earlierEntries = 200;
 
-/** Writes what has changed in the stores since its last line. Private messages are left out. */
+/** Encodes the changes to the stores since the previous line. Private messages are omitted. */
 export class RecordingEncoder {
-	/** The texts of the parts that are written as a whole, by name. */
+	/** The JSON last written for each part that is replaced as a whole, by name. */
 	readonly #written = new Map<string, string>();
 	#position: number | null = null;
 	/** The position after which the recording has messages, and the versions of them that it has. */
@@ -41,7 +41,7 @@ export class RecordingEncoder {
 	readonly #recorded = new WeakSet<ChatMessage>();
 	#event: ReplicaEvent | undefined;
 
-	/** Undefined if nothing has changed. */
+	/** Returns the next line, or undefined if nothing has changed. */
 	encode(client: ClientSnapshot, monitor: MonitorSnapshot, demo?: DemoText): string | undefined {
 		const {connection, hasAllPeople: isComplete, people, redacted, rooms, serviceState} = client;
 		const {agreement, events, replicas, throughput} = monitor;
@@ -105,16 +105,16 @@ export class RecordingEncoder {
 	}
 }
 
-/** A part that a replica sends, too. */
+/** Wraps one of the wire decoders as a schema. */
 const decodedBy = <T>(decode: (value: unknown) => T | undefined) =>
 	v.pipe(
 		v.unknown(),
 		v.transform(decode),
 		v.custom<T>(value => value !== undefined),
 	);
-/** In milliseconds. */
+/** A time or duration in milliseconds. */
 const time = v.pipe(v.number(), v.minValue(0), v.maxValue(maxCount));
-/** Made safe for the screen. */
+/** A string that is sanitized for display. */
 const text: v.GenericSchema<unknown, string> = reason;
 
 const connection = v.object({
@@ -152,13 +152,13 @@ const agreement = v.object({
 const tone = v.picklist(['plain', 'accent', 'good', 'warn', 'bad']);
 const paragraphs = v.pipe(v.array(v.object({label: text, tone, text})), v.readonly());
 const demo = v.object({title: text, phase: text, paragraphs, progress: text});
-/** What a demonstration says about the cluster. */
+/** The narration of a demo scenario. */
 export type DemoText = v.InferOutput<typeof demo>;
 
-/** What a line says. New messages and events are added to those before; each other part replaces the one before. */
+/** The delta in one line. Messages and events are appended; every other part replaces its previous value. */
 const change = v.partial(
 	v.object({
-		/** A recording begins here, perhaps after another one. */
+		/** Marks the start of a recording, which may follow an earlier one. */
 		recording: v.literal(format),
 		connection,
 		demo,
@@ -179,7 +179,7 @@ const decodeLine = createDecoder(v.strictTuple([count, change]));
 
 export type RecordedLine = {readonly at: number; readonly change: v.InferOutput<typeof change>};
 
-/** Decodes untrusted text. Undefined if it is no line of a recording of this version. */
+/** Decodes an untrusted line. Returns undefined if it is invalid or has a different format version. */
 export function decodeRecordedLine(json: string): RecordedLine | undefined {
 	try {
 		const line = decodeLine(JSON.parse(json));
@@ -189,12 +189,12 @@ export function decodeRecordedLine(json: string): RecordedLine | undefined {
 	}
 }
 
-/** What the screens have shown up to a line. */
+/** The state reconstructed by applying the lines of a recording. */
 export class RecordedCluster {
 	readonly #client = new ClientStore();
 	#connection = this.#client.getSnapshot().connection;
 	monitor = new MonitorStore([], 0).getSnapshot();
-	/** Only of a demonstration. */
+	/** The current narration, if this is a recording of a demo. */
 	demo: DemoText | undefined;
 
 	get client(): ClientSnapshot {

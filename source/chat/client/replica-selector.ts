@@ -5,44 +5,46 @@ import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from './connec
 import {type Credentials, helloOf} from './credentials.ts';
 
 export type ReplicaSelectorOptions = {
-	/** The replicas that there are now. */
+	/** Returns the configuration with the current replica list. */
 	readonly cluster: () => ClusterConfig;
 	readonly credentials: Credentials;
 	readonly via: ReplicaId;
-	/** Connected to another replica: requests without a result must be sent again, to it. */
+	/** Called for each new connection. Unanswered requests must be resent on it. */
 	readonly onConnected: (connection: ReplicaConnection, welcome: Welcome) => void;
-	/** The connection is lost; the search for another replica has begun. */
+	/** Called when the connection is lost and the search for another replica has started. */
 	readonly onDisconnected: () => void;
 	readonly onServerEvent: (event: ServerEvent) => void;
-	/** `dialing`, `attempts` or `nextRoundAt` changed. */
+	/** Called when `dialing`, `attempts` or `nextRoundAt` changes. */
 	readonly onChange: () => void;
-	/** A round found no better replica than the current one. */
+	/** Called when a round of attempts finds no better replica than the current one. */
 	readonly onNoBetterReplica: () => void;
 };
 
-/** Pause after a round without success: exponential backoff with full jitter. */
+/** The delay after a failed round: exponential backoff with full jitter. */
 const minRoundPauseMs = 50;
 const maxRoundPauseMs = 2000;
-/** After a connection that lasted less than this, the other replicas are tried first. */
+/** If a connection lasts less than this, the current round continues with the remaining replicas. */
 const shortLivedMs = 1000;
-/** Positions and sessions of the old cluster mean nothing in the new one, so a client cannot simply continue. */
+/**
+ * The error for a changed cluster id. The client cannot continue, since its positions and sessions are now
+ * invalid.
+ */
 const clusterReplaced =
 	'the chat was restored from a backup, or replaced by another one: start this program again';
 
 /**
- * Keeps a connection to one replica of the cluster. Replicas are tried in order
- * of id. Leaders follow each other in the same order, so after a failure of the
- * leader the first attempt usually finds the next one. The old connection is
- * closed only after a new one is open.
+ * Maintains a connection to one replica of the cluster. Replicas are tried in id order, which is also the
+ * order of leader succession, so after a leader failure the first attempt usually finds the new leader. The
+ * old connection is closed only after the new one is open.
  */
 export class ReplicaSelector {
 	connection: ReplicaConnection | null = null;
-	/** Why each replica that was tried in this search cannot be used; null if it answered. */
+	/** The failure reason for each replica tried in this search, or null if it answered. */
 	readonly attempts = new Map<ReplicaId, string | null>();
-	/** Start of the next round, on the clock of `tick`; null during a round. */
+	/** When the next round starts, on the clock passed to `tick`. Null during a round. */
 	nextRoundAt: number | null = null;
 	readonly #options: ReplicaSelectorOptions;
-	/** Why this person may not read the chat, by the replicas that have said so last. */
+	/** The denial reason from each replica whose last response denied this user access. */
 	readonly #denials = new Map<ReplicaId, string>();
 	#candidate: ReplicaConnection | null = null;
 	#round: ReplicaId[] = [];
@@ -68,17 +70,20 @@ export class ReplicaSelector {
 		return (this.#candidate && this.#addressOf(this.#candidate.id)) ?? null;
 	}
 
-	/** Why this person may not read the chat; null unless more than f replicas say so, as f may lie or be outdated. */
+	/**
+	 * Why the user is denied access. Null unless more than f replicas deny it, since f may be lying or
+	 * outdated.
+	 */
 	get denial(): string | null {
 		return this.#denials.size > this.#options.cluster().f ? [...this.#denials.values()].at(-1)! : null;
 	}
 
-	/** All replicas have failed since the last usable one. */
+	/** Whether a whole round of attempts has failed since the last working connection. */
 	get hasTriedAll(): boolean {
 		return this.#failedRounds > 0;
 	}
 
-	/** Looks for another replica. It must reach a majority, unless `acceptsAnyReplica`. */
+	/** Looks for another replica, which must have a quorum unless `acceptsAnyReplica` is set. */
 	search(acceptsAnyReplica: boolean): void {
 		if (this.#isClosed) return;
 		this.#acceptsAnyReplica = acceptsAnyReplica;
@@ -89,8 +94,8 @@ export class ReplicaSelector {
 	}
 
 	/**
-	 * Moves to this replica; without an id, to a new connection, usually to the next one. The current connection is kept
-	 * until the new one is open.
+	 * Switches to the given replica, or by default to the next one. The current connection is kept until the
+	 * new one is open.
 	 */
 	switchTo(wanted?: ReplicaId): void {
 		if (this.#isClosed || (wanted !== undefined && this.connection?.id === wanted)) return;
@@ -101,7 +106,7 @@ export class ReplicaSelector {
 		this.#acceptsAnyReplica = true;
 		this.nextRoundAt = null;
 		this.#requestedReplica = id;
-		// Without a connection the other replicas are tried as well.
+		// If there is no connection to fall back on, try the other replicas as well.
 		if (this.connection === null) this.#beginRound(id);
 		else {
 			this.#round = [id];
@@ -109,7 +114,7 @@ export class ReplicaSelector {
 		}
 	}
 
-	/** Ends the search: the current replica works. */
+	/** Stops searching, because the current replica works. */
 	keepCurrent(): void {
 		if (this.connection === null || this.#requestedReplica !== null) return;
 		this.#failedRounds = 0;
@@ -119,7 +124,7 @@ export class ReplicaSelector {
 		this.#cancelCandidate();
 	}
 
-	/** Machines have come or gone: leaves the replica if it is one of those. */
+	/** Switches to another replica if the current one was removed from the cluster. */
 	onReplicasChanged(): void {
 		if (this.connection && !this.#addressOf(this.connection.id)) this.switchTo();
 	}
@@ -137,7 +142,9 @@ export class ReplicaSelector {
 		this.connection = null;
 	}
 
-	/** Tries all replicas, the current one last: a new connection to it may work. */
+	/**
+	 * Starts a round over all replicas. The current one is last, since a fresh connection to it may still help.
+	 */
 	#beginRound(first: ReplicaId): void {
 		this.nextRoundAt = null;
 		this.#round = this.#allFrom(first);
@@ -155,7 +162,7 @@ export class ReplicaSelector {
 
 		const address = this.#addressOf(id);
 		if (!address) {
-			// It has left the cluster meanwhile.
+			// The replica was removed from the cluster during this round.
 			this.#dialNext();
 			return;
 		}
@@ -167,7 +174,7 @@ export class ReplicaSelector {
 			hello: challenge => helloOf('client', this.#options.credentials, challenge, address.certificate),
 			validateReplica: () => (this.#isOtherCluster(connection) ? 'it belongs to another cluster' : undefined),
 			onWelcome: welcome => this.#onWelcome(connection, welcome),
-			// Only the current connection is open: each other one is closed at its welcome, or when the next takes its place.
+			// No filtering is needed: any other connection is closed at its welcome, or when it is replaced.
 			onServerEvent: this.#options.onServerEvent,
 			onClosed: (reason, isDenied) => {
 				if (isDenied) this.#denials.set(connection.id, reason);
@@ -188,7 +195,7 @@ export class ReplicaSelector {
 		this.attempts.set(connection.id, null);
 		this.#denials.clear();
 		this.#candidate = null;
-		// If a requested replica fails at once, all others are tried.
+		// Queue the other replicas in case the requested one fails right away.
 		if (this.#requestedReplica === connection.id) this.#round = this.#allFrom(connection.id).slice(1);
 		this.#requestedReplica = null;
 		if (this.connection !== null && !this.#acceptsAnyReplica && !welcome.serviceState.hasQuorum) {
@@ -244,7 +251,10 @@ export class ReplicaSelector {
 		return addressOf({replicas: this.#candidates}, id);
 	}
 
-	/** The replicas to try. While none answers, that includes those of cluster.json: a restore may have revived them. */
+	/**
+	 * The replicas to try. While offline, this includes those in cluster.json, which a restore may have
+	 * revived.
+	 */
 	get #candidates(): readonly ReplicaAddress[] {
 		const cluster = this.#options.cluster();
 		const {replicas, listed = []} = cluster;
@@ -252,7 +262,9 @@ export class ReplicaSelector {
 		return [...replicas, ...listed.filter(({id}) => !addressOf(cluster, id))];
 	}
 
-	/** All replicas in order of id, from this one on, or from the next one if it has left. */
+	/**
+	 * Returns all replica ids in cyclic order, starting at `first`, or at the next id if `first` was removed.
+	 */
 	#allFrom(first: ReplicaId): ReplicaId[] {
 		const ids = this.#candidates.map(({id}) => id).sort((one, other) => one - other);
 		return [...ids.filter(id => id >= first), ...ids.filter(id => id < first)];

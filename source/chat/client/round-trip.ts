@@ -1,10 +1,15 @@
-/** Changes up to this, or up to half of the value, are ignored. */
+/** Changes up to this size, or up to half of the current value, are ignored. */
 const toleranceMs = 3;
 const keptTimes = 3;
 
-/** The shortest of the latest round trip times, because the others have waited for a busy process. */
+/**
+ * Estimates the round-trip time as the minimum of recent samples, since longer ones include scheduling
+ * delays.
+ */
 export class RoundTrip {
-	/** Null until the first one. Changes only clearly, because every change redraws the screen. */
+	/**
+	 * The estimate, or null before the first sample. It has hysteresis, because every change redraws the TUI.
+	 */
 	ms: number | null = null;
 	#latest: readonly number[] = [];
 

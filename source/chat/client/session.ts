@@ -8,16 +8,16 @@ import type {ClientRequest, Denial, Destination, EmojiName, MemberChange} from '
 import type {ClientStore} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
 
-/** Result of a message. Each message has exactly one. */
+/** The result of submitting a message. Every message gets exactly one. */
 export type SubmitResult = {
-	/** Null if the message was never sent. */
+	/** The sequence number, or null if the message was never sent. */
 	readonly sequence: number | null;
 	readonly retries: number;
 } & (
 	| {readonly status: 'ok'; readonly position: number; readonly slot: Slot}
 	/**
-	 * `failed`: the message is not in the log. `unknown`: it may be there, once. `denial`: why the log
-	 * refused the person, the name or the reference.
+	 * `failed`: the message is not in the log. `unknown`: it may be in the log, at most once. `denial` is set
+	 * if the user, the name or the reference was refused.
 	 */
 	| {readonly status: 'failed' | 'unknown'; readonly reason: string; readonly denial?: Denial}
 );
@@ -26,79 +26,76 @@ export type SubmitResult = {
 export type OpenFailure = {readonly reason: string; readonly denial?: Denial};
 
 export type SessionOptions = {
-	/** If false, the session uses its name without taking ownership of it. For load tests. Default: true. */
+	/** If false, the session uses its name without claiming it, as load tests do. Default: true. */
 	readonly claimsName?: boolean;
-	/** That of an earlier session, to continue it; 16 to 128 characters. Without it a random one is created. */
+	/** The secret of an earlier session to resume, 16 to 128 characters. Default: a random one. */
 	readonly secret?: string;
-	/** To whom it belongs. Default: the user of the client. A gateway has a client for many people. */
+	/** The session's owner, for gateways that serve many users with one client. Default: the client's user. */
 	readonly credentials?: Credentials | undefined;
 	/**
-	 * The name has changed. If `takenNick` belongs to somebody else, the session has taken a similar name that is free;
-	 * without this function messages fail instead.
+	 * Called when the nick changes. If `takenNick` is set, that name belonged to another user and the session
+	 * picked a similar one. Without this callback, messages under a taken name fail instead.
 	 */
 	readonly onRenamed?: (nick: string, takenNick: string | null) => void;
 };
 
 export type SessionClient = {
-	/** Sends the request of this session, in one batch with others of the same turn. */
+	/** Sends the session's request, batched with the others of this event loop turn. */
 	sendRequest(session: Session): void;
 	onClientIdChanged(session: Session, oldClientId: string): void;
 	readonly store: ClientStore;
 };
 
 type QueuedMessage = {
-	/** Null if this entry only opens the session as `nick`, or makes a `change`. */
+	/** The message text, or null if this entry only opens the session as `nick` or makes a `change`. */
 	readonly text: string | null;
 	readonly change?: MemberChange;
 	readonly nick?: string;
 	readonly target?: Destination | undefined;
 	readonly onResult: (result: SubmitResult) => void;
-	/** In the store; 0 for an untracked message. */
+	/** The message's key in the store, or 0 if it is untracked. */
 	readonly key: number;
 };
 
 /**
- * A client session with its own sequence numbers, which make retries safe
- * (Raft dissertation, section 6.3). One request is in flight at a time and is
- * repeated with the same sequence until it is answered, so a message is applied
- * at most once. Other messages wait in order.
+ * A client session, whose sequence numbers make retries idempotent (Raft dissertation, section 6.3). One
+ * request is in flight at a time and is retried with the same sequence number until it is answered, so each
+ * message is applied at most once. Further messages are queued in order.
  *
- * A session is opened through the log before its first message, or with `open`, and
- * again to change the name: the log decides to whom a name belongs.
- * If it is created with the secret of an earlier session, it continues after the
- * last sequence applied there; all messages of the earlier one must have had their
- * results.
+ * A session is opened through the log, either by `open` or before its first message. It is reopened to change
+ * the nick, because the log decides who owns a name. A session created with an earlier session's secret
+ * resumes after that session's last applied sequence number; all of its messages must have completed first.
  */
 export class Session {
-	/** Index on the current connection; null if not attached. Set by the client, like the next two. */
+	/** The session's index on the current connection, or null if it is not attached. Set by the client. */
 	clientIndex: number | null = null;
-	/** When the request was first sent to the current replica. */
+	/** When the request was first sent to the current replica, on the client's clock. Set by the client. */
 	sentAt: number | null = null;
-	/** When to send the request again after a `busy` result. */
+	/** When to retry the request after a `busy` result, on the client's clock. Set by the client. */
 	busyUntil: number | null = null;
 	readonly credentials: Credentials | undefined;
 	#nick: string;
-	/** The name that was wanted, if `#nick` is one like it that may be free. */
+	/** The nick originally requested, while `#nick` is a fallback being tried in its place. */
 	#takenNick: string | null = null;
 	#secret: string;
 	#client: string;
 	readonly #claimsName: boolean;
 	readonly #onRenamed: SessionOptions['onRenamed'];
 	readonly #sessionClient: SessionClient;
-	/** Waiting messages, from `#nextIndex` on. */
+	/** The queued messages, starting at `#nextIndex`. */
 	#queue: QueuedMessage[] = [];
 	#nextIndex = 0;
 	#current: QueuedMessage | null = null;
-	/** The request in flight: the current message, or the opening of the session before it. */
+	/** The request in flight: the current message, or the session opening that precedes it. */
 	#request: ClientRequest | null = null;
 	#requestAttempts = 0;
 	#messageAttempts = 0;
-	/** The slot of the last result, and the one after which the request was sent first: it can only be in a later one. */
+	/** The slot of the last result. `#requestedAfter` is a slot known to precede the current request. */
 	#lastSlot: Slot = 0;
 	#requestedAfter: Slot = 0;
 	#busyCount = 0;
 	#session: Slot = 0;
-	/** The name that the session was opened with. */
+	/** The nick that the session was opened with. */
 	#sessionNick = '';
 	#sequence = 0;
 	#endReason: string | null = null;
@@ -117,7 +114,7 @@ export class Session {
 		this.#client = clientIdOf(secret);
 	}
 
-	/** The name of later messages. */
+	/** The nick under which future messages are sent. */
 	get nick(): string {
 		return this.#nick;
 	}
@@ -126,15 +123,15 @@ export class Session {
 		return this.#secret;
 	}
 
-	/** Id of this client in the log: the hash of the secret. */
+	/** The client id used in the log: a hash of the secret. */
 	get client(): string {
 		return this.#client;
 	}
 
 	/**
-	 * Opens the session now, under this name, so that the first message takes the next slot. Resolves when it is open, or
-	 * with the reason why it is not; then the name has not changed. For clients that will write: the cluster keeps
-	 * a limited number of sessions.
+	 * Opens the session now, optionally under a new nick, so that the first message needs no extra round trip.
+	 * Resolves with undefined on success, or with the failure, in which case the nick is unchanged. Call it
+	 * only if the client will write, because the cluster keeps a limited number of sessions.
 	 */
 	open(nick?: string): Promise<OpenFailure | undefined> {
 		return this.#enqueueSessionless(nick === undefined ? {} : {nick});
@@ -152,7 +149,10 @@ export class Session {
 		});
 	}
 
-	/** Submits a message that the store shows as pending. `target`: see `targetOf` and `replyTo`. Default: #main. */
+	/**
+	 * Submits a message, which the store shows as pending. `target` defaults to #main; see `targetOf` and
+	 * `replyTo`.
+	 */
 	submit(text: string, target?: Destination): Promise<SubmitResult> {
 		return new Promise(onResult => {
 			const key = this.#sessionClient.store.addPending(this.client, this.nick, text, target);
@@ -180,12 +180,12 @@ export class Session {
 		return this.submit('', {reference: {kind: 'react', position, emoji}});
 	}
 
-	/** Submits a message that the store does not show. `onResult` is called once, after this returns. */
+	/** Submits a message without tracking it in the store. `onResult` is called once, asynchronously. */
 	submitUntracked(text: string, onResult: (result: SubmitResult) => void, target?: Destination): void {
 		this.#enqueue({text, onResult, key: 0, target});
 	}
 
-	/** Withdraws a message that was not sent yet; returns whether it could. */
+	/** Withdraws a message that has not been sent yet. Returns whether it was withdrawn. */
 	withdraw(key: number): boolean {
 		const result = {sequence: null, retries: 0, status: 'failed', reason: 'withdrawn'} as const;
 		if (this.#current?.key === key) {
@@ -201,7 +201,7 @@ export class Session {
 		return true;
 	}
 
-	/** The request to send, and to repeat until it is answered. */
+	/** The request in flight, which the client retries until it is answered. */
 	get request(): ClientRequest | null {
 		return this.#request;
 	}
@@ -220,7 +220,7 @@ export class Session {
 		return this.#busyCount;
 	}
 
-	/** Records that the request was sent; returns whether it was a retry. */
+	/** Records that the request was sent, and returns whether this was a retry. */
 	onSent(replica: ReplicaId): boolean {
 		if (this.#requestAttempts++ === 0)
 			this.#requestedAfter = Math.max(this.#lastSlot, this.#sessionClient.store.appliedSlot);
@@ -233,12 +233,12 @@ export class Session {
 		return this.#requestAttempts > 1;
 	}
 
-	/** Results of other requests are late duplicates, and are ignored. */
+	/** Handles a result. Results for any request but the current one are late duplicates, and are ignored. */
 	onResult(result: IndexedResult): void {
 		const request = this.#request;
 		if (request === null) return;
 		if (result.status === 'opened') {
-			// The result of an earlier opening may name a session that has expired.
+			// Match the nonce, because a late result of an earlier opening may refer to an expired session.
 			if (request.type === 'message' || result.nonce !== request.nonce) return;
 			if (request.type === 'openSession') this.#onOpened(request.nick, result.session, result.sequence);
 			else this.#complete(openedResult);
@@ -286,7 +286,7 @@ export class Session {
 				const facts = this.#attemptInfo();
 				this.#replaceClientId();
 				if (result.unknownThrough <= this.#requestedAfter) {
-					// It was not applied, and never will be.
+					// The request was not applied and never will be, so it is safe to resend.
 					this.#startRequest();
 					break;
 				}
@@ -296,7 +296,7 @@ export class Session {
 				break;
 			}
 			case 'gap':
-				// Opening the session again returns its last sequence.
+				// Reopen the session to learn its last sequence number.
 				this.#session = 0;
 				this.#sequence = 0;
 				this.#complete({
@@ -308,7 +308,7 @@ export class Session {
 		}
 	}
 
-	/** Ends all messages as unknown or failed. */
+	/** Closes the session, and completes all its messages as `unknown` or `failed`. */
 	close(reason: string): void {
 		this.#endReason = reason;
 		const messages = [this.#current, ...this.#queue.slice(this.#nextIndex)];
@@ -333,7 +333,7 @@ export class Session {
 
 	#enqueue(message: QueuedMessage): void {
 		const {nick = this.nick, text, key, target} = message;
-		// Session and sequence will be valid, so nick and text can be checked now.
+		// Validate nick and text now, using placeholders for the session and sequence number.
 		const error =
 			this.#endReason ??
 			validateRequest({
@@ -358,11 +358,11 @@ export class Session {
 		}
 
 		this.#current = message;
-		// If the session is being opened, the message follows.
+		// If an opening is in flight, the message is sent when it completes.
 		if (this.#request === null) this.#startRequest();
 	}
 
-	/** Sends the current message, or first the opening of the session. */
+	/** Sends the current message, opening the session first if necessary. */
 	#startRequest(): void {
 		const {nick = this.nick, text, target, change} = this.#current!;
 		const {client} = this;
@@ -370,7 +370,7 @@ export class Session {
 		this.#messageAttempts = 0;
 		this.#busyCount = 0;
 		if (change) {
-			// A change ends the client's session in the log.
+			// An administrative change ends the client's session in the log.
 			this.#session = 0;
 			this.#request = {...change, client, nonce: newNonce(), nick};
 		} else if (this.#session === 0 || this.#sessionNick !== nick) {
@@ -388,19 +388,19 @@ export class Session {
 
 	#onInvalid(sequence: number, text: string): void {
 		const refusal = isDenial(text) ? {reason: describeDenial(text), denial: text} : {reason: text};
-		// The sequence was not used: the next message gets it.
+		// The sequence number was not consumed, so the next message reuses it.
 		if (this.#messageAttempts <= 1) this.#complete({...this.#attemptInfo(), status: 'failed', ...refusal});
 		else {
-			// Another replica may have accepted the message, so its sequence must not be used again.
-			// If none has, the next result is `gap`.
+			// Another replica may have accepted the message, so its sequence number must not be reused. If none
+			// did, the next result will be `gap`.
 			this.#sequence = sequence;
 			this.#complete({...this.#attemptInfo(), status: 'unknown', ...refusal});
 		}
 	}
 
 	/**
-	 * Sequences begin at 1 in a new session. With the old client id, two
-	 * messages would have the same client and sequence.
+	 * Switches to a new client id. Sequence numbers restart at 1 after an expiry, so keeping the old id would
+	 * give two messages the same client id and sequence number.
 	 */
 	#replaceClientId(): void {
 		const oldClientId = this.#client;
@@ -413,7 +413,7 @@ export class Session {
 
 	#onOpened(nick: string, session: Slot, sequence: number): void {
 		if (sequence < this.#sequence) {
-			// The session before was evicted, so the numbers would begin again.
+			// The previous session was evicted, so the sequence numbers would restart.
 			this.#replaceClientId();
 			this.#startRequest();
 			return;
@@ -469,10 +469,10 @@ export class Session {
 	}
 }
 
-/** There is no message, so it has no position. */
+/** The result of an opening or change, which has no message and therefore no position. */
 const openedResult: SubmitResult = {status: 'ok', sequence: null, retries: 0, position: 0, slot: 0};
 
-/** The name to try when one is taken: `alice`, `alice2`, `alice3`… */
+/** Returns the next nick to try when one is taken: `alice`, `alice2`, `alice3`… */
 function similarNick(nick: string): string {
 	const [, stem = '', number = ''] = /^(.*?)(\d*)$/u.exec(nick) ?? [];
 	const next = `${Number(number || 1) + 1}`;
@@ -481,5 +481,5 @@ function similarNick(nick: string): string {
 		.join('')}${next}`;
 }
 
-/** See `nickPattern`. */
+/** The length limit in `nickPattern`. */
 const maxNickLength = 16;

@@ -1,7 +1,6 @@
 /**
- * External state as immutable snapshots: `getSnapshot` returns the same object
- * until the listeners are called. Both functions are bound, as React's
- * useSyncExternalStore requires.
+ * An external store with immutable snapshots: `getSnapshot` returns the same object until the listeners are
+ * called. `getSnapshot` and `subscribe` are bound, as React's useSyncExternalStore requires.
  */
 export abstract class Store<Snapshot> {
 	readonly #listeners = new Set<() => void>();
@@ -12,12 +11,12 @@ export abstract class Store<Snapshot> {
 	#timer: NodeJS.Timeout | undefined;
 
 	readonly getSnapshot = (): Snapshot => {
-		// Without listeners a snapshot is built only when it is read.
+		// Without listeners, snapshots are rebuilt lazily on read.
 		if (this.#snapshot === undefined || (this.#isStale && this.#listeners.size === 0)) this.#rebuild();
 		return this.#snapshot as Snapshot;
 	};
 
-	/** Calls `listener` after every change; returns the function that unsubscribes it. */
+	/** Calls `listener` after changes. Returns a function that unsubscribes it. */
 	readonly subscribe = (listener: () => void): (() => void) => {
 		this.getSnapshot();
 		this.#listeners.add(listener);
@@ -29,7 +28,7 @@ export abstract class Store<Snapshot> {
 
 	protected abstract build(): Snapshot;
 
-	/** Schedules a call of the listeners, at most one each `notifyIntervalMs`. For data that arrives. */
+	/** Notifies the listeners, throttled to once per `notifyIntervalMs`. Use it for data from the network. */
 	protected notifySoon(): void {
 		this.#isStale = true;
 		if (this.#listeners.size === 0 || this.#timer !== undefined || this.#isNotifyQueued) return;
@@ -38,12 +37,12 @@ export abstract class Store<Snapshot> {
 		this.#timer.unref();
 	}
 
-	/** Marks a change that is not worth a call of the listeners. */
+	/** Marks the snapshot as stale without notifying the listeners, for changes that are not worth a redraw. */
 	protected markStale(): void {
 		this.#isStale = true;
 	}
 
-	/** Calls the listeners once at the end of this turn. For actions of the user. */
+	/** Notifies the listeners in a microtask, without throttling. Use it for user actions. */
 	protected notifyNow(): void {
 		this.#isStale = true;
 		if (this.#listeners.size === 0 || this.#isNotifyQueued) return;

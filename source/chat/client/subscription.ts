@@ -1,29 +1,28 @@
 import type {MessagePage, MessageRange} from '../protocol/events.ts';
 
-/** Begins after a position, with the last `last` messages, or with the next message. */
+/** Where a subscription starts: after a position, at the last `last` messages, or at the next new message. */
 export type SubscriptionStart = {readonly after: number} | {readonly last: number} | 'now';
 
 export type SubscriptionOptions = {
 	readonly from: SubscriptionStart;
-	/** In milliseconds. */
+	/** Returns the current time in milliseconds. */
 	readonly now: () => number;
 	readonly subscribe: (after: number, hasLoads: boolean) => void;
-	/** New messages, each once and in order. Each range follows the one before. */
+	/** Called with new messages, exactly once and in order. Each range directly follows the previous one. */
 	readonly onMessages: (range: MessageRange) => void;
 };
 
 /**
- * Follows the chat across replicas. Messages may arrive twice, out of order or
- * not at all; each one is passed on once and in order. After a gap the missing
- * messages are requested again.
+ * Follows the chat across replicas. Messages may be duplicated, reordered or lost in transit; the
+ * subscription delivers each exactly once and in order, and requests missing ones again after a gap.
  */
 export class Subscription {
 	readonly #options: SubscriptionOptions;
-	/** Position of the last message passed on; null before the first connection. */
+	/** The position of the last delivered message, or null before the first connection. */
 	#position: number | null = null;
-	/** New messages were requested. */
+	/** True from a `subscribe` request until the replica reports that the subscription is live. */
 	#isRequesting = false;
-	/** When something was requested or received. */
+	/** When the last request was sent or the last page was received. */
 	#activeAt = 0;
 	#hasLoads = false;
 
@@ -40,14 +39,14 @@ export class Subscription {
 		return this.#position ?? 0;
 	}
 
-	/** From now on, messages of loads come, too. */
+	/** Includes load-test messages from now on. */
 	addLoads(): void {
 		if (this.#hasLoads) return;
 		this.#hasLoads = true;
 		if (this.#position !== null) this.resubscribe();
 	}
 
-	/** Continues at another replica, whose last message has position `end`. */
+	/** Resumes on a new connection, to a replica whose last message is at position `end`. */
 	onConnected(end: number): void {
 		if (this.#position === null) {
 			const {from} = this.#options;
@@ -63,7 +62,7 @@ export class Subscription {
 		this.#activeAt = this.#options.now();
 		const isNew = range.end > this.#position;
 		if (isNew && range.after > this.#position) {
-			// The response to a pending request will contain these again.
+			// Drop a page that follows a gap; the response to the subscribe request will include it again.
 			if (!this.#isRequesting) this.resubscribe();
 			return;
 		}
@@ -79,13 +78,15 @@ export class Subscription {
 		else if (isNew) this.resubscribe();
 	}
 
-	/** Requests messages again that are late or were lost, up to `lastPosition`. */
+	/**
+	 * Resubscribes if a request is unanswered, or messages up to `lastPosition` are missing, after `timeoutMs`.
+	 */
 	check(lastPosition: number, timeoutMs: number): void {
 		if (this.#options.now() - this.#activeAt <= timeoutMs) return;
 		if (this.#isRequesting || this.position < lastPosition) this.resubscribe();
 	}
 
-	/** Repeats the request, from the last message on. */
+	/** Requests the messages after the last delivered one. */
 	resubscribe(): void {
 		this.#isRequesting = true;
 		this.#activeAt = this.#options.now();

@@ -12,11 +12,11 @@ type ChatFilesOptions = Pick<MachineContext<never>, 'guard' | 'fail'> & {
 	readonly chatLog: ChatLog;
 	readonly paths: Pick<ReplicaPaths, 'redactions' | 'snapshot'>;
 	readonly host: Pick<Host, 'clock' | 'disk'>;
-	/** Interval at which a part of the chat log is read again and checked; 0: never. */
+	/** The interval at which the scrubber verifies the next part of the chat log; 0 disables it. */
 	readonly scrubMs: number;
 };
 
-/** The files of a running replica: the chat log, the record of its redactions, and the cached state. */
+/** The files of a running replica: the chat log, its redaction records, and the state cache. */
 export class ChatFiles implements ChatStorage {
 	readonly chatLog: ChatLog;
 	readonly #options: ChatFilesOptions;
@@ -47,9 +47,9 @@ export class ChatFiles implements ChatStorage {
 				return state.end;
 			},
 			async release({bytes}) {
-				// Only now, because a start rewrites the chat log from the journal, texts included.
+				// Erase the texts only now, because recovery would rewrite them from the old journal.
 				if (hasRedactions) await chatLog.overwriteTexts(bytes);
-				// Last, so that the journal has the hash to which the cache must lead.
+				// Write the cache last, so that the journal already has the hash that the cache is checked against.
 				await writeStateCache(paths.snapshot, {state, marks}, host.disk);
 			},
 		};
@@ -66,14 +66,17 @@ export class ChatFiles implements ChatStorage {
 		await this.chatLog.close();
 	}
 
-	/** Disks lose data silently, and without a scrub that would show only when someone reads that part. */
+	/**
+	 * Schedules the next scrub. Without scrubbing, silent corruption would go unnoticed until that part is
+	 * read.
+	 */
 	#scheduleScrub(): void {
 		const {fail, guard, host, scrubMs} = this.#options;
 		const scrub = () => {
 			this.#scrub = this.chatLog
 				.checkNext()
 				.catch((error: unknown) => {
-					// Running out of file descriptors is no damage.
+					// Running out of file descriptors does not mean that the log is damaged.
 					if (!/^E[MN]FILE$/.test(codeOf(error) ?? '')) fail(error);
 				})
 				.then(guard(() => this.#scheduleScrub()));

@@ -10,58 +10,61 @@ import {findText, type RedactedSlot, type RedactedSlots, withoutTexts} from '../
 import type {ChatMessage} from '../state/types.ts';
 import {chatLogDamaged, linesOf, overwriteTexts, readAt, readSlots, writeAt} from './log-file.ts';
 
-/** Distance between two marks. Messages are found, and checked, from one mark to the next. */
+/**
+ * The distance between marks, the log's sparse index. Reads and checks always cover whole mark-to-mark
+ * sections.
+ */
 const markBytes = 65_536;
-/** How far a check goes: as far as one read does. */
+/** How many sections one scrub step verifies, about the size of one read. */
 const marksPerCheck = 4;
 
-/** Adds the end of a slot to the marks of a log, if it is far enough from the last one. */
+/** Adds the end of a slot to a log's marks if it is at least `markBytes` past the last mark. */
 export function addMark(marks: LogPoint[], end: LogPoint): void {
 	if (end.bytes >= marks.at(-1)!.bytes + markBytes) marks.push(end);
 }
 
-/** How many sections before and after that of a slot are searched for no-ops, at most. */
+/** How many sections on either side of a slot are searched for no-ops. */
 const sectionsAround = 8;
 
-/** What a peer gets of the log. */
+/** A chunk of the chat log, read for a peer that is catching up. */
 export type LogPart = {
 	readonly bytes: Buffer;
-	/** The hash chain after them; undefined if they end within a slot, or where the chain is not known. */
+	/** The log hash after `bytes`. Undefined unless they end at a mark or at the end of the log. */
 	readonly hash: string | undefined;
-	/** The length of the log. */
+	/** The total length of the log in bytes. */
 	readonly logBytes: number;
-	/** The slots that have lost texts there. */
+	/** The slots with redacted texts in this chunk. */
 	readonly redacted?: readonly RedactedSlot[];
 };
 
-/** The lines from one mark to the next, and the positions of the messages in them: those after `after`, up to `end`. */
+/** The lines between two marks. They hold the messages at positions greater than `after`, up to `end`. */
 export type LogSection = {readonly after: number; readonly end: number; readonly bytes: Buffer};
 
 /**
- * The file chat.log of one replica: see LogLine. Appends do not wait for the disk, because after a crash the lines are
- * written again from the journal.
+ * A replica's chat.log file; see `LogLine` for the format. Appends are not fsynced, because after a crash the
+ * lines are rewritten from the journal.
  */
 export class ChatLog {
 	readonly #path: string;
 	readonly #file: LogFile;
 	readonly #onError: (error: Error) => void;
-	/** Ends of slots, about every `markBytes`. The first is the start of the file. */
+	/** A sparse index of slot ends, about `markBytes` apart. The first mark is the start of the file. */
 	readonly #marks: LogPoint[];
 	readonly #redacted: Map<Slot, RedactedSlot>;
 	#queue: PendingWrite[] = [];
 	#isWriteScheduled = false;
-	/** The end of what was written to the file, and can be read. */
+	/** The end of the data that has been written to the file and can be read. */
 	#end: LogPoint;
-	/** Those that `redact` has found in this run. */
+	/** The positions that `redact` has already processed since the log was opened. */
 	readonly #redactedPositions = new Set<number>();
-	/** The mark from which the next check begins. */
+	/** The index of the mark at which the next scrub step starts. */
 	#checked = 0;
 	#finalError: Error | undefined;
 
 	/**
-	 * Truncates the file to `end`, where the journal goes on: the rest may be incomplete, and is written again from there.
-	 * Throws a UserError if the file is shorter. `onError` is called for the first write or sync that fails; nothing is
-	 * written after it.
+	 * Opens the log and truncates it to `end`, where the journal starts; anything beyond may be torn, and is
+	 * rewritten from the journal. Throws a UserError if the file is shorter. `onError` is called for the first
+	 * failed write or sync, after which nothing more is written.
 	 */
 	static async open(
 		path: string,
@@ -107,8 +110,8 @@ export class ChatLog {
 	}
 
 	/**
-	 * Appends whole slots, of which the last ends at `end`. Calls `done` in order, when they are in the file; never after an
-	 * error. `redacted`: those that have come without their texts.
+	 * Appends whole slots, the last of which ends at `end`. Calls `done` in order once they are written, but
+	 * never after an error. `redacted` lists the slots that arrived with texts already erased.
 	 */
 	append(text: string, end: LogPoint, done: () => void, redacted: readonly RedactedSlot[] = []): void {
 		for (const slot of redacted) this.#redacted.set(slot.slot, slot);
@@ -122,25 +125,25 @@ export class ChatLog {
 		return new Promise(resolve => this.#enqueue(Buffer.alloc(0), undefined, () => resolve()));
 	}
 
-	/** Resolves when everything that was appended before is durable. */
+	/** Resolves when everything appended so far is durable. */
 	sync(): Promise<void> {
 		return new Promise((resolve, reject) => {
 			this.#enqueue(Buffer.alloc(0), undefined, error => {
 				if (error) return reject(error);
-				// The first failure is final: a second sync could succeed although the data is lost.
+				// A failed fsync is fatal: a retry could succeed even though the data was lost.
 				this.#file.datasync().then(resolve, failure => reject(this.#fail('sync', failure)));
 			});
 		});
 	}
 
 	/**
-	 * Returns the messages after this position: at most `limit`, and no more after `pageBytes`, but at least one if
-	 * there is one. Only messages that are in the file. The range is after 0 if the log begins with them. Rejects with a
-	 * UserError if they are damaged.
+	 * Reads the written messages after position `after`: at most `limit`, stopping once `pageBytes` is reached,
+	 * but at least one if any exists. The result's `after` is 0 if the log has no earlier messages. Rejects
+	 * with a UserError if the data is damaged.
 	 */
 	async read(after: number, limit: number, pageBytes = 262_144): Promise<MessageRange> {
 		const messages: ChatMessage[] = [];
-		// Messages are missing only before the first one of the log.
+		// Messages can only be missing before the start of a trimmed log.
 		const through = (end: number) => ({after: end - after > messages.length ? 0 : after, end, messages});
 		if (limit < 1 || after >= this.#end.position) return through(after);
 		let end = after;
@@ -163,9 +166,9 @@ export class ChatLog {
 	}
 
 	/**
-	 * The section with this position, or the last one. Hashes are not computed, as that would take longer than to search the
-	 * section: `checkNext` checks all of them in turn, and `read` what somebody gets. `spare`: its memory is used if it is long
-	 * enough, because a search reads thousands of sections.
+	 * Reads the section that contains `position`, or the last section. Hashes are not verified, which would
+	 * cost more than the search itself; `checkNext` and `read` do that. `spare` is reused as the buffer if it
+	 * is large enough, because a search reads thousands of sections.
 	 */
 	async readSection(position: number, spare?: Buffer): Promise<LogSection> {
 		const mark = this.#lastMark(each => each.position < position);
@@ -174,7 +177,7 @@ export class ChatLog {
 		return {after: from!.position, end: to.position, bytes};
 	}
 
-	/** What a slot has, with the positions of its messages: those after `after`, up to `end`. */
+	/** Describes a slot. Its messages are at positions greater than `after`, up to `end`. */
 	async readSlot(slot: Slot): Promise<SlotReport & {readonly after: number; readonly end: number}> {
 		const mark = this.#lastMark(each => each.slot < slot);
 		const first = Math.max(0, mark - sectionsAround);
@@ -190,21 +193,23 @@ export class ChatLog {
 			kinds: found ? [...new Set(linesOf(this.#path, found).map(kindOf))] : [],
 			from: near[0]?.end.slot ?? 0,
 			through: near.at(-1)?.end.slot ?? 0,
-			// Within a text, its quotes would be escaped.
+			// A message text cannot match this, because its quotes would be escaped.
 			noOps: near.filter(({lines}) => lines.includes('"noOp":true}')).map(({end}) => end.slot),
 			after: position,
 			end: found?.end.position ?? position,
 		};
 	}
 
-	/** For a peer that has the log up to this byte: what follows, as far as possible up to the end of a slot. */
+	/**
+	 * Reads up to `maxBytes` from byte `from` for a peer, ending at a mark or the end of the log if possible.
+	 */
 	async readPart(from: number, maxBytes: number): Promise<LogPart> {
 		const end = this.#end;
 		const isNear = ({bytes}: LogPoint) => bytes >= from && bytes <= from + maxBytes;
 		const known = isNear(end) ? end : this.#marks.findLast(mark => isNear(mark) && mark.bytes > from);
 		const length = (known?.bytes ?? Math.min(from + maxBytes, end.bytes)) - from;
 		const bytes = await readAt(this.#file, from, Math.max(0, length));
-		// Texts may have disappeared meanwhile.
+		// Look up redactions after the read, since texts may have been redacted while it was in progress.
 		const redacted = [...this.#redacted.values()].filter(({texts}) =>
 			texts.some(([start, to]) => to > from && start < from + length),
 		);
@@ -213,14 +218,14 @@ export class ChatLog {
 		return {...part, redacted, bytes: redacted.reduce((rest, slot) => withoutTexts(rest, from, slot), bytes)};
 	}
 
-	/** Checks the next part of the file. Rejects with a UserError if it is damaged. */
+	/** Verifies the next part of the file. Rejects with a UserError if it is damaged. */
 	async checkNext(): Promise<void> {
 		const next = this.#checked + marksPerCheck;
 		await this.#readFrom(this.#checked, next);
 		this.#checked = next < this.#marks.length ? next : 0;
 	}
 
-	/** The last mark that is before something, or else the first one. Long logs have ten thousand marks. */
+	/** Binary-searches for the index of the last mark that satisfies `isBefore`. Returns 0 if none does. */
 	#lastMark(isBefore: (mark: LogPoint) => boolean): number {
 		let [from, to] = [0, this.#marks.length];
 		while (to - from > 1) {
@@ -232,7 +237,7 @@ export class ChatLog {
 		return from;
 	}
 
-	/** The slots from a mark to a later one, or to the end of the file. */
+	/** Reads and verifies the slots from one mark to a later one, or to the end of the file. */
 	async #readFrom(mark: number, toMark = mark + 1): Promise<readonly LogSlot[]> {
 		const slots: LogSlot[] = [];
 		const to = this.#marks[toMark] ?? this.#end;
@@ -242,8 +247,8 @@ export class ChatLog {
 	}
 
 	/**
-	 * From now on, nobody who reads these messages gets their texts. They must be in the file. Resolves with what has to be
-	 * durable before `overwriteTexts`.
+	 * Hides the texts of the given messages from all future reads. The messages must already be in the file.
+	 * Resolves with the redaction records, which must be made durable before `overwriteTexts`.
 	 */
 	async redact(positions: readonly number[]): Promise<RedactedSlots> {
 		for (const position of positions) {
@@ -255,7 +260,7 @@ export class ChatLog {
 			const {end, lines} = slots[index]!;
 			const before = slots[index - 1]?.end ?? this.#marks[mark]!;
 			const found = findText(lines, before.bytes, position);
-			// It was blank before, in the log of a peer or of another cluster.
+			// The text is already blank, because it came from a peer or a backup that had erased it.
 			if (!found) continue;
 			const {slot, hash} = end;
 			const texts = [...(this.#redacted.get(slot)?.texts ?? []), found];
@@ -266,14 +271,16 @@ export class ChatLog {
 		return this.#redacted;
 	}
 
-	/** Removes these texts from the file, up to a byte before which nothing will be written again from the journal. */
+	/**
+	 * Erases redacted texts from the file up to `toByte`, before which nothing is rewritten from the journal.
+	 */
 	async overwriteTexts(toByte: number): Promise<void> {
 		await overwriteTexts(this.#file, this.#redacted, toByte).catch(error => {
 			throw this.#fail('write', error);
 		});
 	}
 
-	/** Writes what was appended, and closes the file. Later appends are ignored. */
+	/** Writes pending appends and closes the file. Later appends are ignored. */
 	async close(): Promise<void> {
 		await this.written();
 		this.#finalError ??= new UserError(`${this.#path} is closed`);
@@ -294,9 +301,9 @@ export class ChatLog {
 	}
 
 	/**
-	 * Writes everything that was appended in this turn of the event loop with one system call. It is
-	 * synchronous, because copying into the page cache takes less time than a round trip to a thread. With
-	 * threads here and in the journal, a client waited 1.7 ms per message instead of 1.1 ms.
+	 * Writes all appends of this event loop turn with one system call. The write is synchronous, because
+	 * copying into the page cache is faster than a round trip to the thread pool: with async writes here and in
+	 * the journal, latency was 1.7 ms per message instead of 1.1 ms.
 	 */
 	#writeAll(): void {
 		this.#isWriteScheduled = false;
@@ -315,7 +322,7 @@ export class ChatLog {
 		for (const {done} of writes) done(error);
 	}
 
-	/** Returns the error, if any. */
+	/** Writes at the end of the file, and returns the error instead of throwing it. */
 	#write(bytes: Buffer): unknown {
 		try {
 			writeAt(this.#file, bytes, this.#end.bytes);

@@ -20,17 +20,19 @@ import {LogFetcher} from './log-fetcher.ts';
 
 /** A slot as it is written to the chat log. */
 type AppliedSlot = {readonly text: string; readonly end: LogPoint};
-/** Maximum length of one append, unless a single slot is longer. */
+/** The maximum length of one append, unless a single slot is longer. */
 const maxAppended = 65_536;
 
-/** The chat log of one replica. Callbacks run in the order of the calls, and never after the replica has stopped. */
+/**
+ * The storage for a replica's chat log. Callbacks run in call order, and never after the replica has stopped.
+ */
 export type ChatStorage = {
 	/**
-	 * Appends whole slots that end at `end`, and calls `done` once readers can see them. `redacted`: the slots
-	 * among them that arrived with texts removed.
+	 * Appends whole slots that end at `end`, and calls `done` once readers can see them. `redacted` lists the
+	 * slots that arrived with texts already erased.
 	 */
 	append(text: string, end: LogPoint, done: () => void, redacted?: readonly RedactedSlot[]): void;
-	/** Returns the checkpoint that makes the chat log durable up to this state, and erases redacted texts. */
+	/** Returns a checkpoint that makes the chat log durable up to `state` and erases redacted texts. */
 	checkpoint(state: StateSnapshot): Checkpoint;
 	/** Reads the chat log for a peer; see `ChatLog.readPart`. */
 	read(fromByte: number, maxBytes: number, done: (part: LogPart) => void): void;
@@ -39,11 +41,13 @@ export type ChatStorage = {
 
 /** Notifications about the chat's state, for the gateway and for monitors. */
 export type ChatListener = {
-	/** A decided slot was applied. `state` is the state after it. */
+	/** Called after a decided slot is applied, with the resulting state. */
 	onApplied?(slot: Slot, value: ChatValue, result: ApplyResult, state: ReplicatedState): void;
-	/** These slots were applied from the chat log of a peer. */
+	/** Called after slots fetched from a peer's chat log are applied. */
 	onFetched?(slots: readonly FetchedSlot[]): void;
-	/** The chat log has these messages, so they can be published and their clients answered. */
+	/**
+	 * Called once the messages are in the chat log, so that they can be published and their clients answered.
+	 */
 	onResults?(messages: readonly ChatMessage[], results: readonly RequestResult[]): void;
 };
 
@@ -54,12 +58,12 @@ type ChatMachineOptions<Storage> = {
 	readonly cluster: ClusterConfig;
 	readonly transfers: TransferChannel<LogTransfer>;
 	readonly clock: Pick<Clock, 'now' | 'schedule'>;
-	/** Returns the requests that this replica has proposed, and whose results it has not seen. */
+	/** Returns the requests that this replica has proposed but has not seen results for. */
 	pendingRequests(): readonly Request[];
 };
 
 /**
- * The chat as a replicated state machine. Its checkpoint is the chat log itself, which is never truncated, and a
+ * The chat as a replicated state machine. Its checkpoint is the chat log itself, which is never truncated; a
  * replica that is far behind fetches the rest of that file from a peer.
  */
 export class ChatMachine<Storage extends ChatStorage = ChatStorage>
@@ -71,11 +75,11 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	readonly #options: ChatMachineOptions<Storage>;
 	readonly #fetcher: LogFetcher;
 	#members: ChatMembers;
-	/** The `restoredAt` of the peers from which this replica has fetched the log. */
+	/** The highest `restoredAt` reported by a peer that this replica has fetched the log from. */
 	#restoredAt: Slot = 0;
 	/** The length of the chat log at the last checkpoint. */
 	#checkpointBytes: number;
-	/** The number of redacted messages at the last checkpoint but one, and at the last one. */
+	/** The number of redacted messages at the second-to-last and at the last checkpoint. */
 	#checkpointRedactions: readonly [number, number];
 
 	constructor(options: ChatMachineOptions<Storage>) {
@@ -129,7 +133,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		for (const {slot, value} of decisions) {
 			const result = this.state.apply(slot, value);
 			slots.push({text: result.logText, end: this.state.end});
-			// Nobody listens while the journal is applied, and its results would take much memory.
+			// There are no listeners during journal replay, and collecting its results would waste memory.
 			if (this.listeners.length === 0) continue;
 			messages.push(...result.messages);
 			results.push(...result.results);
@@ -148,7 +152,8 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	}
 
 	isCheckpointDue(journalBytes: number): boolean {
-		// A redaction takes two checkpoints: the first new journal may start with a late vote that has the text.
+		// A redaction takes two checkpoints, because the first new journal may start with a late vote containing
+		// the text.
 		if (this.state.references.erased.size > this.#checkpointRedactions[0]) return true;
 		// Elections grow only the journal, and a state transfer only the chat log.
 		const logBytes = this.state.end.bytes - this.#checkpointBytes;
@@ -180,8 +185,9 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	}
 
 	/**
-	 * True while this replica replays the part of a restored log that another cluster has decided. The members and
-	 * epochs of that cluster must reach neither the transport nor the core: it may have released this replica's id.
+	 * True while this replica replays the part of a restored log that the previous cluster decided. That
+	 * cluster's members and epochs must not reach the transport or the core, because it may have released this
+	 * replica's id.
 	 */
 	get #isBeforeRestore(): boolean {
 		return this.state.appliedSlot < this.#restoredAt;
@@ -190,7 +196,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	#applyFetched(slots: readonly FetchedSlot[], redacted: readonly RedactedSlot[]): void {
 		const messages = slots.flatMap(({lines, end}) => this.state.replay(lines, end));
 		for (const listener of this.listeners) listener.onFetched?.(slots);
-		// The core may learn these slots later, but they are not applied again, so their results are due now.
+		// The core may learn these slots later, but they will not be applied again, so deliver their results now.
 		const results = this.#options.pendingRequests().flatMap(request => this.state.resultOf(request) ?? []);
 		this.#append(slots, () => this.#publish(messages, results), redacted);
 	}
@@ -199,7 +205,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		for (const listener of this.listeners) listener.onResults?.(messages, results);
 	}
 
-	/** Appends slots in chunks, because the chat log indexes its messages by the ends of appends. */
+	/** Appends slots in chunks, because the chat log can only place index marks at the end of an append. */
 	#append(slots: readonly AppliedSlot[], done: () => void, redacted?: readonly RedactedSlot[]): void {
 		const last = slots.at(-1);
 		let text = '';

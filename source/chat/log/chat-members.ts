@@ -3,11 +3,11 @@ import type {ClusterConfig} from '../cluster.ts';
 import {withReplicas} from '../cluster.ts';
 import type {ReplicaListState} from '../state/replica-list.ts';
 
-/** The replicas of the chat, as the library and the server need them. */
+/** The chat's replica membership, in the forms that the replication library and the server need. */
 export type ChatMembers = Membership & {
-	/** The list of replicas in the log; its slot is 0 if they have never changed. */
+	/** The replica list from the log. Its slot is 0 if it has never changed. */
 	readonly replicas: ReplicaListState;
-	/** The configuration, with the replicas that the log names. */
+	/** The cluster configuration, with the replica list from the log applied. */
 	readonly cluster: ClusterConfig;
 };
 
@@ -21,7 +21,7 @@ export function membersOf(configured: ClusterConfig, replicas: ReplicaListState)
 		peers: cluster.replicas,
 		nextId: replicas.nextId,
 		wantedVoters,
-		// The founder admits the first f together. Nobody loses a vote until all successors have theirs.
+		// The founder admits its first f peers together, and no voter is removed until all successors vote.
 		allowsVoters: (count, isRemoving) => count > cluster.f && (!isRemoving || count === wantedVoters.length),
 	};
 }

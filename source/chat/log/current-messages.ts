@@ -11,8 +11,9 @@ type Log = Pick<ChatLog, 'read' | 'written'>;
 const editRunMessages = 200;
 
 /**
- * Like `ChatLog.read`, but returns each message as it is now: with its latest text and its reactions, or without text
- * once a deletion or redaction has been applied. Ends the page early if edits or reactions make it exceed `pageBytes`.
+ * Like `ChatLog.read`, but returns each message as it is now: with its latest text and its reactions, or
+ * without text once a deletion or redaction has been applied. Ends the page early if edits or reactions make
+ * it exceed `pageBytes`.
  */
 export async function readCurrentMessages(
 	log: Log,
@@ -36,7 +37,7 @@ export async function readCurrentMessages(
 	}
 
 	const end = messages.length < range.messages.length ? messages.at(-1)!.position : range.end;
-	// Last, because a text may have been erased while the edits were being read.
+	// Check for erasure last, because a text may have been erased while the edits were being read.
 	return {after: range.after, end, messages: messages.map(message => withoutErasedText(message, chat))};
 }
 

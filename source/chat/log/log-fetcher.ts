@@ -5,69 +5,71 @@ import {decodeLogLines, type LogLine} from '../state/log-lines.ts';
 import {LogWalk} from '../state/log-walk.ts';
 import type {RedactedSlot} from '../state/redaction.ts';
 
-/** Time to wait for a reply before another peer is asked, and a little later this one again. */
+/** How long to wait for a reply before asking another peer. The silent peer can be retried slightly later. */
 const retryMs = 1000;
 /**
- * While a leader is active, a replica that catches up pauses after each part, for `restShare` times the time that the part
- * took. Other replicas may run on the same CPU, and would lose a third of their throughput.
+ * While a leader is active, a replica that is catching up pauses after each part for this multiple of the
+ * time the part took. Otherwise, replicas on the same CPU would lose a third of their throughput.
  */
 const restShare = 8;
-/** Pauses end this long after the start, so they delay it by no more. */
+/** Pauses stop this long after a transfer starts, which bounds the delay they add. */
 const maxRestMs = 5000;
-/** How long a peer is not asked after it sent invalid data. */
+/** How long a peer is avoided after it sent invalid data. */
 const banMs = 10_000;
-/** Far more than a slot can have. */
+/** The limit on buffered, unverified bytes. It is far larger than any slot. */
 const maxPartBytes = 67_108_864;
 
-/** A slot that follows the own log, with its lines as they stand in the file. */
+/** A slot fetched from a peer, as both decoded lines and the exact text to append. */
 export type FetchedSlot = {readonly end: LogPoint; readonly lines: readonly LogLine[]; readonly text: string};
 
-/** What fetching the log needs from its replica. */
+/** The parts of the replica that `LogFetcher` depends on. */
 type LogFetcherOptions = {
 	readonly transfers: TransferChannel<LogTransfer>;
 	readonly clock: Pick<Clock, 'now' | 'schedule'>;
-	/** The end of the own log. */
+	/** Returns the end of the local log. */
 	end(): LogPoint;
-	/** Takes the next slots. `redacted`: those that have lost texts. */
+	/** Applies the next slots. `redacted` lists the ones with erased texts. */
 	apply(slots: readonly FetchedSlot[], redacted: readonly RedactedSlot[]): void;
 	/**
-	 * Reads about `maxBytes` of the own log for a peer. `hash`: the chain after them, or null if more must follow before they
-	 * can be checked.
+	 * Reads about `maxBytes` of the local log for a peer. The part's `hash` is the log hash at its end, or null
+	 * if more data must follow before it can be verified.
 	 */
 	read(fromByte: number, maxBytes: number, done: (part: Omit<LogBytes, 'type' | 'fromByte'>) => void): void;
 };
 
 /**
- * Brings a replica that is far behind up to date: it asks a peer for the chat log from where its own one ends. The file is
- * the same everywhere, so another peer can continue at any byte. Parts are asked for one by one, so that other traffic is
- * not delayed, and nothing is applied before the hash chain over it ends in a hash that the sender has.
+ * State transfer for a replica that is far behind: fetches the rest of the chat log from a peer. The file is
+ * identical on all replicas, so another peer can resume at any byte. Parts are requested one at a time to
+ * avoid delaying other traffic, and are applied only once their hash chain matches the sender's.
  */
 export class LogFetcher {
 	readonly #options: LogFetcherOptions;
-	/** Received, and not checked yet: what follows the own log from `#startByte` on. */
+	/** Received but unverified bytes, which continue the local log at `#startByte`. */
 	#received: Buffer = Buffer.alloc(0);
 	#startByte = 0;
-	/** What peers say about slots that have lost texts. */
+	/** The redaction records that peers sent with the unverified bytes. */
 	readonly #redacted = new Map<Slot, RedactedSlot>();
-	/** The peer that sent all of `#received`; undefined if there were several. */
+	/** The peer that sent all of `#received`, or undefined if several peers contributed. */
 	#sender: ReplicaId | undefined;
-	/** What the last request asked for; undefined once it is answered. */
+	/** The offset of the outstanding request, or undefined once it has been answered. */
 	#requestedByte: number | undefined;
-	/** When the next request may be sent, if no reply comes before. */
+	/** When the next request may be sent if no reply arrives. */
 	#retryAtMs = Number.NEGATIVE_INFINITY;
-	/** When the leader was first passed over since the last answer. */
+	/** When the leader was first skipped in favor of other peers, since the last reply. */
 	#leaderDeferredAtMs: number | undefined;
 	#progressAtMs = Number.NEGATIVE_INFINITY;
-	/** When pauses between parts end. */
+	/** When the fetcher stops pausing between parts. */
 	#restUntilMs = 0;
-	/** When a peer may be asked that has not answered, or has sent invalid data. */
+	/** The earliest time to retry each peer that did not answer or sent invalid data. */
 	readonly #notBeforeMs = new Map<ReplicaId, number>();
 
 	constructor(options: LogFetcherOptions) {
 		this.#options = options;
 	}
 
-	/** Called at every heartbeat of a peer that has what this replica needs. */
+	/**
+	 * Requests the next part from `peer` if one is due. Called on each heartbeat from a peer that is far ahead.
+	 */
 	requestFrom(peer: ReplicaId): void {
 		const now = this.#options.clock.now();
 		const isDeferred = this.#isLeaderDeferred(peer, now);
@@ -89,14 +91,14 @@ export class LogFetcher {
 
 	onBytes(from: ReplicaId, {fromByte, data, hash, logBytes, redacted = []}: LogBytes) {
 		const {apply, clock, transfers} = this.#options;
-		// A late reply, or one for which nobody has asked.
+		// Ignore late and unsolicited replies.
 		if (fromByte !== this.#requestedByte) return;
 		this.#requestedByte = undefined;
 		const receivedAtMs = clock.now();
 		this.#leaderDeferredAtMs = undefined;
 		this.#notBeforeMs.delete(from);
 		transfers.onProgress();
-		// The own log has grown in another way meanwhile.
+		// The local log has grown by other means since the request, so restart from its new end.
 		if (fromByte !== this.#findNextByte()) return this.#request(from);
 		this.#sender = this.#received.length === 0 || this.#sender === from ? from : undefined;
 		this.#received = Buffer.concat([this.#received, Buffer.from(data, 'latin1')]);
@@ -115,7 +117,9 @@ export class LogFetcher {
 		} else if (data !== '') this.#continue(from, receivedAtMs);
 	}
 
-	/** Where the next part begins. What was received is useless if the log has grown in another way. */
+	/**
+	 * Returns the offset of the next part. Discards buffered bytes if the local log has grown by other means.
+	 */
 	#findNextByte(): number {
 		const {bytes} = this.#options.end();
 		if (this.#startByte !== bytes) this.#received = Buffer.alloc(0);
@@ -138,18 +142,20 @@ export class LogFetcher {
 		this.#options.transfers.send(peer, {type: 'logBytesRequest', fromByte: this.#requestedByte});
 	}
 
-	/** Asks for the next part, after a pause. */
+	/** Requests the next part, after a pause if a leader is active. */
 	#continue(peer: ReplicaId, receivedAtMs: number) {
 		const {clock, transfers} = this.#options;
 		const now = clock.now();
-		// The limit also matters if the process was suspended in the middle of a part.
+		// The cap also covers a process that was suspended while applying a part.
 		const restMs = Math.round(Math.min(restShare * (now - receivedAtMs), this.#restUntilMs - now));
 		if (transfers.leader() === null || restMs < 1) return this.#request(peer);
 		this.#retryAtMs = now + restMs + retryMs;
 		clock.schedule(() => this.#request(peer), restMs);
 	}
 
-	/** Returns what was received, if it leads to this hash. */
+	/**
+	 * Empties the buffer and decodes it into slots. Returns undefined unless it is valid and leads to `hash`.
+	 */
 	#takeSlots(hash: string) {
 		const bytes = this.#received;
 		this.#received = Buffer.alloc(0);
@@ -174,7 +180,7 @@ export class LogFetcher {
 		return {slots, redacted};
 	}
 
-	/** What was received does not follow the own log. If one peer has sent all of it, another one is asked for a while. */
+	/** Discards bytes that failed verification. If they all came from one peer, bans that peer for a while. */
 	#discard(): void {
 		const now = this.#options.clock.now();
 		this.#received = Buffer.alloc(0);

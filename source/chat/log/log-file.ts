@@ -8,11 +8,13 @@ import type {LogSlot} from '../state/log-walk.ts';
 import {LogWalk} from '../state/log-walk.ts';
 import type {RedactedSlots} from '../state/redaction.ts';
 
-/** Takes some milliseconds to check. */
+/** The size of one read, small enough to verify in a few milliseconds. */
 const chunkBytes = 65_536;
 const progressMs = 2000;
 
-/** Returns less than `length` at the end of the file. Uses the memory of `spare` if it is long enough. */
+/**
+ * Reads `length` bytes at `offset`, or fewer at the end of the file. Reuses `spare` if it is large enough.
+ */
 export async function readAt(
 	file: ReadableFile,
 	offset: number,
@@ -24,7 +26,10 @@ export async function readAt(
 	return buffer.subarray(0, bytesRead);
 }
 
-/** Writes into the page cache. Continues after a partial write, as on a disk that is almost full. Throws the system's error. */
+/**
+ * Writes synchronously to the page cache, resuming after short writes (as on a nearly full disk). Throws on
+ * error.
+ */
 export function writeAt(file: LogFile, bytes: Buffer, position: number): void {
 	for (let from = 0; from < bytes.length; ) {
 		const count = file.write(bytes, from, bytes.length - from, position + from);
@@ -33,7 +38,7 @@ export function writeAt(file: LogFile, bytes: Buffer, position: number): void {
 	}
 }
 
-/** Overwrites the texts that were removed from a chat.log, up to a byte. */
+/** Overwrites the redacted texts in a chat.log with spaces, up to `toByte`, and syncs the file. */
 export async function overwriteTexts(file: LogFile, redacted: RedactedSlots, toByte: number): Promise<void> {
 	const texts = [...redacted.values()].flatMap(slot => slot.texts).filter(([, end]) => end <= toByte);
 	for (const [start, end] of texts) writeAt(file, Buffer.alloc(end - start, ' '), start);
@@ -41,8 +46,8 @@ export async function overwriteTexts(file: LogFile, redacted: RedactedSlots, toB
 }
 
 /**
- * Reads a chat.log up to a byte, in chunks that let other work run in between. Yields its slots, whose lines are valid until
- * the next ones are read; `walk` says how far they lead, and where the file is damaged.
+ * Reads a chat.log up to `toByte` in chunks, so that other work can run in between. Yields batches of slots
+ * whose buffers are valid only until the next batch. `walk` tracks the progress and any damage.
  */
 export async function* walkFile(
 	walk: LogWalk,
@@ -50,7 +55,7 @@ export async function* walkFile(
 	toByte: number,
 ): AsyncGenerator<readonly LogSlot[], void, undefined> {
 	const length = Math.min(chunkBytes, Math.max(0, toByte - walk.end.bytes));
-	// All chunks use the same memory, because what is outside the JavaScript heap is freed late.
+	// Reuse the same buffers for all chunks, because off-heap memory is freed late.
 	const [chunkMemory, slotMemory] = [Buffer.allocUnsafe(length), Buffer.allocUnsafe(2 * length)];
 	for (let offset = walk.end.bytes; offset < toByte && walk.damagedAt === undefined; ) {
 		const chunk = await readAt(file, offset, Math.min(chunkBytes, toByte - offset), chunkMemory);
@@ -62,7 +67,10 @@ export async function* walkFile(
 	yield walk.finish();
 }
 
-/** The same for the file at a path, which may be missing; by default up to its present end. */
+/**
+ * Like `walkFile`, for the file at `path`. Reads to its current end by default, and yields nothing if it is
+ * missing.
+ */
 export async function* walkPath(walk: LogWalk, path: string, toByte?: number) {
 	const file = await unlessMissing(openRegular(path));
 	if (!file) return;
@@ -73,7 +81,9 @@ export async function* walkPath(walk: LogWalk, path: string, toByte?: number) {
 	}
 }
 
-/** Returns a function that takes how far a long task is, from 0 to 1, and logs that every `progressMs`. */
+/**
+ * Returns a progress callback that takes a fraction from 0 to 1, and logs it at most once per `progressMs`.
+ */
 export function logProgress(task: string, log: (line: string) => void): (share: number) => void {
 	let loggedAt = performance.now();
 	return share => {
@@ -83,7 +93,7 @@ export function logProgress(task: string, log: (line: string) => void): (share: 
 	};
 }
 
-/** Reads the slots from one point to another. Throws a UserError that names the damage if they do not lead there. */
+/** Reads and verifies the slots between two log points. Throws a UserError that locates any damage. */
 export async function* readSlots(
 	path: string,
 	file: ReadableFile,
@@ -114,7 +124,7 @@ export function linesOf(path: string, {lines, end}: LogSlot) {
 	throw chatLogDamaged(path, `before byte ${end.bytes}: there is a line that this version does not know`);
 }
 
-/** The replica that finds this stops. */
+/** Builds the fatal error for a damaged chat log. */
 export const chatLogDamaged = (path: string, where: string): UserError =>
 	new UserError(
 		`${path} is damaged ${where}; this replica stops; copy the file from another replica, where it is the same, with the file redactions if there is one, and start again`,

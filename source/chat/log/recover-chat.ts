@@ -14,28 +14,34 @@ type RecoverOptions = {
 	readonly paths: ReplicaPaths;
 	/** The point at which the journal starts. */
 	readonly start: LogPoint;
-	/** See ReplicatedState. */
+	/** The maximum number of sessions; see `ReplicatedState`. */
 	readonly sessions: number;
-	/** Called with the first error of the chat log. Nothing is written after it. */
+	/** Called with the chat log's first I/O error, after which nothing more is written. */
 	readonly onError: (error: Error) => void;
 	readonly log: Logger;
 };
 
-/** Recovers the chat's state at the start of the journal, and opens its log. Rejects with a UserError on damage. */
+/**
+ * Recovers the chat's state at the start of the journal, and opens its log. Rejects with a UserError on
+ * damage.
+ */
 export async function recoverChat(
 	options: RecoverOptions,
 ): Promise<{readonly state: ReplicatedState; readonly chatLog: ChatLog}> {
 	const {disk, paths, start, onError} = options;
 	const redacted = await readRedactions(paths.redactions, disk);
 	const {chat, marks} = await recoverState(options, start, redacted);
-	// This truncates the chat log, which is safe: the journal has everything that followed.
+	// Opening truncates the chat log, which is safe because the journal has everything after that point.
 	const chatLog = await ChatLog.open(paths.chatLog, {marks, end: chat.end, redacted}, onError, disk);
 	return {state: chat, chatLog};
 }
 
 type RecoveredChat = {readonly chat: ReplicatedState; readonly marks: readonly LogPoint[]};
 
-/** The state at the start of the journal: from the cache if that leads there, or else from the chat log alone. */
+/**
+ * Rebuilds the state at the start of the journal, from the cache if it is usable and otherwise from the whole
+ * log.
+ */
 async function recoverState(
 	options: RecoverOptions,
 	start: LogPoint,
@@ -45,7 +51,7 @@ async function recoverState(
 	let cache = await readStateCache(paths.snapshot, disk);
 	const file = await disk.openLog(paths.chatLog);
 	try {
-		// A crash may have come in the middle of it.
+		// Finish erasing redacted texts, in case a crash interrupted that.
 		await overwriteTexts(file, redacted, start.bytes);
 		const {chat, marks} = await replayLog(options, file, start, redacted, cache).catch((error: Error) => {
 			if (!cache) throw error;
@@ -53,7 +59,7 @@ async function recoverState(
 			cache = undefined;
 			return replayLog(options, file, start, redacted);
 		});
-		// The next start need not read all this again.
+		// Update the cache, so that the next start does not have to replay the same part again.
 		if (start.bytes > (cache?.state.end.bytes ?? 0))
 			await writeStateCache(paths.snapshot, {state: chat.state(), marks}, disk);
 		return {chat, marks};
@@ -71,7 +77,7 @@ async function replayLog(
 ): Promise<RecoveredChat> {
 	const chat = new ReplicatedState({sessions}, cache?.state);
 	const marks = [...(cache?.marks ?? [logStart])];
-	// So a log is noticed that is not the one of the cache.
+	// Verify the last cached section, to detect a cache that belongs to a different log.
 	for await (const _ of readSlots(path, file, marks.at(-1)!, chat.end, redacted));
 	const onProgress = logProgress(`reads ${path}`, log);
 	for await (const slots of readSlots(path, file, chat.end, start, redacted)) {

@@ -3,13 +3,17 @@ import {decodeChecksummed, encodeChecksummed, writeAtomically} from '../../repli
 import {decodeRedactedSlot, type RedactedSlots} from '../state/redaction.ts';
 
 /**
- * Stores what the hash chain over chat.log needs where texts were removed. It is durable before they are overwritten, and before
- * the journal goes on behind lines without texts that came from a peer.
+ * Stores the records needed to verify chat.log's hash chain across redacted texts. They must be durable
+ * before the texts are overwritten, and before the journal is compacted past redacted lines fetched from a
+ * peer.
  */
 export const writeRedactions = (path: string, slots: RedactedSlots, disk: Disk): Promise<void> =>
 	writeAtomically(path, encodeChecksummed({slots: [...slots.values()]}), disk);
 
-/** Nothing if the file is missing, as it usually is, or damaged. Then chat.log looks damaged, too. */
+/**
+ * Reads the redaction records. Returns none if the file is missing (the usual case) or damaged; a chat.log
+ * with erased texts then fails verification.
+ */
 export async function readRedactions(path: string, disk: Disk): Promise<RedactedSlots> {
 	const {slots = []} = decodeChecksummed((await disk.readPrivateFile(path))?.text ?? '') ?? {};
 	return new Map(

@@ -3,14 +3,14 @@ import {decodeChecksummed, encodeChecksummed, writeAtomically} from '../../repli
 import type {StateSnapshot} from '../state/replicated-state.ts';
 import {decodeState, encodeState} from '../state/state-codec.ts';
 
-/** The state after a slot, and where the log up to there has marks: see ChatLog. */
+/** The state after a slot, with the chat log's index marks up to that slot (see `ChatLog`). */
 export type StateCache = {readonly state: StateSnapshot; readonly marks: readonly LogPoint[]};
 
 const format = 5;
 
 /**
- * Stores a state, so that the next start need not read the whole chat log. Nothing depends on this file: without it, the
- * state follows from the log.
+ * Caches a state, so that the next start does not have to replay the whole chat log. The file is optional:
+ * the state can always be rebuilt from the log.
  */
 export async function writeStateCache(
 	path: string,
@@ -21,11 +21,11 @@ export async function writeStateCache(
 	await writeAtomically(path, text, disk);
 }
 
-/** Undefined if the file is missing, damaged, or of another version. */
+/** Reads the state cache. Returns undefined if it is missing, damaged or in a different format. */
 export async function readStateCache(path: string, disk: Disk): Promise<StateCache | undefined> {
 	const {format: written, ...data} = decodeChecksummed((await disk.readPrivateFile(path))?.text ?? '') ?? {};
 	if (written !== format) return undefined;
-	// Its checksum is right, so a replica has written it.
+	// The checksum matched, so the data was written by a replica and can be trusted.
 	const {end, marks, state: encoded} = data as {end: LogPoint; marks: readonly Row[]; state: unknown};
 	const state = decodeState(encoded);
 	return state && {state: {...state, end}, marks: marks.map(fromRow)};

@@ -4,8 +4,8 @@ import {isSameDigest} from '../../replication/index.ts';
 import type {Challenge} from './events.ts';
 
 /**
- * The fields that the proof in a challenge covers. The client's nonce prevents a replay, and the id of the replica
- * prevents relaying the proof of another replica.
+ * Returns the fields covered by the proof in a challenge. The client's nonce prevents replay, and the replica
+ * id prevents relaying another replica's proof.
  */
 export const challengeHandshake = (challenge: Challenge, dialerNonce: string): Handshake => ({
 	cluster: challenge.cluster,
@@ -18,16 +18,16 @@ export const challengeHandshake = (challenge: Challenge, dialerNonce: string): H
 	dialerNonce,
 });
 
-/** Lets a program on another machine read the metrics of all replicas, and nothing else. */
+/** Derives the bearer token that grants remote access to the replicas' metrics, and to nothing else. */
 export const metricsTokenOf = (secret: Buffer): string =>
 	createHmac('sha256', secret)
 		.update(JSON.stringify(['paxos-chat', 'metrics']))
 		.digest('hex');
 
-/** Whether `token`, which may be any value, is that of the cluster. Compares in constant time. */
+/** Whether the untrusted `token` is the cluster's metrics token. Compares in constant time. */
 export const isMetricsToken = (token: unknown, secret: Buffer): boolean =>
 	isSameDigest(token, () => metricsTokenOf(secret));
 
-/** The public id of the cluster with this secret: 32 hex digits of a hash. */
+/** Derives the public cluster id from the secret: the first 32 hex digits of a SHA-256 hash. */
 export const clusterIdOf = (secret: Buffer): string =>
 	createHash('sha256').update('paxos-chat cluster\n').update(secret).digest('hex').slice(0, 32);

@@ -46,14 +46,17 @@ import {isWord} from './nonce.ts';
 import {maxTopicBytes, validateTarget} from './target-validation.ts';
 
 /**
- * Encodes and decodes the events between clients and replicas. Each `decode…` takes untrusted JSON and
- * builds new objects with the fields of the type and nothing else. It returns undefined if that fails, and
- * never throws. A list with one invalid item is invalid.
+ * Encodes and decodes the events between clients and replicas. Each `decode…` function takes untrusted JSON
+ * and builds new objects with only the expected fields. It returns undefined for invalid input and never
+ * throws. One invalid item invalidates a whole list.
  */
 
-// Requests, results and messages are rows, decoded by hand: this is the hot path.
+// Requests, results and messages are on the hot path, so they are encoded as rows and decoded by hand.
 
-/** Checks the form only; see `validateRequest`. `clients`: the ids attached to this connection, by index. */
+/**
+ * Decodes requests, checking only their shape (see `validateRequest`). `clients` maps indexes to attached
+ * ids.
+ */
 export function decodeRequests(
 	value: unknown,
 	clients: ReadonlyMap<number, string>,
@@ -69,7 +72,7 @@ export function decodeRequests(
 	return requests;
 }
 
-/** `clientIndex`: the index of the receiving client on its connection. */
+/** Encodes a result as a row. `clientIndex` identifies the recipient on its connection. */
 export function encodeResult(clientIndex: number, result: RequestResult | Rejection): ResultRow {
 	const {status, session, sequence} = result;
 	switch (status) {
@@ -109,7 +112,7 @@ export const encodeMessagePage = (page: MessagePage): EncodedMessagePage => ({
 	messages: page.messages.map(encodeMessageRow),
 });
 
-/** Also refuses pages whose messages are not in order, or not within the range. */
+/** Decodes a page of messages. Also rejects pages whose messages are out of order or outside the range. */
 export function decodeMessagePage(value: unknown): MessagePage | undefined {
 	if (typeof value !== 'object' || value === null) return undefined;
 	const {after, end, isLive, messages: rows} = {...value} as Record<keyof MessagePage, unknown>;
@@ -125,7 +128,10 @@ export function decodeMessagePage(value: unknown): MessagePage | undefined {
 	return {after, end, messages, isLive};
 }
 
-/** Why this request cannot be proposed, as text for people. Clients check it, too, before they send. */
+/**
+ * Returns a human-readable reason why a request is invalid, or undefined. Clients also call it before
+ * sending.
+ */
 export function validateRequest(request: ClientRequest, isTrusted = false): string | undefined {
 	const nickProblem = validateNick(request.nick);
 	if (nickProblem !== undefined) return nickProblem;
@@ -142,7 +148,7 @@ export function validateRequest(request: ClientRequest, isTrusted = false): stri
 	if (needsText && text === '') return 'the text is empty';
 	if (!needsText && text !== '') return 'a deletion or a reaction has no text';
 	if (!text.isWellFormed()) return 'the text is not well-formed Unicode';
-	// A UTF-16 unit takes at most three bytes of UTF-8, so short texts need no counting.
+	// A UTF-16 code unit takes at most three bytes in UTF-8, so short texts can skip the byte count.
 	if (text.length * 3 > maxTextBytes && Buffer.byteLength(text) > maxTextBytes)
 		return `the text is longer than ${maxTextBytes} bytes`;
 	return target && validateTarget(target, text);
@@ -206,7 +212,10 @@ function decodeRows<T>(
 	return items;
 }
 
-/** A slot, a position, a time in milliseconds. Near 2 ** 53 there is no next number, and there are no dates. */
+/**
+ * The upper bound for slots, positions and timestamps, well below 2 ** 53 so that arithmetic on them stays
+ * exact.
+ */
 export const maxCount = 2 ** 50;
 function isBoundedCount(value: unknown): value is number {
 	return isCount(value) && value <= maxCount;
@@ -215,7 +224,7 @@ function isBoundedCount(value: unknown): value is number {
 /** Slots, positions and sequence numbers count from 1. */
 const isPositiveInteger = (value: unknown): value is number => isBoundedCount(value) && value > 0;
 
-// Other events are rare, and checked by schemas.
+// The other events are infrequent, so they are validated with schemas.
 
 const keysOf = <Name extends string>(names: Readonly<Record<Name, true>>): Name[] =>
 	Object.keys(names) as Name[];
@@ -240,7 +249,7 @@ const name = v.pipe(v.string(), v.minLength(1), v.maxLength(128));
 const nick = v.pipe(v.string(), v.regex(nickPattern));
 const checkedName = v.pipe(v.string(), v.regex(checkedNamePattern));
 const probability = v.pipe(v.number(), v.minValue(0), v.maxValue(1));
-/** A sentence for people. Where it comes from is not known yet, or not trusted. */
+/** A human-readable reason from an untrusted source, sanitized for display. */
 export const reason = v.pipe(v.string(), v.maxLength(maxReasonLength), v.transform(safeLine));
 export const replicaIdsSchema = v.pipe(v.array(id), v.maxLength(maxListLength));
 const slots = v.pipe(v.array(positiveInteger), v.maxLength(maxListLength));
@@ -382,7 +391,10 @@ const replicaEvent = v.variant('type', [
 	v.object({...reported, type: v.literal('recovered'), ownSlot: count, appliedSlot: count}),
 ]);
 
-/** Stops at the first error, because an invalid payload may contain very many. */
+/**
+ * Turns a schema into a decoder. It stops at the first error, because a hostile payload may contain very
+ * many.
+ */
 export const createDecoder =
 	<T>(schema: v.GenericSchema<unknown, T>) =>
 	(value: unknown): T | undefined => {
@@ -404,7 +416,10 @@ export const decodeHello: (value: unknown) => GatewayHello | undefined = createD
 	]),
 );
 
-/** Of another version, whose hello may have another form, or of a replica that connects to the gateway by mistake. */
+/**
+ * A hello that the gateway cannot accept: from another protocol version, or from a replica that dialed it by
+ * mistake.
+ */
 export type OtherHello = {
 	readonly role: 'client' | 'monitor' | 'administrator' | 'replica';
 	readonly version: number;
@@ -413,7 +428,9 @@ export const decodeOtherHello: (value: unknown) => OtherHello | undefined = crea
 	v.object({role: v.picklist(['client', 'monitor', 'administrator', 'replica']), version}),
 );
 
-/** Secrets have 16 to 128 characters, enough that they cannot be guessed. */
+/**
+ * Decodes an `attachSessions` event. Secrets must have 16 to 128 characters, so that they cannot be guessed.
+ */
 export const decodeAttachSessions: (value: unknown) => AttachSessions | undefined = createDecoder(
 	v.object({
 		secrets: v.pipe(
@@ -469,11 +486,13 @@ export const decodeWelcome: (value: unknown) => Welcome | undefined = createDeco
 	}),
 );
 
-/** The reason why the server is about to close the connection. */
+/** Decodes the reason that the server gives before it closes the connection. */
 export const decodeRefused: (value: unknown) => string | undefined = createDecoder(reason);
 export const decodeServiceState: (value: unknown) => ServiceState | undefined = createDecoder(serviceState);
 export const decodeStatus: (value: unknown) => Status | undefined = createDecoder(status);
-/** Does not compile if the schema lacks a type of event: monitors would drop it, with all that is sent beside it. */
+/**
+ * Causes a compile error if the schema lacks an event type, which would make monitors drop the whole batch.
+ */
 type CompleteEvent = ReplicaEvent['type'] extends v.InferOutput<typeof replicaEvent>['type']
 	? ReplicaEvent
 	: never;

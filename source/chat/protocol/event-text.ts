@@ -146,7 +146,7 @@ function pendingWork(pending: PendingWork): string {
 	return `it has delivered slot ${pending.leaderSlot}, this replica slot ${pending.ownSlot}`;
 }
 
-/** The level at which a replica logs an event. */
+/** Returns the level at which a replica logs an event. */
 export const levelOf = ({type}: Pick<ReportedEvent, 'type'>): LogLevel =>
 	warnings.has(type) ? 'warn' : 'info';
 
@@ -166,7 +166,7 @@ const warnings: ReadonlySet<ReportedEvent['type']> = new Set([
 	'lossInjected',
 ]);
 
-/** A short name for events of the same kind, by which people group and filter them. */
+/** Returns the event's category, a short label used for grouping and filtering. */
 export const eventKind = (event: Pick<ReportedEvent, 'type'>): EventKind => eventKinds[event.type];
 
 export type EventKind = (typeof eventKinds)[ReportedEvent['type']];
@@ -203,24 +203,27 @@ const eventKinds = {
 	recovered: 'start',
 } as const satisfies Record<ReportedEvent['type'], string>;
 
-/** What somebody does whose requests have to wait, with the key of cluster.json. */
+/** Explains each reason for throttling a client, naming the relevant cluster.json key. */
 export const clientLimitReasons = {
 	openRequests: 'has too many open requests',
 	person: 'writes too much (writeBytesPerSecond)',
 	network: 'shares a network that writes too much (writeBytesPerSecond)',
 } as const satisfies Record<ClientLimitedEvent['reason'], string>;
 
-/** For whom the second reserve of disk space is: see DiskSpace. */
+/** Describes who may still write when only the second disk space reserve is left; see `DiskSpace`. */
 export const writersOfReserve = 'members and holders of the cluster secret';
 
-/** Why no new messages are accepted, as text for people. `f`: how many replicas may fail. */
+/** Explains that messages are refused because of full disks. `f` is the number of tolerated failures. */
 export function describeFullDisks(replicas: readonly ReplicaId[], f: number): string {
 	const ids = replicas.map(id => `r${id}`).join(' and ');
 	const disks = replicas.length === 1 ? `the disk of ${ids} is` : `the disks of ${ids} are`;
 	return `${disks} nearly full${replicas.length > f ? '' : ' and too few others are connected'}; free some space there`;
 }
 
-/** Tells the operator of a new cluster how many more replicas to start. `f`: how many replicas may fail. */
+/**
+ * Tells the operator of a new cluster how many more replicas to start. `f` is the number of tolerated
+ * failures.
+ */
 export function describeFounding(replicasToStart: number, f: number): string {
 	const more = replicasToStart === 1 ? 'one more replica' : `${replicasToStart} more replicas`;
 	return `a new cluster needs ${2 * f} of its ${2 * f + 1} replicas for the first start: start ${more}`;
@@ -250,5 +253,5 @@ const denialTexts: Readonly<Record<Denial, string>> = {
 
 export const isDenial = (reason: string): reason is Denial => Object.hasOwn(denialTexts, reason);
 
-/** Why somebody may not read or write, and what to do. */
+/** Returns a human-readable explanation of a denial, with advice where there is any. */
 export const describeDenial = (denial: Denial): string => denialTexts[denial];

@@ -13,52 +13,60 @@ import type {ChatMessage, Denial, RequestResult} from '../state/types.ts';
  * The events of all connections: names, directions and payloads. Every connection begins with a handshake, in
  * which the server sends first:
  *
- *   challenge    server -> dialer   identity of the server, and a nonce; its proof of the secret, if the
- *                                   query of the connection has a nonce
- *   hello        dialer -> server   role; clients and monitors sign who they are; replicas and administrators prove
- *                                   that they know the secret
- *   welcome      server -> dialer   replicas and administrators get the server's own proof
- *   refused      server -> dialer   the reason, in one line; the connection is closed
+ * challenge    server -> dialer   identity of the server, and a nonce; its proof of the secret, if the query
+ * of the connection has a nonce hello        dialer -> server   role; clients and monitors sign who they are;
+ * replicas and administrators prove that they know the secret welcome      server -> dialer   replicas and
+ * administrators get the server's own proof refused      server -> dialer   the reason, in one line; the
+ * connection is closed
  *
  * See authentication.ts for the proofs, and versions.ts for programs of another version.
  */
 export const protocolVersion = latestLogVersion;
 /**
- * Paths of the two socket.io servers that share a port. Peers and clients have separate limits. The library's path is
- * repeated, and checked by its type, because importing its value would load the whole library into every client.
+ * The paths of the two socket.io servers that share a port, so that peers and clients have separate limits.
+ * The peer path is duplicated and type-checked, because importing it would load the whole library into every
+ * client.
  */
 export const paths = {peers: '/peers/' satisfies typeof peersPath, clients: '/clients/'} as const;
 
 export type Challenge = PeerChallenge & {
-	/** Absolute path of DATA, if only this machine can connect: commands in other folders find it so. */
+	/**
+	 * The absolute path of DATA, so that commands in other directories can find it. Sent only on local-only
+	 * clusters.
+	 */
 	readonly directory?: string;
-	/** Proves the secret to a client or monitor that has asked for it; see `challengeHandshake`. */
+	/**
+	 * Proof that the replica knows the secret, if the client or monitor asked for it; see `challengeHandshake`.
+	 */
 	readonly proof?: string;
 };
-/** Somebody who signs the nonce of the challenge. See identity.ts. */
+/** A user's public key, with their signature over the challenge. See identity.ts. */
 export type SignedPerson = {
 	readonly publicKey: string;
 	readonly signature: string;
-	/** The word of an invitation. */
+	/** The secret word of an invitation, if the user has one. */
 	readonly invitation: string | null;
 };
 export type Hello =
 	| (SignedPerson & {
 			readonly role: 'client' | 'monitor';
 			readonly version: number;
-			/** Proves the cluster secret, if this client knows it. */
+			/** Proof that the client knows the cluster secret, or null if it does not. */
 			readonly proof: string | null;
 	  })
 	| {readonly role: 'administrator'; readonly version: number; readonly nonce: string; readonly proof: string}
 	| PeerHello;
 
-/** State of the service as one replica sees it. Clients and monitors receive it in the welcome and after each change. */
+/**
+ * The state of the service as one replica sees it. Sent to clients and monitors in the welcome and on each
+ * change.
+ */
 export type ServiceState = {
 	readonly view: number;
 	readonly leader: ReplicaId | null;
 	readonly position: number;
 	readonly appliedSlot: Slot;
-	/** This replica is connected to a majority, itself included. */
+	/** Whether the replica is connected to a majority, counting itself. */
 	readonly hasQuorum: boolean;
 	/** How many more replicas must be started before a new cluster accepts messages; 0 once it has enough. */
 	readonly replicasToStart: number;
@@ -71,21 +79,24 @@ export type Welcome = {
 	readonly id: ReplicaId;
 	readonly proof: string | null;
 	readonly serviceState: ServiceState;
-	/** Started with --faults: accepts fault commands. */
+	/** Whether the replica was started with --faults, and therefore accepts fault commands. */
 	readonly hasFaultInjection: boolean;
 };
 
 /**
- * Proves by their secrets that the client owns these sessions. There is no answer. `EncodedRequest`, `ResultRow` and
- * `detachSessions` name a client by the index of its secret among all that were sent on this connection, counted
- * from 0.
+ * Attaches sessions to a connection, proving ownership with their secrets. There is no response.
+ * `EncodedRequest`, `ResultRow` and `detachSessions` then refer to a session by the zero-based index of its
+ * secret among all those sent on this connection.
  */
 export type AttachSessions = {
 	readonly secrets: readonly string[];
-	/** To whom these sessions belong, if not to whoever said hello. A gateway has a connection for many people. */
+	/**
+	 * The owner of the sessions, if not the user who sent the hello. A gateway serves many users on one
+	 * connection.
+	 */
 	readonly person?: SignedPerson;
 };
-/** The result of a request: position and slot of its message, or a status with its detail. */
+/** The wire form of a result: the message's position and slot, or a status with its details. */
 export type ResultRow =
 	| readonly [clientIndex: number, session: Slot, sequence: number, position: number, slot: Slot]
 	| readonly [clientIndex: number, session: Slot, sequence: number, status: 'opened', nonce: string]
@@ -100,113 +111,132 @@ export type ResultRow =
 			status: 'busy' | 'refused',
 			reason: string,
 	  ];
-/** The request was not proposed. `busy`: send it again later. `refused`: it is invalid. */
+/**
+ * The result of a request that was not proposed. `busy` means retry later; `refused` means that it is
+ * invalid.
+ */
 export type Rejection = {
 	readonly status: 'busy' | 'refused';
 	readonly client: string;
 	readonly session: Slot;
 	readonly sequence: number;
-	/** A `Denial`, or a sentence. */
+	/** A `Denial` code or a human-readable reason. */
 	readonly reason: string;
 };
-/** A decoded `ResultRow`, which names the client by its index on the connection. */
+/** A decoded `ResultRow`, which identifies the client by its index on the connection. */
 export type IndexedResult = WithClientIndex<RequestResult | Rejection>;
 type WithClientIndex<T> = T extends unknown ? Omit<T, 'client'> & {readonly clientIndex: number} : never;
 export type IndexedResults = readonly IndexedResult[];
-/** Requests all messages after this position, and new ones as they arrive; those of loads only if `hasLoads` is there. */
+/** Subscribes to all messages after a position. Load-test messages are included only if `hasLoads` is set. */
 export type Subscribe = {readonly after: number; readonly hasLoads?: true};
-/** The messages after one position, up to and including another: all that the reader may see, in order. */
+/** All messages visible to the reader with positions greater than `after` and up to `end`, in order. */
 export type MessageRange = {
 	readonly after: number;
 	readonly end: number;
 	readonly messages: readonly ChatMessage[];
-	/** If the messages of a slot were requested. */
+	/** The report for the slot, if the request asked for one. */
 	readonly slot?: SlotReport;
 };
-/** How many slots before and after a slot are in its `SlotReport`, at most. */
+/** How many slots on either side of a slot its `SlotReport` covers. */
 export const slotsAround = 250;
-/** What the log says about a slot. */
+/** A summary of a slot and its surroundings in the log. */
 export type SlotReport = {
 	readonly slot: Slot;
-	/** What its lines are about; none if it is not applied yet, or older than the log. */
+	/**
+	 * The kinds of lines in the slot. Empty if the slot is not applied yet, or precedes the start of the log.
+	 */
 	readonly kinds: readonly LineKind[];
-	/** Slots around it, and those of them that are no-ops. */
+	/**
+	 * The first slot of the surrounding range. `through` is the last, and `noOps` lists the no-ops in the
+	 * range.
+	 */
 	readonly from: Slot;
 	readonly through: Slot;
 	readonly noOps: readonly Slot[];
 };
 /**
- * `isLive`: the subscriber now receives new messages without asking. Otherwise it requests the next page with another
- * `subscribe`.
+ * A page of a subscription. If `isLive`, new messages are now pushed; otherwise the client must request the
+ * next page with another `subscribe`.
  */
 export type MessagePage = MessageRange & {readonly isLive: boolean};
 export type EncodedMessagePage = Omit<MessagePage, 'messages'> & {readonly messages: readonly MessageRow[]};
 /**
- * Requests messages that this person may read: those after one position and before another, back from the last (-1) or on
- * from the first (1). Without `before`, up to the end of the log. The answer is the part of this range that the replica has
- * searched so far, an empty one if its log does not go as far yet. The rest has to be requested again. One request at a time.
+ * Requests the messages visible to the user between the positions `after` and `before` (by default, the end
+ * of the log), searching backward (`by` is -1) or forward (1). The response covers the part of the range
+ * searched so far, and is empty if the replica's log does not reach it yet; the client requests the rest.
+ * Only one request may be outstanding.
  */
 export type ReadRequest = MessageFilter & {
 	readonly after: number;
 	readonly before?: number;
 	readonly by: -1 | 1;
-	/** The replica may send fewer. */
+	/** The maximum number of messages. The replica may return fewer. */
 	readonly limit: number;
-	/** Requests the first messages of this slot instead, and a `SlotReport`. */
+	/** If set, requests the first messages of this slot and a `SlotReport` instead of a range. */
 	readonly slot?: Slot;
 };
 
-/** Sent to monitors five times a second, and half as often while nothing changes. */
+/**
+ * A replica's status report, sent to monitors five times per second, or half as often while nothing changes.
+ */
 export type Status = ReplicaStatus & {
 	readonly id: ReplicaId;
 	readonly now: number;
 	readonly appliedSlot: Slot;
-	/** Number of messages in its chat log. */
+	/** The number of messages in the replica's chat log. */
 	readonly messages: number;
-	/** The hash chain after slot `hashSlot`, in hex. */
+	/** The log hash after `hashSlot`, in hex. */
 	readonly hash: string;
 	readonly hashSlot: Slot;
-	/** The journal is truncated up to this slot. */
+	/** The slot up to which the journal has been compacted. */
 	readonly compactedThrough: Slot;
 	readonly clients: number;
 	readonly connectedPeers: readonly ReplicaId[];
 	readonly faults: {readonly loss: number; readonly isIsolated: boolean; readonly dropped: number} | null;
-	/** Totals since start: requests answered from the session table, views entered, no-ops applied. */
+	/** Totals since startup: retries answered from the session table, views entered and no-ops applied. */
 	readonly counts: {readonly retriesAnswered: number; readonly viewsEntered: number; readonly noOps: number};
 	/** States of the latest slots, for the log grid. */
 	readonly slotStates?: SlotStates;
-	/** The slot that the leader skips by command, and how long the others tolerate the hole; null: no limit. */
+	/**
+	 * The slot being skipped on request, and how much longer the followers tolerate the hole (null:
+	 * indefinitely).
+	 */
 	readonly skippedSlot: {readonly slot: Slot; readonly remainingMs: number | null} | null;
-	/** The disk has less free space than twice the reserve. */
+	/** Whether the free disk space is below twice the reserve. */
 	readonly isDiskLow: boolean;
-	/** `latest`: the one that this replica knows. Protocol 16 has none of this. */
+	/** The log's current version. `latest` is the newest version that this replica supports. */
 	readonly logVersion: LogVersion & {readonly latest: number};
 };
 /** Whether injected faults drop everything that a replica receives, so that it can neither lead nor vote. */
 export const isCutOff = (faults: Status['faults']): boolean =>
 	faults !== null && (faults.isIsolated || faults.loss >= 1);
-/** For each slot from `from` on: a letter (see slot-summary.ts), and the view of its proposal or -1. */
+/** The state letter (see slot-summary.ts) and proposal view (or -1) of each slot, starting at `from`. */
 export type SlotStates = {readonly from: Slot; readonly states: string; readonly views: readonly number[]};
 
-/** New messages are refused before a disk is full: see DiskSpace. */
+/** Events about low disk space. New messages are refused before a disk fills up; see `DiskSpace`. */
 export type DiskSpaceEvent = {readonly view: View} & (
 	| {readonly type: 'diskSpaceLow'; readonly freeBytes: number; readonly reserveBytes: number}
 	| {readonly type: 'diskSpaceFreed'; readonly freeBytes: number}
-	/** `f`: of the cluster. More than f replicas with free space are needed. */
+	/** Messages are refused unless more than `f` replicas have free space. */
 	| {
 			readonly type: 'messagesRefused';
 			readonly fullDisks: readonly ReplicaId[];
 			readonly f: number;
-			/** Others may still write. */
+			/** True if only strangers are refused, while members and holders of the secret can still write. */
 			readonly isForStrangers: boolean;
 	  }
 	| {readonly type: 'messagesAccepted'}
 );
 
-/** The clock of the replica differs from those of most others, which are used instead; 0: not any more. */
+/**
+ * The replica's clock differs from the majority's, whose time is used instead. A difference of 0 clears the
+ * warning.
+ */
 export type ClockEvent = {readonly view: View; readonly type: 'clockDiffers'; readonly differenceMs: number};
 
-/** Requests of somebody have to wait: too many are open, or the person or the network writes too much. */
+/**
+ * A client is being throttled: it has too many open requests, or its user or network exceeds the write rate.
+ */
 export type ClientLimitedEvent = {
 	readonly view: View;
 	readonly type: 'clientLimited';
@@ -214,28 +244,32 @@ export type ClientLimitedEvent = {
 	readonly reason: 'openRequests' | 'person' | 'network';
 };
 
-/** Connections of this network are refused or closed; the log of the replica says why. */
+/** Connections from a network are being refused or closed. The replica's log gives the reason. */
 type ConnectionRefusedEvent = {
 	readonly view: View;
 	readonly type: 'connectionRefused';
 	readonly network: string;
 };
 
-/** Who ordered which fault. `by`: the nick that the administrator gave. */
+/** An injected fault. `by` is the nick that the administrator supplied. */
 export type FaultEvent = {readonly view: View; readonly by: string} & (
 	| {readonly type: 'faultInjected'; readonly fault: 'kill' | 'isolate' | 'heal'}
 	| {readonly type: 'lossInjected'; readonly probability: number}
-	/** The leader will leave this slot out. */
+	/** The leader has been asked to skip this slot. */
 	| {readonly type: 'skipRequested'; readonly slot: Slot}
 );
-/** Where the log of a replica came from after its start. `ownSlot`: the last slot that its own disk had. */
+/**
+ * Reports how a replica recovered its log after starting. `ownSlot` is the last slot found on its own disk.
+ */
 type RecoveryEvent = {readonly view: View; readonly ownSlot: Slot} & (
 	| {readonly type: 'started'}
-	/** It has applied everything up to `appliedSlot`, as much as the leader had when it was found. */
+	/**
+	 * The replica has caught up to `appliedSlot`, the leader's progress when the replica first heard from it.
+	 */
 	| {readonly type: 'recovered'; readonly appliedSlot: Slot}
 );
 
-/** What a replica reports. Few enough reports to be read: see EventThrottle. */
+/** An event that a replica reports to monitors and its log. The rate is limited by `EventThrottle`. */
 export type ReportedEvent = (
 	| ProtocolEvent
 	| DiskSpaceEvent
@@ -245,16 +279,19 @@ export type ReportedEvent = (
 	| FaultEvent
 	| RecoveryEvent
 ) & {
-	/** The same happened for every slot from `slot` to this one. */
+	/** If set, the event applies to every slot from `slot` to `lastSlot`. */
 	readonly lastSlot?: Slot;
-	/** Events of this kind that were not reported before this one. */
+	/** The number of events of this kind that were suppressed before this one. */
 	readonly suppressed?: number;
 };
 
-/** With the replica that reports it, and its time in Unix milliseconds. */
+/** A reported event, with the replica that reported it and the time in Unix milliseconds. */
 export type ReplicaEvent = ReportedEvent & {readonly replica: ReplicaId; readonly at: number};
 
-/** Requests the hash after a slot. The answer is null if the slot is not applied yet, or too old. */
+/**
+ * Requests the log hash after a slot. The response's hash is null if the slot is not applied yet or is too
+ * old.
+ */
 export type HashRequest = {readonly slot: Slot};
 export type HashResponse = {
 	readonly slot: Slot;
@@ -266,31 +303,39 @@ export type HashResponse = {
 
 /** Requests a linearizable read. It supersedes an unanswered request on the same connection. */
 export type ConfirmRequest = {readonly round: number};
-/** The log up to `slot` has everything that was acknowledged before the request. Sent only if a majority answers. */
+/**
+ * The log up to `slot` contains everything acknowledged before the request. Sent only once a majority
+ * confirms.
+ */
 export type ConfirmResponse = {readonly round: number; readonly slot: Slot};
 
-/** Fault commands from administrators, for replicas that run with --faults. */
+/** Fault injection commands, accepted from administrators by replicas running with --faults. */
 export type FaultCommand =
 	| {readonly kind: 'kill' | 'isolate' | 'heal'}
-	/** Null: the next free slot of the leader. */
+	/** Skips `slot`, or the leader's next free slot if it is null. */
 	| {readonly kind: 'skip'; readonly slot: Slot | null}
 	| {readonly kind: 'loss'; readonly probability: number};
-/** Commands from administrators that every replica accepts. Each is repeated until its result is `ok`. */
+/** Administrator commands that do not need --faults. The sender retries each until its result is `ok`. */
 export type OperatorCommand =
-	/** To the leader: gives votes to these replicas, with the storage that they use now. */
+	/** Asks the leader to transfer these replicas' votes to their current storage. */
 	| {readonly kind: 'replace'; readonly ids: readonly ReplicaId[]}
-	/** To the leader: asks for the permission to restart this replica, which one replica gets at a time. */
+	/** Asks the leader for permission to restart this replica. Only one replica gets it at a time. */
 	| {readonly kind: 'reserveRestart'; readonly id: ReplicaId}
-	/** To the first replica: founds the cluster, provided that all replicas answer and none has a log. */
+	/**
+	 * Asks the first replica to bootstrap the cluster, provided that all replicas respond and none has a log.
+	 */
 	| {readonly kind: 'found'};
 export const isOperatorCommand = (command: FaultCommand | OperatorCommand): command is OperatorCommand =>
 	command.kind === 'replace' || command.kind === 'reserveRestart' || command.kind === 'found';
-/** `by`: the nick of the administrator, for the monitors. */
+/** A fault command with the administrator's nick, which monitors display. */
 export type FaultRequest = FaultCommand & {readonly by: string};
 export type AdminRequest = FaultRequest | (OperatorCommand & {readonly by: string});
 export type CommandResult =
 	| {readonly ok: true; readonly slot?: Slot}
-	/** `slot`: the next free slot, if a skip was refused. `absent`: replicas that need new storage, if they do not run. */
+	/**
+	 * A failure. `slot` is the next free slot after a refused skip; `absent` lists replicas that did not
+	 * respond.
+	 */
 	| {
 			readonly ok: false;
 			readonly reason: string;
@@ -298,77 +343,80 @@ export type CommandResult =
 			readonly absent?: readonly ReplicaId[];
 	  };
 
-/** The replicas according to the log. Slots can be compared only within one `cluster`: a restore begins another. */
+/**
+ * The replica list from the log. Slots are comparable only within one `cluster`, since a restore starts a new
+ * one.
+ */
 export type KnownReplicas = ReplicaListState & {readonly cluster?: string};
 
-/** Messages whose texts were removed, and who has done it. */
+/** The positions of redacted messages, each with the nick that redacted it. */
 export type Redactions = ReadonlyArray<readonly [position: number, by: string]>;
 
-/** Somebody whose client is connected. This is no part of the log. */
+/** A user who is currently online. Presence is soft state, and is not stored in the log. */
 export type Presence = {
 	readonly nick: string;
-	/** Names like `#main`. */
+	/** The rooms that the user has joined, such as `#main`. */
 	readonly rooms: readonly string[];
-	/** Why somebody is away, or an empty text; null: not away. */
+	/** The away message, which may be empty, or null if the user is not away. */
 	readonly away: string | null;
-	/** What somebody has told an IRC client. Not checked. */
+	/** The user name that an IRC client supplied. Like `realName`, it is not verified. */
 	readonly userName?: string;
 	readonly realName?: string;
 };
-/** Everybody who is present, at any replica. */
+/** All users who are online at any replica. */
 export type PeopleList = {
 	readonly people: readonly Presence[];
-	/** False soon after the start of the replica: others may be about to connect again. */
+	/** False shortly after the replica starts, while other users may still be reconnecting. */
 	readonly isComplete: boolean;
 };
-/** The people of one replica. `lost`: their connection ended a moment ago, and they may return. */
+/** One replica's users, as sent to its peers. `lost` lists those who just disconnected and may return. */
 export type PeerPeople = {readonly connected: readonly Presence[]; readonly lost: readonly Presence[]};
 
-/** Up to which position somebody has read each room and private conversation. This is no part of the log either. */
+/** A user's read position in each room and private conversation. Read marks are not stored in the log. */
 export type ReadMarks = ReadonlyArray<readonly [room: string, position: number]>;
-/** By the ids of people. See `personIdOf`. */
+/** Read marks by person id; see `personIdOf`. */
 export type PeopleReadMarks = ReadonlyArray<readonly [person: string, marks: ReadMarks]>;
 
 export type ClientToServer = {
 	hello: (hello: Hello) => void;
 	attachSessions: (sessions: AttachSessions) => void;
-	/** These are not used any more, and take no places. */
+	/** Detaches sessions that are no longer used, so that they do not count toward the connection's limit. */
 	detachSessions: (clientIndexes: readonly number[]) => void;
-	/** All requests of one turn of the event loop. */
+	/** Submits the batch of requests from one event loop turn. */
 	submit: (requests: ReadonlyArray<EncodedRequest<number>>) => void;
 	subscribe: (subscription: Subscribe) => void;
 	read: (request: ReadRequest) => void;
-	/** The people behind this connection, instead of those that it named before. Several for a gateway. */
+	/** Replaces the list of users on this connection. Only a gateway has more than one. */
 	presence: (people: readonly Presence[]) => void;
-	/** What this person has read. */
+	/** Publishes the user's read positions. */
 	readMarks: (marks: ReadMarks) => void;
 	hash: (request: HashRequest) => void;
-	/** Monitors only. */
+	/** Requests a linearizable read. Only monitors may send it. */
 	confirm: (request: ConfirmRequest) => void;
-	/** Administrators only. */
+	/** Runs a fault or operator command. Only administrators may send it. */
 	faultCommand: (command: AdminRequest) => void;
 };
 export type ServerToClient = {
 	challenge: (challenge: Challenge) => void;
 	welcome: (welcome: Welcome) => void;
-	/** A `Denial`, or a sentence. */
+	/** Rejects the connection, with a `Denial` code or a human-readable reason. */
 	refused: (reason: string) => void;
-	/** All results of one step of the replica. */
+	/** The batch of results from one step of the replica. */
 	results: (results: readonly ResultRow[]) => void;
 	messages: (page: EncodedMessagePage) => void;
 	read: (page: EncodedMessagePage) => void;
-	/** To subscribers, when it has changed. */
+	/** The presence list, sent to subscribers whenever it changes. */
 	people: (list: PeopleList) => void;
 	serviceState: (state: ServiceState) => void;
-	/** Other people of this connection who may not read the chat any more. See `personIdOf`. */
+	/** The ids (see `personIdOf`) of other users on this connection who have lost read access. */
 	peopleDenied: (people: readonly string[]) => void;
-	/** What this person has read, also on other devices. */
+	/** The user's read positions, merged across devices. */
 	readMarks: (marks: ReadMarks) => void;
-	/** Where the replicas are, if machines have come or gone: after the welcome, and when it has changed. */
+	/** The replica list from the log, sent after the welcome and whenever it changes. */
 	replicas: (replicas: KnownReplicas) => void;
-	/** All rooms, to clients. */
+	/** The list of all rooms. Sent to clients only. */
 	rooms: (rooms: readonly Room[]) => void;
-	/** To clients: the latest ones after the welcome, and then new ones. */
+	/** Redactions, sent to clients: the most recent ones after the welcome, then each new one. */
 	redacted: (redactions: Redactions) => void;
 	status: (status: Status) => void;
 	events: (events: readonly ReplicaEvent[]) => void;
@@ -377,21 +425,21 @@ export type ServerToClient = {
 	commandResult: (result: CommandResult) => void;
 };
 
-/** Limits of requests: bytes of UTF-8 in a text, and the form of a nick. */
+/** The maximum length of a message text, in UTF-8 bytes. */
 export const maxTextBytes = 4096;
 export const nickPattern =
 	/^(?=.*[\p{L}\p{N}])(?:(?!\p{Default_Ignorable_Code_Point})[\p{L}\p{N}_-]){1,16}$/u;
-/** Besides, no letter is invisible. */
+/** Describes `nickPattern` for error messages. The pattern also excludes invisible characters. */
 export const nickRule = '1 to 16 letters and digits, also with _ or -';
-/** Longest text that somebody can look for, in UTF-16 units. A replica would search longer at a time for a longer one. */
+/** The maximum length of a search text in UTF-16 code units, which bounds the cost of each search step. */
 export const maxSearchLength = 100;
-/** Characters of the reason why somebody is away. */
+/** The maximum length of an away message, in UTF-16 code units. */
 export const maxAwayLength = 200;
 export const roomPattern = /^#(?:(?!\p{Default_Ignorable_Code_Point})[\p{L}\p{N}_-]){1,31}$/u;
 /**
- * Names that a replica has checked, of people, rooms and conversations. Which characters are letters differs between
- * versions of Node.
+ * A lenient pattern for nicks, rooms and conversations that a replica has already validated. The strict
+ * patterns would be unsafe here, because Node versions disagree on which characters are letters.
  */
 export const checkedNamePattern = /^[#@]?[\w\u00a1-\ud7ff\ue000-\u{10ffff}-]{1,31}$/u;
-/** See `clientIdOf`. */
+/** The format of a client id; see `clientIdOf`. */
 export const clientIdPattern = /^[0-9a-f]{32}$/;

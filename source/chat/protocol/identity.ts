@@ -12,35 +12,40 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import type {ClusterIdentity} from '../../replication/index.ts';
 
 /**
- * Who somebody is, on all connections and devices: an Ed25519 key that is made from one word. Whoever knows the word
- * is that person.
+ * A user's identity across connections and devices: an Ed25519 key pair derived from a secret word. Anyone
+ * who knows the word can act as that user.
  */
 export type Identity = {
-	/** 32 characters: 160 random bits in base32 (RFC 4648), which are easy to read out and to type. */
+	/**
+	 * The secret: 160 random bits as 32 base32 characters (RFC 4648), which are easy to read aloud and type.
+	 */
 	readonly word: string;
-	/** 43 characters of base64url. */
+	/** The public key, as 43 base64url characters. */
 	readonly publicKey: string;
 	readonly privateKey: KeyObject;
 };
 
-/** What a signature covers. The replica adds a new nonce to every connection, so that none can be used again. */
+/**
+ * The fields that a hello signature covers. The replica's nonce is new for every connection, which prevents
+ * replay.
+ */
 export type SignedHello = ClusterIdentity & {
-	/** Version of the protocol. */
+	/** The protocol version. */
 	readonly version: number;
 	/** The replica that was dialed, and the nonce of its challenge. */
 	readonly server: ReplicaId;
 	readonly serverNonce: string;
-	/** See `Handshake`. */
+	/** The pin of the TLS certificate; see `Handshake`. */
 	readonly certificate?: string | undefined;
 };
 
 const base32 = 'abcdefghijklmnopqrstuvwxyz234567';
 
-/** Returns a new word, or the one that 32 secret bytes stand for. */
+/** Encodes 32 secret bytes as a word. By default the bytes are random. */
 export const newWord = (bytes: Uint8Array = randomBytes(32)): string =>
 	Array.from(bytes, byte => base32[byte % base32.length]).join('');
 
-/** Returns the identity of a word, by default of a new one. */
+/** Derives an identity from a word, or by default from a new random one. */
 export function createIdentity(word = newWord()): Identity {
 	const seed = Buffer.from(hkdfSync('sha256', word, '', 'paxos-chat identity', 32));
 	const privateKey = createPrivateKey({
@@ -52,13 +57,13 @@ export function createIdentity(word = newWord()): Identity {
 	return {word, publicKey: x!, privateKey};
 }
 
-/** The bytes before the seed in PKCS #8 (RFC 8410, section 7). */
+/** The bytes that precede the seed in PKCS #8 (RFC 8410, section 7). */
 const privateKeyHeader = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 export const signHello = ({privateKey}: Identity, hello: SignedHello): string =>
 	sign(null, signedBytes(hello), privateKey).toString('base64url');
 
-/** Both `publicKey` and `signature` are untrusted text in base64url. */
+/** Verifies a hello signature. `publicKey` and `signature` are untrusted base64url strings. */
 export function isValidSignature(publicKey: string, signature: string, hello: SignedHello): boolean {
 	try {
 		const key = createPublicKey({key: {kty: 'OKP', crv: 'Ed25519', x: publicKey}, format: 'jwk'});
@@ -69,15 +74,15 @@ export function isValidSignature(publicKey: string, signature: string, hello: Si
 }
 
 function signedBytes({version, cluster, rules, server, serverNonce, certificate}: SignedHello): Buffer {
-	// JSON is unambiguous: two different greetings never have the same text.
+	// A JSON array is unambiguous: different hellos never serialize to the same bytes.
 	const fields = ['paxos-chat', version, 'client', cluster, rules, server, serverNonce];
 	return Buffer.from(JSON.stringify([...fields, certificate ?? null]));
 }
 
-/** How replicas know a person: the first 32 hex digits of the SHA-256 of the public key. */
+/** Returns the id by which replicas know a user: the first 32 hex digits of the SHA-256 of the public key. */
 export const personIdOf = (publicKey: string): string => shortHash(publicKey);
 
-/** What the log keeps of the word of an invitation. */
+/** Hashes an invitation's word. The log stores only this hash. */
 export const invitationHashOf = (word: string): string => shortHash(`invitation ${word}`);
 
 const shortHash = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 32);

@@ -3,27 +3,29 @@ import type {PeerMessage} from '../../replication/index.ts';
 import type {RedactedSlot} from '../state/redaction.ts';
 import type {Request} from '../state/types.ts';
 
-/** From a replica that is too far behind: the chat log from this byte on. It is the same on all replicas. */
+/**
+ * A lagging replica's request for the chat log, starting at `fromByte`. The log is identical on all replicas.
+ */
 export type LogBytesRequest = {readonly type: 'logBytesRequest'; readonly fromByte: number};
 
-/** The answer. */
+/** The response to a `LogBytesRequest`: one chunk of the chat log. */
 export type LogBytes = {
 	readonly type: 'logBytes';
 	readonly fromByte: number;
-	/** A character for each byte. */
+	/** The bytes, as a Latin-1 string. */
 	readonly data: string;
-	/** The hash chain after them; null if more of them must come before they can be checked. */
+	/** The log hash after this chunk, or null if more data must follow before it can be verified. */
 	readonly hash: string | null;
-	/** The length of the sender's log. */
+	/** The length of the sender's log in bytes. */
 	readonly logBytes: number;
 	/** See `ReplicaListState.restoredAt`; 0 if the sender's cluster was not restored. */
 	readonly restoredAt: Slot;
-	/** The slots among them, or begun there, that have lost texts. */
+	/** The slots with redacted texts that overlap this chunk. */
 	readonly redacted?: readonly RedactedSlot[];
 };
 
 /** The state-transfer messages of the chat. */
 export type LogTransfer = LogBytesRequest | LogBytes;
 
-/** Everything that replicas of the chat send each other. */
+/** Any message that the chat's replicas send each other. */
 export type ChatPeerMessage = PeerMessage<Request, LogTransfer>;

@@ -2,12 +2,13 @@ import unhomoglyph from 'unhomoglyph';
 import {maxNameKeyLength} from '../state/requests.ts';
 
 /**
- * A name in a form that is equal for names that look alike (Unicode TR39, `confusables.txt`). The replica that receives
- * a name writes the key into the log, as the tables differ between versions.
+ * Returns a key that is equal for names that look alike (the skeleton of Unicode TR39). The receiving replica
+ * writes the key into the log, because the confusables table differs between versions.
  */
 export function nameKeyOf(nick: string): string {
-	// Normalization changes what some letters look like: the long s (ſ) looks like an f. Others are in the table only
-	// afterwards. Some look alike only as capitals, others only as small letters. The capital I is an l in the table.
+	// Apply the table before and after each step. Normalization changes how some letters look (the long s, ſ,
+	// resembles an f), and others are in the table only once normalized. Some letters are confusable only in
+	// uppercase, others only in lowercase. The table maps a capital I to l, so i must follow.
 	const withoutForeignCapitals = replaceForeign(shorten(replaceForeign(nick).normalize('NFKC')));
 	const key = unhomoglyph(withoutForeignCapitals.toLowerCase()).normalize('NFKC').toLowerCase();
 	return shorten(key.replace(/\P{ASCII}/gu, letter => smallCapitals[letter] ?? letter).replaceAll('i', 'l'));
@@ -15,7 +16,9 @@ export function nameKeyOf(nick: string): string {
 
 const replaceForeign = (text: string): string => text.replace(/\P{ASCII}+/gu, unhomoglyph);
 
-/** The table takes these for letters of their own. They look like capitals, and so do some Cyrillic letters. */
+/**
+ * Small capitals, which the confusables table treats as distinct letters even though they look like capitals.
+ */
 const smallCapitals: Readonly<Record<string, string>> = {
 	ᴀ: 'a',
 	ʙ: 'b',
@@ -35,7 +38,7 @@ const smallCapitals: Readonly<Record<string, string>> = {
 	ᴛ: 't',
 };
 
-/** A single letter may stand for eighteen. */
+/** Truncates a key to its maximum length, since normalization can expand one letter to eighteen. */
 const shorten = (text: string): string =>
 	text.length <= maxNameKeyLength / 2
 		? text

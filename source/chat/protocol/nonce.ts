@@ -1,11 +1,11 @@
 import {hash, randomBytes} from 'node:crypto';
 
-/** 128 random bits, in hex. */
+/** Returns 128 random bits in hex. */
 export const newNonce = (): string => randomBytes(16).toString('hex');
 
 /** The client id: the first 32 hex digits of the SHA-256 of the client's secret. */
 export const clientIdOf = (secret: string): string => hash('sha256', secret).slice(0, 32);
 
 const wordPattern = /^[a-z2-7]{32}$/;
-/** Whether this may be the word of an identity or of an invitation: see `Identity`. */
+/** Whether `text` has the format of an identity or invitation word; see `Identity`. */
 export const isWord = (text: string): boolean => wordPattern.test(text);

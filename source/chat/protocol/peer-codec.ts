@@ -31,5 +31,5 @@ const transfers: TransferCodec<LogTransfer> = {
 	lengthOf: message => (message.type === 'logBytes' ? message.data.length : 0),
 };
 
-/** The encoding of everything that the replicas of the chat send each other. */
+/** The codecs for all messages between the chat's replicas. */
 export const chatCodecs = {commands: requestFunctions, values: chatValues, transfers};

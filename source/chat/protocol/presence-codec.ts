@@ -12,15 +12,18 @@ import {
 import {validateNick} from './nick-validation.ts';
 
 export const userNamePattern = /^[\w.-]{1,16}$/;
-/** In UTF-16 units. */
+/** The maximum length of an IRC real name, in UTF-16 code units. */
 export const maxRealNameLength = 100;
 
-/** In which somebody is listed. */
+/** The maximum number of rooms listed in one user's presence. */
 export const maxRoomsPerPerson = 50;
 
 const name = v.pipe(v.string(), v.regex(checkedNamePattern));
 
-/** Decodes who is present, as clients, replicas and peers tell each other. See client-codec.ts. */
+/**
+ * The schema of one user's presence, as exchanged by clients and replicas. See client-codec.ts for the
+ * conventions.
+ */
 const presence = v.object({
 	nick: name,
 	rooms: v.pipe(v.array(name), v.maxLength(maxRoomsPerPerson)),
@@ -29,12 +32,12 @@ const presence = v.object({
 	realName: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRealNameLength))),
 });
 
-/** The order of lists. */
+/** The comparator that sorts presence lists by nick. */
 export const byNick = (one: Presence, other: Presence): number => (one.nick < other.nick ? -1 : 1);
 
-/** People behind one connection. Usually it is one. */
+/** The maximum number of users on one connection. Only gateways have more than one. */
 export const maxPeoplePerClient = 1000;
-/** More than a `PresenceTable` lists. */
+/** A presence list. The length limit exceeds what a `PresenceTable` can hold. */
 const people = v.pipe(v.array(presence), v.maxLength(50_000));
 
 const decodeClientPeople = createDecoder(
@@ -42,8 +45,8 @@ const decodeClientPeople = createDecoder(
 );
 
 /**
- * What a client says. Leaves out names that nobody can have, as one must not hide the others behind a gateway, and the
- * last rooms of somebody who is in too many.
+ * Decodes a client's presence list. Invalid nicks and excess rooms are dropped instead of failing the list,
+ * so that one user cannot hide the others behind a gateway.
  */
 export const decodePresence = (value: unknown): readonly Presence[] | undefined =>
 	decodeClientPeople(value)

@@ -3,9 +3,9 @@ import {isCount} from '../../common/checks.ts';
 import {createDecoder} from './client-codec.ts';
 import {checkedNamePattern, type PeopleReadMarks, type ReadMarks} from './events.ts';
 
-/** Of one person. Those with the highest positions stay. */
+/** The maximum number of read marks per user. Those with the highest positions are kept. */
 export const maxReadMarks = 50;
-/** People whose marks are kept. Those of all of them fit into one packet. */
+/** The maximum number of users whose read marks are kept, chosen so that all marks fit in one packet. */
 export const maxReaders = 1000;
 
 const readMarks = v.pipe(
@@ -13,10 +13,10 @@ const readMarks = v.pipe(
 	v.maxLength(maxReadMarks),
 );
 
-/** From clients, and from replicas to clients. See client-codec.ts. */
+/** Decodes one user's read marks, as exchanged between clients and replicas. */
 export const decodeReadMarks: (value: unknown) => ReadMarks | undefined = createDecoder(readMarks);
 
-/** From peers, and from the file of a replica. */
+/** Decodes the read marks of many users, from a peer or from a replica's file. */
 export const decodePeopleReadMarks: (value: unknown) => PeopleReadMarks | undefined = createDecoder(
 	v.pipe(
 		v.array(v.tuple([v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/)), readMarks])),

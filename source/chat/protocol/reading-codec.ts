@@ -22,12 +22,12 @@ const range = v.object({
 	text: v.exactOptional(v.pipe(v.string(), v.maxLength(maxSearchLength))),
 });
 
-/** What clients want to read. See client-codec.ts. */
+/** Decodes a client's read request. Returns undefined if it is invalid. */
 export const decodeReadRequest: (value: unknown) => ReadRequest | undefined = createDecoder(
 	v.object({...range.entries, slot: v.exactOptional(count)}),
 );
 
-/** The same without slots, for other programs. */
+/** Like `decodeReadRequest`, but without `slot`. Used for the requests of JSON mode. */
 export const decodeRangeRequest: (value: unknown) => Omit<ReadRequest, 'slot'> | undefined =
 	createDecoder(range);
 

@@ -9,7 +9,7 @@ const isRoomName = rememberLast(
 	(room: string) => roomPattern.test(room) && room === toRoomName(room) && room !== mainRoom,
 );
 
-/** Why nobody can write there, or not this topic. */
+/** Returns the reason why a message's target or topic is invalid, or undefined if it is valid. */
 export function validateTarget({room, isTopic, reference}: Target, text: string): string | undefined {
 	if (isTopic && reference) return 'a topic cannot refer to a message';
 	if (isTopic && Buffer.byteLength(text) > maxTopicBytes)

@@ -7,7 +7,7 @@ import type {Request} from '../state/types.ts';
 export const requestCodec: CommandCodec<Request> = {
 	encode: request => (request.type === 'message' ? encodeRequest(request.client, request) : request),
 	decode: decodeRequest,
-	// A new log begins with its version.
+	// The slot that sets a new log's first voters also raises its version.
 	mayAccompanyVoterChange: requests => requests.every(({type}) => type === 'raiseLogVersion'),
 };
 

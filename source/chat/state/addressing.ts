@@ -6,8 +6,8 @@ import type {ChatMessage} from './types.ts';
 const addressPattern = /(?<![\p{L}\p{N}_-])@([\p{L}\p{N}_-]+)|^([\p{L}\p{N}_-]+):(?= |$)/gu;
 
 /**
- * Returns the nicks that a text addresses explicitly, in their `searchable` form. Only these reach a person who has
- * not joined the room, because a bare nick may be an ordinary word.
+ * Returns the nicks that a text addresses explicitly, in their `searchable` form. Only these reach a person
+ * who has not joined the room, because a bare nick may be an ordinary word.
  */
 export function addressedNicks(text: string): ReadonlySet<string> {
 	if (!/[@:]/.test(text)) return new Set();

@@ -20,8 +20,8 @@ export const repliedPosition = ({target}: Targeted): number | undefined =>
 	target?.reference?.kind === 'reply' ? target.reference.position : undefined;
 
 /**
- * Returns a message as it is after one of its amendments. Applying amendments in log order gives the same result
- * whether or not the message already included some of them.
+ * Returns a message as it is after one of its amendments. Applying amendments in log order gives the same
+ * result whether or not the message already included some of them.
  */
 export function amend(message: ChatMessage, amendment: ChatMessage): ChatMessage {
 	const {position, target, text} = amendment;
@@ -75,7 +75,9 @@ export const groupReactions = (
 		([emoji, group]) => ({emoji, nicks: group.map(({nick}) => nick)}),
 	);
 
-/** Describes an amendment for interfaces that cannot change a printed line, such as `edited #12: new text`. */
+/**
+ * Describes an amendment for interfaces that cannot change a printed line, such as `edited #12: new text`.
+ */
 export function describeAmendment({target, text}: Targeted & {readonly text: string}): string {
 	const reference = target!.reference!;
 	const {kind, nick, position} = reference;

@@ -8,7 +8,7 @@ import {decodeState, encodeState, type StateContent} from './state-codec.ts';
 import {type ChatMessage, type Denial, denials, type SessionlessRequest} from './types.ts';
 
 type LineHead = {
-	/** How many messages there are up to this line. */
+	/** The number of messages up to and including this line. */
 	readonly position: number;
 	readonly slot: Slot;
 };
@@ -21,29 +21,40 @@ const declinedSchema = v.object({
 });
 
 /**
- * A line of chat.log. Together the lines say everything on which the replicated state depends, so that whoever has the log
- * has the state.
+ * A line of chat.log. The lines record every input to the replicated state, so the state can be rebuilt from
+ * the log alone.
  */
 export type LogLine =
 	| ChatMessage
-	/** A request to open a session or make a change. Whether it was denied follows from the preceding state. */
+	/**
+	 * A request to open a session or make a change. Whether it was denied is determined by the preceding state.
+	 */
 	| (LineHead & {readonly at: number; readonly request: SessionlessRequest})
-	/** The session of this client has lost its rights, as its person may not write any more. */
+	/** Ends a client's session, because its owner has lost write access. */
 	| (LineHead & {readonly endSession: string})
-	/** A message had an invalid reference. The line uses up its sequence number, so that duplicates are declined too. */
+	/**
+	 * A message had an invalid reference. The line uses up its sequence number, so that duplicates are declined
+	 * too.
+	 */
 	| (LineHead & {readonly declined: Declined})
-	/** There were too many sessions, so those of these clients are forgotten. The limit is a setting, and may change. */
+	/**
+	 * Evicts the sessions of these clients. Evictions are logged because the session limit is a setting that
+	 * may change.
+	 */
 	| (LineHead & {readonly evicted: readonly string[]})
-	/** These voters decide what follows. */
+	/** Sets the voters for the following slots. */
 	| (LineHead & Configuration)
-	/** See LogVersion. */
+	/** Raises the log version; see `LogVersion`. */
 	| (LineHead & {readonly logVersion: number})
-	/** The state of a log that begins here, or goes on in another cluster: it replaces what the lines before say. */
+	/**
+	 * A full state that replaces the previous one. It starts a trimmed log, or continues a log in a restored
+	 * cluster.
+	 */
 	| (LineHead & {readonly state: StateContent})
-	/** The slot changed nothing: it was filled with a no-op, or has only requests that were applied before. */
+	/** Marks a slot that changed nothing: it held a no-op, or only duplicate requests. */
 	| (LineHead & {readonly noOp: true});
 
-/** The subjects of lines. A line with a request has the type of that request. */
+/** The kinds of log lines. The kind of a request line is the request's type. */
 export const lineKinds = [
 	'message',
 	'openSession',
@@ -67,7 +78,9 @@ export function kindOf(line: LogLine): LineKind {
 	return lineKinds.find(kind => kind in line)!;
 }
 
-/** Encodes a line with its newline. The bytes are the same on every replica, because they are hashed. */
+/**
+ * Encodes a line, including its newline. The bytes are hashed, so they must be identical on every replica.
+ */
 export function encodeLogLine(line: LogLine): string {
 	if ('text' in line) return encodeChatMessage(line);
 	if ('state' in line) return `${encodeVisibly({...line, state: encodeState(line.state)})}\n`;
@@ -76,7 +89,7 @@ export function encodeLogLine(line: LogLine): string {
 	return `${encodeVisibly({...head, openSession: encodeRequestField(request)})}\n`;
 }
 
-/** Decodes whole lines. Returns undefined if one of them is invalid. */
+/** Decodes complete lines. Returns undefined if any is invalid. */
 export function decodeLogLines(text: string): readonly LogLine[] | undefined {
 	const lines: LogLine[] = [];
 	for (const json of text.split('\n').slice(0, -1)) {
@@ -89,8 +102,8 @@ export function decodeLogLines(text: string): readonly LogLine[] | undefined {
 }
 
 /**
- * Returns the log version that these lines raise the log to or name in a state, or 0 if there is none. It does
- * not decode them, so it also works on the lines of a newer release.
+ * Returns the log version mentioned in these lines, or 0 if there is none. It does not decode them, so it
+ * also works on lines written by a newer release.
  */
 export const findLogVersion = (text: string): number =>
 	Number(/"logVersion":(?:\{"version":)?(\d+)/.exec(text)?.[1] ?? 0);
@@ -135,8 +148,9 @@ const merge = (head: LineHead, configuration: Configuration | undefined) =>
 	configuration && {...head, ...configuration};
 
 /**
- * In the file, every request stands under the key `openSession`, and a change is nested in it under `change`.
- * Existing backups have this format, and `restore` copies their lines unchanged.
+ * Encodes a request for the file, where every request is stored under the key `openSession`, with a change
+ * nested under `change`. The format is fixed, because existing backups use it and `restore` copies their
+ * lines unchanged.
  */
 function encodeRequestField(request: SessionlessRequest): object {
 	if (request.type === 'openSession') {

@@ -1,7 +1,7 @@
 import type {LogVersion} from '../../replication/index.ts';
 import type {Request} from './types.ts';
 
-/** The version of an empty log. Its first slot raises it to the version of the founding replica. */
+/** The version of an empty log. Its first slot raises it to the founding replica's version. */
 export const firstLogVersion: LogVersion = {version: 16, slot: 0};
 
 /**
@@ -10,7 +10,7 @@ export const firstLogVersion: LogVersion = {version: 16, slot: 0};
  */
 export const latestLogVersion = 17;
 
-/** The request by which a leader raises the version. */
+/** Creates the request with which a leader raises the log version. */
 export const createVersionRequest = (version = latestLogVersion): Request => ({
 	type: 'raiseLogVersion',
 	version,

@@ -3,32 +3,36 @@ import type {LogPoint} from '../../replication/index.ts';
 import {nextHash} from '../../replication/index.ts';
 import {type RedactedSlots, withoutTexts} from './redaction.ts';
 
-/** The lines of a slot, and where they end. */
+/** The encoded lines of a slot, and the log point at which they end. */
 export type LogSlot = {readonly end: LogPoint; readonly lines: Buffer};
 
 /**
- * Walks along a chat.log: divides its bytes into slots, and computes the hash chain. Reads only the beginning of each line,
- * as the hash covers every byte. Everything that reads logs does it in this way: a start, catching up, and `verify`.
- * A log that begins with a whole state may do so at any slot and position.
+ * Splits the bytes of a chat.log into slots and computes the hash chain. Only the start of each line is
+ * parsed, since the hash covers every byte. Recovery, catch-up and `verify` all read logs through this class.
+ * A log whose first line is a full state may start at any slot and position.
  */
 export class LogWalk {
-	/** After the last slot that is known to be complete. */
+	/** The end of the last slot known to be complete. */
 	end: LogPoint;
-	/** The first byte at which no line of a chat log can stand. The walk ends there. */
+	/** The offset of the first invalid line, at which the walk stops. */
 	damagedAt: number | undefined;
-	/** What follows `end`. */
+	/** The buffered bytes after `end`. */
 	#rest: Buffer = Buffer.alloc(0);
 	readonly #redacted: RedactedSlots;
 
-	/** `redacted`: slots that have lost texts. Their lines come without them, also if a crash has left some in the file. */
+	/**
+	 * `redacted` lists the slots with redacted texts, which are returned blank even if a crash left them in the
+	 * file.
+	 */
 	constructor(from: LogPoint, redacted: RedactedSlots = new Map()) {
 		this.end = from;
 		this.#redacted = redacted;
 	}
 
 	/**
-	 * Takes the next bytes. Returns the slots that end in them, because another one begins. With `memory`, the bytes are copied
-	 * there if there is room, and the lines of the slots are valid until the next call.
+	 * Consumes the next bytes, and returns the slots they complete; a slot is complete once the next one
+	 * starts. If `memory` is large enough it is used as the buffer, and the returned lines are valid only until
+	 * the next call.
 	 */
 	add(bytes: Buffer, memory?: Buffer): LogSlot[] {
 		const slots: LogSlot[] = [];
@@ -63,7 +67,7 @@ export class LogWalk {
 		return slots;
 	}
 
-	/** Returns the last slot, if there is one: nothing follows it, except perhaps an unfinished line. */
+	/** Ends the walk and returns the last slot, if any. A trailing partial line is ignored. */
 	finish(): LogSlot[] {
 		const lines = this.#rest.subarray(0, this.#rest.lastIndexOf(10) + 1);
 		const last = headAt(lines, lines.lastIndexOf(10, -2) + 1);
@@ -85,7 +89,7 @@ export class LogWalk {
 function join(first: Buffer, second: Buffer, memory: Buffer = Buffer.alloc(0)): Buffer {
 	const length = first.length + second.length;
 	if (length > memory.length) return Buffer.concat([first, second]);
-	// The first part may be in the same memory.
+	// `first` may be a view of `memory`; `set` handles the overlap.
 	memory.set(first);
 	memory.set(second, first.length);
 	return memory.subarray(0, length);
@@ -97,8 +101,8 @@ const comma = 44;
 const statePattern = /^\{"position":\d+,"slot":\d+,"state":/;
 
 /**
- * The position and the slot of the line that begins at this byte. Done by hand, because a regular expression takes ten
- * times as long, which is longer than hashing the line.
+ * Parses the position and slot of the line that starts at `start`. Written by hand because a regular
+ * expression is ten times slower, and would cost more than hashing the line.
  */
 function headAt(bytes: Buffer, start: number): Pick<LogPoint, 'position' | 'slot'> | undefined {
 	const position = numberAfter(positionKey, bytes, start);

@@ -1,49 +1,52 @@
 import type {Access, Denial, Invite, Opener} from './types.ts';
 
-/** Names that one person may have at a time. With one more, the oldest is free again. */
+/** How many names one person can own. Claiming another releases the least recently used. */
 const maxNamesPerPerson = 4;
-/** People without membership who are kept. Of the others, those are forgotten first who have written least. */
+/** How many non-members are remembered. Beyond this, those with the fewest messages are evicted first. */
 const maxStrangers = 5000;
-/** The last ones who came are kept in any case, because everybody begins without a message. */
+/** How many of the most recent strangers are exempt from eviction, since everyone starts with no messages. */
 const maxNewcomers = 1000;
-/** After so many messages somebody is a regular. Only messages up to here are counted. */
+/** The number of messages that makes a person a regular. Counting stops there. */
 const regularMessages = 8;
-/** The oldest is forgotten first. */
+/** How many invitations are kept. The oldest is evicted first. */
 const maxInvitations = 1000;
-/** Late copies of a denied opening arrive within seconds. */
+/** How many denials are remembered for deduplication. Retries arrive within seconds, so few are needed. */
 const maxDenials = 100;
 
-/** The key of `system`, under which the screens show their own messages. The names that look like it belong to nobody. */
+/**
+ * The name key of `system`, the nick for the user interface's own messages. No one can claim it or its
+ * lookalikes.
+ */
 export const programNameKey = 'systern';
 
 type Invitation = {
 	readonly access: Access;
-	/** Unix milliseconds. */
+	/** When the invitation was created, in Unix milliseconds. */
 	readonly madeAt: number;
 	readonly validForMs: number;
-	/** The name that it was made for. */
+	/** The key of the name that the invitation was issued for. */
 	readonly nameKey: string;
-	/** The person whom it has made a member. */
+	/** The person who redeemed the invitation, or null if it is unused. */
 	readonly usedBy: string | null;
 };
 
 type Person = {
-	/** The keys of their names, the latest last. */
+	/** The keys of the person's names, most recently used last. */
 	readonly names: readonly string[];
-	/** How many they have written, up to `regularMessages`. */
+	/** The number of messages that the person has written, capped at `regularMessages`. */
 	messages: number;
 };
 
 type PersonRow = readonly [person: string, messages: number, ...nameKeys: string[]];
 
-/** Names and members as plain data: persons with their names, and invitations by their hashes. */
+/** The serializable form of `Members`: people with their names, and invitations by hash. */
 export type MembersState = {
 	readonly members: readonly PersonRow[];
-	/** Have a name and no membership. Least recently seen first. */
+	/** People who own a name but are not members, least recently seen first. */
 	readonly strangers: readonly PersonRow[];
-	/** Those of the members who may bring many people. */
+	/** The members that are gateways, and may therefore act for many users. */
 	readonly gateways: readonly string[];
-	/** The latest openings that were denied, by request. */
+	/** The most recent denials, by request key. */
 	readonly denials: ReadonlyArray<readonly [request: string, denial: Denial]>;
 	readonly invitations: ReadonlyArray<
 		readonly [
@@ -66,14 +69,14 @@ export const noMembers: MembersState = {
 };
 
 /**
- * Part of the replicated state: who may write, who has written, and to whom a name belongs. A name belongs to the first person who has
- * used it. Deterministic, like everything that is replicated: it compares keys that are in the log, because the
- * tables of look-alikes differ between versions.
+ * The part of the replicated state that tracks members, invitations and name ownership. A name belongs to the
+ * first person who uses it. To stay deterministic, names are compared by the keys stored in the log, because
+ * the confusables table differs between versions.
  */
 export class Members {
 	readonly #members = new Map<string, Person>();
 	readonly #strangers = new Map<string, Person>();
-	/** The person to whom a name belongs. */
+	/** Maps each name key to its owner. */
 	readonly #owners = new Map<string, string>();
 	readonly #invitations = new Map<string, Invitation>();
 	readonly #gateways: Set<string>;
@@ -102,59 +105,61 @@ export class Members {
 		};
 	}
 
-	/** The person to whom a name belongs. */
+	/** Returns the id of the person who owns a name. */
 	ownerOf(nameKey: string): string | undefined {
 		return this.#owners.get(nameKey);
 	}
 
-	/** The key of the name for which an invitation was made. `invitation`: the hash of its word. */
+	/** Returns the key of the name that an invitation was issued for. `invitation` is the hash of its word. */
 	invitedNameKey(invitation: string | null): string | undefined {
 		return invitation === null ? undefined : this.#invitations.get(invitation)?.nameKey;
 	}
 
-	/** Why somebody may not read the chat, if it is closed. `invitation`: the hash of its word. */
+	/** Returns why a person may not read a closed chat, or undefined. `invitation` is the hash of its word. */
 	readDenial(person: string, invitation: string | null, time: number): Denial | undefined {
 		if (this.#members.has(person)) return undefined;
 		return invitation === null ? 'notMember' : this.#invitationDenial(invitation, time);
 	}
 
-	/** Whether somebody known has written a message. */
+	/** Whether the person is known and has written at least one message. */
 	hasSpoken(person: string): boolean {
 		return (this.#find(person)?.messages ?? 0) > 0;
 	}
 
-	/** Whether this person has joined with an invitation, and was not revoked. */
+	/** Whether the person has redeemed an invitation and has not been revoked. */
 	isMember(person: string): boolean {
 		return this.#members.has(person);
 	}
 
-	/** Whether this person is a member, or has written several messages. */
+	/** Whether the person is a member, or has written at least `regularMessages` messages. */
 	isRegular(person: string): boolean {
 		return this.#members.has(person) || (this.#strangers.get(person)?.messages ?? 0) >= regularMessages;
 	}
 
-	/** This person has written a message. */
+	/** Counts a message written by the person. */
 	countMessage(person: string): void {
 		const known = this.#find(person);
 		if (known && known.messages < regularMessages) known.messages++;
 	}
 
-	/** Whether this member may bring many people. */
+	/** Whether the person joined with a gateway invitation, and may therefore act for many users. */
 	isGateway(person: string): boolean {
 		return this.#gateways.has(person);
 	}
 
-	/** Whether a name belongs to somebody else than this person, or to the program. */
+	/** Whether a name is reserved or belongs to a different person. */
 	isTaken(nameKey: string, person: string): boolean {
 		return nameKey === programNameKey || (this.#owners.get(nameKey) ?? person) !== person;
 	}
 
-	/** Whether messages may be written in a session that was opened with these rights. They may have ended since then. */
+	/** Whether a session opened with these rights may still write. The rights may have been revoked since. */
 	mayWrite({isTrusted, nameKey, person}: Pick<Opener, 'isTrusted' | 'nameKey' | 'person'>): boolean {
 		return (isTrusted || this.#members.has(person)) && !this.isTaken(nameKey, person);
 	}
 
-	/** Why the opening with this key was denied, if that was lately: copies of it need no other slot. */
+	/**
+	 * Returns the denial of a recent request by its key, so that retries can be answered without another slot.
+	 */
 	denialOf(request: string): Denial | undefined {
 		return this.#denials.get(request);
 	}
@@ -164,7 +169,9 @@ export class Members {
 		if (this.#denials.size > maxDenials) this.#denials.delete(firstKey(this.#denials));
 	}
 
-	/** Decides about a session that is opened at `time`. Returns why it is not; otherwise the name is taken. */
+	/**
+	 * Authorizes a session opened at `time`. Returns the denial, or redeems the invitation and claims the name.
+	 */
 	open(opener: Opener, time: number): Denial | undefined {
 		const {claimsName, invitation, isTrusted, nameKey, person} = opener;
 		const isInvited = !isTrusted && !this.#members.has(person);
@@ -176,7 +183,7 @@ export class Members {
 
 		if (this.isTaken(nameKey, person)) return 'nameTaken';
 		if (invitation !== null) this.#join(person, invitation, time);
-		// A member without a name could not be revoked.
+		// An invitee always claims the name, because a member without a name could not be revoked.
 		if (claimsName || isInvited) this.#claim(person, nameKey);
 		else this.#keep(person);
 		return undefined;
@@ -186,20 +193,20 @@ export class Members {
 		const invitation = this.#invitations.get(hash);
 		if (!invitation) return 'invitationUnknown';
 		if (invitation.usedBy !== null) return 'invitationUsed';
-		// If it is from the future, the clocks were wrong when it was made: it would be valid for much too long.
+		// Also reject an invitation dated far in the future by wrong clocks, which would stay valid for too long.
 		const isValid = Math.abs(time - invitation.madeAt) <= invitation.validForMs;
 		return isValid ? undefined : 'invitationExpired';
 	}
 
-	/** Records an invitation that was made for this name at `time`. */
+	/** Records an invitation issued for `nameKey` at `time`. */
 	invite({access, invitation, validForMs}: Invite, nameKey: string, time: number): undefined {
 		this.#invitations.set(invitation, {access, madeAt: time, validForMs, nameKey, usedBy: null});
 		if (this.#invitations.size > maxInvitations) this.#invitations.delete(firstKey(this.#invitations));
 	}
 
 	/**
-	 * Uses up the invitation, if it is valid, also if the person is a member already: nobody else can use it then. In an
-	 * open chat, too, because it may be closed one day.
+	 * Redeems an invitation if it is valid. It is consumed even for an existing member, so that no one else can
+	 * use it, and even in an open chat, which may be closed later.
 	 */
 	#join(person: string, hash: string, time: number): void {
 		const invitation = this.#invitations.get(hash);
@@ -211,7 +218,10 @@ export class Members {
 		this.#strangers.delete(person);
 	}
 
-	/** Forgets whoever has this name; if nobody has it, whoever was invited under it. Unused invitations end, too. */
+	/**
+	 * Removes the owner of a name or, if it has none, the people invited under it. Also cancels unused
+	 * invitations.
+	 */
 	revoke(nameKey: string): Denial | undefined {
 		const owner = this.#owners.get(nameKey);
 		const invitations = Array.from(this.#invitations).filter(([, {nameKey: invited, usedBy}]) =>
@@ -228,7 +238,7 @@ export class Members {
 		return this.#members.get(person) ?? this.#strangers.get(person);
 	}
 
-	/** Moves somebody to the end, as the first ones are forgotten first. */
+	/** Marks a stranger as recently seen, which moves them to the back of the eviction order. */
 	#keep(person: string): void {
 		const known = this.#strangers.get(person);
 		if (!known) return;
@@ -246,7 +256,9 @@ export class Members {
 		if (this.#strangers.size > maxStrangers) this.#forget(this.#quietestStranger());
 	}
 
-	/** The stranger who has written least, and among several the one who has been away for the longest time. */
+	/**
+	 * Returns the stranger to evict: the one with the fewest messages, and among those the least recently seen.
+	 */
 	#quietestStranger(): string {
 		let quietest = firstKey(this.#strangers);
 		let fewest = regularMessages;

@@ -7,16 +7,17 @@ import {decodeTarget} from './requests.ts';
 import {type ChatMessage, emojiNames, type Reference, type Revisions, type Target} from './types.ts';
 
 /**
- * Encodes a message as a line of chat.log, with its newline. The bytes must be the same on every replica and
- * with every version of Node, because they are hashed. Therefore a fixed table says what is escaped, not a
- * Unicode property. Also faster than JSON.stringify.
+ * Encodes a message as a line of chat.log, including its newline. The bytes are hashed, so they must be
+ * identical on every replica and Node version; escaping therefore uses a fixed table instead of Unicode
+ * properties. This is also faster than JSON.stringify.
  */
 export const encodeChatMessage = (message: ChatMessage): string => {
 	const {position, slot, client, sequence, nick, text, at, target} = message;
 	return `{"position":${position}${slotPart(slot)}${escapeText(client)}","sequence":${sequence}${nickPart(nick)}${targetPart(target)}${escapeText(text)}${timePart(at)}`;
 };
 
-// Consecutive messages share these parts. `join` returns a flat string; V8 would flatten the result of `+` again for each line.
+// Consecutive messages share these parts, so cache them. `join` returns a flat string, whereas V8 would have
+// to flatten the result of `+` again for each line.
 const slotPart = rememberLast((slot: Slot) => [',"slot":', slot, ',"client":"'].join(''));
 const nickPart = rememberLast((nick: string) => [',"nick":"', escapeText(nick), '"'].join(''));
 const targetPart = rememberLast((target?: Target) => [target && encodeTarget(target), ',"text":"'].join(''));
@@ -38,20 +39,20 @@ const encodeReference = (reference: Reference): string =>
 
 const messageKeys = new Set(['position', 'slot', 'client', 'sequence', 'nick', 'text', 'at']);
 
-/** Validates the object of such a line. Returns undefined if it is invalid. */
+/** Validates a parsed message line of chat.log. Returns undefined if it is invalid. */
 export function decodeChatMessage(line: Readonly<Record<string, unknown>>): ChatMessage | undefined {
 	const {position, slot, client, sequence, nick, text, at} = line;
 	const row = [position, slot, client, sequence, nick, text, at];
 	const keys = Object.keys(line);
 	if (keys.length === row.length) return decodeMessageRow(row);
 	const {room} = line;
-	// The usual target. To collect other ones takes longer than all the rest.
+	// Fast path for a target with only a room: the generic path below costs more than the rest of decoding.
 	if (keys.length === row.length + 1 && room !== undefined) return decodeMessageRow([...row, {room}]);
 	const target = Object.fromEntries(Object.entries(line).filter(([key]) => !messageKeys.has(key)));
 	return decodeMessageRow([...row, target]);
 }
 
-/** A message as replicas send it to clients. */
+/** The wire form of a message sent from a replica to a client. */
 export type MessageRow = readonly [
 	position: number,
 	slot: Slot,
@@ -117,12 +118,13 @@ function decodeRevisedRow(row: readonly unknown[]): ChatMessage | undefined {
 	return message && revisions.success ? {...message, ...revisions.output} : undefined;
 }
 
-/** Most texts need no escape: printable ASCII, without quotes and backslashes. */
+/** Matches texts that need no escaping: printable ASCII without quotes or backslashes. */
 const plainText = /^[ !#-[\]-~]*$/;
 
 /**
- * Characters that are invisible or change how others are shown: control characters, soft hyphen, joiners, fillers,
- * direction marks, separators, variation selectors, private use, lone surrogates, interlinear annotation and tags.
+ * Characters that are invisible or change how others are shown: control characters, soft hyphen, joiners,
+ * fillers, direction marks, separators, variation selectors, private use, lone surrogates, interlinear
+ * annotation and tags.
  */
 const invisible = [
 	'\\u0000-\\u001f\\u007f-\\u009f\\u00ad\\u034f\\u061c\\u115f\\u1160\\u17b4\\u17b5\\u180b-\\u180f',
@@ -133,7 +135,7 @@ const invisible = [
 const escapedInText = new RegExp(`["\\\\${invisible}]`, 'gu');
 const escapedInJson = new RegExp(`[${invisible}]`, 'gu');
 
-/** Encodes other data like the texts of messages: without invisible characters. */
+/** Like JSON.stringify, but escapes invisible characters in the same way as message texts. */
 export const encodeVisibly = (data: object): string =>
 	JSON.stringify(data).replace(escapedInJson, escapeCharacter);
 

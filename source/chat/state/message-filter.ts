@@ -4,11 +4,14 @@ import {decodeLogLines} from './log-lines.ts';
 import {isLoad, isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
 import type {ChatMessage} from './types.ts';
 
-/** Which messages somebody wants to read; all if it is empty. */
+/** Selects the messages to read. An empty filter matches all of them. */
 export type MessageFilter = {
-	/** `#ops`, or `privately`. */
+	/** The room to read, such as `#ops`, or `privately` for private messages. */
 	readonly room?: string;
-	/** They contain this; see `searchable`. Those of loads do only in their room. */
+	/**
+	 * A text that messages must contain (see `searchable`). Load-test messages match only if their room is
+	 * selected.
+	 */
 	readonly text?: string;
 };
 
@@ -24,8 +27,8 @@ export function createTest({room, text}: MessageFilter): MessageTest {
 }
 
 /**
- * Matches where a line of chat.log may pass the test of this filter, its bytes read as Latin-1. Undefined: every line
- * may. To decode all lines would take ten times as long.
+ * Builds a prefilter for chat.log bytes read as Latin-1: it matches every line that may pass the filter.
+ * Returns undefined if all lines pass. Decoding every line instead would be ten times slower.
  */
 export function createPattern({room, text}: MessageFilter): RegExp | undefined {
 	if (room === undefined && text === undefined) return undefined;
@@ -45,7 +48,9 @@ function placePattern(room: string | undefined): string {
 		: `"room":"${escapePattern(Buffer.from(room).toString('latin1'))}",`;
 }
 
-/** Besides the text itself, escapes and letters outside of ASCII may stand for anything. */
+/**
+ * Matches escapes and non-ASCII bytes, which may decode to anything and so must count as possible matches.
+ */
 const anything = '[\\\\\\x80-\\xff]';
 const textPattern = (text: string): string =>
 	/^[ !#-[\]-~]*$/.test(text)
@@ -55,8 +60,8 @@ const textPattern = (text: string): string =>
 const escapePattern = (text: string): string => text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
 
 /**
- * Whether one of these lines, read as Latin-1, passes the test. Also true if one is damaged, so that whoever reads it finds
- * out.
+ * Whether any of the lines, read as Latin-1, passes `test`. Also true if a candidate line is damaged, so that
+ * the following read reports the damage.
  */
 export function hasMatch(lines: string, pattern: RegExp, test: MessageTest): boolean {
 	pattern.lastIndex = 0;

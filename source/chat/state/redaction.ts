@@ -2,16 +2,18 @@ import {isCount} from '../../common/checks.ts';
 import type {Slot} from '../../consensus/index.ts';
 
 /**
- * What is needed to read a slot whose messages have lost texts. Every replica finds it in its own chat.log before it overwrites
- * them, or gets it from a peer with the lines.
+ * The record needed to verify a slot with redacted texts. A replica computes it from its own chat.log before
+ * erasing the texts, or receives it from a peer along with the lines.
  */
 export type RedactedSlot = {
 	readonly slot: Slot;
-	/** The first byte of each text in chat.log, and the one after its end. Spaces are there now. */
+	/**
+	 * The byte range of each erased text in chat.log, with an exclusive end. The ranges are filled with spaces.
+	 */
 	readonly texts: ReadonlyArray<readonly [start: number, end: number]>;
-	/** The hash chain after the slot, as it was with the texts. Everything that follows goes on from there. */
+	/** The original log hash after the slot, from which the hash chain continues. */
 	readonly hash: string;
-	/** The same without the texts, which protects the rest of the slot. */
+	/** The log hash after the slot with its texts erased, which protects the remaining bytes. */
 	readonly redactedHash: string;
 };
 
@@ -21,7 +23,7 @@ const isText = (value: unknown): value is RedactedSlot['texts'][number] =>
 	Array.isArray(value) && value.length === 2 && value.every(isCount);
 const isHash = (value: unknown): value is string => typeof value === 'string' && /^[0-9a-f]{64}$/.test(value);
 
-/** Validates untrusted data. */
+/** Decodes an untrusted redaction record. Returns undefined if it is invalid. */
 export function decodeRedactedSlot(data: unknown): RedactedSlot | undefined {
 	const {slot, texts, hash, redactedHash} = (data ?? {}) as Readonly<Record<keyof RedactedSlot, unknown>>;
 	if (!isCount(slot) || !isHash(hash) || !isHash(redactedHash)) return undefined;
@@ -30,8 +32,9 @@ export function decodeRedactedSlot(data: unknown): RedactedSlot | undefined {
 }
 
 /**
- * Where the text of a message is among the lines of its slot, which begin at `start`. If the log begins later, with a state,
- * the message may have set a topic there. Undefined if there is no text, or a blank one.
+ * Finds the byte range of a message's text in its slot's lines, which start at offset `start`. In a trimmed
+ * log, the text may instead be a topic in the initial state line. Returns undefined if it is missing or
+ * blank.
  */
 export function findText(
 	lines: Buffer,
@@ -47,7 +50,9 @@ export function findText(
 	return found.trim() === '' ? undefined : [from, from + found.length];
 }
 
-/** Returns bytes of chat.log, which begin at `start`, with spaces instead of the texts. */
+/**
+ * Returns a copy of chat.log bytes that start at offset `start`, with the redacted texts replaced by spaces.
+ */
 export function withoutTexts(bytes: Buffer, start: number, {texts}: Pick<RedactedSlot, 'texts'>): Buffer {
 	const blank = Buffer.from(bytes);
 	for (const [from, to] of texts)

@@ -16,7 +16,7 @@ export type RecentMessage = {
 	readonly person: string;
 	readonly nick: string;
 	readonly room: string;
-	/** Null for a public message. */
+	/** The people who may read the message, or null if it is public. */
 	readonly readers: readonly string[] | null;
 };
 
@@ -34,11 +34,13 @@ export type ReferencesState = {
 export const noReferences: ReferencesState = {recent: [], edits: [], reactions: [], erased: []};
 
 /**
- * Part of the replicated state: decides which replies and amendments are allowed, and records their effects. It
- * stores positions, never texts. See "References between messages" in docs/protocol.md.
+ * Part of the replicated state: decides which replies and amendments are allowed, and records their effects.
+ * It stores positions, never texts. See "References between messages" in docs/protocol.md.
  */
 export class References {
-	/** Ordered by position. Only the last `referenceWindow` entries count; the rest are trimmed in batches. */
+	/**
+	 * Recent messages by position. Only the last `referenceWindow` count; older ones are trimmed in batches.
+	 */
 	#recent: RecentMessage[];
 	/** The positions of each message's edits, oldest first. */
 	readonly #edits: Map<number, readonly number[]>;
@@ -63,7 +65,9 @@ export class References {
 		};
 	}
 
-	/** The positions whose texts must be removed from the log: deleted and redacted messages, and their edits. */
+	/**
+	 * The positions whose texts must be removed from the log: deleted and redacted messages, and their edits.
+	 */
 	get erased(): ReadonlySet<number> {
 		return this.#erased;
 	}
@@ -85,15 +89,17 @@ export class References {
 		return false;
 	}
 
-	/** Returns the message that the edit at `position` belongs to, or `position` itself if that is not an edit. */
+	/**
+	 * Returns the message that the edit at `position` belongs to, or `position` itself if that is not an edit.
+	 */
 	originalOf(position: number): number {
 		for (const [original, edits] of this.#edits) if (edits.includes(position)) return original;
 		return position;
 	}
 
 	/**
-	 * Checks a reference that `person` wants to make. Returns the target under which the message is logged, with the
-	 * room and readers of the original, or the reason for declining it.
+	 * Checks a reference that `person` wants to make. Returns the target under which the message is logged,
+	 * with the room and readers of the original, or the reason for declining it.
 	 */
 	resolve(requested: Target, reference: Reference, person: string): Target | Denial {
 		const {position} = reference;
@@ -169,8 +175,8 @@ export class References {
 }
 
 /**
- * Returns the room and readers of a reference to `original`. Undefined if `person` may not read the original, or has
- * addressed another conversation: a reply that was meant to be private must never become public.
+ * Returns the room and readers of a reference to `original`. Undefined if `person` may not read the original,
+ * or has addressed another conversation: a reply that was meant to be private must never become public.
  */
 function placeOf(original: RecentMessage, {room, salt}: Target, person: string): Target | undefined {
 	const {readers} = original;

@@ -2,24 +2,26 @@ import type {Configuration, ReplicaId, Slot} from '../../consensus/index.ts';
 import {releases} from '../../replication/index.ts';
 import type {ChangeReplicas, Denial, ReplicaPlace} from './types.ts';
 
-/** The replicas of a cluster as plain data. */
+/** The serializable form of `ReplicaList`. */
 export type ReplicaListState = {
-	/** The slot of the last change; 0: none was ever made, and the replicas are those of cluster.json. */
+	/** The slot of the last change, or 0 if there has been none and cluster.json still applies. */
 	readonly slot: Slot;
 	readonly places: readonly ReplicaPlace[];
-	/** Lower ids are or were in use. An id never belongs to two machines. */
+	/** The lowest unused replica id. Ids are never reused. */
 	readonly nextId: ReplicaId;
-	/** The slot at which `restore` began this cluster. The replicas and voters before it belong to another one. */
+	/**
+	 * The slot at which `restore` started this cluster. Earlier replicas and voters belong to the previous one.
+	 */
 	readonly restoredAt?: Slot;
 };
 
 export const noChange: ReplicaListState = {slot: 0, places: [], nextId: 0};
 
-/** Returns the id and the address of a replica, with or without the mark that it leaves. */
+/** Returns a replica's id and address, with `isLeaving` set as given. */
 export const withLeaving = ({id, host, port}: ReplicaPlace, isLeaving: boolean): ReplicaPlace =>
 	isLeaving ? {id, host, port, isLeaving} : {id, host, port};
 
-/** Returns true if a replica was added to the list and has no vote yet. */
+/** Whether a replica has been added to the list but has no vote yet. */
 export const isChangePending = (
 	{slot, places, restoredAt = 0}: ReplicaListState,
 	voters: readonly ReplicaId[],
@@ -29,8 +31,9 @@ export const isChangePending = (
 	places.some(({id, isLeaving}) => !isLeaving && !voters.includes(id));
 
 /**
- * Returns the list in which the current voters stay and all others leave. If their number is even, the newest one has to
- * leave too. Returns undefined if that one may be no newcomer: it is one of the `founders`, or the second of only two.
+ * Returns the list that cancels a pending change: the current voters stay and all other replicas leave. If
+ * the number of voters is even, the newest must leave too. Returns undefined if that voter may not be part of
+ * the change, because it is one of the `founders` or the second of only two.
  */
 export function cancelChange(
 	{places}: ReplicaListState,
@@ -43,8 +46,8 @@ export function cancelChange(
 }
 
 /**
- * Part of the replicated state: which replicas there are, once machines have come or gone. The leader gives votes to them, and
- * takes those of others (rule R12). Everybody who connects learns their addresses from here.
+ * The part of the replicated state that lists the replicas after membership changes. The leader adjusts the
+ * voters to match it (rule R12), and clients and peers learn the addresses from it.
  */
 export class ReplicaList {
 	state: ReplicaListState;
@@ -53,18 +56,18 @@ export class ReplicaList {
 		this.state = from;
 	}
 
-	/** Returns why it cannot be done. */
+	/** Applies a membership change, or returns the reason for denying it. */
 	change({places, after}: ChangeReplicas, slot: Slot, voters: Configuration['voters']): Denial | undefined {
 		const known = this.state;
 		if (after !== known.slot) return 'replicasChanged';
 		const ids = places.map(({id}) => id);
-		// A replica that is dropped from the list counts as released, which only a change of voters may decide.
+		// Dropping a replica from the list would release it, which only a change of voters may do.
 		if ([...known.places, ...voters].some(({id}) => !ids.includes(id))) return 'replicasChanged';
 		const isNew = (id: ReplicaId) => known.slot > 0 && !known.places.some(place => place.id === id);
 		if (new Set(ids).size < ids.length || ids.some(id => isNew(id) && id < known.nextId))
 			return 'replicasChanged';
 		if (new Set(places.map(({host, port}) => `${host}:${port}`)).size < places.length) return 'addressUsed';
-		// With one more than an odd number, no more of them may fail.
+		// An even number of replicas tolerates no more failures than one replica fewer.
 		if (places.filter(({isLeaving}) => !isLeaving).length % 2 === 0) return 'replicasEven';
 		this.state = {...known, slot, places, nextId: Math.max(known.nextId, ...ids.map(id => id + 1))};
 		return undefined;

@@ -21,7 +21,7 @@ import type {
 	SessionlessRequest,
 } from './types.ts';
 
-/** The whole replicated state, and the end of the log that leads to it. */
+/** The whole replicated state, with the log point that it corresponds to. */
 export type StateSnapshot = StateContent & {readonly end: LogPoint};
 
 const emptyState: StateContent = {
@@ -36,31 +36,31 @@ const emptyState: StateContent = {
 	references: noReferences,
 };
 
-/** What a slot changed. */
+/** The outcome of applying one slot. */
 export type ApplyResult = {
-	/** Its lines in the chat log. */
+	/** The slot's lines in the chat log. */
 	readonly logText: string;
 	readonly messages: readonly ChatMessage[];
 	readonly results: readonly RequestResult[];
-	/** Requests that had been applied before, and were answered from the session table. */
+	/** The number of duplicate requests that were answered from the session table. */
 	readonly retries: number;
 };
 
-/** Slots whose hashes are kept, so that replicas that are not equally far can be compared. */
+/** How many recent slot hashes are kept, so that replicas at different slots can be compared. */
 const retainedHashes = 10_000;
 
 /**
- * The replicated state: applies decided values in slot order, each request once and in the order of its
- * session (rule R11), numbers the messages and chains their hashes.
+ * The chat's state machine. It applies decided values in slot order, and each request exactly once and in
+ * session order (rule R11). It also numbers the messages and maintains the log's hash chain.
  *
- * `apply` turns a value into lines of the chat log, and everything that changes follows from these lines alone. So
- * `replay` comes from the log to the same state. Every replica must come to the same state, so nothing here may depend on a
- * clock, a locale, a random number or a setting that differs between replicas.
+ * `apply` turns a value into chat log lines, and every state change follows from those lines alone, so
+ * `replay` reaches the same state from the log. All replicas must reach the same state: nothing here may
+ * depend on a clock, a locale, randomness or a per-replica setting.
  */
 export class ReplicatedState {
 	readonly #maxSessions: number;
 	#sessions!: SessionTable;
-	/** Members, invitations, and the owners of names. */
+	/** Members, invitations and name ownership. */
 	members!: Members;
 	rooms = new Rooms();
 	replicas!: ReplicaList;
@@ -72,12 +72,12 @@ export class ReplicatedState {
 	configuration = noVoters;
 	readonly #hashes = new RecentHashes(retainedHashes);
 	#end: LogPoint;
-	/** Position of the last message, also within a slot. */
+	/** The position of the last message. Unlike `#end`, it is also updated within a slot. */
 	#position: number;
 
 	/**
-	 * `sessions`: how many are kept, at least 1. The same on every replica, because it changes what is applied.
-	 * `from`: a state to continue from.
+	 * `sessions` is the maximum number of sessions, at least 1. It affects which requests are applied, so it
+	 * must be the same on every replica. `from` is a snapshot to resume from.
 	 */
 	constructor({sessions}: {readonly sessions: number}, from: StateSnapshot = {...emptyState, end: logStart}) {
 		this.#maxSessions = sessions;
@@ -87,7 +87,7 @@ export class ReplicatedState {
 		this.#restore(from);
 	}
 
-	/** Where the log ends that leads to this state. */
+	/** The log point that this state corresponds to. */
 	get end(): LogPoint {
 		return this.#end;
 	}
@@ -96,22 +96,22 @@ export class ReplicatedState {
 		return this.#end.slot;
 	}
 
-	/** Position of the last message, from 1; 0 before the first. */
+	/** The position of the last message, counting from 1, or 0 if there is none. */
 	get position(): number {
 		return this.#position;
 	}
 
-	/** The hash chain after the applied slot: 64 hex digits. */
+	/** The log hash after the last applied slot, as 64 hex digits. */
 	get hash(): string {
 		return this.#end.hash;
 	}
 
-	/** Undefined if the slot is not applied yet, or too old. */
+	/** Returns the log hash after a slot, or undefined if the slot is not applied yet or is too old. */
 	hashAt(slot: Slot): string | undefined {
 		return this.#hashes.at(slot);
 	}
 
-	/** Applies the next slot. Throws if it is another one, as that would leave a gap in the log. */
+	/** Applies the next slot. Throws if `slot` is any other, which would leave a gap in the log. */
 	apply(slot: Slot, {at, requests, next}: ChatValue): ApplyResult {
 		if (slot !== this.appliedSlot + 1)
 			throw new Error(`cannot apply slot ${slot} after slot ${this.appliedSlot}`);
@@ -149,7 +149,8 @@ export class ReplicatedState {
 						break;
 					}
 
-					// For ever: a copy of this request may follow when the person has been invited again.
+					// End the session permanently, because a retry of this request could arrive after the user is
+					// invited again.
 					if (hasRights(known!)) add({position: this.#position, slot, endSession: client});
 					results.push(this.#expiredResult(request));
 					break;
@@ -172,8 +173,8 @@ export class ReplicatedState {
 		}
 
 		if (next) add({position: this.#position, slot, ...next});
-		// Once a slot, after all of its requests. A session that was evicted and opened again within one slot
-		// would get the same name twice, and could apply a number twice.
+		// Evict only once per slot, after all its requests. A session evicted and reopened within one slot would
+		// get the same id twice, and could apply a sequence number twice.
 		const evicted = this.#sessions.evict();
 		if (evicted.length > 0) logText += encodeLogLine({position: this.#position, slot, evicted});
 		if (logText === '') add({position: this.#position, slot, noOp: true});
@@ -182,7 +183,7 @@ export class ReplicatedState {
 		return {logText, messages, results, retries};
 	}
 
-	/** Applies the lines of the next slot from a chat log. Returns its messages. */
+	/** Applies the next slot from its chat log lines, and returns its messages. */
 	replay(lines: readonly LogLine[], end: LogPoint): readonly ChatMessage[] {
 		const messages: ChatMessage[] = [];
 		for (const line of lines) {
@@ -195,9 +196,9 @@ export class ReplicatedState {
 	}
 
 	/**
-	 * True if this request can have no effect any more, because it was applied or denied, or its session has expired. A
-	 * session has expired if it was opened in an applied slot and is not in the table. One that was opened in a
-	 * later slot is unknown to a replica that is behind.
+	 * Whether a request can no longer have any effect, because it was applied or denied, or its session has
+	 * expired. A session has expired if it was opened in an applied slot and is not in the table. A session
+	 * opened in a later slot is merely unknown to a lagging replica.
 	 */
 	isObsolete(request: Request): boolean {
 		if (request.type === 'raiseLogVersion') return request.version <= this.logVersion.version;
@@ -206,7 +207,7 @@ export class ReplicatedState {
 		return kind === 'retry' || kind === 'superseded' || this.#isExpired(request, kind);
 	}
 
-	/** The result of an obsolete request, if its client may still wait for it. */
+	/** Returns the result of an obsolete request, if its client may still be waiting for it. */
 	resultOf(request: Request): RequestResult | undefined {
 		if (request.type === 'raiseLogVersion') return undefined;
 		if (request.type !== 'message') return this.#sessionlessResult(request);
@@ -216,7 +217,7 @@ export class ReplicatedState {
 		return this.#isExpired(request, kind) ? this.#expiredResult(request) : undefined;
 	}
 
-	/** The present state, from which another one can continue. */
+	/** Returns a snapshot from which another `ReplicatedState` can resume. */
 	state(): StateSnapshot {
 		return {
 			end: this.#end,
@@ -232,7 +233,9 @@ export class ReplicatedState {
 		};
 	}
 
-	/** Returns the log line for the next request of a session: its message, or the record that it was declined. */
+	/**
+	 * Returns the log line for the next request of a session: its message, or the record that it was declined.
+	 */
 	#lineFor(request: MessageRequest, person: string, slot: Slot, at: number): LogLine {
 		const position = this.#position;
 		const {client, sequence, target: requested} = request;
@@ -243,7 +246,9 @@ export class ReplicatedState {
 			: messageOf({...request, target}, position + 1, slot, at);
 	}
 
-	/** The only place where the state changes, except that `apply` decides which sessions are evicted. */
+	/**
+	 * Applies one log line. All state changes go through here, except for the evictions that `apply` chooses.
+	 */
 	#change(line: LogLine): void {
 		if ('text' in line) this.#addMessage(line);
 		else if ('request' in line) this.#applySessionless(line.request, line.slot, line.at);
@@ -254,7 +259,8 @@ export class ReplicatedState {
 		} else if ('logVersion' in line) this.logVersion = {version: line.logVersion, slot: line.slot};
 		else if ('state' in line) {
 			this.#position = line.position;
-			// Rooms follow from the messages, if the log has them: where else a topic is written, it could not be removed.
+			// Keep the rooms derived from earlier messages, because a topic copied into this line could not be
+			// redacted.
 			this.#restore(this.#end.slot === 0 ? line.state : {...line.state, rooms: this.rooms.state()});
 		} else if ('endSession' in line) {
 			const session = this.#sessions.get(line.endSession);
@@ -268,7 +274,7 @@ export class ReplicatedState {
 
 	#addMessage(message: ChatMessage): void {
 		const {position, slot, client, sequence, target} = message;
-		// Before the state in a restored log, messages may belong to sessions whose opening is not in it.
+		// In a restored log, messages before the state line may belong to sessions whose opening is missing.
 		const known = this.#sessions.get(client);
 		const session = known ?? endedSession();
 		this.#position = position;
@@ -283,7 +289,7 @@ export class ReplicatedState {
 		if (target) this.rooms.apply(message);
 	}
 
-	/** Executes the request and stores its outcome, from which retries are answered. */
+	/** Executes a request and stores its outcome, which is used to answer retries. */
 	#applySessionless(request: SessionlessRequest, slot: Slot, at: number): void {
 		const denial = this.#execute(request, slot, at);
 		if (denial) this.members.rememberDenial(requestFunctions.keyOf(request), denial);
@@ -338,7 +344,7 @@ export class ReplicatedState {
 		this.#hashes.add(end.slot, end.hash);
 	}
 
-	/** The stored outcome of a request that was applied before; undefined for a new one. */
+	/** Returns the stored outcome of a request that was already applied, or undefined for a new one. */
 	#sessionlessResult(request: SessionlessRequest): RequestResult | undefined {
 		const {client, nonce} = request;
 		const known = this.#sessions.get(client);
@@ -348,7 +354,8 @@ export class ReplicatedState {
 	}
 
 	#expiredResult({client, session, sequence}: MessageRequest): RequestResult {
-		// Until the client opened the session that it has now, or the one that it had was evicted.
+		// The request can only have been applied before the client's current session opened or its old one was
+		// evicted.
 		const unknownThrough = Math.max(this.#sessions.get(client)?.session ?? 0, this.#sessions.evictedThrough);
 		return {status: 'expired', client, session, sequence, unknownThrough};
 	}
@@ -361,24 +368,26 @@ export class ReplicatedState {
 type RequestKind = 'next' | 'retry' | 'superseded' | 'gap' | 'expired';
 
 /**
- * Rule R11: a session applies number k + 1 only after k, and each number once. A message under another name than that of
- * the session is not applied. Honest clients open the session again to change it.
+ * Classifies a message request by rule R11: a session applies each sequence number once, and k + 1 only after
+ * k. A message whose nick differs from its session's is not applied; clients must reopen the session to
+ * change it.
  */
 function classify({session, sequence, nick}: MessageRequest, known: SessionEntry | undefined): RequestKind {
 	if (known?.session !== session) return 'expired';
 	if (sequence > known.sequence + 1) return 'gap';
 	if (sequence > known.sequence) return nick === known.nick ? 'next' : 'gap';
-	// A session that has applied nothing yet has no stored result, whatever number it continues from.
+	// A session that has applied nothing has no stored result, even if it inherited a sequence number.
 	if (sequence === known.sequence && known.slot > 0) return 'retry';
-	// The result is no longer stored. No client waits for it, because it has sent a later request.
+	// The result is no longer stored, but the client has sent a later request and so is not waiting for it.
 	return 'superseded';
 }
 
 /**
- * Opening a session ends the one before, so that its late requests cannot use numbers of the new one. The
- * numbers continue, so that a client and a number identify one message for ever.
+ * Creates a session entry, which replaces the client's previous one so that late requests cannot consume the
+ * new session's sequence numbers. The numbers continue, so client id and sequence number identify a message
+ * forever.
  *
- * A change takes a session entry too, but only to deduplicate its retries: the entry has no right to write.
+ * An administrative change also gets an entry, but only to deduplicate its retries; that entry cannot write.
  */
 function newSession(
 	slot: Slot,
@@ -396,11 +405,14 @@ function newSession(
 	return {...session, person, nameKey, isTrusted};
 }
 
-/** The rights of a session that its person may not use any more. */
+/** The rights of a session whose owner has lost write access. */
 const noRights = {person: '', isTrusted: false, isRegular: false};
 const hasRights = ({person, isTrusted}: SessionEntry): boolean => isTrusted || person !== '';
 
-/** No request can name a session of slot 0. Its client opens another one, and continues its numbers. */
+/**
+ * Returns a session that no request can refer to (slot 0). The client's next session continues from
+ * `sequence`.
+ */
 export const endedSession = (sequence = 0): SessionEntry => ({
 	session: 0,
 	nonce: '',
@@ -415,7 +427,7 @@ export const endedSession = (sequence = 0): SessionEntry => ({
 
 function messageOf(request: MessageRequest, position: number, slot: Slot, at: number): ChatMessage {
 	const {client, sequence, nick, text, target} = request;
-	// Not with a spread, which takes longer.
+	// Avoid object spread, which is slower on this hot path.
 	return target
 		? {position, slot, client, sequence, nick, text, at, target}
 		: {position, slot, client, sequence, nick, text, at};
@@ -429,7 +441,7 @@ const openedResult = (client: string, {session, nonce, sequence}: SessionEntry):
 	sequence,
 });
 
-/** The result of the last message of a session. */
+/** Returns the stored result of a session's last message. */
 const storedResult = (
 	client: string,
 	{session, sequence, position, slot, denial}: SessionEntry,

@@ -12,7 +12,10 @@ import {
 	type Target,
 } from './types.ts';
 
-/** The key of the latest message of each client. A leader needs it three times, and each new string would have to be hashed. */
+/**
+ * Caches the key of each client's latest message. The leader needs it three times, and would rehash a new
+ * string.
+ */
 const latestKeys = new Map<
 	string,
 	{readonly session: Slot; readonly sequence: number; readonly key: string}
@@ -21,7 +24,7 @@ const maxLatestKeys = 4096;
 
 function keyOf(request: Request): string {
 	if (request.type === 'raiseLogVersion') return `version ${request.version}`;
-	// By nonce, so that a retry of an earlier request cannot suppress the client's next one.
+	// Key by nonce, so that a retry of an earlier request cannot suppress the client's next one.
 	if (request.type !== 'message') return `${request.client}/${request.nonce}`;
 	const {client, session, sequence} = request;
 	const latest = latestKeys.get(client);
@@ -32,23 +35,26 @@ function keyOf(request: Request): string {
 	return key;
 }
 
-/** How the consensus core identifies and measures requests. */
+/** The functions with which the consensus core identifies and measures requests. */
 export const requestFunctions: CommandFunctions<Request> = {
 	keyOf,
-	// The constants stand for the fields of bounded size.
+	// The constants approximate the size of the bounded fields.
 	sizeOf: request => (request.type === 'message' ? request.text.length + 100 : 132),
 };
 
-/** Approximate size of a value in a message, in bytes. */
+/** Estimates the encoded size of a value, in bytes. */
 export const sizeOf = (value: ChatValue): number => sizeOfValue(value, requestFunctions);
 
-/** The session and sequence number by which results refer to a request: both 0 unless it is a message. */
+/**
+ * Returns the session and sequence number that identify a request in results. Both are 0 unless it is a
+ * message.
+ */
 export const resultIdOf = (request: ClientRequest | Request): Pick<MessageRequest, 'session' | 'sequence'> =>
 	request.type === 'message' ? request : {session: 0, sequence: 0};
 
 /**
- * A request in JSON: a compact row for a message, and the request object for all other types. In values, `client`
- * is the client id; from a client, it is the index of its secret among those sent on the connection.
+ * The JSON form of a request: a compact row for a message, and an object for all other types. In values,
+ * `client` is the client id; on a client connection, it is the index of the session's secret.
  */
 export type EncodedRequest<Client> =
 	| readonly [client: Client, session: Slot, sequence: number, nick: string, text: string, target?: Target]
@@ -63,22 +69,24 @@ export function encodeRequest<Client>(
 	return target ? [client, session, sequence, nick, text, target] : [client, session, sequence, nick, text];
 }
 
-/** Returns the request as other replicas will decode it. Throws if they could not. */
+/** Returns the request exactly as other replicas will decode it. Throws if it is invalid. */
 export const normalizeRequest = (request: SessionlessRequest): SessionlessRequest =>
 	v.parse(sessionlessSchema, request);
 
-/** Normalizes a target like `normalizeRequest`. */
+/** Returns the target exactly as other replicas will decode it. Throws if it is invalid. */
 export const createTarget = (target: Target): Target => v.parse(targetSchema, target);
 
-/** Thousands of messages in a row are in the same room. They share this object, which takes less memory and time. */
+/**
+ * The last decoded room target. Consecutive messages in one room share this object, saving memory and time.
+ */
 let latestRoom: Target & {readonly room: string} = {room: ''};
 
-/** Undefined if it is invalid. */
+/** Decodes an untrusted message target. Returns undefined if it is invalid or empty. */
 export function decodeTarget(
 	target: unknown,
 	schema: v.GenericSchema<unknown, Target> = targetSchema,
 ): Target | undefined {
-	// The usual case: the schema takes longer than everything else that a message needs.
+	// Fast path for the common case: the schema would cost more than all other processing of a message.
 	if (isRoomOnly(target)) {
 		if (target.room !== latestRoom.room) latestRoom = {room: target.room};
 		return latestRoom;
@@ -96,13 +104,13 @@ const isRoomOnly = (target: unknown): target is {readonly room: string} =>
 	target.room.length <= maxRoomLength &&
 	Object.keys(target).length === 1;
 
-/** Decodes a request of a value. Checks only its form, and returns undefined if that is invalid. */
+/** Decodes a request in a value, checking only its shape. Returns undefined if it is invalid. */
 export function decodeRequest(data: unknown): Request | undefined {
 	if (Array.isArray(data)) return decodeMessageRequest(data[0], data, targetSchema);
 	return decodeWith(requestSchema, data);
 }
 
-/** Decodes a request that opens a session or makes a change, likewise. */
+/** Decodes a request that opens a session or makes a change. Returns undefined if its shape is invalid. */
 export const decodeSessionless = (data: unknown): SessionlessRequest | undefined =>
 	decodeWith(sessionlessSchema, data);
 
@@ -111,7 +119,10 @@ function decodeWith<T>(schema: v.GenericSchema<unknown, T>, data: unknown): T | 
 	return result.success ? result.output : undefined;
 }
 
-/** Decodes a request from a client, likewise. `clients`: the ids attached to its connection, by index. */
+/**
+ * Decodes a request from a client, checking only its shape. `clients` maps indexes to the attached client
+ * ids.
+ */
 export function decodeClientRequest(
 	data: unknown,
 	clients: ReadonlyMap<unknown, string>,
@@ -121,7 +132,7 @@ export function decodeClientRequest(
 	return decodeWith(clientRequestSchema, {...data, client: clients.get(data.client)});
 }
 
-/** The hot path, hence without a schema or a spread. */
+/** Decodes a message row. This is the hot path, so it avoids schemas and object spread. */
 function decodeMessageRequest(
 	client: unknown,
 	row: readonly unknown[],
@@ -135,7 +146,7 @@ function decodeMessageRequest(
 	return target && {type: 'message', client, session, sequence, nick, text, target};
 }
 
-/** In UTF-16 units. */
+/** The maximum length of a name key, in UTF-16 code units. */
 export const maxNameKeyLength = 128;
 const maxRoomLength = 64;
 const hash = v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/));
@@ -151,7 +162,7 @@ export const placesSchema = v.pipe(
 	),
 	v.maxLength(maxReplicas),
 );
-/** False for the versions of later releases, whose logs this program cannot read. */
+/** Whether `value` is a log version that this release can read. */
 export const isLogVersion = (value: unknown): value is number => isCount(value) && value <= latestLogVersion;
 
 const count = v.custom<number>(isCount);
@@ -223,5 +234,5 @@ const targetSchema = v.object({
 	reference: v.exactOptional(referenceSchema),
 });
 
-/** The replica says who may read a message. */
+/** A target as clients may send it. Only the replica may set `readers` and `salt`. */
 const clientTargetSchema = v.omit(targetSchema, ['readers', 'salt']);

@@ -1,24 +1,26 @@
 import type {ChatMessage, Destination, Target} from './types.ts';
 
-/** Where messages without a target are. */
+/** The default room, for messages that name no room. */
 export const mainRoom = '#main';
-/** Stands for private messages among the rooms. */
+/** The pseudo-room that selects private messages in a filter. */
 export const privately = '@';
-/** Messages of load tests, which may be millions, are here. Subscribers get them only if they ask for them. */
+/**
+ * The room for load-test messages, of which there may be millions. Subscribers receive them only on request.
+ */
 export const loadRoom = '#load';
 
-/** A room is written with small letters, so that it has one name. */
+/** Normalizes a room name to lowercase NFKC, so that each room has one spelling. */
 export const toRoomName = (name: string): string =>
 	usualName.test(name) ? name : name.normalize('NFKC').toLowerCase();
 const usualName = /^[#@a-z\d_-]*$/;
 
-/** Where a message was said: a room, or `@` and the name to which it was sent. */
+/** Returns a message's room, or `@` and the recipient's nick for a private message. */
 export const roomOf = ({target}: {readonly target?: Target}): string => target?.room ?? mainRoom;
 
 /** Marks a message as a topic, a notice, a reply or an amendment. */
 export type MessageKind = Pick<Target, 'isTopic' | 'isNotice' | 'reference'>;
 
-/** The target of a message to `#ops`, `@bob` or `#main`. */
+/** Returns the target for a message to a room such as `#ops` or `#main`, or to a user such as `@bob`. */
 export function targetOf(room: string, kind?: MessageKind): Destination | undefined {
 	return room === mainRoom ? kind : {room, ...kind};
 }
@@ -28,37 +30,40 @@ export const isLoad = ({target}: {readonly target?: Destination | Target | undef
 
 export const isPrivate = ({target}: {readonly target?: Target}): boolean => target?.readers !== undefined;
 
-/** Where an answer belongs: in the same room, or with the author of a private message. */
+/** Returns the target for a reply: the same room, or the author of a private message. */
 export const replyTo = (message: ChatMessage): Destination | undefined =>
 	targetOf(isPrivate(message) ? `@${message.nick}` : roomOf(message));
 
-/** A room in which somebody has written. */
+/** A room that has at least one message. */
 export type Room = {
 	readonly name: string;
-	/** Empty if there is none. */
+	/** The room's topic, or '' if it has none. */
 	readonly topic: string;
-	/** Who has set the topic, and when in Unix milliseconds; empty and 0 if nobody has. */
+	/** The nick that set the topic, or ''. `topicAt` is when, in Unix milliseconds, or 0. */
 	readonly topicBy: string;
 	readonly topicAt: number;
-	/** Position of the message that has set it. Clients do not know it. */
+	/** The position of the message that set the topic. Not sent to clients. */
 	readonly position?: number;
 };
 
-/** With one more, the room in which nobody has written for the longest time is forgotten, with its topic; not #main. */
+/**
+ * How many rooms are kept. Beyond this, the least recently used one other than #main is evicted with its
+ * topic.
+ */
 const maxRooms = 500;
 
-/** Part of the replicated state: the rooms and their topics. */
+/** The part of the replicated state that tracks rooms and their topics. */
 export class Rooms {
-	/** Where somebody has written last comes last. */
+	/** The rooms by name, ordered by latest message, oldest first. */
 	readonly #rooms: Map<string, Room>;
-	/** The last one, if it is known. */
+	/** The room of the most recent message, if known. */
 	#latest: string | undefined;
 
 	constructor(from: readonly Room[] = []) {
 		this.#rooms = new Map(from.map(room => [room.name, room]));
 	}
 
-	/** Grows when the rooms or their topics have changed. Not replicated. */
+	/** Incremented whenever the set of rooms or a topic changes. Not replicated. */
 	version = 0;
 
 	/** Applies a message that has a target. */
@@ -90,7 +95,7 @@ export class Rooms {
 		if (isTopic || known === undefined) this.version++;
 	}
 
-	/** The message with this position has lost its text. */
+	/** Clears the topic that the message at `position` set, if any. */
 	redact(position: number): void {
 		const room = this.state().find(each => each.position === position);
 		if (!room) return;
@@ -98,7 +103,7 @@ export class Rooms {
 		this.version++;
 	}
 
-	/** For a snapshot, and for clients. */
+	/** Returns the rooms, for snapshots and clients. */
 	state(): Room[] {
 		return [...this.#rooms.values()];
 	}

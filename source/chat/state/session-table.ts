@@ -1,65 +1,70 @@
 import type {Slot} from '../../consensus/index.ts';
 import type {Denial, Opener} from './types.ts';
 
-/** The session of a client, which has one at a time. */
+/** A client's session. Each client has at most one at a time. */
 export type SessionState = Pick<Opener, 'person' | 'nameKey' | 'isTrusted'> & {
 	readonly client: string;
-	/** The slot that opened it. */
+	/** The slot that opened the session, which serves as its id. */
 	readonly session: Slot;
-	/** Identifies the request that opened it. */
+	/** The nonce of the request that opened the session. */
 	readonly nonce: string;
-	/** The name that it was opened with, which all its messages have. */
+	/** The nick that the session was opened with. All its messages must use it. */
 	readonly nick: string;
-	/** Whether the person was a regular when the session was used last. */
+	/** Whether the owner was a regular when the session was last used. */
 	readonly isRegular: boolean;
-	/** The last request that was applied; 0 before the first. */
+	/** The sequence number of the last applied or declined message, or 0 if there is none. */
 	readonly sequence: number;
-	/** Where the message of that request is: the stored result. Both 0 before the first. */
+	/**
+	 * The position of the last applied message, stored with `slot` to answer retries. Both are 0 before the
+	 * first.
+	 */
 	readonly position: number;
 	readonly slot: Slot;
-	/** The stored result instead, if that request was declined; otherwise null. */
+	/** The denial if the last request was declined, which then answers its retries. Otherwise null. */
 	readonly denial: Denial | null;
 };
 
 export type SessionEntry = {-readonly [Key in Exclude<keyof SessionState, 'client'>]: SessionState[Key]};
 
-/** Those who are no regulars share one group, because anybody can be any number of them. */
+/**
+ * Returns a session's eviction group. Non-regulars share one group, because identities are free to create.
+ */
 const groupOf = ({isRegular, person}: SessionEntry): string => (isRegular ? person : '');
 
 type Entry = {
 	readonly client: string;
 	session: SessionEntry;
 	group: Group;
-	/** The sessions of the group that were used before and after this one. */
+	/** Links in the group's LRU list. */
 	older: Entry | undefined;
 	newer: Entry | undefined;
 };
 type Group = {readonly name: string; size: number; oldest: Entry | undefined; newest: Entry | undefined};
 
 /**
- * The sessions by client. If there are too many, a group loses the one that was not used for the longest time: the group
- * that has most sessions. So whoever opens thousands loses his own.
+ * The sessions by client id. When the table is full, the largest group's least recently used session is
+ * evicted, so a user who opens thousands of sessions only evicts their own.
  *
- * Part of the replicated state: which session is evicted depends on the log only.
+ * This is part of the replicated state: evictions depend only on the log.
  */
 export class SessionTable {
 	readonly #limit: number;
 	readonly #entries = new Map<string, Entry>();
 	readonly #groups = new Map<string, Group>();
-	/** The groups by their size. Of each size, the one comes first that has had it for the longest time. */
+	/** The groups by size. Within each size, the group that reached it first comes first. */
 	readonly #groupsBySize = new Map<number, Set<Group>>();
-	/** No group is larger. */
+	/** An upper bound on the size of any group. */
 	#largestSize = 0;
 	#evictedThrough: Slot;
 
-	/** `sessions`: in the order of a snapshot. */
+	/** `sessions` must be in the order that `state` returns. */
 	constructor(limit: number, sessions: readonly SessionState[] = [], evictedThrough: Slot = 0) {
 		this.#limit = limit;
 		this.#evictedThrough = evictedThrough;
 		for (const {client, ...session} of sessions) this.use(client, session);
 	}
 
-	/** No session that is missing was used after this slot. */
+	/** The last slot in which any evicted session was used. */
 	get evictedThrough(): Slot {
 		return this.#evictedThrough;
 	}
@@ -68,7 +73,7 @@ export class SessionTable {
 		return this.#entries.get(client)?.session;
 	}
 
-	/** Stores the session of a client as the last used one. */
+	/** Stores a client's session, and marks it as the most recently used. */
 	use(client: string, session: SessionEntry, isRegular = session.isRegular): void {
 		session.isRegular = isRegular;
 		const name = groupOf(session);
@@ -92,7 +97,7 @@ export class SessionTable {
 		this.#resize(group, group.size + 1);
 	}
 
-	/** Forgets sessions until there are no more than permitted. Returns their clients. */
+	/** Evicts sessions until the table is within its limit. Returns their client ids. */
 	evict(): readonly string[] {
 		const evicted: string[] = [];
 		while (this.#entries.size > this.#limit) {
@@ -133,7 +138,10 @@ export class SessionTable {
 		this.#largestSize = Math.max(this.#largestSize, size);
 	}
 
-	/** For a snapshot. From this order, `use` makes the same groups in the same order: the smallest come first. */
+	/**
+	 * Returns the sessions, smallest group first. Replaying them through `use` restores the same eviction
+	 * order.
+	 */
 	state(): SessionState[] {
 		const sizes = [...this.#groupsBySize].sort(([one], [other]) => one - other);
 		const states: SessionState[] = [];

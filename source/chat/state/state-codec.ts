@@ -12,9 +12,9 @@ import type {Room} from './rooms.ts';
 import type {SessionState} from './session-table.ts';
 import {denials} from './types.ts';
 
-/** What the replicas know after a slot, besides the log itself, as plain data. */
+/** The serializable replicated state after a slot, excluding the log itself. */
 export type StateContent = {
-	/** See SessionTable. */
+	/** The sessions, in the order of `SessionTable.state`. */
 	readonly sessions: readonly SessionState[];
 	readonly evictedThrough: Slot;
 	/** The voters that decide the next slot (rule R12). */
@@ -23,12 +23,12 @@ export type StateContent = {
 	readonly rooms: readonly Room[];
 	readonly replicas: ReplicaListState;
 	readonly logVersion: LogVersion;
-	/** See ReplicatedState. */
+	/** The position of each redacted message, with the nick that redacted it. */
 	readonly redacted: ReadonlyArray<readonly [position: number, by: string]>;
 	readonly references: ReferencesState;
 };
 
-/** Returns a state as compact data that JSON can carry. Sessions are rows. */
+/** Converts a state to compact JSON-compatible data, with sessions as rows. */
 export const encodeState = ({sessions, ...rest}: StateContent) => ({
 	...rest,
 	sessions: sessions.map(one => [
@@ -47,7 +47,7 @@ export const encodeState = ({sessions, ...rest}: StateContent) => ({
 	]),
 });
 
-/** Validates untrusted data. Returns undefined if it is not a state. */
+/** Decodes an untrusted state. Returns undefined if it is invalid. */
 export function decodeState(data: unknown): StateContent | undefined {
 	const result = v.safeParse(stateSchema, data);
 	const configuration = result.success ? decodeConfiguration(result.output.configuration) : undefined;

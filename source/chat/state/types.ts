@@ -1,44 +1,47 @@
 import type * as core from '../../consensus/index.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 
-/** Where a replica is reached. */
+/** A replica's id and address, as stored in the log. */
 export type ReplicaPlace = {
 	readonly id: ReplicaId;
 	readonly host: string;
 	readonly port: number;
-	/** It goes as soon as the others can do without its vote. */
+	/** Set if the replica will be removed as soon as its vote is no longer needed. */
 	readonly isLeaving?: true;
 };
 
 /** A command in the replicated log. */
 export type Request = SubmittedRequest | RaiseLogVersionRequest;
 
-/** A request that came from a client, completed by the replica that received it. */
+/** A client's request, with the fields that the receiving replica adds. */
 export type SubmittedRequest = MessageRequest | SessionlessRequest;
 export type SessionlessRequest = OpenSessionRequest | ChangeRequest;
 
 /** Posts a message. (client, session, sequence) identifies it across retries. */
 export type MessageRequest = {
 	readonly type: 'message';
-	/** The hash of a secret that the client keeps. */
+	/** The client id: the hash of a secret that only the client knows. */
 	readonly client: string;
 	/** The slot that opened the session. */
 	readonly session: Slot;
-	/** 1, 2, 3… within the session. */
+	/** The sequence number within the session, counting from 1. */
 	readonly sequence: number;
 	readonly nick: string;
 	readonly text: string;
-	/** Absent for an ordinary message in #main. */
+	/** The message's destination. Absent for an ordinary message in #main. */
 	readonly target?: Target;
 };
 
-/** Common fields of the requests that are made outside a session. (client, nonce) identifies them across retries. */
+/**
+ * Common fields of the requests that are made outside a session. (client, nonce) identifies them across
+ * retries.
+ */
 type Sessionless = {readonly client: string; readonly nonce: string; readonly nick: string};
 
 /** Opens a session under the name `nick`, and ends the client's previous one. */
 type OpenSessionRequest = Sessionless & {
 	readonly type: 'openSession';
-	/** If absent, the session opens without any check and claims no name. */
+	/** The authenticated user. If absent, the session opens without any check and claims no name. */
 	readonly opener?: Opener;
 };
 
@@ -52,20 +55,22 @@ type ChangeRequest = Sessionless & {readonly person: string} & (
 /** Proposed by the leader when all voters speak a newer protocol; see `LogVersion`. */
 type RaiseLogVersionRequest = {readonly type: 'raiseLogVersion'; readonly version: number};
 
-/** Where a message belongs. */
+/** The destination and kind of a message. */
 export type Target = {
-	/** `#ops`, or `@bob` for a private message; absent for #main. */
+	/** A room such as `#ops`, or `@bob` for a private message. Absent for #main. */
 	readonly room?: string;
-	/** The people who may read a private message: its author and its recipient. See `personIdOf`. */
+	/**
+	 * The ids (see `personIdOf`) of the people who may read a private message: its author and its recipient.
+	 */
 	readonly readers?: readonly string[];
 	/**
-	 * Random, in private messages: everybody may ask for the hash of the log after a slot, and could otherwise find out
-	 * whether a guess of the text is right.
+	 * A random salt in private messages. Anyone can request the log hash after a slot, and without the salt
+	 * could use it to test guesses of the text.
 	 */
 	readonly salt?: string;
-	/** The text is the new topic of the room. */
+	/** Set if the text is the room's new topic. */
 	readonly isTopic?: true;
-	/** Programs do not answer it (RFC 2812, section 3.3.2), so that two of them do not go on for ever. */
+	/** Set for a notice, which bots must not answer (RFC 2812, section 3.3.2). This prevents reply loops. */
 	readonly isNotice?: true;
 	/** The earlier message that this one replies to or amends. The log copies its room and readers. */
 	readonly reference?: Reference;
@@ -85,7 +90,9 @@ export type Reference = {
 	| {
 			readonly kind: 'react';
 			readonly emoji: EmojiName;
-			/** Set by the log if the sender had this reaction already: the position of the one that is taken back. */
+			/**
+			 * Set by the log if the sender had this reaction already: the position of the one that is taken back.
+			 */
 			readonly undoes?: number;
 	  }
 );
@@ -93,22 +100,27 @@ export type Reference = {
 /** One person's reaction to a message. `position` is that of the amendment that added it. */
 export type Reaction = {readonly position: number; readonly nick: string; readonly emoji: EmojiName};
 
-/** The effects of amendments on a message. They are added when it is read, and are not part of its log line. */
+/**
+ * The effects of amendments on a message. They are added when it is read, and are not part of its log line.
+ */
 export type Revisions = {
 	/** Position of the edit that supplied the current text. */
 	readonly lastEdit?: number;
-	/** Oldest first; absent if there are none. */
+	/** The reactions to the message, oldest first. Absent if there are none. */
 	readonly reactions?: readonly Reaction[];
 	/** The author has deleted the message, and its text is empty. */
 	readonly isDeleted?: true;
 };
 
-/** Where somebody writes. That of a private message has `readers`, and would not lead back to its author: see `replyTo`. */
+/**
+ * The target that a sender may specify. It excludes `readers`, so that the target of a received private
+ * message cannot be reused by mistake for a reply; use `replyTo`.
+ */
 export type Destination = Omit<Target, 'readers' | 'salt'> & {readonly readers?: never};
 
 /**
- * What an invitation lets somebody do. Readers cannot write. A gateway writes for many people, who each have the limits of
- * a person of their own, although they share an address.
+ * The access that an invitation grants. `read` does not allow writing. A `gateway` writes on behalf of many
+ * users, each with their own limits even though they share an address.
  */
 export type Access = 'write' | 'read' | 'gateway';
 
@@ -116,8 +128,8 @@ export type Access = 'write' | 'read' | 'gateway';
 export type MemberChange = Invite | Revoke | Redact | ChangeReplicas;
 
 /**
- * Creates an invitation for the request's `nick`; `invitation` is the hash of its word. A read-only invitation
- * admits any number of readers until it expires, while the others make one person a member.
+ * Creates an invitation for the request's `nick`; `invitation` is the hash of its word. A read-only
+ * invitation admits any number of readers until it expires, while the other kinds make one person a member.
  */
 export type Invite = {
 	readonly type: 'invite';
@@ -126,10 +138,12 @@ export type Invite = {
 	readonly validForMs: number;
 };
 
-/** Forgets the owner of the request's `nick`, with all their names, and cancels the invitations for that name. */
+/**
+ * Removes the owner of the request's `nick` with all their names, and cancels the invitations for that name.
+ */
 type Revoke = {readonly type: 'revoke'};
 
-/** Removes the text of a message from all logs. The request's `nick` is shown as having removed it. */
+/** Erases the text of a message from all logs. The redaction is attributed to the request's `nick`. */
 type Redact = {readonly type: 'redact'; readonly position: number};
 
 /** Replaces the list of replicas. `after` is the slot of the previous change, or 0 for the first. */
@@ -150,39 +164,39 @@ export type ClientMessage = Omit<MessageRequest, 'target'> & {
 
 /** The person who opens a session, as authenticated by the replica that received the request. */
 export type Opener = {
-	/** If false, the session uses the name without taking ownership of it. For load tests. */
+	/** If false, the session uses the name without claiming it, as load tests do. */
 	readonly claimsName: boolean;
-	/** See `personIdOf`. */
+	/** The person's id; see `personIdOf`. */
 	readonly person: string;
-	/** See `nameKeyOf`. */
+	/** The key of the requested name; see `nameKeyOf`. */
 	readonly nameKey: string;
-	/** May write without being a member. */
+	/** Whether the person may write without being a member. */
 	readonly isTrusted: boolean;
-	/** The hash of the word of an invitation. */
+	/** The hash of the invitation word that the person presented, if any. */
 	readonly invitation: string | null;
 };
 
 /** The reasons for denying a session, an administrative change or read access. */
 export const denials = [
-	/** The name, or one that looks like it, belongs to somebody else. */
+	/** The name, or a lookalike, belongs to another person. */
 	'nameTaken',
 	'notMember',
-	/** The invitation is for reading only. */
+	/** The invitation is read-only. */
 	'readOnly',
 	'invitationUnknown',
 	'invitationExpired',
 	'invitationUsed',
-	/** The name to revoke belongs to nobody. */
+	/** The name to revoke has no owner. */
 	'nameUnknown',
-	/** Only a gateway brings so many people on one connection. */
+	/** The connection has more users than a non-gateway may have. */
 	'tooManyPeople',
-	/** Somebody else has changed the replicas meanwhile. */
+	/** The replica list was changed concurrently. */
 	'replicasChanged',
-	/** Another replica has this address. */
+	/** Another replica already uses the address. */
 	'addressUsed',
 	/** The number of replicas would be even. */
 	'replicasEven',
-	/** There is no message with this position. */
+	/** There is no message at the given position. */
 	'messageUnknown',
 	'messageRedacted',
 	/** The message is older than the window in which references are checked. */
@@ -193,7 +207,9 @@ export const denials = [
 ] as const;
 export type Denial = (typeof denials)[number];
 
-/** The types of the consensus core with requests of the chat as commands. */
+/**
+ * The consensus core's value type, with chat requests as commands. The aliases below follow the same pattern.
+ */
 export type ChatValue = core.Value<Request>;
 export type ChatProposal = core.Proposal<Request>;
 export type ChatPromised = core.Promised<Request>;
@@ -203,21 +219,21 @@ export type ChatInput = core.Input<Request>;
 export type ChatOutput = core.Output<Request>;
 export type ChatDecision = core.Decision<Request>;
 
-/** An applied message. A line of chat.log has its keys in this order. */
+/** An applied message. Its line in chat.log has the keys in this order. */
 export type ChatMessage = Revisions & {
-	/** From 1, without gaps. */
+	/** The message's position in the chat, counting from 1 without gaps. */
 	readonly position: number;
 	readonly slot: Slot;
 	readonly client: string;
 	readonly sequence: number;
 	readonly nick: string;
 	readonly text: string;
-	/** Unix milliseconds, by the clock of the leader. It may be less than in the message before. */
+	/** The time in Unix milliseconds, by the leader's clock. It may be earlier than the previous message's. */
 	readonly at: number;
 	readonly target?: Target;
 };
 
-/** The result of a request, which is identified by its session and sequence. */
+/** The result of a request, identified by its session and sequence number. */
 export type RequestResult =
 	| {
 			readonly status: 'ok';
@@ -228,8 +244,8 @@ export type RequestResult =
 			readonly slot: Slot;
 	  }
 	/**
-	 * The request with this nonce opened a session or made its change, in slot `session`. `sequence` is the last
-	 * number that the client has used.
+	 * The request with this nonce opened a session or made its change in slot `session`. `sequence` is the last
+	 * sequence number that the client has used.
 	 */
 	| {
 			readonly status: 'opened';
@@ -238,7 +254,7 @@ export type RequestResult =
 			readonly session: Slot;
 			readonly sequence: number;
 	  }
-	/** The request with this nonce had no effect. */
+	/** The request with this nonce was denied, and had no effect. */
 	| {
 			readonly status: 'denied';
 			readonly client: string;
@@ -255,7 +271,7 @@ export type RequestResult =
 			readonly sequence: number;
 			readonly denial: Denial;
 	  }
-	/** The session has ended. If the request was applied, that was in a slot up to `unknownThrough`. */
+	/** The session has expired. If the request was applied at all, it was in a slot up to `unknownThrough`. */
 	| {
 			readonly status: 'expired';
 			readonly client: string;
