@@ -10,7 +10,7 @@ import {notEncrypted, otherCertificate} from '../common/sockets/address.ts';
 import type {HandshakeError} from '../replication/index.ts';
 
 const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
-	lost: `this replica does not vote, and the others go on without it; restore its files, or replace its storage with ${programName} replace ID`,
+	lost: `this replica does not vote, and the others continue without it; restore its files, or replace its storage with ${programName} replace ID`,
 	notWritable: 'start in a directory of your own, or name one with --data',
 	notPrivate: 'chmod 700 it, or choose another --data',
 	noPermissions: 'name a directory on another disk, such as --data ~/paxos-chat',
@@ -42,11 +42,11 @@ export function explainPeerProblem({kind, text, replica}: HandshakeError): strin
 		case 'proof':
 			return `${text}: ${copySecret}`;
 		case 'rules':
-			return 'is configured for another number of sessions: use one cluster.json';
+			return 'is configured for a different number of sessions: use one cluster.json';
 		case 'address':
 			return `${text}: check the address of replica ${replica} in every cluster.json`;
 		case 'storage':
-			return `${text}: restore its latest DATA/replica-${replica}, or replace it with: ${programName} replace ${replica}; the others go on without it`;
+			return `${text}: restore its latest DATA/replica-${replica}, or replace it with: ${programName} replace ${replica}; the others continue without it`;
 		case 'certificate':
 			return explainDialProblem(text);
 		default:

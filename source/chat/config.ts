@@ -111,7 +111,7 @@ const hostSchema = (allowsWildcard: boolean) =>
 		v.check(
 			value => allowsWildcard || !wildcardAddresses.has(value),
 			({input}) =>
-				`must be what the other replicas dial, ${describeInput(input)}; put where to listen into "bind"`,
+				`must be an address that the other replicas can connect to, ${describeInput(input)}; use "bind" for the listen address`,
 		),
 	);
 const hostPattern =
@@ -287,6 +287,6 @@ function readErrorReason(error: unknown): string {
 	const {code, message} = error as NodeJS.ErrnoException;
 	if (code === 'ENOENT') return 'no such file';
 	if (code === 'EISDIR') return 'is a directory';
-	if (code === 'EACCES') return 'may not be read by this user';
+	if (code === 'EACCES') return 'is not readable by this user';
 	return message;
 }

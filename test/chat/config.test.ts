@@ -115,7 +115,7 @@ describe('parseConfig rejects an invalid file with a one-line error that locates
 		[withReplica(2, {host: 7}), 'replicas[2].host: must be a host name or an IP address, is 7'],
 		[
 			withReplica(0, {host: '0.0.0.0'}),
-			'replicas[0].host: must be what the other replicas dial, is "0.0.0.0"; put where to listen into "bind"',
+			'replicas[0].host: must be an address that the other replicas can connect to, is "0.0.0.0"; use "bind" for the listen address',
 		],
 		[withReplica(0, {bind: 5}), 'replicas[0].bind: must be a host name or an IP address, is 5'],
 		[withReplica(0, {prot: 5}), 'replicas[0].prot: unknown key; did you mean port?'],

@@ -44,7 +44,7 @@ export class AdminClient {
 		const {cluster, secret, nick, timeoutMs = 10_000} = this.#options;
 		const address = addressOf(cluster, id);
 		if (address === undefined) {
-			const reason = `there is no replica ${id}: there are ${cluster.replicas.map(replica => replica.id).join(' ')}`;
+			const reason = `there is no replica ${id}; the replicas are ${cluster.replicas.map(replica => replica.id).join(' ')}`;
 			return Promise.resolve({ok: false, reason, isReached: false});
 		}
 

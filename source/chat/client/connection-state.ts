@@ -85,7 +85,7 @@ function describeSearch({cluster, dialing, attempts, denial, hasTriedAll}: Conne
 
 function nameOf(cluster: ClusterConfig, id: ReplicaId): string {
 	const address = addressOf(cluster, id);
-	return address ? formatAddress(address) : 'not in the cluster any more';
+	return address ? formatAddress(address) : 'no longer in the cluster';
 }
 
 function describeQuorum({cluster, connectedTo, attempts}: ConnectionFacts): string {

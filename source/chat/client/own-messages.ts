@@ -65,7 +65,7 @@ export class OwnMessages {
 				: target?.room === message.target?.room);
 		if (isSame) return;
 		this.#onMismatch(
-			`#${position} is not the message that was acknowledged there: a replica is not what it says; compare the logs with ${programName} verify`,
+			`#${position} is not the message that was acknowledged there: a replica is faulty or an impostor; compare the logs with ${programName} verify`,
 		);
 	}
 }

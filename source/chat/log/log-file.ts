@@ -33,7 +33,7 @@ export async function readAt(
 export function writeAt(file: LogFile, bytes: Buffer, position: number): void {
 	for (let from = 0; from < bytes.length; ) {
 		const count = file.write(bytes, from, bytes.length - from, position + from);
-		if (count === 0) throw new Error('the system took no byte');
+		if (count === 0) throw new Error('no bytes were written');
 		from += count;
 	}
 }
@@ -104,11 +104,10 @@ export async function* readSlots(
 	const walk = new LogWalk(from, redacted);
 	yield* walkFile(walk, file, to.bytes);
 	const {damagedAt, end} = walk;
-	if (damagedAt !== undefined)
-		throw chatLogDamaged(path, `at byte ${damagedAt}: there is no line as this program writes it`);
+	if (damagedAt !== undefined) throw chatLogDamaged(path, `at byte ${damagedAt}: there is an invalid line`);
 	if (end.bytes < to.bytes) throw chatLogDamaged(path, `after byte ${end.bytes}, where its last line ends`);
 	if (end.hash !== to.hash)
-		throw chatLogDamaged(path, `between bytes ${from.bytes} and ${to.bytes}: their hash is another one`);
+		throw chatLogDamaged(path, `between bytes ${from.bytes} and ${to.bytes}: the hash does not match`);
 }
 
 /** Decodes a slot read from a chat.log. Throws a UserError if it is damaged or needs a newer release. */

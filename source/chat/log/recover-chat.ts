@@ -55,7 +55,7 @@ async function recoverState(
 		await overwriteTexts(file, redacted, start.bytes);
 		const {chat, marks} = await replayLog(options, file, start, redacted, cache).catch((error: Error) => {
 			if (!cache) throw error;
-			log(`${paths.snapshot} cannot be used (${error.message.split(';')[0]}): reads the whole log`, 'warn');
+			log(`${paths.snapshot} cannot be used (${error.message.split(';')[0]}): reading the whole log`, 'warn');
 			cache = undefined;
 			return replayLog(options, file, start, redacted);
 		});
@@ -79,7 +79,7 @@ async function replayLog(
 	const marks = [...(cache?.marks ?? [logStart])];
 	// Verify the last cached section, to detect a cache that belongs to a different log.
 	for await (const _ of readSlots(path, file, marks.at(-1)!, chat.end, redacted));
-	const onProgress = logProgress(`reads ${path}`, log);
+	const onProgress = logProgress(`reading ${path}`, log);
 	for await (const slots of readSlots(path, file, chat.end, start, redacted)) {
 		for (const slot of slots) {
 			chat.replay(linesOf(path, slot), slot.end);

@@ -51,7 +51,7 @@ function sentenceOf(event: ReportedEvent, slotName: string, isPlural: boolean): 
 		case 'snapshotNeeded':
 			return `${inflect('is too far behind: fetches', 'are too far behind: fetch')} the chat log of r${event.peer}, at least up to slot ${event.compactedThrough}`;
 		case 'snapshotInstalled':
-			return inflect('goes on after the chat log that it has fetched', 'continue after the fetched chat log');
+			return inflect('continues after the fetched chat log', 'continue after the fetched chat log');
 		case 'votersProposed':
 			return `proposes that ${listOf(event.voters)} decide from the next slot on`;
 		case 'queueFull':
@@ -130,7 +130,7 @@ function describeRecovery(ownSlot: Slot, appliedSlot: Slot, isPlural: boolean): 
 	if (ownSlot >= appliedSlot) return `${has} recovered ${its} log from ${ownDisk(isPlural)}`;
 	const others = slotRange(ownSlot + 1, appliedSlot);
 	return ownSlot === 0
-		? `${has} got ${others} from the other replicas`
+		? `${has} fetched ${others} from the other replicas`
 		: `${has} recovered ${slotRange(1, ownSlot)} from ${ownDisk(isPlural)}, ${others} from the others`;
 }
 
@@ -232,23 +232,22 @@ export function describeFounding(replicasToStart: number, f: number): string {
 const denialTexts: Readonly<Record<Denial, string>> = {
 	nameTaken: 'this name, or one that looks like it, belongs to somebody else: choose another',
 	notMember: `this chat is for members: ask for an invitation, then run \`${programName} join\``,
-	readOnly: 'your invitation is for reading only',
+	readOnly: 'your invitation is read-only',
 	invitationUnknown: 'this invitation was revoked, or never existed here: ask for a new one',
 	invitationExpired: 'this invitation has expired: ask for a new one',
-	invitationUsed: 'somebody has used this invitation: ask for a new one',
+	invitationUsed: 'this invitation has already been used: ask for a new one',
 	nameUnknown: 'nobody has this name',
-	replicasChanged:
-		'somebody else has changed the replicas at the same time: see `paxos-chat monitor --once`, and try again',
+	replicasChanged: 'the replicas were changed concurrently: see `paxos-chat monitor --once`, and try again',
 	addressUsed: 'another replica has this address',
 	replicasEven:
-		'the number of replicas would be even, and no more of them could fail than with one less: add or remove two',
+		'the number of replicas would be even, which tolerates no more failures than one fewer: add or remove two',
 	messageUnknown: 'there is no message with this number',
 	messageRedacted: 'this message has already been removed',
 	messageTooOld: `this message is too old: only the last ${referenceWindow} can be replied to, edited, deleted or reacted to`,
 	notAuthor: 'only the author can edit or delete a message',
 	tooManyEdits: `this message has been edited ${maxEditsPerMessage} times, which is the limit: send a new one`,
 	tooManyReactions: `this message has ${maxReactionsPerMessage} reactions, which is the limit`,
-	tooManyPeople: 'this program may not bring so many people: join with an invitation made with --gateway',
+	tooManyPeople: 'too many users on one connection: join with an invitation made with --gateway',
 };
 
 export const isDenial = (reason: string): reason is Denial => Object.hasOwn(denialTexts, reason);

@@ -16,9 +16,11 @@ export function validateTarget({room, isTopic, reference}: Target, text: string)
 		return `the topic is longer than ${maxTopicBytes} bytes`;
 	if (room === undefined) return undefined;
 	if (room.startsWith('@')) {
-		if (isTopic) return 'only a room has a topic';
-		return nickPattern.test(room.slice(1)) ? undefined : `nobody can have the name ${room.slice(1)}`;
+		if (isTopic) return 'only rooms have topics';
+		return nickPattern.test(room.slice(1)) ? undefined : `invalid nick: ${room.slice(1)}`;
 	}
 
-	return isRoomName(room) ? undefined : 'a room has the name # and 1 to 31 small letters, digits, _ or -';
+	return isRoomName(room)
+		? undefined
+		: 'a room name is # followed by 1 to 31 lowercase letters, digits, _ or -';
 }

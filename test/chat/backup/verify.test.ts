@@ -125,7 +125,7 @@ describe('verifyStorage with diverged replicas', () => {
 		writeFileSync(chatLog, readFileSync(chatLog, 'utf8').replace('message 5 ', 'message Y '));
 		const report = await verifyStorage(dataDirectory);
 		expect(report.divergence).toEqual({position: 5, replicas: [0, 2]});
-		expect(report.replicas[2]?.problems).toEqual([expect.stringContaining('their hash is another one')]);
+		expect(report.replicas[2]?.problems).toEqual([expect.stringContaining('the hash does not match')]);
 	});
 });
 
@@ -211,17 +211,15 @@ describe('verifyStorage with damaged files', () => {
 		const text = readFileSync(chatLog, 'utf8');
 		const second = text.indexOf('\n') + 1;
 		const cases: [from: string, to: string, expected: string][] = [
-			['"slot":2', '"slat":2', `at byte ${second}: there is no line`],
-			['{"position":1', '{ "position":1', `at byte ${second}: there is no line`],
-			['"position":1', '"position":2', `at byte ${second}: there is no line`],
-			['"slot":2', '"slot":1', `between bytes 0 and ${start.bytes}: their hash is another one`],
-			['message 1 ', 'massage 1 ', `between bytes 0 and ${start.bytes}: their hash is another one`],
+			['"slot":2', '"slat":2', `at byte ${second}: there is an invalid line`],
+			['{"position":1', '{ "position":1', `at byte ${second}: there is an invalid line`],
+			['"position":1', '"position":2', `at byte ${second}: there is an invalid line`],
+			['"slot":2', '"slot":1', `between bytes 0 and ${start.bytes}: the hash does not match`],
+			['message 1 ', 'massage 1 ', `between bytes 0 and ${start.bytes}: the hash does not match`],
 		];
 		for (const [from, to, expected] of cases) {
 			writeFileSync(chatLog, text.replace(from, to));
-			expect(await problemsOf()).toEqual([
-				`${chatLog} is damaged ${expected}`.replace(/line$/, '$& as this program writes it'),
-			]);
+			expect(await problemsOf()).toEqual([`${chatLog} is damaged ${expected}`]);
 		}
 
 		writeFileSync(chatLog, text);

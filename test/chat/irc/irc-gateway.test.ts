@@ -1035,7 +1035,7 @@ describe('the IRC gateway of a cluster', () => {
 			const ninth = open();
 			ninth.send('NICK u8', 'USER u 0 * :u');
 			await ninth.waitFor(/ 001 |ERROR :/);
-			return ninth.text.includes('ERROR :this program may not bring so many people');
+			return ninth.text.includes('ERROR :too many users on one connection');
 		};
 		expect(await refused()).toBe(true);
 		people[0]!.send('QUIT');

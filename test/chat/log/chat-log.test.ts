@@ -294,7 +294,7 @@ describe('ChatLog on a failing disk', () => {
 			const {disk, log} = await openOn([5, outcome]);
 			const never = () => expect('called').toBe('never');
 			for (const {logText, end} of [first, second]) log.append(logText, end, never);
-			const text = `cannot write ${path}: ${outcome === 0 ? 'the system took no byte' : 'ENOSPC: no space left on device'}`;
+			const text = `cannot write ${path}: ${outcome === 0 ? 'no bytes were written' : 'ENOSPC: no space left on device'}`;
 			await expect(log.sync()).rejects.toThrow(text);
 			log.append(second.logText, second.end, never);
 			await expect(log.sync()).rejects.toThrow(text);

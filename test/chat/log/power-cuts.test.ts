@@ -296,7 +296,7 @@ class CrashHistory {
 		const {state, journalLengths, logged} = await this.#start(files, guarantees);
 		if (logged.some(line => line.startsWith('discarded a torn write'))) counts.torn++;
 		// On a busy machine, recovery may also log its progress.
-		const warning = logged.find(line => !/^(?:discarded a torn write|reads) /.test(line));
+		const warning = logged.find(line => !/^(?:discarded a torn write|reading) /.test(line));
 		if (warning !== undefined) throw new Error(`the start warns: ${warning}`);
 		for (const [peer, length] of guarantees.journalLengths)
 			if (journalLengths.of(voters[peer]!.storageId) < length)

@@ -42,7 +42,7 @@ test('a missing, damaged, stale, newer or foreign snapshot never changes the sta
 	for (const text of [(await snapshotAfter(30)).text, foreign.text]) {
 		writeFileSync(paths.snapshot, text);
 		expect(await start()).toEqual([
-			expect.stringMatching(/snapshot cannot be used .*: reads the whole log$/),
+			expect.stringMatching(/snapshot cannot be used .*: reading the whole log$/),
 		]);
 	}
 

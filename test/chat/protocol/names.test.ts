@@ -66,5 +66,5 @@ test('a nick needs a letter or digit, has no invisible characters, and is not th
 		expect([nick, validateNick(nick)]).toEqual([nick, expect.stringContaining('taken')]);
 	for (const nick of ['system', 'ѕystem', 'ｓｙｓｔｅｍ', 'systern', 'ꜱʏꜱᴛᴇᴍ', 'syﬆem'])
 		expect([nick, new Members().isTaken(nameKeyOf(nick), 'eve')]).toEqual([nick, true]);
-	expect(validateTarget({room: '#ops\u3164'}, 'x')).toContain('a room has the name');
+	expect(validateTarget({room: '#ops\u3164'}, 'x')).toContain('a room name is');
 });

@@ -66,7 +66,7 @@ describe('a closed chat', () => {
 		});
 		expect(await run('bob', [], 'hello\n')).toMatchObject({code: 0, stdout: '#1 bob: hello\n'});
 		expect(await run('eve', ['join'], line)).toEqual(
-			failure(1, 'somebody has used this invitation: ask for a new one'),
+			failure(1, 'this invitation has already been used: ask for a new one'),
 		);
 		expect(existsSync(join(directory.path, 'eve', 'paxos-chat', 'cluster.json'))).toBe(false);
 		expect(await run('eve', ['join', '--nick', 'bob'], await invite('eve'))).toMatchObject({
@@ -103,7 +103,7 @@ describe('a closed chat', () => {
 			expect(await run(person, ['join'], line)).toMatchObject({
 				stdout: 'you can read the chat; to open it, run: npx paxos-chat --read-only\n',
 			});
-		expect(await run('ann', [], 'hello\n')).toEqual(failure(1, /reading only/));
+		expect(await run('ann', [], 'hello\n')).toEqual(failure(1, /is read-only/));
 		expect(await run('ann', ['monitor', '--once'])).toMatchObject({code: 0});
 	});
 

@@ -119,7 +119,7 @@ test('reports the room of each message, and sends to a given room', async () => 
 		lines.map(line => JSON.stringify(line)).join('\n'),
 	);
 	expect(stdout).toMatch(/"text":"hello bob".*"room":"@bob","private":true/);
-	expect(stdout).toMatch(/"line":2,"status":"failed".*"reason":"a room has the name # and/);
+	expect(stdout).toMatch(/"line":2,"status":"failed".*"reason":"a room name is # followed/);
 	expect(stdout).toMatch(/"line":3,"status":"failed".*"reason":"is not an object like/);
 	await waitUntil(() => messages().length === 3, 'the messages of carol');
 	expect(messages()).toMatchObject([

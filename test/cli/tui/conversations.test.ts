@@ -266,7 +266,7 @@ describe('room commands', () => {
 		expect(parted.effects).toContainEqual({type: 'presence'});
 		expect(enter('/part').state.toast?.isError).toBe(true);
 		expect(enter('/query bob').state.conversation).toBe('@bob');
-		expect(enter('/join a,b').state.toast?.text).toMatch(/^a room has the name #/);
+		expect(enter('/join a,b').state.toast?.text).toMatch(/^a room name is #/);
 		expect(rowsOf(press(uiStateOf({view: 'chat'}), "'/join '", input).state, input).join('\n')).toMatch(
 			/#ops +bob - release on Friday/,
 		);
@@ -281,7 +281,7 @@ describe('room commands', () => {
 		expect(paneText('chat', opened.state, input).replace(/\s+/g, ' ')).toContain(
 			"They are stored in every replica's log",
 		);
-		expect(enter('/msg b;b x').state.toast?.text).toBe('nobody can have the name b;b');
+		expect(enter('/msg b;b x').state.toast?.text).toBe('invalid nick: b;b');
 	});
 
 	test('/topic shows, changes and removes the topic', () => {
