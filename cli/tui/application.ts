@@ -30,7 +30,15 @@ import type {HistorySearch} from './message-search.ts';
 import {ScreenController} from './screen-controller.ts';
 import {SettingsFile} from './settings-file.ts';
 import {openInEditor, presentDemo, saveFile} from './side-actions.ts';
-import {type Effect, initialUiState, outcome, startedLoad, type UiEvent, type UiState} from './state.ts';
+import {
+	type Effect,
+	initialUiState,
+	joinedRooms,
+	outcome,
+	startedLoad,
+	type UiEvent,
+	type UiState,
+} from './state.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
 import {TerminalSession, terminalSize} from './terminal/terminal-session.tsx';
 import {conversationsAfterLeaving} from './update/conversations.ts';
@@ -363,10 +371,9 @@ export class Application {
 		}
 	}
 
-	#publishPresence({state: {away, nick, conversations}}: ScreenController): void {
+	#publishPresence({state}: ScreenController): void {
 		if (this.#options.replicas.flags.readOnly) return;
-		const rooms = conversations.map(({name}) => name).filter(name => name.startsWith('#'));
-		this.#client.setPresence([{nick, rooms, away}]);
+		this.#client.setPresence([{nick: state.nick, rooms: joinedRooms(state), away: state.away}]);
 	}
 
 	#saveConversations(): void {

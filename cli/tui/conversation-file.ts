@@ -50,14 +50,17 @@ export class ConversationFile {
 	}: SavedConversations & Pick<UiState, 'lastPosition'>): void {
 		const text = JSON.stringify({
 			position: countedPosition ?? lastPosition,
-			conversations: conversations.map(({name, unreadCount, isMentioned, firstUnread, isMuted, line}) => ({
-				name,
-				unreadCount,
-				isMentioned,
-				firstUnread,
-				isMuted,
-				draft: line.lastEdit === 'refused' ? '' : line.text,
-			})),
+			conversations: conversations.map(
+				({name, unreadCount, isMentioned, isJoined, firstUnread, isMuted, line}) => ({
+					name,
+					isJoined,
+					unreadCount,
+					isMentioned,
+					firstUnread,
+					isMuted,
+					draft: line.lastEdit === 'refused' ? '' : line.text,
+				}),
+			),
 		});
 		if (text === this.#written) return;
 		try {
@@ -69,15 +72,16 @@ export class ConversationFile {
 }
 
 function decode(value: unknown): readonly Conversation[] {
-	const {name, unreadCount, isMentioned, firstUnread, isMuted, draft} = {...(value as object)} as Partial<
-		Record<keyof Conversation | 'draft', unknown>
-	>;
+	const {name, unreadCount, isMentioned, isJoined, firstUnread, isMuted, draft} = {
+		...(value as object),
+	} as Partial<Record<keyof Conversation | 'draft', unknown>>;
 	if (typeof name !== 'string' || !roomPattern.test(name.replace(/^@/, '#'))) return [];
 	return [
 		{
 			...newConversation(name),
 			unreadCount: isCount(unreadCount) ? unreadCount : 0,
 			isMentioned: isMentioned === true,
+			isJoined: isJoined !== false,
 			firstUnread: isCount(firstUnread) ? firstUnread : null,
 			isMuted: isMuted === true,
 			...(typeof draft === 'string' && draft !== '' && {line: lineOf(sanitizeInput(draft))}),

@@ -7,9 +7,9 @@ import {peoplePane, roomsPane} from './panes/conversation-list.ts';
 import {confirmationPane, detailPane, menuPane} from './panes/dialogs.ts';
 import {type HeaderContent, header} from './panes/header.ts';
 import {hintBar} from './panes/hints.ts';
-import {completionsPane} from './panes/input.ts';
+import {completionsPane, inputTitle} from './panes/input.ts';
 import {unreadCount} from './panes/messages.ts';
-import {createPane, type PaneContent} from './panes/pane.ts';
+import {createPane, labelMargin, type PaneContent} from './panes/pane.ts';
 import {searchRow} from './panes/search.ts';
 import {isTiny} from './screen-size.ts';
 import type {UiState} from './state.ts';
@@ -69,7 +69,12 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 			chat: sizes.chat && chatPane(state, input, sizes.chat, sizes.rooms !== undefined),
 			...clusterPanes(state, input, sizes),
 			input: line
-				? createPane(inputSize, line.rows, {}, state.selectedPosition === null ? 'accent' : 'dim')
+				? createPane(
+						inputSize,
+						line.rows,
+						{title: inputTitle(state, input, columns - labelMargin)},
+						state.selectedPosition === null ? 'accent' : 'dim',
+					)
 				: undefined,
 			completions: line && state.popup ? completionsPane(state.popup, columns, inputTop - 1) : undefined,
 			dialog: dialogPane(state, input),

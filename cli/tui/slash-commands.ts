@@ -201,6 +201,9 @@ function parseArguments(
 	let rest = text;
 	for (const argument of slashArgumentsOf(name)) {
 		const value = argument.rest ? rest : (/^\S+/.exec(rest)?.[0] ?? '');
+		// An optional number may be left out in front of a text, as in `/edit see you`.
+		const isFollowedByText = slashArgumentsOf(name).at(-1)?.rest === 'text';
+		if (argument.number && argument.isOptional && isFollowedByText && !/^#?\d+$/.test(value)) continue;
 		rest = rest.slice(value.length).trim();
 		if (value === '') {
 			if (argument.isOptional) continue;

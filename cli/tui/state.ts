@@ -122,6 +122,8 @@ export type Conversation = {
 	/** Number of other people's messages from `firstUnread` on; 0 while the conversation is on screen. */
 	readonly unreadCount: number;
 	readonly isMentioned: boolean;
+	/** False for a room that a mention has opened, until the user looks at it. Others do not see the user in it. */
+	readonly isJoined: boolean;
 } & PerConversationState;
 
 /** State kept per conversation. For the current conversation, the live copy is in `UiState`. */
@@ -316,10 +318,15 @@ export type Effect =
 
 export type UpdateResult = {readonly state: UiState; readonly effects: readonly Effect[]};
 
+/** Returns the rooms in which the user is listed as present. */
+export const joinedRooms = ({conversations}: Pick<UiState, 'conversations'>): string[] =>
+	conversations.filter(({name, isJoined}) => isJoined && name.startsWith('#')).map(({name}) => name);
+
 export const newConversation = (name: string): Conversation => ({
 	name,
 	unreadCount: 0,
 	isMentioned: false,
+	isJoined: true,
 	line: emptyLine,
 	historyCursor: null,
 	anchor: null,

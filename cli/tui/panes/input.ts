@@ -1,6 +1,9 @@
+import {messageAt} from '../../../source/chat/client/message-history.ts';
 import {mainRoom} from '../../../source/chat/state/rooms.ts';
+import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
+import {referenceDraftOf} from '../reference-draft.ts';
 import type {UiState} from '../state.ts';
 import {
 	fill,
@@ -66,6 +69,16 @@ export function inputBox(
 		.slice(top, top + maxInputRows)
 		.map((text, index): Row => [...(index === 0 && top === 0 ? prompt : [fill(indent)]), span(text, tone)]);
 	return {rows: shown, cursor: {x: cursor.x, y: cursor.y - top}};
+}
+
+/** Returns the title of the input pane, which names the message that is being edited or replied to. */
+export function inputTitle({line}: UiState, {client}: ScreenInput, width: number): Row {
+	const draft = referenceDraftOf(line);
+	if (draft === undefined) return [];
+	const original = messageAt(client.entries, draft.position);
+	const subject = original ? `${safeNick(original.nick)}: ${safeLine(original.text)}` : `#${draft.position}`;
+	const action = draft.kind === 'edit' ? 'editing' : 'replying to';
+	return [span(truncate(`${action} ${subject}`, width), 'warn')];
 }
 
 /** Builds the completion popup, at most `maxHeight` rows high. */

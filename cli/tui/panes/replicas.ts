@@ -287,7 +287,7 @@ function capacitySpans({client, monitor, info}: ScreenInput): Row {
 	const replicasToStart = client.serviceState?.replicasToStart ?? 0;
 	if (replicasToStart > 0) return [span(`NEW CLUSTER: start ${replicasToStart} more`, 'alarm')];
 	if (spareReplicas === 0) return [span('one more failure stops the chat', 'warn')];
-	return [span(`can lose ${spareReplicas} more`, 'dim')];
+	return [span(`${spareReplicas} more may fail`, 'dim')];
 }
 
 const latencyWindowMs = 60_000;

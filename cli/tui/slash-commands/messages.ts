@@ -42,15 +42,13 @@ export const messageCommands = {
 		refusal: context => refusalToRefer(context, true),
 		run(context) {
 			const {state, input, numbers, texts} = context;
-			if (numbers.number !== undefined && texts.text !== undefined)
-				return withEffects(state, send(context, {kind: 'edit', position: numbers.number}, texts.text));
-			const message =
-				numbers.number === undefined
-					? messagesIn(state, input).findLast(
-							each => isByUser(each, state, input) && each.text !== '' && !each.target?.isTopic,
-						)
-					: originalOf(context);
-			if (message === undefined) return showError(state, 'no such message of yours is loaded here', input);
+			const position = numbers.number ?? lastOwnPosition(context);
+			if (position === undefined) return showError(state, 'you have no message here to edit', input);
+			if (texts.text !== undefined)
+				return withEffects(state, send(context, {kind: 'edit', position}, texts.text));
+			const message = messageAt(input.client.entries, position);
+			if (message === undefined)
+				return showError(state, `#${position} is not loaded: /goto ${position} shows it`, input);
 			const cleared = state.line.text === '' ? state : withLineInHistory(state);
 			return withDraft(cleared, `/edit ${message.position} ${sanitizeInput(message.text)}`);
 		},
@@ -127,6 +125,11 @@ export const messageCommands = {
 
 const originalOf = ({input, numbers}: CommandContext): ChatMessage | undefined =>
 	numbers.number === undefined ? undefined : messageAt(input.client.entries, numbers.number);
+
+const lastOwnPosition = ({state, input}: CommandContext): number | undefined =>
+	messagesIn(state, input).findLast(
+		each => isByUser(each, state, input) && each.text !== '' && !each.target?.isTopic,
+	)?.position;
 
 function quotationOf(context: CommandContext): string {
 	const message = originalOf(context);

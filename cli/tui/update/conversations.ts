@@ -59,10 +59,10 @@ export function showConversation(state: UiState, name: string, input: ScreenInpu
 		selectedPosition: null,
 		conversation: name,
 		conversations: (known ? conversations : [...conversations, next]).map(each =>
-			each === next ? {...each, unreadCount: 0, isMentioned: false} : each,
+			each === next ? {...each, unreadCount: 0, isMentioned: false, isJoined: true} : each,
 		),
 	};
-	if (known) return withEffects(shown, ...effects);
+	if (known?.isJoined) return withEffects(shown, ...effects);
 	const isSecond = conversations.length === 1;
 	const told = isSecond ? withToast(shown, 'Alt+↓, Alt+↑ and Alt+1…9 switch conversations', input) : shown;
 	return withEffects(told, ...effects, {type: 'presence'});
@@ -116,7 +116,7 @@ export function withUnread(state: UiState, messages: readonly ChatMessage[], inp
 		if (name === null || name === state.conversation) continue;
 		const isPrivate = name.startsWith('@');
 		const opens = isPrivate || (open.size < maxConversations && isMentionOf(message, state.nick));
-		const before = open.get(name) ?? (opens ? newConversation(name) : undefined);
+		const before = open.get(name) ?? (opens ? {...newConversation(name), isJoined: isPrivate} : undefined);
 		if (before === undefined || message.target?.isTopic) continue;
 		const {position} = message;
 		const firstUnread = before.firstUnread ?? position;

@@ -1,5 +1,6 @@
 import type {ScreenInput} from '../cluster-view.ts';
-import type {Edit} from '../line-editor.ts';
+import {type Edit, withText} from '../line-editor.ts';
+import {referenceDraftOf} from '../reference-draft.ts';
 import type {KeyScope} from '../slash-commands/command.ts';
 import {commandOf, isOffered, slashNames} from '../slash-commands.ts';
 import type {UiState, UpdateResult} from '../state.ts';
@@ -9,7 +10,7 @@ import {leaveView, refusalOfView, searchOverlay, showNextView} from './display.t
 import {browseHistory, completeInput, editLine} from './input.ts';
 import {type Binding, type Hint, type KeyHandler, type KeyTable, toBindings} from './key-table.ts';
 import {moveSelection, moveSlot, openEvent, openSlot} from './navigation.ts';
-import {showError, stopSearch, withEffects} from './results.ts';
+import {showError, stopSearch, withEffects, withLine} from './results.ts';
 import {scroll, scrollToEnd} from './scrolling.ts';
 import {startSelection} from './selection.ts';
 import {runCommand, submitInput} from './submit.ts';
@@ -70,7 +71,12 @@ const keyTable: KeyTable = {
 	],
 	line: [
 		[['enter'], 'send', submitInput, lineHint('send', 'run')],
-		[['escape'], 'end of the chat; ends a search', leaveHistory],
+		[
+			['escape'],
+			'cancel a search, a reply or an edit; otherwise go to the end of the chat',
+			leaveHistory,
+			({line}) => referenceDraftOf(line) && 'cancel',
+		],
 		[['tab'], 'complete a command, an argument, a nick, a #room or an :emoji:', completeInput],
 		[['alt+enter', 'ctrl+j', 'shift+enter'], 'newline', edit('newline'), lineHint('newline')],
 		[
@@ -126,9 +132,16 @@ const keyTable: KeyTable = {
 	events: [[['enter'], 'the slot of the last event shown', openEvent]],
 };
 
-/** Handles Esc in the chat: cancels a running search, or else scrolls to the newest message. */
+/** Handles Esc in the chat: cancels a running search, a reply or an edit, or else scrolls to the newest message. */
 function leaveHistory(state: UiState): UpdateResult {
 	if (state.search !== null) return stopSearch(state);
+	const draft = referenceDraftOf(state.line);
+	if (draft) {
+		// The text of a reply remains as an ordinary draft.
+		const text = draft.kind === 'reply' ? state.line.text.slice(draft.prefixLength) : '';
+		return withEffects(withLine(state, withText(state.line, text)));
+	}
+
 	return state.anchor === null ? withEffects(state) : scrollToEnd(state);
 }
 

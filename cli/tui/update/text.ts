@@ -36,7 +36,9 @@ export function onText(state: UiState, text: string, input: ScreenInput): Update
 export function onPaste(state: UiState, text: string, input: ScreenInput): UpdateResult {
 	if (state.overlay?.type === 'menu' || state.overlay?.type === 'search')
 		return onText(state, safeLine(text.trim().split(/[\r\n]/)[0] ?? ''), input);
-	const pasted = text.replace(/[\r\n]+$/, '');
+	const lines = text.replace(/[\r\n]+$/, '');
+	// Several complete lines keep their last newline, so that whatever is typed next starts a line of its own.
+	const pasted = lines !== text && /[\r\n]/.test(lines) ? `${lines}\n` : lines;
 	// A paste dismisses an open dialog; it must never confirm one.
 	const shown = showChat({...state, overlay: null});
 	const next = withLine(shown, insert({...state.line, lastEdit: 'other'}, pasted));

@@ -72,7 +72,7 @@ export const growUnderLoad = singleClusterScenario({
 			const [first = 0, second = 0] = cluster.alive;
 			await cluster.explain({
 				now: 'Three replicas survive one failure. Two more are added, making five.',
-				look: '"can lose" becomes 2. Then two replicas are killed at once.',
+				look: 'The monitor says that 2 more may fail. Then two replicas are killed at once.',
 				proves: 'The number of replicas is not fixed: it is stored in the log, like everything else.',
 			});
 			await cluster.changeMachines('add', await newAddress(), await newAddress());

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import {newConversation, type UpdateResult} from '../../../cli/tui/state.ts';
+import {joinedRooms, newConversation, type UpdateResult} from '../../../cli/tui/state.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {
 	applyEvents,
@@ -48,6 +48,21 @@ describe('a selected message', () => {
 		const result = press(state, "backspace backspace 'on' enter", input);
 		expect(sent(result)).toEqual(sayOf('at noon', {kind: 'edit', position: 2}));
 		expect(press(start, "'/edit' enter", input).state.line.text).toBe('/edit 2 at nono');
+	});
+
+	test('is named above the input line, and Esc cancels the edit or the reply', () => {
+		const editing = press(start, 'shift+up up e', input).state;
+		expect(pictureOf(editing, input)).toMatch(/editing alice: at nono[\s\S]*Esc cancel/);
+		expect(press(editing, 'escape', input).state.line.text).toBe('');
+		const replying = press(start, "shift+up r 'fine'", input).state;
+		expect(pictureOf(replying, input)).toContain('replying to bob: ok');
+		expect(press(replying, 'escape', input).state.line.text).toBe('fine');
+	});
+
+	test('is not needed to correct the last own message', () => {
+		expect(sent(press(start, "'/edit at noon' enter", input))).toEqual(
+			sayOf('at noon', {kind: 'edit', position: 2}),
+		);
 	});
 
 	test('is deleted only after a confirmation', () => {
@@ -120,6 +135,15 @@ describe('a mention', () => {
 		const {state, effects} = applyEvents({...start, lastPosition: 1}, [{type: 'storeUpdate'}], screen);
 		expect(state.conversations.some(each => each.name === '#ops' && each.isMentioned)).toBe(opens);
 		expect(effects.some(({type}) => type === 'bell')).toBe(opens);
+	});
+
+	test('joins the room only when the user looks at it', () => {
+		const screen = inputWith([messages[0]!, inOps(2, '@alice look')]);
+		const {state} = applyEvents({...start, lastPosition: 1}, [{type: 'storeUpdate'}], screen);
+		expect(joinedRooms(state)).toEqual(['#main']);
+		const shown = press(state, 'alt+2', screen);
+		expect(joinedRooms(shown.state)).toEqual(['#main', '#ops']);
+		expect(shown.effects).toContainEqual({type: 'presence'});
 	});
 
 	test('from long before the first start is unread', () => {

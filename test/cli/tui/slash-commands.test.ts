@@ -173,7 +173,7 @@ describe('replica table', () => {
 test('computes the quorum from the voters while other replicas are joining', () => {
 	const input = screenInputOf({monitor: {replicas: replicasOf(5, downReplica(3), downReplica(4))}});
 	const state = uiStateOf({view: 'monitor'});
-	expect(pictureOf(state, input)).toContain('can lose 1 more');
+	expect(pictureOf(state, input)).toContain('1 more may fail');
 	expect(press({...state, selectedReplica: 1}, 'K', input).state.overlay).toMatchObject({
 		lines: expect.arrayContaining(['Up now 3 of 5 (r0 r1 r2). After: 2 of 5, quorum OK.']),
 	});

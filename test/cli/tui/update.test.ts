@@ -133,7 +133,8 @@ describe('input line', () => {
 		// Terminals send a carriage return for each line break, including the last one.
 		for (const pasted of [text, `${text.replaceAll('\n', '\r')}\r`]) {
 			const result = update(uiStateOf(), {type: 'paste', text: pasted}, screenInputOf());
-			expect(result).toMatchObject({state: {overlay: null, toast: null, line: {text}}, effects: []});
+			const line = {text: pasted.replaceAll('\r', '\n')};
+			expect(result).toMatchObject({state: {overlay: null, toast: null, line}, effects: []});
 		}
 	});
 
