@@ -25,6 +25,11 @@ type PlaygroundOptions = {
 /** A step ends after this much simulated time even if no message was sent or delivered. */
 const maxStepMs = 1000;
 
+function replicasNamedBy(action: Action): readonly number[] {
+	if (action.type === 'connect') return [action.id];
+	return action.type === 'fault' && 'ids' in action.fault ? action.fault.ids : [];
+}
+
 /** A simulated cluster and one user's TUI, running in virtual time. The same script always produces the same log. */
 export class Playground {
 	cluster!: SimulatedCluster;
@@ -247,6 +252,8 @@ export class Playground {
 
 	/** Performs and records an action. `future` is the rest of the script being replayed; a live action discards it. */
 	#perform(action: Action, future: Script['actions'] = []): void {
+		if (replicasNamedBy(action).some(id => !this.cluster.ids.includes(id)))
+			throw new Error('no such replica');
 		this.#future = future;
 		this.#done.push([this.now, action]);
 		// The effect of a chat message can depend on the state of the cluster.

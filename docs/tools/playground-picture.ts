@@ -5,7 +5,7 @@ import {chromium} from 'playwright-core';
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const browser = await chromium.launch({executablePath: '/usr/bin/chromium', args: ['--no-sandbox']});
 const page = await browser.newPage({
-	viewport: {width: 1200, height: 700},
+	viewport: {width: 1200, height: 730},
 	deviceScaleFactor: 1.5,
 	colorScheme: 'dark',
 	reducedMotion: 'reduce',

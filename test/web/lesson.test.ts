@@ -19,7 +19,13 @@ describe('the story', () => {
 		majorities: ['r0 decided A · 2 of 3', 'r1 decided A', 'r2 decided A'],
 		promises: ['r2 promised 1', 'r2 refused: promised 1', 'r1 decided B · 2 of 3'],
 		'taking-over': ['r0 decided A · 2 of 3', 'r1 takes over A', 'r1 decided A · 2 of 3'],
-		'highest-view': ['r1 decided B · 2 of 3', 'r2 takes over B', 'r0 accepted B', 'r2 decided B · 2 of 3'],
+		'highest-view': [
+			'r1 decided B · 2 of 3',
+			'r2 itself reports B from view 1',
+			'r2 takes over B',
+			'r0 accepted B',
+			'r2 decided B · 2 of 3',
+		],
 		disk: ['r2 restarts', 'r2 refused: promised 1', 'r1 decided B · 2 of 3', 'r2 restarts'],
 		holes: ['r0 decided B in slot 2 · 2 of 3', 'r1 nobody reports slot 1', 'r0 decided no-op in slot 1'],
 	};

@@ -111,14 +111,22 @@ describe('the playground in a browser', () => {
 			expect(await other.locator('img').count()).toBe(0);
 			expect(logIn(await share(other))).toBe(logIn(url));
 
+			const actions = [[5, {type: 'fault', fault: {kind: 'restart', ids: [4]}}]];
+			const restartOfUnknownReplica = {
+				script: {seed: 1, replicas: 3, scenario: null, actions},
+				atMs: 10,
+				log: '',
+			};
 			for (const [damaged, reason] of [
 				[url.slice(0, -5), 'is incomplete'],
 				[
 					forgeLink({script: {seed: 1, replicas: 3, scenario: 99, actions: 5}}),
 					'does not describe a valid run',
 				],
+				[forgeLink(restartOfUnknownReplica), 'does not describe a valid run'],
 				[url.replace('#1.', '#999.'), 'another version'],
 			] as const) {
+				await other.goto('about:blank');
 				await other.goto(damaged);
 				await other.getByText(reason).waitFor();
 				await waitForScreen(other, 'leader r0');

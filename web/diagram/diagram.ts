@@ -22,7 +22,7 @@ export type DiagramContent = {
 	readonly rows: readonly TraceRow[];
 	/** Messages that have not arrived, drawn dashed below the history. */
 	readonly inFlight: ReadonlyArray<Arrow & {readonly actions: readonly DiagramAction[]}>;
-	/** Rows with a higher id are highlighted and animated. */
+	/** Rows with a higher id, and the messages sent from them, are highlighted and animated. */
 	readonly highlightAfter?: number;
 };
 
@@ -115,22 +115,22 @@ export class Diagram {
 
 	#renderRows(): readonly HTMLElement[] {
 		const {rows, inFlight, highlightAfter = Number.POSITIVE_INFINITY} = this.#content;
-		const history = rows.map(row => {
-			const item = row.type === 'note' ? renderNote(row) : renderArrow(row, row.type);
-			if (row.id > highlightAfter) {
-				item.classList.add('new');
-				item.style.setProperty('--order', `${row.id - highlightAfter - 1}`);
-			}
-
+		const highlight = (item: HTMLElement, position: number) => {
+			if (position <= highlightAfter) return item;
+			item.classList.add('new');
+			item.style.setProperty('--order', `${position - highlightAfter - 1}`);
 			return item;
-		});
+		};
+		const history = rows.map(row =>
+			highlight(row.type === 'note' ? renderNote(row) : renderArrow(row, row.type), row.id),
+		);
 		const pending = inFlight.map((arrow, index) => {
 			const item = renderArrow(arrow, 'in-flight');
 			const name = `${arrow.label.map(plainTextOf).join(', ')}, r${arrow.from} to r${arrow.to}`;
 			const current = () => this.#content.inFlight[index]!.actions;
 			const buttons = renderButtons(current, label => `${label} ${name}`);
 			if (buttons.length > 0) item.append(createElement('div', {className: 'buttons'}, ...buttons));
-			return item;
+			return arrow.sentAfter > highlightAfter ? highlight(item, arrow.sentAfter + 1) : item;
 		});
 		return [...history, ...pending];
 	}

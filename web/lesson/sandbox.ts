@@ -276,6 +276,14 @@ export class Sandbox {
 		const {core, votes} = this.#machines[to]!;
 		const refusal = describeRefusal(message, core.view);
 		if (refusal) this.trace.addNote(to, refusal, 'bad');
+		// A candidate's own promise has no arrow, but its report counts like any other.
+		if (message.type === 'promise' && from === to)
+			for (const {value, slot, view} of message.accepted)
+				this.trace.addNote(to, [
+					'itself reports ',
+					...describeValue(this.#naming, value, slot),
+					` from view ${view}`,
+				]);
 		if (message.type === 'accepted') {
 			const key = `${message.view} ${message.slot}`;
 			votes.set(key, (votes.get(key) ?? new Set<ReplicaId>()).add(from));

@@ -133,7 +133,7 @@ export const chapters: readonly Chapter[] = [
 			},
 			{
 				moves: [elect(2), ...phase1(2, 0)],
-				text: 'r2 starts view 2 and must choose. It takes {B}, from the **highest view**. Had {A} been decided in view 0, the leader of view 1 would have heard of it and proposed {A}. It proposed {B}, so {A} was not decided. But {B} may have been.',
+				text: 'r2 starts view 2. r0 reports {A}, its own promise reports {B}, and the **highest view** wins. Why? Had {A} been decided in view 0, the leader of view 1 would have heard of it and proposed {A}. It proposed {B}, so {A} was not decided. But {B} may have been.',
 			},
 			{
 				moves: phase2(2, 0),

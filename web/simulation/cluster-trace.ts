@@ -71,7 +71,9 @@ export class ClusterTrace {
 	onSent(from: ReplicaId, to: ReplicaId, messages: ReadonlyArray<Message<Request>>): Arrow {
 		this.#noteChanges();
 		const accepted = this.#cores()[from]?.acceptor.accepted;
-		const lines = messages.flatMap(message =>
+		// A packet can hold a message and its retransmission.
+		const distinct = new Map(messages.map(message => [JSON.stringify(message), message]));
+		const lines = [...distinct.values()].flatMap(message =>
 			describeMessage(naming, message, 'slot' in message ? accepted?.get(message.slot)?.value : undefined),
 		);
 		const label = lines.length > maxLabelLines ? [...lines.slice(0, 2), ['and more']] : lines;
