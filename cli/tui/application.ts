@@ -333,7 +333,7 @@ export class Application {
 				if (failure) throw new Error(failure.reason);
 				return screen.dispatch({
 					type: 'toast',
-					text: `the text of #${effect.position} is not in this chat any more`,
+					text: `the text of #${effect.position} was erased from this chat`,
 				});
 			}
 			case 'loadHistory':

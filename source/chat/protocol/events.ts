@@ -10,16 +10,17 @@ import type {Room} from '../state/rooms.ts';
 import type {ChatMessage, Denial, RequestResult} from '../state/types.ts';
 
 /**
- * The events of all connections: names, directions and payloads. Every connection begins with a handshake, in
- * which the server sends first:
+ * The version of the wire protocol, whose events this file defines. Every connection starts with a handshake,
+ * in which the server speaks first:
  *
- * challenge    server -> dialer   identity of the server, and a nonce; its proof of the secret, if the query
- * of the connection has a nonce hello        dialer -> server   role; clients and monitors sign who they are;
- * replicas and administrators prove that they know the secret welcome      server -> dialer   replicas and
- * administrators get the server's own proof refused      server -> dialer   the reason, in one line; the
- * connection is closed
+ * - `challenge` (server): the server's identity and a nonce, plus its proof of the secret if the connection's
+ *   query string has a nonce.
+ * - `hello` (dialer): the dialer's role. Clients and monitors sign the challenge; replicas and administrators
+ *   prove that they know the secret.
+ * - `welcome` (server): accepts the connection. Replicas and administrators get the server's own proof.
+ * - `refused` (server): a one-line reason, after which the connection is closed.
  *
- * See authentication.ts for the proofs, and versions.ts for programs of another version.
+ * See authentication.ts for the proofs, and versions.ts for version negotiation.
  */
 export const protocolVersion = latestLogVersion;
 /**
