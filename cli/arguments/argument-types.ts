@@ -14,7 +14,7 @@ export type ArgumentType<Value> = {
 export function parseValue<Value>(name: string, type: ArgumentType<Value>, text: string): Value {
 	const value = type.parse(text);
 	if (value === undefined)
-		throw new UserError(`${name}: must be ${type.expected}, is ${JSON.stringify(text.slice(0, 80))}`, 2);
+		throw new UserError(`${name}: must be ${type.expected}, got ${JSON.stringify(text.slice(0, 80))}`, 2);
 	return value;
 }
 
@@ -38,7 +38,7 @@ export const anyReplicaId = replicaId(1000);
 const decimalPattern = /^(?:\d{1,15}(?:\.\d{0,15})?|\.\d{1,15})$/;
 
 export const seconds: ArgumentType<number> = {
-	expected: 'a number of seconds above 0, at most 1000000',
+	expected: 'a positive number of seconds, at most 1000000',
 	parse(text) {
 		const value = decimalPattern.test(text) ? Number(text) : Number.NaN;
 		return value > 0 && value <= 1_000_000 ? value : undefined;
@@ -76,7 +76,7 @@ export const listenAddress: ArgumentType<{readonly host: string; readonly port: 
 
 /** The address of a replica: `dog.example.org:7100`, `[2001:db8::1]:7100`. */
 export const hostAndPort: ArgumentType<{readonly host: string; readonly port: number}> = {
-	expected: 'the address and the port of a machine, such as dog.example.org:7100',
+	expected: 'the address and port of a machine, such as dog.example.org:7100',
 	parse(text) {
 		const [, host = '', portText = ''] = /^\[?([\w.:-]{1,253}?)\]?:(\d+)$/.exec(text) ?? [];
 		const port = integer(1, 65_535).parse(portText);

@@ -34,7 +34,7 @@ export function followCluster(
 		onLine,
 	);
 	void findRunningClusters(cluster).then(({size}) => {
-		if (size === 0) log(`no replica answers; ${startAdvice(cluster, flags)}`);
+		if (size === 0) log(`no replica is responding; ${startAdvice(cluster, flags)}`);
 	});
 	runAsService();
 	void untilShutdown().then(resolve);

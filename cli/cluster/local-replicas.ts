@@ -87,7 +87,7 @@ export class LocalReplicas {
 		};
 		if ((await isAnyRunning()) || readOnly) return [];
 		const names = ids.map(id => `r${id}`).join(' ');
-		logLine(`no replica answers: starting ${names}; their output goes to ${this.#logPath}`);
+		logLine(`no replica is responding: starting ${names}; their output goes to ${this.#logPath}`);
 		await ensureDataDirectory(data);
 		closeSync(openRegularSync(this.#logPath, 'overwrite'));
 		// If founding fails, the replicas report the reason when they start.
@@ -145,7 +145,7 @@ export class LocalReplicas {
 		const restart = async (id: ReplicaId) => {
 			const refuseWithoutOwner = () => {
 				if (owner && !isAlive(owner))
-					throw new UserError(`r${id} was not restarted: the command that started the replicas has ended`);
+					throw new UserError(`r${id} was not restarted: the command that started the replicas has exited`);
 			};
 			refuseWithoutOwner();
 			const pid = await this.restart(id, owner).catch((error: unknown) => {

@@ -43,7 +43,7 @@ export async function checkNewAddress(
 	const problem =
 		code === 'ENOTFOUND' || code === 'EAI_AGAIN'
 			? 'the name does not resolve'
-			: 'the machine does not answer';
+			: 'the machine is not responding';
 	if (!force)
 		throw new UserError(
 			`${name}: ${problem}; nothing was changed: correct it, or repeat the command with --force`,

@@ -30,12 +30,12 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 		log,
 		check: found => requireWholeChat(found, lengths, cluster, flags),
 	});
-	print(`${directory} has the chat of ${flags.data} up to message ${messages}\n`);
+	print(`${directory} contains the chat from ${flags.data} up to message ${messages}\n`);
 	print(`to start a new cluster from it: ${restoreCommand(directory, flags)}\n`);
 	// Having the journals of a majority in DATA is as good as a confirmation from a majority.
 	if (absentReplicas.length === 0 || (report && confirmedLength(report) !== null)) return 0;
 	throw new UserError(
-		`the newest messages may be missing in ${directory}: no majority confirmed the end of the log; repeat the backup when a majority of the replicas is up`,
+		`the newest messages may be missing from ${directory}: no majority confirmed the end of the log; repeat the backup when a majority of the replicas is up`,
 		4,
 	);
 }
@@ -73,7 +73,7 @@ function requireWholeChat(
 		);
 	if (gaps.length > 0)
 		throw new UserError(
-			`${data} does not have the whole chat: ${gaps.join('; ')}; to start a new cluster from what is left: ${restoreCommand(data, flags)}`,
+			`${data} does not contain the whole chat: ${gaps.join('; ')}; to start a new cluster from what is left: ${restoreCommand(data, flags)}`,
 			storageLostCode,
 		);
 }

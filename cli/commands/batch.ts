@@ -117,7 +117,7 @@ class ProgressLine {
 		const {description, view} = progress!;
 		const reason = currentRate === 0 ? `; ${description}` : '';
 		const where = view === null ? '' : `, view ${viewName(view)}`;
-		const line = `${acknowledged} of ${load.messages} acknowledged, ${currentRate} a second${where}${reason}`;
+		const line = `${acknowledged} of ${load.messages} acknowledged, ${currentRate} per second${where}${reason}`;
 		if (this.#isTerminal)
 			process.stderr.write(`\r\u001B[K${line.slice(0, (process.stderr.columns ?? 80) - 1)}`);
 		else if (line !== this.#lastLine) log(line);

@@ -81,7 +81,7 @@ const isOk = ({outcome}: ScenarioResult): boolean => outcome === 'PASS';
 function verdictOf(result: ScenarioResult, description: string): readonly Paragraph[] {
 	const {outcome, seen, phases} = result;
 	const acknowledged = phases.reduce((sum, {facts}) => sum + facts.acknowledged, 0);
-	const checked = `All ${acknowledged} acknowledged messages are in the log, each once and in its place. The logs of all running replicas are the same, byte for byte.`;
+	const checked = `All ${acknowledged} acknowledged messages are in the log, exactly once and at the acknowledged position. The logs of all running replicas are identical.`;
 	return [
 		{label: outcome, tone: isOk(result) ? 'good' : 'bad', text: description},
 		{label: 'SEEN', tone: 'accent', text: seen},

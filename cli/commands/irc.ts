@@ -39,12 +39,12 @@ export async function irc(flags: Flags): Promise<number> {
 		const security = certificate
 			? 'with TLS and a password (see docs/irc.md)'
 			: 'without TLS and without a password';
-		serviceLog(`IRC clients connect to ${host}, port ${chosenPort}, ${security}; Ctrl+C stops this`);
+		serviceLog(`IRC clients connect to ${host}, port ${chosenPort}, ${security}; press Ctrl+C to stop`);
 		if (certificate)
-			serviceLog(`fingerprint of the certificate: ${new X509Certificate(certificate.cert).fingerprint256}`);
+			serviceLog(`certificate fingerprint: ${new X509Certificate(certificate.cert).fingerprint256}`);
 		void findRunningClusters(cluster).then(({size}) => {
 			if (size === 0)
-				serviceLog(`no replica answers, so nobody can log in; ${startAdvice(cluster, flags)}`, 'warn');
+				serviceLog(`no replica is responding, so nobody can log in; ${startAdvice(cluster, flags)}`, 'warn');
 		});
 		runAsService();
 		const end = await Promise.race([untilShutdown(), denial.promise]);

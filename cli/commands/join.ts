@@ -112,7 +112,10 @@ async function checkInvitation(
 		const answer = failures.find(({exitCode}) => exitCode !== unreachableCode);
 		if (answer !== undefined) throw answer;
 		const reasons = failures.map(({message}) => message).join(', ');
-		throw new UserError(`no replica answers (${reasons}); ${startAdvice(cluster, flags)}`, unreachableCode);
+		throw new UserError(
+			`no replica is responding (${reasons}); ${startAdvice(cluster, flags)}`,
+			unreachableCode,
+		);
 	});
 }
 

@@ -240,7 +240,7 @@ async function untilVoting(
 		const progress = missing.map(place => {
 			const {status, state, description} = replicas.find(({id}) => id === place.id) ?? {};
 			const why = state === 'down' ? ` (${description})` : '';
-			if (!status) return `r${place.id} at ${formatAddress(place)} does not answer yet${why}`;
+			if (!status) return `r${place.id} at ${formatAddress(place)} is not responding yet${why}`;
 			const share = all === 0 ? 100 : Math.floor((100 * status.messages) / all);
 			return `r${place.id} has ${share}% of the chat`;
 		});

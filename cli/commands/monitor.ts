@@ -82,7 +82,7 @@ function formatReport({replicas, agreement, comparedAt, freshThrough, leftOut, w
 			epoch !== null && epoch !== newest.epoch && `is still in epoch ${epoch}`,
 			currentVoters.length > 0 &&
 				!currentVoters.includes(id) &&
-				'has no vote yet: it gets one when it answers and has caught up',
+				'has no vote yet: it gets one once it is reachable and has caught up',
 			role === 'nonVoting' &&
 				currentVoters.includes(id) &&
 				`has no vote, because the vote belongs to its previous storage; to transfer it: ${programName} replace ${id}`,

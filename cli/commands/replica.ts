@@ -54,7 +54,9 @@ async function runReplica(
 		recorder,
 	});
 	const {bind, port} = addressOf(cluster, id)!;
-	log(`listens on ${formatAddress({host: bind, port})}${flags.faults ? ', accepts fault commands' : ''}`);
+	log(
+		`is listening on ${formatAddress({host: bind, port})}${flags.faults ? ', with fault commands enabled' : ''}`,
+	);
 	void findUnreachable(id, cluster).then(problem => problem && log(problem, 'warn'));
 	onSignal(refuseRequestsSignal, () => server.quiesce());
 	void Promise.race([server.isAccepted, sleep(peerTimeoutMs, true)]).then(isAccepted =>

@@ -7,6 +7,6 @@ export async function restart(idTexts: readonly string[], flags: Flags): Promise
 	const cluster = loadCluster(flags);
 	const ids = parseReplicaIds(cluster, idTexts);
 	const replicas = new LocalReplicas(cluster, {...flags, leaveRunning: true});
-	await replicas.restartAll(ids, (id, pid) => print(`r${id} runs as process ${pid}\n`));
+	await replicas.restartAll(ids, (id, pid) => print(`r${id} is running as process ${pid}\n`));
 	return 0;
 }

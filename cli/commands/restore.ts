@@ -67,7 +67,7 @@ async function nextSteps(
 	const {certificate} = cluster.replicas[0]!;
 	if (certificate !== undefined && !(await findServerKey(certificate, {data})))
 		steps.push(
-			`the backup lacks the key of the certificate: delete "certificate" from ${flags.config}, run ${programName} secret${clusterFlags(flags)}, and invite everyone again`,
+			`the backup lacks the certificate's private key: delete "certificate" from ${flags.config}, run ${programName} secret${clusterFlags(flags)}, and invite everyone again`,
 		);
 	const others = replicas.filter(({id}) => !founders.includes(id));
 	const files = [secretPath({data}), ...(areReplicasLogged ? [knownReplicasPath(data)] : [])].join(' and ');
@@ -75,7 +75,7 @@ async function nextSteps(
 		const {id, host} = addressOf(cluster, place.id) ?? place;
 		steps.push(
 			secretFile === undefined
-				? `on ${host}: move the old DATA away, copy ${files} there, and run: ${programName} cluster ${id}`
+				? `on ${host}: move the old DATA aside, copy ${files} there, and run: ${programName} cluster ${id}`
 				: `on ${host}: start r${id} with an empty DATA`,
 		);
 	}

@@ -39,7 +39,7 @@ export async function roll(flags: Flags): Promise<number> {
 		const raised = await raisedLogVersion(monitor, flags);
 		if (raised && raised.slot > startSlot)
 			print(
-				`the log needs protocol ${raised.version} from slot ${raised.slot} on: earlier releases can no longer take part\n`,
+				`the log requires protocol ${raised.version} as of slot ${raised.slot}: older releases can no longer participate\n`,
 			);
 		return 0;
 	});

@@ -34,7 +34,7 @@ export async function secret(flags: Flags): Promise<number> {
 	if (isNewCluster) await createSecret(flags);
 	else print(`${secretPath(flags)}: already exists, and was not changed\n`);
 	if (await ensureCertificate(config, flags, isNewCluster))
-		print(`${config}: has a new certificate; copy it to the other machines of the cluster\n`);
+		print(`${config}: added a new certificate; copy the file to the other machines of the cluster\n`);
 	return 0;
 }
 
@@ -67,7 +67,7 @@ async function createSecret(flags: Flags): Promise<void> {
 	if (!founder) throw new UserError(`--id: ${config} has no replica ${flags.id}`, 2);
 	await found(data, [founder.id]);
 	print(`${secretPath(flags)}: created; copy it to the other machines of the cluster\n`);
-	print(`${data}: has the storage of r${founder.id}, which must run on ${founder.host}\n`);
+	print(`${data}: contains the storage of r${founder.id}, which must run on ${founder.host}\n`);
 }
 
 /**

@@ -18,7 +18,7 @@ export async function skip([slotText]: readonly string[], flags: Flags): Promise
 	const outcome = await client.execute(leader, {kind: 'skip', slot});
 	if (outcome.ok) {
 		print(`${outcome.slot}\n`);
-		log(`r${leader} skips slot ${outcome.slot} while it leads`);
+		log(`r${leader} skips slot ${outcome.slot} if it is still the leader`);
 		return 0;
 	}
 

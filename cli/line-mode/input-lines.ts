@@ -48,7 +48,7 @@ function decodeLine(number: number, parts: readonly Buffer[], bytes: number, max
 	const line = Buffer.concat(parts);
 	const hasReturn = bytes === line.length && line.at(-1) === carriageReturn;
 	const length = hasReturn ? bytes - 1 : bytes;
-	if (length > maxBytes) return {number, problem: `has ${length} bytes, the limit is ${maxBytes}`};
+	if (length > maxBytes) return {number, problem: `is ${length} bytes long, but the limit is ${maxBytes}`};
 	if (line.includes(0)) return {number, problem: 'contains a NUL byte, as UTF-16 and binary files do'};
 	try {
 		return {number, text: utf8Decoder.decode(line.subarray(0, length))};

@@ -139,11 +139,7 @@ class LineMode {
 		if (this.#flags.readOnly) return this.#followOnly();
 		const session = this.#client.session(this.#state.nick, {
 			onRenamed: (nick, takenNick) => {
-				log(
-					takenNick === null
-						? `you are ${nick} now`
-						: `${takenNick} belongs to somebody else: you are ${nick}`,
-				);
+				log(takenNick === null ? `you are now ${nick}` : `${takenNick} is taken, so you are ${nick}`);
 				this.#ownNicks = [...this.#ownNicks.filter(each => each !== takenNick), nick];
 				this.#change({nick});
 			},
@@ -182,7 +178,7 @@ class LineMode {
 				if (failure) log(`you are still ${session.nick}: ${failure.reason}`);
 			} else if (state) this.#change(state);
 			else if (message === undefined && this.#isJson)
-				fail(number, 'is not an object like {"text": "hello"}; it was not sent');
+				fail(number, 'is not a JSON object of the form {"text": "hello"}; it was not sent');
 			if (message === undefined) continue;
 			// Without a room, the log files a reference where its original is.
 			const {text, kind, room = kind?.reference ? mainRoom : this.#state.room} = message;

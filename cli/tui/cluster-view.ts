@@ -62,7 +62,7 @@ export function describeProblem(replica: MonitoredReplica): string {
 export function connectionText({client: {connection}, info}: ScreenInput): string {
 	const {state, description, isDenied} = connection;
 	if (!info.isMember || isDenied) return description.replace(/\b(r\d+) refused/g, '$1 is not running');
-	return state === 'online' ? 'online' : 'the chat is not available; your messages wait';
+	return state === 'online' ? 'online' : 'the chat is unavailable; your messages are queued';
 }
 
 export const isUp = ({state, status}: MonitoredReplica): boolean => state !== 'down' && status !== null;

@@ -48,8 +48,8 @@ export function confirmationOf(fault: Fault, input: ScreenInput): Confirmation |
 	return {
 		title: `Skip ${fault.slot === null ? 'a slot' : `slot ${fault.slot}`}?`,
 		lines: [
-			`r${id}, the leader of view ${viewName(view!)}, leaves ${slot} out.`,
-			`Later messages are decided, but not applied until a no-op fills the hole: r${id} does that when you heal, and the next leader when r${id} is killed or the time is up.`,
+			`r${id}, the leader of view ${viewName(view!)}, skips ${slot}.`,
+			`Later messages are decided, but not applied until a no-op fills the hole: r${id} fills it if you heal, and the next leader does if r${id} is killed or times out.`,
 			...retried,
 		],
 		confirmLabel: 'skip it',
@@ -98,22 +98,24 @@ function skipElsewhereReason(healed: ReplicaId, {replicas}: ScreenInput['monitor
 	const other = replicas.find(each => each.id !== healed && isUp(each) && each.status!.skippedSlot !== null);
 	return other === undefined
 		? null
-		: `r${healed} has no faults: r${other.id} skips slot ${other.status!.skippedSlot!.slot}; /heal r${other.id} ends that`;
+		: `r${healed} has no faults: r${other.id} skips slot ${other.status!.skippedSlot!.slot}; /heal r${other.id} clears that`;
 }
 
 function unreachableReason(id: ReplicaId, monitor: ScreenInput['monitor']): string | null {
 	const replica = replicaOf(monitor, id);
 	if (replica === undefined) return `there is no r${id}`;
 	if (isUp(replica))
-		return replica.status?.faults === null ? `r${id} takes no fault commands: start it with --faults` : null;
+		return replica.status?.faults === null
+			? `r${id} does not accept fault commands: start it with --faults`
+			: null;
 	const problem = describeProblem(replica);
 	const reason = problem === '' ? '' : ` (${problem})`;
 	const state = stateOf(replica);
 	if (state === 'denied') return `r${id} denies access${reason}`;
 	if (state === 'unseen') return `r${id} does not answer${reason}`;
 	return state === 'silent'
-		? `r${id} is silent${reason}: /restart r${id} kills it, and starts it again`
-		: `r${id} is ${state}${state === 'down' ? ' already' : ''}${reason}`;
+		? `r${id} is silent${reason}: /restart r${id} kills and restarts it`
+		: `r${id} is ${state === 'down' ? 'already ' : ''}${state}${reason}`;
 }
 
 /**
@@ -127,7 +129,7 @@ function effectOf(
 ): {readonly one: string; readonly several: string; readonly areUp?: boolean} {
 	switch (fault.kind) {
 		case 'kill':
-			return {one: 'It stops at once.', several: 'They stop at once.', areUp: false};
+			return {one: 'It stops immediately.', several: 'They stop immediately.', areUp: false};
 		case 'restart': {
 			const states = ids.map(id => stateOf(replicaOf(input.monitor, id)!));
 			if (states.every(state => state === 'down'))
@@ -144,8 +146,8 @@ function effectOf(
 		}
 		case 'heal':
 			return {
-				one: 'Its isolation, loss and skips end.',
-				several: 'Isolation, loss and skips end.',
+				one: 'Its isolation, loss and skips are cleared.',
+				several: 'Isolation, loss and skips are cleared.',
 				areUp: true,
 			};
 		case 'isolate':
@@ -204,7 +206,7 @@ function confirmationForReplicas(
 				? `r${first} is ${roleOf(first)}. ${one}`
 				: `${several}${ids.some(id => id === leader) ? ` r${leader} is ${roleOf(leader!)}.` : ''}`,
 			...fault.ids.filter(id => !ids.includes(id)).map(id => `${unreachableReason(id, monitor)}.`),
-			`Up now ${before.length} of ${info.replicaCount} (${replicaNames(before)}). After: ${after.length} of ${info.replicaCount}, ${after.length >= needed ? 'quorum OK' : 'NO QUORUM'}.`,
+			`Up now: ${before.length} of ${info.replicaCount} (${replicaNames(before)}). After: ${after.length} of ${info.replicaCount}, ${after.length >= needed ? 'quorum OK' : 'NO QUORUM'}.`,
 			...(stopsService ? ['Nothing can be decided until enough replicas are back.'] : []),
 			...more,
 		],

@@ -25,14 +25,14 @@ export async function executeFault(
 		const {id} = currentLeader(access.monitor.getSnapshot());
 		if (id === null) throw new Error('there is no leader now: try again');
 		const slot = requireOk(await access.send(id, fault)).slot!;
-		const text = `r${id} leaves slot ${slot} out: the messages in ${slot + 1} and ${slot + 2} will wait for it`;
+		const text = `r${id} skips slot ${slot}: the messages in ${slot + 1} and ${slot + 2} will wait for it`;
 		return {text, skippedSlot: slot};
 	}
 
 	const {kind, ids} = fault;
 	if (kind === 'restart') {
 		await restart(ids, access);
-		return {text: `started again: ${replicaNames(ids)}`};
+		return {text: `restarted: ${replicaNames(ids)}`};
 	}
 
 	const command: FaultCommand = kind === 'loss' ? {kind, probability: fault.probability} : {kind};

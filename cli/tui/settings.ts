@@ -28,7 +28,7 @@ const settings = {
 		set: (_, value) => ({hasNotices: value === 'on'}),
 	},
 	bell: {
-		description: 'ring for mentions and private messages; each room remembers its own',
+		description: 'ring for mentions and private messages; set per room',
 		values: onOff,
 		get: ({isMuted}) => switchText(!isMuted),
 		set: (_, value) => ({isMuted: value === 'off'}),

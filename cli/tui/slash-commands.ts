@@ -21,7 +21,7 @@ import type {Completion, UiState, UpdateResult} from './state.ts';
 import {openMenu} from './update/display.ts';
 import {showNotice, withEffects} from './update/results.ts';
 
-const onlyForOperators = 'only those who run the replicas can do that';
+const onlyForOperators = 'only operators of the cluster can do that';
 
 const helpCommands = {
 	help: {

@@ -23,7 +23,7 @@ try {
 	await submit(bob, 'hey, is everyone here?');
 	await submit(alice, "yes, all five replicas. let's skip a slot");
 	await runAndConfirm('/skip', /its next free slot/);
-	await alice.waitUntil(/leaves slot \d+ out/);
+	await alice.waitUntil(/skips slot \d+:/);
 	await submit(bob, 'what happens now?', false);
 	await submit(alice, 'everything waits for the hole', false);
 	await alice.waitUntil(text => /waiting: slot \d+ is a hole/.test(text) && /○ +▓ +▓/.test(text));
@@ -38,7 +38,7 @@ try {
 	await alice.waitUntil(/no-ops slot/);
 	const hole = Number(/no-ops slot (\d+)/.exec(alice.text)![1]);
 	await alice.type(`/log ${hole}\r`);
-	await alice.waitUntil(/a no-op: it has no message/);
+	await alice.waitUntil(/a no-op, which carries no message/);
 	await capture('The log view, after a no-op has filled the hole', 'log', alice);
 	alice.write(escapeByte);
 	await alice.waitUntil(/alice>/);

@@ -11,13 +11,13 @@ import type {HandshakeError} from '../replication/index.ts';
 
 const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
 	lost: `this replica does not vote, and the others continue without it; restore its files, or replace its storage with ${programName} replace ID`,
-	notWritable: 'start in a directory of your own, or name one with --data',
+	notWritable: 'run this in a directory that you own, or specify one with --data',
 	notPrivate: 'chmod 700 it, or choose another --data',
-	noPermissions: 'name a directory on another disk, such as --data ~/paxos-chat',
-	noLocks: 'name a directory on another disk with --data',
+	noPermissions: 'choose a directory on another disk, such as --data ~/paxos-chat',
+	noLocks: 'choose a directory on another disk with --data',
 	released: 'it may be switched off, and its directory deleted',
 	otherVersion: `to keep its messages, rename it, and run \`${programName} restore\` with the new name`,
-	otherCluster: 'put the right secret back beside it, or choose another --data',
+	otherCluster: 'restore the matching secret next to it, or choose another --data',
 	otherReplica: 'choose another --data',
 };
 
@@ -34,15 +34,15 @@ export function explainDialProblem(problem: string): string {
 
 /** Explains why a peer connection failed and how to fix it. The text is meant to follow the peer's name. */
 export function explainPeerProblem({kind, text, replica}: HandshakeError): string {
-	const copySecret = 'copy DATA/secret of one replica to all the others';
+	const copySecret = 'copy DATA/secret from one replica to all the others';
 	switch (kind) {
 		// The cluster id is derived from the secret, so a different id means a different secret.
 		case 'cluster':
-			return `has another secret: ${copySecret}`;
+			return `has a different secret: ${copySecret}`;
 		case 'proof':
 			return `${text}: ${copySecret}`;
 		case 'rules':
-			return 'is configured for a different number of sessions: use one cluster.json';
+			return 'is configured for a different number of sessions: use the same cluster.json everywhere';
 		case 'address':
 			return `${text}: check the address of replica ${replica} in every cluster.json`;
 		case 'storage':

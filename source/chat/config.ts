@@ -33,7 +33,7 @@ export class MissingCertificate extends UserError {
 
 	constructor(name: string, replicas: ClusterConfig['replicas']) {
 		super(
-			`${name}: certificate: is missing, and connections between machines are encrypted; run \`${programName} secret\` on one machine of the cluster, and copy this file to the others`,
+			`${name}: certificate: is missing, but connections between machines must be encrypted; run \`${programName} secret\` on one machine of the cluster, and copy this file to the others`,
 			2,
 		);
 		this.replicas = replicas;
@@ -49,7 +49,7 @@ export function readConfig(path = defaultConfigPath()): ClusterConfig {
 		return parseConfig(readConfigText(path), path);
 	} catch (error) {
 		if (error instanceof UserError) throw error;
-		throw new UserError(`${path}: ${readErrorReason(error)}; name the file with --config FILE`, 2);
+		throw new UserError(`${path}: ${readErrorReason(error)}; specify the file with --config FILE`, 2);
 	}
 }
 
@@ -90,9 +90,9 @@ export function parseConfig(
 }
 
 const describeInput = (value: unknown): string => {
-	if (value === undefined) return 'is missing';
+	if (value === undefined) return 'but is missing';
 	const text = JSON.stringify(value);
-	return `is ${text.length > 60 ? `${text.slice(0, 60)}…` : text}`;
+	return `got ${text.length > 60 ? `${text.slice(0, 60)}…` : text}`;
 };
 
 const integerSchema = (min: number, max: number) =>
@@ -168,7 +168,7 @@ const configSchema = (allowsConstants: boolean) =>
 	strictObjectSchema({
 		f: integerSchema(0, maxFailures),
 		replicas: v.array(addressSchema, ({input}) => `must be a list of replicas, ${describeInput(input)}`),
-		tls: v.optional(v.literal(true, ({input}) => `must be true, or left out, ${describeInput(input)}`)),
+		tls: v.optional(v.literal(true, ({input}) => `must be true or omitted, ${describeInput(input)}`)),
 		open: v.optional(v.boolean(({input}) => `must be true or false, ${describeInput(input)}`)),
 		certificate: v.optional(certificateSchema),
 		invitation: v.exactOptional(invitationSchema),
@@ -187,20 +187,20 @@ function findContradiction(
 	const {f} = settings;
 	const count = 2 * f + 1;
 	if (replicas.length !== count)
-		return ['replicas', `must be ${count} (2f + 1) with "f": ${f}, are ${replicas.length}`];
+		return ['replicas', `must be ${count} (2f + 1) with "f": ${f}, got ${replicas.length}`];
 	const indexByAddress = new Map<string, number>();
 	const indexById = new Map<ReplicaId, number>();
 	for (const [index, {id, host, port}] of replicas.entries()) {
 		// An invitation lists the replicas at the time it was issued, so their ids may be higher.
 		if (id >= count && !settings.invitation)
-			return [`replicas[${index}].id`, `must be from 0 to ${count - 1}, is ${id}`];
+			return [`replicas[${index}].id`, `must be from 0 to ${count - 1}, got ${id}`];
 		if (indexById.has(id))
-			return [`replicas[${index}].id`, `${id} is the id of replicas[${indexById.get(id)}] too`];
+			return [`replicas[${index}].id`, `${id} is also the id of replicas[${indexById.get(id)}]`];
 		const address = `${host.toLowerCase()}:${port}`;
 		if (indexByAddress.has(address))
 			return [
 				`replicas[${index}]`,
-				`${address} is the address of replicas[${indexByAddress.get(address)}] too`,
+				`${address} is also the address of replicas[${indexByAddress.get(address)}]`,
 			];
 		indexById.set(id, index);
 		indexByAddress.set(address, index);
@@ -233,7 +233,7 @@ function parseJson(text: string, name: string): unknown {
 			? 'unexpected character'
 			: message.replace(/ of JSON input$| in JSON.*$/s, '');
 		const lowercased = reason.charAt(0).toLowerCase() + reason.slice(1);
-		throw new UserError(`${name}: line ${line}, column ${column}: is not JSON: ${lowercased}`, 2);
+		throw new UserError(`${name}: line ${line}, column ${column}: invalid JSON: ${lowercased}`, 2);
 	}
 }
 

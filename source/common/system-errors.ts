@@ -7,7 +7,7 @@ const adviceByCode: Readonly<Record<string, string>> = {
 	EDQUOT: 'free some space on the disk',
 	EACCES: 'check its owner and permissions',
 	EPERM: 'check its owner and permissions',
-	EMFILE: 'raise the limit of open files (ulimit -n)',
+	EMFILE: 'raise the open file limit (ulimit -n)',
 };
 
 /**

@@ -3,5 +3,5 @@
  * one must stop.
  */
 export default function assert(condition: boolean, invariant: string): asserts condition {
-	if (!condition) throw new Error(`invariant broken: ${invariant}`);
+	if (!condition) throw new Error(`invariant violated: ${invariant}`);
 }

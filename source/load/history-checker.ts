@@ -128,7 +128,7 @@ function checkLogFormat({messages, parseError}: CheckInput, report: ReportViolat
 	for (const [index, message] of messages.entries()) {
 		if (message.position !== index + 1) report(`message ${index + 1} has position ${message.position}`);
 		if (previous !== undefined && message.slot < previous.slot)
-			report(`message ${index + 1} has slot ${message.slot}, the one before it slot ${previous.slot}`);
+			report(`message ${index + 1} has slot ${message.slot}, but its predecessor has slot ${previous.slot}`);
 		previous = message;
 	}
 
@@ -137,7 +137,8 @@ function checkLogFormat({messages, parseError}: CheckInput, report: ReportViolat
 
 /** No two operations have the same client and sequence, and acknowledged operations have an answer. */
 function checkUniqueOperations({operations, duplicates}: CheckInput, report: ReportViolation): void {
-	for (const operation of duplicates) report(`${describeOperation(operation)} is in the histories twice`);
+	for (const operation of duplicates)
+		report(`${describeOperation(operation)} appears twice in the histories`);
 	for (const operation of operations) {
 		const {status, sequence, start, end, position, slot} = operation;
 		const hasAnswer = [sequence, end, position, slot].every(part => part !== null);
@@ -288,7 +289,7 @@ export function parseLog(log: ReplicaLog | undefined): Pick<CheckInput, 'message
 		const next = bytes.indexOf(0x0a, from) + 1;
 		const [line] = next === 0 ? [] : (decodeLogLines(bytes.toString('utf8', from, next)) ?? []);
 		if (line === undefined)
-			return {messages, parseError: `line ${number} of replica ${replica} is not a whole line of a chat log`};
+			return {messages, parseError: `line ${number} of replica ${replica} is not a complete chat log line`};
 		if ('text' in line) messages.push(line);
 		from = next;
 	}
@@ -315,4 +316,4 @@ const isAcknowledged = (operation: Operation): operation is Acknowledged =>
 const endOf = (operation: Operation): number =>
 	isAcknowledged(operation) ? operation.end : Number.POSITIVE_INFINITY;
 const describeOperation = ({client, sequence}: {client: string; sequence: number | null}): string =>
-	`message ${sequence ?? 'without number'} of client ${client.slice(0, 8)}`;
+	`message ${sequence ?? 'without a number'} of client ${client.slice(0, 8)}`;

@@ -169,7 +169,7 @@ export class JoinClient {
 		if (status === statuses.otherSecret)
 			throw new Error(`${address} refuses this node: it has a different secret`);
 		if (status === statuses.notReady) throw new RetryLater('it is starting, or has no quorum');
-		if (status !== statuses.ok) throw new RetryLater('it is another program', status);
+		if (status !== statuses.ok) throw new RetryLater('it is a different program', status);
 		const {answer, proof} = parseObject(body);
 		if (!isSigned(proof, key, 'response', nonce, answer))
 			throw new Error(`${address} cannot prove that it knows the secret`);

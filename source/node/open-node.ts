@@ -125,6 +125,6 @@ async function findMembers(
 	const others = asked.filter((_, index) => answers[index] !== undefined);
 	if (others.length < majorityOf(known.length) && others.every(address => known.includes(address))) return [];
 	throw new Error(
-		`${directory} belongs to another cluster than ${others.join(' and ')}: start this node with its own directory, or with an empty one and \`join\``,
+		`${directory} belongs to a different cluster than ${others.join(' and ')}: start this node with its own directory, or with an empty one and \`join\``,
 	);
 }

@@ -133,7 +133,7 @@ export function assertSynchronous<Result>(name: 'apply' | 'restore', result: Res
 }
 
 const asyncError = (name: string): TypeError =>
-	new TypeError(`\`${name}\` cannot be async: the next command follows as soon as it returns`);
+	new TypeError(`\`${name}\` cannot be async: the next command is applied as soon as it returns`);
 
 const addressPattern = /^(?:\[(?<ipv6>[^\]]+)\]|(?<name>[^:]+)):(?<port>\d{1,5})$/;
 

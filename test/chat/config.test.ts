@@ -87,52 +87,52 @@ describe('parseConfig with a valid file', () => {
 describe('parseConfig rejects an invalid file with a one-line error that locates the value', () => {
 	const wholePort = 'must be a whole number from 1 to 65535';
 	const table: ReadonlyArray<readonly [file: unknown, line: string]> = [
-		[[], 'must be an object, is []'],
-		['f', 'must be an object, is "f"'],
+		[[], 'must be an object, got []'],
+		['f', 'must be an object, got "f"'],
 		[{}, 'f: is missing'],
 		[{f: 1}, 'replicas: is missing'],
-		[{...validFile, tls: false}, 'tls: must be true, or left out, is false'],
-		[{...validFile, certificate: 'ants'}, 'certificate: must be a certificate in base64, is "ants"'],
-		[{...validFile, f: '1'}, 'f: must be a whole number from 0 to 50, is "1"'],
-		[{...validFile, f: 1.5}, 'f: must be a whole number from 0 to 50, is 1.5'],
-		[{...validFile, f: -1}, 'f: must be a whole number from 0 to 50, is -1'],
-		[{...validFile, f: 2}, 'replicas: must be 5 (2f + 1) with "f": 2, are 3'],
-		[{...validFile, replicas: []}, 'replicas: must be 3 (2f + 1) with "f": 1, are 0'],
-		[{...validFile, replicas: {}}, 'replicas: must be a list of replicas, is {}'],
-		[{...validFile, replicas: [1, 2, 3]}, 'replicas[0]: must be an object, is 1'],
-		[withReplica(1, {port: 'x'}), `replicas[1].port: ${wholePort}, is "x"`],
-		[withReplica(1, {port: 0}), `replicas[1].port: ${wholePort}, is 0`],
-		[withReplica(1, {port: 65_536}), `replicas[1].port: ${wholePort}, is 65536`],
-		[withReplica(1, {port: null}), `replicas[1].port: ${wholePort}, is null`],
+		[{...validFile, tls: false}, 'tls: must be true or omitted, got false'],
+		[{...validFile, certificate: 'ants'}, 'certificate: must be a certificate in base64, got "ants"'],
+		[{...validFile, f: '1'}, 'f: must be a whole number from 0 to 50, got "1"'],
+		[{...validFile, f: 1.5}, 'f: must be a whole number from 0 to 50, got 1.5'],
+		[{...validFile, f: -1}, 'f: must be a whole number from 0 to 50, got -1'],
+		[{...validFile, f: 2}, 'replicas: must be 5 (2f + 1) with "f": 2, got 3'],
+		[{...validFile, replicas: []}, 'replicas: must be 3 (2f + 1) with "f": 1, got 0'],
+		[{...validFile, replicas: {}}, 'replicas: must be a list of replicas, got {}'],
+		[{...validFile, replicas: [1, 2, 3]}, 'replicas[0]: must be an object, got 1'],
+		[withReplica(1, {port: 'x'}), `replicas[1].port: ${wholePort}, got "x"`],
+		[withReplica(1, {port: 0}), `replicas[1].port: ${wholePort}, got 0`],
+		[withReplica(1, {port: 65_536}), `replicas[1].port: ${wholePort}, got 65536`],
+		[withReplica(1, {port: null}), `replicas[1].port: ${wholePort}, got null`],
 		[withReplica(1, {port: undefined}), 'replicas[1].port: is missing'],
-		[withReplica(2, {host: ''}), 'replicas[2].host: must be a host name or an IP address, is ""'],
-		[withReplica(2, {host: 'a b'}), 'replicas[2].host: must be a host name or an IP address, is "a b"'],
+		[withReplica(2, {host: ''}), 'replicas[2].host: must be a host name or an IP address, got ""'],
+		[withReplica(2, {host: 'a b'}), 'replicas[2].host: must be a host name or an IP address, got "a b"'],
 		[
 			withReplica(2, {host: 'http://a'}),
-			'replicas[2].host: must be a host name or an IP address, is "http://a"',
+			'replicas[2].host: must be a host name or an IP address, got "http://a"',
 		],
-		[withReplica(2, {host: '1.2.3'}), 'replicas[2].host: must be a host name or an IP address, is "1.2.3"'],
-		[withReplica(2, {host: 7}), 'replicas[2].host: must be a host name or an IP address, is 7'],
+		[withReplica(2, {host: '1.2.3'}), 'replicas[2].host: must be a host name or an IP address, got "1.2.3"'],
+		[withReplica(2, {host: 7}), 'replicas[2].host: must be a host name or an IP address, got 7'],
 		[
 			withReplica(0, {host: '0.0.0.0'}),
-			'replicas[0].host: must be an address that the other replicas can connect to, is "0.0.0.0"; use "bind" for the listen address',
+			'replicas[0].host: must be an address that the other replicas can connect to, got "0.0.0.0"; use "bind" for the listen address',
 		],
-		[withReplica(0, {bind: 5}), 'replicas[0].bind: must be a host name or an IP address, is 5'],
+		[withReplica(0, {bind: 5}), 'replicas[0].bind: must be a host name or an IP address, got 5'],
 		[withReplica(0, {prot: 5}), 'replicas[0].prot: unknown key; did you mean port?'],
-		[withReplica(2, {id: 1}), 'replicas[2].id: 1 is the id of replicas[1] too'],
-		[withReplica(2, {id: 3}), 'replicas[2].id: must be from 0 to 2, is 3'],
-		[withReplica(2, {id: -1}), 'replicas[2].id: must be a whole number from 0 to 100, is -1'],
-		[withReplica(2, {port: 7100}), 'replicas[2]: 127.0.0.1:7100 is the address of replicas[0] too'],
+		[withReplica(2, {id: 1}), 'replicas[2].id: 1 is also the id of replicas[1]'],
+		[withReplica(2, {id: 3}), 'replicas[2].id: must be from 0 to 2, got 3'],
+		[withReplica(2, {id: -1}), 'replicas[2].id: must be a whole number from 0 to 100, got -1'],
+		[withReplica(2, {port: 7100}), 'replicas[2]: 127.0.0.1:7100 is also the address of replicas[0]'],
 		[{...validFile, colour: 'red'}, 'colour: unknown key'],
 		[{...validFile, electionTimeout: 5}, 'electionTimeout: unknown key; did you mean electionTimeoutMs?'],
 		[{...validFile, 'a b': 5}, '"a b": unknown key'],
 		[
 			{...validFile, electionTimeoutMs: 0},
-			'electionTimeoutMs: must be a whole number from 300 to 600000, is 0',
+			'electionTimeoutMs: must be a whole number from 300 to 600000, got 0',
 		],
 		[
 			{...validFile, connections: 'a'.repeat(100)},
-			`connections: must be a whole number from 1 to 100000, is "${'a'.repeat(59)}…`,
+			`connections: must be a whole number from 1 to 100000, got "${'a'.repeat(59)}…`,
 		],
 	];
 	for (const [file, line] of table)
@@ -141,12 +141,12 @@ describe('parseConfig rejects an invalid file with a one-line error that locates
 		});
 
 	const texts: ReadonlyArray<readonly [text: string, line: string]> = [
-		['', 'line 1, column 1: is not JSON: unexpected end'],
-		['{"f": 1,\n}', 'line 2, column 1: is not JSON: expected double-quoted property name'],
-		['{"f": 1\n "replicas": []}', "line 2, column 2: is not JSON: expected ',' or '}' after property value"],
-		['{\n\t"f": one\n}', 'line 2, column 7: is not JSON: unexpected character'],
-		['// what\n{}', 'line 1, column 1: is not JSON: unexpected character'],
-		['{\n  "f": [1,\n', 'line 3, column 1: is not JSON: unexpected end'],
+		['', 'line 1, column 1: invalid JSON: unexpected end'],
+		['{"f": 1,\n}', 'line 2, column 1: invalid JSON: expected double-quoted property name'],
+		['{"f": 1\n "replicas": []}', "line 2, column 2: invalid JSON: expected ',' or '}' after property value"],
+		['{\n\t"f": one\n}', 'line 2, column 7: invalid JSON: unexpected character'],
+		['// what\n{}', 'line 1, column 1: invalid JSON: unexpected character'],
+		['{\n  "f": [1,\n', 'line 3, column 1: invalid JSON: unexpected end'],
 	];
 	for (const [text, line] of texts)
 		test(line, () => {
@@ -157,7 +157,7 @@ describe('parseConfig rejects an invalid file with a one-line error that locates
 test('readConfig reads a file, and reports one that is missing, a directory or too long', () => {
 	const directory = temporaryDirectory();
 	const path = join(directory, 'cluster.json');
-	const advice = 'name the file with --config FILE';
+	const advice = 'specify the file with --config FILE';
 	expect(() => readConfig(path)).toThrow(`${path}: no such file; ${advice}`);
 	expect(() => readConfig(directory)).toThrow(`${directory}: is a directory; ${advice}`);
 	writeFileSync(path, ' '.repeat(1_048_577));

@@ -27,7 +27,7 @@ describe('line mode', () => {
 		host.process.stdin!.write('welcome\n\n');
 		await waitUntil(() => host.stdout === '#1 host: welcome\n', 'the first line');
 		expect(host.stderr).toMatch(
-			/^no replica answers: starting r0 r1 r2; their output goes to data\/replicas\.log\n/,
+			/^no replica is responding: starting r0 r1 r2; their output goes to data\/replicas\.log\n/,
 		);
 		const guest = directory.start(['--nick', 'guest']);
 		guest.process.stdin!.write('thanks\n');
@@ -139,7 +139,7 @@ describe('paxos-chat cluster', () => {
 	test('makes a live backup with a single log, which can start as a separate cluster', async () => {
 		const copy = await directory.run(['backup', 'copy']);
 		expect(copy).toMatchObject({code: 0, stderr: ''});
-		expect(copy.stdout).toMatch(/^copy has the chat of data up to message \d+\n/);
+		expect(copy.stdout).toMatch(/^copy contains the chat from data up to message \d+\n/);
 		expect(globSync('copy/*/chat.log', {cwd: directory.path})).toHaveLength(1);
 		const shorter = await directory.run(['restore', 'copy', '--last', '1', '--data', 'shorter']);
 		expect(shorter).toMatchObject({code: 0, stderr: ''});
@@ -200,7 +200,7 @@ describe('paxos-chat cluster', () => {
 			{code: 2},
 			{
 				code: 2,
-				stderr: 'paxos-chat: ID: must be the id of a replica of the cluster: 0, 1, 2, is "3"\n',
+				stderr: 'paxos-chat: ID: must be the id of a replica of the cluster: 0, 1, 2, got "3"\n',
 			},
 		]);
 	});
@@ -237,7 +237,7 @@ describe('paxos-chat cluster', () => {
 		expect(chat).toMatchObject({code: 0, stdout: '#3 carol: still here\n'});
 		const {code, stdout} = await directory.run(['restart', String(leader)]);
 		expect(code).toBe(0);
-		expect(stdout).toMatch(new RegExp(`^r${leader} runs as process \\d+\n$`));
+		expect(stdout).toMatch(new RegExp(`^r${leader} is running as process \\d+\n$`));
 		await waitUntil(
 			async () => (await readMonitor()).replicas[leader]!.messages === 3,
 			'the restarted one to catch up',
@@ -262,7 +262,7 @@ describe('paxos-chat cluster', () => {
 		const {code, stdout, stderr} = await directory.run(['--nick', 'bob'], input);
 		expect(code).toBe(1);
 		expect(stdout).toMatch(/^#\d+ bob: red\n#\d+ bob: last, without an end\n$/);
-		expect(stderr).toContain('line 2: has 4097 bytes, the limit is 4096; it was not sent\n');
+		expect(stderr).toContain('line 2: is 4097 bytes long, but the limit is 4096; it was not sent\n');
 		expect(stderr).toContain('line 3: is not UTF-8; it was not sent\n');
 		expect(stdout + stderr).not.toContain('\u001b');
 		// The chat log has the original text.
@@ -277,7 +277,7 @@ describe('paxos-chat cluster', () => {
 			environment,
 		});
 		expect({code, stdout}).toEqual({code: 0, stdout: expect.stringMatching(/^#\d+ аlice2: am I alice\?\n$/)});
-		expect(stderr).toContain('аlice belongs to somebody else: you are аlice2\n');
+		expect(stderr).toContain('аlice is taken, so you are аlice2\n');
 	});
 
 	test('line mode sends all lines, even if its output is closed or cannot be written', async () => {
@@ -393,12 +393,12 @@ describe('without a majority', () => {
 		const {code, stdout, stderr} = await directory.run(['monitor', '--once']);
 		for (const server of servers) server.close();
 		expect(code).toBe(3);
-		expect(stdout + stderr).toMatch(/^r0: is another program\n(?:.*\n)*r1: is another program$/m);
+		expect(stdout + stderr).toMatch(/^r0: is a different program\n(?:.*\n)*r1: is a different program$/m);
 	});
 
 	test('exits with code 4 if one of three replicas answers', async () => {
 		const replica = directory.start(['replica', '0']);
-		await replica.waitForLog(/ r0 listens on 127\.0\.0\.1:\d+$/m);
+		await replica.waitForLog(/ r0 is listening on 127\.0\.0\.1:\d+$/m);
 		const [chat, monitor, skip, batch, kill] = await Promise.all([
 			directory.run(['--timeout', '3'], 'hello\n'),
 			directory.run(['monitor', '--once']),
@@ -413,7 +413,7 @@ describe('without a majority', () => {
 		);
 		expect(monitor.stdout).toMatch(/^no quorum: 1 of 3 replicas can vote, and 2 are needed to decide$/m);
 		expect(batch.stdout).toContain('2 failed, 3 never sent');
-		expect(kill.stderr).toContain('accepts no fault commands');
+		expect(kill.stderr).toContain('does not accept fault commands');
 		const {code: exitCode, ms} = await replica.stop('SIGTERM');
 		expect(exitCode).toBe(0);
 		expect(ms).toBeLessThan(2000);

@@ -68,7 +68,7 @@ describe('installed package', () => {
 		});
 		expect({code, stdout}).toEqual({code: 0, stdout: '#1 ann: hello\n'});
 		expect(stderr).toBe(
-			`${notice}no replica answers: starting r0 r1 r2; their output goes to data/replicas.log\n`,
+			`${notice}no replica is responding: starting r0 r1 r2; their output goes to data/replicas.log\n`,
 		);
 		const logs = [0, 1, 2].map(id => textOf(join(folder, 'data', `replica-${id}`, 'chat.log')));
 		expect(logs[0]).toContain('"text":"hello"');

@@ -66,18 +66,18 @@ describe('paxos-chat', () => {
 	test('refuses an invalid or missing cluster.json', async () => {
 		writeFileSync(join(cwd, 'bad.json'), '{"f": 1, "replicas": [{"id": 0, "host": "a", "port": "x"}]}');
 		expect(await bin('--config', 'bad.json')).toEqual(
-			failure(2, 'bad.json: replicas[0].port: must be a whole number from 1 to 65535, is "x"'),
+			failure(2, 'bad.json: replicas[0].port: must be a whole number from 1 to 65535, got "x"'),
 		);
 		for (const args of [['monitor', '--once'], ['verify'], ['kill', '0'], ['replica', '0']])
 			expect(await bin(...args, '--config', 'none.json')).toEqual(
-				failure(2, 'none.json: no such file; name the file with --config FILE'),
+				failure(2, 'none.json: no such file; specify the file with --config FILE'),
 			);
 	});
 
 	test('warns that an IRC gateway without replicas cannot accept logins', async () => {
 		const directory = await TestDirectory.create(1);
 		const gateway = directory.start(['irc', '--listen', '127.0.0.1:0']);
-		await gateway.waitForLog(/no replica answers, .*; start one: .* cluster\n/);
+		await gateway.waitForLog(/no replica is responding, .*; start one: .* cluster\n/);
 		await gateway.stop('SIGTERM');
 	});
 
@@ -95,7 +95,7 @@ describe('paxos-chat', () => {
 	test('escapes control characters in error messages', async () => {
 		const {code, stderr} = await bin('--config', 'a\n\u001b[31mb');
 		expect(code).toBe(2);
-		expect(stderr).toBe('paxos-chat: a \\u001b[31mb: no such file; name the file with --config FILE\n');
+		expect(stderr).toBe('paxos-chat: a \\u001b[31mb: no such file; specify the file with --config FILE\n');
 	});
 });
 

@@ -158,11 +158,13 @@ test('a non-member is told that access is denied, and a member keeps custom addr
 	await invite('bob');
 	cpSync(pathOn('ant', 'cluster.json'), pathOn('eve', 'cluster.json'));
 	expect(await run('eve', 'monitor --once')).toMatchObject(
-		failure('the replicas are running, but refuse you'),
+		failure('the replicas are running, but refused the connection'),
 	);
 	mkdirSync(pathOn('eve', 'data'), {mode: 0o700});
 	writeFileSync(pathOn('eve', 'data/secret'), '0'.repeat(64), {mode: 0o600});
-	expect(await run('eve', 'monitor --once')).toMatchObject(failure('pass their directory with --data'));
+	expect(await run('eve', 'monitor --once')).toMatchObject(
+		failure("pass the replicas' directory with --data"),
+	);
 	const path = pathOn('bob', 'paxos-chat/cluster.json');
 	writeFileSync(path, readFileSync(path, 'utf8').replace(/"(ant|bee|cat)"/g, '"tunnel-$1"'));
 	const tunnels = founders.map((name, machine) => [`tunnel-${name}`, network!.addresses[machine]!]);
@@ -181,7 +183,9 @@ test('roll on all machines at once restarts one replica at a time', async () => 
 			const from = Date.now();
 			expect(await roll.exited).toMatchObject({code: 0});
 			const [time = ''] =
-				/\S+(?= INFO +r\d listens on)/.exec(readFileSync(pathOn(machine, 'data/replicas.log'), 'utf8')) ?? [];
+				/\S+(?= INFO +r\d is listening on)/.exec(
+					readFileSync(pathOn(machine, 'data/replicas.log'), 'utf8'),
+				) ?? [];
 			return {from, until: Date.parse(time)};
 		}),
 	);

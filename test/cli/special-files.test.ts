@@ -35,7 +35,7 @@ function plant(name: string, kind: Kind): string {
 async function run(...args: readonly string[]) {
 	const command = directory.start(args);
 	command.process.stdin!.end();
-	const hasEnded = () => command.process.exitCode !== null || command.stderr.includes('listens on');
+	const hasEnded = () => command.process.exitCode !== null || command.stderr.includes('is listening on');
 	await waitUntil(hasEnded, `the end of ${args.join(' ')}`, 10_000);
 	return command.stop('SIGKILL');
 }

@@ -55,7 +55,7 @@ export class TestProcess {
 	}
 
 	async untilListening(): Promise<this> {
-		await this.waitForLog(/ listens on /);
+		await this.waitForLog(/ is listening on /);
 		return this;
 	}
 

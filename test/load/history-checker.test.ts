@@ -307,7 +307,7 @@ describe('checkHistories with a forged history or log', () => {
 		const report = checkHistories(example.histories, [{replica: 2, bytes: bytes.subarray(0, -1)}]);
 		expect(report.violations).toContainEqual({
 			rule: 'well-formed',
-			text: 'line 31 of replica 2 is not a whole line of a chat log',
+			text: 'line 31 of replica 2 is not a complete chat log line',
 		});
 	});
 

@@ -140,7 +140,7 @@ describe('paxos-chat --batch', () => {
 		const path = join(cluster.path, 'aborted.jsonl');
 		const args = ['--batch', '1000000', '--data', 'data-0', '--history', path];
 		const load = new TestProcess(args, {cwd: cluster.path});
-		await load.waitForLog(/^[1-9]\d* of 1000000 acknowledged, \d+ a second, view 0\n/);
+		await load.waitForLog(/^[1-9]\d* of 1000000 acknowledged, \d+ per second, view 0\n/);
 		const {code, stdout} = await load.stop('SIGINT');
 		expect(code).toBe(130);
 		expect(stdout).toMatch(/^\d+ of 1000000 messages acknowledged by 1 client in /);

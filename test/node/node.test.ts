@@ -230,7 +230,7 @@ describe('startNode refuses', () => {
 		await start(one, {found: true});
 		await (await start(two, {found: true})).node.stop();
 		await expect(start(two, {join: [addressOf(one)]})).rejects.toThrow(
-			`belongs to another cluster than ${addressOf(one)}`,
+			`belongs to a different cluster than ${addressOf(one)}`,
 		);
 	});
 
@@ -242,7 +242,7 @@ describe('startNode refuses', () => {
 		await start(one, {directory: join(directory, 'new one'), found: true});
 		await (await start(three, {join: [addressOf(one)]})).node.stop();
 		await start(two, {directory: join(directory, 'new two'), join: [addressOf(one)]});
-		await expect(start(three, {})).rejects.toThrow('belongs to another cluster');
+		await expect(start(three, {})).rejects.toThrow('belongs to a different cluster');
 	});
 
 	test('an address that others can reach, without a secret', async () => {

@@ -60,7 +60,7 @@ test('a chat under load can be upgraded and downgraded until all voters run the 
 	const start = async (id: number, release: string) => {
 		const replica = directory.start(['replica', `${id}`], release);
 		replicas.set(id, replica);
-		await replica.waitForLog(/\blistens on /, timeoutMs);
+		await replica.waitForLog(/\bis listening on /, timeoutMs);
 	};
 	await Promise.all(ids.map(id => start(id, thisRelease)));
 	await untilAllVote();
@@ -147,11 +147,13 @@ test('`roll` upgrades the replicas of a machine to a release that was installed 
 	expect(await directory.start(['roll'], program).exited).toMatchObject({
 		code: 0,
 		stdout: expect.stringMatching(
-			new RegExp(`^all replicas .* vote\nthe log needs protocol ${nextVersion} from slot \\d+ on: .*\n$`),
+			new RegExp(
+				`^all replicas .* are voting\nthe log requires protocol ${nextVersion} as of slot \\d+: .*\n$`,
+			),
 		),
 	});
 	await untilAllVote();
 	// The version is reported only by the roll that raised it.
 	const {stdout} = await directory.start(['roll'], program).exited;
-	expect(stdout).toMatch(/^all replicas .* vote\n$/);
+	expect(stdout).toMatch(/^all replicas .* are voting\n$/);
 });

@@ -82,7 +82,7 @@ describe('the challenges in a browser', () => {
 				expect(await captionOf(page)).toContain('You broke it');
 				expect(await decidedValues(page)).toEqual(['A', 'B']);
 				await press(page, 'Compare logs');
-				expect(await captionOf(page)).toContain('invariant broken: agreement');
+				expect(await captionOf(page)).toContain('invariant violated: agreement');
 				await press(page, 'Replay, rule on');
 				expect(await decidedValues(page)).toHaveLength(1);
 				await press(page, 'Next challenge');

@@ -25,7 +25,7 @@ const open = startBrowser();
 async function start(config: object = {}) {
 	const directory = await TestDirectory.create(1, config);
 	const cluster = directory.start(['cluster']);
-	await waitUntil(() => cluster.stderr.split(' listens on ').length > 3, 'three replicas', slowMs);
+	await waitUntil(() => cluster.stderr.split(' is listening on ').length > 3, 'three replicas', slowMs);
 	const web = directory.start(['web', '--listen', '127.0.0.1:0']);
 	await waitUntil(() => web.stdout.includes('\n'), 'the address', slowMs);
 	return {directory, web, address: web.stdout.trim()};

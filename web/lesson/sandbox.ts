@@ -376,7 +376,7 @@ export class Sandbox {
 		try {
 			run();
 		} catch (error) {
-			if (!messageOf(error).startsWith('invariant broken')) throw error;
+			if (!messageOf(error).startsWith('invariant violated')) throw error;
 			this.#machines[id]!.isDown = true;
 			this.failures.set(id, messageOf(error));
 			this.trace.addNote(id, ['stops: assertion failed'], 'down');

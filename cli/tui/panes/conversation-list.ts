@@ -102,4 +102,4 @@ function conversationSpans(
 export const introductionOf = ({conversation}: Pick<UiState, 'conversation'>): string =>
 	conversation.startsWith('@')
 		? `Only you and ${conversation.slice(1)} receive these messages. They are stored in every replica's log, so anyone who runs a replica can read them.`
-		: `Nobody has written in ${conversation} yet.${conversation === mainRoom ? '' : ' Your first message creates the room.'}`;
+		: `No messages in ${conversation} yet.${conversation === mainRoom ? '' : ' Your first message creates the room.'}`;

@@ -210,7 +210,7 @@ function irregularColumns(state: UiState, input: ScreenInput, cursor: Slot, widt
 }
 
 function slotNumberRow({slots, width}: SlotColumns, cursor: Slot, isIrregularOnly: boolean): Row {
-	if (slots.length === 0) return [span(isIrregularOnly ? ' slot no hole and no no-op' : ' slot', 'dim')];
+	if (slots.length === 0) return [span(isIrregularOnly ? ' slot no holes or no-ops' : ' slot', 'dim')];
 	const digits = String(slots.at(-1)).length;
 	const step = isIrregularOnly ? 1 : ([1, 5].find(each => each * width > digits) ?? 10);
 	// Omit a slot number that would be clipped at the right edge.
@@ -306,7 +306,7 @@ const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
 	voters: 'a voter change',
 	logVersion: 'a new version of the log',
 	state: 'the log begins here, with its state',
-	noOp: 'a no-op: it has no message',
+	noOp: 'a no-op, which carries no message',
 	invite: 'an invitation',
 	revoke: 'a member was removed',
 	redact: 'the text of a message was removed',
@@ -349,7 +349,7 @@ function votesOf({info, monitor}: ScreenInput, slot: Slot): string {
 	if (views.length === 0)
 		return slot > lastAppliedSlot(monitor)
 			? 'no replica reports a vote'
-			: 'not kept: replicas report only those for the latest slots';
+			: 'unavailable: replicas report votes only for recent slots';
 	const votes = views
 		.toSorted(([one], [other]) => other - one)
 		.map(

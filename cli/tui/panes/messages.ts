@@ -307,7 +307,7 @@ export class MessageList {
 			metaTone: tone,
 		});
 		if (pending.state !== 'failed') return rows;
-		const advice = `${pending.isUnknown ? 'look in the chat first; ' : ''}/resend ${pending.key}, /cancel ${pending.key}`;
+		const advice = `${pending.isUnknown ? 'check the chat first; ' : ''}/resend ${pending.key}, /cancel ${pending.key}`;
 		const reason = `${safeLine(pending.reason ?? '')} (${advice})`;
 		const indent = fill(this.#columns.prefixWidth);
 		return [...rows, ...this.#textRows(reason, 'bad', '').map((row): Row => [indent, ...row])];
@@ -468,7 +468,7 @@ function pendingStatus(
 	// The client retries a message that is blocked by a hole even though nothing was lost, so show it as
 	// waiting.
 	if (hole != null && (pending.state === 'sent' || pending.state === 'retried')) {
-		const reason = `waits for slot ${hole}`;
+		const reason = `waiting for slot ${hole}`;
 		return {glyph: glyphs.sent, labels: [reason + ageText, reason, 'waits'], tone: 'warn'};
 	}
 

@@ -330,7 +330,11 @@ function symbolRows(): readonly Row[] {
 			span('missing', 'bad'),
 		],
 		[label('symbols'), span(`${up} up  `, 'good'), span(`${electing} electing, no vote  `, 'warn')],
-		[label(''), span(`${behind} behind or isolated  `, 'warn'), span(`${unseen} unseen from here`, 'warn')],
+		[
+			label(''),
+			span(`${behind} behind or isolated  `, 'warn'),
+			span(`${unseen} not reachable from here`, 'warn'),
+		],
 		[
 			label(''),
 			span(`${down} down  `, 'bad'),
@@ -354,7 +358,7 @@ export function detailRows(state: UiState, input: ScreenInput): readonly Row[] {
 		pair('state', `${stateText}; seen here for ${formatDuration(input.now - replica.sinceMs)}`),
 		...(isUp(replica)
 			? isIsolated(replica)
-				? [pair('', 'cut off from the others, it believes:')]
+				? [pair('', 'isolated, so this may be stale:')]
 				: []
 			: [pair('', 'its last report:')]),
 		pair(

@@ -41,7 +41,7 @@ export const chatCommands = {
 		runInLineMode: ({state: {room}, client}) => ({lines: [participantsText(client, room)]}),
 	},
 	away: {
-		description: 'tell the others that you are away, until you write or repeat it',
+		description: 'mark yourself as away until you write or run it again',
 		arguments: [{name: 'reason', rest: 'text', isOptional: true}],
 		example: '/away lunch',
 		isWrite: true,

@@ -15,7 +15,7 @@ const replicas: SlashArgument = {
 const share: SlashArgument = {
 	name: 'share',
 	isOptional: true,
-	number: () => ({...probability, expected: `a share ${probability.expected}`}),
+	number: () => ({...probability, expected: `a fraction ${probability.expected}`}),
 	choices: () => [choice('10%'), choice('20%'), choice('50%'), choice('0%', 'none')],
 };
 
@@ -101,7 +101,7 @@ export const networkCommands = {
 	loss: faultCommand(
 		'L',
 		{
-			description: 'lose a share of the messages between replicas',
+			description: 'drop a fraction of the messages between replicas',
 			arguments: [share, replicas],
 			example: '/loss 10%',
 			needsConfirmation: true,
@@ -112,7 +112,7 @@ export const networkCommands = {
 			ids: idsOf(context, context.isTyped ? running(context) : selected(context)),
 		}),
 	),
-	heal: faultCommand('H', {description: 'end isolation, loss and skips', example: '/heal'}, context => ({
+	heal: faultCommand('H', {description: 'clear isolation, loss and skips', example: '/heal'}, context => ({
 		kind: 'heal',
 		ids: idsOf(context, running(context)),
 	})),

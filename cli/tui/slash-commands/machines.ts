@@ -31,7 +31,7 @@ function machineCommand(
 /** Commands that add, remove and replace replicas while the chat stays online. */
 export const machineCommands = {
 	add: machineCommand(
-		'add machines as replicas: two at a time, so that one more may fail',
+		'add machines as replicas: two at a time, to tolerate one more failure',
 		'/add dog.example.org:7100 eel.example.org:7100',
 		'addresses',
 		'Add',

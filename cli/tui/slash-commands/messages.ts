@@ -82,7 +82,7 @@ export const messageCommands = {
 		runInLineMode: ({numbers}) => sendLine({kind: 'delete', position: numbers.number!}),
 	},
 	react: {
-		description: 'add a reaction to a message, or take it back',
+		description: 'add or remove a reaction to a message',
 		arguments: [
 			number,
 			{name: 'emoji', choices: () => emojiNames.map(name => choice(name, emojiByName[name]))},
@@ -144,7 +144,7 @@ function refusalToRefer(context: CommandContext, needsAuthor: boolean): string |
 	const message = originalOf(context);
 	if (message === undefined) return null;
 	if (message.text === '') return describeDenial('messageRedacted');
-	if (message.target?.isTopic) return 'this is a change of the topic: /topic sets another one';
+	if (message.target?.isTopic) return 'this is a topic change: use /topic to set a new one';
 	const conversation = conversationOf(message, state.ownNicks);
 	if (conversation !== state.conversation)
 		return `#${message.position} is in another conversation: /goto ${message.position} shows it`;

@@ -60,7 +60,7 @@ export const requestCommands = {
 			),
 	},
 	cancel: {
-		description: 'drop a message that was not sent yet, or failed; without an id all that failed',
+		description: 'drop an unsent or failed message; without an id, all failed ones',
 		arguments: [messageId('failed', 'queued')],
 		example: '/cancel',
 		refusal: refusalToCancel,
@@ -91,7 +91,7 @@ function refusalToCancel({input, numbers: {id}}: CommandContext): string | null 
 	if (message === undefined) return `no pending or failed message has the id ${id}`;
 	if (message.state === 'failed' || message.state === 'queued') return null;
 	const destination = input.info.isMember ? '' : ` to r${message.replicas.at(-1)}`;
-	return `${id} was sent${destination}: it cannot be taken back`;
+	return `${id} was sent${destination}: it can no longer be cancelled`;
 }
 
 function requestLoad({state, input, numbers}: CommandContext): UpdateResult {

@@ -27,14 +27,14 @@ export const roomCommands = {
 		run: ({state, input}) => leaveConversation(state, input),
 		runInLineMode: ({state: {room, rooms}}) =>
 			room === mainRoom
-				? {lines: ['#main stays open: everybody is there']}
+				? {lines: ['#main cannot be closed']}
 				: showPlace(
 						mainRoom,
 						rooms.filter(each => each !== room),
 					),
 	},
 	msg: {
-		description: 'write privately; every replica stores it',
+		description: 'send a private message; every replica stores it',
 		aliases: ['query'],
 		arguments: [
 			{name: 'nick', choices: nickChoices},

@@ -96,11 +96,11 @@ export const searchCommands = {
 		},
 	},
 	mention: {
-		description: 'the last message with your nick; again: the one before',
+		description: 'the last mention of your nick; repeat for earlier ones',
 		run: ({state, input}) => jumpToMention(state, input),
 	},
 	search: {
-		description: 'find text in all conversations; again: the match before',
+		description: 'find text in all conversations; repeat for earlier matches',
 		arguments: [{name: 'text', rest: 'text', isOptional: true}],
 		example: '/search leader',
 		keys: {line: ['ctrl+s']},

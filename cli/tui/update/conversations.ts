@@ -79,7 +79,7 @@ export function showNextConversation(state: UiState, input: ScreenInput, by: -1 
 
 /** Returns why the current conversation cannot be closed, or null if it can. */
 export function refusalToLeave({conversation, ownNicks}: UiState, {client}: ScreenInput): string | null {
-	if (conversation === mainRoom) return '#main stays open: everybody is there';
+	if (conversation === mainRoom) return '#main cannot be closed';
 	// Closing the conversation would hide the outcome of a pending message.
 	const open = client.pending.find(
 		each => each.state !== 'decided' && conversationOf(each, ownNicks) === conversation,
@@ -87,7 +87,7 @@ export function refusalToLeave({conversation, ownNicks}: UiState, {client}: Scre
 	if (open === undefined) return null;
 	return open.state === 'failed'
 		? 'a message failed here: /resend or /cancel it first'
-		: 'a message of yours is not decided yet';
+		: 'one of your messages is not decided yet';
 }
 
 /** Closes the current conversation and switches to the previous one in the list. */

@@ -109,7 +109,7 @@ const keyTable: KeyTable = {
 		[['alt+d'], 'cut the word to the right', edit('killWordRight')],
 		[['ctrl+u'], 'cut to the start', edit('killToStart')],
 		[['ctrl+k'], 'cut to the end', edit('killToEnd')],
-		[['ctrl+y'], 'paste what was cut', edit('yank')],
+		[['ctrl+y'], 'paste the last cut text', edit('yank')],
 		[['ctrl+t'], 'swap two characters', edit('transpose')],
 		[['ctrl+_'], 'undo', edit('undo')],
 	],

@@ -28,7 +28,7 @@ const keyTable: KeyTable = {
 		],
 		[['down', 'ctrl+n'], 'select the next entry', state => withEffects(moveCompletion(state, 1))],
 		[['escape'], 'close', state => withEffects({...state, popup: null}), 'close'],
-		[['alt+enter'], 'close, and send: Esc and Enter', sendWithoutPopup],
+		[['alt+enter'], 'close and send, like Esc followed by Enter', sendWithoutPopup],
 	],
 	dialog: [
 		[

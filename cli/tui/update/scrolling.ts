@@ -180,7 +180,7 @@ function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
 		case 'slot':
 			return `no message is in slot ${goal.slot}`;
 		case 'first':
-			return 'nobody has written here yet';
+			return 'there are no messages here yet';
 		case 'position':
 			if (goal.position <= lastPosition) return privateText(goal.position);
 			return lastPosition === 0

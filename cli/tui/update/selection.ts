@@ -118,7 +118,7 @@ export const selectionKeys: NonNullable<KeyTable['message']> = [
 		(emoji, index) =>
 			[
 				[`${index + 1}`],
-				`add or take back ${emojiByName[emoji]}`,
+				`add or remove ${emojiByName[emoji]}`,
 				onSelected(each => run(each, 'react', {emoji})),
 				hintIf(each => canRefer(each) && (each.input.info.isAscii ? emoji : emojiByName[emoji])),
 			] as const,

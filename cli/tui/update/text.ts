@@ -45,7 +45,7 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 	return state.line.text.length + sanitizeInput(pasted).length > maxDraftLength
 		? showError(
 				next,
-				`the paste was cut: a draft holds ${maxDraftLength} characters; paste the rest later`,
+				`the paste was truncated: a draft holds ${maxDraftLength} characters; paste the rest later`,
 				input,
 			)
 		: withEffects(next);
@@ -55,6 +55,6 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 const onDialogText = (state: UiState, overlay: DialogState, text: string, input: ScreenInput): UpdateResult =>
 	chooseReplicas(state, overlay, text, input) ??
 	withEffects({
-		...withToast(state, 'letters do not confirm: → and Enter do', input),
+		...withToast(state, 'to confirm, press → and then Enter', input),
 		overlay: {...overlay, selectedButton: 'cancel'},
 	});

@@ -44,7 +44,7 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			const ownNicks = [...state.ownNicks.filter(each => each !== takenNick), nick];
 			const renamed = {...state, nick, ownNicks};
 			const tell: Effect = {type: 'presence'};
-			if (takenNick === null) return withEffects(withToast(renamed, `you are ${nick} now`, input), tell);
+			if (takenNick === null) return withEffects(withToast(renamed, `you are now ${nick}`, input), tell);
 			const text = safeLine(`${takenNick} is taken, so you are ${nick}; /nick NAME changes it`);
 			return withEffects(withNotice(renamed, text, input), tell);
 		}

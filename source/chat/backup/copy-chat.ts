@@ -143,7 +143,7 @@ async function redactCopy(path: string, {end: {bytes}, references}: ReplicatedSt
 /** Returns the path of each replica's chat.log in the source. The file itself may be missing. */
 async function findChatLogs(source: string): Promise<readonly string[]> {
 	const status = await unlessMissing(stat(source));
-	if (!status) throw new UserError(`${source}: there is no such file or directory`, 2);
+	if (!status) throw new UserError(`${source}: no such file or directory`, 2);
 	// Follow a symlink that the user passed explicitly. Symlinks found inside a directory are not followed.
 	if (!status.isDirectory()) return [await realpath(source)];
 	const paths = [source, ...(await replicaIds(systemDisk, source)).map(id => replicaPath(source, id))]
@@ -151,7 +151,10 @@ async function findChatLogs(source: string): Promise<readonly string[]> {
 		.filter(({chatLog, journal}) => existsSync(chatLog) || existsSync(journal))
 		.map(({chatLog}) => chatLog);
 	if (paths.length === 0)
-		throw new UserError(`${source} has no chat.log: name the directory DATA of a cluster, or a chat.log`, 2);
+		throw new UserError(
+			`${source} has no chat.log: specify the DATA directory of a cluster, or a chat.log`,
+			2,
+		);
 	return paths;
 }
 
@@ -188,7 +191,7 @@ async function readReplicas(
 			if (!(error instanceof UserError) || error instanceof SpecialFileError) throw error;
 			log(
 				error.exitCode === storageLostCode
-					? `${directory}: its journal is damaged, \`${programName} verify\` says where`
+					? `${directory}: its journal is damaged; run \`${programName} verify\` for details`
 					: `${directory} was written by another version: its journal cannot be read`,
 			);
 			replicas.push({chatLog, ...(identity && {identity})});
@@ -279,7 +282,7 @@ async function copyLogs(
 		if (chat.appliedSlot >= slot) return chat.hash === hash;
 		const decoded = decodeLogLines(lines.toString());
 		if (!decoded)
-			end = {damage: `slot ${slot} has a line that this version does not know`, slot: chat.appliedSlot};
+			end = {damage: `slot ${slot} has a line that this version cannot read`, slot: chat.appliedSlot};
 		if (!decoded || rest.bytes !== chat.end.bytes + lines.length) return false;
 		chat.replay(decoded, {slot, hash, ...rest});
 		addMark(marks, chat.end);

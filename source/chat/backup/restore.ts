@@ -148,7 +148,7 @@ function directoryUsed(dataDirectory: string, source: string): UserError {
 	const isSource = resolve(source) === resolve(dataDirectory);
 	const next = isSource
 		? 'stop its replicas, rename it, and restore from the new name'
-		: 'choose another --data, or move it away';
+		: 'choose another --data, or move it aside';
 	return new UserError(
 		`${dataDirectory} is in use, and a new cluster needs a directory of its own: ${next}`,
 		2,

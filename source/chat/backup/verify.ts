@@ -92,7 +92,7 @@ export async function verifyStorage(
 	for (const id of ids.filter(id => !found.includes(id)))
 		problems.push(`${replicaPath(data, id)} is missing, so the storage of replica ${id} is lost`);
 	if (found.length === 0 && problems.length === 0)
-		throw new UserError(`${data}: no replica has run here; name the directory with --data`, 2);
+		throw new UserError(`${data}: no replica has run here; specify the directory with --data`, 2);
 
 	const inspections: ReplicaInspection[] = [];
 	// Reuse the same buffers for all journals.
@@ -264,7 +264,7 @@ async function readChatLog(
 		wrongAt ??= walk.damagedAt;
 		if (wrongAt !== undefined)
 			problems.push(
-				`${path}: damaged after byte ${wrongAt}; the next start writes it again from the journal`,
+				`${path}: damaged after byte ${wrongAt}; it will be rebuilt from the journal at the next start`,
 			);
 	} catch (error) {
 		// Keep only the diagnosis; the text after the semicolon is advice for a starting replica.

@@ -65,7 +65,8 @@ export class AdminClient {
 					isReached = true;
 					if (hasFaultInjection || isOperatorCommand(command))
 						connection.emit('faultCommand', {...command, by: nick()});
-					else end({ok: false, reason: `replica ${id} accepts no fault commands: start it with --faults`});
+					else
+						end({ok: false, reason: `replica ${id} does not accept fault commands: start it with --faults`});
 				},
 				onServerEvent: event => {
 					if (event.name === 'commandResult') end(event.data);
@@ -74,7 +75,7 @@ export class AdminClient {
 					// A replica that kills itself cannot send a result.
 					if (isReached && command.kind === 'kill') end({ok: true});
 					else if (command.kind === 'kill' && reason === 'refused')
-						end({ok: false, reason: `r${id} is down already (${formatAddress(address)} ${reason})`});
+						end({ok: false, reason: `r${id} is already down (${formatAddress(address)} ${reason})`});
 					else end({ok: false, reason: `replica ${id} (${formatAddress(address)}): ${reason}`});
 				},
 			});

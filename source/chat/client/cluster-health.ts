@@ -51,12 +51,14 @@ function findOutage(replicas: readonly ObservedReplica[], f: number, hole: Slot 
 	if (voters < needed)
 		return `no quorum: ${voters} of ${replicas.length} replicas can vote, and ${needed} are needed to decide`;
 	const leader = findLeader(replicas);
-	if (leader === undefined) return 'no leader: the replicas have elected none yet';
+	if (leader === undefined) return 'no leader: none has been elected yet';
 	const {hasQuorum = true, replicasToStart = 0, fullDisks = []} = leader.serviceState ?? {};
 	if (replicasToStart > 0) return `no quorum: ${describeFounding(replicasToStart, f)}`;
-	if (!hasQuorum) return `no quorum: r${leader.id} leads, and reaches too few of the others`;
+	if (!hasQuorum) return `no quorum: r${leader.id} is the leader, but reaches too few replicas`;
 	if (fullDisks.length > 0) return `no space: ${describeFullDisks(fullDisks, f)}`;
-	return hole === null ? undefined : `a hole: all messages wait until slot ${hole} is decided`;
+	return hole === null
+		? undefined
+		: `hole in the log: all messages are blocked until slot ${hole} is decided`;
 }
 
 export const isVoting = ({state, status}: ObservedReplica): boolean =>
@@ -66,6 +68,6 @@ function problemOf({id, state, status}: ObservedReplica): string | undefined {
 	if (state !== 'up') return `r${id} is ${state}`;
 	if (status?.role === 'nonVoting') return `r${id} does not vote`;
 	if (status?.faults?.isIsolated) return `r${id} is isolated`;
-	if (status?.faults?.loss) return `r${id} loses messages`;
+	if (status?.faults?.loss) return `r${id} is dropping messages`;
 	return status?.isDiskLow ? `the disk of r${id} is nearly full` : undefined;
 }

@@ -42,7 +42,7 @@ function stateOf(facts: ConnectionFacts): readonly [ConnectionStatus['state'], d
 	const {cluster, connectedTo, serviceState} = facts;
 	if (connectedTo === null || serviceState === null)
 		return [facts.hasTriedAll ? 'offline' : 'connecting', describeSearch(facts)];
-	if (facts.isSilent) return ['waiting', `waiting: r${connectedTo} does not answer; trying others`];
+	if (facts.isSilent) return ['waiting', `waiting: r${connectedTo} is not responding; trying others`];
 	if (serviceState.replicasToStart > 0)
 		return ['no quorum', `no quorum: ${describeFounding(serviceState.replicasToStart, cluster.f)}`];
 	if (!serviceState.hasQuorum) {
@@ -54,7 +54,7 @@ function stateOf(facts: ConnectionFacts): readonly [ConnectionStatus['state'], d
 
 	const {fullDisks, hole, view} = serviceState;
 	if (fullDisks.length > 0)
-		return ['waiting', `no space: ${describeFullDisks(fullDisks, cluster.f)}; messages wait`];
+		return ['waiting', `no space: ${describeFullDisks(fullDisks, cluster.f)}; messages are queued`];
 	if (facts.isHolePersistent) return ['waiting', `waiting: slot ${hole} is a hole`];
 	if (facts.isLeaderless) return ['electing', `electing: view ${viewName(view)} has no leader yet`];
 	return ['online', `online via r${connectedTo}`];
@@ -93,8 +93,6 @@ function describeQuorum({cluster, connectedTo, attempts}: ConnectionFacts): stri
 	const others = cluster.replicas.filter(({id}) => id !== connectedTo);
 	const up = 1 + others.filter(({id}) => attempts.get(id) === null).length;
 	const reason =
-		up > cluster.f
-			? ', but too few reach each other and have a vote'
-			: `; ${cluster.f + 1} must reach each other`;
-	return `no quorum: ${up} of ${length} replicas up${reason}; messages wait`;
+		up > cluster.f ? ', but too few voters can reach each other' : `; ${cluster.f + 1} must reach each other`;
+	return `no quorum: ${up} of ${length} replicas up${reason}; messages are queued`;
 }

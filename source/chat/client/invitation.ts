@@ -57,7 +57,7 @@ export function decodeInvitation(line: string): {
 		throw new UserError('this invitation is incomplete or mistyped: copy the whole line', 2);
 	const cluster = parseConfig(text, 'this invitation');
 	if (cluster.invitation === undefined)
-		throw new UserError('this invitation has no word: ask for a new one', 2);
+		throw new UserError('this invitation has no token: ask for a new one', 2);
 	return {text, cluster, invitation: cluster.invitation};
 }
 

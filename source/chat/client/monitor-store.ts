@@ -311,7 +311,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 				state: 'electing',
 				description:
 					status.view < 0
-						? 'has met no replica with a vote yet'
+						? 'has not reached a voter yet'
 						: `knows no leader in view ${viewName(status.view)}`,
 			};
 		const slots = this.appliedSlot - status.appliedSlot;

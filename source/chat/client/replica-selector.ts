@@ -30,7 +30,7 @@ const shortLivedMs = 1000;
  * invalid.
  */
 const clusterReplaced =
-	'the chat was restored from a backup, or replaced by another one: start this program again';
+	'the chat was restored from a backup, or replaced by another one: restart this program';
 
 /**
  * Maintains a connection to one replica of the cluster. Replicas are tried in id order, which is also the

@@ -302,7 +302,7 @@ export class Session {
 				this.#complete({
 					...this.#attemptInfo(),
 					status: 'failed',
-					reason: `sequence ${sequence} is not the next one of the session; send the message again`,
+					reason: `sequence ${sequence} is out of order for the session; send the message again`,
 				});
 				break;
 		}

@@ -77,7 +77,7 @@ export async function findServerKey(
  */
 const foreignCertificate = (location: SecretLocation): UserError =>
 	new UserError(
-		`the certificate in cluster.json does not belong to the secret in ${secretPath(location)}: copy both files again from a machine on which a replica runs`,
+		`the certificate in cluster.json does not belong to the secret in ${secretPath(location)}: copy both files again from a machine that runs a replica`,
 		2,
 	);
 
@@ -134,7 +134,10 @@ export async function ownCertificate(directory = userDirectory('DATA')): Promise
 		if (new X509Certificate(text).checkPrivateKey(createPrivateKey(text))) return {key: text, cert: text};
 	} catch {}
 
-	throw new UserError(`${path} has no private key with its certificate, in PEM; remove it for a new one`, 2);
+	throw new UserError(
+		`${path} does not contain a private key and its certificate in PEM format; remove it to generate a new one`,
+		2,
+	);
 }
 
 const pemOf = (key: KeyObject, certificate: string): ServerCertificate => ({

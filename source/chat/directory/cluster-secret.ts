@@ -37,7 +37,7 @@ export async function readSecretFile(
 	const [, hex, privateKey] = /^([0-9a-f]{64})(?:\s+(-----BEGIN .*-----))?$/s.exec(text.trim()) ?? [];
 	if (hex === undefined)
 		throw new UserError(
-			`${path} holds no secret (64 hex digits): copy it again from another machine of the cluster`,
+			`${path} does not contain a secret (64 hex digits): copy it again from another machine of the cluster`,
 			2,
 		);
 	return {secret: Buffer.from(hex, 'hex'), privateKey};

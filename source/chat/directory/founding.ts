@@ -63,7 +63,7 @@ export async function found(data: string, voters: readonly ReplicaId[]): Promise
 		if (!(await readSecret({data: unfinished}))) {
 			if ((await readdir(data)).some(name => /^replica-\d/.test(name)))
 				throw new UserError(
-					`${secretPath({data})} is gone, but replicas here were started with it: put it back, from another machine of the cluster or a backup; if there is no copy, start a new cluster with another --data`,
+					`${secretPath({data})} is missing, but replicas here were started with it: restore it from another machine of the cluster or a backup; if there is no copy, start a new cluster with another --data`,
 					2,
 				);
 			await rm(unfinished, {recursive: true, force: true});

@@ -38,7 +38,7 @@ export async function readStoredIdentity(directory = userDirectory('DATA')): Pro
 	const word = (await readKey(path, systemDisk))?.trim() ?? '';
 	if (isWord(word)) return createIdentity(word);
 	throw new UserError(
-		`${path} is damaged: put a copy of it back, or remove it; without it you get a new identity and cannot use your old names`,
+		`${path} is damaged: restore it from a copy, or remove it; without it you get a new identity and cannot use your old names`,
 		2,
 	);
 }

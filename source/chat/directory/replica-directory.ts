@@ -58,7 +58,7 @@ export async function openReplicaDirectory(
 	const directory = await disk.withLock(dataDirectory, async () => {
 		const marker = markerPath(dataDirectory, id);
 		if (!(await disk.isPrivateDirectory(path))) {
-			if (await disk.exists(marker)) throw storageLostError(`${path} is gone (is its disk mounted?)`);
+			if (await disk.exists(marker)) throw storageLostError(`${path} is missing (is its disk mounted?)`);
 			await refuseOtherCluster(disk, dataDirectory, expected);
 			await createStorage(disk, chatValues, path, {...expected, storageId: randomId(host)});
 		}
@@ -70,7 +70,7 @@ export async function openReplicaDirectory(
 			const identity = await readReplicaIdentity(path, disk);
 			checkReplicaIdentity(path, identity, expected);
 			const paths = replicaPaths(path);
-			if (!(await disk.exists(paths.journal))) throw storageLostError(`${paths.journal} is gone`);
+			if (!(await disk.exists(paths.journal))) throw storageLostError(`${paths.journal} is missing`);
 			// An earlier start may have crashed before the data directory was fsynced.
 			if (await disk.exists(marker)) await disk.syncDirectory(dataDirectory);
 			else await writeAtomically(marker, '', disk);
@@ -137,7 +137,7 @@ async function readExpectedIdentity(disk: Disk, {dataDirectory, secretFile, id}:
 	const secret = await readSecret(location, disk);
 	if (!secret)
 		throw new UserError(
-			`there is no ${secretPath(location)}: name the directory of the replicas with --data, or put the secret of the cluster there first`,
+			`there is no ${secretPath(location)}: specify the replicas' directory with --data, or copy the cluster secret there first`,
 			2,
 		);
 	const expected: ExpectedIdentity = {cluster: clusterIdOf(secret), id};

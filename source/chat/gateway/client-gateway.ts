@@ -440,7 +440,7 @@ export class ClientGateway {
 		}
 
 		if (!this.#options.hasFaultInjection && !isOperatorCommand(command))
-			return `replica ${this.#options.id} accepts no fault commands: start it with --faults`;
+			return `replica ${this.#options.id} does not accept fault commands: start it with --faults`;
 		if (connection.isExecutingCommand) return 'the previous fault command is still running: try again later';
 		return undefined;
 	}

@@ -226,7 +226,7 @@ function list(connection: IrcConnection, command: string, names: string | undefi
 function join(host: CommandHost, connection: IrcConnection, name: string): void {
 	const room = toRoomName(name);
 	if (!roomPattern.test(room))
-		connection.reply('403', `${name} :a room is # and 1 to 31 letters, digits, _ or -`);
+		connection.reply('403', `${name} :a room name is # followed by 1 to 31 letters, digits, _ or -`);
 	else if (connection.rooms.size >= maxJoinedRooms && !connection.rooms.has(room))
 		connection.reply('405', `${name} :you are in too many rooms`);
 	else if (!connection.rooms.has(room)) {

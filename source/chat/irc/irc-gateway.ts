@@ -74,7 +74,7 @@ const maxConfirmMs = 2000;
 const explainAfterMs = 2000;
 
 const ambiguous =
-	'another of your clients looks like this one: name both, or one may miss messages after reconnecting (docs/irc.md, Devices)';
+	'another of your clients is indistinguishable from this one: give each a device name, or one may miss messages after reconnecting (docs/irc.md, Devices)';
 
 /**
  * An IRC server that bridges IRC clients to the cluster, multiplexing them over one connection to a replica.
@@ -340,7 +340,10 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		}
 
 		return !own && failure?.denial === 'notMember'
-			? {...failure, reason: `${failure.reason}; only the nick ${this.#nick} needs none here`}
+			? {
+					...failure,
+					reason: `${failure.reason}; on this gateway, only the nick ${this.#nick} can connect without an invitation`,
+				}
 			: failure;
 	}
 

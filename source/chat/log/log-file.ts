@@ -104,10 +104,10 @@ export async function* readSlots(
 	const walk = new LogWalk(from, redacted);
 	yield* walkFile(walk, file, to.bytes);
 	const {damagedAt, end} = walk;
-	if (damagedAt !== undefined) throw chatLogDamaged(path, `at byte ${damagedAt}: there is an invalid line`);
+	if (damagedAt !== undefined) throw chatLogDamaged(path, `at byte ${damagedAt}: malformed line`);
 	if (end.bytes < to.bytes) throw chatLogDamaged(path, `after byte ${end.bytes}, where its last line ends`);
 	if (end.hash !== to.hash)
-		throw chatLogDamaged(path, `between bytes ${from.bytes} and ${to.bytes}: the hash does not match`);
+		throw chatLogDamaged(path, `between bytes ${from.bytes} and ${to.bytes}: hash mismatch`);
 }
 
 /** Decodes a slot read from a chat.log. Throws a UserError if it is damaged or needs a newer release. */
@@ -120,12 +120,12 @@ export function linesOf(path: string, {lines, end}: LogSlot) {
 		throw new UserError(
 			`${path} needs protocol ${version}, but this release speaks only ${latestLogVersion}; nothing is damaged: update paxos-chat and start it again`,
 		);
-	throw chatLogDamaged(path, `before byte ${end.bytes}: there is a line that this version does not know`);
+	throw chatLogDamaged(path, `before byte ${end.bytes}: this version cannot read one of the lines`);
 }
 
 /** Builds the fatal error for a damaged chat log. */
 export const chatLogDamaged = (path: string, where: string): UserError =>
 	new UserError(
-		`${path} is damaged ${where}; this replica stops; copy the file from another replica, where it is the same, with the file redactions if there is one, and start again`,
+		`${path} is damaged ${where}; this replica is stopping; copy the file from another replica, along with its redactions file if there is one, and start again`,
 		storageLostCode,
 	);

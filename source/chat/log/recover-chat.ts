@@ -79,7 +79,7 @@ async function replayLog(
 	const marks = [...(cache?.marks ?? [logStart])];
 	// Verify the last cached section, to detect a cache that belongs to a different log.
 	for await (const _ of readSlots(path, file, marks.at(-1)!, chat.end, redacted));
-	const onProgress = logProgress(`reading ${path}`, log);
+	const onProgress = logProgress(`is reading ${path}`, log);
 	for await (const slots of readSlots(path, file, chat.end, start, redacted)) {
 		for (const slot of slots) {
 			chat.replay(linesOf(path, slot), slot.end);

@@ -136,17 +136,18 @@ export function validateRequest(request: ClientRequest, isTrusted = false): stri
 	const nickProblem = validateNick(request.nick);
 	if (nickProblem !== undefined) return nickProblem;
 	if (request.type !== 'message') {
-		if (request.type !== 'openSession' && !isTrusted)
-			return 'that needs the secret of this cluster: see --data';
-		return isRandomId(request.nonce) ? undefined : 'a request outside a session has a nonce of 32 hex digits';
+		if (request.type !== 'openSession' && !isTrusted) return 'this requires the cluster secret: see --data';
+		return isRandomId(request.nonce)
+			? undefined
+			: 'a request outside a session must have a nonce of 32 hex digits';
 	}
 
 	const {session, sequence, text, target} = request;
-	if (session === 0 || sequence === 0) return 'a request names its session and a sequence number from 1';
+	if (session === 0 || sequence === 0) return 'a request must have a session and a positive sequence number';
 	const kind = target?.reference?.kind;
 	const needsText = kind !== 'delete' && kind !== 'react';
 	if (needsText && text === '') return 'the text is empty';
-	if (!needsText && text !== '') return 'a deletion or a reaction has no text';
+	if (!needsText && text !== '') return 'a deletion or a reaction cannot have text';
 	if (!text.isWellFormed()) return 'the text is not well-formed Unicode';
 	// A UTF-16 code unit takes at most three bytes in UTF-8, so short texts can skip the byte count.
 	if (text.length * 3 > maxTextBytes && Buffer.byteLength(text) > maxTextBytes)

@@ -14,8 +14,8 @@ import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
  */
 export function describeEvent(event: ReportedEvent, slotName = 'this slot', replicaCount = 1): string {
 	const {lastSlot, suppressed} = event;
-	const series = lastSlot === undefined ? '' : `, and so for each slot up to ${lastSlot}`;
-	return `${sentenceOf(event, slotName, replicaCount > 1)}${series}${suppressed === undefined ? '' : ` (and ${suppressed} more of this kind before)`}`;
+	const series = lastSlot === undefined ? '' : `, and likewise for each slot up to ${lastSlot}`;
+	return `${sentenceOf(event, slotName, replicaCount > 1)}${series}${suppressed === undefined ? '' : ` (and ${suppressed} similar earlier events)`}`;
 }
 
 /** Events that only the leader of a view can report have no plural form. */
@@ -29,21 +29,21 @@ function sentenceOf(event: ReportedEvent, slotName: string, isPlural: boolean): 
 		case 'leaderSuspected':
 			return `${inflect('suspects', 'suspect')} the leader of view ${viewName(event.view)}: ${suspicionReason(event.reason)}`;
 		case 'electionStarted':
-			return `asks for promises from slot ${event.fromSlot} on`;
+			return `requests promises from slot ${event.fromSlot}`;
 		case 'promiseReceived':
-			return `has ${event.promises} of ${event.needed} promises needed`;
+			return `has ${event.promises} of ${event.needed} required promises`;
 		case 'leading':
-			return `leads from slot ${event.fromSlot} on, with ${countOf(event.promises, 'promise')}`;
+			return `leads from slot ${event.fromSlot} with ${countOf(event.promises, 'promise')}`;
 		case 'following':
 			return `${inflect('follows', 'follow')} r${event.leader}`;
 		case 'holeFound':
-			return `everything waits for ${slotName}: slot ${event.highestDecidedSlot} is decided and this one is not`;
+			return `blocked on ${slotName}: it is undecided, but slot ${event.highestDecidedSlot} is decided`;
 		case 'holeFilled':
 			return 'the hole is filled';
 		case 'noOpProposed':
-			return `no promise held ${slotName}, proposes a no-op`;
+			return `proposes a no-op: no promise reported ${slotName}`;
 		case 'reproposed':
-			return `proposes again what view ${viewName(event.previousView)} left open`;
+			return `reproposes the value from view ${viewName(event.previousView)}`;
 		case 'slotSkipped':
 			return `skips ${slotName}, as requested`;
 		case 'skipMissed':
@@ -51,33 +51,33 @@ function sentenceOf(event: ReportedEvent, slotName: string, isPlural: boolean): 
 		case 'snapshotNeeded':
 			return `${inflect('is too far behind: fetches', 'are too far behind: fetch')} the chat log of r${event.peer}, at least up to slot ${event.compactedThrough}`;
 		case 'snapshotInstalled':
-			return inflect('continues after the fetched chat log', 'continue after the fetched chat log');
+			return inflect('resumes from the fetched chat log', 'resume from the fetched chat log');
 		case 'votersProposed':
-			return `proposes that ${listOf(event.voters)} decide from the next slot on`;
+			return `proposes ${listOf(event.voters)} as the voters from the next slot`;
 		case 'queueFull':
-			return `${inflect('holds', 'hold')} ${event.pending} requests, and ${inflect('rejects', 'reject')} more`;
+			return `${inflect('has', 'have')} ${event.pending} pending requests, and ${inflect('rejects', 'reject')} new ones`;
 		case 'backlogFull':
-			return `${inflect('accepts nothing until its', 'accept nothing until their')} chat log is on disk: too much was decided since it was synced`;
+			return `${inflect('accepts nothing until its', 'accept nothing until their')} chat log is synced: the backlog is full`;
 		case 'diskSpaceLow':
 			return `${inflect('its disk has', 'their disks have')} ${event.freeBytes} bytes left, less than ${event.freeBytes < event.reserveBytes ? '' : 'twice '}reserveBytes (${event.reserveBytes}): free some space there`;
 		case 'diskSpaceFreed':
-			return `${inflect('its disk has', 'their disks have')} room again: ${event.freeBytes} bytes`;
+			return `${inflect('its disk has', 'their disks have')} enough space again: ${event.freeBytes} bytes`;
 		case 'messagesRefused':
-			return `${inflect('takes', 'take')} ${event.isForStrangers ? `new messages only from ${writersOfReserve}` : 'no new messages'}: ${describeFullDisks(event.fullDisks, event.f)}`;
+			return `${inflect('accepts', 'accept')} ${event.isForStrangers ? `new messages only from ${writersOfReserve}` : 'no new messages'}: ${describeFullDisks(event.fullDisks, event.f)}`;
 		case 'messagesAccepted':
-			return `${inflect('takes', 'take')} new messages again`;
+			return `${inflect('accepts', 'accept')} new messages again`;
 		case 'clockDiffers':
 			return clockDifference(event.differenceMs, isPlural);
 		case 'connectionRefused':
-			return `${inflect('refuses', 'refuse')} connections from ${event.network}; ${inflect('its log says', 'their logs say')} why`;
+			return `${inflect('refuses', 'refuse')} connections from ${event.network}; see ${inflect('its log', 'their logs')} for the reason`;
 		case 'clientLimited':
-			return `${inflect('lets', 'let')} ${event.nick} wait, who ${clientLimitReasons[event.reason]}`;
+			return `${inflect('throttles', 'throttle')} ${event.nick}, who ${clientLimitReasons[event.reason]}`;
 		case 'faultInjected':
 			return `${{kill: 'killed', isolate: 'isolated', heal: 'healed'}[event.fault]} by ${event.by}`;
 		case 'lossInjected':
-			return `${inflect('loses', 'lose')} ${Math.round(event.probability * 100)}% of received messages, ordered by ${event.by}`;
+			return `${inflect('drops', 'drop')} ${Math.round(event.probability * 100)}% of received messages, as requested by ${event.by}`;
 		case 'skipRequested':
-			return `will skip ${slotName}, ordered by ${event.by}`;
+			return `will skip ${slotName}, as requested by ${event.by}`;
 		case 'started':
 			return event.ownSlot === 0
 				? `${inflect('starts', 'start')} with an empty log`
@@ -91,7 +91,7 @@ const ownDisk = (isPlural: boolean): string => (isPlural ? 'their own disks' : '
 
 function clockDifference(differenceMs: number, isPlural: boolean): string {
 	if (differenceMs === 0)
-		return `${isPlural ? 'their clocks agree' : 'its clock agrees'} with most others again`;
+		return `${isPlural ? 'their clocks agree' : 'its clock agrees'} with the majority again`;
 	const seconds = Math.round(Math.abs(differenceMs) / 1000);
 	const [count, unit] =
 		seconds < 120
@@ -101,23 +101,23 @@ function clockDifference(differenceMs: number, isPlural: boolean): string {
 				: seconds < 172_800
 					? [Math.round(seconds / 3600), 'hours']
 					: [Math.round(seconds / 86_400), 'days'];
-	return `${isPlural ? 'their clocks are' : 'its clock is'} ${count} ${unit} ${differenceMs > 0 ? 'ahead of' : 'behind'} most others, whose time is used: set ${isPlural ? 'them' : 'it'}`;
+	return `${isPlural ? 'their clocks are' : 'its clock is'} ${count} ${unit} ${differenceMs > 0 ? 'ahead of' : 'behind'} the majority, whose time is used instead: correct ${isPlural ? 'them' : 'it'}`;
 }
 
 function viewChangeReason(reason: ViewChangeReason): string {
-	if (reason.type === 'voters') return `${listOf(reason.voters)} vote from here on`;
-	if (reason.type === 'message') return `r${reason.peer} is in it`;
+	if (reason.type === 'voters') return `the voters are now ${listOf(reason.voters)}`;
+	if (reason.type === 'message') return `learned of it from r${reason.peer}`;
 	return `a majority suspects the leader of view ${viewName(reason.previousView)}`;
 }
 
 function suspicionReason(reason: SuspicionReason): string {
 	switch (reason.type) {
 		case 'notSeenSinceStart':
-			return 'no heartbeat of a leader since this replica started';
+			return 'no heartbeat from a leader since this replica started';
 		case 'notSeenInView':
-			return 'no heartbeat of the leader in this view yet';
+			return 'no heartbeat from the leader in this view yet';
 		case 'silent':
-			return 'no heartbeat any more';
+			return 'its heartbeats have stopped';
 		case 'disconnected':
 			return 'its connection closed, and its address refuses new ones';
 		case 'noProgress':
@@ -205,9 +205,9 @@ const eventKinds = {
 
 /** Explains each reason for throttling a client, naming the relevant cluster.json key. */
 export const clientLimitReasons = {
-	openRequests: 'has too many open requests',
-	person: 'writes too much (writeBytesPerSecond)',
-	network: 'shares a network that writes too much (writeBytesPerSecond)',
+	openRequests: 'has too many pending requests',
+	person: 'exceeds the write rate (writeBytesPerSecond)',
+	network: 'shares a network that exceeds the write rate (writeBytesPerSecond)',
 } as const satisfies Record<ClientLimitedEvent['reason'], string>;
 
 /** Describes who may still write when only the second disk space reserve is left; see `DiskSpace`. */
@@ -230,8 +230,8 @@ export function describeFounding(replicasToStart: number, f: number): string {
 }
 
 const denialTexts: Readonly<Record<Denial, string>> = {
-	nameTaken: 'this name, or one that looks like it, belongs to somebody else: choose another',
-	notMember: `this chat is for members: ask for an invitation, then run \`${programName} join\``,
+	nameTaken: 'this name, or one that looks like it, is taken: choose another',
+	notMember: `this chat is members-only: ask for an invitation, then run \`${programName} join\``,
 	readOnly: 'your invitation is read-only',
 	invitationUnknown: 'this invitation was revoked, or never existed here: ask for a new one',
 	invitationExpired: 'this invitation has expired: ask for a new one',

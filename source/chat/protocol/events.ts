@@ -431,7 +431,7 @@ export const maxTextBytes = 4096;
 export const nickPattern =
 	/^(?=.*[\p{L}\p{N}])(?:(?!\p{Default_Ignorable_Code_Point})[\p{L}\p{N}_-]){1,16}$/u;
 /** Describes `nickPattern` for error messages. The pattern also excludes invisible characters. */
-export const nickRule = '1 to 16 letters and digits, also with _ or -';
+export const nickRule = '1 to 16 letters, digits, _ or -';
 /** The maximum length of a search text in UTF-16 code units, which bounds the cost of each search step. */
 export const maxSearchLength = 100;
 /** The maximum length of an away message, in UTF-16 code units. */

@@ -117,7 +117,7 @@ export class ChatVoters {
 			return 'is leaving the cluster: keep it running until it reports that it may be switched off';
 		if (this.replicasToStart > 0) return this.refusalReason;
 		if (proposer.phase === 'leading' && missing.length > 0)
-			return `waiting for ${namesOf(missing)}: a replica gets its vote once it answers and has caught up`;
+			return `waiting for ${namesOf(missing)}: a replica gets its vote once it is reachable and has caught up`;
 		const knowsOfLog = [...this.#replica.voters.livePeers.values()].some(peer => peer.deliveredSlot > 0);
 		if (voters.ids.length === 0 && !knowsOfLog)
 			return `has no vote yet and has not reached a replica that has one: start the replicas that have the log or, if this is a new cluster and all its replicas are up, run: ${programName} found`;

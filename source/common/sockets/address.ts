@@ -9,4 +9,4 @@ export const noAnswer = 'no answer';
 /** The failure reason for a server that does not present the expected certificate. */
 export const otherCertificate = 'has a different certificate';
 /** The failure reason for a server that was expected to speak TLS but does not. */
-export const notEncrypted = 'does not encrypt';
+export const notEncrypted = 'does not use TLS';

@@ -92,7 +92,7 @@ export function describeDialError(error: unknown): string {
 	const message = error instanceof Error ? error.message : 'failed';
 	// The response was not HTTP, or not a WebSocket upgrade.
 	if (String(code).startsWith('HPE_') || (code === undefined && message === 'websocket error'))
-		return 'is another program';
+		return 'is a different program';
 	if (typeof code === 'string') return dialErrors[code] ?? certificateProblem(code) ?? code;
 	return message === 'timeout' ? noAnswer : message;
 }

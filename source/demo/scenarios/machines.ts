@@ -21,7 +21,7 @@ export const replaceMachine = singleClusterScenario({
 			await cluster.waitForMessages(100);
 			const leader = await cluster.waitForLeader();
 			await cluster.explain({
-				now: `The machine of r${leader}, the leader, burns down. A new one at another address takes its place.`,
+				now: `The machine running r${leader}, the leader, burns down. A new one at another address takes its place.`,
 				look: `r${leader} disappears from the list, and a replica with a new id gets a vote.`,
 				proves: 'The log determines who votes. The new replica catches up on it before it votes.',
 			});

@@ -133,6 +133,6 @@ async function expectNoOp(cluster: ScenarioCluster, skippedBy: ReplicaId, slot: 
 			event => event.type === 'noOpProposed' && event.slot <= slot && (event.lastSlot ?? event.slot) >= slot,
 		),
 	);
-	expect(`another leader than replica ${skippedBy} fills slot ${slot}`, replica !== skippedBy, replica);
+	expect(`a leader other than replica ${skippedBy} fills slot ${slot}`, replica !== skippedBy, replica);
 	return `r${skippedBy} skipped slot ${slot}, and r${replica} filled it with a no-op in view ${viewName(view)}`;
 }

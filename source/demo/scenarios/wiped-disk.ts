@@ -38,7 +38,7 @@ async function wipeDirectory(cluster: TestCluster, starts: number): Promise<stri
 	for (let start = 1; start <= starts; start++) {
 		const {exitStatus, lines} = await cluster.startExpectingExit(1);
 		expect('a wiped replica exits', exitStatus === `exit code ${storageLostCode}`, exitStatus);
-		expect('it says why in one line', lines.length === 1, lines.join(' | '));
+		expect('it explains why in one line', lines.length === 1, lines.join(' | '));
 		await cluster.waitForMessages(100);
 	}
 

@@ -72,7 +72,7 @@ const notWritableCodes: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EROFS
 async function restrictAccess(path: string): Promise<void> {
 	const names = (await readdir(path)).filter(name => name !== lostAndFound);
 	const isOurs = names.length === 0 || names.some(name => /^(?:secret|meta|replica-\d+)$/.test(name));
-	if (!isOurs) throw new StorageError('notPrivate', `${path} is open to other users`);
+	if (!isOurs) throw new StorageError('notPrivate', `${path} is accessible to other users`);
 	const {mode, uid} = await lstat(path);
 	// The root of a mounted volume is owned by the platform, which grants this user access through the group.
 	if (uid !== process.getuid?.() && (mode & worldMask) === 0) return;

@@ -133,14 +133,14 @@ export const duplicateReplica = (peer: ReplicaId): HandshakeError => ({
 /** Creates the error for an address at which a replica other than `expected` answers. */
 export const idMismatch = (expected: ReplicaId, found: ReplicaId): HandshakeError => ({
 	kind: 'address',
-	text: `says that it is replica ${found}`,
+	text: `claims to be replica ${found}`,
 	replica: expected,
 });
 
 /** Creates the error for a dialer that claims this replica's own id. */
 export const ownId = (id: ReplicaId): HandshakeError => ({
 	kind: 'id',
-	text: `says that it is replica ${id}, and so is this one: the same id was started twice`,
+	text: `claims to be replica ${id}, which is this replica's id: the same id was started twice`,
 });
 
 const isShortText = (value: unknown): value is string => typeof value === 'string' && value.length <= 128;

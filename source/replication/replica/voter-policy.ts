@@ -144,7 +144,7 @@ export class VoterPolicy<Command> {
 		if (typeof next === 'string')
 			return {ok: false, reason: next, absent: ids.filter(id => id !== options.id && !livePeers.has(id))};
 		changeVoters(next);
-		return {ok: false, reason: `${namesOf(ids)} is being made a voter`};
+		return {ok: false, reason: `${namesOf(ids)} is becoming a voter`};
 	}
 
 	#trackRound(peer: ReplicaId, deliveredSlot: Slot): void {

@@ -18,10 +18,10 @@ export function negotiateVersions(current: number) {
 		 * Explains why two programs are incompatible and which to update. The text follows the other side's name.
 		 */
 		describeMismatch(version: number): string {
-			const versions = `speaks protocol ${version}, and this program ${previous} and ${current}`;
+			const versions = `speaks protocol ${version}, but this program speaks ${previous} and ${current}`;
 			return version < previous
-				? `${versions}: update it to the release between them first, and then to this one`
-				: `${versions}: update this program to the release between them first, and then to that one`;
+				? `${versions}: update it to the intermediate release first, and then to this one`
+				: `${versions}: update this program to the intermediate release first, and then to that one`;
 		},
 	};
 }

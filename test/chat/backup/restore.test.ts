@@ -362,7 +362,7 @@ test('restores from a chat.log alone, ignoring a torn last line', async () => {
 	expect({members, rooms}).toEqual({members: chat.members.state(), rooms: chat.rooms.state()});
 
 	writeFileSync(path, text.replace(/"slot":4,.*/, '"slot":4,"ofALaterRelease":1}'));
-	const gaps = ['slot 4 has a line that this version does not know'];
+	const gaps = ['slot 4 has a line that this version cannot read'];
 	expect(await restoreFrom(path, join(parent, 'later'))).toMatchObject({messages: 2, isDamaged: true, gaps});
 
 	// The log alone is enough if the journal has an unknown format.
@@ -397,7 +397,7 @@ test('cleans up after an interrupted restore, and refuses a directory that is in
 	await restoreFrom(source);
 	expect(readdirSync(parent).sort()).toEqual(['new', 'old']);
 	expect((await verifyStorage(target)).ok).toBe(true);
-	await expect(restoreFrom(source)).rejects.toThrow('choose another --data, or move it away');
+	await expect(restoreFrom(source)).rejects.toThrow('choose another --data, or move it aside');
 	await expect(restoreFrom(source, source)).rejects.toThrow('rename it, and restore from the new name');
 	await expect(restoreFrom(join(parent, 'nowhere'), join(parent, 'other'))).rejects.toThrow('no such file');
 	expect(readdirSync(parent).sort()).toEqual(['new', 'old']);

@@ -125,7 +125,7 @@ describe('verifyStorage with diverged replicas', () => {
 		writeFileSync(chatLog, readFileSync(chatLog, 'utf8').replace('message 5 ', 'message Y '));
 		const report = await verifyStorage(dataDirectory);
 		expect(report.divergence).toEqual({position: 5, replicas: [0, 2]});
-		expect(report.replicas[2]?.problems).toEqual([expect.stringContaining('the hash does not match')]);
+		expect(report.replicas[2]?.problems).toEqual([expect.stringContaining('hash mismatch')]);
 	});
 });
 
@@ -211,11 +211,11 @@ describe('verifyStorage with damaged files', () => {
 		const text = readFileSync(chatLog, 'utf8');
 		const second = text.indexOf('\n') + 1;
 		const cases: [from: string, to: string, expected: string][] = [
-			['"slot":2', '"slat":2', `at byte ${second}: there is an invalid line`],
-			['{"position":1', '{ "position":1', `at byte ${second}: there is an invalid line`],
-			['"position":1', '"position":2', `at byte ${second}: there is an invalid line`],
-			['"slot":2', '"slot":1', `between bytes 0 and ${start.bytes}: the hash does not match`],
-			['message 1 ', 'massage 1 ', `between bytes 0 and ${start.bytes}: the hash does not match`],
+			['"slot":2', '"slat":2', `at byte ${second}: malformed line`],
+			['{"position":1', '{ "position":1', `at byte ${second}: malformed line`],
+			['"position":1', '"position":2', `at byte ${second}: malformed line`],
+			['"slot":2', '"slot":1', `between bytes 0 and ${start.bytes}: hash mismatch`],
+			['message 1 ', 'massage 1 ', `between bytes 0 and ${start.bytes}: hash mismatch`],
 		];
 		for (const [from, to, expected] of cases) {
 			writeFileSync(chatLog, text.replace(from, to));
@@ -238,9 +238,7 @@ describe('verifyStorage with damaged files', () => {
 			flipped[at]! ^= 1;
 			writeFileSync(chatLog, flipped);
 			const problems = await problemsOf();
-			expect(problems).toEqual([
-				expect.stringMatching(/chat\.log: damaged after .*; the next start writes it again/),
-			]);
+			expect(problems).toEqual([expect.stringMatching(/chat\.log: damaged after .*; it will be rebuilt/)]);
 			const [, from] = /after byte (\d+)/.exec(problems[0]!)!;
 			expect(Number(from)).toBeLessThanOrEqual(at);
 			expect(Number(from)).toBeGreaterThan(at - 600);

@@ -89,7 +89,7 @@ describe('AdminClient', () => {
 		expect(await client.execute(0, {kind: 'heal'})).toMatchObject({ok: false, isReached: true});
 		await close();
 		const result = await client.execute(0, {kind: 'kill'});
-		const reason = expect.stringMatching(/^r0 is down already \(127.0.0.1:\d+ refused\)$/);
+		const reason = expect.stringMatching(/^r0 is already down \(127.0.0.1:\d+ refused\)$/);
 		expect(result).toMatchObject({ok: false, isReached: false, reason});
 	});
 });

@@ -235,8 +235,8 @@ describe('Client, retries', () => {
 	test('reports only the silent replica as not answering', async () => {
 		const {descriptions} = await startClient(3, {}, [{answersRequests: false}]);
 		await until('it uses another one', () => /online via r[12]/.test(descriptions.at(-1) ?? ''));
-		expect(descriptions.filter(text => text.includes('does not answer'))).toEqual([
-			'waiting: r0 does not answer; trying others',
+		expect(descriptions.filter(text => text.includes('is not responding'))).toEqual([
+			'waiting: r0 is not responding; trying others',
 		]);
 	});
 
@@ -400,7 +400,7 @@ describe('Session, results', () => {
 		chat.setSequence(session.client, 1);
 		expect(await session.submit('three')).toMatchObject({
 			status: 'failed',
-			reason: expect.stringContaining('not the next'),
+			reason: expect.stringContaining('out of order'),
 		});
 		expect(await session.submit('four')).toMatchObject({status: 'ok', sequence: 2});
 	});
@@ -551,7 +551,7 @@ describe('Client', () => {
 		await until('it has tried all', () => connectionOf(client).state === 'offline');
 		expect(connectionOf(client)).toMatchObject({
 			isDenied: true,
-			description: `replica 2 speaks protocol ${protocolVersion - 2}, and this program ${protocolVersion - 1} and ${protocolVersion}: update it to the release between them first, and then to this one`,
+			description: `replica 2 speaks protocol ${protocolVersion - 2}, but this program speaks ${protocolVersion - 1} and ${protocolVersion}: update it to the intermediate release first, and then to this one`,
 		});
 	});
 
@@ -572,7 +572,7 @@ describe('Client', () => {
 		r0.setServiceState({hasQuorum: false});
 		r0.behavior.submit = () => {};
 		const result = session.submit('two');
-		const description = 'no quorum: 1 of 3 replicas up; 2 must reach each other; messages wait';
+		const description = 'no quorum: 1 of 3 replicas up; 2 must reach each other; messages are queued';
 		await until('it is reported', () => connectionOf(client).description === description);
 		expect(connectionOf(client).state).toBe('no quorum');
 		expect(r0.hellos).toHaveLength(1);
@@ -591,8 +591,8 @@ describe('Client', () => {
 		r0.setServiceState({fullDisks: []});
 		await until('it is online again', () => connectionOf(client).state === 'online');
 		expect(descriptions.slice(-3)).toEqual([
-			'no space: the disks of r0 and r2 are nearly full; free some space there; messages wait',
-			'no space: the disk of r2 is nearly full and too few others are connected; free some space there; messages wait',
+			'no space: the disks of r0 and r2 are nearly full; free some space there; messages are queued',
+			'no space: the disk of r2 is nearly full and too few others are connected; free some space there; messages are queued',
 			'online via r0',
 		]);
 	});

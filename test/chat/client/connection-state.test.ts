@@ -48,10 +48,11 @@ test('reports no quorum only after trying all replicas, because the others may h
 	});
 	expect(describeAfter({1: 'refused', 2: 'refused'}, connected)).toMatchObject({
 		state: 'no quorum',
-		description: 'no quorum: 1 of 3 replicas up; 2 must reach each other; messages wait',
+		description: 'no quorum: 1 of 3 replicas up; 2 must reach each other; messages are queued',
 	});
 	// All replicas respond but there is no quorum, for example because two have lost their storage.
 	expect(describeAfter({1: null, 2: null}, connected)).toMatchObject({
-		description: 'no quorum: 3 of 3 replicas up, but too few reach each other and have a vote; messages wait',
+		description:
+			'no quorum: 3 of 3 replicas up, but too few voters can reach each other; messages are queued',
 	});
 });

@@ -71,7 +71,7 @@ describe('an invitation', () => {
 
 	test.each<[string, {replicas?: unknown; invitation?: unknown}, string]>([
 		['an invalid address', {replicas: [{id: 0, host: '$(reboot)', port: 1}]}, 'replicas[0].host: must be'],
-		['no word', {invitation: undefined}, 'has no word'],
+		['no word', {invitation: undefined}, 'has no token'],
 		['a wrong word', {invitation: {...invitation, word: 'secret'}}, 'invitation.word: is damaged'],
 		['a wrong name', {invitation: {...invitation, nick: '\u001B[31m'}}, 'invitation.nick: must be 1 to 16'],
 		['too much text', {invitation: 'A'.repeat(100_000)}, incomplete],

@@ -144,9 +144,9 @@ describe('Monitor.once', () => {
 		['degraded', /^messages are accepted, but the disk of r1 is nearly full$/, {}, {1: {isDiskLow: true}}],
 		['unavailable', /^no quorum: 1 of 3 replicas can vote/, {}, {1: isolated, 2: newStorage}],
 		['unavailable', /^no leader: /, {}, {0: noLeader, 1: noLeader, 2: noLeader}],
-		['unavailable', /^no quorum: r0 leads, and reaches too few/, {hasQuorum: false}, {}],
+		['unavailable', /^no quorum: r0 is the leader, but reaches too few/, {hasQuorum: false}, {}],
 		['unavailable', /^no space: the disks of r0 and r2 are nearly full; /, {fullDisks: [0, 2]}, {}],
-		['unavailable', /^a hole: all messages wait until slot 8 is decided$/, {hole: 8}, {}],
+		['unavailable', /^hole in the log: all messages are blocked until slot 8 is decided$/, {hole: 8}, {}],
 	];
 	test('reports whether messages are accepted', async () => {
 		// Run the cases concurrently, because some of them wait for two seconds.

@@ -106,7 +106,7 @@ describe('advice in storage errors', () => {
 			if (how === 'gone') rmSync(pathOf('secret'));
 			else writeFileSync(pathOf('secret'), 'no secret\n');
 			const {refusal} = await start();
-			expect(refusal).toMatch(/copy it again from another machine|put the secret of the cluster there first/);
+			expect(refusal).toMatch(/copy it again from another machine|copy the cluster secret there first/);
 			// `replaceStorage` needs the secret too.
 			await expect(replaceStorage({dataDirectory, id: 0})).rejects.toThrow(UserError);
 			expect(readdirSync(dataDirectory).filter(name => name.includes('lost'))).toEqual([]);
@@ -118,6 +118,6 @@ describe('advice in storage errors', () => {
 
 test('the error for a data directory that cannot be created advises choosing another', async () => {
 	expect(await ensureDataDirectory('/dev/null/data').catch(explainError)).toMatch(
-		/^\/dev\/null\/data cannot be created here \(E\w+\): start in a directory of your own, or name one with --data$/,
+		/^\/dev\/null\/data cannot be created here \(E\w+\): run this in a directory that you own, or specify one with --data$/,
 	);
 });

@@ -37,7 +37,7 @@ describe('readIdentity', () => {
 		for (const text of ['', 'a'.repeat(31), 'A'.repeat(32)]) {
 			writeFileSync(path, text, {mode: 0o600});
 			await expect(readIdentity(undefined, home)).rejects.toThrow(
-				`${path} is damaged: put a copy of it back`,
+				`${path} is damaged: restore it from a copy`,
 			);
 		}
 

@@ -189,7 +189,7 @@ describe('openReplicaDirectory', () => {
 		await openAndUnlock(0);
 		rmSync(path, {recursive: true});
 		expect(await refusal(() => open(1), 6)).toContain(
-			'is gone (is its disk mounted?): this replica does not',
+			'is missing (is its disk mounted?): this replica does not',
 		);
 		expect(existsSync(path)).toBe(false);
 		await open(0);
@@ -202,14 +202,14 @@ describe('openReplicaDirectory', () => {
 		renameSync(join(dataDirectory, 'replica-0'), join(parent, 'zero'));
 		renameSync(join(dataDirectory, 'replica-1'), join(dataDirectory, 'replica-0'));
 		expect(await refusal(() => open(0), 2)).toContain('is the storage of replica 1, not of replica 0');
-		expect(await refusal(() => open(1), 6)).toContain('is gone');
+		expect(await refusal(() => open(1), 6)).toContain('is missing');
 		renameSync(join(dataDirectory, 'replica-0'), join(dataDirectory, 'replica-1'));
 
 		unlinkSync(join(dataDirectory, 'secret'));
-		expect(await refusal(() => openWithSecret(1), 2)).toContain('put the secret of the cluster there first');
+		expect(await refusal(() => openWithSecret(1), 2)).toContain('copy the cluster secret there first');
 		// No new secret is created, because the other replicas would refuse it.
 		await expect(found(dataDirectory, [0])).rejects.toThrow(
-			'secret is gone, but replicas here were started with it: put it back',
+			'secret is missing, but replicas here were started with it: restore it',
 		);
 		await ensureSecret(join(parent, 'elsewhere'));
 		renameSync(join(parent, 'elsewhere', 'secret'), join(dataDirectory, 'secret'));
@@ -282,7 +282,7 @@ describe('replaceStorage', () => {
 	test('refuses a directory without a secret', async () => {
 		const run = () => replaceStorage({dataDirectory, id: 0});
 		expect(await refusal(run, 2)).toContain(
-			`there is no ${join(dataDirectory, 'secret')}: name the directory`,
+			`there is no ${join(dataDirectory, 'secret')}: specify the replicas' directory`,
 		);
 		expect(existsSync(dataDirectory)).toBe(false);
 	});
@@ -319,7 +319,7 @@ describe('the data directory', () => {
 		dataDirectory = join(parent, 'pictures');
 		mkdirSync(dataDirectory, {mode: 0o755});
 		writeFileSync(join(dataDirectory, 'cat.png'), '');
-		expect(await refusal(() => open(), 2)).toContain('is open to other users');
+		expect(await refusal(() => open(), 2)).toContain('is accessible to other users');
 		expect(modeOf(dataDirectory)).toBe(0o755);
 	});
 
@@ -400,7 +400,7 @@ describe('the cluster secret', () => {
 		for (const text of ['', 'abc\n', `${'g'.repeat(64)}\n`, `${'a'.repeat(65)}\n`]) {
 			writeFileSync(join(dataDirectory, 'secret'), text, {mode: 0o600});
 			const message = await refusal(() => open(), 2);
-			expect(message).toContain('holds no secret');
+			expect(message).toContain('does not contain a secret');
 			if (text.length > 1) expect(message).not.toContain(text.trim());
 		}
 	});

@@ -121,7 +121,7 @@ test('only holders of the cluster secret may change the members', async () => {
 		await client.waitForServer();
 		if (!('secret' in credentials))
 			expect(await client.next('results')).toMatchObject([
-				{status: 'refused', reason: 'that needs the secret of this cluster: see --data'},
+				{status: 'refused', reason: 'this requires the cluster secret: see --data'},
 			]);
 	}
 

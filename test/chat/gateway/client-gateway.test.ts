@@ -197,7 +197,7 @@ describe('ClientGateway: administrators', () => {
 		const {port} = await startGateway({hasFaultInjection: false, accessLog});
 		const client = await connectAdministrator(port);
 		client.socket.emit('faultCommand', {by: 'ta', kind: 'kill'});
-		const reason = 'replica 1 accepts no fault commands: start it with --faults';
+		const reason = 'replica 1 does not accept fault commands: start it with --faults';
 		expect(await client.next('commandResult')).toEqual({ok: false, reason});
 		expect(logged).toEqual([`127.0.0.1: ta sent the command kill; refused: ${reason}`]);
 	});

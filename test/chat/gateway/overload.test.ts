@@ -57,7 +57,9 @@ test('a flooding stranger does not affect regulars, and is reported to monitors'
 	for (const {submit} of strangers) submit(16, 'x'.repeat(4096));
 	let reported: readonly ReplicaEvent[] = [];
 	while (!reported.some(event => event.type === 'clientLimited')) reported = await monitor.next('events');
-	expect(cluster.logText(0)).toMatch(/127\.0\.0\.1: (?:eve|mallory) shares a network that writes too much/);
+	expect(cluster.logText(0)).toMatch(
+		/127\.0\.0\.1: (?:eve|mallory) shares a network that exceeds the write rate/,
+	);
 	expect(await regular.submit('hello again')).toMatchObject({status: 'ok'});
 	expect(cluster.chatLog(0).length).toBeLessThan(64_000);
 });
@@ -72,7 +74,7 @@ test("uninvited identities share their network's write budget, even as regulars"
 	let answered = 0;
 	for (const session of sessions)
 		for (let count = 0; count < 16; count++) void session.submit('x'.repeat(4096)).then(() => answered++);
-	const isLimited = () => cluster.logText(0).includes('shares a network that writes too much');
+	const isLimited = () => cluster.logText(0).includes('shares a network that exceeds the write rate');
 	await waitUntil(() => isLimited() || answered === 128, 'the limit or the last answer');
 	const operator = cluster.connect({credentials: await cluster.operator()}).session('operator');
 	expect(await operator.submit('hello')).toMatchObject({status: 'ok'});

@@ -1106,7 +1106,7 @@ describe('the IRC gateway of a cluster', () => {
 		await desktop.waitFor(/ 366 /);
 		await phone.waitFor(/ 001 ann /);
 		// Unnamed devices could be confused with each other later, so the user is warned.
-		expect(desktop.text + phone.text).toContain('another of your clients looks like this one');
+		expect(desktop.text + phone.text).toContain('another of your clients is indistinguishable from this one');
 		await bob.join('bob');
 		bob.send('NAMES #main');
 		await bob.waitFor(/ 366 [\s\S]* 366 /);
@@ -1144,7 +1144,7 @@ describe('the IRC gateway of a cluster', () => {
 			await client.waitFor(/ 366 |ERROR/);
 			return client;
 		};
-		expect((await login(secret)).text).toContain('this chat is for members');
+		expect((await login(secret)).text).toContain('this chat is members-only');
 		const invitation = await invite('bob', 'write');
 		const bob = await login(invitation);
 		bob.send('PRIVMSG #main :hi', 'PART #main', 'PING :parted');
@@ -1177,7 +1177,9 @@ describe('the IRC gateway of a cluster', () => {
 		await open().join('ann');
 		const bob = open();
 		bob.send('NICK bob', 'USER b 0 * :b');
-		await bob.waitFor(/ERROR :this chat is for members: .*; only the nick ann needs none here/);
+		await bob.waitFor(
+			/ERROR :this chat is members-only: .*; on this gateway, only the nick ann can connect without an invitation/,
+		);
 	});
 
 	test('gives thirty clients each message once and in the same order across a leader failure', async () => {

@@ -239,7 +239,7 @@ test('a flipped bit fails reads of that part and the full scrub, but not other r
 		writeFileSync(path, damaged);
 		const position = Math.max(1, all.find(({end}) => end.bytes > at)!.end.position);
 		await expect(log.read(position - 1, 1)).rejects.toThrow(
-			/chat\.log is damaged (?:at|after|between) bytes? \d+.*; this replica stops; copy the file from another replica/,
+			/chat\.log is damaged (?:at|after|between) bytes? \d+.*; this replica is stopping; copy the file from another replica/,
 		);
 		await log.read((position + 150) % 300, 1);
 		await expect(checkAll()).rejects.toBeInstanceOf(UserError);

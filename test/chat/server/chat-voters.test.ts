@@ -185,7 +185,9 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		expect([changes.refusalReason, changes.hasQuorum, policy.active]).toEqual([undefined, true, [0, 1]]);
 		changes.check();
 		changes.check();
-		expect(logged).toEqual(['waiting for r2: a replica gets its vote once it answers and has caught up']);
+		expect(logged).toEqual([
+			'waiting for r2: a replica gets its vote once it is reachable and has caught up',
+		]);
 	});
 
 	test('refuses messages that would be on fewer than f+1 disks', () => {
@@ -207,7 +209,7 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		policy.onHeartbeat(1, 1000);
 		policy.onHeartbeat(2, 1000);
 		expect([proposed, policy.active]).toEqual([[], [0, 1]]);
-		expect(policy.replace([2])).toEqual({ok: false, reason: 'r2 is being made a voter'});
+		expect(policy.replace([2])).toEqual({ok: false, reason: 'r2 is becoming a voter'});
 		expect(proposed).toEqual([{epoch: 4, voters: votersOf('0a 1a 2b')}]);
 		core = coreOf('0a 1a 2b');
 		expect(policy.replace([2])).toEqual({ok: true});

@@ -57,7 +57,7 @@ describe('a cluster with nearly full disks', () => {
 		await untilReported(monitor, 'messages are accepted, but the disk of r0 is nearly full');
 		freeBytes[2] = 10;
 		const reason = 'the disks of r0 and r2 are nearly full; free some space there';
-		await untilDescribed(bob, text => text === `no space: ${reason}; messages wait`);
+		await untilDescribed(bob, text => text === `no space: ${reason}; messages are queued`);
 		await untilReported(monitor, `no space: ${reason}`);
 		connection.submit({...createRequest('dave', 2), session});
 		expect(await connection.next('results')).toMatchObject([{status: 'busy', sequence: 2, reason}]);
@@ -70,7 +70,7 @@ describe('a cluster with nearly full disks', () => {
 		});
 		// A new client can read, and gets the reason at once.
 		const reader = connect(cluster, 2);
-		await untilDescribed(reader, text => text === `no space: ${reason}; messages wait`);
+		await untilDescribed(reader, text => text === `no space: ${reason}; messages are queued`);
 		await until(() => reader.store.getSnapshot().messages.length === 2, 'both messages');
 		const slot = cluster.server(1).appliedSlot;
 		await until(
@@ -82,7 +82,7 @@ describe('a cluster with nearly full disks', () => {
 			slot,
 			slot,
 		]);
-		for (const id of [0, 1, 2]) expect(cluster.logText(id)).toContain(`takes no new messages: ${reason}`);
+		for (const id of [0, 1, 2]) expect(cluster.logText(id)).toContain(`accepts no new messages: ${reason}`);
 		expect(cluster.logText(2)).toContain('its disk has 10 bytes left, less than reserveBytes (1000)');
 		expect(cluster.logText(1)).not.toContain('its disk');
 
@@ -90,9 +90,9 @@ describe('a cluster with nearly full disks', () => {
 		expect(await waiting).toMatchObject({status: 'ok'});
 		// The result may arrive before the new service state.
 		await untilDescribed(bob, text => text.startsWith('online via '));
-		await cluster.untilLogged(0, 'takes new messages again');
-		await cluster.untilLogged(2, 'its disk has room again');
-		expect(cluster.logText(0)).not.toContain('room again');
+		await cluster.untilLogged(0, 'accepts new messages again');
+		await cluster.untilLogged(2, 'its disk has enough space again');
+		expect(cluster.logText(0)).not.toContain('enough space again');
 		await cluster.untilCaughtUp();
 		const texts = cluster
 			.chatLog(0)
@@ -102,7 +102,7 @@ describe('a cluster with nearly full disks', () => {
 
 		// Strangers may not use the second reserve.
 		freeBytes.fill(1999);
-		await cluster.untilLogged(1, 'takes new messages only from members and holders');
+		await cluster.untilLogged(1, 'accepts new messages only from members and holders');
 		connection.submit({...createRequest('dave', 2), session});
 		expect(await connection.next('results')).toMatchObject([
 			{status: 'busy', sequence: 2, reason: expect.stringContaining('until then only members')},
@@ -120,7 +120,7 @@ describe('a cluster with nearly full disks', () => {
 		await cluster.stop(1);
 		const reason = 'the disk of r2 is nearly full and too few others are connected; free some space there';
 		const bob = connect(cluster, 0);
-		await untilDescribed(bob, text => text === `no space: ${reason}; messages wait`);
+		await untilDescribed(bob, text => text === `no space: ${reason}; messages are queued`);
 		const waiting = cluster.runLoad(20);
 		await start(1);
 		await waiting;
@@ -137,7 +137,7 @@ describe('a cluster with nearly full disks', () => {
 		const {report, description} = await cluster.tryLoad(10, {timeoutMs: 1000});
 		expect([report.acknowledged, description]).toEqual([
 			0,
-			'no space: the disks of r0 and r1 and r2 are nearly full; free some space there; messages wait',
+			'no space: the disks of r0 and r1 and r2 are nearly full; free some space there; messages are queued',
 		]);
 		freeBytes.fill(1000);
 		await cluster.runLoad(10);

@@ -141,7 +141,7 @@ test('a client sends nothing to a server without TLS', async () => {
 	await once(server, 'listening');
 	const {port} = server.address() as AddressInfo;
 	const client = clientOf({...encrypted, replicas: encrypted.replicas.map(address => ({...address, port}))});
-	await untilDescribed(client, text => text.includes('does not encrypt'));
+	await untilDescribed(client, text => text.includes('does not use TLS'));
 	server.close();
 	expect(received).toEqual([]);
 });

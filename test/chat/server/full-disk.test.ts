@@ -102,7 +102,7 @@ describe('replica processes on a real full disk', () => {
 			expect(logText).toMatch(
 				/its disk has \d+ bytes left, less than reserveBytes \(1048576\): free some space there/,
 			);
-			expect(logText).toMatch(/its disk has room again: \d+ bytes/);
+			expect(logText).toMatch(/its disk has enough space again: \d+ bytes/);
 			expect(logText).not.toMatch(/ENOSPC/);
 		},
 	);

@@ -73,7 +73,7 @@ test('a redacted text disappears from every file and client while others keep wr
 	expect(await denialOf(positions[0]!)).toMatchObject({denial: 'messageRedacted'});
 	expect(await denialOf(9_999_999)).toMatchObject({denial: 'messageUnknown'});
 	expect(await ann.changeMembers({type: 'redact', position: 1}, 'ann')).toMatchObject({
-		reason: 'that needs the secret of this cluster: see --data',
+		reason: 'this requires the cluster secret: see --data',
 	});
 });
 

@@ -47,7 +47,7 @@ describe('Server in a cluster of three', () => {
 		});
 		client.subscribeToLoads();
 		const submitted = client.session('alice').submit('while you are behind');
-		await cluster.untilLogged(2, 'continues after the fetched chat log');
+		await cluster.untilLogged(2, 'resumes from the fetched chat log');
 		await load;
 		expect((await submitted).status).toBe('ok');
 		await cluster.untilCaughtUp();
@@ -145,7 +145,7 @@ describe('Server with lost storage', () => {
 		await cluster.giveVote(2);
 		await cluster.untilCaughtUp();
 		const hasVote =
-			/continues after the fetched chat log[\s\S]* enters view 0 of epoch 1: (?:r\d ){3}vote from here on/;
+			/resumes from the fetched chat log[\s\S]* enters view 0 of epoch 1: the voters are now r\d r\d r\d/;
 		await cluster.untilLogged(2, hasVote);
 		await cluster.stop(0);
 		// Without r0, the vote of the new storage is needed.

@@ -85,7 +85,7 @@ describe('parseArguments', () => {
 });
 
 describe('parseArguments rejects with exit code 2', () => {
-	const noNick = 'must be 1 to 16 letters and digits, also with _ or -, and not system';
+	const noNick = 'must be 1 to 16 letters, digits, _ or -, and not system';
 	const noF =
 		'f is not a flag; set "f" and list the replicas in cluster.json, or start a new local cluster with --replicas N (5 for f = 2)';
 	const table: ReadonlyArray<readonly [line: string, message: string]> = [
@@ -110,26 +110,26 @@ describe('parseArguments rejects with exit code 2', () => {
 		['--batch', '--batch: N is missing: must be a whole number from 1 to 1000000000'],
 		['--batch --json', '--batch: N is missing: must be a whole number from 1 to 1000000000'],
 		['--batch=', '--batch: N is missing: must be a whole number from 1 to 1000000000'],
-		['--batch abc', '--batch: must be a whole number from 1 to 1000000000, is "abc"'],
-		['--batch -5', '--batch: must be a whole number from 1 to 1000000000, is "-5"'],
-		['--batch 0', '--batch: must be a whole number from 1 to 1000000000, is "0"'],
-		['--batch 1e3', '--batch: must be a whole number from 1 to 1000000000, is "1e3"'],
-		['--batch 1.5', '--batch: must be a whole number from 1 to 1000000000, is "1.5"'],
+		['--batch abc', '--batch: must be a whole number from 1 to 1000000000, got "abc"'],
+		['--batch -5', '--batch: must be a whole number from 1 to 1000000000, got "-5"'],
+		['--batch 0', '--batch: must be a whole number from 1 to 1000000000, got "0"'],
+		['--batch 1e3', '--batch: must be a whole number from 1 to 1000000000, got "1e3"'],
+		['--batch 1.5', '--batch: must be a whole number from 1 to 1000000000, got "1.5"'],
 		['--batch 1 --batch 2', '--batch: can only be given once'],
-		['--batch 1 --size 4097', '--size: must be a whole number from 16 to 4096, is "4097"'],
-		['--timeout 0', '--timeout: must be a number of seconds above 0, at most 1000000, is "0"'],
-		['--timeout soon', '--timeout: must be a number of seconds above 0, at most 1000000, is "soon"'],
+		['--batch 1 --size 4097', '--size: must be a whole number from 16 to 4096, got "4097"'],
+		['--timeout 0', '--timeout: must be a positive number of seconds, at most 1000000, got "0"'],
+		['--timeout soon', '--timeout: must be a positive number of seconds, at most 1000000, got "soon"'],
 		...['System', '__', 'a/b', '12345678901234567'].map(
-			nick => [`--nick ${nick}`, `--nick: ${noNick}, is "${nick}"`] as const,
+			nick => [`--nick ${nick}`, `--nick: ${noNick}, got "${nick}"`] as const,
 		),
-		['--color sometimes', '--color: must be auto, always or never, is "sometimes"'],
+		['--color sometimes', '--color: must be auto, always or never, got "sometimes"'],
 		['--color', '--color: WHEN is missing: must be auto, always or never'],
 		['--json=yes --batch 1', '--json: takes no value'],
 		['--no-json', 'unknown flag --no-json; see npx paxos-chat --help'],
-		['--via x', '--via: must be the id of a replica, from 0 to 1000, is "x"'],
-		['replica 0 --loss 1.5', '--loss: must be from 0 to 1, or from 0% to 100%, is "1.5"'],
-		['replica 0 --loss 101%', '--loss: must be from 0 to 1, or from 0% to 100%, is "101%"'],
-		['replica 0 --skip 0', '--skip: must be a whole number from 1 to 9007199254740990, is "0"'],
+		['--via x', '--via: must be the id of a replica, from 0 to 1000, got "x"'],
+		['replica 0 --loss 1.5', '--loss: must be from 0 to 1, or from 0% to 100%, got "1.5"'],
+		['replica 0 --loss 101%', '--loss: must be from 0 to 1, or from 0% to 100%, got "101%"'],
+		['replica 0 --skip 0', '--skip: must be a whole number from 1 to 9007199254740990, got "0"'],
 		['replica 0 --no-faults', '--no-faults: not valid for replica, only for cluster'],
 		['kill 1 --json', '--json: not valid for kill, only for chat, demo, monitor, replay, verify'],
 		[

@@ -16,7 +16,7 @@ describe('paxos-chat backup while the other replicas are down', () => {
 	test('keeps the copy, but exits with 4 because the newest messages may be missing', async () => {
 		expect(await directory.run(['backup', 'copy'])).toMatchObject({
 			code: 4,
-			stderr: expect.stringMatching(/^paxos-chat: the newest messages may be missing in copy: .*\n$/),
+			stderr: expect.stringMatching(/^paxos-chat: the newest messages may be missing from copy: .*\n$/),
 		});
 		expect(existsSync(join(directory.path, 'copy'))).toBe(true);
 	});
@@ -26,7 +26,7 @@ describe('paxos-chat backup while the other replicas are down', () => {
 		const at = log.indexOf('{"position":4,');
 		writeFileSync(chatLog, log.fill(0, at, at + 200));
 		expect(await directory.run(['backup', 'copy'])).toEqual(
-			failure(6, /data does not have the whole chat: /),
+			failure(6, /data does not contain the whole chat: /),
 		);
 		expect(existsSync(join(directory.path, 'copy'))).toBe(false);
 	});

@@ -19,7 +19,7 @@ beforeEach(async () => {
 /** Starts the replicas and waits until they listen, so that a client does not start its own. */
 async function startReplicas(): Promise<void> {
 	replicas = ids.map(id => directory.start(['replica', `${id}`]));
-	await Promise.all(replicas.map(replica => replica.waitForLog(/ listens on /)));
+	await Promise.all(replicas.map(replica => replica.waitForLog(/ is listening on /)));
 }
 
 const found = () => filesWith(directory.path, 'hunter2');
@@ -41,7 +41,7 @@ test('erases a password from every file, even if all replicas are killed right a
 	expect((await directory.run(['export'])).stdout).toMatch(
 		/ann: hello\n[^\n]*ann: \(removed\)\n[^\n]*ann: bye\n$/,
 	);
-	expect((await redact('2')).stderr).toBe('paxos-chat: this message was removed already\n');
+	expect((await redact('2')).stderr).toBe('paxos-chat: this message has already been removed\n');
 	expect((await redact('4')).stderr).toBe('paxos-chat: there is no message with this number\n');
 	expect(await redact('two')).toEqual(failure(2, /^[^\n]*POSITION[^\n]*\n$/));
 	expect(await redact('1', '--data', 'other')).toEqual(failure(2, /^[^\n]*secret[^\n]*\n$/));

@@ -27,11 +27,11 @@ test('does not buffer an endless line', async () => {
 	const chunks = Array.from({length: 256}, () => chunk);
 	const before = process.memoryUsage().arrayBuffers;
 	const [line] = await linesIn(chunks);
-	expect(line).toEqual({number: 1, problem: `has ${256 * 1_048_576} bytes, the limit is 10`});
+	expect(line).toEqual({number: 1, problem: `is ${256 * 1_048_576} bytes long, but the limit is 10`});
 	expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1_048_576);
 });
 
-const tooLong = (bytes: number) => ({problem: `has ${bytes} bytes, the limit is 10`});
+const tooLong = (bytes: number) => ({problem: `is ${bytes} bytes long, but the limit is 10`});
 const zero = {problem: 'contains a NUL byte, as UTF-16 and binary files do'};
 
 test.each<[string, Array<string | Uint8Array>, Array<string | object>]>([

@@ -29,7 +29,7 @@ test('sends JSON input, and prints events and results as JSON', async () => {
 		{position: 1, nick: 'robot', text: 'one\ntwo'},
 		{position: 2, nick: 'robot', text: 'five'},
 	]);
-	const reason = 'is not an object like {"text": "hello"}; it was not sent';
+	const reason = 'is not a JSON object of the form {"text": "hello"}; it was not sent';
 	expect(of('result')).toMatchObject([
 		{line: 1, status: 'ok', position: 1},
 		{line: 2, status: 'failed', position: null, reason},
@@ -119,8 +119,8 @@ test('reports the room of each message, and sends to a given room', async () => 
 		lines.map(line => JSON.stringify(line)).join('\n'),
 	);
 	expect(stdout).toMatch(/"text":"hello bob".*"room":"@bob","private":true/);
-	expect(stdout).toMatch(/"line":2,"status":"failed".*"reason":"a room name is # followed/);
-	expect(stdout).toMatch(/"line":3,"status":"failed".*"reason":"is not an object like/);
+	expect(stdout).toMatch(/"line":2,"status":"failed".*"reason":"a room name is # followed by/);
+	expect(stdout).toMatch(/"line":3,"status":"failed".*"reason":"is not a JSON object of the form/);
 	await waitUntil(() => messages().length === 3, 'the messages of carol');
 	expect(messages()).toMatchObject([
 		{text: 'here', room: '#ops'},

@@ -155,6 +155,6 @@ describe('a confirmation dialog', () => {
 		expect(worse.effects).toEqual([]);
 		expect(worse.state.overlay).toMatchObject({selectedButton: 'cancel', stopsService: true});
 		const gone = applyEvents(selected, [news], without(0)).state;
-		expect([gone.overlay, gone.toast?.text]).toEqual([null, 'r0 is down already (killed by bob)']);
+		expect([gone.overlay, gone.toast?.text]).toEqual([null, 'r0 is already down (killed by bob)']);
 	});
 });

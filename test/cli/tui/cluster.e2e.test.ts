@@ -260,7 +260,7 @@ describe('TUI on a running cluster', () => {
 		await screen.type('before the skip\r');
 		await screen.waitUntil(/✓ before the skip/);
 		await screen.type('/skip!\r');
-		await screen.waitUntil(/leaves slot \d+ out/);
+		await screen.waitUntil(/skips slot \d+:/);
 		await screen.type('/heal\r');
 		await screen.waitUntil(/healed/);
 		await screen.type('no hole\r');
@@ -326,12 +326,12 @@ describe('TUI on a running cluster', () => {
 			'/who': /1 person is here: alice \(away: lunch\)$/m,
 			'/me is back': /#\d+ alice: \* alice is back/,
 			'/WHO': /1 person is here: alice\n*$/,
-			'/nick ann': /you are ann now/,
+			'/nick ann': /you are now ann/,
 			'/topic lines': /#\d+ ann set the topic: lines/,
 			'/list': /#main: ann - lines\n#load: nobody is there\n#ops: nobody is there$/m,
 			'/topic -': /#\d+ ann removed the topic/,
 			'/msg nobody hello': /^your message: nobody has this name$/m,
-			'/help away': /^\/away \[reason\]: tell the others/m,
+			'/help away': /^\/away \[reason\]: mark yourself as away/m,
 			'/laeve': /unknown command \/laeve; /,
 			'/kill r0': /\/kill is only available in the TUI/,
 		};

@@ -78,8 +78,8 @@ describe('the cases of the assignment, driven by keyboard at 80x24', () => {
 		const ann = await open(1);
 		await ann.press('Shift+Tab', /▸ r0 +● up .* leader /);
 		await ann.press('S', /its next free slot/);
-		const skipped = await ann.confirm(/leaves slot \d+ out/);
-		const slot = Number(/leaves slot (\d+) out/.exec(skipped)![1]);
+		const skipped = await ann.confirm(/skips slot \d+:/);
+		const slot = Number(/skips slot (\d+):/.exec(skipped)![1]);
 		await ann.press('Esc', /ann>/);
 		await ann.say('one', new RegExp(`slot ${slot} is a hole \\(skipped, \\d+s left\\)`));
 		await ann.say('two', /ann \S two /);

@@ -24,7 +24,7 @@ describe('eventsOf', () => {
 			replicas: [0, 1, 3, 4],
 			topic: 'hole 5',
 			slot: 5,
-			text: 'everything waits for this slot: slot 6 is decided and this one is not',
+			text: 'blocked on this slot: it is undecided, but slot 6 is decided',
 		});
 		// Reports stay separate if slot, view, text or time differ, or if they come from the same replica.
 		expect(eventsFrom([eventOf(0), eventOf(1, {slot: 6})])).toHaveLength(2);
@@ -70,7 +70,7 @@ describe('eventsOf', () => {
 				at: noon + promises,
 			}),
 		);
-		expect(eventsFrom(gains).map(({text}) => text)).toEqual(['has 3 of 3 promises needed']);
+		expect(eventsFrom(gains).map(({text}) => text)).toEqual(['has 3 of 3 required promises']);
 	});
 
 	test("orders replica events and the operator's fault commands by time", () => {
@@ -94,11 +94,11 @@ describe('eventsOf', () => {
 	});
 
 	test('shows replicas, topic and the whole text, wrapped in a narrow pane', () => {
-		const text = 'everything waits for this slot: slot 6 is decided and this one is not';
+		const text = 'blocked on this slot: it is undecided, but slot 6 is decided';
 		const input = screenInputOf({monitor: {events: [0, 1, 2].map(id => eventOf(id))}});
 		const shown = (columns: number, rows: number) =>
 			pictureOf(uiStateOf({view: 'events'}), {...input, columns, rows});
-		expect(shown(120, 36)).toMatch(/12:00:00\.000 r0 r1 r2 +hole 5 +everything waits .* this one is not/);
+		expect(shown(120, 36)).toMatch(/12:00:00\.000 r0 r1 r2 +hole 5 +blocked on .* slot 6 is decided/);
 		expect(shown(80, 24)).toMatch(/r0 \+2 +hole 5/);
 		expect(shown(60, 20).replace(/[\s│]+/g, ' ')).toContain(text);
 		expect(shown(40, 12).replace(/[\s│]+/g, ' ')).toContain(text.slice(0, 60));

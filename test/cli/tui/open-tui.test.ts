@@ -47,7 +47,7 @@ test('rejects a replica id that is not in the cluster', () => {
 	const replicas = [0, 1, 2].map(id => ({id, host: 'localhost', port: 7100 + id}));
 	const cluster = parseConfig(JSON.stringify({f: 1, replicas}), 'x');
 	for (const text of ['2', 'r2']) expect(parseReplicaId(cluster, 'ID', text)).toBe(2);
-	const message = 'ID: must be the id of a replica of the cluster: 0, 1, 2, is';
+	const message = 'ID: must be the id of a replica of the cluster: 0, 1, 2, got';
 	for (const text of ['3', '-1', 'r3', '', '1.0'])
 		expect(() => parseReplicaId(cluster, 'ID', text)).toThrow(`${message} ${JSON.stringify(text)}`);
 });

@@ -162,7 +162,7 @@ test('removes control characters from all untrusted text', () => {
 });
 
 test('does not report a cluster as down when it denies access', () => {
-	const description = 'this chat is for members';
+	const description = 'this chat is members-only';
 	const store = new MonitorStore(placesOf('a b c'), noon);
 	for (const id of [0, 1, 2]) store.onDisconnected(id, description, noon, true);
 	const connection = {state: 'offline', description, isDenied: true} as const;
@@ -378,7 +378,7 @@ describe('an invited member', () => {
 		const broken = screenInputOf({info: {isMember: true}, connection});
 		const before = {...state, lastConnectionDescription: 'online'};
 		const text = pictureOf(applyEvents(before, [{type: 'storeUpdate'}], broken).state, broken);
-		expect(text.match(/the chat is not available/g)).toHaveLength(2);
+		expect(text.match(/the chat is unavailable/g)).toHaveLength(2);
 		expect(text).not.toContain('view 1');
 	});
 
@@ -386,7 +386,7 @@ describe('an invited member', () => {
 		expect(textAfter("'/re' tab")).not.toMatch(/\/restart|\/redact|\/remove/);
 		expect(textAfter("ctrl+g 'kill'")).not.toContain('/kill');
 		expect(textAfter('shift+tab')).not.toContain('K kill');
-		expect(textAfter("'/kill' enter")).toContain('only those who run the replicas can do that');
+		expect(textAfter("'/kill' enter")).toContain('only operators of the cluster can do that');
 	});
 });
 
@@ -434,7 +434,7 @@ test('explains a large gap in the message numbers', () => {
 test('points to #load if the chat contains only load messages', () => {
 	const state = uiStateOf({view: 'chat', logEnd: {position: 2000, sinceMs: noon}});
 	expect(pictureOf(state, screenInputOf({client: {lastPosition: 2000}}))).toMatch(
-		/#1 to #2000 in other rooms; load messages go to #load .*\n.* Nobody has written in #main yet/,
+		/#1 to #2000 in other rooms; load messages go to #load .*\n.* No messages in #main yet/,
 	);
 });
 
@@ -449,7 +449,7 @@ test('a small window limits consecutive notices to two rows, but shows all answe
 	const notice = {conversation: '#main', afterPosition: 1, at: noon, isError: false};
 	const events = [
 		'killed',
-		'leads from slot 9 on',
+		'leads from slot 9 with',
 		'has recovered slots 1 to 2176 from its own disk, and others',
 	];
 	const notices = [

@@ -76,7 +76,7 @@ describe('TUI', () => {
 		await alice.type(`/kill r${other}\r`);
 		await alice.waitUntil(/THIS STOPS THE SERVICE[\s\S]*NO QUORUM/);
 		await alice.type('y');
-		await alice.waitUntil(/letters do not confirm/);
+		await alice.waitUntil(/to confirm, press/);
 		await alice.type('\r');
 		await alice.waitUntil(/cancelled/);
 		expect(alice.text).toMatch(/up 2\/3/);
@@ -89,7 +89,7 @@ describe('TUI', () => {
 		await bob.waitUntil(/no quorum/);
 		for (const id of [leader, other]) {
 			await alice.type(`/restart r${id}\r`);
-			await alice.waitUntil(new RegExp(`started again: r${id}`));
+			await alice.waitUntil(new RegExp(`restarted: r${id}`));
 		}
 
 		await alice.waitUntil(/up 3\/3/);
@@ -99,15 +99,15 @@ describe('TUI', () => {
 
 		// A skipped slot shows up as a hole on every replica, and then as a no-op.
 		await alice.type('/skip\r');
-		await alice.waitUntil(/leaves its next free slot out/);
+		await alice.waitUntil(/skips its next free slot/);
 		await alice.confirm();
-		const slot = Number(/leaves slot (\d+) out/.exec(await alice.waitUntil(/leaves slot \d+ out/))?.[1]);
+		const slot = Number(/skips slot (\d+):/.exec(await alice.waitUntil(/skips slot \d+:/))?.[1]);
 		await alice.type('above the hole\r');
 		await alice.waitUntil(new RegExp(`waiting: slot ${slot} is a hole`));
 		await alice.waitUntil(/r0 .*○ +▓[\s\S]*r1 .*○ +▓[\s\S]*r2 .*○ +▓/);
 		await alice.waitUntil(/above the hole +(decided )?#\d+/);
 		await alice.waitUntil(/r0 .*■ +∅ +■[\s\S]*r1 .*■ +∅ +■[\s\S]*r2 .*■ +∅ +■/);
-		await alice.waitUntil(new RegExp(`no promise held slot ${slot}`));
+		await alice.waitUntil(new RegExp(`no promise reported slot ${slot}`));
 
 		await alice.type('my draft');
 		expect([alice.overflowCount, bob.overflowCount]).toEqual([0, 0]);

@@ -93,7 +93,7 @@ describe('slash commands', () => {
 		['/set themes dark', 'unknown setting themes; did you mean theme?; /set lists them'],
 		['/set theme pink', 'theme is dark, light, contrast or mono'],
 		['/set __proto__ 1', 'unknown setting __proto__; /set lists them'],
-		['/cancel 5', '5 was sent to r1: it cannot be taken back'],
+		['/cancel 5', '5 was sent to r1: it can no longer be cancelled'],
 		['/cancel 9', 'no pending or failed message has the id 9'],
 		['/resend 4', 'no failed message has the id 4'],
 	])('refuses %s with the reason, and keeps the input', (line, text) => {
@@ -157,11 +157,11 @@ describe('replica table', () => {
 		const asked = pressAt(1, 'K', all).state;
 		expect(asked.overlay).toMatchObject({
 			stopsService: true,
-			lines: expect.arrayContaining(['Up now 3 of 5 (r0 r1 r2). After: 2 of 5, NO QUORUM.']),
+			lines: expect.arrayContaining(['Up now: 3 of 5 (r0 r1 r2). After: 2 of 5, NO QUORUM.']),
 		});
 		const refusal = (selectedReplica: number) => pressAt(selectedReplica, 'K', all).state.toast?.text;
 		expect(refusal(2)).toBe('r2 does not answer (refused; connected to r0 r1)');
-		expect(refusal(3)).toBe('r3 is silent (refused): /restart r3 kills it, and starts it again');
+		expect(refusal(3)).toBe('r3 is silent (refused): /restart r3 kills and restarts it');
 		// An isolated replica does not count towards the quorum, so killing it changes nothing.
 		const cut = pressAt(4, 'K', all).state;
 		expect(cut.overlay).toMatchObject({
@@ -175,7 +175,7 @@ test('computes the quorum from the voters while other replicas are joining', () 
 	const state = uiStateOf({view: 'monitor'});
 	expect(pictureOf(state, input)).toContain('1 more may fail');
 	expect(press({...state, selectedReplica: 1}, 'K', input).state.overlay).toMatchObject({
-		lines: expect.arrayContaining(['Up now 3 of 5 (r0 r1 r2). After: 2 of 5, quorum OK.']),
+		lines: expect.arrayContaining(['Up now: 3 of 5 (r0 r1 r2). After: 2 of 5, quorum OK.']),
 	});
 });
 
@@ -191,8 +191,8 @@ test('does not count a nonVoting replica', () => {
 	expect(asked(2)).toMatchObject({
 		type: 'dialog',
 		lines: expect.arrayContaining([
-			'r2 is a replica without a vote. It stops at once.',
-			'Up now 2 of 3 (r0 r1). After: 2 of 3, quorum OK.',
+			'r2 is a replica without a vote. It stops immediately.',
+			'Up now: 2 of 3 (r0 r1). After: 2 of 3, quorum OK.',
 		]),
 	});
 });
@@ -218,7 +218,7 @@ describe('loss dialog', () => {
 
 	test('does not count a replica that receives nothing', () => {
 		const deaf = enterLine('/loss 100% r2', input).state;
-		expect(pictureOf(deaf, input)).toContain('Up now 5 of 5 (r0 r1 r2 r3 r4). After: 4 of 5, quorum OK.');
+		expect(pictureOf(deaf, input)).toContain('Up now: 5 of 5 (r0 r1 r2 r3 r4). After: 4 of 5, quorum OK.');
 		const everywhere = enterLine('/loss 100%', input).state;
 		expect(everywhere.overlay).toMatchObject({stopsService: true});
 		expect(pictureOf(everywhere, input)).toContain('After: 0 of 5, NO QUORUM.');
@@ -315,7 +315,7 @@ describe('filtered log view', () => {
 		const text = pictureOf(answered.state, longLog);
 		expect(text).toMatch(/^│ r0 +(■ +)+∅ +■ +■ +∅ +■/m);
 		expect(text).toMatch(
-			/slot 50 +no-op everywhere[\s│]+value +a no-op: it has no message[\s│]+votes +not kept/,
+			/slot 50 +no-op everywhere[\s│]+value +a no-op, which carries no message[\s│]+votes +unavailable/,
 		);
 		const future = {...answered.state, log: {slot: 2000, isIrregularOnly: false}};
 		expect(update(future, news, longLog).effects).toEqual([]);

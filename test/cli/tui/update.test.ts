@@ -148,7 +148,7 @@ describe('input line', () => {
 		expect(pictureOf(draft, input)).toContain('alice> a    b');
 		expect(drawScreen(draft, input).cursor?.x).toBe('│ alice> a    b'.length);
 		const endless = update(uiStateOf(), {type: 'paste', text: 'line\n'.repeat(5000)}, input).state;
-		expect(pictureOf(endless, input)).toContain('the paste was cut: a draft holds 20000 characters');
+		expect(pictureOf(endless, input)).toContain('the paste was truncated: a draft holds 20000 characters');
 	});
 
 	test('completes commands, arguments and nicks with Tab', () => {
@@ -188,8 +188,8 @@ describe('fault commands', () => {
 		});
 		const asked = pressAt(1, 'K', input);
 		const shown = pictureOf(asked.state, input);
-		expect(shown).toContain('r1 is the LEADER of view 6. It stops at once.');
-		expect(shown).toContain('Up now 4 of 5 (r0 r1 r2 r4). After: 3 of 5, quorum OK.');
+		expect(shown).toContain('r1 is the LEADER of view 6. It stops immediately.');
+		expect(shown).toContain('Up now: 4 of 5 (r0 r1 r2 r4). After: 3 of 5, quorum OK.');
 		expect(shown).toContain('2 of your messages have no result yet, and will be sent again.');
 		expect(asked.effects).toEqual([]);
 		expect(press(asked.state, 'enter', input).effects).toEqual([]);
@@ -234,7 +234,7 @@ describe('fault commands', () => {
 		const skipping = reporting(0, {skippedSlot: {slot: 9, remainingMs: null}});
 		const input = screenInputOf({monitor: {replicas: replicasOf(3, skipping)}});
 		const wrong = enterLine('/heal r1', input);
-		expect(wrong.state.toast?.text).toBe('r1 has no faults: r0 skips slot 9; /heal r0 ends that');
+		expect(wrong.state.toast?.text).toBe('r1 has no faults: r0 skips slot 9; /heal r0 clears that');
 		expect(wrong.effects).toEqual([]);
 		const healed = {type: 'fault', fault: {kind: 'heal', ids: [0]}};
 		expect(enterLine('/heal r0', input).effects).toContainEqual(healed);
@@ -245,7 +245,7 @@ describe('fault commands', () => {
 		['K', 'no data/secret', {info: {faultsDisabledReason: 'no data/secret'}}],
 		[
 			'K',
-			'r1 is down already (killed by ta)',
+			'r1 is already down (killed by ta)',
 			{monitor: {replicas: replicasOf(3, {...downReplica(1), killedBy: 'ta'})}},
 		],
 		[
@@ -318,7 +318,7 @@ describe('chat view', () => {
 				uiStateOf({view: 'chat'}),
 				screenInputOf({now: noon + 2000, connection: {state}, client: {serviceState, pending}}),
 			);
-		expect(shownWhile('waiting')).toMatch(/alice ↑ on its way +waits for slot 5, 2s/);
+		expect(shownWhile('waiting')).toMatch(/alice ↑ on its way +waiting for slot 5, 2s/);
 		// Short-lived holes are normal, so while online they are not given as the reason.
 		expect(shownWhile('online')).toMatch(/alice ↻ on its way +retry 1/);
 	});
@@ -516,7 +516,7 @@ describe('chat view', () => {
 			applyEvents(uiStateOf({view: 'chat', lastPosition: 2}), [news], input).state,
 			input,
 		);
-		const order = ['message 1', 'slot 2 on', 'message 2', 'slot 3 on', 'slot 4 on'].map(text =>
+		const order = ['message 1', 'slot 2 with', 'message 2', 'slot 3 with', 'slot 4 with'].map(text =>
 			shown.indexOf(text),
 		);
 		expect(order).toEqual(order.toSorted((one, other) => one - other));
@@ -543,8 +543,8 @@ describe('chat view', () => {
 		const input = screenInputOf({monitor: {events}});
 		const {state} = applyEvents(uiStateOf(), [news, news], input);
 		expect(state.notices.map(({text}) => text)).toEqual([
-			'r1: will skip slot 21, ordered by ta',
-			'r2, view 7: no promise held slot 21, proposes a no-op',
+			'r1: will skip slot 21, as requested by ta',
+			'r2, view 7: proposes a no-op: no promise reported slot 21',
 		]);
 	});
 

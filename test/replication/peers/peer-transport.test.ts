@@ -286,7 +286,7 @@ describe('PeerTransport: refused handshakes', () => {
 		one.open([atZero!, atOne!, atTwo!]);
 		await until(() => zero.logLines.length > 0);
 		expect(zero.logLines[0]).toMatch(/^replica 1 at 127\.0\.0\.1:\d+ |^replica 2 at /);
-		expect(zero.logLines[0]).toMatch(/says that it is replica \d/);
+		expect(zero.logLines[0]).toMatch(/claims to be replica \d/);
 		expect(zero.connectedPeers).toEqual([]);
 	});
 
@@ -329,12 +329,14 @@ describe('PeerTransport: refused handshakes', () => {
 		[
 			'a version two steps ahead',
 			hello => ({...hello, version: protocolVersion + 2}),
-			new RegExp(`speaks protocol ${protocolVersion + 2}, .* update this program to the release between`),
+			new RegExp(
+				`speaks protocol ${protocolVersion + 2}, .* update this program to the intermediate release`,
+			),
 		],
 		[
 			'a version two steps behind, and another form',
 			() => ({version: protocolVersion - 2, hi: true}),
-			new RegExp(`speaks protocol ${protocolVersion - 2}, .* update it to the release between`),
+			new RegExp(`speaks protocol ${protocolVersion - 2}, .* update it to the intermediate release`),
 		],
 		['a storage id that it does not prove', hello => ({...hello, storageId: 'f'.repeat(32)}), /cannot prove/],
 		['a wrong proof', ({proof: _, ...hello}) => ({...hello, proof: '0'.repeat(64)}), /cannot prove/],

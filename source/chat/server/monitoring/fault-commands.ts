@@ -64,7 +64,7 @@ async function waitForSlot(hole: Slot, replica: FaultTarget): Promise<CommandRes
 		if (performance.now() > deadline)
 			return {
 				ok: false,
-				reason: `the faults have ended, but slot ${hole} is still a hole: no majority filled it`,
+				reason: `the faults were cleared, but slot ${hole} is still a hole: no majority filled it`,
 			};
 		await sleep(healPollMs);
 	}

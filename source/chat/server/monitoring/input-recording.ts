@@ -61,7 +61,7 @@ export class InputRecorder {
 			this.#file = openSync(path, 'a+', 0o600);
 			this.#terminateLastLine(this.#file);
 		} catch (error) {
-			throw new UserError(`cannot record to ${path}: ${(error as Error).message}; name another file`);
+			throw new UserError(`cannot record to ${path}: ${(error as Error).message}; choose another file`);
 		}
 	}
 
@@ -188,7 +188,7 @@ async function* linesOf(path: string): AsyncGenerator<string> {
 		yield* createInterface({input: createReadStream(path), crlfDelay: 0});
 	} catch (error) {
 		throw new UserError(
-			`cannot read ${path}: ${(error as Error).message}; name a file that was written by replica --trace`,
+			`cannot read ${path}: ${(error as Error).message}; specify a file written by replica --trace`,
 		);
 	}
 }
@@ -197,7 +197,7 @@ function startRun({options, entries, snapshot}: RunStart, place: string): Replic
 	try {
 		return new Replica(decodeOptions(options), requestFunctions, entries, snapshot);
 	} catch (error) {
-		throw new UserError(`${place}: a replica cannot start from this: ${(error as Error).message}`);
+		throw new UserError(`${place}: a replica cannot start from this state: ${(error as Error).message}`);
 	}
 }
 

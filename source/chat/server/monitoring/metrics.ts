@@ -35,7 +35,7 @@ function problemOf(health: HealthSnapshot): string | undefined {
 	if (!hasQuorum)
 		return `no quorum: r${id} reaches ${activeVoters.length} of ${voters.length} voters, including itself`;
 	if (leader === null || isSuspecting) return 'no leader: the replicas are about to elect one';
-	if (hole !== null) return `a hole: all messages wait until slot ${hole} is decided`;
+	if (hole !== null) return `hole in the log: all messages are blocked until slot ${hole} is decided`;
 	const missing = slotsBehind(health);
 	return missing > windowSlots ? `r${id} is catching up: ${missing} slots behind` : undefined;
 }
@@ -61,11 +61,11 @@ export const metrics: Readonly<
 		({activeVoters}) => activeVoters.length,
 	],
 	paxos_chat_leading: [
-		'Whether this replica leads, and reaches a majority.',
+		'Whether this replica is the leader and reaches a majority.',
 		({status, serviceState}) => status.role === 'leader' && serviceState.hasQuorum,
 	],
 	paxos_chat_views_total: [
-		'Views that this replica has entered since its start: each new leader begins one.',
+		'Views entered since this replica started; each new leader begins one.',
 		({status}) => status.counts.viewsEntered,
 	],
 	paxos_chat_slots_behind: ['Slots by which this replica trails its most advanced peer.', slotsBehind],

@@ -80,10 +80,10 @@ describe('replay reports the line of a difference', () => {
 });
 
 test('records a violated invariant, and replays it', async () => {
-	expect(record(accept('one'), accept('two'))).toMatch(/^invariant broken: R3/);
+	expect(record(accept('one'), accept('two'))).toMatch(/^invariant violated: R3/);
 	expect(await replayInputs(path)).toMatchObject({
 		ok: true,
-		broken: {line: 3, text: expect.stringMatching(/^invariant broken: R3/)},
+		broken: {line: 3, text: expect.stringMatching(/^invariant violated: R3/)},
 	});
 	rewrite(linesOf().map(line => line.replace('"two"', '"one"')));
 	expect(await replayInputs(path)).toMatchObject({ok: false, difference: {line: 3}});
@@ -164,7 +164,7 @@ test('replays a replica process that was killed and restarted', async () => {
 	const testDirectory = await TestDirectory.create(0);
 	const args = ['replica', '0', '--trace', 'r0.trace'];
 	const first = testDirectory.start(args);
-	await first.waitForLog(/listens on/);
+	await first.waitForLog(/is listening on/);
 	expect(await testDirectory.run(['--nick', 'ada'], 'one\ntwo\n')).toMatchObject({code: 0});
 	await first.stop('SIGKILL');
 	appendFileSync(join(testDirectory.path, 'r0.trace'), '{"input":{"ty');

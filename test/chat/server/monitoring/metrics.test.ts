@@ -121,7 +121,7 @@ test.each<[string, Partial<HealthSnapshot>]>([
 	],
 	['no leader: the replicas are about to elect one', {status: {...healthy.status, isSuspecting: true}}],
 	[
-		'a hole: all messages wait until slot 101 is decided',
+		'hole in the log: all messages are blocked until slot 101 is decided',
 		{serviceState: {...healthy.serviceState, hole: 101}},
 	],
 	['r0 is catching up: 65 slots behind', {deliveredSlots: [99, 165]}],

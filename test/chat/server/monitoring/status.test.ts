@@ -34,7 +34,7 @@ function createReporter(hasMonitors = true) {
 	const running = {
 		core: replica,
 		machine: {listeners: []},
-		voters: {heard: new Map()},
+		voters: {livePeers: new Map()},
 		faults: {loss: 0, isIsolated: false, dropped: 0},
 		observe: (hooks: ReplicaObserver<Request>) => Object.assign(observer, hooks),
 	};
