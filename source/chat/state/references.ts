@@ -16,7 +16,7 @@ export type RecentMessage = {
 	readonly person: string;
 	readonly nick: string;
 	readonly room: string;
-	/** The people who may read the message, or null if it is public. */
+	/** The people who may read the message, or null if it is public. Empty for a private amendment. */
 	readonly readers: readonly string[] | null;
 };
 
@@ -121,12 +121,13 @@ export class References {
 	/** Applies a message of the log, written by `person`. */
 	add(message: ChatMessage, person: string): void {
 		const {position, nick, target} = message;
-		if (target?.reference && isAmendment(message)) this.#amend(target.reference, message, person);
-		else if (!isLoad(message) && !target?.isTopic) {
-			const room = target?.room ?? mainRoom;
-			this.#recent.push({position, person, nick, room, readers: target?.readers ?? null});
-			if (this.#recent.length >= 2 * referenceWindow) this.#recent = this.#recent.slice(-referenceWindow);
-		}
+		const room = target?.room ?? mainRoom;
+		if (target?.reference && isAmendment(message)) {
+			this.#amend(target.reference, message, person);
+			// Anyone can probe where the window starts, so it must move as it does for a private message.
+			if (target.readers) this.#remember({position, person, nick, room, readers: []});
+		} else if (!isLoad(message) && !target?.isTopic)
+			this.#remember({position, person, nick, room, readers: target?.readers ?? null});
 	}
 
 	/** Marks a message and all its edits for removal, and drops its reactions. */
@@ -134,6 +135,11 @@ export class References {
 		for (const each of [position, ...(this.#edits.get(position) ?? [])]) this.#erased.add(each);
 		this.#edits.delete(position);
 		this.#setReactions(position, []);
+	}
+
+	#remember(message: RecentMessage): void {
+		this.#recent.push(message);
+		if (this.#recent.length >= 2 * referenceWindow) this.#recent = this.#recent.slice(-referenceWindow);
 	}
 
 	#check(reference: Reference, original: RecentMessage, person: string): Reference | Denial {

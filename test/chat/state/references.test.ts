@@ -132,7 +132,7 @@ describe('References', () => {
 		expect(chat.say('bob', 'next')).toBe(2);
 	});
 
-	test('keeps a window of recent messages that amendments and loads do not push out', () => {
+	test('keeps a window of recent messages that public amendments and loads do not push out', () => {
 		const chat = new Chat();
 		for (let count = 0; count < 2 * referenceWindow + 5; count++) chat.say('ann', 'hi');
 		const first = referenceWindow + 6;
@@ -141,6 +141,18 @@ describe('References', () => {
 		for (const _ of [1, 2])
 			expect(chat.refer('ann', {kind: 'edit', position: first})).toEqual(expect.any(Number));
 		expect(chat.state.state().references.recent).toHaveLength(referenceWindow);
+	});
+
+	test('moves the window alike for private amendments and private messages, so that others cannot tell them apart', () => {
+		const answers = [true, false].map(isAmendment => {
+			const chat = new Chat();
+			for (let count = 1; count < referenceWindow; count++) chat.say('ann', 'hi');
+			chat.whisper('ann', 'bob');
+			if (isAmendment) chat.refer('ann', {kind: 'delete', position: referenceWindow});
+			else chat.whisper('ann', 'bob');
+			return [1, referenceWindow + 1].map(position => chat.refer('eve', {kind: 'edit', position}));
+		});
+		expect(answers).toEqual(Array(2).fill(['messageTooOld', 'messageUnknown']));
 	});
 
 	test('limits the edits and reactions of a message, and still lets people take a reaction back', () => {
