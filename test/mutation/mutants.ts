@@ -566,6 +566,12 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 		'test chat/state/members ends the sessions of the revoked user',
 		'if (hasRights(known!)) add({position: this.#position, slot, endSession: client});',
 	],
+	[
+		'a declined request does not use up its sequence number',
+		'test chat/state/references declines a duplicate',
+		'{sequence, slot: line.slot, denial}',
+		'{slot: line.slot, denial}',
+	],
 	['a snapshot omits the sessions', 'test chat/state/replicated-state', 'this.#sessions.state()', '[]'],
 	[
 		'loading a state does not restore the voters',
@@ -583,6 +589,20 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 		'test chat/state/replicated-state is raised once',
 		'this.logVersion = content.logVersion;',
 		'this.logVersion = firstLogVersion;',
+	],
+);
+
+const referenceMutants: readonly Mutant[] = mutantsOf(
+	'source/chat/state/references.ts',
+	[
+		'anyone can edit and delete a message',
+		'test chat/state/references only the author',
+		"if (person === '' || person !== original.person) return 'notAuthor';",
+	],
+	[
+		'anyone can refer to a private message',
+		'test chat/state/references unreadable messages alike',
+		'!readers.includes(person) || ',
 	],
 );
 
@@ -1095,6 +1115,7 @@ const networkMutants: readonly Mutant[] = [
 export const mutants: readonly Mutant[] = [
 	...consensusMutants,
 	...chatMutants,
+	...referenceMutants,
 	...logWalkMutants,
 	...replicaMutants,
 	...storageMutants,
