@@ -1,6 +1,8 @@
 import type {MonitoredReplica} from '../../../source/chat/client/monitor-store.ts';
 import type {SlotReport, Status} from '../../../source/chat/protocol/events.ts';
+import {describeAmendment, isAmendment} from '../../../source/chat/state/amendments.ts';
 import {mainRoom} from '../../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {countOf} from '../../../source/common/count-of.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import {majorityOf, type Slot, viewName} from '../../../source/consensus/index.ts';
@@ -328,10 +330,15 @@ function describeValue({lookup, ownNicks}: UiState, input: ScreenInput, slot: Sl
 	if (end === after) return others.join(', ');
 	const room = first && conversationOf(first, ownNicks);
 	const text = room
-		? `#${first.position} ${room === mainRoom ? '' : `${room} `}${safeNick(first.nick)} "${truncate(safeLine(first.text), 60)}"  ${formatTime(first.at)}`
+		? `#${first.position} ${room === mainRoom ? '' : `${room} `}${safeNick(first.nick)} ${describeContent(first)}  ${formatTime(first.at)}`
 		: `#${after + 1} is private`;
 	return [`${countOf(end - after, 'message')}; ${text}`, ...others].join(', ');
 }
+
+const describeContent = (message: ChatMessage): string =>
+	isAmendment(message)
+		? truncate(safeLine(describeAmendment(message)), 60)
+		: `"${truncate(safeLine(message.text), 60)}"`;
 
 const maxSlotEvents = 5;
 

@@ -25,7 +25,7 @@ export const messageCommands = {
 		arguments: [number, text],
 		example: '/reply 12 good idea',
 		isWrite: true,
-		refusal: context => refusalToRefer(context, false),
+		refusal: refusalToRefer,
 		run(context) {
 			const {state, numbers, texts} = context;
 			const position = numbers.number!;
@@ -39,7 +39,7 @@ export const messageCommands = {
 		arguments: [{...number, isOptional: true}, text],
 		example: '/edit 12 see you on Friday',
 		isWrite: true,
-		refusal: context => refusalToRefer(context, true),
+		refusal: refusalToRefer,
 		run(context) {
 			const {state, input, numbers, texts} = context;
 			const position = numbers.number ?? lastOwnPosition(context);
@@ -63,7 +63,7 @@ export const messageCommands = {
 		example: '/delete 12',
 		needsConfirmation: true,
 		isWrite: true,
-		refusal: context => refusalToRefer(context, true),
+		refusal: refusalToRefer,
 		run(context) {
 			const {state, input, numbers, skipConfirmation} = context;
 			const position = numbers.number!;
@@ -89,7 +89,7 @@ export const messageCommands = {
 		],
 		example: '/react 12 +1',
 		isWrite: true,
-		refusal: context => refusalToRefer(context, false),
+		refusal: refusalToRefer,
 		run(context) {
 			const {state, input, numbers, texts} = context;
 			const emoji = parseEmoji(texts.emoji!);
@@ -138,9 +138,9 @@ function quotationOf(context: CommandContext): string {
 		: 'This message is not loaded here, or it is private.';
 }
 
-/** Refuses early what the log would certainly decline. For a message that is not loaded, only the log can tell. */
-function refusalToRefer(context: CommandContext, needsAuthor: boolean): string | null {
-	const {state, input} = context;
+/** Refuses early what the log would certainly decline. Only the log knows the author, who may have had another nick. */
+function refusalToRefer(context: CommandContext): string | null {
+	const {state} = context;
 	const message = originalOf(context);
 	if (message === undefined) return null;
 	if (message.text === '') return describeDenial('messageRedacted');
@@ -148,7 +148,7 @@ function refusalToRefer(context: CommandContext, needsAuthor: boolean): string |
 	const conversation = conversationOf(message, state.ownNicks);
 	if (conversation !== state.conversation)
 		return `#${message.position} is in another conversation: /goto ${message.position} shows it`;
-	return needsAuthor && !isByUser(message, state, input) ? describeDenial('notAuthor') : null;
+	return null;
 }
 
 /** Accepts `+1`, `:+1:` and the emoji itself. */

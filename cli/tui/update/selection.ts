@@ -79,6 +79,17 @@ function run(
 	return result.state.toast?.isError ? withEffects({...state, toast: result.state.toast}) : result;
 }
 
+/** Like `run`, for a message under one of the user's nicks. For an earlier nick, the command has to be typed. */
+function runAsAuthor(selection: Selection, name: 'edit' | 'delete'): UpdateResult {
+	const {message, state, input} = selection;
+	if (isByUser(message, state, input)) return run(selection, name);
+	return showError(
+		state,
+		`only the author can do that; if that is you, type /${name} ${message.position}`,
+		input,
+	);
+}
+
 const canRefer = ({message, input}: Selection): boolean =>
 	message.text !== '' && !message.target?.isTopic && !isLoad(message) && !input.info.isReadOnly;
 const canAmend = (selection: Selection): boolean =>
@@ -105,13 +116,15 @@ export const selectionKeys: NonNullable<KeyTable['message']> = [
 	[
 		['e'],
 		'edit your own message',
-		onSelected(each => run(each, 'edit')),
+		onSelected(each => runAsAuthor(each, 'edit')),
 		hintIf(each => canAmend(each) && 'edit'),
 	],
 	[
 		['d', 'delete'],
 		"delete your own message; with the cluster secret, redact another person's",
-		onSelected(each => run(each, !canAmend(each) && canRedact(each) ? 'redact' : 'delete')),
+		onSelected(each =>
+			!canAmend(each) && canRedact(each) ? run(each, 'redact') : runAsAuthor(each, 'delete'),
+		),
 		hintIf(each => (canAmend(each) ? 'delete' : canRedact(each) && 'redact')),
 	],
 	...emojiNames.map(

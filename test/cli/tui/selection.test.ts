@@ -83,6 +83,15 @@ describe('a selected message', () => {
 		}
 	});
 
+	test('under another nick is left to the log if the command is typed, since it may be by the same person', () => {
+		expect(sent(press(start, "'/edit 1 dinner?' enter", input))).toEqual(
+			sayOf('dinner?', {kind: 'edit', position: 1}),
+		);
+		expect(sent(press(start, "'/delete 1 !' enter", input))).toEqual(
+			sayOf('', {kind: 'delete', position: 1}),
+		);
+	});
+
 	test('gets a reaction with a digit, and leads to the original of a reply', () => {
 		expect(sent(press(start, 'shift+up o 5', input))).toEqual(
 			sayOf('', {kind: 'react', position: 1, emoji: 'tada'}),

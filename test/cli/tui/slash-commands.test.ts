@@ -300,6 +300,22 @@ describe('filtered log view', () => {
 		expect([state.log.isIrregularOnly, state.toast?.isError]).toEqual([false, true]);
 	});
 
+	test('describes the amendment in a slot, which has no text of its own', () => {
+		const input = screenInputOf({
+			monitor: {replicas: allReporting({appliedSlot: 60, decided: 60, accepted: 60})},
+			client: {serviceState: {...healthyState, position: 41, appliedSlot: 60}},
+		});
+		const asked = update({...log, log: {slot: 50, isIrregularOnly: false}}, news, input);
+		const messages = [chatMessageOf(41, {text: '', target: {reference: {kind: 'delete', position: 7}}})];
+		const slot = {slot: 50, kinds: ['message'], from: 1, through: 60, noOps: []} as const;
+		const {state} = update(
+			asked.state,
+			{type: 'slotFound', found: {after: 40, end: 41, messages, slot}},
+			input,
+		);
+		expect(pictureOf(state, input)).toContain('#41 bob deleted #7');
+	});
+
 	test('looks up an old slot in the chat log, and notes that its votes are not kept', () => {
 		const slotStates = {from: 900, states: 'E'.repeat(101), views: Array.from({length: 101}, () => 6)};
 		const replicas = allReporting({slotStates, appliedSlot: 1000, decided: 1000, accepted: 1000});
