@@ -898,8 +898,8 @@ const storageMutants: readonly Mutant[] = [
 	...mutantsOf('source/chat/backup/verify.ts', [
 		'the end of the chat log is not compared with the journal',
 		'test chat/backup/verify reports the offset from which',
-		'else if (!logText.startsWith(slot.lines.toString()))',
-		"else if (logText === '')",
+		'!expected.subarray(0, slot.lines.length).equals(slot.lines)',
+		'expected.length === 0',
 	]),
 	...mutantsOf('source/chat/backup/journal-values.ts', [
 		'a restored chat includes a proposal superseded by a later view',

@@ -21,7 +21,6 @@ import {
 import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
 import {addMark} from '../log/chat-log.ts';
 import {logProgress, walkFile, walkPath} from '../log/log-file.ts';
-import {readRedactions} from '../log/redactions.ts';
 import {readStateCache, type StateCache} from '../log/state-cache.ts';
 import {decodeLogLines} from '../state/log-lines.ts';
 import type {LogSlot} from '../state/log-walk.ts';
@@ -97,7 +96,11 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 		if (!hasMajority && unreadable.length > 0)
 			gaps.push('journals are damaged, so the last messages may be missing');
 		const isDamaged = gaps.length > 0;
-		const log = chat.references.erased.size > 0 ? await redactCopy(to, chat) : {end: chat.end, marks};
+		// A running replica may have overwritten a text whose deletion follows the end of the copy.
+		const hasBlanks =
+			chat.references.erased.size > 0 ||
+			chatLogs.some(each => existsSync(replicaPaths(dirname(each)).redactions));
+		const log = hasBlanks ? await redactCopy(to, chat) : {end: chat.end, marks};
 		return {
 			state: {...chat.state(), end: log.end},
 			marks: log.marks,
@@ -293,10 +296,7 @@ async function copyLogs(
 	let unfinished: LogSlot | undefined;
 	// Make two passes, since an earlier log may be intact where a later one is damaged.
 	for (const {chatLog, start} of replicas.length > 1 ? [...replicas, ...replicas] : replicas) {
-		const walk = new LogWalk(
-			chat.end,
-			await readRedactions(replicaPaths(dirname(chatLog)).redactions, systemDisk),
-		);
+		const walk = new LogWalk(chat.end);
 		let last: LogSlot | undefined;
 		let isFollowing = true;
 		for await (const slots of readLog(chatLog, walk, log)) {
@@ -341,11 +341,11 @@ async function copyToSnapshot(
 	output: Output,
 	{sessions, log}: CopyOptions,
 ): Promise<CopyEnd | undefined> {
-	const {snapshot, redactions} = replicaPaths(dirname(chatLog));
+	const {snapshot} = replicaPaths(dirname(chatLog));
 	const cache = await readStateCache(snapshot, systemDisk);
 	if (!cache) return undefined;
 	const {state, marks} = cache;
-	const walk = new LogWalk(logStart, await readRedactions(redactions, systemDisk));
+	const walk = new LogWalk(logStart);
 	for await (const slots of readLog(chatLog, walk, log, state.end.bytes)) {
 		if (slots.some(({end: {slot, hash}}) => (hashes.get(slot) ?? hash) !== hash)) return undefined;
 		for (const {lines} of slots) output.add(lines);

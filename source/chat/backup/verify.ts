@@ -1,7 +1,6 @@
 import {createHash} from 'node:crypto';
 import {existsSync} from 'node:fs';
-import {dirname, join} from 'node:path';
-import {isDeepStrictEqual} from 'node:util';
+import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {openRegular} from '../../common/regular-file.ts';
 import {isMissing, toUserError} from '../../common/system-errors.ts';
@@ -24,12 +23,12 @@ import {explainError} from '../advice.ts';
 import {defaults} from '../cluster.ts';
 import {readSecret, type SecretLocation, secretPath} from '../directory/cluster-secret.ts';
 import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
-import {linesOf, readSlots, walkFile, walkPath} from '../log/log-file.ts';
-import {readRedactions} from '../log/redactions.ts';
+import {linesOf, readSlots, walkFile, walkPath, withRedactions} from '../log/log-file.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
 import type {LogSlot} from '../state/log-walk.ts';
 import {LogWalk} from '../state/log-walk.ts';
+import {withoutTexts} from '../state/redaction.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
 import type {Request} from '../state/types.ts';
 import {JournalValues} from './journal-values.ts';
@@ -130,16 +129,14 @@ type ReplicaInspection = {
 
 /**
  * Inspects one replica's files. A long log takes minutes, so the inspection is repeated if the replica
- * started, stopped or redacted a message in the meantime.
+ * started or stopped in the meantime.
  */
 async function inspectReplica(...replica: InspectedReplica): Promise<ReplicaInspection> {
 	const [data, id] = replica;
 	const path = replicaPath(data, id);
-	const stateOf = async () =>
-		[await isLocked(path), await readRedactions(replicaPaths(path).redactions, systemDisk)] as const;
-	const before = await stateOf();
-	const inspection = await readReplica(before[0], ...replica);
-	return isDeepStrictEqual(await stateOf(), before) ? inspection : inspectReplica(...replica);
+	const isRunning = await isLocked(path);
+	const inspection = await readReplica(isRunning, ...replica);
+	return (await isLocked(path)) === isRunning ? inspection : inspectReplica(...replica);
 }
 
 type InspectedReplica = [
@@ -230,7 +227,8 @@ async function readChatLog(
 		if (!isMissing(error) || start.bytes > 0) throw error;
 	});
 	if (!file) return null;
-	const redacted = await readRedactions(replicaPaths(dirname(path)).redactions, systemDisk);
+	const log = withRedactions(file, path);
+	const {redacted} = log;
 	const chat = new ReplicatedState({sessions});
 	const sha256 = createHash('sha256');
 	let end = logStart;
@@ -239,21 +237,29 @@ async function readChatLog(
 		({end} = slot);
 	};
 	try {
-		for await (const slots of readSlots(path, file, logStart, start, redacted)) {
+		for await (const slots of readSlots(path, log, logStart, start, redacted)) {
 			for (const slot of slots) {
 				chat.replay(linesOf(path, slot), slot.end);
 				add(slot);
 			}
 		}
 
-		const walk = new LogWalk(start);
+		const walk = new LogWalk(start, redacted);
 		let wrongAt: number | undefined;
-		for await (const slots of walkFile(walk, file, (await file.stat()).size)) {
+		for await (const slots of walkFile(walk, log, (await file.stat()).size)) {
 			for (const slot of slots) {
 				const value = journal?.values.decided(slot.end.slot);
 				const logText = value && chat.apply(slot.end.slot, value).logText;
 				if (logText === undefined) chat.replay(linesOf(path, slot), slot.end);
-				else if (!logText.startsWith(slot.lines.toString())) wrongAt ??= end.bytes;
+				else {
+					const expected = withoutTexts(
+						Buffer.from(logText),
+						end.bytes,
+						redacted.get(slot.end.slot) ?? {texts: []},
+					);
+					if (!expected.subarray(0, slot.lines.length).equals(slot.lines)) wrongAt ??= end.bytes;
+				}
+
 				if (wrongAt !== undefined) break;
 				add(slot);
 			}
@@ -284,14 +290,12 @@ async function findDivergence(
 ): Promise<Divergence | null> {
 	const logs = replicas.flatMap(({id, log}) => (log && log.bytes > 0 ? [{id, bytes: log.bytes}] : []));
 	const longest = logs.reduce((a, b) => (b.bytes > a.bytes ? b : a), logs[0] ?? {id: 0, bytes: 0});
-	const walk = async (id: ReplicaId, bytes: number) => {
-		const {chatLog, redactions} = replicaPaths(replicaPath(data, id));
-		return walkPath(new LogWalk(logStart, await readRedactions(redactions, systemDisk)), chatLog, bytes);
-	};
+	const walk = (id: ReplicaId, bytes: number) =>
+		walkPath(new LogWalk(logStart), replicaPaths(replicaPath(data, id)).chatLog, bytes);
 	let first: Divergence | null = null;
 	for (const {id, bytes} of logs) {
 		if (id === longest.id) continue;
-		const position = await firstDifference(await walk(longest.id, bytes), await walk(id, bytes));
+		const position = await firstDifference(walk(longest.id, bytes), walk(id, bytes));
 		if (position !== undefined && (first === null || position < first.position))
 			first = {position, replicas: [longest.id, id]};
 	}

@@ -5,20 +5,27 @@ import {type ReadPart, readMatching} from './log-reads.ts';
 
 /** The number of mentions that a returning user is told about. */
 export const maxMentions = 20;
-/** The maximum number of positions searched for mentions, which takes a replica about a second. */
+/** The maximum number of positions searched for mentions, which takes a replica about two seconds. */
 const maxSearched = 1_000_000;
 
 /**
  * Reads the latest mentions of `nick` in all public rooms after one position and up to another, oldest first.
  */
-export function readMentions(
+export async function readMentions(
 	read: ReadPart,
 	nick: string,
 	after: number,
 	through: number,
 ): Promise<readonly ChatMessage[]> {
 	const range = {after: Math.max(after, through - maxSearched), before: through + 1};
-	return readMatching(read, {...range, by: -1, limit: maxMentions, text: searchable(nick)}, message =>
-		isMentionOf(message, nick),
+	// A search for the bare nick would also fetch every message with a word that contains it.
+	const found = await Promise.all(
+		[`@${nick}`, `${nick}:`].map(text =>
+			readMatching(read, {...range, by: -1, limit: maxMentions, text: searchable(text)}, message =>
+				isMentionOf(message, nick),
+			),
+		),
 	);
+	const unique = new Map(found.flat().map(message => [message.position, message]));
+	return [...unique.values()].sort((one, other) => one.position - other.position).slice(-maxMentions);
 }

@@ -55,8 +55,10 @@ export class ChatLog {
 	#isWriteScheduled = false;
 	/** The end of the data that has been written to the file and can be read. */
 	#end: LogPoint;
-	/** The positions that `redact` has already processed since the log was opened. */
+	/** The positions whose texts are in `#redacted`, or were blank already. */
 	readonly #redactedPositions = new Set<number>();
+	/** The slots in `#redacted` that may still have texts in the file. */
+	readonly #pendingOverwrites: Set<Slot>;
 	/** The index of the mark at which the next scrub step starts. */
 	#checked = 0;
 	#finalError: Error | undefined;
@@ -68,11 +70,7 @@ export class ChatLog {
 	 */
 	static async open(
 		path: string,
-		{
-			marks,
-			end,
-			redacted,
-		}: {readonly marks: readonly LogPoint[]; readonly end: LogPoint; readonly redacted?: RedactedSlots},
+		{marks, end, redacted, erased = []}: LogContents,
 		onError: (error: Error) => void,
 		files: LogFileSystem,
 	): Promise<ChatLog> {
@@ -82,7 +80,9 @@ export class ChatLog {
 			if (size < end.bytes) throw chatLogDamaged(path, `after byte ${size}, where it ends`);
 			await file.truncate(end.bytes);
 			await files.syncDirectory(dirname(path));
-			return new ChatLog(path, file, [...marks], new Map(redacted), end, onError);
+			const log = new ChatLog(path, file, [...marks], new Map(redacted), end, onError);
+			for (const position of erased) log.#redactedPositions.add(position);
+			return log;
 		} catch (error) {
 			await file.close();
 			throw error;
@@ -101,6 +101,7 @@ export class ChatLog {
 		this.#file = file;
 		this.#marks = marks;
 		this.#redacted = redacted;
+		this.#pendingOverwrites = new Set(redacted.keys());
 		this.#end = end;
 		this.#onError = onError;
 	}
@@ -251,11 +252,16 @@ export class ChatLog {
 	 * Resolves with the redaction records, which must be made durable before `overwriteTexts`.
 	 */
 	async redact(positions: readonly number[]): Promise<RedactedSlots> {
-		for (const position of positions) {
-			if (this.#redactedPositions.has(position)) continue;
+		const added = positions.filter(position => !this.#redactedPositions.has(position));
+		let mark = 0;
+		let slots: readonly LogSlot[] = [];
+		for (const position of added.sort((one, other) => one - other)) {
 			this.#redactedPositions.add(position);
-			const mark = this.#lastMark(each => each.position < position);
-			const slots = await this.#readFrom(mark);
+			if (position > (slots.at(-1)?.end.position ?? 0)) {
+				mark = this.#lastMark(each => each.position < position);
+				slots = await this.#readFrom(mark);
+			}
+
 			const index = slots.findIndex(({end}) => end.position >= position);
 			const {end, lines} = slots[index]!;
 			const before = slots[index - 1]?.end ?? this.#marks[mark]!;
@@ -266,6 +272,7 @@ export class ChatLog {
 			const texts = [...(this.#redacted.get(slot)?.texts ?? []), found];
 			const redactedHash = nextHash(before.hash, withoutTexts(lines, before.bytes, {texts}));
 			this.#redacted.set(slot, {slot, texts, hash, redactedHash});
+			this.#pendingOverwrites.add(slot);
 		}
 
 		return this.#redacted;
@@ -275,9 +282,12 @@ export class ChatLog {
 	 * Erases redacted texts from the file up to `toByte`, before which nothing is rewritten from the journal.
 	 */
 	async overwriteTexts(toByte: number): Promise<void> {
-		await overwriteTexts(this.#file, this.#redacted, toByte).catch(error => {
+		const pending = new Map(Array.from(this.#pendingOverwrites, slot => [slot, this.#redacted.get(slot)!]));
+		await overwriteTexts(this.#file, pending, toByte).catch(error => {
 			throw this.#fail('write', error);
 		});
+		for (const {slot, texts} of pending.values())
+			if (texts.every(([, end]) => end <= toByte)) this.#pendingOverwrites.delete(slot);
 	}
 
 	/** Writes pending appends and closes the file. Later appends are ignored. */
@@ -347,6 +357,15 @@ export class ChatLog {
 		return error;
 	}
 }
+
+/** What recovery has found out about the file. */
+type LogContents = {
+	readonly marks: readonly LogPoint[];
+	readonly end: LogPoint;
+	readonly redacted?: RedactedSlots;
+	/** The positions that were erased up to `end`. The checkpoint at `end` has recorded them in `redacted`. */
+	readonly erased?: Iterable<number>;
+};
 
 type PendingWrite = {
 	readonly bytes: Buffer;

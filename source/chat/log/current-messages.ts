@@ -7,7 +7,7 @@ import type {ChatLog} from './chat-log.ts';
 type Chat = Pick<ReplicatedState, 'redacted' | 'references'>;
 type Log = Pick<ChatLog, 'read' | 'written'>;
 
-/** Edits are read in runs of this many messages, because they tend to follow each other closely. */
+/** Edits that are fewer than this many positions apart are read together. */
 const editRunMessages = 200;
 
 /**
@@ -23,21 +23,24 @@ export async function readCurrentMessages(
 	pageBytes: number,
 ): Promise<MessageRange> {
 	const range = await log.read(after, limit, pageBytes);
-	const readEdit = createEditReader(log);
+	const lastEdits = range.messages.map(({position}) => chat.references.lastEditOf(position));
+	const texts = await readTexts(
+		log,
+		lastEdits.filter(position => position !== undefined),
+	);
 	const messages: ChatMessage[] = [];
 	let bytes = 0;
-	for (const stored of range.messages) {
+	for (const [index, stored] of range.messages.entries()) {
 		if (bytes >= pageBytes) break;
-		const lastEdit = chat.references.lastEditOf(stored.position);
+		const lastEdit = lastEdits[index];
 		const reactions = chat.references.reactionsOf(stored.position);
 		const reacted = reactions ? {...stored, reactions} : stored;
-		const message = lastEdit ? {...reacted, text: await readEdit(lastEdit), lastEdit} : reacted;
+		const message = lastEdit ? {...reacted, text: texts.get(lastEdit) ?? '', lastEdit} : reacted;
 		messages.push(message);
 		bytes += 2 * message.text.length + 100 * (1 + (reactions?.length ?? 0));
 	}
 
 	const end = messages.length < range.messages.length ? messages.at(-1)!.position : range.end;
-	// Check for erasure last, because a text may have been erased while the edits were being read.
 	return {after: range.after, end, messages: messages.map(message => withoutErasedText(message, chat))};
 }
 
@@ -47,17 +50,20 @@ function withoutErasedText(message: ChatMessage, {redacted, references}: Chat): 
 	return {...withoutContent(message), ...(isDeleted && {isDeleted})};
 }
 
-/** Returns a function that reads the text of the edit at a position. */
-function createEditReader(log: Log): (position: number) => Promise<string> {
-	let run: readonly ChatMessage[] = [];
-	const find = (position: number) => run.find(each => each.position === position);
-	return async position => {
-		if (!find(position)) {
-			// The state is ahead of the file until the pending appends are written.
-			await log.written();
-			run = (await log.read(position - 1, editRunMessages)).messages;
-		}
+/** Reads the texts at these positions in log order, so that each part of the file is read about once. */
+async function readTexts(log: Log, positions: readonly number[]): Promise<ReadonlyMap<number, string>> {
+	const texts = new Map<number, string>();
+	if (positions.length === 0) return texts;
+	// The state is ahead of the file until the pending appends are written.
+	await log.written();
+	const wanted = new Set(positions);
+	const sorted = positions.toSorted((one, other) => one - other);
+	for (const first of sorted) {
+		if (texts.has(first)) continue;
+		const last = sorted.findLast(position => position < first + editRunMessages)!;
+		const {messages} = await log.read(first - 1, last - first + 1);
+		for (const {position, text} of messages) if (wanted.has(position)) texts.set(position, text);
+	}
 
-		return find(position)?.text ?? '';
-	};
+	return texts;
 }

@@ -1,12 +1,17 @@
+import {stat} from 'node:fs/promises';
+import {dirname} from 'node:path';
 import {storageLostCode, UserError} from '../../common/errors.ts';
 import {openRegular} from '../../common/regular-file.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
-import type {LogFile, LogPoint, ReadableFile} from '../../replication/index.ts';
+import type {Slot} from '../../consensus/index.ts';
+import {type LogFile, type LogPoint, type ReadableFile, systemDisk} from '../../replication/index.ts';
+import {replicaPaths} from '../directory/paths.ts';
 import {decodeLogLines, findLogVersion} from '../state/log-lines.ts';
 import {latestLogVersion} from '../state/log-version.ts';
 import type {LogSlot} from '../state/log-walk.ts';
 import {LogWalk} from '../state/log-walk.ts';
-import type {RedactedSlots} from '../state/redaction.ts';
+import type {RedactedSlot, RedactedSlots} from '../state/redaction.ts';
+import {readRedactions} from './redactions.ts';
 
 /** The size of one read, small enough to verify in a few milliseconds. */
 const chunkBytes = 65_536;
@@ -68,14 +73,41 @@ export async function* walkFile(
 }
 
 /**
- * Like `walkFile`, for the file at `path`. Reads to its current end by default, and yields nothing if it is
- * missing.
+ * Wraps the chat.log at `path` for a reader outside its replica, which may be overwriting texts. The replica
+ * records a redaction first, so `redacted`, which is refreshed after each read, covers all bytes read so far.
+ */
+export function withRedactions(
+	file: ReadableFile,
+	path: string,
+): ReadableFile & {readonly redacted: RedactedSlots} {
+	const {redactions} = replicaPaths(dirname(path));
+	const redacted = new Map<Slot, RedactedSlot>();
+	let knownBytes = 0;
+	return {
+		redacted,
+		async read(...range) {
+			const result = await file.read(...range);
+			// Every redaction makes the record longer.
+			const bytes = (await unlessMissing(stat(redactions)))?.size ?? 0;
+			if (bytes !== knownBytes)
+				for (const [slot, each] of await readRedactions(redactions, systemDisk)) redacted.set(slot, each);
+			knownBytes = bytes;
+			return result;
+		},
+	};
+}
+
+/**
+ * Like `walkFile`, for the file at `path` and the redactions next to it. Reads to its current end by default,
+ * and yields nothing if it is missing.
  */
 export async function* walkPath(walk: LogWalk, path: string, toByte?: number) {
 	const file = await unlessMissing(openRegular(path));
 	if (!file) return;
 	try {
-		yield* walkFile(walk, file, toByte ?? (await file.stat()).size);
+		const log = withRedactions(file, path);
+		walk.redacted = log.redacted;
+		yield* walkFile(walk, log, toByte ?? (await file.stat()).size);
 	} finally {
 		await file.close();
 	}

@@ -31,8 +31,9 @@ export async function recoverChat(
 	const {disk, paths, start, onError} = options;
 	const redacted = await readRedactions(paths.redactions, disk);
 	const {chat, marks} = await recoverState(options, start, redacted);
+	const {erased} = chat.references;
 	// Opening truncates the chat log, which is safe because the journal has everything after that point.
-	const chatLog = await ChatLog.open(paths.chatLog, {marks, end: chat.end, redacted}, onError, disk);
+	const chatLog = await ChatLog.open(paths.chatLog, {marks, end: chat.end, redacted, erased}, onError, disk);
 	return {state: chat, chatLog};
 }
 

@@ -16,9 +16,10 @@ export class LogWalk {
 	end: LogPoint;
 	/** The offset of the first invalid line, at which the walk stops. */
 	damagedAt: number | undefined;
+	/** The slots with redacted texts. */
+	redacted: RedactedSlots;
 	/** The buffered bytes after `end`. */
 	#rest: Buffer = Buffer.alloc(0);
-	readonly #redacted: RedactedSlots;
 
 	/**
 	 * `redacted` lists the slots with redacted texts, which are returned blank even if a crash left them in the
@@ -26,7 +27,7 @@ export class LogWalk {
 	 */
 	constructor(from: LogPoint, redacted: RedactedSlots = new Map()) {
 		this.end = from;
-		this.#redacted = redacted;
+		this.redacted = redacted;
 	}
 
 	/**
@@ -77,7 +78,7 @@ export class LogWalk {
 
 	#complete(slot: Slot, position: number, found: Buffer): LogSlot {
 		const {bytes, hash} = this.end;
-		const redacted = this.#redacted.get(slot);
+		const redacted = this.redacted.get(slot);
 		const lines = redacted ? withoutTexts(found, bytes, redacted) : found;
 		const next = nextHash(hash, lines);
 		const isRedacted = next === redacted?.redactedHash;

@@ -1,6 +1,7 @@
 import {join} from 'node:path';
-import {describe, expect, jest, test} from '@jest/globals';
+import {afterEach, describe, expect, jest, test} from '@jest/globals';
 import {restoreBackup} from '../../../source/chat/backup/restore.ts';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import type {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import {readMentions} from '../../../source/chat/client/mentions.ts';
@@ -9,13 +10,18 @@ import {
 	RecordedCluster,
 	RecordingEncoder,
 } from '../../../source/chat/client/recording.ts';
+import type {Session} from '../../../source/chat/client/session.ts';
 import {annotatedText} from '../../../source/chat/state/amendments.ts';
 import {targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {type LogFile, systemDisk} from '../../../source/replication/index.ts';
 import {filesWith} from '../../support/files-with.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';
 
 jest.setTimeout(120_000);
+afterEach(() => {
+	jest.restoreAllMocks();
+});
 
 const linesOf = (messages: readonly ChatMessage[]) =>
 	messages.map(each => `${each.nick}: ${annotatedText(each)}`);
@@ -134,7 +140,89 @@ describe('references on a cluster', () => {
 	});
 });
 
+/** Starts a lone replica on which a trusted person has written `count` messages, `text 1.` and so on. */
+async function startWithMessages(count: number) {
+	const cluster = await startCluster(0);
+	const client = cluster.connect({credentials: await cluster.operator()});
+	const session = client.session('ann');
+	for (let position = 1; position <= count; position++) await session.submit(`text ${position}.`);
+	return {cluster, client, session};
+}
+
+async function deleteFromDisk(cluster: InProcessCluster, session: Session, position: number): Promise<void> {
+	expect(await session.delete(position)).toMatchObject({status: 'ok'});
+	await until(() => !cluster.chatLog(0).includes(`text ${position}.`), `#${position} to be overwritten`);
+}
+
+/** Starts replica 0 again, and returns spies on its reads and writes of chat.log. */
+async function restartWithSpies(cluster: InProcessCluster) {
+	await cluster.stop(0);
+	const {openLog} = systemDisk;
+	const spies = {read: jest.fn<LogFile['read']>(), write: jest.fn<LogFile['write']>()};
+	jest.spyOn(systemDisk, 'openLog').mockImplementation(async path => {
+		const file = await openLog(path);
+		spies.read.mockImplementation(file.read);
+		spies.write.mockImplementation(file.write);
+		return {...file, ...spies};
+	});
+	await cluster.start(0);
+	return spies;
+}
+
+describe('a deletion', () => {
+	test('does not read or overwrite the earlier ones again, also after a restart', async () => {
+		const {cluster, session} = await startWithMessages(50);
+		for (let position = 1; position <= 48; position++) await deleteFromDisk(cluster, session, position);
+		const {read, write} = await restartWithSpies(cluster);
+		await deleteFromDisk(cluster, session, 49);
+		expect(read.mock.calls.length).toBeLessThan(24);
+		write.mockClear();
+		await deleteFromDisk(cluster, session, 50);
+		expect(write.mock.calls.filter(([bytes]) => `${bytes}`.trim() === '')).toHaveLength(1);
+	});
+
+	test('during a verification or a backup neither restarts it nor looks like damage', async () => {
+		const {cluster, session} = await startWithMessages(20);
+		await deleteFromDisk(cluster, session, 1);
+		let position = 2;
+		const {readPrivateFile} = systemDisk;
+		// Whenever the record of redactions has been read, it is out of date.
+		jest.spyOn(systemDisk, 'readPrivateFile').mockImplementation(async (path, ...rest) => {
+			const file = await readPrivateFile(path, ...rest);
+			if (path === cluster.filePath(0, 'redactions')) await deleteFromDisk(cluster, session, position++);
+			return file;
+		});
+		const source = cluster.dataDirectory(0);
+		expect(await verifyStorage(source)).toMatchObject({ok: true});
+		const dataDirectory = join(cluster.path, 'backup');
+		const options = {source, dataDirectory, cluster: cluster.config, log: () => {}};
+		expect(await restoreBackup(options)).toMatchObject({gaps: []});
+		expect(await verifyStorage(dataDirectory)).toMatchObject({ok: true});
+		expect(position).toBeGreaterThan(3);
+	});
+});
+
+describe('readCurrentMessages', () => {
+	test('reads neighboring edits together, in whatever order they were made', async () => {
+		const {cluster, client, session} = await startWithMessages(60);
+		for (let position = 60; position >= 1; position--) await session.edit(position, `new ${position}`);
+		const {read} = await restartWithSpies(cluster);
+		read.mockClear();
+		const texts = (await client.read({room: '#main', limit: 60})).map(({text}) => text);
+		expect(texts).toEqual(Array.from({length: 60}, (_, index) => `new ${index + 1}`));
+		expect(read.mock.calls.length).toBeLessThan(30);
+	});
+});
+
 describe('readMentions', () => {
+	test('does not fetch the messages in which the nick is only part of a word', async () => {
+		const {client} = await startWithMessages(100);
+		const read = jest.fn(client.store.read);
+		expect(await readMentions(read, 'ex', 0, 100)).toEqual([]);
+		const pages = await Promise.all(read.mock.results.map(({value}) => value));
+		expect(pages).toEqual(pages.map(() => expect.objectContaining({messages: []})));
+	});
+
 	test('finds the latest explicit mentions in all public rooms', async () => {
 		const cluster = await startCluster(1);
 		const {ann, bob} = await joinThree(cluster);
