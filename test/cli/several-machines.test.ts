@@ -170,7 +170,7 @@ test('a non-member is told that access is denied, and a member keeps custom addr
 	const tunnels = founders.map((name, machine) => [`tunnel-${name}`, network!.addresses[machine]!]);
 	network!.setHosts(names.indexOf('bob'), Object.fromEntries(tunnels));
 	await move(2, 'dog', 3);
-	// The first run learns the new list, and the second one starts with it.
+	// The client learns the new replica list on its first run, and starts from that list on its second.
 	for (const text of ['two\n', 'three\n']) await succeed('bob', '--timeout 10', text);
 });
 

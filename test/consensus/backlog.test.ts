@@ -73,7 +73,7 @@ describe('a replica with a backlog limit', () => {
 		const core = new CoreHarness(1, {backlogBytes: 300, windowSlots: 2}).receive(0, leading(0));
 		const voted = (slot: number) => core.receive(0, accept(0, slot, one)).takeMessages('accepted').length;
 		expect([voted(10), voted(11), voted(12), voted(2)]).toEqual([1, 1, 0, 1]);
-		// Over the limit, the replica does not even repeat its earlier votes outside the window.
+		// While the backlog is over its limit, the replica does not even resend earlier votes outside the window.
 		expect([voted(11), voted(13)]).toEqual([0, 0]);
 		core.receive(0, {type: 'logEntries', fromSlot: 1, values: [one, two], deliveredSlot: 2});
 		core.compact(2);

@@ -44,7 +44,7 @@ function createReplica(id: ReplicaId, decided: Slot): CoreHarness {
 	return core;
 }
 
-/** Counts the steps that an acceptor takes to answer a candidate that is equally far along. */
+/** Counts the steps that an acceptor takes to answer a candidate that has the same decided slots. */
 const stepsOfAcceptor = (decided: Slot) => {
 	const core = createReplica(2, decided);
 	const steps = stepsOf(() => core.campaign(1).receive(1, prepare(1, decided + 1)));

@@ -66,8 +66,8 @@ function exec(pod: number, args: readonly string[], input = '') {
 }
 
 /**
- * Mounts the volumes as the kubelet does: projected files are links, and `fsGroup` opens everything to the
- * group.
+ * Mounts the volumes as the kubelet does: projected files are symlinks, and `fsGroup` makes everything
+ * group-accessible.
  */
 function mountVolumes(pod: number): void {
 	const config = mountOf(pod, 'config');
@@ -144,7 +144,7 @@ testWithTools(['ip'], network ? undefined : 'this user is not allowed to create 
 		});
 		expect(readdirSync(workstation)).toEqual(['cluster.json', 'secret']);
 
-		// No name resolves at first, and then each one leads to the wrong pod.
+		// At first no host name resolves, and then each one resolves to the wrong pod.
 		publishNames([]);
 		await Promise.all(pods.map(startPod));
 		expect(await probe(0, container.readinessProbe)).toBe(503);
@@ -162,7 +162,7 @@ testWithTools(['ip'], network ? undefined : 'this user is not allowed to create 
 		await untilAllAreReady();
 		expect(await exec(2, ['--nick', 'alice'], 'one\n')).toMatchObject({code: 0});
 
-		// After a full stop the pods have new addresses, and the names are stale for a while.
+		// After all pods have been stopped they get new addresses, and their DNS records are stale for a while.
 		await Promise.all(pods.map(stopPod));
 		addresses = pods.map(pod => network!.renumber(pod, 50 + pod));
 		await Promise.all(pods.map(startPod));
@@ -170,7 +170,7 @@ testWithTools(['ip'], network ? undefined : 'this user is not allowed to create 
 		publishNames(addresses);
 		await untilAllAreReady();
 
-		// Replica 0 loses its volume, and starts while its peers are out of reach.
+		// Replica 0 loses its volume, and starts while its peers are unreachable.
 		await stopPod(0);
 		wipeVolume(0);
 		network!.unplug(0);

@@ -14,7 +14,10 @@ import {
 import {messageAt} from '../chat/client/fixtures.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
-/** Consistent histories, logs and reads. `logLengths` are the lengths of further logs. */
+/**
+ * The client histories, log lines and reads of one run. `logLengths` are the lengths of the other replicas'
+ * logs.
+ */
 type Run = {histories: Operation[][]; lines: ChatMessage[]; logLengths: number[]; reads: Read[]};
 
 /** Builds a replica log from these messages, preceded by one line that is not a message. */

@@ -52,7 +52,10 @@ const boundedEvents = [
 	'checkpoints',
 	'faultCommands',
 ] as const satisfies readonly (keyof Scope)[];
-/** A kind of event with a budget. A number refers to the budget of one client or one change of voters. */
+/**
+ * A kind of event that may occur only a limited number of times. A number stands for one client's submissions
+ * or for one change of voters.
+ */
 type BoundedEvent = (typeof boundedEvents)[number] | number;
 
 /** A transition: consecutive steps of one node, and the event budgets that they consume. */
@@ -213,8 +216,8 @@ export class Transitions {
 	}
 
 	/**
-	 * Returns the state after a transition; undefined if it is out of bounds or differs only by a consumed
-	 * packet.
+	 * Returns the state after a transition, or undefined if it exceeds the scope's bounds or the transition
+	 * only consumed a packet.
 	 */
 	nextState(
 		state: ClusterState,

@@ -2,7 +2,7 @@ import type {Configuration, ReplicaId, Slot, View} from '../../source/consensus/
 import {epochOf} from '../../source/consensus/index.ts';
 import type {Observations} from './stepped-replica.ts';
 
-/** The recorded history of one replica with one storage. */
+/** The recorded history of one node, that is, a replica with a particular storage. */
 export type ObservedNode = {
 	/** The node's name: '0a' is replica 0 with storage a. */
 	readonly name: string;

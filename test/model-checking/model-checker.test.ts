@@ -101,7 +101,8 @@ describe('findViolation', () => {
 		expect(cluster(votes, [])).toMatch(
 			/^decided by a majority: slot 3 was applied without a majority of its epoch/,
 		);
-		// The previous epoch may have decided a different, void value for the same slot.
+		// The previous epoch may have decided another value for this slot, which is void because the epoch had
+		// ended.
 		expect(
 			check(
 				node(0, [ending, ['0 3', 'void'], ...votes], [], log),

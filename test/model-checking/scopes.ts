@@ -2,25 +2,22 @@
 type Bounds = {
 	/** The number of views per epoch, from 0 to `views` - 1. */
 	readonly views: number;
-	/** How often each of the two clients may submit its one message, to any replica. */
+	/** How many times each of the two clients may submit its one message, to any replica. */
 	readonly submissions: readonly [number, number];
 	/** The number of crashes. A crashed replica may restart at any time. */
 	readonly crashes: number;
-	/** How often a replica may be told that its connection to the leader has closed. */
+	/** How many times a replica may be told that its connection to the leader has closed. */
 	readonly suspicions: number;
-	/** How often a replica may start an election without suspecting the leader. */
+	/** How many times a replica may start an election without suspecting the leader. */
 	readonly campaigns: number;
 	readonly heartbeats: number;
-	/**
-	 * How often a delivered packet may also stay in transit. Loss needs no bound, because delivery is always
-	 * optional.
-	 */
+	/** How many times a packet may be duplicated. Loss needs no bound, because delivery is always optional. */
 	readonly duplicates: number;
-	/** How often a lagging replica may request the log from a peer without waiting for heartbeats. */
+	/** How many times a lagging replica may request the log from a peer without waiting for heartbeats. */
 	readonly logRequests: number;
-	/** How often a replica may start a new journal at the end of its chat log. */
+	/** How many times a replica may start a new journal at the end of its chat log. */
 	readonly checkpoints: number;
-	/** How often the leader may be told to skip its next slot, or to fill the slots that it skipped. */
+	/** How many times the leader may be told to skip its next slot, or to fill the slots that it skipped. */
 	readonly faultCommands: number;
 };
 
@@ -96,7 +93,7 @@ const quick = {
 	checkpoint: {...baseScope, checkpoints: 1, crashes: 1, heartbeats: 2},
 	/** The cluster grows from one voter to two. */
 	grow: {...one, changes: ['0a 1a'], submissions: [1, 0], logRequests: 1, crashes: 1, campaigns: 1},
-	/** The cluster shrinks from two voters to one; the leader either stays or leaves. */
+	/** The cluster shrinks from two voters to one; the leader either stays or is removed. */
 	shrink: {...two, changes: ['0a'], submissions: [1, 0], campaigns: 1},
 	leaderLeaves: {...two, changes: ['1a'], submissions: [1, 0], campaigns: 1},
 	/** The only voter hands over to another replica. */
@@ -150,7 +147,7 @@ const long = {
 		crashes: 1,
 		campaigns: 1,
 	},
-	/** The leader hands over, and crashes. */
+	/** The leader hands over to another replica, with a crash at any time. */
 	leaderCrashes: {...two, changes: ['1a'], crashes: 1, campaigns: 1, logRequests: 1},
 	/** One of three voters is replaced by a new replica. */
 	swap: {

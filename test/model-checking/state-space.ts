@@ -46,9 +46,11 @@ export type Packet = {
 	readonly view: View;
 };
 
-/** The number of live replicas that are cached by state, so that the next step need not replay the path. */
+/**
+ * The maximum number of replica instances cached by state, which saves replaying the path for the next step.
+ */
 const maxCachedReplicas = 3000;
-/** Every n-th merge of two paths is kept for `recheck`. */
+/** When two paths reach the same state, one such case in this many is kept for `recheck`. */
 const mergeSampleInterval = 3;
 
 /**
@@ -112,9 +114,9 @@ export class StateSpace {
 	}
 
 	/**
-	 * Checks that equal fingerprints mean equal behaviour. Replays the second path to some of the merged
-	 * states, and tries every step that was tried after the first path. Returns the number of steps; throws
-	 * if a result differs.
+	 * Checks that equal fingerprints mean equal behaviour. For a sample of states that two paths reach, replays
+	 * the second path and repeats every step that was tried after the first. Returns the number of steps
+	 * checked; throws if a result differs.
 	 */
 	recheck(): number {
 		let checked = 0;

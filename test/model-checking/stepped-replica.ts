@@ -97,7 +97,7 @@ export class SteppedReplica implements Observations {
 	#coveredSlot: Slot = 0;
 	/** The highest durable view. */
 	promisedView: View = noView;
-	/** All votes that were ever durable: 'view slot'. */
+	/** All votes that were ever durable, as 'view slot' strings. */
 	readonly #votes = new Set<string>();
 	/** The write in progress, followed by the queued ones. */
 	#writes: Write[] = [];
@@ -329,7 +329,7 @@ export class SteppedReplica implements Observations {
 		this.#deferred = [];
 	}
 
-	/** Applies the chat log up to this point. */
+	/** Returns the state that results from replaying the chat log up to `to`. */
 	#replay(to: LogPoint): ReplicatedState {
 		const chat = new ReplicatedState({sessions});
 		const walk = new LogWalk(logStart);

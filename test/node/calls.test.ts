@@ -5,7 +5,7 @@ import type {Node} from '../../source/node/index.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {addressOf, start, startThree, untilVoting} from './fixtures.ts';
 
-/** Starts a cluster of one that runs any `apply`. */
+/** Starts a single-node cluster with the given options, such as a custom `apply`. */
 async function startOne(options: object): Promise<Node<unknown, unknown>> {
 	const [port] = await freePorts(1);
 	return (await start(port!, {found: true, ...options})).node as Node<unknown, unknown>;
@@ -125,7 +125,7 @@ describe('signals', () => {
 		await node.submit('first');
 		const controller = new AbortController();
 		const aborted = node.submit('second', {signal: controller.signal});
-		// After one turn the node has proposed the command and is waiting for its disk.
+		// After one turn of the event loop, the node has proposed the command and is waiting for its disk.
 		await nextTurn();
 		controller.abort();
 		await expect(aborted).rejects.toEqual(failure('ABORTED', 'unknown'));

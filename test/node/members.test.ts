@@ -24,7 +24,7 @@ describe('removing a node', () => {
 		expect(await stopped.promise).toEqual(removed);
 		await successor.node.stop();
 
-		// The old node must find the release on its own disk, because no peer is running to report it.
+		// The old node must learn of its removal from its own disk, because no peer is running to tell it.
 		await expect(start(one, {})).rejects.toEqual(removed);
 		const {node} = await start(two, {});
 		expect(await node.submit({key: 'a', value: 8})).toBe(7);

@@ -63,7 +63,7 @@ function found(state = createCounter()): NodeState {
 	return state;
 }
 
-/** Returns a founded state whose application has no state of its own. */
+/** Returns the state of a newly created cluster whose application is stateless. */
 const foundWith = (apply: (command: unknown) => unknown) =>
 	found(new NodeState({apply, snapshot: () => 0, restore() {}}));
 
@@ -211,7 +211,8 @@ describe('members', () => {
 		expect(applyTo(state, request(1, join('b:1', 1, 1)), request(2, join('b:1', 1, 1)))).toEqual([1, 1]);
 		expect(applyTo(state, request(3, join('b:1', 2, 1)))).toEqual([undefined]);
 		expect(idsOf(state)).toEqual([0, 1]);
-		// An up-to-date request from the same storage replaces the member at its address.
+		// Retried with the current `nextId`, the join succeeds, and the previous member at b:1 is marked as
+		// leaving.
 		applyTo(state, request(4, join('b:1', 2, 2)));
 		expect(idsOf(state)).toEqual([0, '1 leaving', 2]);
 	});

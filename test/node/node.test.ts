@@ -100,8 +100,8 @@ describe('startNode', () => {
 	}, 60_000);
 
 	test('a read blocked by a hole fails with that reason, and the next one succeeds once it is filled', async () => {
-		// A node has no fault commands, and would fill a hole long before a read times out, so reach into its
-		// driver.
+		// A node has no fault commands and normally fills a hole long before a read times out, so the test
+		// controls its driver directly.
 		const hold = jest.replaceProperty(defaultOptions, 'skipHoldTicks', 1_000_000);
 		const tick = jest.spyOn(ReplicaDriver.prototype, 'tick');
 		onCleanup(() => hold.restore());
@@ -170,7 +170,7 @@ describe('startNode', () => {
 		const [staying, , leaving] = nodes;
 		await untilVoting(leaving, ports);
 		await staying.node.submit({key: 'a', value: 1});
-		// Two voters would be an even number, so the third keeps its vote.
+		// The removed node keeps its vote, because the number of voters would otherwise be even.
 		await staying.node.remove(addressOf(ports[2]!));
 		await waitUntil(() => leaving.node.status().members.some(({isLeaving}) => isLeaving), 'the removal');
 		await expect(leaving.node.submit({key: 'a', value: 2})).rejects.toThrow('was removed');

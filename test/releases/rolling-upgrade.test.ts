@@ -153,7 +153,7 @@ test('`roll` upgrades the replicas of a machine to a release that was installed 
 		),
 	});
 	await untilAllVote();
-	// The version is reported only by the roll that raised it.
+	// Only the `roll` command that raised the log version mentions it.
 	const {stdout} = await directory.start(['roll'], program).exited;
 	expect(stdout).toMatch(/^all replicas .* are voting\n$/);
 });

@@ -148,8 +148,8 @@ function suspicions(n: number): DirectedRun[] {
 			await chat(simulation, 5 * unitsPerSecond);
 		}),
 		directedRun('withdrawn suspicions do not count', n, undisturbed, async simulation => {
-			// After two heartbeats every peer knows that the suspicion was withdrawn, two ticks before it would
-			// have expired.
+			// Wait two heartbeats: every peer then knows that the suspicion was withdrawn, although it would not
+			// expire for another two ticks.
 			for (let round = 0; round < 10; round++) {
 				for (const id of simulation.ids.slice(1)) {
 					reportDisconnected(simulation, id, 0);

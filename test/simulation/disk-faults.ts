@@ -88,8 +88,8 @@ const diskFaults = {
 				return false;
 			}
 
-			// New storage has no record of its peers and would accept the older copy, even if its replica has no
-			// vote.
+			// Skip the fault if any replica is about to get new storage. Even on a non-voter, new storage has no
+			// record of its peers and would accept the older copy.
 			if (simulation.machines.some(each => each.isStorageUnusable)) return false;
 			if (isAnyStorageLost(simulation) || !canLoseStorage(simulation, machine)) return false;
 			machine.restoreCopy();

@@ -187,7 +187,7 @@ const faultActions: Readonly<
 		links.isolate(voter);
 		return scheduleFault(simulation, random.between(50, 600), () => {
 			swapStorage(simulation, subject, 100);
-			// With more than three replicas, these two alone are not a majority, so add others.
+			// With more than three replicas, `voter` and `subject` alone are not a majority, so add others.
 			const others = ids.filter(id => id !== voter && id !== subject.id);
 			const missing = Math.max(0, majorityOf(simulation.replicas) - 2);
 			while (others.length > missing) others.splice(random.below(others.length), 1);

@@ -60,8 +60,8 @@ export class InvariantChecker {
 	/** The voters of each epoch. */
 	readonly #configurations: Configuration[];
 	/**
-	 * The latest epoch that has had a leader, which implies that a majority of its voters has the log up to its
-	 * start.
+	 * The latest epoch that has had a leader. A majority of its voters must therefore have the log up to the
+	 * start of that epoch.
 	 */
 	#leadingEpoch = 0;
 	readonly #proposedConfigurations = new Map<string, Configuration>();
@@ -280,7 +280,7 @@ export class InvariantChecker {
 				this.#erased.add(each);
 	}
 
-	/** Declined requests use up their sequence numbers, too. `text`: the lines of a slot. */
+	/** Records the declined requests in `text`, the log lines of one slot. They use up sequence numbers too. */
 	#onDeclined(text: string) {
 		if (!text.includes('"declined"')) return;
 		for (const line of decodeLogLines(text)!) {
@@ -290,7 +290,10 @@ export class InvariantChecker {
 		}
 	}
 
-	/** A reference names a message that still exists and has the same readers, and only its author changes it. */
+	/**
+	 * Checks that a reference points to an existing message with the same readers, and that only the author
+	 * edits or deletes a message.
+	 */
 	referencesAreAllowed({client, position, target}: ChatMessage) {
 		if (!target?.reference) return;
 		const {kind, position: referred} = target.reference;

@@ -23,21 +23,23 @@ const regressions: [seed: number, profile: ProfileName, variant: Variant, replic
 	[220, 'stalls', 'fewSessions', 5],
 	// Simulator: replaced storage counted as current, so too many replicas lost their storage.
 	[9917, 'all', 'tight', 3],
-	// A crash lost the decision about a replacement, after another replica had lost its storage relying on it.
+	// A crash lost the decision to replace one storage, after the simulator had relied on that decision to
+	// destroy another.
 	[27485, 'all', 'default', 3],
 	// An old request for a replacement arrived late and undid a newer replacement.
 	[36509, 'all', 'narrow', 3],
 	// A candidate with enough promises waited for a snapshot of a third replica, whose links lost most
 	// messages.
 	[38709, 'cuts', 'slowTimeouts', 3],
-	// A leader that sent only heartbeats never decided a replacement, and no other pending work exposed it.
+	// A leader that could send only heartbeats never decided a replacement, and with no other requests pending,
+	// nobody suspected it.
 	[47681, 'all', 'narrow', 5],
 	// A non-voter that received nothing was alone in a newer view, which non-voters do not announce.
 	[49583, 'all', 'tight', 5],
 	// Simulator: the run waited for a replica that did not know that it had been replaced.
 	[58547, 'all', 'quick', 3],
-	// Storage that never learned of its replacement was replaced again, displacing storage that others relied
-	// on.
+	// A replica never learned that its storage had been replaced, and a second replacement displaced the
+	// storage that the others relied on.
 	[272676, 'storage', 'narrow', 3],
 	// Simulator: two storage directories had one id, so two of three replicas lost their storage.
 	[2427, 'storage', 'tight', 3],
@@ -49,13 +51,12 @@ const regressions: [seed: number, profile: ProfileName, variant: Variant, replic
 	[1011313, 'crashes', 'pages', 3],
 	// Simulator: the run ended before a write on a slow disk had completed.
 	[1205670, 'stalls', 'fewSessions', 7],
-	// Simulator: a replica lost the checkpoint with its own replacement, and another one lost its storage as
-	// well.
+	// Simulator: a replica lost the checkpoint that recorded its own replacement, and another replica lost its
+	// storage too.
 	[1570862, 'all', 'quick', 3],
 	// Simulator: a journal was closed after a record whose sync had failed, and that record was then lost.
 	[13142, 'crashes', 'narrow', 5],
-	// A replica kept requesting a snapshot from a lossy peer, and never from the peer that had begun to send
-	// it.
+	// A replica kept requesting a snapshot from a lossy peer instead of the peer that had begun to send it.
 	[1029197, 'lossy', 'pages', 3],
 	// A lossy peer had begun to send a snapshot and was asked for the rest forever.
 	[1003537, 'cuts', 'narrow', 3],

@@ -74,7 +74,7 @@ export class ReplicaRun {
 		return disk.contentOf(paths.chatLog).toString();
 	}
 
-	/** The step of a checkpoint that the disk is working on. */
+	/** The checkpoint phase that the disk is currently syncing, if any. */
 	get checkpointPhase(): string | undefined {
 		const {paths, syncing} = this.#machine;
 		if (syncing.includes(paths.chatLog)) return 'while syncing the chat log';

@@ -203,8 +203,8 @@ export type RunReport = {
 	readonly slots: number;
 	readonly lines: number;
 	/**
-	 * View changes during recovery, and afterwards. Membership runs count neither these, `messages` nor
-	 * `slots`.
+	 * The number of view changes during and after recovery. Membership runs do not count views, messages or
+	 * slots.
 	 */
 	readonly views: {readonly healing: number; readonly later: number};
 	/** The longest wait for a result after recovery, in ticks. */
@@ -374,11 +374,11 @@ class SimulationRun {
 	async #heal(): Promise<boolean> {
 		const simulation = this.#simulation;
 		const {checker, machines, random} = simulation;
-		// A minority may stay faulty only once every replica votes. Until then, the leader may give the next vote
-		// to any of them.
+		// A minority may stay faulty only once every replica is a voter. Until then, the leader may promote any
+		// replica next, including a faulty one.
 		const isComplete = checker.openConfigurations.every(({voters}) => voters.length === machines.length);
 		if (!isComplete) await this.#replaceLostStorage();
-		// Replicas without storage cannot serve, nor can an older copy.
+		// Exclude replicas whose storage is lost or is an older copy, because they cannot serve.
 		const ids = simulation.ids.filter(id => {
 			const machine = simulation.machines[id]!;
 			return machine.hasStorage(machine.storageId);
@@ -394,7 +394,7 @@ class SimulationRun {
 			if (random.chance(mayMiss) && this.#canDecide(others)) ids.splice(ids.indexOf(id), 1);
 		}
 
-		// Give votes only to the healthy replicas, because a faulty one could be unavailable when it is needed.
+		// Let only healthy replicas become voters, because a faulty one could be unavailable when it is needed.
 		simulation.candidates.clear();
 		for (const id of ids) simulation.candidates.add(id);
 		this.#healthyReplicas = ids;

@@ -107,7 +107,8 @@ export class SimulatedClient {
 	}
 
 	/**
-	 * Restarts with its client id only, as after a crash. The current message may or may not be in the log.
+	 * Simulates a client crash that loses everything but the client id. The current message may or may not be
+	 * in the log.
 	 */
 	restart(): void {
 		this.#simulation.cover('a client restarted with its secret');
@@ -122,7 +123,7 @@ export class SimulatedClient {
 		const request = this.#request;
 		if (!request || result.client !== this.id) return;
 		if (result.status === 'opened') {
-			// Ignore the result of an earlier opening, whose session has ended.
+			// Ignore a late result for an earlier session, which has already ended.
 			if (request.type === 'message' || result.nonce !== request.nonce) return;
 			if (request.type !== 'openSession') {
 				this.#nextRequest();
@@ -185,9 +186,9 @@ export class SimulatedClient {
 	}
 
 	/**
-	 * From its second round of targets on, a client also refers to its own last message, or to one near it, which may be
-	 * private, another person's or not written yet. Unlike real deletions and reactions, these have a text, because the
-	 * checker identifies messages by it.
+	 * Returns a target that refers to the client's last message or a nearby one, which may be private, someone
+	 * else's or not written yet. A client's first eight messages have no references. Unlike real deletions and
+	 * reactions, these have a text, because the checker identifies messages by their text.
 	 */
 	#referringTarget(): Target | undefined {
 		const count = this.submittedCount;

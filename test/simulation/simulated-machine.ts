@@ -63,7 +63,7 @@ export class SimulatedMachine {
 		return this.process;
 	}
 
-	/** Makes the syncs of the current process take the time that the fault profile gives. */
+	/** Makes the current process's syncs take as long as the fault profile specifies. */
 	slowDownSyncs(): void {
 		this.disk.schedule = (run, syncedPath) => {
 			if (syncedPath === undefined) queueMicrotask(run);

@@ -41,7 +41,7 @@ describe('simulate', () => {
 		const reports: RunReport[] = [];
 		for await (const report of simulateAll(configs, 2)) reports.push(report);
 		expect(new Set(reports.map(({hash}) => hash)).size).toBe(configs.length);
-		// Here each run has different predecessors than in the workers, which exposes state shared between runs.
+		// The runs follow each other in a different order than in the workers, which exposes any shared state.
 		for (const [index, config] of configs.entries()) expect(await simulate(config)).toEqual(reports[index]);
 	}, 120_000);
 });

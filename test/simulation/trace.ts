@@ -20,7 +20,7 @@ export class Trace {
 	}
 
 	/**
-	 * Adds a line. `line` is the text to hash, and `words` the text for the reader, which skips empty lines.
+	 * Adds a line. `line` returns the text to hash, and `words` the text to display, or '' to display nothing.
 	 */
 	add(kind: TraceKind, line: () => string, words = line): void {
 		if (this.isHashed) {

@@ -24,7 +24,7 @@ export class World {
 	faults: FaultProfile;
 	/** The number of packets and requests that have reached a process, plus the number of sudden faults. */
 	eventCount = 0;
-	/** How often each coverage point was reached and each fault occurred. */
+	/** The number of times that each coverage point was reached and each fault occurred. */
 	readonly coverage = new Map<string, number>();
 	#error: Error | undefined;
 

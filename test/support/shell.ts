@@ -18,7 +18,7 @@ export class Shell {
 	readonly #pty: IPty;
 	/** Everything printed since the last command was typed. */
 	#output = '';
-	/** How many lines of `#output` precede the next one that `waitForLine` may match. */
+	/** The index of the first line in `#output` that `waitForLine` may still match. */
 	#matchedLines = 0;
 
 	constructor({cwd, prefix, environment}: ShellOptions) {

@@ -10,8 +10,8 @@ import {parseCommandLine} from './command-line.ts';
 import {currentCommit} from './current-commit.ts';
 
 /**
- * The soak plan: how often each scenario runs, and with how many repetitions. Each run appends a line to a
- * record file, and a later invocation resumes with the missing runs. A failed run keeps its directory, with
+ * The soak plan: how many times each scenario runs, and with how many repetitions. Each run appends a line to
+ * a record file, and a later invocation resumes with the missing runs. A failed run keeps its directory, with
  * all logs, journals and histories.
  */
 const plan: readonly (readonly [scenario: string, repetitions: number, runs: number])[] = [

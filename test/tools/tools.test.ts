@@ -44,7 +44,7 @@ describe('simulate', () => {
 			cpSync(part, join(folder, part), {recursive: true});
 		symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
 		writeFileSync(join(folder, 'package.json'), '{"type": "module"}');
-		// The bug: one replica is a majority of three.
+		// Inject a bug: one replica out of three counts as a majority.
 		const path = join(folder, 'source/consensus/views.ts');
 		const text = readFileSync(path, 'utf8');
 		writeFileSync(path, text.replace('Math.floor(voters / 2) + 1;', 'Math.ceil(voters / 3);'));

@@ -257,7 +257,7 @@ class CrashHistory {
 			await this.complete(createStorage(files, chatValues, path, identity, start));
 		}
 
-		// Once a start has seen the directory, its name must be durable.
+		// Once startup has seen the directory, it must survive any power cut.
 		this.guarantee({isCreated: true});
 		const isMarked = (await files.list(data)).includes(marker);
 		if (!isMarked) await this.complete(writeAtomically(markerPath(data, id), '', files));
@@ -394,7 +394,7 @@ class ReplicaWithPeers {
 	}
 
 	async start(): Promise<void> {
-		// Only authenticated peers can report their lengths to the replica, so the test updates them directly.
+		// Only authenticated peers can report their journal lengths, so the test sets the lengths directly.
 		const openLengths = jest.spyOn(JournalLengths, 'open');
 		try {
 			this.#lone = await LoneReplica.start(this.#history.files, {

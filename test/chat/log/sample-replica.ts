@@ -63,7 +63,7 @@ export const hostWithoutTimers: Host = {
 
 type StorageOptions = {readonly host?: Host; readonly sessions?: number; readonly log?: Logger};
 
-/** Recovers the journal and the chat in the order of `startChatReplica`, without running the replica. */
+/** Recovers the journal and the chat in the same order as `startChatReplica`, without running the replica. */
 export async function openStorage(directory: string, options: StorageOptions = {}) {
 	const {host = systemHost, sessions = 100, log = () => {}} = options;
 	const onError = (error: Error) => {

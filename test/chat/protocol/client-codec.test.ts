@@ -37,7 +37,7 @@ const serviceState = fc.record({
 	hole: fc.option(number),
 	fullDisks: fc.array(id, {maxLength: 5}),
 });
-/** The clients of a connection, by index. */
+/** The ids of the clients that share a connection, by index. */
 const clients = ['a', 'b', 'c'].map(digit => digit.repeat(32));
 const attached = new Map(clients.entries());
 const clientIndex = fc.nat({max: clients.length - 1});
@@ -468,7 +468,7 @@ test('names with letters from a newer Unicode version do not invalidate a list',
 	const people = [ann, eve];
 	expect(decodePeerPeople({connected: people, lost: []})).toEqual({connected: people, lost: []});
 	expect(decodePeople({people, isComplete: true})).toEqual({people, isComplete: true});
-	// A replica drops such names from its own clients, because it cannot check them for lookalikes.
+	// A replica drops names with unknown letters sent by its own clients, as it cannot check for lookalikes.
 	expect(decodePresence(people)).toEqual([{nick: 'ann', rooms: ['#main'], away: null}]);
 	const room = {name: `#${later}`, topic: '', topicBy: '', topicAt: 0};
 	expect(wire.decodeRooms([room])).toEqual([room]);

@@ -172,7 +172,7 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		policy.onHeartbeat(1, 500);
 		expect(changes.refusalReason).toBe('too few replicas have a vote: waiting for r1 r2');
 		expect(proposed).toEqual([]);
-		// The first round took too long, and in the second the replica is still a few slots behind.
+		// The first catch-up round took too long, and in the second the replica is still a few slots behind.
 		now = 5000;
 		core.learner.deliveredSlot = 1010;
 		policy.onHeartbeat(1, 1000);
@@ -245,7 +245,7 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		core.proposer.phase = 'leading';
 		changes.check();
 		expect(raised).toEqual([createVersionRequest()]);
-		// The version is not raised during shutdown, or the logs would differ by that slot.
+		// The log version is not raised during shutdown, or some logs would end up one slot longer than others.
 		changes.quiesce();
 		changes.check();
 		expect(raised).toHaveLength(1);

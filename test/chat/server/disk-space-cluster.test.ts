@@ -68,7 +68,7 @@ describe('a cluster with nearly full disks', () => {
 		void waiting.then(() => {
 			isApplied = true;
 		});
-		// A new client can read, and gets the reason at once.
+		// A new client can still read, and is told immediately why messages are refused.
 		const reader = connect(cluster, 2);
 		await untilDescribed(reader, text => text === `no space: ${reason}; messages are queued`);
 		await until(() => reader.store.getSnapshot().messages.length === 2, 'both messages');
@@ -100,7 +100,7 @@ describe('a cluster with nearly full disks', () => {
 			.match(/before|"hi"|when there is room/g);
 		expect(texts).toEqual(['before', '"hi"', 'when there is room']);
 
-		// Strangers may not use the second reserve.
+		// The second disk space reserve is only for members and holders of the cluster secret.
 		freeBytes.fill(1999);
 		await cluster.untilLogged(1, 'accepts new messages only from members and holders');
 		connection.submit({...createRequest('dave', 2), session});

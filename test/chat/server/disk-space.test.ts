@@ -131,7 +131,7 @@ test.each([
 	['-++', [0, 1, 2], []],
 	['++---', [0, 1, 2, 3, 4], [2, 3, 4]],
 	['+++--', [0, 1, 2, 3, 4], []],
-	// Two full disks block messages, as does one if another replica is not a voter or has not reported.
+	// Two full disks block messages. So does one, if another replica is not a voter or has not reported.
 	['+--', [0, 1, 2], [1, 2]],
 	['-+-', [2, 1, 0], [0, 2]],
 	['---', [0, 1, 2], [0, 1, 2]],
@@ -143,7 +143,7 @@ test.each([
 	['++-', [1, 2], [2]],
 	['-', [0], [0]],
 	['+', [0], []],
-	// Strangers need more free space than members.
+	// As the disks fill up, messages from non-members are refused first.
 	['mm+', [0, 1, 2], [], [0, 1]],
 	['m-+', [0, 1, 2], [], [0, 1]],
 	['--m', [0, 1, 2], [0, 1], [0, 1]],

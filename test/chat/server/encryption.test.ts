@@ -26,8 +26,8 @@ beforeAll(async () => {
 });
 
 /**
- * Returns the cluster's configuration with TLS enabled, using a certificate for the secret of replica
- * `dataOf`.
+ * Returns the cluster's configuration with TLS enabled. The certificate is made for the secret in the data
+ * directory of replica `dataOf`.
  */
 async function encryptedConfig(dataOf: number): Promise<ClusterConfig> {
 	const data = cluster.dataDirectory(dataOf);

@@ -59,14 +59,14 @@ describe('replica processes on a real full disk', () => {
 				fillers.push(join(disk.path, 'filler'));
 			}
 
-			// Found the cluster again, since the mounts hide the files created earlier.
+			// Create the cluster's files again, since the mounts hide the original ones.
 			await cluster.found();
 			for (const filler of fillers) writeFileSync(filler, Buffer.alloc(2_621_440));
 
 			const replicas = await cluster.spawnAll();
 			// The first election may take longer than the timeout below.
 			await cluster.runLoad(1, {clients: 1});
-			// Keep the load small, so that the reserve lasts until all replicas know it has been reached.
+			// Keep the load light, so the disk space reserve lasts until all replicas know that space is low.
 			const {report, description} = await cluster.tryLoad(100_000, {
 				clients: 1,
 				messageBytes: 100,

@@ -76,7 +76,7 @@ test('replicas and clients work with a log whose older messages were dropped', a
 	for (const id of [1, 2]) expect(cluster.chatLog(id).equals(cluster.chatLog(0))).toBe(true);
 	expect([...cluster.fatalErrors]).toEqual([]);
 
-	// Keep more messages than the log has, and then none at all.
+	// Restore with a limit above the number of messages in the log, and then with a limit of zero.
 	expect(await keepLast(1500)).toMatchObject({messages: 1800, gaps: []});
 	expect(await keepLast(0)).toMatchObject({messages: 1800, gaps: []});
 	const none = await subscribe({after: 0});

@@ -31,7 +31,7 @@ test('a silent user is present on all replicas, even while one of them is killed
 			() => `${away}: ${JSON.stringify(observer.store.getSnapshot().people)}`,
 		);
 	await untilSeen(null);
-	// Clients leave a replica that has no quorum yet.
+	// Wait for the connections to settle, because clients fail over from a replica that has no quorum yet.
 	for (const [client, id] of [
 		[observer, 0],
 		[silent, 2],

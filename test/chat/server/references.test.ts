@@ -73,7 +73,7 @@ describe('references on a cluster', () => {
 		await until(() => shownBy(cyd.client).length === 3, 'the first messages');
 		record();
 		await cluster.stop(0);
-		// The edits land in another section of the log, and beyond the journal that replica 0 could catch up from.
+		// Push the edits into a later log section, and put replica 0 too far behind to catch up from a journal.
 		await cluster.runLoad(300);
 		await ann.session.edit(3, 'hunter3');
 		await ann.session.edit(2, 'release on Friday');

@@ -21,14 +21,14 @@ test('a gateway multiplexes many people over one connection, and each gets their
 		client.session('bob', {credentials: newCredentials()}),
 	];
 	for (const session of [ann, bob]) expect(await session.open()).toBeUndefined();
-	// Each name belongs to its person, not to the gateway.
+	// Each name belongs to the user who claimed it, not to the gateway that they share.
 	const thief = client.session('bob');
 	expect(await thief.open()).toMatchObject({denial: 'nameTaken'});
 	const other = cluster.connect({via: 1});
 	const eve = other.session('eve');
 	await eve.submit('first', targetOf('@bob'));
 	await untilHas(() => received, ['first']);
-	// After moving to another replica, both people still get private messages without having to write first.
+	// After the gateway moves to another replica, both users get private messages without writing first.
 	client.moveTo(2);
 	await until(() => client.store.getSnapshot().connection.replica === 2, 'the other replica');
 	await eve.submit('second', targetOf('@ann'));
@@ -86,7 +86,7 @@ test('a revoked member cannot write, even through a replica that is cut off from
 	const word = newWord();
 	const invitation = {invitation: invitationHashOf(word), access: 'write', validForMs: 60_000} as const;
 	expect(await operator.changeMembers({type: 'invite', ...invitation}, 'eve')).toBeUndefined();
-	// If r2 did not know the invitation yet, eve's client would move to another replica.
+	// If r2 had not applied the invitation yet, eve's client would move to another replica.
 	await cluster.untilCaughtUp();
 	const credentials = {...newCredentials(), invitation: word};
 	const client = cluster.connect({credentials, via: 2});
@@ -166,7 +166,7 @@ test('private messages reach only their two readers, even later, and are stored 
 	await ann.session.submit('for bob', targetOf('@Bob'));
 	await bob.session.submit('for ann', targetOf('@ann'));
 	await eve.session.submit('for ops', targetOf('#ops'));
-	// The last two names are reserved for the program, which cannot receive messages.
+	// The last two names are reserved for system messages, and cannot be recipients.
 	for (const nobody of ['@zoe', '@system', '@systern'])
 		expect(await ann.session.submit('is anybody there?', targetOf(nobody))).toMatchObject({
 			status: 'failed',

@@ -127,7 +127,7 @@ describe('Server with lost storage', () => {
 		const cluster = await startCluster(1, frequentSnapshots);
 		await cluster.runLoad(120);
 		await cluster.untilCaughtUp();
-		// Until the peers have truncated their journals, the new storage would get slots instead of the chat log.
+		// Wait until the peers truncate their journals, so replica 2 has to fetch the chat log rather than slots.
 		await Promise.all([0, 1].map(id => cluster.untilSnapshot(id)));
 		await cluster.stop(2);
 		const dataDirectory = cluster.dataDirectory(2);
@@ -177,14 +177,14 @@ describe('Server with lost storage', () => {
 		const {storageId} = await readReplicaIdentity(join(cluster.dataDirectory(2), 'replica-2'), systemDisk);
 		const durableRecordsOf = (file: string): number =>
 			existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')).journals[storageId] ?? 0) : 0;
-		// Write more journal records than a start from the copy would add.
+		// Write more journal records than the replica will add when it restarts from the backup.
 		const {lastRecord} = await recoverJournal(systemDisk, chatValues, join(backup, 'journal'));
 		while (durableRecordsOf(cluster.filePath(0, 'peers')) < lastRecord.number + 10)
 			await cluster.runLoad(100);
 		await cluster.stop(2);
 		rmSync(join(cluster.dataDirectory(2), 'replica-2'), {recursive: true});
 		cpSync(backup, join(cluster.dataDirectory(2), 'replica-2'), {recursive: true});
-		// Restart a peer to show that its knowledge of the journal length is persistent.
+		// Restart a peer to show that it has persisted the length of replica 2's journal.
 		await cluster.stop(0);
 		await cluster.start(0);
 		await cluster.start(2);
@@ -337,7 +337,7 @@ describe('Server with a failing disk', () => {
 
 	test('refuses to start with a one-line error', async () => {
 		const cluster = await InProcessCluster.create(0);
-		// The first segment is created during the start, the next one in the background.
+		// The first segment is created during startup, the next one in the background.
 		let segments = 0;
 		const create: FileOperations['create'] = async path => {
 			if (path.endsWith('.segment.new') && ++segments > 1) throw ioError('open');

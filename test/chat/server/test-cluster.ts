@@ -24,7 +24,7 @@ import {TestProcess} from '../../cli/test-process.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
-/** Settings that take a snapshot about every hundred load messages and retain nothing that it covers. */
+/** Settings that take a snapshot about every 100 load messages, and discard the journal up to it. */
 export const frequentSnapshots = {segmentBytes: 32_768, checkpointBytes: 65_536, retainBytes: 0};
 
 /**
@@ -58,7 +58,10 @@ export class InProcessCluster {
 		return cluster;
 	}
 
-	/** Founds the cluster in replica 0's data directory, and moves the other replicas' storage to their own. */
+	/**
+	 * Initializes the cluster in replica 0's data directory, then moves every other replica's storage to that
+	 * replica's directory.
+	 */
 	async found(): Promise<void> {
 		const data = this.dataDirectory(0);
 		await ensureFounded({data}, this.config);
@@ -161,7 +164,7 @@ export class InProcessCluster {
 		this.servers.delete(id);
 	}
 
-	/** Gives a vote to the storage that a replica is now using, as `paxos-chat replace` does. */
+	/** Makes a replica a voter with its current storage, as `paxos-chat replace` does. */
 	async giveVote(id: ReplicaId): Promise<void> {
 		const secret = (await readSecret({data: this.dataDirectory(id)}))!;
 		const client = new AdminClient({cluster: this.config, secret, nick: () => 'admin', timeoutMs: 1000});

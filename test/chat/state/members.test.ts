@@ -228,7 +228,7 @@ describe('revocation', () => {
 			{status: 'expired', unknownThrough: 1},
 		]);
 		expect(apply(join('one', 'y'))).toMatchObject([{status: 'denied', denial: 'invitationUnknown'}]);
-		// The old session stays closed after rejoining, because the client has given up on this message.
+		// Rejoining does not reopen the old session, because the client has given up on this message.
 		apply({...join('two'), client: 'c2'});
 		expect(apply(request('c1', 1, 2))).toMatchObject([{status: 'expired'}]);
 		expect(chat.position).toBe(1);

@@ -6,7 +6,8 @@ type Row = {
 	/** The id of the session's owner, or '' if unknown. */
 	person: string;
 	/**
-	 * The eviction group: the owner if they had written eight messages when the session was last used, else ''.
+	 * The session's eviction group: its owner's id if the owner had written at least eight messages when it was
+	 * last used, otherwise ''.
 	 */
 	group: string;
 	session: number;
@@ -18,8 +19,8 @@ type Row = {
 
 /**
  * The simplest correct implementation of ReplicatedState: a linearly searched list of sessions, a counter for
- * LRU order, and hashes over whole buffers. Applies one request at a time, and assumes that every opener is
- * trusted and has a unique name.
+ * LRU order, and hashes over whole buffers. Applies one request at a time, and assumes that everyone who
+ * opens a session is trusted and has a unique name.
  */
 export class ReferenceModel {
 	readonly capacity: number;

@@ -20,7 +20,7 @@ import type {
 const idOf = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
 const salt = '5'.repeat(32);
 
-/** A replicated state, and a second one that follows only its log. */
+/** A replicated state, plus a follower state that is built only from the first one's log. */
 class Chat {
 	readonly state = new ReplicatedState({sessions: 1000});
 	readonly follower = new ReplicatedState({sessions: 1000});

@@ -150,7 +150,7 @@ describe('a confirmation dialog', () => {
 		const fewer = applyEvents(selected, [news], without(4)).state.overlay;
 		expect(fewer).toMatchObject({selectedButton: 'confirm'});
 		expect(JSON.stringify(fewer)).toContain('After: 3 of 5, quorum OK');
-		// A user who read "quorum OK" must not confirm a different outcome, even before the next redraw.
+		// If the outcome changes after the dialog said "quorum OK", Enter must not confirm, even before a redraw.
 		const worse = press(selected, 'enter', without(2, 3));
 		expect(worse.effects).toEqual([]);
 		expect(worse.state.overlay).toMatchObject({selectedButton: 'cancel', stopsService: true});

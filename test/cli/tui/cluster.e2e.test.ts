@@ -223,10 +223,10 @@ describe('TUI on a running cluster', () => {
 		const session = client.session('writer');
 		await Promise.all(Array.from({length: 40}, (_, index) => session.submit(`line ${index}`)));
 		client.close();
-		// The TUI's replica may apply the last message after the writer has been acknowledged.
+		// The TUI's replica may not have applied the last message yet when the writer gets its acknowledgement.
 		await screen.waitUntil(text => text.includes(' line 39') && text.match(/ line \d/g)!.length > 5);
 		expect(screen.isMouseTracked).toBe(false);
-		// Wheel and focus reports have no effect yet.
+		// Mouse wheel and focus events have no effect while mouse support is off.
 		screen.write(`${escapeByte}[<64;10;5M${escapeByte}[O${escapeByte}[I`);
 		await screen.type('draft');
 		await screen.waitUntil(/alice> draft +│/);

@@ -20,7 +20,7 @@ import {
 const messages = Array.from({length: 100}, (_, index) =>
 	chatMessageOf(index + 1, {text: index % 30 === 10 ? 'hey @alice, find me' : `message ${index + 1}`}),
 ).map(each => (each.position % 49 === 0 ? {...each, text: 'long\n'.repeat(20)} : each));
-// The examples of the commands refer to message 12, which must be a reply of the user.
+// The example commands refer to message 12, which must be a reply written by the user.
 messages[11] = chatMessageOf(12, {nick: 'alice', target: {reference: {kind: 'reply', position: 11}}});
 const input = screenInputOf({
 	client: {messages, entries: messages},

@@ -98,7 +98,7 @@ describe('presence', () => {
 		expect(renamed.effects).toEqual([{type: 'presence'}]);
 		expect(renamed.state.notices).toEqual([]);
 		expect(follow(renamed.state, [here('alice2'), here('bob')]).notices).toEqual([]);
-		// The nick belonged to another user all along, so its departure is reported.
+		// Here the old nick belonged to someone else, so a notice appears when that user disconnects.
 		const other = applyEvents(
 			first,
 			[{type: 'renamed', nick: 'alice2', takenNick: 'alice'}],

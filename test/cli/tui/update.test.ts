@@ -319,7 +319,7 @@ describe('chat view', () => {
 				screenInputOf({now: noon + 2000, connection: {state}, client: {serviceState, pending}}),
 			);
 		expect(shownWhile('waiting')).toMatch(/alice ↑ on its way +waiting for slot 5, 2s/);
-		// Short-lived holes are normal, so while online they are not given as the reason.
+		// Short-lived holes are normal, so an online client does not blame a hole for the delay.
 		expect(shownWhile('online')).toMatch(/alice ↻ on its way +retry 1/);
 	});
 
@@ -460,7 +460,7 @@ describe('chat view', () => {
 		expect(shownAt(5, 25, noon)).toBe('catching up: #5 of #25…');
 		expect(shownAt(24, 25, noon + 100)).toBe('catching up: #24 of #25…');
 		expect(shownAt(25, 25, noon + 200)).toBe('');
-		// Messages may arrive shortly after the status that announces them, which is not worth reporting.
+		// Messages may arrive just after the status that announces them. Such a short lag is not shown.
 		expect(shownAt(25, 26, noon + 5000)).toBe('');
 		expect(shownAt(26, 27, noon + 5200)).toBe('');
 		expect(shownAt(26, 40, noon + 5600)).toBe('catching up: #26 of #27…');

@@ -100,7 +100,7 @@ describe('Journal with a torn tail', () => {
 		const {path, content, records} = lastSegment(image);
 		const {start, end} = records.at(-1)!;
 		for (let length = start; length < end; length++) {
-			// After a crash, zeros follow the cut, because segments are preallocated.
+			// Also try zeros after the truncation point, as a crash leaves them in a preallocated segment.
 			for (const torn of [content.subarray(0, length), Buffer.from(content).fill(0, length)]) {
 				const {entries, tornAt} = await open(changed(image, path, torn));
 				expect(entries).toEqual(all.slice(0, -1));

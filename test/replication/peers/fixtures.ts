@@ -86,7 +86,7 @@ export class TestPeer {
 		return this.#transport;
 	}
 
-	/** The authenticated peers whose messages are received, in order of id. */
+	/** The ids of the authenticated peers that this replica receives from, in ascending order. */
 	get connectedPeers(): readonly ReplicaId[] {
 		return Array.from({length: maxPeers}, (_, id) => id).filter(id => this.transport.senderOf(id));
 	}
@@ -133,7 +133,7 @@ export class TestPeer {
 		return this;
 	}
 
-	/** Wraps a network, so that the connected peers are recorded after each event that may be a welcome. */
+	/** Wraps a network to record the connected peers after each event that may complete a handshake. */
 	#observed(network: Network): Network {
 		return {
 			listen: (accept, maxBurstBytes) => network.listen(accept, maxBurstBytes),

@@ -8,8 +8,8 @@ const proposalOf = (requests: number) => [{type: 'accept', value: {requests: Arr
 const accept = proposalOf(1);
 
 /**
- * Creates the batching of a replica that has just voted for slot 1. `take` returns the packets sent since its
- * last call, with each vote shown as its slot number.
+ * Creates the message batcher for a replica that has just voted for slot 1. `take` returns the packets sent
+ * since its last call, with each vote shown as its slot number.
  */
 function busyReplica(isEnabled = true) {
 	const packets: string[] = [];
@@ -148,7 +148,7 @@ describe('MessageBatching', () => {
 				batching.tick();
 				for (const own of received.values()) expect(only('accept', own)).toEqual(only('accept', sent));
 				batching.tick();
-				// Compare as sets, because a waiting peer receives its votes twice.
+				// Compare as sets, because a peer that is waiting for decisions receives each vote twice.
 				for (const own of received.values())
 					expect(new Set(only('accepted', own))).toEqual(new Set(only('accepted', sent)));
 			}),

@@ -648,8 +648,8 @@ describe('PeerTransport: a replica with an older copy of its storage', () => {
 			answerHello(socket, (send, dialed) => {
 				const storage = {...storageClaimOf(0), durableRecords: 7};
 				const handshake = {...dialed, storage};
-				// Three bad claims: signed without the secret, signed as the wrong prover, and naming the replica's
-				// current length.
+				// Three invalid `storageLost` claims: signed without the secret, signed for the wrong role, and
+				// stating the journal length that the replica really has.
 				const proofs = [
 					{...storage, proof: proofOf(Buffer.alloc(32), 'witness', handshake)},
 					{...storage, proof: proofOf(secret, 'server', handshake)},

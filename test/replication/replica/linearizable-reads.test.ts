@@ -44,7 +44,7 @@ test('a read waits for a majority, and for the highest slot that any of them has
 	const {answer, answered, begin, reads, sent, state} = createReads();
 	begin();
 	expect(sent).toEqual([{type: 'acceptedRequest', round: 1}]);
-	// Only this replica has answered, and others may have decided more.
+	// The read must wait: only this replica has answered, and the others may have decided later slots.
 	expect(answered()).toBe(0);
 	// Replica 7 is not a voter, so its answer does not count.
 	answer(7, 3);

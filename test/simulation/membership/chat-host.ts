@@ -41,7 +41,7 @@ export class ChatHost extends MemberHost {
 		const {founders} = simulation;
 		super(simulation, id, initialFiles(id, id < founders && !simulation.startsEmpty ? founders : 0));
 		this.#known = shared ?? createKnownReplicasFile();
-		// Without a shared file, a replica that was down during the whole move may know only peers that are gone.
+		// Without a shared file, a replica that was down throughout a move may know only peers that were removed.
 		this.learnsOfRelease = shared !== undefined;
 	}
 

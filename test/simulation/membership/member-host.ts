@@ -11,7 +11,7 @@ export type HostStatus = {
 	readonly voters: number;
 };
 
-/** A change of members: the newcomers take the places of the leavers. */
+/** A membership change in which `newcomers` replace `leavers`. */
 export type Move = {
 	readonly newcomers: readonly MemberHost[];
 	readonly leavers: readonly MemberHost[];
@@ -44,7 +44,7 @@ export abstract class MemberHost extends SimulatedMachine {
 	 * calls.
 	 */
 	abstract readonly hasRetries: boolean;
-	/** True if this machine can always find out that it was released. */
+	/** True if this machine is guaranteed to find out when the cluster no longer needs it. */
 	abstract readonly learnsOfRelease: boolean;
 
 	/** Resolves with the index of the command in the list. */

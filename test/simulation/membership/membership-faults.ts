@@ -8,9 +8,7 @@ const faultChance = 0.004;
 /** Probability that a change of voters or a join request triggers a targeted fault. */
 const aimedChance = 0.3;
 
-/**
- * Injects the sudden faults of a `MembershipSimulation`. All of them are temporary, and end with the healing.
- */
+/** Injects the sudden faults of a `MembershipSimulation`. All of them end when the cluster is healed. */
 export class MembershipFaults {
 	readonly #simulation: MembershipSimulation;
 	/** The epochs whose first slot has been seen on the wire. */

@@ -26,7 +26,7 @@ const faults: FaultProfile = {
  * retries.
  */
 const healingUnits = 12_000;
-/** The number of large commands that one member misses before the healing. */
+/** The number of large commands that one member misses before the cluster is healed. */
 const backlogCommands = 24;
 /** The bandwidth over which the lagging member must catch up, in bytes per time unit (20 KB/s). */
 const backlogBandwidth = 100;
@@ -58,8 +58,8 @@ export class MembershipSimulation extends World {
 	readonly checkpointBytes: number;
 	readonly founders: number;
 	/**
-	 * If true, the chat's initial replicas start with empty storage, and the operator repeats `found`
-	 * throughout the run.
+	 * If true, the chat's initial replicas start with empty storage, and the operator retries `paxos-chat
+	 * found` throughout the run.
 	 */
 	readonly startsEmpty: boolean;
 	readonly hosts: readonly MemberHost[];
@@ -78,8 +78,8 @@ export class MembershipSimulation extends World {
 	readonly #pendingMoves: Array<{readonly firstId: number; readonly count: number; move?: Move}> = [];
 	#commandCount = 0;
 	/**
-	 * True once a command has been decided while all founders had votes, so that one of them may be lost for
-	 * good.
+	 * True once a command has been decided while all founders were voters. From then on, the cluster can
+	 * survive losing one of them permanently.
 	 */
 	#isRedundant = false;
 
@@ -184,7 +184,7 @@ export class MembershipSimulation extends World {
 
 	async #injectFaults(events: number): Promise<void> {
 		const lastEvent = this.eventCount + events;
-		// A cluster that has died produces no events.
+		// Limit the time as well, because a dead cluster produces no events.
 		const end = this.eventQueue.now + 30 * events;
 		while (this.eventCount < lastEvent && this.eventQueue.now < end) await this.advance(100, this.#faults);
 	}

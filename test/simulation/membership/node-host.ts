@@ -83,8 +83,8 @@ export class NodeHost extends MemberHost {
 		return {
 			directory: '/node',
 			address: addressOfMachine(this.id),
-			// Only the first start of machine 0 founds the cluster. Later starts use `join`, so that it can find
-			// new members.
+			// Machine 0 creates the cluster on its first start. Later it uses `join`, so it can discover new
+			// members.
 			...(this.id === 0 && !this.#hasJoined ? {found: true} : {join: ids.map(addressOfMachine)}),
 			snapshotBytes: checkpointBytes,
 			apply: (command, {slot}) => {

@@ -4,7 +4,7 @@ import type {Scenario} from '../../../source/demo/harness/scenario.ts';
 import {cutLinks} from '../harness/link-faults.ts';
 import {TcpProxies} from '../harness/tcp-proxies.ts';
 
-/** The view must not change for this long before the links heal. */
+/** How long the view must stay unchanged before the links are healed. */
 const stableViewMs = 3000;
 /** The maximum number of view changes before another replica takes over. */
 const maxViewChanges = 6;

@@ -57,7 +57,7 @@ async function connectClients(cluster: TestCluster, via: ReplicaId, clients: num
 	const load = cluster.startClients({processes, clients: Math.ceil(clients / processes), via});
 	await cluster.waitUntil(
 		`${clients} clients of replica ${via} have an answer`,
-		// The status of the replica lags behind the clients' view, so wait for both.
+		// The replica's reported client count lags behind the acknowledgements, so wait for both.
 		() =>
 			load.answeredClients() >= clients && (cluster.status(via)?.clients ?? 0) >= minClientShare * clients,
 		{seconds: 30, progress: () => load.answeredClients()},

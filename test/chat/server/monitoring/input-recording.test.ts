@@ -170,7 +170,7 @@ test('replays a replica process that was killed and restarted', async () => {
 	appendFileSync(join(testDirectory.path, 'r0.trace'), '{"input":{"ty');
 	const second = testDirectory.start(args);
 	await second.waitForLog(/leads from slot/);
-	// When this message is decided, everything that the first run left open is decided too.
+	// Once this message is decided, so is every slot that the first run left undecided.
 	expect(await testDirectory.run(['--nick', 'bob'], 'three\n')).toMatchObject({code: 0});
 	expect(await second.stop('SIGTERM')).toMatchObject({code: 0});
 	const result = await replayInputs(join(testDirectory.path, 'r0.trace'));

@@ -15,7 +15,9 @@ afterEach(() => {
 	jest.useRealTimers();
 });
 
-/** Creates a reporter for a fake replica. `observer` gets the hooks that the reporter adds in `start`. */
+/**
+ * Creates a reporter for a fake replica. `observer` exposes the hooks that the reporter installs in `start`.
+ */
 function createReporter(hasMonitors = true) {
 	const sent: Array<Status | ReplicaEvent> = [];
 	const logged: string[] = [];
