@@ -135,7 +135,7 @@ function checkLogFormat({messages, parseError}: CheckInput, report: ReportViolat
 	if (parseError !== undefined) report(parseError);
 }
 
-/** No two operations have the same client and sequence, and acknowledged operations have an answer. */
+/** Checks that each (client, sequence) pair is unique, and that every acknowledged operation has a result. */
 function checkUniqueOperations({operations, duplicates}: CheckInput, report: ReportViolation): void {
 	for (const operation of duplicates)
 		report(`${describeOperation(operation)} appears twice in the histories`);

@@ -6,7 +6,10 @@ export type Latency = {
 	readonly p95: number;
 	readonly p99: number;
 	readonly max: number;
-	/** Number of latencies up to `latencyBucketsMs[index]`; the last bucket counts the longer ones. */
+	/**
+	 * The number of latencies in each bucket of `latencyBucketsMs`. The last entry counts those above the
+	 * highest bound.
+	 */
 	readonly counts: readonly number[];
 };
 

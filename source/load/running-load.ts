@@ -100,7 +100,7 @@ export class RunningLoad {
 	readonly #clients: LoadClient[] = [];
 	/** The connections that have not received their first result yet. */
 	readonly #connecting = new Set<LoadClient>();
-	/** The number of sessions still to be opened. One message is reserved for each. */
+	/** The number of sessions still to be opened. Each has one of the load's messages reserved for it. */
 	#unopened: number;
 	readonly #meter = new LoadMeter(monotonicMs());
 	#submitted = 0;

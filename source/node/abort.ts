@@ -30,7 +30,7 @@ function runCallbacks(this: AbortSignal): void {
 	for (const run of callbacksOf.get(this) ?? []) run();
 }
 
-/** Settles like `promise`, or rejects with the reason of the signal as soon as that aborts. */
+/** Settles like `promise`, but rejects with the abort reason as soon as `signal` aborts. */
 export function unlessAborted<Value>(
 	promise: Promise<Value>,
 	signal: AbortSignal | undefined,

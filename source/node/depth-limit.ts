@@ -8,8 +8,9 @@ const maxDepth = 500;
  * Returns hooks that track the depth of one call of devalue's `stringify`, without a second pass over the
  * data. `enter` must be its first reducer, and throws above the limit.
  *
- * devalue does not report that it has finished an object, but that is implied when it takes the next child of
- * an outer one. It takes the key and the value of a Map together, so the value counts as nested in the key.
+ * devalue does not report when it has finished an object, so that is inferred when it visits the next child
+ * of an enclosing object. It reads a Map entry's key and value together, so the value counts as nested in the
+ * key.
  */
 export function limitDepth() {
 	/** The objects that are being encoded, outermost first. */

@@ -12,11 +12,11 @@ export type Fingerprint = {
 	 * order.
 	 */
 	readonly digest: string;
-	/** The approximate length of the serialized value if nothing in it were shared. */
+	/** The approximate serialized length of the value, with every shared reference expanded. */
 	readonly size: number;
 };
 
-/** A longer digest is replaced by its hash. */
+/** Digests longer than this are replaced by their hash. */
 const maxDigestLength = 100;
 
 /** Returns the fingerprint of a result of `serialize`, in linear time; undefined if the value has a cycle. */

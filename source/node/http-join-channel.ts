@@ -30,8 +30,8 @@ export class HttpJoinChannel implements JoinChannel {
 	constructor(options: ListenOptions) {
 		const {tls} = options;
 		this.#options = options;
-		// socket.io wraps the listener that exists when it attaches, and passes on the requests that are not its
-		// own.
+		// Register the request listener first: socket.io wraps it when attaching, and forwards all requests for
+		// other paths to it.
 		const listener = (request: IncomingMessage, response: ServerResponse) =>
 			void this.#respond(request, response);
 		this.httpServer = tls

@@ -51,14 +51,15 @@ const isSigned = (proof: unknown, key: Buffer, ...content: readonly unknown[]): 
 type JoinHandler = {
 	readonly description: ClusterDescription;
 	/**
-	 * Resolves with the id of the member; undefined if the request is stale. Rejects if the outcome is unknown.
+	 * Adds a member and resolves with its id; undefined if the request is stale. Rejects if the outcome is
+	 * unknown.
 	 */
 	addMember(join: Join): Promise<ReplicaId | undefined>;
 };
 
 /**
- * Answers a request for the description of the cluster, which may also ask to join it. `node` is undefined
- * until it has started. The response is signed together with the nonce of the request.
+ * Responds with the cluster description, and adds the sender as a member if it asks to join. `node` is
+ * undefined until this node has started. The response signature covers the request's nonce.
  */
 export async function handleJoinRequest(
 	body: string,
@@ -115,8 +116,8 @@ export class JoinClient {
 	}
 
 	/**
-	 * Asks the addresses in turn until one has added this member. Rejects if one has a different secret, or
-	 * with the reason of the signal.
+	 * Tries the addresses in turn until a node adds this member. Rejects if a node has a different secret, or
+	 * if `signal` aborts.
 	 */
 	async join(addresses: readonly string[], member: NewMember, signal?: AbortSignal): Promise<JoinWelcome> {
 		const logged = new Set<string>();
@@ -139,9 +140,7 @@ export class JoinClient {
 		}
 	}
 
-	/**
-	 * Resolves with the cluster description from an address; undefined on a timeout or an invalid signature.
-	 */
+	/** Fetches the cluster description from an address; undefined on a timeout or an invalid signature. */
 	describe(address: string): Promise<ClusterDescription | undefined> {
 		return this.#request(address, queryTimeoutMs).catch(() => undefined);
 	}

@@ -60,8 +60,8 @@ export async function foundCluster(
 }
 
 /**
- * Creates storage whose log starts after a snapshot of `state`. So every node of the cluster calls `restore`
- * before it calls `apply`, and it does not matter what the application's variables held before.
+ * Creates storage whose log starts after a snapshot of `state`. Every node therefore calls `restore` before
+ * `apply`, which makes the application's initial in-memory state irrelevant.
  */
 export function createFounderStorage(
 	host: Host,

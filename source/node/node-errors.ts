@@ -17,7 +17,7 @@ const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
 	otherReplica: 'choose another `directory`',
 };
 
-/** Converts any thrown value to an error, and adds advice in terms of `NodeOptions` to a `StorageError`. */
+/** Converts any thrown value to an error. A `StorageError` gets advice that refers to `NodeOptions`. */
 export function toNodeError(error: unknown): Error {
 	if (!(error instanceof StorageError)) return toError(error);
 	const advice = storageAdvice[error.kind];
@@ -25,7 +25,7 @@ export function toNodeError(error: unknown): Error {
 	return new NodeError('REMOVED', 'not applied', `this node was removed from its cluster: ${advice}`);
 }
 
-/** Like `toNodeError`, for a failure to lock the directory `from` of `recoverCluster`. */
+/** Like `toNodeError`, for a failure to lock the `from` directory in `recoverCluster`. */
 export function toSourceError(error: unknown): Error {
 	if (!(error instanceof StorageError)) return toError(error);
 	const copy = 'copy it to a private directory on a local disk, and pass that as `from`';
@@ -33,11 +33,11 @@ export function toSourceError(error: unknown): Error {
 	return new Error(`${error.message}: ${advice}`, {cause: error});
 }
 
-/** Creates the error for a call that was aborted by its signal. */
+/** Creates the error for a call whose signal was aborted. */
 export const abortedError = ({reason}: AbortSignal, outcome: CommandOutcome): NodeError =>
 	new NodeError('ABORTED', outcome, `the call was aborted: ${messageOf(reason)}`, {cause: reason});
 
-/** Creates the error for a call to a node that has stopped for this reason. */
+/** Creates the error for a call to a stopped node, given the reason why it stopped. */
 export function stoppedError(reason: Error, outcome: CommandOutcome): NodeError {
 	const code = reason instanceof NodeError ? reason.code : 'STOPPED';
 	return new NodeError(code, outcome, reason.message, {cause: reason});
@@ -59,5 +59,8 @@ const problems: Partial<Record<HandshakeError['kind'], string>> = {
 		'runs with an older copy of its directory, and is refused: if this node has a quorum, start that one with an empty directory and `join`, and otherwise see `recoverCluster`',
 };
 
-/** Describes a peer connection problem in terms of `NodeOptions`, phrased to follow the peer's name. */
+/**
+ * Describes a peer connection problem, with advice that refers to `NodeOptions`. The text is meant to be
+ * appended to the peer's name.
+ */
 export const describePeerProblem = ({kind, text}: HandshakeError): string => problems[kind] ?? text;

@@ -61,7 +61,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	#fetched: {readonly slot: Slot; readonly content: Buffer} | undefined;
 	/** The slot of the last failed snapshot, and the earliest time to retry. */
 	#failed: {readonly slot: Slot; readonly retryAtMs: number} | undefined;
-	/** The leaving members for which a warning that they keep their vote has already been logged. */
+	/** The leaving members that have already been logged as unable to give up their vote. */
 	readonly #reportedLeavers = new Set<ReplicaId>();
 
 	/** Restores the snapshot at which the journal starts. Rejects if it is missing or damaged. */
@@ -133,7 +133,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 
 	isCheckpointDue(journalBytes: number): boolean {
 		const {snapshotBytes = defaultSnapshotBytes} = this.#options.application;
-		// A large state raises the threshold, so that it is not written again after every few commands.
+		// Raise the threshold for a large state, so it is not rewritten after every few commands.
 		return (
 			journalBytes > Math.max(snapshotBytes, Math.min(this.#snapshots.latest.bytes, 2 * defaultSnapshotBytes))
 		);
@@ -195,7 +195,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		}
 	}
 
-	/** Logs once for each leaving voter if it has to stay because only two voters would remain. */
+	/** Warns, once per voter, that a leaving voter has to stay because only two voters would remain. */
 	#reportNeededLeavers(): void {
 		const {members, configuration} = this.state;
 		const {wantedVoters} = this.membership;

@@ -61,7 +61,10 @@ export class NodeSession {
 		}
 	}
 
-	/** Keeps an outcome in case its node skips the request by restoring a snapshot. */
+	/**
+	 * Stores an outcome for the submitting node, which never applies the request itself if it catches up from a
+	 * snapshot.
+	 */
 	#keep(sequence: number, outcome: Outcome): void {
 		const fits = this.#resultBytes + resultBytesOf(outcome) <= maxResultBytes;
 		this.outcomes.set(sequence, fits ? outcome : resultNotKept);

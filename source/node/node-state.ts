@@ -57,7 +57,7 @@ export class NodeState {
 		return this.#slot;
 	}
 
-	/** Returns the hash after a slot; undefined if the slot is not applied yet, or too old. */
+	/** Returns the state hash as of a slot; undefined if the slot is not applied yet, or too old. */
 	hashAt(slot: Slot): string | undefined {
 		return this.#hashes.at(slot);
 	}
@@ -90,8 +90,8 @@ export class NodeState {
 	}
 
 	/**
-	 * Returns true if the request has already been decided, or can never take effect. An unknown sender with an
-	 * id from `nextId` on is not rejected, because a lagging node may not have seen it join yet.
+	 * Returns true if the request has already been decided, or can never take effect. An unknown sender whose
+	 * id is `nextId` or higher is not rejected, because a lagging node may not have seen it join yet.
 	 */
 	isObsolete({node, run, sequence}: NodeRequest): boolean {
 		if (!this.members.some(({id}) => id === node)) return node < this.nextId;
@@ -100,7 +100,9 @@ export class NodeState {
 		return session.run > run || session.has(sequence);
 	}
 
-	/** Returns the outcomes that a run of a node may not have received, for use after installing a snapshot. */
+	/**
+	 * Returns the outcomes that a node may have missed during the given run. Used after installing a snapshot.
+	 */
 	outcomesFor(node: ReplicaId, run: number): ReadonlyMap<number, Outcome> {
 		const session = this.#sessions.get(node);
 		return session?.run === run ? session.outcomes : new Map();
@@ -119,7 +121,7 @@ export class NodeState {
 		this.#sessions.clear();
 	}
 
-	/** Encodes the whole state. Throws if the application's `snapshot` fails, or returns too much. */
+	/** Encodes the whole state. Throws if the application's `snapshot` fails, or its result is too large. */
 	encode(): Buffer {
 		const header: SnapshotHeader = {
 			slot: this.#slot,
@@ -188,7 +190,7 @@ export class NodeState {
 		if (known) return known.id;
 		if (nextId !== this.nextId) return undefined;
 		const id = this.nextId++;
-		// A previous member at the same address has lost its storage.
+		// If an existing member has the same address, it must have lost its storage.
 		this.#markLeaving(address);
 		this.members = [...this.members, {id, address, storageId}];
 		return id;

@@ -17,8 +17,8 @@ import {RunningNode} from './running-node.ts';
 type Application = NodeOptions<unknown, unknown, unknown>;
 
 /**
- * Starts a node in any environment: locks the directory, founds or joins a cluster if it is empty, and starts
- * the replica. Rejects, with everything closed, if the node must not start.
+ * Starts a node in the given environment: locks the directory, creates or joins a cluster if the directory is
+ * empty, and starts the replica. On failure, closes everything and rejects.
  */
 export async function openNode(
 	application: Application,
@@ -58,7 +58,7 @@ export async function openNode(
 	}
 }
 
-/** Returns the identity in the directory. If there is none yet, founds a cluster or joins one. */
+/** Returns the identity stored in the directory. If there is none yet, creates a new cluster or joins one. */
 async function loadOrCreateIdentity(
 	application: Application,
 	environment: NodeEnvironment,
@@ -67,7 +67,7 @@ async function loadOrCreateIdentity(
 ): Promise<{readonly identity: ReplicaIdentity; readonly seeds: readonly Member[]}> {
 	const {disk} = environment;
 	if (await disk.exists(path)) {
-		// The process that created the storage may have died before its name was durable.
+		// The process that created the storage may have died before syncing the directory entry.
 		await disk.syncDirectory(application.directory);
 		return {identity: await readReplicaIdentity(path, disk), seeds: []};
 	}
@@ -110,7 +110,7 @@ function checkAddress(
  *
  * Rejects if no node of this directory's cluster answers but another cluster does, either at an address in
  * `join` or at a majority of the members' addresses. A single member is not enough, because it may have
- * founded another cluster by mistake.
+ * created another cluster by mistake.
  */
 async function findMembers(
 	{address: own, directory, join = []}: Application,

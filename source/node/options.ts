@@ -30,13 +30,13 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	readonly bind?: string;
 	/**
-	 * Founds a cluster of one if the directory is empty. Set it only for the first start of the first node: if
-	 * it stays set and the directory is lost, the node founds a second cluster.
+	 * Bootstraps a new single-node cluster if the directory is empty. Set it only for the first start of the
+	 * first node: if it stays set and the directory is lost, the node creates a second cluster.
 	 */
 	readonly found?: boolean;
 	/**
-	 * The addresses of existing members, for every node but the founder. Required for the first start. Later
-	 * they help a node to find members that have joined while it was down.
+	 * The addresses of existing members. Every node except the first needs them for its first start. On later
+	 * starts, they help the node find members that joined while it was down.
 	 */
 	readonly join?: readonly string[];
 	/**
@@ -72,13 +72,14 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	readonly snapshotBytes?: number;
 	/**
-	 * The size of the commands that may wait for their result, each counted with 1 KiB of overhead. Above it,
+	 * The limit on the total size of pending commands, including 1 KiB of overhead for each. Beyond the limit,
 	 * `submit` rejects with `QUEUE_FULL`.
 	 * @default 256 MiB
 	 */
 	readonly queueBytes?: number;
 	/**
-	 * Cancels the start, which may wait for a member to answer. It has no effect on a node that has started.
+	 * Aborts startup, which may otherwise keep waiting for a member to respond. Has no effect once the node has
+	 * started.
 	 */
 	readonly signal?: AbortSignal;
 	/**

@@ -28,7 +28,7 @@ type NumberedRequest = Omit<NodeRequest, 'node' | 'run'>;
 /** Holds this node's requests until their outcomes are known, and applies backpressure. */
 export class PendingRequests {
 	readonly #maxBytes: number;
-	/** The calls that have not left the node, oldest first. They have no sequence number yet. */
+	/** The calls that have not been proposed yet, oldest first. They have no sequence number. */
 	readonly #queued = new Set<Call>();
 	/** The calls that were proposed, by sequence number. An aborted one stays until its outcome is known. */
 	readonly #sent = new Map<number, Call>();

@@ -11,9 +11,7 @@ import type {NodeRequest} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
 import {SnapshotFiles} from './snapshot-files.ts';
 
-/**
- * The options of `recoverCluster`: those with which the first node of the new cluster will start, and `from`.
- */
+/** The options of `recoverCluster`: the startup options of the new cluster's first node, plus `from`. */
 export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Result, State> & {
 	/**
 	 * The directory of a surviving node, which must not be running. It is locked, but its log is not changed.
@@ -42,7 +40,7 @@ export type Recovery = {
 
 type Application = RecoveryOptions<unknown, unknown, unknown>;
 
-/** Creates the directory of a new cluster from that of a survivor. See `recoverCluster`. */
+/** Creates a new cluster's directory from a surviving node's directory. See `recoverCluster`. */
 export async function recoverDirectory(application: Application, host: Host, log: Logger): Promise<Recovery> {
 	const {directory, from} = application;
 	const {disk} = host;

@@ -11,14 +11,17 @@ export type Member = {
 	/** The member's address, as `host:port`. */
 	readonly address: string;
 	readonly storageId: string;
-	/** Set if the member was removed or has lost its storage. It stays until the others have taken over. */
+	/**
+	 * Set if the member was removed or has lost its storage. It remains a member until the other voters have
+	 * taken over.
+	 */
 	readonly isLeaving?: true;
 };
 
-/** A node's request to become a member. It is valid only while `nextId` is the id that it would get. */
+/** A node's request to become a member. It is valid only if `nextId` is still the next unused member id. */
 export type Join = Pick<Member, 'address' | 'storageId'> & {readonly nextId: ReplicaId};
 
-/** A serialized command of the application, with the id by which its retries are recognized. */
+/** A serialized application command, with the id that is used to deduplicate its retries. */
 export type IdentifiedCommand = {readonly command: string; readonly id: string};
 
 /** The payload of a request: a serialized command, a membership change, or null for a no-op. */
@@ -57,7 +60,7 @@ const values = createValueCodec<NodeRequest>({
 		const change = decodeChange(data);
 		return change === undefined ? undefined : ({node, run, sequence, answered, change} as NodeRequest);
 	},
-	// Older journals begin with a slot that holds both the founder's join request and the first voters.
+	// In older journals, the first slot holds both the first node's join request and the initial voters.
 	mayAccompanyVoterChange: () => true,
 });
 

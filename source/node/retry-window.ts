@@ -11,7 +11,8 @@ import type {IdentifiedCommand} from './requests.ts';
 const maxEntries = 100_000;
 const maxBytes = 16_777_216;
 /**
- * The largest result kept for retries. A larger one would evict too many ids, so only the first call gets it.
+ * The size limit for results that are kept for retries. A larger result would evict too many ids, so it is
+ * returned only to the original call.
  */
 const maxResultSize = 1_048_576;
 
@@ -25,9 +26,8 @@ export type RetryEntry = readonly [id: string, commandHash: string, outcome: Out
 export class RetryWindow {
 	readonly #entries = new Map<string, RetryEntry>();
 	/**
-	 * Walks the entries as they are evicted, because a new iterator would have to skip all deleted ones each
-	 * time. Created at the first eviction: an iterator that does not advance keeps every outgrown hash table
-	 * alive.
+	 * An iterator at the oldest entry, reused across evictions because a new one would have to skip all deleted
+	 * entries. It is created lazily, because an idle iterator keeps the Map's old hash tables alive.
 	 */
 	#oldest: Iterator<RetryEntry> | undefined;
 	#bytes = 0;

@@ -26,7 +26,7 @@ import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 import type {CallOptions, Node, NodeStatus, SubmitOptions} from './types.ts';
 import {NodeError} from './types.ts';
 
-/** A quorum read that has not completed within this time also submits a no-op through the log. */
+/** If a quorum read takes longer than this, the node falls back to submitting a no-op through the log. */
 const readFallbackMs = 500;
 /** The timeout of a read without a signal. An election takes much less time. */
 const readTimeoutMs = 5000;
@@ -55,7 +55,10 @@ type NodeParts = {
 type Application = NodeOptions<unknown, unknown, unknown>;
 type NodeReplica = RunningReplica<NodeRequest, SnapshotTransfer, NodeMachine>;
 
-/** The `Node` that applications get: turns their calls into requests and reads of a running replica. */
+/**
+ * The `Node` implementation returned to applications. It translates their calls into requests and reads on a
+ * running replica.
+ */
 export class RunningNode implements Node<unknown, unknown> {
 	readonly #application: Application;
 	readonly #parts: NodeParts;
@@ -86,7 +89,7 @@ export class RunningNode implements Node<unknown, unknown> {
 			onPeerProblem: (peer, problem) => log(`${peer} ${describePeerProblem(problem)}`),
 			diverged: (slot, against) => diverged(slot, against.length),
 		};
-		// Undefined while the journal is applied, when no caller is waiting for an outcome yet.
+		// Undefined during journal replay, when no caller can be waiting for an outcome yet.
 		let node: RunningNode | undefined;
 		const replica = await startReplica(setup, context =>
 			NodeMachine.open(
@@ -129,7 +132,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		return {cluster: this.#parts.identity.cluster, nextId, members};
 	}
 
-	/** Connects to members that another node has named, in case the log does not know them yet. */
+	/** Connects to members reported by another node, in case the local log does not list them yet. */
 	introduce(members: readonly Member[]): void {
 		if (this.#replica.isStopped) return;
 		this.#replica.peers.introduce(members.map(member => peerAddressOf(member, this.#application)));

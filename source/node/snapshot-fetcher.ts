@@ -5,7 +5,8 @@ import type {TransferChannel} from '../replication/index.ts';
 import {TransferSource} from '../replication/index.ts';
 
 /**
- * Requests the snapshot of `slot` from `fromByte` on. If that snapshot is gone, the peer sends its latest.
+ * Requests the snapshot of `slot`, starting at `fromByte`. If that snapshot is gone, the peer sends its
+ * latest one.
  */
 export type SnapshotRequest = {
 	readonly type: 'snapshotRequest';
@@ -29,7 +30,10 @@ export type SnapshotTransfer = SnapshotRequest | SnapshotPart;
 
 export const hashOf = (content: Buffer): string => hash('sha256', content);
 
-/** The minimum silence before another peer is asked. A source pauses while it takes its own snapshot. */
+/**
+ * How long the source may be silent before another peer is asked. A source pauses while taking its own
+ * snapshot.
+ */
 const sourceTimeoutMs = 3000;
 /** How long a peer is avoided after it has sent a damaged snapshot. */
 const avoidMs = 30_000;
@@ -75,7 +79,8 @@ export class SnapshotFetcher {
 	}
 
 	/**
-	 * Starts or resumes the download, unless another peer is the source. Called on every heartbeat of the peer.
+	 * Starts or resumes downloading from this peer, unless another peer is the current source. Called on each
+	 * of the peer's heartbeats.
 	 */
 	requestFrom(peer: ReplicaId): void {
 		const {appliedSlot, now, transfers} = this.#options;
@@ -96,7 +101,7 @@ export class SnapshotFetcher {
 		this.#options.transfers.onProgress();
 		this.#logProgress(from, download);
 		if (!hasMore) this.#finish(from, download);
-		// The download pauses while another peer supplies the log, which is cheaper.
+		// Continue only if no slots were applied meanwhile: catching up from another peer's log is cheaper.
 		else if (this.#options.appliedSlot() === this.#appliedAtRequest) this.requestFrom(from);
 	}
 

@@ -1,4 +1,4 @@
-/** The reason why a call failed. docs/node.md lists the outcomes that each code can have. */
+/** The reason why a call failed. docs/node.md lists the possible outcomes for each code. */
 export type NodeErrorCode =
 	/** The command contains a value that cannot be serialized faithfully, such as a function. */
 	| 'NOT_SERIALIZABLE'

@@ -3,7 +3,7 @@ import type {Network} from './wire/network.ts';
 
 /**
  * Everything that a replica needs from the outside world. Production passes `createSystemEnvironment`; the
- * simulator and the playground pass their own, and so run the same code from a seed.
+ * simulator and the playground pass their own, to run the same code deterministically from a seed.
  */
 export type Environment = Host & {readonly network: Network};
 

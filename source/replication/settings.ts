@@ -23,8 +23,7 @@ export type Settings = {
 	/** Size of the log that stays in memory after a checkpoint, for lagging replicas. */
 	readonly retainBytes: number;
 	/**
-	 * The log may grow by this much after a checkpoint. Beyond that, the replica stops voting until the next
-	 * one.
+	 * The maximum log growth after a checkpoint. Beyond it, the replica stops voting until the next checkpoint.
 	 */
 	readonly backlogBytes: number;
 	/** Number of queued commands at which further ones are rejected. */

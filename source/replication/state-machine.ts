@@ -26,7 +26,10 @@ export type StateMachine<Command, Transfer> = {
 	apply(decisions: readonly Decision<Command>[]): void;
 	/** Deduplication: returns true if the command has been applied, or can no longer have an effect. */
 	isObsolete(command: Command): boolean;
-	/** Returns the hash that replicas compare for a slot; undefined if it is not applied yet, or too old. */
+	/**
+	 * Returns the hash used to compare replicas at a slot; undefined if the slot is not applied yet, or too
+	 * old.
+	 */
 	hashAt(slot: Slot): string | undefined;
 
 	/** Polled while the replica is active. `journalBytes` have been written since the last checkpoint. */
@@ -107,7 +110,10 @@ export type Guard = <Arguments extends unknown[]>(
 export type TransferChannel<Transfer> = {
 	/** Sends a small message, such as the request for a page. */
 	send(to: ReplicaId, message: Transfer): void;
-	/** Returns the size of the next page for a peer that asks at `offset`; 0 while that page is in flight. */
+	/**
+	 * Returns the size in bytes of the page to send to a peer that requested `offset`; 0 while that page is in
+	 * flight.
+	 */
 	pageBytes(to: ReplicaId, offset: number): number;
 	/** Sends a page of the state. The time until the next request measures the bandwidth. */
 	sendPage(to: ReplicaId, message: Transfer, page: Page): void;

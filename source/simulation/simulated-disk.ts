@@ -116,7 +116,7 @@ export class SimulatedDisk implements Disk {
 		return next;
 	}
 
-	/** Returns a random one of the disk images that a power cut could leave behind now. */
+	/** Returns a disk image chosen at random from those that a power cut could leave behind now. */
 	crashImage(): Map<string, Buffer> {
 		const image = new Map<string, Buffer>();
 		this.#addToImage(this.#root, '/', image);
@@ -422,7 +422,7 @@ export class SimulatedDisk implements Disk {
 	}
 }
 
-/** The buffers that `grow` has allocated. Each backs a single file content, which may expand to fill it. */
+/** The buffers allocated by `grow`. Each backs only one file's content, so that content can grow in place. */
 const growable = new WeakSet<ArrayBufferLike>();
 
 /** Pads content with zeros to at least `length` bytes. Over-allocates, so that appending stays cheap. */

@@ -12,13 +12,13 @@ import {graceMs} from './replica-process.ts';
 /** The signal that makes a replica refuse new requests. Processes without a handler ignore SIGURG. */
 export const refuseRequestsSignal = 'SIGURG';
 /**
- * The signal that tells the owner of replicas that `stop` has stopped them. Owners that keep running, such as
- * a chat, ignore it.
+ * Sent by the `stop` command to the process that owns the replicas, once they have exited. Owners that should
+ * keep running, such as the chat client, ignore it.
  */
 export const stoppedSignal = 'SIGURG';
 /**
- * The number of consecutive polls in which the logs must match. One match may be chance, with a decision in
- * flight.
+ * The number of consecutive polls in which the logs must match. A single match could be a coincidence while a
+ * decision is in flight.
  */
 const stablePolls = 3;
 const pollMs = 25;

@@ -120,8 +120,8 @@ export class ClusterFiles {
 }
 
 /**
- * Finds free ports below the ephemeral range. An outgoing connection therefore cannot take the port of a
- * stopped replica, and a client that dials the port cannot end up connected to itself.
+ * Finds free ports below the ephemeral range, so an outgoing connection cannot take a stopped replica's port,
+ * and a client that dials that port cannot end up connected to itself.
  */
 export async function freePorts(count: number): Promise<number[]> {
 	const ports = new Set<number>();

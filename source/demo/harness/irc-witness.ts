@@ -50,8 +50,8 @@ export class IrcWitness implements Witness {
 	}
 
 	/**
-	 * True once ii has joined the load room. Poll this getter: it also sends the join command after the
-	 * welcome.
+	 * True once ii has joined the room used by the load clients. As a side effect, polling this getter sends
+	 * the join command once the server has welcomed ii.
 	 */
 	get #isListening(): boolean {
 		if (!this.#hasJoined && this.#read('out').includes('Welcome')) {

@@ -8,7 +8,7 @@ export type LoadClientsOptions = {
 	readonly processes?: number;
 	/** Number of sessions per process. Default: 4. */
 	readonly clients?: number;
-	/** The replica that all clients connect to first. By default they are spread over all. */
+	/** The replica that all clients connect to first. By default they are spread across all replicas. */
 	readonly via?: ReplicaId;
 	/** Message size in bytes. Default: 100. */
 	readonly size?: number;

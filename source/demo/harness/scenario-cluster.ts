@@ -72,8 +72,8 @@ export abstract class ScenarioCluster {
 	/** Makes the given replicas (default: all running ones) drop each peer message with this probability. */
 	abstract setLoss(probability: number, ids?: readonly ReplicaId[]): Promise<void>;
 	/**
-	 * Explains the next step to the audience, if there is one, and waits until the step may begin.
-	 * `pausesClients` then pauses the clients until the next explanation ends, so that the log does not grow.
+	 * Explains the next step to the audience, if there is one, and waits until the step may begin. With
+	 * `pausesClients`, the clients then stay paused until the next explanation ends, so the log does not grow.
 	 */
 	abstract explain(caption: Caption, options?: {readonly pausesClients?: boolean}): Promise<void>;
 	abstract log(line: string): void;

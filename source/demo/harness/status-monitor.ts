@@ -58,7 +58,7 @@ export class StatusMonitor {
 
 	/** Forgets a replica's log length and view, because its storage has been replaced. */
 	onStorageChanged(id: ReplicaId): void {
-		// The store may not have announced the last status of the old storage yet.
+		// First consume any status from the old storage that the monitor's store has not yet emitted.
 		this.#readStatuses();
 		this.#beginRun(id);
 		this.#views.delete(id);

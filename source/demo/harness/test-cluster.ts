@@ -216,8 +216,8 @@ export class TestCluster extends ScenarioCluster {
 	async changeMachines(command: 'add' | 'remove' | 'replace', ...args: readonly string[]): Promise<void> {
 		this.log(`paxos-chat ${command} ${args.join(' ')}`);
 		await this.programs.startCommand([command, ...args], {onLine: line => this.log(line)}).expectExit(0);
-		// The command starts new replicas detached. Restart them as child processes, so that they cannot outlive
-		// us.
+		// The CLI starts new replicas as detached processes. Restart them as children, so they cannot outlive
+		// this process.
 		const isOther = ({id}: {readonly id: ReplicaId}) => !this.#alive.has(id);
 		const ids = await stopReplicas(this.files.dataDirectory, 0, isOther);
 		await Promise.all(ids.map(id => this.restart(id)));

@@ -7,7 +7,7 @@ import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
 /** The number of statuses in which each replica must report the hole. */
 const minHoleStatuses = 3;
 
-/** The leader proposed nothing in the skipped slot, so only a no-op of a later view can fill it. */
+/** Checks that the next leader fills a skipped slot with a no-op, since nothing was proposed in that slot. */
 export const skipSlot = singleClusterScenario<ScenarioCluster>({
 	name: 'skip-slot',
 	description: 'the leader skips a slot and dies; the next one fills the hole with a no-op',

@@ -28,7 +28,8 @@ export const wipedDisk: Scenario = {
 };
 
 /**
- * Wipes one replica's directory and checks that it refuses to start. It stays down, so f = 1 allows only one.
+ * Wipes one replica's directory and checks that it refuses to start. It stays down, so with f = 1 only one
+ * replica can be wiped.
  */
 async function wipeDirectory(cluster: TestCluster, starts: number): Promise<string> {
 	cluster.startClients();

@@ -37,7 +37,7 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 		if (code !== 'EEXIST') throw error;
 	}
 
-	// Checked by name: SQLite opens the file itself, and closing a descriptor of ours would release the lock.
+	// Check the path instead of opening the file, because closing any descriptor for it would release the lock.
 	refuseSpecialFile(path);
 	let database: DatabaseSync | undefined;
 	try {
@@ -48,7 +48,7 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 		const code = (error as {errcode?: number}).errcode;
 		if (code === sqliteBusy) return undefined;
 		if (code === sqliteReadOnly) return async () => {};
-		// SQLite does not report that the file belongs to another user, so let the system throw that error.
+		// SQLite does not report permission problems as such, so let `accessSync` throw the error.
 		accessSync(path, constants.R_OK | constants.W_OK);
 		throw new StorageError('noLocks', `${path} cannot be locked (${(error as Error).message})`, {
 			cause: error,
@@ -63,7 +63,8 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 
 /** Returns whether any process holds the lock of the directory. */
 export async function isLocked(directory: string): Promise<boolean> {
-	// Without a lock file there is no lock. Do not create one: if this is root, the replica could not open it.
+	// Without a lock file there is no lock. Do not create one: a file created by root would lock the replica
+	// out.
 	if (!existsSync(join(directory, lockName))) return false;
 	const unlock = await lockDirectory(directory);
 	await unlock?.();

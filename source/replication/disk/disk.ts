@@ -34,8 +34,7 @@ export type Unlock = () => Promise<void>;
 
 export type Lease = {
 	/**
-	 * Rejects with a UserError if another machine has taken the lease, because this one did not renew it in
-	 * time.
+	 * Rejects with a UserError if this machine failed to renew the lease in time and another one has taken it.
 	 */
 	readonly lost: Promise<never>;
 	readonly release: () => Promise<void>;

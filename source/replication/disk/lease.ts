@@ -13,8 +13,8 @@ import {
 import type {Lease} from './disk.ts';
 
 /**
- * A lease expires unless it is renewed within this time. The waiting machine measures it, so clocks need not
- * agree.
+ * A lease expires unless it is renewed within this time. The machine that wants the lease measures the time,
+ * so clocks need not be synchronized.
  */
 const expiryMs = 4000;
 const renewalMs = expiryMs / 3;
@@ -74,9 +74,9 @@ async function isRenewed(path: string, holder: LeaseFile): Promise<boolean> {
 }
 
 /**
- * Reads the id of the lease holder. Only `open` is asynchronous, because only it may block on a file server.
- * Every further trip to the thread pool would wake an idle replica twice, which costs more than the call
- * itself.
+ * Reads the id of the lease holder. Only `open` is asynchronous, because it is the only call that may block
+ * on a file server. Every further trip to the thread pool would wake an idle replica twice, which costs more
+ * than the call itself.
  */
 const readMachine = async (path: string): Promise<string> => readAndClose(await openRegularDescriptor(path));
 

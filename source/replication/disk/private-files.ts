@@ -68,7 +68,10 @@ export async function ensureDataDirectory(data: string): Promise<void> {
 
 const notWritableCodes: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR']);
 
-/** Sets the mode to 0700, but only if the directory is empty or holds our files: the path may be a typo. */
+/**
+ * Sets the mode to 0700, but only if the directory is empty or holds our files, in case the user mistyped the
+ * path.
+ */
 async function restrictAccess(path: string): Promise<void> {
 	const names = (await readdir(path)).filter(name => name !== lostAndFound);
 	const isOurs = names.length === 0 || names.some(name => /^(?:secret|meta|replica-\d+)$/.test(name));

@@ -110,7 +110,8 @@ async function syncDirectory(path: string): Promise<void> {
 }
 
 /**
- * Reads a file that a platform may have mounted, as a link and with any mode; undefined if it does not exist.
+ * Reads a file that may be a mounted secret, so symbolic links and any mode are accepted; undefined if it
+ * does not exist.
  */
 export const readMountedFile = (path: string): Promise<string | undefined> =>
 	unlessMissing(readFile(path, 'utf8')).catch((error: Error) => {

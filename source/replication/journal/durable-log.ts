@@ -1,6 +1,6 @@
 import type {JournalEntry} from '../../consensus/index.ts';
 
-/** The append-only log to which a replica writes before it sends. */
+/** The append-only log that a replica writes to before sending messages. */
 export type DurableLog<Command> = {
 	/** Calls `done` once these entries, and all earlier ones, are durable. */
 	append(entries: readonly JournalEntry<Command>[], done: () => void): void;

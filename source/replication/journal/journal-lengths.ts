@@ -63,14 +63,17 @@ export class JournalLengths {
 	}
 
 	/**
-	 * A record that this replica's journal must contain. A later record was durable, so recovery cannot discard
-	 * this one.
+	 * A record that this replica's journal must contain. Recovery cannot discard it as torn, because a later
+	 * record was durable.
 	 */
 	get own(): RecordId | undefined {
 		return this.#own;
 	}
 
-	/** Sets `own`. Call it once the next record is durable too. Saves immediately if the journal is idle. */
+	/**
+	 * Sets `own`, and saves it immediately if the journal is idle. Call it only when the following record is
+	 * also durable.
+	 */
 	updateOwn(record: RecordId, isIdle: boolean): void {
 		this.#own = record;
 		this.#hasUnsavedChanges = true;
@@ -82,7 +85,10 @@ export class JournalLengths {
 		return this.#lengths.get(storageId) ?? 0;
 	}
 
-	/** Returns false for an older copy. Tolerates one missing record, because recovery may discard the last. */
+	/**
+	 * Returns false if the reported length shows that the storage is an older copy. Tolerates one missing
+	 * record, because recovery may discard the last one.
+	 */
 	isCurrent({storageId, durableRecords}: JournalLength): boolean {
 		return durableRecords + 1 >= this.of(storageId);
 	}

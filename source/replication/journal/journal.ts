@@ -35,13 +35,18 @@ export type OpenJournal<Command> = Pick<RecoveredJournal, 'start' | 'tornAt'> & 
 	readonly journal: Journal<Command>;
 };
 
-/** Idle time after which an empty record is written to seal the last one. */
+/**
+ * Idle time after which an empty record is appended, so that recovery cannot mistake damage to the last
+ * record for a torn write.
+ */
 const idleMs = 100;
 
 type PendingRecord = {
 	readonly buffer: RecordBuffer;
 	readonly callbacks: (() => void)[];
-	/** True if the record has appended entries. Deferred entries alone may be lost. */
+	/**
+	 * True if the record holds entries from `append`. A record with only deferred entries may safely be lost.
+	 */
 	isAwaited: boolean;
 	/** True if the record starts a new segment and supersedes all older ones. */
 	readonly isRotation: boolean;
@@ -260,7 +265,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		const isFull = this.#segment.position + length > this.#options.segmentBytes;
 		if (record.isRotation || isFull) {
 			if (this.#nextSegment) this.#switchSegment(this.#nextSegment);
-			// Only a rotation waits for the next segment. Other records extend the full one.
+			// Only a rotation waits for the next segment. Other records are appended to the full segment.
 			else if (record.isRotation) return;
 		}
 
@@ -299,7 +304,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		// Save the previous record's id, because recovery may still discard the last record as torn.
 		this.#options.lengths?.updateOwn(this.#lastDurableRecord, this.#isLastRecordExpendable);
 		this.#lastDurableRecord = this.#lastRecord;
-		// Start the next write before running the callbacks, since it has already waited for this one.
+		// Start the next write before running the callbacks, so they do not delay it further.
 		this.#writeIfAwaited();
 		for (const done of record.callbacks) done();
 	}

@@ -31,7 +31,7 @@ type SegmentScan = {
 	readonly first: JournalRecord | undefined;
 	readonly last: JournalRecord | undefined;
 	/**
-	 * The checksum of the record with the number in `JournalLengths.own`; undefined if it is in another
+	 * The checksum of the record that `JournalLengths.own` refers to; undefined if that record is in another
 	 * segment.
 	 */
 	readonly knownChecksum: number | undefined;
@@ -176,7 +176,8 @@ function recoverSegments(directory: string, scans: readonly SegmentScan[], known
 }
 
 /**
- * `repeatedBytes` is the length of the first record if it repeats the last of the previous segment, else 0.
+ * A scanned segment. `repeatedBytes` is the length of its first record if that is a copy of the previous
+ * segment's last record, and otherwise 0.
  */
 type ChainedSegment = SegmentScan & {readonly repeatedBytes: number};
 
@@ -193,7 +194,7 @@ function checkKnownRecord({number, checksum}: RecordId, segments: readonly Chain
 		throw journalDamaged(found.path, `its record ${number} differs from the one that was durable`);
 }
 
-/** Returns the segments that hold the records from `firstNumber` on. Throws if the chain has a gap. */
+/** Returns the segments that hold record `firstNumber` and all later ones. Throws if the chain has a gap. */
 function chainSegments(scans: readonly SegmentScan[], firstNumber: number): readonly ChainedSegment[] {
 	const chain: ChainedSegment[] = [];
 	for (const scan of scans) {

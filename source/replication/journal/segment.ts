@@ -10,8 +10,8 @@ export type Segment = {
 };
 
 /**
- * The chunk for zero-filling segments. It is small because Linux sizes page-cache folios by the write, and
- * each sync processes a whole folio.
+ * The buffer used to zero-fill segments. It is small because Linux sizes page-cache folios to match the
+ * write, and each sync processes a whole folio.
  */
 const zeros = Buffer.alloc(1 << 16);
 

@@ -3,8 +3,8 @@ import type {Tagged} from '../wire/messages.ts';
 import type {Transport} from './transport.ts';
 
 /**
- * Ticks for which votes accumulate before a proposal carries them. A replica that has not voted for this long
- * is idle.
+ * How many ticks votes are batched for before they are piggybacked on a proposal. A replica that has not
+ * voted for this long counts as idle.
  */
 const batchTicks = 2;
 /**
@@ -17,9 +17,7 @@ const maxBatchVotes = 16;
  * would work in bursts.
  */
 const largeProposalRequests = 64;
-/**
- * Ticks for which a peer is assumed to be waiting for decisions after it has proposed or requested something.
- */
+/** How many ticks a peer is assumed to be waiting for decisions after it sends a proposal or a request. */
 const waitingTicks = 50;
 /** Message types that do not indicate that the sender is waiting for anything. */
 const routineMessageTypes = new Set(['accepted', 'heartbeat', 'logHash']);
@@ -67,8 +65,8 @@ export class MessageBatching<Message extends Tagged> implements Transport<Messag
 	}
 
 	broadcast(messages: readonly Message[]): void {
-		// Flush first: the core delivers only after a whole packet, and drops a `prepare` for an epoch that it
-		// has not reached.
+		// Flush delayed messages before a `prepare`. The receiver's core delivers slots only at the end of a
+		// packet, and would drop a `prepare` for an epoch that it has not reached yet.
 		if (messages.some(({type}) => type === 'prepare')) this.#broadcastAfterDelayed([]);
 		for (const message of messages)
 			if (isProposal(message))

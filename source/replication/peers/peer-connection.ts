@@ -35,7 +35,7 @@ const stableConnectionMs = 100;
  * power.
  */
 const aliveMs = 2000;
-/** Number of malformed events at which the connection is closed. */
+/** The connection is closed after this many malformed events. */
 const maxProtocolErrors = 3;
 
 /** The options that all connections of a replica share. */
@@ -111,7 +111,7 @@ export class PeerConnection<Message> {
 		return this.sender !== undefined;
 	}
 
-	/** Returns whether a process other than `run` is connected under the peer's id and still sending. */
+	/** Returns whether the peer is connected and still sending from a process other than `run`. */
 	isConnectedToOtherRun(run: string): boolean {
 		const isAlive = this.#clock.now() - this.#heardAtMs < aliveMs;
 		return this.sender !== undefined && this.sender.run !== run && isAlive;
@@ -278,7 +278,9 @@ export class PeerConnection<Message> {
 		}
 	}
 
-	/** Returns the storage that the server names, if the server is the expected peer and its proof is valid. */
+	/**
+	 * Returns the server's storage claim, provided that the server is the expected peer and its proof is valid.
+	 */
 	#verifyClaim(prover: Prover, handshake: Handshake, data: unknown): StorageClaim | undefined {
 		const welcome = decodePeerWelcome(data);
 		if (welcome?.id !== this.#link.peer.id) return undefined;

@@ -27,7 +27,7 @@ import type {Transport} from './transport.ts';
 const handshakeTimeoutMs = 5000;
 /** A peer that is unreachable for longer than this is reported. A normal restart is faster. */
 const absenceMs = 10_000;
-/** Number of unexpected events from an authenticated dialer at which its connection is closed. */
+/** An authenticated dialer is disconnected after this many unexpected events. */
 const maxProtocolErrors = 3;
 
 /** Another replica, with the connection on which it sends and the one on which it receives. */
@@ -62,7 +62,7 @@ export type SideChannel = {
 type PeerTransportOptions<Message> = ConnectionOptions<Message> & {
 	readonly id: ReplicaId;
 	readonly storageId: string;
-	/** The addresses to start with, including this replica's. */
+	/** The initial replica addresses, including this replica's own. */
 	readonly peers: readonly PeerAddress[];
 	/** See `Network.listen`. */
 	readonly maxBurstBytes: number;
@@ -141,7 +141,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 
 	/**
 	 * Connects to the members that the log names, and disconnects from those that it has released. Peers that
-	 * the log does not know yet are kept: a replica that replays an old log needs them to get the rest.
+	 * are not in the log yet are kept, because a replica with an outdated log needs them to catch up.
 	 */
 	setMembers(members: Members): void {
 		this.#members = members;
@@ -326,8 +326,8 @@ export class PeerTransport<Message> implements Transport<Message> {
 	}
 
 	/**
-	 * Admits the dialer and returns it as a peer, or proves to it that it was released or that its storage is
-	 * an older copy.
+	 * Admits the dialer and returns it as a peer. If the dialer has been released or runs on an older copy of
+	 * its storage, sends it proof of that instead.
 	 */
 	#answerHello(
 		{hello, handshake}: AuthenticatedHello,
@@ -344,7 +344,8 @@ export class PeerTransport<Message> implements Transport<Message> {
 			return undefined;
 		}
 
-		// An unknown peer has joined while this replica was down. It may be the only one left with the log.
+		// An unknown dialer must have joined while this replica was down, and may be the only one that still has
+		// the log.
 		const peer = this.#peers.get(id) ?? this.#addPeer({...this.#ownAddress, id, host, port});
 		if (!journalLengths.isCurrent(hello)) {
 			answer('storageLost', 'witness', {storageId, durableRecords: journalLengths.of(storageId), run});
@@ -360,7 +361,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 	#addReceiver(peer: Peer<Message>, receiver: IncomingConnection): void {
 		const previous = peer.receiver;
 		peer.receiver = receiver;
-		// The old connection may be dead without having closed yet, and a peer may have only one receiver.
+		// Only one incoming connection is allowed per peer, and the old one may be dead but not yet closed.
 		previous?.destroy();
 		receiver.admit(['replicas', `replica:${peer.id}`]);
 		receiver.send('peerReport', this.#report);

@@ -1,4 +1,4 @@
-/** Size of the first page of a series. It causes hardly any delay, even on a slow connection. */
+/** The size of the first page of a transfer, small enough to cause little delay even on a slow connection. */
 const minPageBytes = 2048;
 const maxPageBytes = 262_144;
 /** How long a page may occupy the connection, and so delay a heartbeat. */

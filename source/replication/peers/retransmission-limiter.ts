@@ -64,7 +64,10 @@ export class RetransmissionLimiter<Command> {
 		else for (const probe of this.#probes.values()) probe.isAnswered ||= probe.number === number;
 	}
 
-	/** Returns true, once, if the peer has answered the probe for this subject. Otherwise sends that probe. */
+	/**
+	 * If the peer has answered the probe for this subject, consumes the answer and returns true. Otherwise
+	 * sends the probe.
+	 */
 	#probe(peer: ReplicaId, subject: string): boolean {
 		const key = `${peer} ${subject}`;
 		const probe = this.#probes.get(key) ?? {number: ++this.#lastNumber, isAnswered: false};

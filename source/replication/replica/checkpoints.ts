@@ -68,7 +68,7 @@ export class Checkpoints<Command> {
 	async #take(checkpoint: Checkpoint, appliedSlot: Slot, configuration: Configuration): Promise<void> {
 		const {compact, journal, lifecycle} = this.#options;
 		const start = await checkpoint.persist();
-		// Votes would queue up behind a rotation that has to wait for its segment.
+		// Wait for the next segment first, or votes would queue up behind the rotation.
 		await journal.readyToRotate();
 		if (lifecycle.isStopped) return;
 		// The entries are collected last, so that they include the votes cast in the meantime.

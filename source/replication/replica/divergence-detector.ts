@@ -6,7 +6,7 @@ import type {LogHash} from '../wire/messages.ts';
 type DivergenceDetectorOptions = {
 	readonly replicas: () => number;
 	readonly machine: Pick<StateMachine<never, never>, 'appliedSlot' | 'hashAt'>;
-	/** Called when a majority of all replicas, listed in `against`, have a different log from this one. */
+	/** Called when this replica's log differs from that of a majority, whose ids are in `against`. */
 	readonly onDivergence: (slot: Slot, against: readonly ReplicaId[]) => void;
 	readonly log: Logger;
 };
@@ -32,8 +32,8 @@ export class DivergenceDetector {
 	}
 
 	/**
-	 * Returns the messages to broadcast. The hash is for the slot that was last applied at the previous call,
-	 * which the peers should have reached by now.
+	 * Returns the hash reports to broadcast. They use the applied slot as of the previous call, which the peers
+	 * should have reached by now.
 	 */
 	report(): readonly LogHash[] {
 		const {machine} = this.#options;

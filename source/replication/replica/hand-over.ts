@@ -56,7 +56,8 @@ export class HandOver<Sent extends Tagged> implements Transport<Sent> {
 	#isWithheld(sent: Tagged): boolean {
 		const message = sent as Message<unknown>;
 		switch (message.type) {
-			// The proposal that ended the member's epoch may have been delayed by batching.
+			// Let proposals of earlier epochs through: batching may have delayed the one that removed the member's
+			// vote.
 			case 'accept':
 				return epochOf(message.view) >= this.#machine.configuration.epoch;
 			case 'request':

@@ -12,7 +12,7 @@ export function nextHash(previous: string, lines: string | Buffer): string {
 	// The one-shot `hash` is five times as fast as creating a Hash object.
 	if (typeof lines === 'string') return hash('sha256', previous + lines);
 	const length = chainStart.length + lines.length;
-	// Concatenate in a reused buffer, because off-heap memory is freed late.
+	// Concatenate in a reused buffer, because the garbage collector is slow to free off-heap memory.
 	if (length > scratch.length) scratch = Buffer.allocUnsafeSlow(2 * length);
 	scratch.write(previous, 'latin1');
 	scratch.set(lines, chainStart.length);

@@ -33,7 +33,7 @@ export type ReplicaSetup<Command, Transfer> = {
 	readonly protocol: Protocol<Command, Transfer>;
 	/** Fault injection: slots to skip if this replica leads when they come up. */
 	readonly skipSlots?: readonly Slot[] | undefined;
-	/** Returns the time, in Unix milliseconds, that a leader puts into its proposals. Default: the clock's. */
+	/** Returns the timestamp for a leader's proposals, in Unix milliseconds. Default: the wall clock. */
 	readonly time?: () => number;
 	/** Called with the arguments of the consensus core. The observer that it returns sees every step. */
 	readonly traceCore?: CoreTracer<Command> | undefined;

@@ -53,7 +53,7 @@ export type ReplicaObserver<Command> = {
 	 * Called whenever the replica wakes up. Periodic work belongs here, so that it needs no timer of its own.
 	 */
 	onWake?(): void;
-	/** Returns the milliseconds within which an idle replica must call `onWake`. */
+	/** Returns how long an idle replica may sleep before it must call `onWake`, in milliseconds. */
 	wakeInMs?(): number;
 	/** Closes the application's connections when the replica stops. The files are still open. */
 	close?(): Promise<void>;
@@ -105,7 +105,7 @@ export class RunningReplica<
 	 */
 	#earlyEvents: ProtocolEvent[] | undefined = [];
 	#membership: Membership | undefined;
-	/** The write of the release marker, once the cluster has released this replica. Never rejects. */
+	/** The pending write of the release marker; set when the cluster releases this replica. Never rejects. */
 	#releasing: Promise<void> | undefined;
 	#stopping: Promise<void> | undefined;
 
@@ -247,9 +247,9 @@ export class RunningReplica<
 	}
 
 	/**
-	 * Founds a cluster whose only voter is this replica, with these commands in its first slot. The caller must
-	 * make sure that no other replica has a log or founds one. Like every decision, the slot is durable before
-	 * the replica sends anything in the new epoch.
+	 * Bootstraps a cluster whose only voter is this replica, with these commands in its first slot. The caller
+	 * must make sure that no other replica has a log or bootstraps one. Like every decision, the slot is
+	 * durable before the replica sends anything in the new epoch.
 	 */
 	found(requests: readonly Command[]): void {
 		const {id, storageId} = this.core.options;
@@ -482,7 +482,7 @@ export class RunningReplica<
 	}
 
 	async #close(): Promise<void> {
-		// Close the peers first: that stops the listener, so clients fail over quickly.
+		// Close the peer transport first: that stops the listener, so clients fail over quickly.
 		await Promise.all([this.peers.close(), ...this.#observers.map(observer => observer.close?.())]);
 		await Promise.all([this.#checkpoints.close(), this.#releasing]);
 		const results = await Promise.allSettled([this.machine.close()]);

@@ -24,7 +24,7 @@ export class TickTimer {
 	readonly #options: TickTimerOptions;
 	/** The time up to which all ticks have been delivered. */
 	#countedMs = 0;
-	/** The number of ticks left in the current sleep. Work is due at the last one. */
+	/** The number of ticks left in the current sleep. Work is due on the final tick. */
 	#ticks = 1;
 	#cancel = () => {};
 

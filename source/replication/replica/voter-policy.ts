@@ -36,9 +36,9 @@ export class VoterPolicy<Command> {
 		{readonly storageId: string; readonly deliveredSlot: Slot; readonly atMs: number}
 	>();
 	/**
-	 * For each member without a vote, the slot that the leader had delivered when its current round of catching
-	 * up began (Ongaro, Consensus: Bridging Theory and Practice, section 4.2.1). Counting slots is not enough,
-	 * because a few of them may hold megabytes.
+	 * The current catch-up round of each non-voting member, with the leader's delivered slot at the start of
+	 * the round (Ongaro, Consensus: Bridging Theory and Practice, section 4.2.1). Rounds are timed because lag
+	 * in slots is misleading: a few slots may hold megabytes.
 	 */
 	readonly #rounds = new Map<
 		ReplicaId,
@@ -50,7 +50,7 @@ export class VoterPolicy<Command> {
 		this.#options = options;
 	}
 
-	/** The peers with a recent heartbeat from the storage with which they are currently connected. */
+	/** The connected peers that have recently sent a heartbeat and whose storage has not changed since. */
 	get livePeers(): LivePeers {
 		const {storageIdOf} = this.#options;
 		return new Map(
@@ -77,7 +77,7 @@ export class VoterPolicy<Command> {
 
 	/**
 	 * The leader, if there is recent evidence of one. On a partitioned replica the core's `leader` goes stale,
-	 * because a view ends only when a majority leaves it.
+	 * because a view change needs a majority.
 	 */
 	get leader(): ReplicaId | null {
 		const {failureDetector, leader} = this.#options.core;
@@ -127,8 +127,8 @@ export class VoterPolicy<Command> {
 	}
 
 	/**
-	 * Gives votes to the storage that these replicas use now. Call it on the leader, and repeat the call until
-	 * the result is `ok`.
+	 * Makes these replicas voters with their current storage. Call it on the leader repeatedly until the result
+	 * is `ok`.
 	 */
 	replace(ids: readonly ReplicaId[]): ReplaceResult {
 		const {core, changeVoters} = this.#options;
@@ -181,8 +181,9 @@ export class VoterPolicy<Command> {
 		const ready = missing.filter(
 			id => this.#keepsUp(id) && typeof nextVoters(core, livePeers, [id]) === 'object',
 		);
-		// Candidate changes, in order of preference: the full change; to keep the count odd, one newcomer fewer
-		// or one remaining voter fewer; and finally adding the newcomers without removing anyone.
+		// Candidate changes, in order of preference: the full change; the same with one newcomer left out, or
+		// with one extra voter demoted, to keep the count odd; and finally adding the newcomers without removing
+		// anyone.
 		const change = [
 			{added: ready, removed: leaving},
 			{added: ready.slice(0, -1), removed: leaving},

@@ -21,8 +21,8 @@ export type Handshake = ClusterIdentity & {
 	readonly dialer: ReplicaId | null;
 	readonly dialerNonce: string;
 	/**
-	 * The public key of the server's certificate, on an encrypted connection with a client. Without it, a
-	 * server could relay the challenge of another cluster and use the answer there.
+	 * The public key of the server's certificate, for TLS connections from clients. Without it, a malicious
+	 * server could relay another cluster's challenge and use the client's response to authenticate there.
 	 */
 	readonly certificate?: string | undefined;
 	/** The storage that the proof vouches for. Only replicas have one. */
@@ -30,8 +30,8 @@ export type Handshake = ClusterIdentity & {
 };
 
 /**
- * The party that gives a proof. A `witness` is a server attesting that the dialer once had a longer journal,
- * and a `releaser` one attesting that the dialer has left the cluster.
+ * The party that produces a proof. A server acts as `witness` when it attests that the dialer once had a
+ * longer journal, and as `releaser` when it attests that the dialer has been removed from the cluster.
  */
 export type Prover = 'dialer' | 'server' | 'witness' | 'releaser';
 

@@ -45,7 +45,7 @@ export type IncomingConnection = {
 	admit(rooms: readonly string[]): void;
 	/** Closes the connection gracefully, allowing time for sent events to arrive. */
 	close(): void;
-	/** Closes the connection at once. */
+	/** Closes the connection immediately, without waiting for sent events to arrive. */
 	destroy(): void;
 };
 

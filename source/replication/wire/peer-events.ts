@@ -5,10 +5,10 @@ import type {ReplicaId} from '../../consensus/index.ts';
  * only one that sends, to the rooms `replicas` and `replica:ID`:
  *
  *   challenge    server -> dialer   the server's identity, and a nonce
- *   hello        dialer -> server   the dialer's identity and storage, and its proof of the secret
+ *   hello        dialer -> server   the dialer's identity and storage, and proof that it knows the secret
  *   welcome      server -> dialer   the server's storage and proof
  *   refused      server -> dialer   the reason, in one line; the connection is closed
- *   storageLost  server -> dialer   proof that the server knows a longer journal of the dialer's storage
+ *   storageLost  server -> dialer   proof that the dialer's journal was once longer than it is now
  *   released     server -> dialer   proof that the log has released the dialer from the cluster
  *   message      server -> dialer   a packet of messages; see packet-codec.ts
  *   peerReport   server -> dialer   after the welcome, at intervals, and when `freeReserves` changes

@@ -121,7 +121,7 @@ export class SocketNetwork implements Network {
 			close: () => close(socket),
 			destroy: () => destroy(socket),
 		});
-		// The middleware never calls `next`, so that no event reaches a listener of socket.io.
+		// The middleware never calls `next`, so untrusted events never reach socket.io's own listeners.
 		socket.use(([event, ...args]) => listener.onEvent(event, onlyArgument(args)));
 		socket.on('disconnect', () => {
 			this.#admitted.delete(socket);

@@ -15,7 +15,8 @@ export function negotiateVersions(current: number) {
 		chooseVersion: (announced: unknown): number => (Number(announced) >= current ? current : previous),
 		isSupported: (version: number): boolean => version === current || version === previous,
 		/**
-		 * Explains why two programs are incompatible and which to update. The text follows the other side's name.
+		 * Explains why two programs are incompatible and which to update. The text is meant to be appended to the
+		 * other side's name.
 		 */
 		describeMismatch(version: number): string {
 			const versions = `speaks protocol ${version}, but this program speaks ${previous} and ${current}`;

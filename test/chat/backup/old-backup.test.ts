@@ -45,8 +45,8 @@ describe('restore of a backup written by version 0.2.0', () => {
 			{nick: 'bob', text: 'after the replacement'},
 		]);
 
-		// The history keeps the replacement, followed by the backup's own single voter. The new cluster takes its
-		// replicas from its configuration.
+		// The log keeps the original replica replacement, and ends with the backup's single voter. The restored
+		// cluster takes its replicas from its configuration instead.
 		const voters = lines.flatMap(line => ('voters' in line ? [line.voters.map(({id}) => id)] : []));
 		expect(voters).toEqual([[0, 1, 2], [0, 1, 3], [0]]);
 		expect(chat.replicas.state.places).toEqual([]);

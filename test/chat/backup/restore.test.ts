@@ -168,7 +168,7 @@ test('can keep only the last messages while preserving the rest of the state', a
 	const {end, ...state} = (await start(0)).state();
 	for (const [last, texts] of [
 		[0, []],
-		// The first message kept here is the second one in its slot.
+		// The cut falls inside a slot: its first message is dropped and its second is kept.
 		[2, ['on call: eve', 'bye, eve']],
 		[9, ['hi', 'on call: eve', 'bye, eve']],
 	] as const) {

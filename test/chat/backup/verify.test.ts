@@ -185,7 +185,7 @@ describe('verifyStorage with damaged files', () => {
 			),
 		]);
 		const {unlock} = await openReplicaDirectory({dataDirectory, id: 1});
-		// A running replica is written to while it is being read, so the check is skipped.
+		// The check is skipped for a running replica, whose files may change while they are read.
 		expect(await problemsOf()).toEqual([]);
 		await unlock();
 	});

@@ -58,7 +58,7 @@ describe('Session', () => {
 				claimsName: true,
 			},
 		]);
-		// Requests are sent one at a time: two session openings (because the nick changes) and three messages.
+		// Requests are sent one at a time: two that open a session (because the nick changes) and three messages.
 		expect(replicas.map(({submissions}) => submissions.map(requests => requests.length))).toEqual([
 			[1, 1, 1, 1, 1],
 			[],
@@ -72,7 +72,7 @@ describe('Session', () => {
 		expect(r0.submissions.flat().map(({type}) => type)).toEqual(['openSession']);
 		expect(await session.submit('one')).toMatchObject({status: 'ok', sequence: 1});
 		await session.open();
-		// A message sent while the session is opening does not trigger a second opening.
+		// A message sent while the session is opening does not trigger a second open request.
 		const eager = client.session('bob');
 		void eager.open();
 		expect(await eager.submit('two')).toMatchObject({status: 'ok', sequence: 1});
@@ -106,7 +106,7 @@ describe('Session', () => {
 					if (--left === 0) resolve();
 				});
 		});
-		// One batch of openings, then one batch of messages, because all openings were answered in a single
+		// One batch of open requests, then one batch of messages, because all sessions were confirmed in a single
 		// event.
 		expect(r0.submissions.map(requests => requests.length)).toEqual([500, 500]);
 	});

@@ -29,7 +29,7 @@ import {readFrom} from '../../support/message-reader.ts';
 import {clusterAt, messageAt} from './fixtures.ts';
 
 export type FakeSocket = Socket<ClientToServer, ServerToClient>;
-/** A result with the client id instead of the client index. */
+/** A request result that identifies its client by id rather than by index. */
 export type FakeResult = RequestResult | Rejection;
 
 export const healthyState: ServiceState = {
@@ -202,7 +202,7 @@ export class FakeReplica {
 		this.publish(this.chat.messages.slice(-1));
 	}
 
-	/** All message requests received, excluding session openings. */
+	/** All received requests that carry a chat message, excluding those that open a session. */
 	get messageRequests(): readonly ClientMessage[] {
 		return this.submissions.flat().filter(request => request.type === 'message');
 	}

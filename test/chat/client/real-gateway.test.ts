@@ -23,7 +23,7 @@ test('a client can use any number of sessions in sequence', async () => {
 		for (const result of await Promise.all([session.submit('hi'), lasting.submit('still here')]))
 			expect(result.status).toBe('ok');
 		client.remove(session);
-		// Also remove a session before its opening is sent.
+		// Also remove a session before its open request is sent.
 		const unused = client.session('unused');
 		void unused.open();
 		client.remove(unused);

@@ -138,7 +138,7 @@ test("detaching a person's sessions makes room for another person", async () => 
 	for (const [index, credentials] of people.entries()) {
 		const person = signedPersonOf(credentials, challenge);
 		client.socket.emit('attachSessions', {secrets: [secretOf(`p${index}`)], person});
-		// The first seven people stay attached; the eighth place is freed each time.
+		// The first seven sessions stay attached; each later one is detached again to free the eighth place.
 		if (index > 6) client.socket.emit('detachSessions', [index]);
 	}
 

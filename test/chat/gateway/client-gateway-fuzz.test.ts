@@ -60,7 +60,8 @@ async function connectActiveClient() {
 		expect(await client.next('results')).toMatchObject([{status: 'ok', sequence}]);
 	};
 	/**
-	 * Expects that the gateway still serves this client, has no clients after it leaves, and has not thrown.
+	 * Expects that the gateway still serves this client, has no clients once it disconnects, and has not
+	 * thrown.
 	 */
 	const expectSurvival = async () => {
 		await sendRequest();

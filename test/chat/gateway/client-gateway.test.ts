@@ -415,7 +415,7 @@ describe('ClientGateway: requests', () => {
 		await fresh.waitForServer();
 		gateway.sendResults([result]);
 		expect(await fresh.next('results')).toEqual([result]);
-		// The request no longer counts for the old connection.
+		// The request no longer counts toward the old connection's limit on pending requests.
 		old.submit(createRequest('b', 1));
 		await old.waitForServer();
 		expect(old.unreadCount('results')).toBe(0);
@@ -543,7 +543,8 @@ describe('ClientGateway: protocol errors', () => {
 		const monitor = await connectMonitor(port);
 		const person = personIdOf(credentials.identity.publicKey);
 		members = new Members({...noMembers, members: [[person, 0, 'team']], gateways: [person]});
-		// The second update is sent by a sweep, which also updates the packet limit.
+		// Wait for two updates: the second is sent by the gateway's periodic sweep, which also updates the packet
+		// limit.
 		for (const position of [1, 2]) {
 			gateway.publisher.setServiceState({...healthyState, position});
 			await monitor.next('serviceState');

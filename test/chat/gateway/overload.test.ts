@@ -7,7 +7,7 @@ import {connectClient, connectMonitor, createOpenRequest, createRequest} from '.
 /** These tests attack a replica on real files and sockets, and check that other users are not affected. */
 let cluster: InProcessCluster;
 
-/** Connects as a new person and opens a session for each of the names. */
+/** Connects with a new identity and opens a session for each name. */
 async function connectStranger(...names: readonly string[]) {
 	const client = await connectClient(cluster.config.replicas[0]!.port);
 	client.attachSessions(...names);

@@ -228,7 +228,7 @@ describe('PresenceExchange', () => {
 		expect(nicksOf((await reader.next('people')).people)).toBe('bob');
 		reader.socket.emit('presence', [here('alice', ['#ops'])]);
 		expect((await reader.next('people')).people).toEqual([here('alice', ['#ops']), here('bob')]);
-		// Only a gateway may announce many people.
+		// Only an IRC gateway may announce the presence of many users.
 		const crowd = Array.from({length: 1000}, (_, index) => here(`u${index}`));
 		other.socket.emit('presence', crowd);
 		await other.waitForServer();

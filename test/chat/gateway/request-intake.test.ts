@@ -42,7 +42,7 @@ beforeEach(() => {
 		return {results: [], refused: reason === undefined ? [] : given};
 	};
 	options = {
-		// Each share may write a burst of 1,024 requests, and then one per second.
+		// Each write budget allows a burst of 1,024 requests, and then one per second.
 		cluster: {
 			writeBytesPerSecond: 200,
 			get batchBytes() {

@@ -277,7 +277,7 @@ test('Subscriptions sends every message once and in order, however reads and wri
 				log = new LogSimulation(isWaiting, start + last, start);
 				for (const each of steps) await execute(each);
 				await drainAll();
-				// Write everything and one more message, which reveals any gap.
+				// Publish all remaining messages plus a new one, which reveals any gap to the subscribers.
 				log.written = Math.max(log.written, log.published, start + last) + 1;
 				log.publish(Number.POSITIVE_INFINITY);
 				await drainAll();

@@ -575,7 +575,8 @@ async function untilConfirmed(client: TestIrcClient): Promise<void> {
 }
 
 /**
- * Starts an IRC gateway for a real cluster, by default of one replica, with helpers for connecting clients.
+ * Starts an IRC gateway for a real cluster (one replica by default), and returns helpers for connecting
+ * clients.
  */
 async function startRealIrc(
 	options: Partial<IrcGatewayOptions> = {},
@@ -1040,7 +1041,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(await refused()).toBe(true);
 		people[0]!.send('QUIT');
 		await people[1]!.waitFor(/:u0!\S+ QUIT/);
-		// Retry until the departed user's place has been freed.
+		// Retry until the disconnected user no longer counts toward the connection limit.
 		while (await refused());
 	});
 
@@ -1154,7 +1155,7 @@ describe('the IRC gateway of a cluster', () => {
 		await bob.waitFor(/NOTICE #main :.* missed/);
 		expect(bob.text).not.toContain('PRIVMSG #main :hi');
 		bob.send('QUIT');
-		// The invitation remains the password. With a certificate in it, it is longer than an IRC line.
+		// The invitation doubles as the password. One that includes a certificate is longer than an IRC line.
 		const replicas = cluster.config.replicas.map(replica => ({...replica, certificate: certificate.cert}));
 		const {word} = decodeInvitation(invitation).invitation;
 		const long = encodeInvitation(
@@ -1168,7 +1169,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect((await login(`invitation-${word}`)).text).toContain(' 001 bob ');
 		expect(await operator.changeMembers({type: 'revoke'}, 'bob')).toBeUndefined();
 		await again.waitFor(/ERROR :you no longer have access to this chat/);
-		// The owner of a gateway that holds the cluster secret needs no membership.
+		// If the gateway has the cluster secret, its owner can log in without being a member.
 		expect((await login(credentials.identity.word)).text).toContain(' 001 bob ');
 	});
 

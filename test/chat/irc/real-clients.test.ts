@@ -35,7 +35,8 @@ async function startReplicas(f: number) {
 }
 
 /**
- * Extracts the test's messages from a log or screen. Each names its phase, its speaker's number and its room.
+ * Extracts the test's messages from a log or screen. Each message consists of the test phase, the sender's
+ * number and the room.
  */
 const textsIn = (log: string, place: string): readonly string[] =>
 	log.match(new RegExp(`(?:before|during|after) \\d in ${place}\\b`, 'g')) ?? [];

@@ -131,8 +131,8 @@ test('a missing file prevents startup, unless its data can be recovered', async 
 		rmSync(join(data, name));
 		outcomes[name] = await outcomeOf(data, name, healthy);
 	}
-	// The snapshot is only a cache of the chat log, the peers report their journal lengths again, and the
-	// record of the previous process is not needed.
+	// These three files are expendable: the snapshot is only a cache of the chat log, peers report their
+	// journal lengths again, and the process file only describes the previous process.
 	const {
 		'replica-0/snapshot': withoutCache,
 		'replica-0/peers': withoutLengths,

@@ -29,8 +29,8 @@ describe('a checkpoint of ChatFiles', () => {
 		await lone.settle();
 		expect(toEntries).toHaveBeenCalledTimes(1);
 
-		// The second checkpoint has no segment yet, so a promise is appended to the current segment in the
-		// meantime.
+		// The journal segment for the second checkpoint is not ready yet, so the promise goes into the current
+		// segment.
 		lone.receive(0, {type: 'logEntries', fromSlot: 2, values: values.slice(1), deliveredSlot: 2});
 		replica.requestCheckpoint();
 		await lone.settle();

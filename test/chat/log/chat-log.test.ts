@@ -244,7 +244,7 @@ test('a flipped bit fails reads of that part and the full scrub, but not other r
 		await log.read((position + 150) % 300, 1);
 		await expect(checkAll()).rejects.toBeInstanceOf(UserError);
 		writeFileSync(path, intact);
-		// The scrub resumes at the part that was damaged.
+		// The scrub resumes at the section where it found the damage.
 		await checkAll();
 	}
 

@@ -14,7 +14,7 @@ import {EventQueue} from '../../../source/simulation/event-queue.ts';
 const latencyMs = 5;
 const heartbeatMs = 100;
 
-/** A replica without a consensus core: only its state, its log and the log's marks. */
+/** A replica without a consensus core: only its state, its log and the log's sparse index (`marks`). */
 class TestReplica {
 	readonly chat = new ReplicatedState({sessions: 10});
 	log = '';

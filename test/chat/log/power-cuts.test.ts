@@ -39,7 +39,7 @@ const founding: ChatValue = {at: 0, requests: [], next: {epoch: 0, voters}};
 /** The facts that must survive a crash, because other replicas may already rely on them. */
 type Guarantees = {
 	readonly isCreated: boolean;
-	/** Whether the marker file exists. It keeps lost storage from being recreated silently. */
+	/** Whether the marker file exists, which prevents lost storage from being silently recreated. */
 	readonly isMarked: boolean;
 	/** The highest view in any message that the replica has sent. */
 	readonly view: View;
