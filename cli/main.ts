@@ -20,7 +20,7 @@ async function run(argv: readonly string[]): Promise<number> {
 	}
 }
 
-/** The only place that exits the process. After a signal, the signal's exit code wins unless it is 0. */
+/** The only function that exits the process. A nonzero exit code from a shutdown signal overrides `code`. */
 function exit(code: number): void {
 	process.exit((shutdownSignal.aborted && (shutdownSignal.reason as number)) || code || process.exitCode);
 }

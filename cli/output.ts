@@ -46,7 +46,8 @@ const toSingleLine = (text: string): string => escapeUnprintable(text).replace(/
 let needsReader = false;
 
 /**
- * Makes the process exit when standard output is closed. For commands that otherwise print until interrupted.
+ * Makes the process exit when standard output is closed. Used by commands that otherwise print until
+ * interrupted.
  */
 export function exitWithoutReader(): void {
 	needsReader = true;

@@ -40,7 +40,9 @@ export function requireAnswer(monitor: Monitor, flags: Flags): void {
 		throw clusterError('no replica can be reached', false, cluster, flags);
 }
 
-/** Applies --timeout to a request. On timeout, rejects with a UserError that starts with `problem`. */
+/**
+ * Applies --timeout to a request. On timeout, rejects with a UserError whose message starts with `problem`.
+ */
 type WithTimeout = <Answer>(request: Promise<Answer>, problem?: string) => Promise<Answer>;
 
 /** Runs `use` with a chat client, and closes the client afterwards. */

@@ -66,8 +66,8 @@ function withKnownReplicas(cluster: ClusterConfig, {data}: Flags): ClusterConfig
 }
 
 /**
- * Drops replicas that were removed from the cluster. A replica never sees the slot that releases it, so its
- * stored list still includes it.
+ * Drops replicas that were removed from the cluster. A removed replica never applies the slot that completes
+ * its removal, so it still appears in its own stored list.
  */
 function withoutReleased(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
 	const replicas = cluster.replicas.filter(({id}) => !existsSync(releaseMarkerPath(replicaPath(data, id))));
@@ -76,13 +76,13 @@ function withoutReleased(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
 }
 
 /**
- * The path of the cached replica list of a joined cluster. Other clusters keep the list in DATA, because a
- * new cluster may reuse the same addresses.
+ * The path of the cached replica list for a cluster joined by invitation. Other clusters keep the list in
+ * DATA, because a new cluster may reuse the same addresses.
  */
 const rememberedPath = (cluster: ClusterConfig) =>
 	cluster.invitation && statePathOf('replicas', cluster, cluster.invitation.cluster);
 
-/** Caches the replica list of a joined cluster for this user's next run. */
+/** Caches the replica list of a cluster joined by invitation, for this user's next run. */
 export function rememberReplicas(cluster: ClusterConfig, known: KnownReplicas): void {
 	const path = rememberedPath(cluster);
 	if (path !== undefined) writeKnownReplicas(path, known);

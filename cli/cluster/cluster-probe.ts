@@ -17,8 +17,8 @@ export type RunningClusters = ReadonlyMap<string, string | undefined>;
 
 /**
  * Finds the clusters whose replicas respond at the configured addresses. Other listeners, such as an
- * unrelated server or a replica with a different id, are ignored. A replica of a different version counts,
- * because it holds the port and the storage.
+ * unrelated server or a replica with a different id, are ignored. A replica running a different version is
+ * included, because it holds the port and the storage.
  */
 export async function findRunningClusters({
 	replicas,

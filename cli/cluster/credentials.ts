@@ -9,16 +9,16 @@ import type {Flags} from '../arguments/flags.ts';
 import {dataAdvice} from './cluster-probe.ts';
 
 /**
- * Returns the cluster secret, or undefined if it is unreadable or belongs to a different cluster than the
- * joined one, which the client would then fail to authenticate.
+ * Returns the cluster secret, or undefined if it is unreadable or does not belong to the cluster that the
+ * user joined. With the wrong secret, the client would fail to authenticate the replicas.
  */
 export async function optionalSecret(
 	{invitation, replicas}: ClusterConfig,
 	flags: Flags,
 ): Promise<ClusterSecret | undefined> {
 	const secret = await readSecret(flags).catch(() => undefined);
-	// An encrypted cluster is identified by its certificate, since a restore changes the id but keeps
-	// invitations.
+	// With TLS, the certificate identifies the cluster. Do not compare cluster ids: a restore changes the id,
+	// but invitations remain valid.
 	if (!secret || !invitation || replicas[0]!.certificate !== undefined) return secret;
 	return invitation.cluster === clusterIdOf(secret) ? secret : undefined;
 }

@@ -22,11 +22,13 @@ import {startReplicas} from './local-cluster.ts';
 
 /**
  * Manages the replica processes on this machine. Replicas started here stop when this process exits, unless
- * they are left running. Replicas started by another process stay owned by it, but can be restarted from
- * here.
+ * they are detached. Replicas started by another process can be restarted from here, but keep their owner.
  */
 export class LocalReplicas {
-	/** The secret that `start` created or found in another DATA, available before any replica responds. */
+	/**
+	 * The cluster secret that `start` created or found in a running cluster's data directory. It is available
+	 * before any replica responds.
+	 */
 	newSecret: ClusterSecret | undefined;
 	/** Whether `start` found another process's replicas in DATA. They may not be listening yet. */
 	wereRunning = false;
@@ -49,14 +51,14 @@ export class LocalReplicas {
 		return this.#flags;
 	}
 
-	/** Whether `end` will stop replicas. */
+	/** Whether this process will stop the replicas when `end` is called. */
 	get stopAtEnd(): boolean {
 		return !this.#isLeftRunning && this.#supervisor.isOwner;
 	}
 
 	/**
-	 * Refreshes `stopAtEnd`. Once all replicas have exited, `paxos-chat cluster` may restart them and take
-	 * ownership.
+	 * Rechecks whether this process still owns the replicas. Once they have all exited, `paxos-chat cluster`
+	 * may restart them and take ownership.
 	 */
 	async checkOwner(): Promise<void> {
 		await this.#supervisor.checkOwner();
@@ -69,8 +71,9 @@ export class LocalReplicas {
 	}
 
 	/**
-	 * Starts all replicas if all of them are local and none responds; starts nothing with --read-only. Resolves
-	 * with the ids it started. Throws a UserError if another cluster's replicas respond.
+	 * Starts the whole cluster if it is local to this machine and not already running; starts nothing with
+	 * --read-only. Resolves with the ids of the started replicas. Throws a UserError if another cluster's
+	 * replicas respond.
 	 */
 	async start(logLine: (line: string) => void): Promise<readonly ReplicaId[]> {
 		const {data, readOnly} = this.#flags;
@@ -90,7 +93,7 @@ export class LocalReplicas {
 		logLine(`no replica is responding: starting ${names}; their output goes to ${this.#logPath}`);
 		await ensureDataDirectory(data);
 		closeSync(openRegularSync(this.#logPath, 'overwrite'));
-		// If founding fails, the replicas report the reason when they start.
+		// If the cluster cannot be bootstrapped, the replicas report the reason when they start.
 		this.newSecret = await ensureFounded(this.#flags, this.#cluster).catch(() => undefined);
 		try {
 			const started = await this.#launch(ids, logLine);
@@ -128,7 +131,7 @@ export class LocalReplicas {
 			throw new UserError(
 				`r${id} is on ${host}; run this there: ${programName} restart ${id}${fullClusterFlags(this.#flags)}`,
 			);
-		// Do not create storage here: if the directory is wrong, the new replica would not be the missing one.
+		// Do not create the missing storage: DATA may simply be the wrong directory.
 		throw new UserError(`r${id} has no storage in ${data}; ${await dataAdvice(this.#cluster)}`);
 	}
 
@@ -149,7 +152,8 @@ export class LocalReplicas {
 			};
 			refuseWithoutOwner();
 			const pid = await this.restart(id, owner).catch((error: unknown) => {
-				// If the owner exited during the restart, the replica has stopped itself; report that instead.
+				// The replica exits by itself if its owner process died during the restart, so report that cause
+				// instead.
 				refuseWithoutOwner();
 				throw error;
 			});
@@ -207,7 +211,8 @@ export class LocalReplicas {
 	}
 
 	/**
-	 * Runs `start` so that all replicas in DATA share one owner: the process that started the first of them.
+	 * Runs `start`, ensuring that all replicas in DATA have the same owner: the process that started the first
+	 * one.
 	 */
 	async #keepWithOthers<Result>(start: () => Promise<Result>, known?: number | null): Promise<Result> {
 		const owner = known === undefined ? await this.#findOwner() : known;

@@ -32,7 +32,8 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 	});
 	print(`${directory} contains the chat from ${flags.data} up to message ${messages}\n`);
 	print(`to start a new cluster from it: ${restoreCommand(directory, flags)}\n`);
-	// Having the journals of a majority in DATA is as good as a confirmation from a majority.
+	// The copy is known to be complete if DATA holds a majority of the journals, or if a majority confirmed the
+	// end of the log.
 	if (absentReplicas.length === 0 || (report && confirmedLength(report) !== null)) return 0;
 	throw new UserError(
 		`the newest messages may be missing from ${directory}: no majority confirmed the end of the log; repeat the backup when a majority of the replicas is up`,
@@ -50,7 +51,7 @@ async function askReplicas(cluster: ClusterConfig, flags: Flags): Promise<Monito
 	if (!secret || !running.has(clusterIdOf(secret))) return undefined;
 	return withMonitor(cluster, flags, async monitor => {
 		const report = await monitor.once();
-		// Taking a second report lets the replicas in DATA catch up with the first, unless they are far behind.
+		// Wait for a second report, which gives the replicas in DATA time to catch up to the first one.
 		await monitor.once();
 		return report;
 	});

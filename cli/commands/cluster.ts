@@ -16,8 +16,9 @@ import {log, serviceLog} from '../output.ts';
 import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown} from '../shutdown.ts';
 
 /**
- * `paxos-chat cluster [ID…]`: runs this machine's replicas, or only the given ones, until a signal or `stop`.
- * Keeps running when they are killed, because it also owns them after a restart.
+ * `paxos-chat cluster [ID…]`: runs this machine's replicas, or only the given ones, until it receives a
+ * signal or `paxos-chat stop` is run. It outlives killed replicas, because it remains their owner when they
+ * are restarted.
  */
 export async function cluster(idTexts: readonly string[], flags: Flags): Promise<number> {
 	runAsService();
@@ -41,7 +42,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 				code === storageLostCode ? '' : `; to restart it: ${programName} restart ${id}${clusterFlags(flags)}`;
 			if (code === 0) serviceLog(`r${id} has stopped`);
 			else serviceLog(`r${id} exited (${how})${advice}`, 'error');
-			// Exit only when no child is left, and then only after a clean stop or if systemd will restart the
+			// Exit only when no child process is left, and only if the stop was clean or systemd will restart the
 			// service.
 			if (supervisor.isRunning || (code !== 0 && !process.env.NOTIFY_SOCKET)) return;
 			// Replicas restarted by another command are still ours, but are not child processes.

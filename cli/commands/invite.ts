@@ -17,7 +17,9 @@ import {log, print} from '../output.ts';
 const defaultDays = 7;
 const dayMs = 86_400_000;
 
-/** `paxos-chat invite NAME`: prints an invitation. The replicas store only a hash of its secret word. */
+/**
+ * `paxos-chat invite NAME`: prints an invitation. The replicas store only a hash of the invitation's secret.
+ */
 export async function invite([name = '']: readonly string[], flags: Flags): Promise<number> {
 	const nick = parseValue('NAME', nickType, name);
 	const cluster = loadCluster(flags);
@@ -36,7 +38,7 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
 	return 0;
 }
 
-/** Registers an invitation for `nick`, valid for --expires days, and returns its secret word. */
+/** Registers an invitation for `nick`, valid for --expires days, and returns the invitation's secret. */
 export async function newInvitation(
 	cluster: ClusterConfig,
 	flags: Flags,

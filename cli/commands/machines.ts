@@ -111,8 +111,8 @@ async function withWorkingCluster<Result>(
 }
 
 /**
- * Returns the replica addresses from the log, if any. Those in the local cluster.json may only work from
- * here.
+ * Returns the replica addresses from the log, falling back to cluster.json, whose addresses may work only
+ * from this machine.
  */
 const placesOf = ({known, cluster}: Monitor): readonly ReplicaPlace[] =>
 	known.places.length > 0 ? known.places : cluster.replicas.map(place => withLeaving(place, false));
@@ -229,10 +229,10 @@ async function untilVoting(
 		const {replicas} = monitor.store.getSnapshot();
 		const {leader} = monitor;
 		const hasNoVote = ({id}: ReplicaPlace) => !leader?.voters.includes(id);
-		// The log drops a replica from the list once the new voters have confirmed that they have taken over.
+		// A removed replica stays in the list until the new voters confirm that they have taken over.
 		const remaining = leaving.filter(id => addressOf(monitor.cluster, id));
 		if (leader && remaining.length === 0 && !added.some(hasNoVote)) return undefined;
-		// No replica loses its vote until all new replicas have theirs.
+		// Outgoing replicas keep their votes until all incoming replicas have become voters.
 		const missing = leader
 			? monitor.cluster.replicas.filter(place => !place.isLeaving && hasNoVote(place))
 			: added;

@@ -27,8 +27,8 @@ export async function redact([text = '']: readonly string[], flags: Flags): Prom
 }
 
 /**
- * Lists storage that redaction cannot reach: that of removed replicas, and directories set aside by
- * `replace`.
+ * Lists the directories that may still contain redacted text: those of removed replicas, and those set aside
+ * by `paxos-chat replace`.
  */
 async function findLeftovers({cluster, known}: Monitor, data: string): Promise<readonly string[]> {
 	const names = await readdir(data).catch((): string[] => []);

@@ -34,7 +34,8 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 			hadVote = false;
 			const {absent} = outcome;
 			if (absent !== undefined && !isRenewed) {
-				// Renew the storage only once: a replica that exits later must keep its new storage.
+				// Recreate the storage only on the first attempt: a replica that exits later must keep its new
+				// storage.
 				isRenewed = true;
 				await renewStorage(
 					cluster,

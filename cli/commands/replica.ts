@@ -72,7 +72,8 @@ async function runReplica(
 }
 
 /**
- * Treats removal from the cluster as a clean exit, also towards the parent process. Rethrows any other error.
+ * Treats removal from the cluster as a clean exit, so the parent process sees no startup failure. Rethrows
+ * any other error.
  */
 async function exitIfReleased(error: unknown, log: Logger): Promise<number> {
 	if (!isReleasedError(error)) throw error;

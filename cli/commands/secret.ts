@@ -39,8 +39,8 @@ export async function secret(flags: Flags): Promise<number> {
 }
 
 /**
- * Creates the secret. In DATA, also creates the first voter's storage; with --secret-file, `found` does that
- * later.
+ * Creates the cluster secret. If it is stored in DATA, also creates the first voter's storage; with
+ * --secret-file, `paxos-chat found` does that later.
  */
 async function createSecret(flags: Flags): Promise<void> {
 	const {config, data, secretFile} = flags;

@@ -18,7 +18,7 @@ import {WebServer} from './helpers/web-server.ts';
 import {newInvitation} from './invite.ts';
 import {pagePath} from './playground.ts';
 
-/** The name under which the web viewers of a closed chat are invited. */
+/** The nick used for the invitation that lets web viewers read a closed chat. */
 const viewersName = 'web';
 
 /** `paxos-chat web`: serves a read-only view of the running cluster to browsers, until Ctrl+C. */

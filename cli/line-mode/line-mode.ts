@@ -134,7 +134,7 @@ class LineMode {
 	}
 
 	async run(): Promise<boolean> {
-		// The client itself times out only while a request is pending.
+		// Apply a timeout here, because the client's own timeout runs only while a request is pending.
 		await this.#withTimeout(this.#connected.promise, 3);
 		if (this.#flags.readOnly) return this.#followOnly();
 		const session = this.#client.session(this.#state.nick, {
@@ -145,7 +145,7 @@ class LineMode {
 			},
 		});
 		this.#publishPresence();
-		// A slow read must not delay the prompt.
+		// Do not let slow history loading delay the prompt.
 		if (this.#isInteractive) await Promise.race([this.#printLatest(), sleep(startupGraceMs)]);
 		if (this.#isInteractive) log(`you are ${session.nick}, in ${mainRoom}; /help lists the commands`);
 		// Claim the nick now, because an unclaimed nick cannot receive private messages.
@@ -180,7 +180,7 @@ class LineMode {
 			else if (message === undefined && this.#isJson)
 				fail(number, 'is not a JSON object of the form {"text": "hello"}; it was not sent');
 			if (message === undefined) continue;
-			// Without a room, the log files a reference where its original is.
+			// Replies and amendments need no room: they are placed in the room of the message they refer to.
 			const {text, kind, room = kind?.reference ? mainRoom : this.#state.room} = message;
 			if (text.trim() === '' && !kind && !this.#isJson) continue;
 			if (this.#isInteractive && this.#state.away !== null) this.#change({away: null});

@@ -55,7 +55,10 @@ export type TuiOptions = {
 	readonly isAscii: boolean;
 	/** Whether to use colour. If false, only attributes such as bold and dim are used. */
 	readonly hasColor: boolean;
-	/** The first view. `chat` also starts the replicas after the first frame if none is running. */
+	/**
+	 * The view shown at startup. With `chat`, the TUI also starts the replicas after the first frame if none is
+	 * running.
+	 */
 	readonly initialView: 'chat' | 'monitor' | 'batch';
 	/** A load run to display. The TUI then does not subscribe to the chat, and exits when the run ends. */
 	readonly load?: RunningLoad;
@@ -222,7 +225,8 @@ export class Application {
 		const {replicas, initialView} = this.#options;
 		replicas.onChange(() => screen.updateInfo({ownsReplicas: replicas.stopAtEnd}));
 		let started: readonly ReplicaId[] = [];
-		// True even if a concurrent process wins the race and `started` stays empty.
+		// Set when this process tries to start the replicas, even if another process wins the race and `started`
+		// stays empty.
 		let isStarting = false;
 		const enableFaults = async () =>
 			screen.updateInfo({faultsDisabledReason: await this.#openAdminClient().catch(messageOf)});
@@ -300,7 +304,8 @@ export class Application {
 	}
 
 	/**
-	 * Publishes read marks for the user's other devices. A cluster on the loopback interface has no such users.
+	 * Publishes read marks for the user's other devices. Skipped for loopback clusters, which other devices
+	 * cannot reach.
 	 */
 	#publishReadMarks({state, input}: ScreenController): void {
 		if (!this.#isOneMachine) this.#client.setReadMarks(readMarksOf(state, input));

@@ -48,11 +48,11 @@ export function completionsFor(state: UiState, input: ScreenInput, isRequested: 
 	return found(wordsFor(word, state, input), isRequested ? 'requested' : 'suggested');
 }
 
-/** Ignores case, and the `#` of a room. */
+/** Tests for a prefix, ignoring case and the leading `#` of a room name. */
 const startsWith = (text: string, prefix: string): boolean =>
 	[text, text.replace(/^#/, '')].some(each => searchable(each).startsWith(searchable(prefix)));
 
-/** Completes a word of a message: a room after `#`, an emoji after `:`, and otherwise a nick, as a mention. */
+/** Completes a word in a message: a room after `#`, an emoji after `:`, and otherwise a nick to mention. */
 function wordsFor(word: string, state: UiState, input: ScreenInput): readonly Completion[] {
 	if (word === '') return [];
 	if (word.startsWith(':')) return emojiFor(word.toLowerCase());

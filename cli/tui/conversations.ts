@@ -15,9 +15,9 @@ import {peopleIn} from './panes/participants.ts';
 import type {UiState} from './state.ts';
 
 /**
- * Returns the conversation in which the owner of `ownNicks` sees a message: `#ops`, or `@bob` for private
- * messages to and from bob. Returns null for a private message between other nicks, which can arrive because
- * all clients of one OS user share an identity.
+ * Returns the conversation that a message belongs to, for the user with the nicks `ownNicks`: `#ops`, or
+ * `@bob` for private messages to and from bob. Returns null for a private message between other nicks, which
+ * can arrive because all clients of one OS user share an identity.
  */
 export function conversationOf(
 	message: {readonly nick: string; readonly target?: Target | undefined},
@@ -51,7 +51,10 @@ export const partOf = ({conversation, ownNicks}: Shown): ChatPart => ({
 /** A part of the chat to search. Without a `room`, it covers all conversations except the load room. */
 export type SearchedPart = Pick<ChatPart, 'includes'> & {readonly room?: string};
 
-/** Texts and mentions are searched in all conversations. Load messages are searched only from their own room. */
+/**
+ * Returns the part of the chat to search. Text and mention searches cover all conversations except the
+ * load-test room, which is searched only while it is the current conversation.
+ */
 export function searchedPart(state: Shown, {type}: Pick<SearchGoal, 'type'>): SearchedPart {
 	if (type === 'first' || state.conversation === loadRoom) return partOf(state);
 	return {includes: message => !isLoad(message) && conversationOf(message, state.ownNicks) !== null};

@@ -24,7 +24,7 @@ export type DemoScreenOptions = {
 	readonly record?: ((line: string) => void) | undefined;
 };
 
-/** A caption stays up for `lookSeconds` plus the time needed to read it at this speed. */
+/** The reading speed. A caption is shown for `lookSeconds` plus the time needed to read it. */
 const charactersPerSecond = 30;
 const lookSeconds = 3;
 

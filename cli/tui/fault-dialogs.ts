@@ -91,7 +91,10 @@ function refusalForReplica(
 	return reason === null && kind === 'heal' && ids.length === 1 ? skipElsewhereReason(id, monitor) : reason;
 }
 
-/** If `healed` has no faults but another replica is skipping a slot, returns advice to heal that one. */
+/**
+ * If replica `healed` has nothing to heal but another replica is skipping a slot, suggests healing that
+ * replica instead.
+ */
 function skipElsewhereReason(healed: ReplicaId, {replicas}: ScreenInput['monitor']): string | null {
 	const {faults} = replicas.find(({id}) => id === healed)!.status!;
 	if (faults === null || faults.isIsolated || faults.loss > 0) return null;
@@ -119,8 +122,8 @@ function unreachableReason(id: ReplicaId, monitor: ScreenInput['monitor']): stri
 }
 
 /**
- * Describes a fault's effect in the singular and the plural. `areUp` says whether the targets count towards a
- * quorum afterwards; it is undefined if that does not change.
+ * Describes a fault's effect, worded for one replica and for several. `areUp` says whether the affected
+ * replicas count towards a quorum afterwards; it is undefined if that does not change.
  */
 function effectOf(
 	fault: FaultOfReplicas,

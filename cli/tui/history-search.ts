@@ -6,7 +6,8 @@ import type {SearchedPart} from './conversations.ts';
 import {type HistorySearch, matches, type SearchGoal} from './message-search.ts';
 
 /**
- * Results fetched per request. The replica's matches can be false positives, such as a nick inside a word.
+ * The number of search results fetched per request. Some may be false positives, such as a nick inside a
+ * longer word.
  */
 const candidates = 20;
 

@@ -35,8 +35,8 @@ export type MenuEntry = {
 
 /**
  * Returns the menu entries that match `filter`, ranking name matches above description matches. An empty
- * filter lists all commands and the current view's keys. Commands with a shortcut in a cluster view then come
- * first, and those disabled by --read-only last.
+ * filter lists all commands and the current view's keys: in a cluster view, commands with a shortcut come
+ * first, and commands disabled by --read-only always come last.
  */
 export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
 	const scopes = keyScopesOf({...state, overlay: null, popup: null, selectedPosition: null});

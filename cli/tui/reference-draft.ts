@@ -1,6 +1,9 @@
 import type {Line} from './line-editor.ts';
 
-/** A reply or an edit that is being written: the input line starts with its command, which is `prefixLength` long. */
+/**
+ * A reply or edit being composed. `prefixLength` is the length of the slash command at the start of the input
+ * line.
+ */
 type ReferenceDraft = {
 	readonly kind: 'reply' | 'edit';
 	readonly position: number;

@@ -51,7 +51,7 @@ export async function presentDemo(
 		...args,
 		...(scenario === null ? [] : [scenario]),
 	]);
-	// The exit code does not distinguish FAIL from NOT SHOWN.
+	// The demo exits with 1 for both the FAIL and the NOT SHOWN verdict.
 	const notPassed = 'did not pass; the verdicts are in the terminal when you quit';
 	const result = code === 0 ? 'PASS' : code === 1 ? notPassed : 'ended early';
 	return outcome(code !== 1, `demo ${scenario ?? 'of all cases'}: ${result}`);

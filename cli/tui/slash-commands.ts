@@ -106,8 +106,9 @@ function commandChoices(_: UiState, {info}: ScreenInput): readonly Completion[] 
 }
 
 /**
- * Returns the commands that a word can mean. A full name or alias always counts, so that its refusal can be explained.
- * A prefix matches only `offered` commands: their names, or failing that their aliases.
+ * Returns the commands that `word` could refer to. An exact name or alias matches even if the command is
+ * unavailable, so that the user can be told why. A prefix matches only `offered` commands, by name or else by
+ * alias.
  */
 export function commandsMatching(word: string, offered: readonly SlashName[]): readonly SlashName[] {
 	const exact = nameOf(word);
@@ -201,7 +202,7 @@ function parseArguments(
 	let rest = text;
 	for (const argument of slashArgumentsOf(name)) {
 		const value = argument.rest ? rest : (/^\S+/.exec(rest)?.[0] ?? '');
-		// An optional number may be left out in front of a text, as in `/edit see you`.
+		// An optional number before a text argument can be omitted, as in `/edit see you`.
 		const isFollowedByText = slashArgumentsOf(name).at(-1)?.rest === 'text';
 		if (argument.number && argument.isOptional && isFollowedByText && !/^#?\d+$/.test(value)) continue;
 		rest = rest.slice(value.length).trim();

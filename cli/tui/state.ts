@@ -16,7 +16,7 @@ import type {Key} from './terminal/key-names.ts';
 import type {Mention} from './terminal/notification.ts';
 import type {NickTones, ThemeName} from './theme.ts';
 
-/** A local line in the chat pane, such as an error or a command's answer. It is never sent to the cluster. */
+/** A local line in the chat pane, such as an error or a command's output. It is never sent to the cluster. */
 export type Notice = {
 	/** Position of the last message received before the notice, which is shown below that message. */
 	readonly afterPosition: number;
@@ -26,7 +26,10 @@ export type Notice = {
 	readonly text: string;
 	/** Set on a replica event. Reports with the same `key` are merged into one notice for all `replicas`. */
 	readonly report?: {readonly key: string; readonly replicas: readonly ReplicaId[]};
-	/** Set on a presence notice: the list of people that it compares against, and when it was created. */
+	/**
+	 * Set on a presence notice: the presence list before the change, and the time at which the notice was
+	 * created.
+	 */
 	readonly people?: {readonly before: readonly Presence[]; readonly sinceMs: number};
 	readonly isError: boolean;
 	/** `event`: reported by a replica, and also listed in the events pane. `answer`: output of a command. */
@@ -67,7 +70,10 @@ export type Completions = {
 	/** Start index of the text that a choice replaces, which extends to the cursor. */
 	readonly start: number;
 	readonly choices: readonly Completion[];
-	/** Part of a command, or a word of a message that Tab `requested` or that typing `@` `suggested`. */
+	/**
+	 * What is being completed: part of a `command`, or a word in a message, either `requested` with Tab or
+	 * `suggested` after `@`.
+	 */
 	readonly kind: 'command' | 'requested' | 'suggested';
 };
 
@@ -81,7 +87,7 @@ export type Overlay =
 			readonly index: number;
 			/** Scroll position before the search, restored if the search is cancelled. */
 			readonly previousAnchor: Anchor | null;
-			/** The conversation that was shown before the search, and those that were open. */
+			/** The current conversation and the list of open conversations when the search started. */
 			readonly previousConversation: string;
 			readonly previouslyOpen: readonly string[];
 	  };
@@ -119,10 +125,16 @@ export const refreshHz = 5;
 export type Conversation = {
 	/** A room such as `#ops`, or a private conversation such as `@bob`. */
 	readonly name: string;
-	/** Number of other people's messages from `firstUnread` on; 0 while the conversation is on screen. */
+	/**
+	 * Number of unread messages from other people, starting at `firstUnread`; 0 while the conversation is on
+	 * screen.
+	 */
 	readonly unreadCount: number;
 	readonly isMentioned: boolean;
-	/** False for a room that a mention has opened, until the user looks at it. Others do not see the user in it. */
+	/**
+	 * False if the room was opened by a mention and the user has not viewed it yet. The user is then not listed
+	 * as present in it.
+	 */
 	readonly isJoined: boolean;
 } & PerConversationState;
 
@@ -196,7 +208,10 @@ export type UiState = {
 		  })
 		| null;
 	readonly foundPosition: number | null;
-	/** The position of the selected message. While there is one, keys act on it instead of the input line. */
+	/**
+	 * The position of the selected message. While a message is selected, keys act on it instead of the input
+	 * line.
+	 */
 	readonly selectedPosition: number | null;
 	/** Positions of the long messages that the user has unfolded. */
 	readonly expanded: ReadonlySet<number>;
@@ -226,7 +241,7 @@ export type UiState = {
 export type UiEvent =
 	| {readonly type: 'key'; readonly key: Key}
 	| {readonly type: 'paste'; readonly text: string}
-	/** A button outside the terminal selected a screen. Only the browser has such buttons. */
+	/** The user switched screens with a button on the web page. */
 	| {readonly type: 'showView'; readonly view: ScreenView}
 	/** A store changed, or the clock ticked. */
 	| {readonly type: 'storeUpdate'}

@@ -1,10 +1,7 @@
 import stringWidth from 'string-width';
 import type {Tone} from './theme.ts';
 
-/**
- * An http(s) address as it is displayed, and its target in printable ASCII. The spans of one link share this
- * object.
- */
+/** An http(s) URL as displayed, and its target in printable ASCII. All spans of a link share this object. */
 export type Hyperlink = {readonly text: string; readonly href: string};
 export type Span = {readonly text: string; readonly tone: Tone; readonly link?: Hyperlink};
 export type Row = readonly Span[];
@@ -158,9 +155,7 @@ export function wrapText(text: string, width: number): readonly string[] {
 	return lines;
 }
 
-/**
- * Splits an address that is wider than a row after its host and after punctuation, so that it breaks there.
- */
+/** Splits a URL that is wider than a row at natural break points: after the host and after punctuation. */
 function splitLongAddress(word: string, width: number): readonly string[] {
 	const [origin] = /^.*?:\/\/[^/]*\/?/.exec(word) ?? [];
 	if (origin === undefined || widthOf(word) <= width) return [word];

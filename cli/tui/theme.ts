@@ -113,7 +113,7 @@ export function nickTone(nick: string, assigned?: NickTones): Tone {
 	return assigned?.get(nick) ?? nickTones[hash % nickTones.length]!;
 }
 
-/** Assigns distinct colours to `nicks` while the palette lasts. Existing assignments are kept. */
+/** Assigns distinct colours to `nicks` until the palette runs out. Existing assignments are kept. */
 export function assignNickTones(before: NickTones, nicks: readonly string[]): NickTones {
 	if (nicks.every(nick => before.has(nick))) return before;
 	const present = new Set(nicks);

@@ -32,7 +32,8 @@ const openTimeoutMs = 1000;
 export class UserActions {
 	readonly #options: UserActionsOptions;
 	/**
-	 * Sends the second message after a skipped slot, because the first one blocks its session until applied.
+	 * A spare session for the message that follows a skipped slot, since the main session is blocked until its
+	 * pending message is applied.
 	 */
 	#secondSession: Session | null = null;
 	/** The slot of the most recent skip that this client requested and a leader accepted. */
@@ -47,8 +48,8 @@ export class UserActions {
 		const {client, session, dispatch, faults, startLoad} = this.#options;
 		switch (action.type) {
 			case 'say': {
-				// Use the second session only for our own skip. Any other hole may be the first message's slot, and
-				// the second message would overtake it.
+				// Use the second session only if this client skipped the slot. Any other hole may be the slot of the
+				// pending message, which the new message would then overtake.
 				const hole = client.store.getSnapshot().serviceState?.hole;
 				const isBlocked = hole != null && hole === this.#skippedSlot;
 				const second = isBlocked && session.hasPendingMessage ? this.#secondSession : null;

@@ -28,9 +28,7 @@ export type ClusterConfig = {
 	/** The replicas listed in the file, if `replicas` was replaced with the list from the log. */
 	readonly listed?: readonly ReplicaAddress[];
 	readonly invitation?: Invitation;
-	/**
-	 * Whether anyone may read and write, not only members. Defaults to true if only this machine can connect.
-	 */
+	/** Whether non-members may read and write. Defaults to true if only this machine can connect. */
 	readonly open: boolean;
 
 	/** How long a leader may stay silent, or make no progress on pending work, before it is suspected. */
@@ -124,7 +122,8 @@ export function withReplicas(cluster: ClusterConfig, {places}: Pick<KnownReplica
 }
 
 /**
- * Returns the replica list of a cluster that has never changed, for clients with an outdated cluster.json.
+ * Returns the replica list of a cluster that has had no membership change, for clients with an outdated
+ * cluster.json.
  */
 export const foundedWith = ({replicas}: ClusterConfig): KnownReplicas => ({
 	slot: 0,

@@ -2,23 +2,20 @@ import type {LinkifyIt} from 'linkify-it';
 import type {Hyperlink, Row} from '../text-rows.ts';
 import {loadLinkify} from './packages.ts';
 
-/** A link and its place in a line, in UTF-16 code units. `end` is exclusive. */
+/** A link and its range within a line, in UTF-16 code units. `end` is exclusive. */
 type LinkRange = {readonly start: number; readonly end: number; readonly link: Hyperlink};
 
 let linkify: LinkifyIt | undefined;
 
-/** Terminals ignore longer targets: VTE and iTerm2 accept 2,083 bytes. */
+/** The maximum length of a link target. Terminals ignore longer ones: VTE and iTerm2 accept 2,083 bytes. */
 const maxHrefLength = 2000;
 
-/**
- * Finds the http and https addresses in a line. Addresses that could mislead are left out, and so stay plain
- * text.
- */
+/** Finds the http and https URLs in a line. Potentially deceptive URLs are skipped and remain plain text. */
 export function findLinks(line: string): readonly LinkRange[] {
 	if (!line.includes('://')) return [];
 	linkify ??= new (loadLinkify())({fuzzyLink: false, fuzzyEmail: false});
 	return (linkify.match(line) ?? []).flatMap(({index: start, raw}) => {
-		// These characters close Markdown around the address.
+		// Strip closing Markdown delimiters, which are not part of the URL.
 		const text = raw.replace(/`.*|(?<!\*)\*+$/, '');
 		const end = start + text.length;
 		const href = hrefOf(text, /^\S*/.exec(line.slice(end))![0]);
@@ -27,10 +24,10 @@ export function findLinks(line: string): readonly LinkRange[] {
 }
 
 /**
- * Returns the target of an address: the same text, with letters outside ASCII percent-encoded as OSC 8
- * requires. Returns null unless a browser would go to the host that a reader sees, which rules out user
- * names, look-alike letters and disguised IP addresses. `rest` is the remainder of the word, which must not
- * read as more of the host.
+ * Returns the link target for a URL, with non-ASCII letters percent-encoded as OSC 8 requires. Returns null
+ * if a browser would open a different host than the one displayed, as with embedded user names, homoglyphs
+ * and obfuscated IP addresses. `rest` is the text between the URL and the next whitespace; it must not look
+ * like a continuation of the host name.
  */
 function hrefOf(text: string, rest: string): string | null {
 	const [, host, path] = /^https?:\/\/([a-z\d.-]+|\[[a-f\d:]+\])(?::\d+)?([/?#].*)?$/i.exec(text) ?? [];
@@ -42,9 +39,8 @@ function hrefOf(text: string, rest: string): string | null {
 }
 
 /**
- * Keeps a link clickable only if these rows show its whole address, because the hidden part could change
- * where it leads. `isCovered` means that something is drawn over the rows, so that no link is known to be
- * whole.
+ * Disables links whose URL is not fully visible in `rows`, because the hidden part could change the
+ * destination. If an overlay covers the rows (`isCovered`), all links are disabled.
  */
 export function withoutHiddenLinks(rows: readonly Row[], isCovered: boolean): readonly Row[] {
 	const shown = new Map<Hyperlink, string>();

@@ -16,8 +16,8 @@ export type MarkdownLine = {
 };
 
 /**
- * Three or more backticks and an optional language. Any other text on the line would be hidden, so it is no
- * fence.
+ * Matches a code fence: three or more backticks and an optional language. A line with any other text is not
+ * treated as a fence, because that text would be hidden.
  */
 const fencePattern = /^ {0,3}(`{3,10})([\w+#.-]{0,20})\s*$/;
 
@@ -40,12 +40,15 @@ export function parseLines(message: string): readonly MarkdownLine[] {
 	});
 }
 
-/** The parser needs more than linear time for nested delimiters, so a line with more of them stays plain. */
+/**
+ * Lines with more Markdown delimiters than this are left unformatted, because parsing nested delimiters takes
+ * superlinear time.
+ */
 const maxDelimiters = 120;
 
 /**
- * Splits a line at inline code, bold and italic. The segments add up to the line. All other Markdown stays as
- * typed, in particular `[label](address)`, whose label could disguise its address.
+ * Splits a line into plain, inline code, bold and italic segments, which concatenate to the original line.
+ * Other Markdown is left as typed, in particular `[label](url)`, where the label could disguise the URL.
  */
 export function parseInline(line: string): readonly InlineSegment[] {
 	const plain = [{text: line, style: 'plain'}] as const;
@@ -79,8 +82,7 @@ export function parseInline(line: string): readonly InlineSegment[] {
 }
 
 /**
- * Hides from the parser, at equal length, what is never markup here: links, HTML, `snake_case` and
- * `__init__`.
+ * Masks text that must not be parsed as Markdown (links, HTML, `snake_case`, `__init__`), preserving offsets.
  */
 function maskLiterals(line: string): string {
 	let masked = line;
@@ -90,8 +92,8 @@ function maskLiterals(line: string): string {
 }
 
 /**
- * Whether CommonMark's emphasis at this offset is more likely a product or a file pattern, which needs its
- * stars.
+ * Whether the emphasis parsed at `offset` is more likely a multiplication or a glob pattern, whose asterisks
+ * must stay visible.
  */
 const isLiteral = (line: string, offset: number, raw: string): boolean =>
 	/[a-z\d/.]/i.test(line.charAt(offset - 1)) ||

@@ -3,7 +3,10 @@ import {graphemesOf} from '../text-rows.ts';
 import {parseInline, parseLines} from './markdown.ts';
 import {loadEmoji} from './packages.ts';
 
-/** One or more `:name:` in a row, but not inside a time, an address or a path such as `std::x::y`. */
+/**
+ * Matches one or more consecutive `:name:` shortcodes, except inside a time, an address or a path such as
+ * `std::x::y`.
+ */
 const shortcodes = /(?<![\w:/=])(?::[\w+-]+:)+(?![\w:])/g;
 
 /** Replaces GitHub's shortcodes, such as `:smile:`, with their emoji, except in code and in links. */
@@ -37,7 +40,7 @@ export function splitMessage(message: string): readonly string[] {
 		for (const piece of piecesOf(`${text}\n`, maxTextBytes - bytesOf(reopening))) {
 			if (bytes + bytesOf(piece) > maxTextBytes) {
 				parts.push(part);
-				// The end of a message closes its code block anyway.
+				// The end of a message implicitly closes its code block.
 				part = kind === 'closing' ? '' : reopening;
 				bytes = bytesOf(part);
 				if (kind === 'closing') break;
@@ -51,7 +54,10 @@ export function splitMessage(message: string): readonly string[] {
 	return [...parts, part].map(each => each.replace(/\n$/, '')).filter(each => each.trim() !== '');
 }
 
-/** From coarse to fine: words, graphemes, and the code points of a grapheme that is too long by itself. */
+/**
+ * Ways to split text, from coarse to fine: into words, graphemes, or code points if a single grapheme is too
+ * long.
+ */
 const splitters: ReadonlyArray<(text: string) => readonly string[]> = [
 	text => text.split(/(?<=\s)(?=\S)/),
 	graphemesOf,

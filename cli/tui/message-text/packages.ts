@@ -1,6 +1,6 @@
 /**
- * Loads the packages that format messages on first use, which keeps 40 ms out of every start. Rendering is
- * synchronous, so `import()` is no option. The browser bundle replaces this file with `web/text-packages.ts`.
+ * Lazily loads the message formatting packages, which saves 40 ms at startup. Rendering is synchronous, so
+ * `import()` cannot be used. The browser bundle replaces this file with `web/text-packages.ts`.
  */
 import {createRequire} from 'node:module';
 

@@ -11,8 +11,8 @@ import type {Tone} from '../theme.ts';
 import {formattedLines, plainLines, type StyledLine, sliceLine, withMatches} from './styled-lines.ts';
 
 /**
- * `plain` is for the program's own lines. The others are for text that a person wrote, which folds if it is
- * long. A `pending` message has no position yet, so it cannot be unfolded.
+ * How a text is rendered. `plain` is for the program's own output. The other formats are for user messages,
+ * which are folded if they are long. A `pending` message has no position yet, so it cannot be unfolded.
  */
 export type TextFormat = 'plain' | 'pending' | 'folded' | 'expanded';
 
@@ -56,27 +56,25 @@ export function renderText(text: string, options: TextOptions): readonly Row[] {
 /** Whether a row from `renderText` contains a search match. */
 export const isHighlighted = (row: Row): boolean => row.some(({tone}) => tone === 'inverse');
 
-/**
- * Whether a row from `renderText` offers to unfold or fold its message. No text of a person has this tone.
- */
+/** Whether a row from `renderText` is the fold or unfold hint. Message text never uses the `accent` tone. */
 export const isFoldRow = (row: Row): boolean => row.some(({tone}) => tone === 'accent');
 
 function styledLines(untrusted: string, {format, searchText}: TextOptions): readonly StyledLine[] {
-	// Tabs are expanded afterwards, because they would push a message over the sanitizer's length limit.
+	// Expand tabs after sanitizing, because the extra spaces could exceed the sanitizer's length limit.
 	const text = safeText(untrusted, {keepsTabs: true})
 		.replaceAll('\t', '    ')
 		.replace(/^\n+|(?<!\n)\n+$/g, '');
 	const lines = format === 'plain' ? plainLines(text) : formattedLines(text);
 	if (searchText === '') return lines;
 	const isIn = (each: readonly StyledLine[]) => each.some(line => searchable(line.text).includes(searchText));
-	// The search runs on the source, so a match can include markup. Then the source is shown.
+	// Searches run on the raw text, so a match can include markup. In that case, show the raw text.
 	const source = plainLines(text);
 	return (!isIn(lines) && isIn(source) ? source : lines).map(line => withMatches(line, searchText));
 }
 
 /**
- * A line of code has a gutter of its own, even as the first line, and its continuation rows keep its
- * indentation.
+ * Wraps a line into rows. Code lines always get a gutter, even at the start of a message, and stay indented
+ * when wrapped.
  */
 function wrapLine(line: StyledLine, isFirst: boolean, width: number, tone: Tone): readonly Row[] {
 	const hasGutter = line.isCode || !isFirst;

@@ -29,7 +29,8 @@ export function formattedLines(text: string): readonly StyledLine[] {
 		.filter(({kind}) => kind === 'prose' || kind === 'code')
 		.map(line => (line.kind === 'code' ? {text: line.text, isCode: true, ranges: []} : proseLine(line.text)));
 	if (lines.every(line => line.text.trim() === '')) return plainLines(text);
-	// Links are found in the displayed text, so that markup cannot make an address look longer than its target.
+	// Detect links after removing the markup, so that markup cannot make a URL appear to extend beyond its
+	// target.
 	return lines.map(line => ({
 		...line,
 		ranges: [...line.ranges, ...findLinks(line.text).map((range): StyleRange => ({...range, tone: 'link'}))],
@@ -45,13 +46,14 @@ function proseLine(source: string): StyledLine {
 		text += part;
 	}
 
-	// Removing markup can join what the sanitizer saw apart, such as piles of combining marks.
+	// Removing markup can create sequences that the sanitizer never saw, such as long runs of combining marks.
 	const isSafe = text === source || text.split(/ +/).every(word => safeText(word) === word);
 	return isSafe ? {text, isCode: false, ranges} : {text: source, isCode: false, ranges: []};
 }
 
 /**
- * Highlights a query that `searchable` has normalized. A match can differ from it in length: `ß` equals `SS`.
+ * Highlights the matches of a query normalized by `searchable`. A match may differ from the query in length:
+ * `ß` matches `SS`.
  */
 export function withMatches(line: StyledLine, query: string): StyledLine {
 	if (query === '' || !searchable(line.text).includes(query)) return line;

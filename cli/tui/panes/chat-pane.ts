@@ -53,7 +53,7 @@ function moreLabel(
 		];
 	}
 
-	// Only the rest of the last message is below the window.
+	// No whole message is below the viewport, only the rest of the last one.
 	if (below === 0) return [span('↓ more', 'accent')];
 	const entries = entriesIn(state, input).slice(-below);
 	// Messages that are not loaded are not counted.

@@ -49,7 +49,7 @@ function connectionSpans(input: ScreenInput): Row {
 			return [span(`${glyphs.electing} electing${ageText}`, 'warn')];
 		case 'waiting':
 			return [span(`! waiting${ageText}`, 'warn')];
-		// A majority elsewhere may have decided more, so show how stale this view is.
+		// A majority in another partition may have decided more messages, so show how stale the display is.
 		case 'no quorum':
 			return [
 				span(ageText === '' || info.isMember ? `! waiting${ageText}` : `! as of${ageText} ago`, 'warn'),

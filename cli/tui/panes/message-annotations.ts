@@ -5,10 +5,13 @@ import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';
 import {type Row, rowWidth, span, truncate} from '../text-rows.ts';
 
-/** A reaction with more people than this shows their number instead of their nicks. */
+/** If more people than this add the same reaction, a count is shown instead of their nicks. */
 const maxNamed = 3;
 
-/** Returns the line above a reply, which quotes the current text of its original; undefined for other messages. */
+/**
+ * Returns the line shown above a reply, which quotes the current text of the message being replied to.
+ * Returns undefined for other messages.
+ */
 export function replyLine({target, text}: ChatMessage, entries: readonly HistoryEntry[]): string | undefined {
 	if (target?.reference === undefined || text === '') return undefined;
 	const {nick = '', position} = target.reference;

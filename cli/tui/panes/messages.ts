@@ -57,7 +57,8 @@ export class MessageList {
 		this.#columns = columnsOf(width);
 		const last = input.client.entries.at(-1)?.position ?? 0;
 		const latestNotices: Notice[] = [];
-		// Scan backwards for the last message older than each notice, as timestamps can be out of order.
+		// Scan backwards to find the last message that precedes each notice, since timestamps can be out of
+		// order.
 		let index = this.#entries.length - 1;
 		const isLater = (entry: HistoryEntry, at: number) => isOmission(entry) || entry.at > at;
 		for (const notice of state.notices.toReversed()) {
@@ -161,13 +162,13 @@ export class MessageList {
 	/** Returns the anchor that roughly centres a message in the viewport. */
 	anchorAt(position: number, height: number): Anchor | null {
 		const rows = this.#rowsAt(indexOfPosition(this.#entries, position));
-		// In a tall message, the row with the search match must be the one that is shown.
+		// In a tall message, scroll to the row that contains the search match.
 		const match = rows.findIndex(isHighlighted);
 		const hiddenRows = match === -1 ? 0 : rows.length - 1 - match;
 		return this.scroll({position, hiddenRows}, Math.floor(height / 2), height);
 	}
 
-	/** Returns the positions of the messages in the window that are long enough to fold, oldest first. */
+	/** Returns the positions of the visible messages that are long enough to fold, oldest first. */
 	longMessages(anchor: Anchor | null, height: number): readonly number[] {
 		const {from, below} = this.visibleRows(anchor, height);
 		return this.#entries
@@ -177,8 +178,8 @@ export class MessageList {
 	}
 
 	/**
-	 * Returns `anchor` if its window shows the first row of a message, and otherwise one that starts with that
-	 * row.
+	 * Returns `anchor` if the first row of the message at `position` is visible, and otherwise an anchor that
+	 * puts that row at the top of the viewport.
 	 */
 	anchorShowingStart(position: number, anchor: Anchor | null, height: number): Anchor | null {
 		const hiddenRows = this.#rowsAt(indexOfPosition(this.#entries, position)).length - 1;
@@ -322,7 +323,10 @@ export class MessageList {
 		return [[fill(this.#columns.prefixWidth), span(`${text}${glyphs.more}`, 'warn')]];
 	}
 
-	/** Whether a notice still fits above the `later` ones. The limits keep notices from filling the window. */
+	/**
+	 * Whether there is room for a notice above the `later` notices. The limits keep notices from filling the
+	 * window.
+	 */
 	#hasRoomFor(notice: Notice, later: readonly Notice[]): boolean {
 		if (notice.kind === 'answer') return later.length < noticeLimit(this.#input);
 		if (!this.#state.hasNotices && !notice.isError) return false;
@@ -398,9 +402,12 @@ function dividerRow(text: string, width: number, line: string, tone: Tone): Row 
 	return [span((before + label).padEnd(width, line), tone)];
 }
 
-/** Maximum number of consecutive command answers shown in the chat. */
+/** Maximum number of consecutive command outputs shown in the chat. */
 export const noticeLimit = ({rows}: ScreenInput): number => Math.max(1, Math.floor(rows / 4));
-/** Maximum rows for consecutive notices other than answers. Replica events remain in the events pane. */
+/**
+ * Maximum number of rows for consecutive notices, excluding command output. Replica events that do not fit
+ * are still listed in the events pane.
+ */
 const maxNoticeRows = ({rows}: ScreenInput): number => (rows < 30 ? 2 : Math.floor(rows / 4));
 
 function welcomeRows({info}: ScreenInput, width: number): readonly Row[] {

@@ -7,9 +7,9 @@ import type {ScreenInput} from '../cluster-view.ts';
 import type {Completion, UiState, UpdateResult} from '../state.ts';
 
 /**
- * The context in which a key binding applies. `line` covers views with an input line, where letters are text;
- * `message` replaces it while a message is selected; `panes` covers all other views, where letters are shortcuts. `dialog`, `menu` and `search` are modal;
- * otherwise the most specific scope wins.
+ * The context in which a key binding applies. `line` covers views with an input line, where letters are typed
+ * as text; `message` replaces it while a message is selected; `panes` covers all other views, where letters
+ * are shortcuts. `dialog`, `menu` and `search` are modal; otherwise the most specific scope wins.
  */
 export type KeyScope =
 	| 'anywhere'
@@ -45,7 +45,10 @@ export type ParsedValues = {
 	readonly numbers: Readonly<Record<string, number>>;
 	readonly texts: Readonly<Record<string, string>>;
 	readonly ids?: readonly ReplicaId[] | 'all';
-	/** Set by a trailing `!`, as in `/kill r1!`: skips the dialog unless the service would stop. */
+	/**
+	 * Set by a trailing `!`, as in `/kill r1!`. Skips the confirmation unless the command would make the chat
+	 * unavailable.
+	 */
 	readonly skipConfirmation?: true;
 	/** Set if the command was typed in the input line rather than run by a shortcut or from the menu. */
 	readonly isTyped?: true;

@@ -37,7 +37,10 @@ const faultCommand = (
 	},
 });
 
-/** Whether a fault command can only improve things, in which case typing it needs no confirmation. */
+/**
+ * Whether a fault command only heals faults or starts stopped replicas, in which case it needs no
+ * confirmation when typed.
+ */
 const isRepair = (fault: Fault, {monitor}: ScreenInput): boolean =>
 	fault.kind === 'heal' ||
 	(fault.kind === 'restart' &&

@@ -18,7 +18,10 @@ const number = {name: 'number', number: wholeNumber};
 const text = {name: 'text', rest: 'text', isOptional: true} as const;
 const emojiRule = `a reaction is one of: ${emojiNames.join(' ')}`;
 
-/** Commands that refer to a message by its number. The keys for a selected message run them too. */
+/**
+ * Commands that refer to a message by its number. They are also run by the shortcuts for the selected
+ * message.
+ */
 export const messageCommands = {
 	reply: {
 		description: 'reply to a message',

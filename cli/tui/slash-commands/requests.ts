@@ -75,7 +75,10 @@ export const requestCommands = {
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
-/** Returns the messages to resend as new requests. One whose outcome is unknown must be named by its id. */
+/**
+ * Returns the failed messages to resend as new requests. A message with an unknown outcome is included only
+ * if the user gave its id.
+ */
 const failedMessages = ({input, numbers: {id}}: CommandContext) =>
 	input.client.pending.filter(
 		each => each.state === 'failed' && (id === undefined ? each.isUnknown !== true : each.key === id),

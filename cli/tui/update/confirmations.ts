@@ -18,8 +18,8 @@ const quitConfirmMs = 2000;
 type DialogContent = Omit<DialogState, 'type' | 'selectedButton'>;
 
 /**
- * Opens a dialog with Cancel preselected, so that a stray Enter is harmless. If `isConfirmed` is set, the
- * action runs immediately instead, unless it would stop the service.
+ * Opens a dialog with Cancel preselected, so a stray Enter is harmless. If `isConfirmed` is set, the action
+ * runs immediately instead, unless it would make the chat unavailable.
  */
 export function ask(
 	state: UiState,
@@ -143,7 +143,10 @@ export const confirmQuit = (state: UiState, input: ScreenInput): UpdateResult =>
 		undecidedMessages(input.client).length === 0 && !input.info.ownsReplicas,
 	);
 
-/** Handles `q`. A chat session always asks, because the letter may belong to a message typed on the wrong screen. */
+/**
+ * Handles `q`. A chat session always asks for confirmation, because the user may be typing a message in the
+ * wrong view.
+ */
 export const quitFromPanes = (state: UiState, input: ScreenInput): UpdateResult =>
 	input.info.isMonitor ? confirmQuit(state, input) : ask(state, quitDialog(state, input), input);
 

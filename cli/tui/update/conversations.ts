@@ -17,7 +17,10 @@ import {
 import {showChat} from './display.ts';
 import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
 
-/** Returns all conversations as if the user had just left the current one, with visible messages read. */
+/**
+ * Returns the conversation list as it would be after leaving the current conversation, with its visible
+ * messages marked as read.
+ */
 export function conversationsAfterLeaving(state: UiState, input: ScreenInput): readonly Conversation[] {
 	const count = isReading(state, input) ? 0 : unreadCount(state, input);
 	return state.conversations.map(each =>
@@ -165,7 +168,10 @@ export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult 
 		: withEffects(next, {type: 'readMissed', after, through, ...(withOlderMentions && {withOlderMentions})});
 }
 
-/** Counts a page of missed messages as unread. On the first start, #main is unread only from a mention on. */
+/**
+ * Counts a page of missed messages as unread. On the first run, #main messages count only from the first
+ * mention onward.
+ */
 export function onMissed(
 	state: UiState,
 	{messages, position, isLast}: Extract<UiEvent, {type: 'missed'}>,

@@ -4,7 +4,7 @@ import {MessageList} from '../panes/messages.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {showError, withEffects} from './results.ts';
 
-/** Unfolds the long message at this position, or folds it again. */
+/** Toggles whether the long message at `position` is folded. */
 export function toggleFold(state: UiState, position: number): UiState {
 	const expanded = new Set(state.expanded);
 	if (!expanded.delete(position)) expanded.add(position);
@@ -12,8 +12,8 @@ export function toggleFold(state: UiState, position: number): UiState {
 }
 
 /**
- * Unfolds the lowest folded message in the window, or else folds the lowest unfolded one. If the message no
- * longer fits, the window starts with its first row.
+ * Unfolds the last folded message in the viewport or, if there is none, folds the last unfolded one. If the
+ * message no longer fits, scrolls to its first row.
  */
 export function toggleVisibleFold(state: UiState, input: ScreenInput): UpdateResult {
 	const size = messageArea(state, input);

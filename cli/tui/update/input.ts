@@ -68,7 +68,7 @@ export function acceptSearch(state: UiState): UpdateResult {
 	const {overlay} = state;
 	if (overlay?.type !== 'search') return withEffects(state);
 	if (overlay.scope === 'chat')
-		// Accepting a match in a room that was not open joins that room.
+		// Accepting a search match in a room that was not open joins that room.
 		return overlay.previouslyOpen.includes(state.conversation)
 			? withEffects({...state, overlay: null})
 			: withEffects({...state, overlay: null}, {type: 'presence'});

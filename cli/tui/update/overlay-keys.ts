@@ -125,7 +125,7 @@ function runEntry(state: UiState, input: ScreenInput): UpdateResult {
 	const closed: UiState = {...state, overlay: null};
 	if ('binding' in entry.run) return entry.run.binding.run(closed, input);
 	const {name, given} = entry.run;
-	// Do not start a destructive command that is on top only because its description matches the query.
+	// Do not run a destructive command that ranks first only because its description matches the query.
 	if (overlay.index === 0 && commandOf(name).needsConfirmation && !isNamed(overlay.query, name))
 		return showError(state, `type ${name} to do that`, input);
 	if (given === '' && slashArgumentsOf(name).some(({isOptional}) => !isOptional)) {

@@ -3,7 +3,10 @@ import {conversationOf, isByUser} from '../conversations.ts';
 import type {UiState} from '../state.ts';
 import {conversationsAfterLeaving} from './conversations.ts';
 
-/** Returns the last read position per conversation. Messages since the user's last input do not count. */
+/**
+ * Returns the last read position per conversation. Messages that arrived after the user's last input count as
+ * unread.
+ */
 export function readMarksOf(
 	state: UiState,
 	input: ScreenInput,

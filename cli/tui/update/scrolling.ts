@@ -50,8 +50,8 @@ function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateRes
 }
 
 /**
- * Shows the conversation of a match. While the query is being typed, that is only a preview: the conversation that is
- * left gets its scroll position back, and rooms are not joined.
+ * Switches to the conversation that contains a search match. While the query is being typed, this is only a
+ * preview: no room is joined, and the previous conversation's scroll position is restored.
  */
 function visitConversation(state: UiState, name: string, input: ScreenInput): UpdateResult {
 	const result = showConversation(state, name, input);
@@ -68,7 +68,7 @@ function visitConversation(state: UiState, name: string, input: ScreenInput): Up
 	);
 }
 
-/** Closes the search, and returns to the conversation and the scroll position from before it. */
+/** Closes the search, and restores the previous conversation and scroll position. */
 export function closeSearch(state: UiState, input: ScreenInput): UpdateResult {
 	const {overlay} = state;
 	if (overlay?.type !== 'search') return withEffects(state);

@@ -20,7 +20,7 @@ type Selection = {readonly message: ChatMessage; readonly state: UiState; readon
 const selectedMessage = ({selectedPosition}: UiState, {client}: ScreenInput) =>
 	selectedPosition === null ? undefined : messageAt(client.entries, selectedPosition);
 
-/** Selects the search match, or else the lowest message in the window. */
+/** Selects the search match, or else the last visible message. */
 export function startSelection(state: UiState, input: ScreenInput): UpdateResult {
 	const lowest = state.foundPosition ?? state.anchor?.position ?? Number.POSITIVE_INFINITY;
 	const message = entriesIn(state, input).findLast(each => each.position <= lowest && !isUnloaded(each));
@@ -28,7 +28,7 @@ export function startSelection(state: UiState, input: ScreenInput): UpdateResult
 	return select({...state, popup: null, foundPosition: null}, message.position, input);
 }
 
-/** Selects a message, and scrolls only if it is not in the window. */
+/** Selects a message, scrolling it into view if necessary. */
 function select(state: UiState, position: number, input: ScreenInput): UpdateResult {
 	const selected = {...state, selectedPosition: position};
 	const {width, height} = messageArea(selected, input)!;
@@ -38,7 +38,10 @@ function select(state: UiState, position: number, input: ScreenInput): UpdateRes
 	return withEffects(isAbove || isBelow ? {...selected, anchor: list.anchorAt(position, height)} : selected);
 }
 
-/** Selects the previous (-1) or next (1) message, loading it first if necessary. Below the last one, the selection ends. */
+/**
+ * Selects the previous (-1) or next (1) message, loading it first if necessary. Moving past the last message
+ * clears the selection.
+ */
 const move =
 	(by: -1 | 1): KeyHandler =>
 	(state, input) => {
@@ -52,7 +55,10 @@ const move =
 
 const endSelection = (state: UiState): UpdateResult => scrollToEnd({...state, selectedPosition: null});
 
-/** Returns an action on the selected message. If that has been evicted from memory, the selection ends. */
+/**
+ * Creates a key handler that acts on the selected message, or clears the selection if the message is no
+ * longer in memory.
+ */
 const onSelected =
 	(act: (selection: Selection) => UpdateResult): KeyHandler =>
 	(state, input) => {
@@ -105,7 +111,7 @@ function showOriginal({message, state, input}: Selection): UpdateResult {
 		: find({...state, selectedPosition: null}, input, {type: 'position', position}, -1);
 }
 
-/** The keys that act on the selected message. Their order is that of the hint bar. */
+/** Key bindings for the selected message, in hint bar order. */
 export const selectionKeys: NonNullable<KeyTable['message']> = [
 	[
 		['r', 'enter'],

@@ -26,7 +26,7 @@ import {withReadElsewhere} from './read-marks.ts';
 import {andThen, maxNotices, withNotice} from './results.ts';
 import {beginWaitingSearch} from './scrolling.ts';
 
-/** To fill the screen, history is loaded at most this many messages back, counting all rooms. */
+/** The maximum number of messages, across all rooms, to scan when loading history to fill the screen. */
 const maxBackfill = 200_000;
 /** Maximum expected delay between a fault command and the replicas' events that report it. */
 const commandEventWindowMs = 5000;

@@ -12,7 +12,10 @@ import {scrollToEnd} from './scrolling.ts';
 const parse = (line: string, {monitor, info}: ScreenInput) =>
 	parseInput(line, idLimitOf(monitor), offeredCommands(info));
 
-/** Whether Enter inserts the selected word into a message. A suggestion that the user has ignored is not inserted. */
+/**
+ * Whether Enter should insert the selected completion. An automatic suggestion is inserted only if the user
+ * has moved the selection.
+ */
 export const acceptsWord = ({popup}: UiState): boolean =>
 	popup?.kind === 'requested' || (popup?.kind === 'suggested' && popup.index > 0);
 

@@ -19,12 +19,12 @@ export function onText(state: UiState, text: string, input: ScreenInput): Update
 	if (overlay !== null) return editQuery(state, query => query + text, input);
 	const [key = '', ...rest] = graphemesOf(text);
 	const binding = bindingOf(key, keyScopesOf(state));
-	// A character that is no action on the selected message goes to the input line.
+	// A character that is not a shortcut for the selected message is typed into the input line.
 	if (showsChat(state.view) && binding === undefined) {
 		const line = insert(state.line, text);
 		const isCompletable = /^\/(?!\/)|(?:^|\s)@\S*$/.test(line.text.slice(0, line.cursor));
 		const next = withLine(state, line);
-		// Completions that Tab has opened follow the word to its end.
+		// A popup opened with Tab stays open until the user types whitespace.
 		const isRequested = state.popup?.kind === 'requested' && !/\s/.test(text);
 		return withEffects(isCompletable || isRequested ? withPopup(next, input, isRequested) : next);
 	}
@@ -37,7 +37,7 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 	if (state.overlay?.type === 'menu' || state.overlay?.type === 'search')
 		return onText(state, safeLine(text.trim().split(/[\r\n]/)[0] ?? ''), input);
 	const lines = text.replace(/[\r\n]+$/, '');
-	// Several complete lines keep their last newline, so that whatever is typed next starts a line of its own.
+	// A multi-line paste keeps its trailing newline, so further typing starts on a new line.
 	const pasted = lines !== text && /[\r\n]/.test(lines) ? `${lines}\n` : lines;
 	// A paste dismisses an open dialog; it must never confirm one.
 	const shown = showChat({...state, overlay: null});

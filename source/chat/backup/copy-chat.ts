@@ -45,10 +45,10 @@ export type CopyOptions = {
 export type CopiedChat = StateCache & {
 	/** Reasons why the copy is incomplete, one sentence each; empty if it is complete. */
 	readonly gaps: readonly string[];
-	/** Whether the source has damage that none of its other files could make up for. */
+	/** Whether the source has damage that could not be repaired from its other files. */
 	readonly isDamaged: boolean;
 	/**
-	 * If the source holds less than a majority of the voters, the missing ones, which may have newer messages.
+	 * The voters missing from the source, which may have newer messages. Empty if the source holds a majority.
 	 */
 	readonly absentReplicas: readonly ReplicaId[];
 };
@@ -244,9 +244,9 @@ async function copyBest(
 }
 
 /**
- * Copies the first replica's log. Logs are identical on all replicas, so where one is damaged or ends, the
- * next takes over, followed by the journals. Journal decisions take precedence over log lines, because a
- * crash may have torn the end of a log.
+ * Copies the first replica's log. All replicas have identical logs, so where one is damaged or ends, the copy
+ * continues from the next log, and finally from the journals. Journal decisions take precedence over log
+ * lines, because a crash may have torn the end of a log.
  */
 async function copyLogs(
 	replicas: readonly StoredReplica[],
@@ -279,7 +279,10 @@ async function copyLogs(
 		}
 	};
 	const latest = (slot: Slot) => values.latest(slot);
-	/** Appends a slot to the copy. Returns false if it does not continue the copy or contradicts a journal. */
+	/**
+	 * Appends a slot to the copy. Returns false if the slot does not follow the previous one or contradicts a
+	 * journal.
+	 */
 	const add = ({end: {slot, hash, ...rest}, lines}: LogSlot): boolean => {
 		applyValues(each => values.decided(each), slot + 1);
 		if (chat.appliedSlot >= slot) return chat.hash === hash;
@@ -318,8 +321,8 @@ async function copyLogs(
 		if (walk.damagedAt === undefined) continue;
 		const damage = `${chatLog} is damaged at byte ${walk.damagedAt}`;
 		if (end?.damage !== damage) log(damage);
-		// Damage after the start of the journal loses nothing, because the journals hold every acknowledged slot
-		// from there on.
+		// Damage past the slot at which the journal starts loses no data, because the journals hold every
+		// acknowledged slot from that point.
 		if (!start || walk.damagedAt < start.bytes)
 			end = {damage, slot: unfinished?.end.slot ?? chat.appliedSlot};
 	}

@@ -16,15 +16,15 @@ export const backupValues = createValueCodec({
 });
 
 /**
- * Merges journal entries into the best known value of each slot. It stores the encoded lines and decodes them
- * on demand, since a full journal would take 100 MB as objects.
+ * Merges journal entries to determine each slot's value. It stores the encoded lines and decodes them on
+ * demand, since a full journal would take 100 MB as objects.
  */
 export class JournalValues {
 	readonly #lines = new LineStore();
 	/**
-	 * The best line for each slot, encoded as twice its id, plus one if the slot is decided. A single map with
-	 * no deletions saves memory, because V8 keeps every table a map has outgrown until the next full garbage
-	 * collection.
+	 * Maps each slot to the journal line with its decided value, or else its highest-view accepted value. The
+	 * number is `2 * lineId`, plus 1 if the slot is decided. A single map with no deletions saves memory,
+	 * because V8 keeps a map's outgrown tables until the next full garbage collection.
 	 */
 	readonly #latest = new Map<Slot, number>();
 

@@ -38,7 +38,10 @@ export type RestoreOptions = {
 	readonly cluster: Pick<ClusterConfig, 'replicas' | 'sessions'>;
 	/** The source's secret file, if it is stored outside the source. The new cluster inherits its TLS key. */
 	readonly secretFile?: string | undefined;
-	/** A backup stores the log only once, and keeps the list of replicas whatever `cluster` says. */
+	/**
+	 * Whether this is a backup, which stores the log only once and keeps the log's replica list regardless of
+	 * `cluster`.
+	 */
 	readonly isBackup?: boolean;
 	/** Whether to use the replicas in `cluster` even if the log names different ones. */
 	readonly asConfigured?: boolean;
@@ -51,7 +54,7 @@ export type RestoreOptions = {
 	readonly check?: (found: FoundChat) => void;
 };
 
-/** What was found in the source. `messages` is the position of the last message. */
+/** A summary of the chat in the source of a restore. `messages` is the position of the last message. */
 export type FoundChat = Omit<CopiedChat, keyof StateCache> & {readonly messages: number};
 
 export type RestoredChat = FoundChat & {
@@ -112,7 +115,7 @@ function chooseReplicaList(
 	{cluster, isBackup, asConfigured}: RestoreOptions,
 ): ReplicaListState {
 	const voters = configuration.voters.map(({id}) => id);
-	// An unfinished change is dropped, because its new machines may not exist.
+	// Discard an unfinished membership change, because the machines that it adds may not exist.
 	const cancelled = isChangePending(logged, voters) ? cancelChange(logged, voters, []) : undefined;
 	const places = (cancelled ?? logged.places).filter(({isLeaving}) => !isLeaving);
 	const configured = cluster.replicas.map(formatAddress);
@@ -190,8 +193,8 @@ async function appendState(path: string, {state, marks}: StateCache, sessions: n
 }
 
 /**
- * Creates the secret and these replicas' storage. The log at `copied` is moved to the last and copied to the
- * rest.
+ * Creates the secret and the storage of the given replicas. The log file `copied` is moved to the last
+ * replica and copied to the others.
  */
 async function createReplicas(
 	data: string,

@@ -303,7 +303,8 @@ async function findDivergence(
 }
 
 /**
- * Compares two equally long log walks, and returns the first message position of the first slot that differs.
+ * Compares two logs of equal length slot by slot, and returns the position of the first message in the first
+ * slot that differs.
  */
 async function firstDifference(one: Walk, other: Walk): Promise<number | undefined> {
 	try {

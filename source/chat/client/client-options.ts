@@ -9,14 +9,17 @@ import type {SubscriptionStart} from './subscription.ts';
 
 export type ClientOptions = LogReadsOptions & {
 	readonly cluster: ClusterConfig;
-	/** The user's identity and rights. Default: a new identity, or with `connect` the current user's. */
+	/**
+	 * The user's identity and rights. Default: a new identity or, with `connect`, the current user's identity.
+	 */
 	readonly credentials?: Credentials;
 	/** The replica to try first. Default: 0, the initial leader. */
 	readonly via?: ReplicaId;
 	/** Where to start the subscription. If null or omitted, the client receives no messages. */
 	readonly subscribeFrom?: SubscriptionStart | null;
 	/**
-	 * Called with new messages, exactly once and in order. The store keeps only recent ones, and updates later.
+	 * Called with new messages, exactly once and in order. Unlike the store, which keeps only recent messages
+	 * and throttles its updates, it sees every message immediately.
 	 */
 	readonly onMessages?: (messages: readonly ChatMessage[]) => void;
 	/**

@@ -104,7 +104,9 @@ export type ClientSnapshot = {
 	readonly pending: readonly PendingMessage[];
 };
 
-/** How many entries are kept while the user is at the end of the chat, and while scrolled back. */
+/**
+ * The maximum number of history entries: while the user is at the end of the chat, and while scrolled back.
+ */
 const keptMessages = 5000;
 const keptHistoryMessages = 20_000;
 /** The number of messages requested per page of history. */
@@ -180,7 +182,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		for (let page = 0; next > 0 && page < maxPages && count < minNewMessages; page++) {
 			const gap = this.#history.nextGap(next, by, part);
 			if (gap === undefined) break;
-			// A gap left by loading another part may be fragmented, so read past its bounds.
+			// A gap left by loading another conversation may be one of many small ones, so read past its bounds.
 			const [first, last] = gap.without === undefined ? [gap.first, gap.position] : [1, this.#lastPosition];
 			next = by < 0 ? Math.min(next, gap.position) : Math.max(next, gap.first);
 			const [after, before] = by < 0 ? [first - 1, next + 1] : [next - 1, last + 1];

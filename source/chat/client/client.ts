@@ -315,7 +315,8 @@ export class Client implements SessionClient {
 	}
 
 	/**
-	 * Updates the service state from a probe response, because replicas do not push it when only the log grows.
+	 * Updates the service state from a probe response, because replicas push no update if the only change is a
+	 * longer log.
 	 */
 	#onLogGrown({appliedSlot, position}: HashResponse): void {
 		const state = this.#serviceState;

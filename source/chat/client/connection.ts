@@ -137,7 +137,7 @@ export class ReplicaConnection {
 		const nonce = this.#secret && this.#nonce;
 		this.#socket = dial(options.address, {
 			path: paths.clients,
-			// The nonce asks the replica to prove the cluster secret in its challenge.
+			// Sending a nonce makes the replica prove in its challenge that it knows the cluster secret.
 			query: {version: protocolVersion, ...(nonce && {nonce})},
 			maxFrameBytes,
 			onReached: () => this.#restartTimer(),

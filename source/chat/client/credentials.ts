@@ -9,7 +9,7 @@ import {newNonce} from '../protocol/nonce.ts';
 /** A client's identity, and the proofs that grant it read and write access. */
 export type Credentials = {
 	readonly identity: Identity;
-	/** The secret word of an invitation. Existing members do not need one. */
+	/** The invitation's secret. Existing members do not need one. */
 	readonly invitation?: string | undefined;
 	/** The cluster secret. It grants read and write access without membership or rate limits. */
 	readonly secret?: Buffer | undefined;

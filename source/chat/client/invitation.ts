@@ -5,10 +5,7 @@ import type {ClusterConfig, Invitation} from '../cluster.ts';
 import {parseConfig} from '../config.ts';
 import {createIdentity, type Identity, newWord} from '../protocol/identity.ts';
 
-/**
- * Derives a secret word from `parts` by hashing them, so that it cannot be computed without knowing all of
- * them.
- */
+/** Derives a secret by hashing `parts`, so it cannot be computed without knowing all of them. */
 export const deriveWord = (...parts: readonly string[]): string =>
 	newWord(createHash('sha256').update(JSON.stringify(parts)).digest());
 

@@ -7,7 +7,10 @@ export type ComparableReplica = {readonly id: ReplicaId; readonly appliedSlot: S
 export type RequestHash = (id: ReplicaId, slot: Slot) => Promise<HashResponse | null>;
 
 const emptyLogHash = '0'.repeat(64);
-/** Bounds the comparison in case of bogus answers. Each round excludes a replica or moves to a lower slot. */
+/**
+ * Limits the comparison rounds in case of bogus responses. Each round excludes a replica or moves to a lower
+ * slot.
+ */
 const maxRounds = 20;
 
 /**
@@ -39,7 +42,7 @@ export async function compareLogs(
 		);
 		const hashes = answers.flatMap(({id, answer}) => (answer?.hash ? [{id, hash: answer.hash}] : []));
 		if (hashes.length === included.length) return createAgreement(slot, hashes, leftOut);
-		// A replica that did not answer is down, and one that has not applied the slot has restarted.
+		// A replica that did not respond is down. One that no longer reports the slot as applied has restarted.
 		const stillUp = answers.flatMap(({id, answer}) => {
 			if (answer === null) return [];
 			return [

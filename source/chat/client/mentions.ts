@@ -3,13 +3,14 @@ import {isMentionOf} from '../state/addressing.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {type ReadPart, readMatching} from './log-reads.ts';
 
-/** The number of mentions that a returning user is told about. */
+/** The maximum number of missed mentions shown to a returning user. */
 export const maxMentions = 20;
 /** The maximum number of positions searched for mentions, which takes a replica about two seconds. */
 const maxSearched = 1_000_000;
 
 /**
- * Reads the latest mentions of `nick` in all public rooms after one position and up to another, oldest first.
+ * Reads the latest mentions of `nick` in all public rooms within the position range (`after`, `through`],
+ * oldest first.
  */
 export async function readMentions(
 	read: ReadPart,

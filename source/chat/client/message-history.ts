@@ -6,8 +6,8 @@ import type {ChatMessage} from '../state/types.ts';
 /** A placeholder for a run of consecutive messages that are not in memory. */
 export type Omission = {
 	/**
-	 * `unsent`: messages that are not displayed or were withheld, namely amendments, other users' private
-	 * messages and unsubscribed load-test messages. `unloaded`: any messages, which can be loaded on demand.
+	 * Why the messages are missing. `unsent`: they are hidden from this user, like amendments, other users'
+	 * private messages and load-test messages without a subscription. `unloaded`: they can be loaded on demand.
 	 */
 	readonly omitted: 'unsent' | 'unloaded';
 	/** The name of a `ChatPart` known to have no messages in this run. */
@@ -56,7 +56,10 @@ export function messageAt(entries: readonly HistoryEntry[], position: number): C
 	return entry && isMessage(entry) && entry.position === position ? entry : undefined;
 }
 
-/** The number of amendments that are kept for pages that arrive late, or from a replica that lags behind. */
+/**
+ * The number of recent amendments kept, to be applied to history pages that arrive late or come from a
+ * lagging replica.
+ */
 const keptAmendments = 1000;
 /** How many of the newest entries always survive trimming. */
 const keptAtEnd = 500;
@@ -152,8 +155,8 @@ export class MessageHistory {
 	}
 
 	/**
-	 * Trims the history to `count` entries. Drops the oldest, unless `near` is far back; then it drops entries
-	 * between `near` and the end.
+	 * Trims the history to `count` entries. Drops the oldest entries, unless position `near` is in the older
+	 * half; in that case, drops newer entries but keeps the last `keptAtEnd`.
 	 */
 	trim(count: number, near = this.lastPosition): void {
 		const surplus = this.#entries.length - count;

@@ -6,8 +6,8 @@ import type {Agreement, MonitoredReplica} from './monitor-store.ts';
 /** Output of `monitor --once --json`. Unknown values are null. */
 export type MonitorReport = ClusterHealth & {
 	/**
-	 * The report includes every write acknowledged before it was requested, up to this slot. Null if
-	 * unconfirmed.
+	 * The slot through which the report is known to be current, covering every write acknowledged before the
+	 * report was requested. Null if no majority confirmed it.
 	 */
 	readonly freshThrough: Slot | null;
 	readonly agreement: Agreement['state'];

@@ -28,7 +28,8 @@ export type MonitoredReplica = {
 	/** Whether a connection is open. This can be true for a replica that is `down` because it is silent. */
 	readonly isConnected: boolean;
 	/**
-	 * For a replica that appears down: the peers that still reached it when our last connection attempt failed.
+	 * If the replica appears to be down, the peers that were still connected to it when the monitor last failed
+	 * to connect.
 	 */
 	readonly reachedBy: readonly ReplicaId[];
 	/** Why the replica is not up, or '' if it is. */
@@ -37,7 +38,7 @@ export type MonitoredReplica = {
 	readonly killedBy: string | null;
 	/** True if the replica is down and this process is starting it. */
 	readonly isStarting: boolean;
-	/** Set if the replica is `down` only in the sense that it answered and denied this user access. */
+	/** Set if the replica is reported as `down` only because it denied this user access. */
 	readonly isDenied?: true;
 };
 

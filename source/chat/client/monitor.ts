@@ -90,7 +90,7 @@ export class Monitor {
 		const deadline = now() + behindMs;
 		const [freshThrough] = await Promise.all([
 			this.#confirm(deadline),
-			// A replica that does not reach the current slot within `behindMs` is at least that far behind.
+			// A replica that does not reach the current slot within `behindMs` counts as behind.
 			this.#waitUntil(
 				deadline,
 				() =>
@@ -280,7 +280,8 @@ export class Monitor {
 	}
 
 	#liveReplicas(): readonly MonitoredReplica[] {
-		// Filter by cluster, because foreign replicas stay connected while the groups are tied.
+		// Filter by cluster id, because replicas of another cluster stay connected as long as neither cluster has
+		// more replicas responding.
 		const [own = []] = this.#clusters();
 		return this.#replicas.filter(
 			({id, state, status}) => state !== 'down' && status !== null && own.includes(id),
@@ -346,7 +347,7 @@ class ReplicaMonitor {
 		const sentAt = performance.now();
 		void this.requestHash(0).then(hash => {
 			const ms = performance.now() - sentAt;
-			// Discard slower samples, which mean that one of the two processes was paused.
+			// Discard round-trip times above the timeout, which mean that the monitor or the replica was paused.
 			if (hash !== null && ms <= answerTimeoutMs) this.#store.onRoundTrip(this.id, ms);
 		});
 	}

@@ -12,8 +12,8 @@ const keptMessages = 1000;
  */
 export class OwnMessages {
 	/**
-	 * Acknowledged requests whose messages have not arrived yet, by position. `#messages` holds the opposite
-	 * case.
+	 * Acknowledged requests whose messages have not arrived yet, by position. `#messages` holds the messages
+	 * that arrived before their acknowledgement.
 	 */
 	readonly #requests = new Map<number, ClientMessage>();
 	readonly #messages = new Map<number, ChatMessage>();
@@ -59,7 +59,8 @@ export class OwnMessages {
 			sequence === message.sequence &&
 			// An empty text means that the message was redacted.
 			([text, ''].includes(message.text) || message.lastEdit !== undefined) &&
-			// The log chooses the room of a message with a reference.
+			// Replies and amendments are placed in the original message's room, so compare the reference instead of
+			// the room.
 			(target?.reference
 				? target.reference.position === message.target?.reference?.position
 				: target?.room === message.target?.room);

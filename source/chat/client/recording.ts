@@ -36,7 +36,7 @@ export class RecordingEncoder {
 	/** The JSON last written for each part that is replaced as a whole, by name. */
 	readonly #written = new Map<string, string>();
 	#position: number | null = null;
-	/** The position after which the recording has messages, and the versions of them that it has. */
+	/** The position after which the recording starts, and the message versions recorded so far. */
 	#start = Number.POSITIVE_INFINITY;
 	readonly #recorded = new WeakSet<ChatMessage>();
 	#event: ReplicaEvent | undefined;

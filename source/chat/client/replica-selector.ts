@@ -174,7 +174,8 @@ export class ReplicaSelector {
 			hello: challenge => helloOf('client', this.#options.credentials, challenge, address.certificate),
 			validateReplica: () => (this.#isOtherCluster(connection) ? 'it belongs to another cluster' : undefined),
 			onWelcome: welcome => this.#onWelcome(connection, welcome),
-			// No filtering is needed: any other connection is closed at its welcome, or when it is replaced.
+			// Events need no filtering by connection: all others are closed on their welcome or when they are
+			// replaced.
 			onServerEvent: this.#options.onServerEvent,
 			onClosed: (reason, isDenied) => {
 				if (isDenied) this.#denials.set(connection.id, reason);
@@ -252,8 +253,8 @@ export class ReplicaSelector {
 	}
 
 	/**
-	 * The replicas to try. While offline, this includes those in cluster.json, which a restore may have
-	 * revived.
+	 * The replicas to try. While offline, this includes those in cluster.json, since a restore may have put
+	 * their addresses back in use.
 	 */
 	get #candidates(): readonly ReplicaAddress[] {
 		const cluster = this.#options.cluster();

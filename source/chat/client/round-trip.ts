@@ -1,4 +1,6 @@
-/** Changes up to this size, or up to half of the current value, are ignored. */
+/**
+ * The round-trip estimate ignores changes up to this many milliseconds, or up to half of its current value.
+ */
 const toleranceMs = 3;
 const keptTimes = 3;
 

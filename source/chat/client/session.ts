@@ -90,7 +90,10 @@ export class Session {
 	#request: ClientRequest | null = null;
 	#requestAttempts = 0;
 	#messageAttempts = 0;
-	/** The slot of the last result. `#requestedAfter` is a slot known to precede the current request. */
+	/**
+	 * The slot of the last result. `#requestedAfter` is a slot known to precede the one in which the current
+	 * request is decided.
+	 */
 	#lastSlot: Slot = 0;
 	#requestedAfter: Slot = 0;
 	#busyCount = 0;
@@ -165,17 +168,17 @@ export class Session {
 		return this.submit(text, {reference: {kind: 'reply', position}});
 	}
 
-	/** Replaces the text of a recent message of this person. */
+	/** Replaces the text of one of this user's recent messages. */
 	edit(position: number, text: string): Promise<SubmitResult> {
 		return this.submit(text, {reference: {kind: 'edit', position}});
 	}
 
-	/** Removes a recent message of this person, with all its edits, from the logs of all replicas. */
+	/** Deletes one of this user's recent messages, including its edits, from all replicas' logs. */
 	delete(position: number): Promise<SubmitResult> {
 		return this.submit('', {reference: {kind: 'delete', position}});
 	}
 
-	/** Adds a reaction to a recent message, or takes it back if this person has added it before. */
+	/** Adds a reaction to a recent message, or removes it if this user has already added it. */
 	react(position: number, emoji: EmojiName): Promise<SubmitResult> {
 		return this.submit('', {reference: {kind: 'react', position, emoji}});
 	}
@@ -370,7 +373,7 @@ export class Session {
 		this.#messageAttempts = 0;
 		this.#busyCount = 0;
 		if (change) {
-			// An administrative change ends the client's session in the log.
+			// Applying an administrative change closes the session, so it must be reopened afterwards.
 			this.#session = 0;
 			this.#request = {...change, client, nonce: newNonce(), nick};
 		} else if (this.#session === 0 || this.#sessionNick !== nick) {
@@ -469,7 +472,10 @@ export class Session {
 	}
 }
 
-/** The result of an opening or change, which has no message and therefore no position. */
+/**
+ * The result of opening a session or making an administrative change, neither of which has a message
+ * position.
+ */
 const openedResult: SubmitResult = {status: 'ok', sequence: null, retries: 0, position: 0, slot: 0};
 
 /** Returns the next nick to try when one is taken: `alice`, `alice2`, `alice3`… */

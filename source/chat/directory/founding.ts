@@ -22,9 +22,9 @@ export const restoringName = '.unfinished';
 type Cluster = Pick<ClusterConfig, 'replicas'>;
 
 /**
- * Reads the cluster secret. If the data directory has none and all replicas have loopback addresses, founds
- * the cluster first, which is safe because no other machine can have done so. Other clusters must be founded
- * explicitly, so the call rejects with a UserError.
+ * Reads the cluster secret. If the data directory has none and all replicas have loopback addresses,
+ * bootstraps the cluster first, which is safe because no other machine can have done so. Other clusters must
+ * be bootstrapped explicitly, so the call rejects with a UserError.
  */
 export async function ensureFounded(location: SecretLocation, cluster: Cluster): Promise<ClusterSecret> {
 	const {data, secretFile} = location;
@@ -51,9 +51,9 @@ export async function ensureFounded(location: SecretLocation, cluster: Cluster):
 }
 
 /**
- * Founds a cluster by creating its secret and the storage of its initial voters, the only storage that starts
- * out with a vote (rule R12). The secret is moved into place last, so after a crash the next call resumes or
- * starts over. Resolves with false if a secret already exists.
+ * Bootstraps a cluster by creating its secret and the storage of its initial voters, the only storage that
+ * starts out with a vote (rule R12). The secret is moved into place last, so after a crash the next call
+ * resumes or starts over. Resolves with false if a secret already exists.
  */
 export async function found(data: string, voters: readonly ReplicaId[]): Promise<boolean> {
 	await ensureDataDirectory(data);

@@ -13,8 +13,8 @@ export const hasStorage = (data: string, id: ReplicaId): boolean =>
 
 /**
  * Returns the replicas that belong to this machine: the one with the given `id`, or else those with storage
- * in the data directory or a loopback address. Other addresses prove nothing, because of NAT, containers and
- * slow DNS. A cluster joined by invitation has no local replicas.
+ * in the data directory or a loopback address. Other addresses cannot be reliably matched to this machine,
+ * because of NAT, containers and slow DNS. A cluster joined by invitation has no local replicas.
  */
 export function localReplicaIds(
 	{replicas, invitation}: Cluster,
@@ -33,7 +33,7 @@ export function localReplicaIds(
 export function refuseForeignData(cluster: Cluster, data: string, id: ReplicaId): void {
 	const {host} = addressOf(cluster, id)!;
 	if (isLoopback(host) || hasStorage(data, id)) return;
-	// Ignore leaving replicas: one of them may be this machine under its previous name.
+	// Ignore replicas that are being removed: one of them may be this machine under its previous host name.
 	const owner = cluster.replicas.find(
 		other => other.host !== host && !other.isLeaving && hasStorage(data, other.id),
 	);

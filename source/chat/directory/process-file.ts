@@ -11,7 +11,7 @@ import {replicaIds, replicaPath} from './paths.ts';
 /** Describes the process that is using a replica directory, or that last used it. */
 export type ReplicaProcessFile = v.InferOutput<typeof fileSchema>;
 
-/** A running replica of a data directory, with the details of its process. */
+/** A replica running from a data directory, with its process details. */
 export type LocalReplica = ReplicaProcessFile & {readonly id: ReplicaId};
 
 const fileName = 'process';
