@@ -13,7 +13,7 @@ const emptyOutput = <Command>() => ({
 
 /** Accumulates the output of one step, and holds the wall-clock time that was passed in. */
 export class OutputBuilder<Command> {
-	/** The `now` of the latest input that carried one, in Unix milliseconds. */
+	/** The wall-clock time from the latest input that included one, in Unix milliseconds. */
 	nowMs = 0;
 	#output = emptyOutput<Command>();
 

@@ -75,8 +75,8 @@ export async function readProcessFile(data: string, id: ReplicaId): Promise<Repl
 }
 
 /**
- * Returns the PID of the process whose exit stops a data directory's replicas. Returns null if they are
- * detached, and undefined if neither a replica nor a previous owner is running.
+ * Returns the PID of the process whose exit stops a data directory's replicas, or null if they are detached.
+ * Returns undefined if no replica is running and no previous owner process is alive.
  */
 export async function ownerOf(data: string): Promise<number | null | undefined> {
 	const running = await runningReplicas(data);

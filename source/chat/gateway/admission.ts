@@ -17,9 +17,7 @@ export type Visitor = {
 	readonly person: string;
 	/** Whether the visitor has proved knowledge of the cluster secret. */
 	readonly isTrusted: boolean;
-	/**
-	 * Set if the person connects through a gateway that was invited or holds the cluster secret; see `shareOf`.
-	 */
+	/** Set if the person connects through an invited or trusted gateway; see `shareOf`. */
 	readonly isBehindGateway?: true;
 	/** If set, all of this person's requests on the connection are denied for this reason. */
 	readonly denial?: Denial;
@@ -33,7 +31,7 @@ export type Visitor = {
 export const mayMultiplex = ({isTrusted, person}: Visitor, members: Members): boolean =>
 	isTrusted || members.isGateway(person);
 
-/** Maximum number of additional people on a connection that is not a gateway. */
+/** Maximum number of people, besides the one who authenticated it, on a non-gateway connection. */
 const maxOthers = 8;
 
 /** The nonce and protocol version that the replica sent in its challenge. */

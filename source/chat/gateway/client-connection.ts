@@ -23,7 +23,7 @@ export type QueueLimits = {
 	readonly stallMs: number;
 };
 
-/** Memory covered by one unit of weight in the connection quota. A connection that buffers more weighs more. */
+/** Bytes of memory per unit of weight in the connection quota, which weighs connections by memory use. */
 const bytesPerWeight = 32_768;
 /** Estimated memory used by one attached client. */
 const clientBytes = 600;
@@ -166,7 +166,7 @@ export class ClientConnection {
 		for (const person of this.others.keys()) if (!present.has(person)) this.others.delete(person);
 	}
 
-	/** Whether the person is the connection's visitor or one of its additional people. */
+	/** Whether the person uses this connection, either as its visitor or as an additional user. */
 	hasPerson(person: string): boolean {
 		return person === this.visitor!.person || this.others.has(person);
 	}
@@ -208,7 +208,7 @@ export class ClientConnection {
 	}
 
 	/**
-	 * Advances the connection's timers. Time is counted in sweeps rather than read from a clock, so that
+	 * Advances the connection's timers. The caller passes a fixed interval rather than reading a clock, so
 	 * connections do not time out just because this process was suspended.
 	 */
 	advanceTime(elapsedMs: number): void {

@@ -369,8 +369,8 @@ export class ClientGateway {
 	}
 
 	/**
-	 * Assigns the connection to its share of the connection quota (trusted connections are exempt) and sets its
-	 * maximum packet size. Runs on every sweep, because a visitor can become a regular or a gateway.
+	 * Charges the connection to its share of the quota (trusted connections are exempt) and sets its maximum
+	 * packet size. Runs periodically, because a visitor can become a regular or a gateway.
 	 */
 	#assignShare(connection: ClientConnection, isRepeated = false): void {
 		const {socket, visitor} = connection;

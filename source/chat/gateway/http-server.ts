@@ -17,7 +17,7 @@ const handshakeMs = 0.25;
 
 export type ReplicaHttpServer = {
 	readonly httpServer: Server;
-	/** The quota for all connections that have not proved the cluster secret. */
+	/** The quota for all connections that have not authenticated with the cluster secret. */
 	readonly quota: ConnectionQuota;
 };
 

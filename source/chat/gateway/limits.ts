@@ -35,7 +35,7 @@ export const defaultGatewayLimits: GatewayLimits = {
 	stallMs: 10_000,
 	pageMessages: 200,
 	pageBytes: 262_144,
-	// Sending to this many connections takes about 2 ms.
+	// Broadcasting to this many connections takes about 2 ms.
 	connectionsPerTurn: 64,
 };
 

@@ -102,7 +102,7 @@ export class LogReader {
 			const from = Math.max(rest.after, section.after);
 			const to = Math.min(rest.end, section.end);
 			rest = by < 0 ? {after, end: from} : {after: to, end};
-			// The current text of an edited message is in a later line, so the pattern cannot rule it out.
+			// Don't skip a section with edited messages: their current text is in later lines, and may match.
 			if (!hasHit && !(filter.text && hasEdits(from, to))) continue;
 			// Read the range again with checksums verified, which `ChatLog.readSection` skips.
 			const range = await readMessages(from, to - from, Number.POSITIVE_INFINITY);

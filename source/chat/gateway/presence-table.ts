@@ -13,7 +13,7 @@ const maxListCharacters = 500_000;
 const maxLost = 5000;
 
 type People = readonly Presence[];
-/** A client connection. It may announce only nicks that are unclaimed or owned by one of its people. */
+/** A client connection. It may announce only nicks that are unclaimed or owned by one of its users. */
 type Connection = {
 	readonly visitor: Pick<Visitor, 'person' | 'invitation'> | null;
 	readonly network: string;
@@ -45,10 +45,7 @@ export class PresenceTable {
 		this.#members = members;
 	}
 
-	/**
-	 * Replaces a connection's presence list. A gateway vouches for its people, so they skip the newcomer
-	 * limits.
-	 */
+	/** Replaces a connection's presence list. A gateway's users are exempt from the newcomer limits. */
 	setClient(connection: Connection, people: People, isGateway: boolean): void {
 		this.#clients.set(connection, {people, isGateway});
 	}

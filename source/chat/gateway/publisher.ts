@@ -67,8 +67,8 @@ export class Publisher {
 	}
 
 	/**
-	 * Updates the service state. Significant changes and new redactions are sent immediately; mere log growth
-	 * reaches monitors with the next `sendChanges`. Call often, so that redacted texts disappear promptly.
+	 * Updates the service state. Significant changes and new redactions are sent immediately; if only the log
+	 * has grown, the update waits for `sendChanges`. Call often, so redacted texts disappear promptly.
 	 */
 	setServiceState(state: ServiceState): void {
 		this.#state = state;
@@ -93,8 +93,8 @@ export class Publisher {
 	}
 
 	/**
-	 * Sends log growth to monitors and room changes to clients. Call periodically, with the number of connected
-	 * clients and the time in milliseconds on a monotonic clock.
+	 * Sends the service state to monitors if the log has grown, and room changes to clients. Call periodically,
+	 * with the number of connected clients and the time in milliseconds on a monotonic clock.
 	 */
 	sendChanges(clients: number, now = performance.now()): void {
 		if (this.#state && hasLogGrown(this.#sentState, this.#state))

@@ -4,7 +4,10 @@ import type {Members} from '../state/members.ts';
 import {createTarget, normalizeRequest} from '../state/requests.ts';
 import type {ClientRequest, Denial, MessageRequest, Opener, SubmittedRequest} from '../state/types.ts';
 
-/** Adds what only the replica may state: the authenticated sender, or the readers of a private message. */
+/**
+ * Fills in the fields that only the replica may set: the authenticated sender, or a private message's
+ * readers.
+ */
 export function completeRequest(
 	request: ClientRequest,
 	{invitation, isTrusted, person}: Pick<Opener, 'invitation' | 'isTrusted' | 'person'>,
@@ -13,9 +16,9 @@ export function completeRequest(
 ): SubmittedRequest | Denial {
 	if (request.type === 'message') {
 		const {target} = request;
-		// Only the log knows whether the original is private. It adds the readers, or drops the salt.
+		// Always add a salt, since the original may be private. The state machine drops it if not.
 		if (target?.reference) return {...request, target: createTarget({...target, salt: newNonce()})};
-		// The hot path: a public message is complete, so it is not copied.
+		// Hot path: a public message needs no extra fields, so avoid copying it.
 		if (!target?.room?.startsWith('@')) return request as MessageRequest;
 		const recipient = members.ownerOf(nameKeyOf(target.room.slice(1)));
 		if (recipient === undefined) return 'nameUnknown';

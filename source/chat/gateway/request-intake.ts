@@ -17,7 +17,7 @@ export type RequestIntakeOptions = {
 		requests: readonly Request[],
 		refusal?: string,
 	): {readonly results: readonly RequestResult[]; readonly refused: readonly Request[]};
-	/** The requests that the consensus core holds. */
+	/** The consensus core's queue of pending requests. */
 	readonly queue: Pick<RequestQueue<Request>, 'clientBytes' | 'size'>;
 	/**
 	 * Returns why new requests from strangers (or from anyone) are being refused, or undefined if they are not.
@@ -37,25 +37,24 @@ export type RequestIntakeOptions = {
 };
 
 /**
- * Maximum size of the client requests in the core, in batches: enough to fill one while others are being
- * written.
+ * Limit on the client requests queued in the consensus core, measured in batches. It is enough to fill one
+ * batch while others are being written.
  */
 const maxHeldBatches = 4;
 /**
- * Untrusted requests are admitted only while the core holds less than this many batches, since whatever it
- * holds delays every later request. With the default settings that is four maximum-size messages, or 160
- * short ones.
+ * Untrusted requests are admitted only while the core's queue is below this fraction of a batch, since queued
+ * requests delay all later ones. By default that is four maximum-size messages, or 160 short ones.
  */
 const maxUntrustedBatches = 1 / 8;
 
 /**
- * Batches' worth of newcomer requests admitted at once: by default one maximum-size message, or forty short
- * ones.
+ * Limit on the newcomer requests admitted at once, as a fraction of a batch. By default that is one
+ * maximum-size message, or forty short ones.
  */
 const maxNewcomerBatches = 1 / 32;
 /**
- * Pause imposed on all newcomers per admitted request, plus the same again per full KiB. It keeps the cluster
- * mostly idle for everyone else, no matter how many networks the newcomers come from.
+ * How long all newcomers must wait after one of their requests is admitted, charged once per request and once
+ * per full KiB. This keeps the cluster mostly idle for everyone else, however many networks they come from.
  */
 const newcomerPauseMs = 10;
 /**
@@ -67,13 +66,16 @@ const refusedPauseMs = 1000;
 /** Maximum number of queued untrusted requests. Rate-limited requests can occupy memory for minutes. */
 const maxQueuedUntrusted = 2000;
 /**
- * Write budget charged for opening a session; the default burst allows 512. Sessions and nicks are bounded,
- * so an attacker who could open thousands within seconds would evict those of other people.
+ * Write budget charged for opening a session; the default burst allows 512 sessions. The session and nick
+ * tables are bounded, so an attacker who could open thousands within seconds would evict other users.
  */
 const sessionBytes = 8192;
-/** The rate limit's surcharge for references: amendments stay in memory, and a deletion forces two checkpoints. */
+/**
+ * Extra write budget charged per kind of reference: amendments stay in memory, and a deletion forces two
+ * checkpoints.
+ */
 const referenceBytes = {reply: 0, react: 1024, edit: 4096, delete: 32_768};
-/** The share of all holders of the cluster secret. It has no write budget limit. */
+/** The fair-queue share for everyone who holds the cluster secret. Its write budget is unlimited. */
 const trustedShare = 'trusted';
 
 /** Returns the write budget that a request costs: for a message, its approximate size in the log. */
@@ -128,14 +130,13 @@ export class RequestIntake {
 		if (isTrusted) this.#received.push({requests, connection});
 		// Enqueue immediately, so that the work is charged to the sender's turn in the `WorkScheduler`.
 		else this.#enqueue({requests, connection});
-		// While trusted requests are being decided, let further ones accumulate into one batch until the next
-		// decision or tick.
+		// While trusted requests are in flight, batch up further ones until the next decision or tick.
 		const isDeciding = this.#wereAllTrusted && this.#options.queue.clientBytes > 0;
 		if (!isTrusted || !isDeciding) this.submitSoon();
 	}
 
 	/**
-	 * Schedules the queued requests that fit to go to the core in one step. Call after every decision and tick.
+	 * Schedules one core step that submits as many queued requests as fit. Call after every decision and tick.
 	 */
 	submitSoon(): void {
 		if (this.#isScheduled || (this.#received.length === 0 && this.#waiting.size === 0)) return;

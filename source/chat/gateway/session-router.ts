@@ -8,8 +8,8 @@ import type {ClientConnection} from './client-connection.ts';
 import type {GatewayLimits} from './limits.ts';
 
 /**
- * Identifies a pending request. The text is omitted, since superseded entries can live as long as the
- * connection.
+ * Identifies a pending request. The message text is omitted to save memory, since an entry can live as long
+ * as the connection.
  */
 type PendingRequest = ReturnType<typeof resultIdOf>;
 

@@ -8,9 +8,9 @@ import {Subscriptions, type SubscriptionsOptions} from './subscriptions.ts';
 const maxKeptMessages = 4096;
 
 /**
- * Partitions a replica's subscribers into groups, so that a broadcast to a large crowd does not block the
- * event loop. The first group gets new messages immediately. Every other group waits for a scheduler turn and
- * then gets all messages since its last one, so batches grow with the crowd.
+ * Partitions a replica's subscribers into groups, so a large broadcast does not block the event loop. The
+ * first group gets new messages immediately. The others each wait for a scheduler turn and then get all
+ * messages published in the meantime, so batches grow with the number of subscribers.
  */
 export class SubscriberGroups {
 	readonly #options: Omit<SubscriptionsOptions, 'room'>;

@@ -174,7 +174,7 @@ export class Subscriptions {
 		for (const subscriber of behind) this.#requestPage(subscriber);
 	}
 
-	/** Takes a subscriber out of the live room and brings its `after` up to date. */
+	/** Removes a subscriber from the live room and records the position that it has reached. */
 	#leaveLiveRoom(subscriber: Subscriber): void {
 		if (!subscriber.isLive) return;
 		subscriber.isLive = false;

@@ -28,7 +28,7 @@ export class WorkScheduler {
 	#isScheduled = false;
 	#pausedUntil = 0;
 	readonly #burstMs: number;
-	/** CPU time that clients have used beyond their half. */
+	/** CPU time that client work has used in excess of its 50% allowance. */
 	#excessMs = 0;
 	#changedAt = 0;
 

@@ -9,12 +9,12 @@ import {compareLineIds, type LineId, lineIdOf, parseMsgid} from './line-id.ts';
 
 /** Maximum number of IRC messages (lines) in an answer. */
 export const maxHistory = 100;
-/** TARGETS looks for conversations among this many of the latest private messages. */
+/** Number of recent private messages that CHATHISTORY TARGETS scans for conversations. */
 const maxPrivate = 5000;
 
 /** The lines from `from` (inclusive) to `to` (exclusive). */
 type Span = {readonly from: LineId; readonly to: LineId};
-/** The first (`by` 1) or last (-1) `limit` lines of a span. */
+/** The first `limit` lines of a span if `by` is 1, or the last if it is -1. */
 type Page = Span & {readonly by: -1 | 1; readonly limit: number};
 /** Read access to the chat log. `last` is the position of its last message. */
 type Log = {readonly read: ReadPart; readonly last: number};
@@ -120,7 +120,7 @@ async function readLines(
 ): Promise<readonly string[]> {
 	// A read past the end of the log would hold up the shared queue until it times out.
 	const range = {after: Math.max(0, from.position - 1), before: Math.min(to.position, last) + 1};
-	// The message at which the page starts may contribute no line.
+	// Read one extra message, since all lines of the first one may fall outside the page.
 	const messages = await readMatching(read, {...range, by, limit: limit + 1, room, text: ''}, isWanted);
 	const isInPage = (id: LineId) => compareLineIds(from, id) <= 0 && compareLineIds(id, to) < 0;
 	const lines = messages.flatMap(message =>
@@ -148,13 +148,16 @@ async function findLatestTimes(
 	return times;
 }
 
-/** Selects the targets strictly between two times, oldest first. `limit` counts from the time `from`. */
+/**
+ * Selects up to `limit` targets strictly between two times, preferring those nearest `from`. Returns them
+ * oldest first.
+ */
 function selectTargets(times: ReadonlyMap<string, number>, from: number, to: number, limit: number) {
 	const between = [...times].filter(([, at]) => Math.min(from, to) < at && at < Math.max(from, to));
 	between.sort(([, one], [, other]) => one - other);
 	return take(between, from <= to ? 1 : -1, limit);
 }
 
-/** Returns the first (`by` 1) or last (-1) `count` items. */
+/** Returns the first `count` items if `by` is 1, or the last if it is -1. */
 const take = <Item>(items: readonly Item[], by: -1 | 1, count: number): readonly Item[] =>
 	by > 0 ? items.slice(0, count) : items.slice(Math.max(0, items.length - count));

@@ -14,7 +14,7 @@ import type {People} from './people.ts';
 
 /** Number of recent messages replayed to a device that joins a room for the first time. */
 const recentMessages = 100;
-/** A new device gets the private messages among this many of the latest log positions. */
+/** How far back, in log positions, private messages and mentions are replayed to a new device. */
 const recentPositions = 1000;
 /** Unread output above which live delivery pauses. The client catches up from the history later. */
 const maxUnreadBytes = 1_048_576;
@@ -163,7 +163,9 @@ export class Delivery {
 		this.#connection.notify(`${safeNick(message.nick)} mentioned you in ${safeLine(room)}: ${excerpt}`);
 	}
 
-	/** Sends the mentions since the device's last connection, except in its own rooms, which are replayed in full. */
+	/**
+	 * Sends the mentions that the device missed while offline. Skips its own rooms, which are replayed in full.
+	 */
 	async #sendMissedMentions(): Promise<void> {
 		const {history, position} = this.#host;
 		const after = this.device.rooms.get(privately)?.received ?? Math.max(0, position - recentPositions);
@@ -201,8 +203,8 @@ export class Delivery {
 	/** Replays what the client missed in a room (or in private), then switches to live delivery. */
 	async begin(room: string): Promise<void> {
 		const progress = this.device.rooms.get(room);
-		// Skip the replay if the client fetches history itself, or if it is new here and could not tell old
-		// messages from live ones.
+		// Skip the replay if the client fetches history itself, or if it has never been in this room and cannot
+		// distinguish history from live messages.
 		if (this.#connection.enabled.has('draft/chathistory') || (!progress && !this.#canMarkHistory)) {
 			this.#goLive(room);
 			return;
@@ -432,7 +434,7 @@ export class Delivery {
 		let bytes = 0;
 		let count = 0;
 		for (const message of messages) {
-			// Always send the first message, even if it has become late since `isNew` was computed.
+			// Always send the first message, even if it has aged from new to history since `isNew` was computed.
 			if ((count > 0 && isNewMessage(message) !== isNew) || count >= maxCount || bytes >= partBytes) break;
 			const target = this.bufferOf(message);
 			const group = groups.get(target) ?? {batch: this.#newBatch(`chathistory ${target}`), lines: []};

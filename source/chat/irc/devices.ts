@@ -34,11 +34,11 @@ export type DevicesFile = {
 };
 
 /**
- * A message that fingerprints the chat: a different chat at the same addresses has another one at that
- * position.
+ * A message that fingerprints the chat. If another chat takes over the same addresses, it will have a
+ * different message at that position.
  */
 type KnownMessage = Pick<ChatMessage, 'position' | 'client' | 'at'>;
-/** A record in the devices file: live devices have been sent every message up to `sent`. */
+/** A record in the devices file, stating that all live devices have been sent every message up to `sent`. */
 type SentLine = {readonly sent: number; readonly knownMessage: KnownMessage};
 /** A device's record in the devices file. A null `sent` means Infinity. */
 type DeviceLine = readonly [

@@ -20,7 +20,7 @@ export type IrcHost = {
 	readonly needsPassword: boolean;
 	/** How long output is buffered. Coalescing writes saves system calls when there are many connections. */
 	readonly outputDelayMs: number;
-	/** Minimum interval between the pings with which fast clients acknowledge messages. */
+	/** Minimum interval between delivery-confirmation pings, for clients that tolerate frequent pings. */
 	readonly pingIntervalMs: number;
 	/** Whether a password is a well-formed identity or invitation. */
 	isPassword(password: string): boolean;
@@ -276,7 +276,7 @@ export class IrcConnection {
 	}
 
 	/**
-	 * Whether input must wait for a nick decision, for pending messages or for the client to read its output.
+	 * Whether input is blocked by a pending nick request, too many pending messages, or too much unread output.
 	 */
 	get #isBusy(): boolean {
 		return this.#isOpening || this.#pending >= maxPending || this.unreadBytes > maxUnreadBytes;

@@ -70,7 +70,7 @@ const maxBehindMs = 10_000;
 const presenceIntervalMs = 1000;
 /** How long shutdown waits for clients to acknowledge the messages they were sent. */
 const maxConfirmMs = 2000;
-/** If a nick is still undecided after this time, the client is told the reason for the delay. */
+/** How long a nick request may be pending before the client is told the reason for the delay. */
 const explainAfterMs = 2000;
 
 const ambiguous =
@@ -96,7 +96,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	/** The delivery state of each logged-in connection. */
 	readonly #deliveries = new Map<IrcConnection, Delivery>();
 	readonly #presenceTimer: NodeJS.Timeout;
-	/** Passwordless connections whose nick is being decided, keyed by nick and device name. */
+	/** Passwordless connections with a pending nick request, keyed by nick and device name. */
 	readonly #opening = new Map<string, IrcConnection>();
 	readonly history: History;
 	readonly #devices: Devices;
@@ -220,8 +220,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		if (!own) {
 			const earlier = this.#opening.get(device);
 			if (earlier?.isRegistered) return {reason: '', denial: 'nameTaken'};
-			// Without a quorum the earlier attempt is still waiting, probably for a client that has since
-			// reconnected.
+			// A login stays pending while there is no quorum, so the earlier one is probably from this same client,
+			// before it reconnected.
 			earlier?.close('another client wants this nick');
 			this.#opening.set(device, connection);
 		}
@@ -312,8 +312,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		// Without a password, try the identity derived from the nick as well as the gateway owner's, who may own
 		// the nick.
 		const {word} = this.#credentials.identity;
-		// Undefined selects the gateway's own credentials, whose write access may rest on the cluster secret
-		// alone.
+		// `undefined` stands for the gateway's own credentials, which may have write access only through the
+		// cluster secret.
 		const candidates = own
 			? [own.identity.word === word ? undefined : own]
 			: [credentialsOfNick(word, nick), undefined];
@@ -490,8 +490,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		for (const [room, group] of Map.groupBy(publicMessages, roomOf)) this.#sendToRoom(room, group);
 		for (const message of originals.filter(({text}) => addressedNicks(text).size > 0))
 			for (const delivery of this.#deliveries.values()) delivery.sendMention(message);
-		// Record this as late as possible. Sockets are flushed on a later tick, and a crash in between loses
-		// these messages.
+		// Record the messages as sent as late as possible. Sockets are flushed on a later tick, and a crash in
+		// between loses them.
 		this.#devices.setSent(this.position, originals.at(-1));
 	}
 

@@ -4,7 +4,7 @@
  */
 export type LineId = {
 	readonly position: number;
-	/** Counted from 1, except that the last line of a message is `lastLine`. 0 sorts before all of them. */
+	/** The line number, counted from 1, or `lastLine` for a message's final line. 0 sorts before all lines. */
 	readonly line: number;
 };
 

@@ -12,7 +12,7 @@ const shortPrefix = 'invitation-';
 
 /**
  * Derives credentials from an IRC password, which is either an identity's secret or an invitation. An
- * invitation remains its user's password after the first login. Returns undefined for anything else.
+ * invitation keeps working as the password after it is redeemed. Returns undefined for any other password.
  */
 export function credentialsOfPassword(password: string): Credentials | undefined {
 	if (isWord(password)) return {identity: createIdentity(password)};

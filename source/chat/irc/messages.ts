@@ -35,7 +35,7 @@ export function toLines(message: ChatMessage, tags: TagOptions, mask: string): s
 	const {nick, target, text} = message;
 	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags);
 	if (target?.isTopic) return format([`TOPIC ${nameOf(message)} :${safeLine(text.trim())}`]);
-	// IRC cannot change a line that has been shown. A notice describes the change, and bots do not answer it.
+	// IRC cannot edit a line once it is shown, so describe the change in a notice, which bots do not answer.
 	if (isAmendment(message))
 		return format(
 			toTextCommands(
@@ -71,7 +71,9 @@ export function toHistoryLines(
 const timeOf = ({at}: ChatMessage): string =>
 	`${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
-/** Turns the commands of a message into lines: adds the tags, with a msgid for each, the sender and CRLF. */
+/**
+ * Formats a message's IRC commands as complete lines, each with tags (including a msgid), sender and CRLF.
+ */
 function formatLines(
 	{at, position}: ChatMessage,
 	commands: readonly string[],
@@ -104,7 +106,10 @@ const actionOf = (nick: string): string => `* ${nick} `;
 const reservedNickBytes = 16;
 const reservedMaskBytes = maskOf('n'.repeat(reservedNickBytes)).length;
 
-/** Splits a message into PRIVMSG or NOTICE commands. With a `label` before each, actions are plain text. */
+/**
+ * Splits a message into PRIVMSG or NOTICE commands. If `label` is given, it prefixes each line, and `/me`
+ * actions are sent as plain text.
+ */
 function toTextCommands(message: ChatMessage, mask: string, label = ''): readonly string[] {
 	const {nick, target} = message;
 	const text = annotatedText(message);

@@ -1,7 +1,7 @@
 import {setTimeout as sleep} from 'node:timers/promises';
 
 /**
- * Keepalive interval for idle clients. The answers also advance a client's position in quiet rooms, which
+ * Keepalive interval for idle clients. Each PONG also advances the client's position in quiet rooms, which
  * avoids a long log scan when it reconnects.
  */
 const idleMs = 120_000;

@@ -15,10 +15,10 @@ import {chatLogDamaged, linesOf, overwriteTexts, readAt, readSlots, writeAt} fro
  * sections.
  */
 const markBytes = 65_536;
-/** How many sections one scrub step verifies, about the size of one read. */
+/** Number of log sections verified per scrub step. Together they are about the size of one disk read. */
 const marksPerCheck = 4;
 
-/** Adds the end of a slot to a log's marks if it is at least `markBytes` past the last mark. */
+/** Adds a slot's end to the log's sparse index, if it is at least `markBytes` past the last index entry. */
 export function addMark(marks: LogPoint[], end: LogPoint): void {
 	if (end.bytes >= marks.at(-1)!.bytes + markBytes) marks.push(end);
 }
@@ -194,7 +194,7 @@ export class ChatLog {
 			kinds: found ? [...new Set(linesOf(this.#path, found).map(kindOf))] : [],
 			from: near[0]?.end.slot ?? 0,
 			through: near.at(-1)?.end.slot ?? 0,
-			// A message text cannot match this, because its quotes would be escaped.
+			// Message text cannot produce a false match, because its quotes are escaped.
 			noOps: near.filter(({lines}) => lines.includes('"noOp":true}')).map(({end}) => end.slot),
 			after: position,
 			end: found?.end.position ?? position,
@@ -279,7 +279,8 @@ export class ChatLog {
 	}
 
 	/**
-	 * Erases redacted texts from the file up to `toByte`, before which nothing is rewritten from the journal.
+	 * Erases redacted texts from the file up to `toByte`. The journal must start at or after that offset, or
+	 * recovery would restore the texts.
 	 */
 	async overwriteTexts(toByte: number): Promise<void> {
 		const pending = new Map(Array.from(this.#pendingOverwrites, slot => [slot, this.#redacted.get(slot)!]));

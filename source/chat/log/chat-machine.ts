@@ -152,10 +152,10 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	}
 
 	isCheckpointDue(journalBytes: number): boolean {
-		// A redaction takes two checkpoints, because the first new journal may start with a late vote containing
-		// the text.
+		// A redaction needs two checkpoints: the journal started by the first may still hold a late vote that
+		// contains the text.
 		if (this.state.references.erased.size > this.#checkpointRedactions[0]) return true;
-		// Elections grow only the journal, and a state transfer only the chat log.
+		// Check both sizes: elections grow only the journal, and a state transfer grows only the chat log.
 		const logBytes = this.state.end.bytes - this.#checkpointBytes;
 		return Math.max(journalBytes, logBytes) > this.#options.cluster.checkpointBytes;
 	}
@@ -185,9 +185,8 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	}
 
 	/**
-	 * True while this replica replays the part of a restored log that the previous cluster decided. That
-	 * cluster's members and epochs must not reach the transport or the core, because it may have released this
-	 * replica's id.
+	 * True while this replica replays slots from before the cluster was restored. The old cluster's members and
+	 * epochs must not reach the transport or the core, because it may have removed a replica with this id.
 	 */
 	get #isBeforeRestore(): boolean {
 		return this.state.appliedSlot < this.#restoredAt;

@@ -21,7 +21,8 @@ export function membersOf(configured: ClusterConfig, replicas: ReplicaListState)
 		peers: cluster.replicas,
 		nextId: replicas.nextId,
 		wantedVoters,
-		// The founder admits its first f peers together, and no voter is removed until all successors vote.
+		// A new cluster grows from one voter straight to more than f. A voter is removed only once all the
+		// remaining replicas can vote.
 		allowsVoters: (count, isRemoving) => count > cluster.f && (!isRemoving || count === wantedVoters.length),
 	};
 }

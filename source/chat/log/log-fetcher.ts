@@ -55,7 +55,7 @@ export class LogFetcher {
 	#requestedByte: number | undefined;
 	/** When the next request may be sent if no reply arrives. */
 	#retryAtMs = Number.NEGATIVE_INFINITY;
-	/** When the leader was first skipped in favor of other peers, since the last reply. */
+	/** When the fetcher started passing over the leader in favor of other peers. Reset by each reply. */
 	#leaderDeferredAtMs: number | undefined;
 	#progressAtMs = Number.NEGATIVE_INFINITY;
 	/** When the fetcher stops pausing between parts. */
@@ -146,7 +146,7 @@ export class LogFetcher {
 	#continue(peer: ReplicaId, receivedAtMs: number) {
 		const {clock, transfers} = this.#options;
 		const now = clock.now();
-		// The cap also covers a process that was suspended while applying a part.
+		// Cap the pause, since the measured time is inflated if the process was suspended.
 		const restMs = Math.round(Math.min(restShare * (now - receivedAtMs), this.#restUntilMs - now));
 		if (transfers.leader() === null || restMs < 1) return this.#request(peer);
 		this.#retryAtMs = now + restMs + retryMs;

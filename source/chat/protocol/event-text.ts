@@ -210,7 +210,7 @@ export const clientLimitReasons = {
 	network: 'shares a network that exceeds the write rate (writeBytesPerSecond)',
 } as const satisfies Record<ClientLimitedEvent['reason'], string>;
 
-/** Describes who may still write when only the second disk space reserve is left; see `DiskSpace`. */
+/** Describes who may still write once the disk space available to strangers is used up; see `DiskSpace`. */
 export const writersOfReserve = 'members and holders of the cluster secret';
 
 /** Explains that messages are refused because of full disks. `f` is the number of tolerated failures. */

@@ -199,7 +199,7 @@ export type Status = ReplicaStatus & {
 	/** States of the latest slots, for the log grid. */
 	readonly slotStates?: SlotStates;
 	/**
-	 * The slot being skipped on request, and how much longer the followers tolerate the hole (null:
+	 * The slot skipped by fault injection, and how much longer the followers will tolerate the hole (null means
 	 * indefinitely).
 	 */
 	readonly skippedSlot: {readonly slot: Slot; readonly remainingMs: number | null} | null;
@@ -264,9 +264,7 @@ export type FaultEvent = {readonly view: View; readonly by: string} & (
  */
 type RecoveryEvent = {readonly view: View; readonly ownSlot: Slot} & (
 	| {readonly type: 'started'}
-	/**
-	 * The replica has caught up to `appliedSlot`, the leader's progress when the replica first heard from it.
-	 */
+	/** The replica has caught up to `appliedSlot`, the slot that the leader had reached at first contact. */
 	| {readonly type: 'recovered'; readonly appliedSlot: Slot}
 );
 
@@ -318,7 +316,7 @@ export type FaultCommand =
 	| {readonly kind: 'loss'; readonly probability: number};
 /** Administrator commands that do not need --faults. The sender retries each until its result is `ok`. */
 export type OperatorCommand =
-	/** Asks the leader to transfer these replicas' votes to their current storage. */
+	/** Asks the leader to make these replicas voters again after their storage has been replaced. */
 	| {readonly kind: 'replace'; readonly ids: readonly ReplicaId[]}
 	/** Asks the leader for permission to restart this replica. Only one replica gets it at a time. */
 	| {readonly kind: 'reserveRestart'; readonly id: ReplicaId}

@@ -6,9 +6,9 @@ import {maxNameKeyLength} from '../state/requests.ts';
  * writes the key into the log, because the confusables table differs between versions.
  */
 export function nameKeyOf(nick: string): string {
-	// Apply the table before and after each step. Normalization changes how some letters look (the long s, ſ,
-	// resembles an f), and others are in the table only once normalized. Some letters are confusable only in
-	// uppercase, others only in lowercase. The table maps a capital I to l, so i must follow.
+	// Apply the confusables table before and after each step. Normalization changes how some letters look (the
+	// long s, ſ, resembles an f), and others are in the table only once normalized. Some letters are confusable
+	// only in uppercase, others only in lowercase. The table maps I to l, so map i to l as well.
 	const withoutForeignCapitals = replaceForeign(shorten(replaceForeign(nick).normalize('NFKC')));
 	const key = unhomoglyph(withoutForeignCapitals.toLowerCase()).normalize('NFKC').toLowerCase();
 	return shorten(key.replace(/\P{ASCII}/gu, letter => smallCapitals[letter] ?? letter).replaceAll('i', 'l'));

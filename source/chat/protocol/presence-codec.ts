@@ -45,8 +45,8 @@ const decodeClientPeople = createDecoder(
 );
 
 /**
- * Decodes a client's presence list. Invalid nicks and excess rooms are dropped instead of failing the list,
- * so that one user cannot hide the others behind a gateway.
+ * Decodes a client's presence list. Invalid nicks and excess rooms are dropped instead of invalidating the
+ * list, so one bad entry cannot hide all other users of the same gateway.
  */
 export const decodePresence = (value: unknown): readonly Presence[] | undefined =>
 	decodeClientPeople(value)

@@ -105,8 +105,8 @@ export class ChatClients {
 	#publishReplicas(): void {
 		const {chat, directory} = this.#parts;
 		const {cluster, replicas} = chat.replica.machine.membership;
-		// Publish only if cluster.json may be incomplete. Clients of a restored cluster may remember the old
-		// replicas.
+		// Publish the replica list only if clients' configuration may be out of date. That includes a restored
+		// cluster, whose clients may remember the old replicas.
 		if (replicas.slot === 0 && !cluster.listed && replicas.restoredAt === undefined) return;
 		const known = replicas.slot > 0 ? replicas : foundedWith(cluster);
 		this.#gateway.publisher.sendReplicas({...known, cluster: directory.clusterId});

@@ -86,7 +86,7 @@ export class ChatVoters {
 	}
 
 	/**
-	 * Whether founding is complete: a majority of the voters exceeds f, or the replica list has since been
+	 * Whether the cluster has finished bootstrapping: its quorum size exceeds f, or its replica list has
 	 * changed.
 	 */
 	get #isFounded(): boolean {

@@ -26,11 +26,14 @@ export type DiskSpaceOptions = {
 	report(event: DiskSpaceChange): void;
 };
 
-/** Measuring interval while writing. `reserveBytes` must cover everything written within one interval. */
+/** Interval between free space checks while writing. `reserveBytes` must cover one interval's writes. */
 const writingIntervalMs = 200;
 const idleIntervalMs = 5000;
 
-/** With two reserves free, anyone may write; with one, strangers are refused; with none, everyone is. */
+/**
+ * Free space is counted in units of `reserveBytes`. With two, anyone may write; with one, strangers are
+ * refused; with none, all writes are refused.
+ */
 const allReserves = 2;
 const reservesIn = (freeBytes: number, reserveBytes: number): number =>
 	reserveBytes === 0 ? allReserves : Math.min(allReserves, Math.floor(freeBytes / reserveBytes));

@@ -11,7 +11,7 @@ type Replica = RunningReplica<Request, LogTransfer, ChatMachine>;
 /** How long a restart reservation lasts. If it goes unused, the next caller can take it. */
 const reservationMs = 30_000;
 
-/** Executes the administrative commands that found, repair and upgrade a cluster. */
+/** Executes the administrative commands that bootstrap, repair and upgrade a cluster. */
 export class OperatorCommands {
 	readonly #replica: Replica;
 	readonly #clock: Pick<Clock, 'now'>;
@@ -61,8 +61,8 @@ export class OperatorCommands {
 	}
 
 	/**
-	 * Founds the cluster. A replica with empty storage cannot distinguish a new cluster from a partitioned one,
-	 * so every replica must report an empty log, and only the first may found.
+	 * Bootstraps the cluster. A replica with empty storage cannot distinguish a new cluster from a partitioned
+	 * one, so every replica must report an empty log, and only the first replica may run this command.
 	 */
 	#found(): CommandResult {
 		const {core, machine, voters} = this.#replica;

@@ -27,7 +27,7 @@ export type Server = {
 	readonly port: number;
 	readonly appliedSlot: Slot;
 	/**
-	 * Resolves once every peer has been tried; false if one of them proved that this replica has lost its
+	 * Resolves after a connection attempt to every peer. False if a peer showed that this replica has lost its
 	 * storage.
 	 */
 	readonly isAccepted: Promise<boolean>;

@@ -16,7 +16,7 @@ export function addressedNicks(text: string): ReadonlySet<string> {
 	);
 }
 
-/** Whether a public message of another person addresses `nick` explicitly. */
+/** Whether a message is public, was written by someone else, and explicitly mentions `nick`. */
 export const isMentionOf = (message: ChatMessage, nick: string): boolean =>
 	!isPrivate(message) &&
 	!message.target?.isTopic &&

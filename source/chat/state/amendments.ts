@@ -20,8 +20,8 @@ export const repliedPosition = ({target}: Targeted): number | undefined =>
 	target?.reference?.kind === 'reply' ? target.reference.position : undefined;
 
 /**
- * Returns a message as it is after one of its amendments. Applying amendments in log order gives the same
- * result whether or not the message already included some of them.
+ * Applies an edit, deletion or reaction to a message and returns the result. Replaying amendments in log
+ * order is idempotent, even if the message already reflects some of them.
  */
 export function amend(message: ChatMessage, amendment: ChatMessage): ChatMessage {
 	const {position, target, text} = amendment;
@@ -30,7 +30,7 @@ export function amend(message: ChatMessage, amendment: ChatMessage): ChatMessage
 		case 'delete':
 			return {...withoutContent(message), isDeleted: true};
 		case 'edit':
-			// An edit without text belongs to a message that has been removed since.
+			// An edit has no text if its message was later deleted or redacted.
 			return text === '' || position <= (message.lastEdit ?? 0)
 				? message
 				: {...message, text, lastEdit: position};
@@ -54,7 +54,7 @@ export const withoutContent = ({
 	text: '',
 });
 
-/** Adds the reaction of an amendment to a list, or removes the one that it takes back. Idempotent. */
+/** Applies a reaction amendment to a list of reactions, adding or removing one entry. Idempotent. */
 function applyReaction(
 	reactions: readonly Reaction[],
 	{nick, position, target}: ChatMessage,

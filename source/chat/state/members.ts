@@ -110,12 +110,15 @@ export class Members {
 		return this.#owners.get(nameKey);
 	}
 
-	/** Returns the key of the name that an invitation was issued for. `invitation` is the hash of its word. */
+	/** Returns the key of the name that an invitation was issued for, given the hash of its secret word. */
 	invitedNameKey(invitation: string | null): string | undefined {
 		return invitation === null ? undefined : this.#invitations.get(invitation)?.nameKey;
 	}
 
-	/** Returns why a person may not read a closed chat, or undefined. `invitation` is the hash of its word. */
+	/**
+	 * Returns why a person may not read an invitation-only chat, or undefined if they may. `invitation` is the
+	 * hash of the secret word that they presented.
+	 */
 	readDenial(person: string, invitation: string | null, time: number): Denial | undefined {
 		if (this.#members.has(person)) return undefined;
 		return invitation === null ? 'notMember' : this.#invitationDenial(invitation, time);

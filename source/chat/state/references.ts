@@ -6,10 +6,10 @@ import type {ChatMessage, Denial, Reaction, Reference, Target} from './types.ts'
 export const referenceWindow = 2000;
 export const maxEditsPerMessage = 50;
 export const maxReactionsPerMessage = 100;
-/** Beyond this total, the messages that were reacted to longest ago lose their reactions. */
+/** Maximum total number of reactions. Beyond it, the messages least recently reacted to lose theirs. */
 const maxReactions = 100_000;
 
-/** A message in the window: everything that is needed to check a reference to it. */
+/** The metadata of a recent message, as needed to validate a reference to it. */
 export type RecentMessage = {
 	readonly position: number;
 	/** The author's person id; empty if the session had none. */
@@ -20,7 +20,7 @@ export type RecentMessage = {
 	readonly readers: readonly string[] | null;
 };
 
-/** A reaction together with the person who may take it back. */
+/** A reaction and the id of the person who added it, who alone may remove it. */
 export type OwnedReaction = Reaction & {readonly person: string};
 
 /** The state of `References` as plain data. */
@@ -82,7 +82,7 @@ export class References {
 		return this.#reactions.get(position)?.map(({person: _, ...reaction}) => reaction);
 	}
 
-	/** Whether a message after position `after`, up to `end`, has been edited. */
+	/** Whether any message in the position range (`after`, `end`] has been edited. */
 	hasEdits(after: number, end: number): boolean {
 		if (this.#edits.size === 0) return false;
 		for (let position = after + 1; position <= end; position++) if (this.#edits.has(position)) return true;
@@ -98,8 +98,8 @@ export class References {
 	}
 
 	/**
-	 * Checks a reference that `person` wants to make. Returns the target under which the message is logged,
-	 * with the room and readers of the original, or the reason for declining it.
+	 * Validates a reply or amendment by `person`. Returns the target to log it with, which has the original
+	 * message's room and readers, or the reason for declining it.
 	 */
 	resolve(requested: Target, reference: Reference, person: string): Target | Denial {
 		const {position} = reference;
@@ -118,7 +118,7 @@ export class References {
 		};
 	}
 
-	/** Applies a message of the log, written by `person`. */
+	/** Applies a logged message written by `person`. */
 	add(message: ChatMessage, person: string): void {
 		const {position, nick, target} = message;
 		const room = target?.room ?? mainRoom;
@@ -181,8 +181,8 @@ export class References {
 }
 
 /**
- * Returns the room and readers of a reference to `original`. Undefined if `person` may not read the original,
- * or has addressed another conversation: a reply that was meant to be private must never become public.
+ * Returns the room and readers for a reply or amendment to `original`. Returns undefined if `person` may not
+ * read the original or addressed a different conversation, so a private reply can never become public.
  */
 function placeOf(original: RecentMessage, {room, salt}: Target, person: string): Target | undefined {
 	const {readers} = original;

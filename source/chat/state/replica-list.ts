@@ -31,9 +31,9 @@ export const isChangePending = (
 	places.some(({id, isLeaving}) => !isLeaving && !voters.includes(id));
 
 /**
- * Returns the list that cancels a pending change: the current voters stay and all other replicas leave. If
- * the number of voters is even, the newest must leave too. Returns undefined if that voter may not be part of
- * the change, because it is one of the `founders` or the second of only two.
+ * Returns the replica list that cancels a pending change: the current voters stay and all other replicas are
+ * removed. If the number of voters is even, the newest is removed too. Returns undefined if that voter may
+ * predate the change, because it is one of the `founders` or one of only two voters.
  */
 export function cancelChange(
 	{places}: ReplicaListState,
@@ -61,7 +61,7 @@ export class ReplicaList {
 		const known = this.state;
 		if (after !== known.slot) return 'replicasChanged';
 		const ids = places.map(({id}) => id);
-		// Dropping a replica from the list would release it, which only a change of voters may do.
+		// The new list must include all known replicas, since only a change of voters may remove one.
 		if ([...known.places, ...voters].some(({id}) => !ids.includes(id))) return 'replicasChanged';
 		const isNew = (id: ReplicaId) => known.slot > 0 && !known.places.some(place => place.id === id);
 		if (new Set(ids).size < ids.length || ids.some(id => isNew(id) && id < known.nextId))
@@ -73,7 +73,7 @@ export class ReplicaList {
 		return undefined;
 	}
 
-	/** Drops the leaving replicas that this change of voters releases (rule R13). */
+	/** Removes the departing replicas that are no longer needed after this change of voters (rule R13). */
 	onVoters(ending: Configuration, next: Configuration, slot: Slot): void {
 		const places = this.state.places.filter(({id, isLeaving}) => !isLeaving || !releases(ending, next, id));
 		if (places.length < this.state.places.length) this.state = {...this.state, slot, places};

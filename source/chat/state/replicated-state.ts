@@ -65,7 +65,7 @@ export class ReplicatedState {
 	rooms = new Rooms();
 	replicas!: ReplicaList;
 	logVersion!: LogVersion;
-	/** The nick of the administrator who redacted a message, by its position. */
+	/** Maps the position of each redacted message to the nick of the administrator who redacted it. */
 	redacted!: ReadonlyMap<number, string>;
 	references!: References;
 	/** The voters that decide the next slot (rule R12). */
@@ -314,7 +314,7 @@ export class ReplicatedState {
 		}
 	}
 
-	/** Redacts a message with all its edits. `named` may be the position of any of them. */
+	/** Redacts a message and all its edits. `named` is the position of the message or of any edit. */
 	#redact(named: number, by: string): Denial | undefined {
 		if (named < 1 || named > this.#position) return 'messageUnknown';
 		if (this.references.erased.has(named)) return 'messageRedacted';
@@ -354,8 +354,8 @@ export class ReplicatedState {
 	}
 
 	#expiredResult({client, session, sequence}: MessageRequest): RequestResult {
-		// The request can only have been applied before the client's current session opened or its old one was
-		// evicted.
+		// If the request was applied at all, it was before the client's current session opened or its old session
+		// was evicted.
 		const unknownThrough = Math.max(this.#sessions.get(client)?.session ?? 0, this.#sessions.evictedThrough);
 		return {status: 'expired', client, session, sequence, unknownThrough};
 	}

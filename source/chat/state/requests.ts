@@ -13,8 +13,8 @@ import {
 } from './types.ts';
 
 /**
- * Caches the key of each client's latest message. The leader needs it three times, and would rehash a new
- * string.
+ * Caches the deduplication key of each client's latest message. The leader looks it up three times, and V8
+ * would have to hash a newly built string each time.
  */
 const latestKeys = new Map<
 	string,
@@ -110,7 +110,7 @@ export function decodeRequest(data: unknown): Request | undefined {
 	return decodeWith(requestSchema, data);
 }
 
-/** Decodes a request that opens a session or makes a change. Returns undefined if its shape is invalid. */
+/** Decodes a session-opening or administrative request. Returns undefined if its shape is invalid. */
 export const decodeSessionless = (data: unknown): SessionlessRequest | undefined =>
 	decodeWith(sessionlessSchema, data);
 

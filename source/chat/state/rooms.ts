@@ -47,8 +47,7 @@ export type Room = {
 };
 
 /**
- * How many rooms are kept. Beyond this, the least recently used one other than #main is evicted with its
- * topic.
+ * Maximum number of rooms. Beyond it, the least recently used room (never #main) is evicted with its topic.
  */
 const maxRooms = 500;
 

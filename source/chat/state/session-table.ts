@@ -15,12 +15,12 @@ export type SessionState = Pick<Opener, 'person' | 'nameKey' | 'isTrusted'> & {
 	/** The sequence number of the last applied or declined message, or 0 if there is none. */
 	readonly sequence: number;
 	/**
-	 * The position of the last applied message, stored with `slot` to answer retries. Both are 0 before the
-	 * first.
+	 * The position of the last applied message, stored with its `slot` to answer retries. Both are 0 until a
+	 * message is applied.
 	 */
 	readonly position: number;
 	readonly slot: Slot;
-	/** The denial if the last request was declined, which then answers its retries. Otherwise null. */
+	/** Why the last request was declined, stored to answer retries; null if it was not declined. */
 	readonly denial: Denial | null;
 };
 

@@ -80,10 +80,10 @@ export type Target = {
 export const emojiNames = ['+1', '-1', 'heart', 'joy', 'tada', 'eyes'] as const;
 export type EmojiName = (typeof emojiNames)[number];
 
-/** A link to the message at `position`. Every kind but `reply` makes the referring message an amendment. */
+/** A link to the message at `position`. Edits, deletions and reactions are amendments; replies are not. */
 export type Reference = {
 	readonly position: number;
-	/** Set by the log: the nick under which the original was written. */
+	/** The nick of the original message's author. Set by the state machine. */
 	readonly nick?: string;
 } & (
 	| {readonly kind: 'reply' | 'edit' | 'delete'}
@@ -91,7 +91,8 @@ export type Reference = {
 			readonly kind: 'react';
 			readonly emoji: EmojiName;
 			/**
-			 * Set by the log if the sender had this reaction already: the position of the one that is taken back.
+			 * If the sender had already added this reaction, the position of that earlier one, which is now
+			 * removed. Set by the state machine.
 			 */
 			readonly undoes?: number;
 	  }
@@ -128,7 +129,7 @@ export type Access = 'write' | 'read' | 'gateway';
 export type MemberChange = Invite | Revoke | Redact | ChangeReplicas;
 
 /**
- * Creates an invitation for the request's `nick`; `invitation` is the hash of its word. A read-only
+ * Creates an invitation for the request's `nick`; `invitation` is the hash of its secret word. A read-only
  * invitation admits any number of readers until it expires, while the other kinds make one person a member.
  */
 export type Invite = {
@@ -244,8 +245,8 @@ export type RequestResult =
 			readonly slot: Slot;
 	  }
 	/**
-	 * The request with this nonce opened a session or made its change in slot `session`. `sequence` is the last
-	 * sequence number that the client has used.
+	 * The request with this nonce succeeded: slot `session` opened its session or applied its administrative
+	 * change. `sequence` is the last sequence number that the client has used.
 	 */
 	| {
 			readonly status: 'opened';
@@ -271,7 +272,9 @@ export type RequestResult =
 			readonly sequence: number;
 			readonly denial: Denial;
 	  }
-	/** The session has expired. If the request was applied at all, it was in a slot up to `unknownThrough`. */
+	/**
+	 * The session has expired. If the request was applied at all, it was in slot `unknownThrough` or earlier.
+	 */
 	| {
 			readonly status: 'expired';
 			readonly client: string;

@@ -30,8 +30,8 @@ const commonOptions = {
 	transports: ['websocket' as const],
 	wsEngine: LimitedWebSocketServer,
 	allowUpgrades: false,
-	// `refuseOtherPaths` handles stray upgrades. engine.io would start a timer for every connection to another
-	// server on the same port.
+	// `refuseOtherPaths` handles stray upgrades. With this option on, engine.io would start a timer for every
+	// connection to another server on the same port.
 	destroyUpgrade: false,
 	serveClient: false,
 	perMessageDeflate: false,

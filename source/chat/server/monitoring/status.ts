@@ -127,7 +127,7 @@ export class StatusReporter {
 		this.#logProgress(now);
 	}
 
-	/** Logs the applied slot and log hash while the log grows. Replicas that agree end on the same line. */
+	/** Logs the applied slot and log hash while the log grows. Replicas in sync log the same final line. */
 	#logProgress(nowMs: number): void {
 		const {state: chat} = this.#sources.chat;
 		if (chat.appliedSlot === this.#logged.slot || nowMs - this.#logged.atMs < progressIntervalMs) return;
