@@ -9,7 +9,10 @@ const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta
 const node = pathOf('node.ts');
 const alias = {'node:crypto': node, 'node:path': 'pathe', 'node:perf_hooks': node, 'node:zlib': node};
 
-/** Leaves out the real disk and sockets, which the replication library exports beside the code that the page runs. */
+/**
+ * Leaves out the real disk and sockets, which the replication library exports beside the code that the page
+ * runs.
+ */
 const withoutSystem: Plugin = {
 	name: 'without-system',
 	setup({onResolve}) {

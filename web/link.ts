@@ -5,7 +5,10 @@ import {decodeTarget} from '../source/chat/state/requests.ts';
 import type {Destination} from '../source/chat/state/types.ts';
 import {tour} from '../source/demo/tour.ts';
 
-/** A user action that can affect the log. Actions are recorded with their times so that a link can replay them. */
+/**
+ * A user action that can affect the log. Actions are recorded with their times so that a link can replay
+ * them.
+ */
 export type Action =
 	| UserAction
 	| {readonly type: 'packet'; readonly id: number; readonly to: 'hold' | 'release' | 'lose'};
@@ -19,10 +22,16 @@ export type Script = {
 	readonly actions: ReadonlyArray<readonly [atMs: number, action: Action]>;
 };
 
-/** The content of a shared address: a script, the simulated time to replay it to, and the log hashes at that time. */
+/**
+ * The content of a shared address: a script, the simulated time to replay it to, and the log hashes at that
+ * time.
+ */
 export type Link = {readonly script: Script; readonly atMs: number; readonly log: string};
 
-/** The version of the link format. Changes in behaviour are detected after the replay, by comparing log hashes. */
+/**
+ * The version of the link format. Changes in behaviour are detected after the replay, by comparing log
+ * hashes.
+ */
 const version = 1;
 const checksumOf = (text: string): string => hash('sha256', text).slice(0, 8);
 
@@ -70,7 +79,10 @@ export function encodeLink(link: Link): string {
 	return `#${version}.${checksumOf(text)}.${text.replace(/=+$/, '')}`;
 }
 
-/** Decodes an untrusted URL fragment. Throws an error for the reader if it is truncated, invalid or of another version. */
+/**
+ * Decodes an untrusted URL fragment. Throws an error for the reader if it is truncated, invalid or of another
+ * version.
+ */
 export function decodeLink(fragment: string): Link {
 	const [madeBy, checksum, text = ''] = fragment.slice(1).split('.');
 	if (madeBy !== `${version}`) throw new Error('This link was made by another version of the page.');

@@ -1,4 +1,7 @@
-/** The parts of `node:crypto`, `node:zlib` and `node:perf_hooks` that shared code uses. They replace these modules in the bundle. */
+/**
+ * The parts of `node:crypto`, `node:zlib` and `node:perf_hooks` that shared code uses. They replace these
+ * modules in the bundle.
+ */
 
 import {hmac} from '@noble/hashes/hmac.js';
 import {sha256} from '@noble/hashes/sha2.js';

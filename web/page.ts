@@ -30,7 +30,9 @@ type ScreenOptions = Pick<ScreenControllerOptions, 'draw' | 'now' | 'onError' | 
 	readonly view: ScreenView;
 };
 
-/** The parts that the playground and the viewer share: the terminal with its TUI, and the playback controls. */
+/**
+ * The parts that the playground and the viewer share: the terminal with its TUI, and the playback controls.
+ */
 export class Page {
 	readonly terminal: Terminal;
 	screen: ScreenController | undefined;
@@ -62,7 +64,9 @@ export class Page {
 		requestAnimationFrame(onFrame);
 	}
 
-	/** Replaces the current screen. The player triggers redraws, not the stores, because its time may be paused. */
+	/**
+	 * Replaces the current screen. The player triggers redraws, not the stores, because its time may be paused.
+	 */
 	openScreen({client, monitor, info, nick, view, ...options}: ScreenOptions): void {
 		this.screen?.close();
 		const subscribe = () => () => {};
@@ -127,7 +131,10 @@ export class Page {
 		}
 	}
 
-	/** Installs the page-wide shortcuts. F6 moves the focus out of the terminal and back, because the terminal uses Tab. */
+	/**
+	 * Installs the page-wide shortcuts. F6 moves the focus out of the terminal and back, because the terminal
+	 * uses Tab.
+	 */
 	#listenForKeys(): void {
 		const {toggle, step} = this.#player;
 		const leaveTerminal = () =>
@@ -140,7 +147,8 @@ export class Page {
 		});
 		find('#play').onclick = toggle;
 		find('#step').onclick = step;
-		// After a mouse click the user can keep typing. Keyboard users keep their focus, and a tap opens no keyboard.
+		// After a mouse click the user can keep typing. Keyboard users keep their focus, and a tap opens no
+		// keyboard.
 		addEventListener('click', event => {
 			if (event.pointerType === 'mouse' && (event.target as Element).closest('button')) this.terminal.focus();
 		});

@@ -13,11 +13,16 @@ const focusMs = 60;
 const focusEvents: ReadonlySet<string> = new Set(
 	'leaderSuspected electionStarted promiseReceived leading noOpProposed skipRequested holeFilled'.split(' '),
 );
-/** Slow motion ends this many real milliseconds after the last key or click, so that long scenarios finish. */
+/**
+ * Slow motion ends this many real milliseconds after the last key or click, so that long scenarios finish.
+ */
 const slowMotionMs = 15_000;
 /** The real time that the simulation may take in each frame, which leaves enough for 30 frames a second. */
 const frameBudgetMs = 14;
-/** At full speed nobody can follow the diagram, so it is redrawn only this often, which leaves the time to the simulation. */
+/**
+ * At full speed nobody can follow the diagram, so it is redrawn only this often, which leaves the time to the
+ * simulation.
+ */
 const fullSpeedDrawMs = 400;
 
 let playground: Playground;

@@ -30,7 +30,10 @@ function replicasNamedBy(action: Action): readonly number[] {
 	return action.type === 'fault' && 'ids' in action.fault ? action.fault.ids : [];
 }
 
-/** A simulated cluster and one user's TUI, running in virtual time. The same script always produces the same log. */
+/**
+ * A simulated cluster and one user's TUI, running in virtual time. The same script always produces the same
+ * log.
+ */
 export class Playground {
 	cluster!: SimulatedCluster;
 	client!: SimulatedClient;
@@ -68,10 +71,14 @@ export class Playground {
 		return this.#endCaption !== undefined;
 	}
 
-	/** Runs until the simulated time `until`, skipping captions, or until `isOver` returns true. Then updates the TUI. */
+	/**
+	 * Runs until the simulated time `until`, skipping captions, or until `isOver` returns true. Then updates
+	 * the TUI.
+	 */
 	async advance(until: number, isOver = () => false): Promise<void> {
 		this.isBusy = true;
-		// Only a replay gets here before the cluster has started. Yielding in every frame would use up its budget.
+		// Only a replay gets here before the cluster has started. Yielding in every frame would use up its
+		// budget.
 		if (!this.cluster) await settle();
 		while (!this.#isClosed) {
 			const [next] = this.#future;
@@ -250,7 +257,10 @@ export class Playground {
 		}
 	}
 
-	/** Performs and records an action. `future` is the rest of the script being replayed; a live action discards it. */
+	/**
+	 * Performs and records an action. `future` is the rest of the script being replayed; a live action discards
+	 * it.
+	 */
 	#perform(action: Action, future: Script['actions'] = []): void {
 		if (replicasNamedBy(action).some(id => !this.cluster.ids.includes(id)))
 			throw new Error('no such replica');

@@ -4,7 +4,10 @@ import {graphemesOf, type Row, type Span, widthOf} from '../cli/tui/text-rows.ts
 import {themes} from '../cli/tui/theme.ts';
 import {createElement, find} from './element.ts';
 
-/** The only Ctrl and Alt shortcuts that the terminal takes. Zoom, find, tabs, history and the rest stay with the browser. */
+/**
+ * The only Ctrl and Alt shortcuts that the terminal takes. Zoom, find, tabs, history and the rest stay with
+ * the browser.
+ */
 const terminalShortcuts =
 	/^(?:ctrl\+(?:[cg]|up|down|left|right|home|end|backspace)|alt\+(?:[ms]|enter|backspace|up|down))$/;
 
@@ -12,7 +15,10 @@ const terminalShortcuts =
 const namedKeys =
 	/^(?:Arrow)?(Up|Down|Left|Right|PageUp|PageDown|Home|End|Enter|Escape|Tab|Backspace|Delete)$/;
 
-/** Splits text into characters that every monospace font has (group 1) and others, whose fallback font may be wider. */
+/**
+ * Splits text into characters that every monospace font has (group 1) and others, whose fallback font may be
+ * wider.
+ */
 const partPattern = /([ -~\u00a0-\u00ff\u2500-\u259f]+)|[^ -~\u00a0-\u00ff\u2500-\u259f]+/gu;
 
 /** Renders the TUI as selectable, searchable HTML text, and turns keyboard input into TUI events. */
@@ -21,7 +27,9 @@ export class Terminal {
 	readonly #element = find('#terminal');
 	readonly #screen = find('#terminal .screen');
 	readonly #cursor = find('#terminal .cursor');
-	/** An invisible text area that receives typed text, including from input methods and on-screen keyboards. */
+	/**
+	 * An invisible text area that receives typed text, including from input methods and on-screen keyboards.
+	 */
 	readonly #input = find<HTMLTextAreaElement>('#terminal textarea');
 	readonly #dispatch: (event: UiEvent) => void;
 
@@ -49,7 +57,10 @@ export class Terminal {
 		this.#input.focus({preventScroll: true});
 	}
 
-	/** Measures how many columns and rows fit. The font size comes from the style sheet, so it follows the browser's zoom. */
+	/**
+	 * Measures how many columns and rows fit. The font size comes from the style sheet, so it follows the
+	 * browser's zoom.
+	 */
 	fit(): void {
 		const {clientWidth, clientHeight, style} = this.#element;
 		const lineHeight = Math.round(Number.parseFloat(getComputedStyle(this.#element).fontSize) * 1.25);
@@ -117,7 +128,9 @@ export class Terminal {
 	}
 }
 
-/** Updates the children of `parent` to match `wanted`. Unchanged rows are kept, so a text selection survives. */
+/**
+ * Updates the children of `parent` to match `wanted`. Unchanged rows are kept, so a text selection survives.
+ */
 function patchChildren(parent: Element, wanted: readonly Element[]): void {
 	while (parent.childElementCount > wanted.length) parent.lastElementChild!.remove();
 	for (const [index, element] of wanted.entries()) {

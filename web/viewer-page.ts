@@ -31,7 +31,10 @@ const clearCaption = () => find('#caption').replaceChildren();
 const page = new Page({speeds, frameMs, onFrame, toggle, step, takeInput, onTextClosed: clearCaption});
 const timeLine = find<HTMLInputElement>('#line');
 
-/** Appends a line. Texts that it redacts or deletes are erased from all earlier lines, so rewinding cannot reveal them. */
+/**
+ * Appends a line. Texts that it redacts or deletes are erased from all earlier lines, so rewinding cannot
+ * reveal them.
+ */
 function addLine(line: RecordedLine): void {
 	const {redacted = [], revised} = line.change;
 	const emptied = revised?.messages.filter(({text}) => text === '') ?? [];
@@ -107,7 +110,9 @@ function openScreen(): void {
 	});
 }
 
-/** A recorded demonstration has no TUI to control: Space and Right toggle playback, and other keys do nothing. */
+/**
+ * A recorded demonstration has no TUI to control: Space and Right toggle playback, and other keys do nothing.
+ */
 function takeInput(event: UiEvent): boolean {
 	if (!cluster.demo || event.type !== 'key') return false;
 	if ('text' in event.key ? event.key.text === ' ' : event.key.name === 'right') toggle();

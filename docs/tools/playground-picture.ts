@@ -1,7 +1,10 @@
 import {fileURLToPath, pathToFileURL} from 'node:url';
 import {chromium} from 'playwright-core';
 
-/** Writes docs/playground.png, a step of the story in which a new leader takes over a value. Requires Chromium. */
+/**
+ * Writes docs/playground.png, a step of the story in which a new leader takes over a value. Requires
+ * Chromium.
+ */
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const browser = await chromium.launch({executablePath: '/usr/bin/chromium', args: ['--no-sandbox']});
 const page = await browser.newPage({

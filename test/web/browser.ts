@@ -15,8 +15,8 @@ export const uprightPhone = {width: 390, height: 664};
 export const slowMs = 120_000;
 
 /**
- * Starts Chromium for the tests of one file, and returns a function that opens a page. A test fails if one of its
- * pages throws, logs to the console or loads another resource.
+ * Starts Chromium for the tests of one file, and returns a function that opens a page. A test fails if one of
+ * its pages throws, logs to the console or loads another resource.
  */
 export function startBrowser() {
 	let browser: Browser | undefined;
@@ -54,7 +54,10 @@ export async function write(page: Page, text: string): Promise<void> {
 	await page.keyboard.press('Enter');
 }
 
-/** Returns the diagram's labels and buttons that overlap each other or leave the diagram, and any sideways scrolling. */
+/**
+ * Returns the diagram's labels and buttons that overlap each other or leave the diagram, and any sideways
+ * scrolling.
+ */
 export const layoutFaults = (page: Page): Promise<string[]> =>
 	page.evaluate(`{
 		const frame = diagram.getBoundingClientRect();

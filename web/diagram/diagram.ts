@@ -55,9 +55,9 @@ function createShape(tag: 'g' | 'path', attributes: Readonly<Record<string, stri
 }
 
 /**
- * A space-time diagram (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", 1978), with time
- * running down. The labels are an HTML list, so they wrap, zoom and work with screen readers. The lifelines and arrows
- * are an SVG that is fitted to the list after layout.
+ * A space-time diagram (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", 1978),
+ * with time running down. The labels are an HTML list, so they wrap, zoom and work with screen readers. The
+ * lifelines and arrows are an SVG that is fitted to the list after layout.
  */
 export class Diagram {
 	readonly #element = find('#diagram');
@@ -71,7 +71,9 @@ export class Diagram {
 		new ResizeObserver(() => this.#drawLines()).observe(this.#element);
 	}
 
-	/** Shows `content` and scrolls to its end. Unchanged parts keep their elements, so clicks and focus survive. */
+	/**
+	 * Shows `content` and scrolls to its end. Unchanged parts keep their elements, so clicks and focus survive.
+	 */
 	show(content: DiagramContent): void {
 		const {lanes, rows, inFlight, highlightAfter} = content;
 		const focusedName = this.#element.querySelector(':focus')?.ariaLabel;
@@ -103,7 +105,9 @@ export class Diagram {
 		return true;
 	}
 
-	/** The buttons outlive the content that they were rendered from, so they look their action up when clicked. */
+	/**
+	 * The buttons outlive the content that they were rendered from, so they look their action up when clicked.
+	 */
 	#renderLaneActions(id: number): HTMLElement {
 		const current = () => this.#content.lanes[id]!.actions;
 		return createElement(
@@ -135,7 +139,9 @@ export class Diagram {
 		return [...history, ...pending];
 	}
 
-	/** Fits the lifelines and arrows to the rows. All coordinates are CSS pixels from the top left of the list. */
+	/**
+	 * Fits the lifelines and arrows to the rows. All coordinates are CSS pixels from the top left of the list.
+	 */
 	#drawLines(): void {
 		const {lanes, rows, inFlight} = this.#content;
 		const items = [...this.#list.children] as HTMLElement[];
@@ -188,7 +194,10 @@ function isDownBefore(rows: readonly TraceRow[], index: number, id: number): boo
 
 type Point = {readonly x: number; readonly y: number};
 
-/** Returns the shaft and tip of an arrow. The shaft bends into the horizontal, so its label can sit on top of it. */
+/**
+ * Returns the shaft and tip of an arrow. The shaft bends into the horizontal, so its label can sit on top of
+ * it.
+ */
 function arrowShapes(
 	start: Point,
 	end: Point,

@@ -75,7 +75,10 @@ function describeReport<Command>(
 	return [[`reports slots ${ranges.join(', ')}`]];
 }
 
-/** Returns the note for a message that its receiver drops under rule R2, or undefined if the message is current. */
+/**
+ * Returns the note for a message that its receiver drops under rule R2, or undefined if the message is
+ * current.
+ */
 export function describeRefusal<Command>(message: Message<Command>, promised: View): Phrase | undefined {
 	if (!('view' in message) || message.view >= promised) return undefined;
 	const verb = message.type === 'accept' || message.type === 'prepare' ? 'refused' : 'ignored';

@@ -126,8 +126,8 @@ export const challenges: readonly Challenge[] = [
 ];
 
 /**
- * Replays an attack with every rule on. If it ends with nothing decided, the messages still in flight are delivered,
- * newest first, until a value is; `isExtended` reports that. The remaining messages are discarded.
+ * Replays an attack with every rule on. If it ends with nothing decided, the messages still in flight are
+ * delivered, newest first, until a value is; `isExtended` reports that. The remaining messages are discarded.
  */
 export function replayWithRules(moves: readonly Move[]): {
 	readonly sandbox: Sandbox;

@@ -67,7 +67,10 @@ export function showText({contents, current, kicker, title, body, controls}: Les
 	buttons[focused]?.focus();
 }
 
-/** Draws a sandbox, highlighting the rows after `highlightAfter`. With `play`, the offered moves become buttons. */
+/**
+ * Draws a sandbox, highlighting the rows after `highlightAfter`. With `play`, the offered moves become
+ * buttons.
+ */
 export function showSandbox(sandbox: Sandbox, highlightAfter: number, play?: (move: Move) => void): void {
 	const offered = play ? sandbox.offeredMoves : [];
 	const actionOf = (move: Move): DiagramAction => ({

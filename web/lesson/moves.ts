@@ -3,7 +3,10 @@ import type {ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 /** The four messages of Paxos: phases 1a, 1b, 2a and 2b. */
 export type MessageKind = 'prepare' | 'promise' | 'accept' | 'accepted';
 
-/** Selects the oldest message in flight that matches. It names no value, so it also applies when a rule is switched. */
+/**
+ * Selects the oldest message in flight that matches. It names no value, so it also applies when a rule is
+ * switched.
+ */
 export type MessageSelector = {
 	readonly kind: MessageKind;
 	readonly from: ReplicaId;

@@ -25,7 +25,10 @@ export type Envelope = {readonly from: ReplicaId; readonly to: ReplicaId; readon
 
 /** Switches a rule of Paxos off from outside the core, by corrupting its network or its disk. */
 export type Tampering = {
-	/** Returns the messages that the receiver gets in place of this one. Also applies to a replica's messages to itself. */
+	/**
+	 * Returns the messages that the receiver gets in place of this one. Also applies to a replica's messages to
+	 * itself.
+	 */
 	readonly wire?: (envelope: Envelope) => readonly Envelope[];
 	/** The type of journal entry that the disk silently discards. */
 	readonly lostWrites?: JournalEntry<string>['type'];
@@ -59,11 +62,11 @@ const kinds: readonly MessageKind[] = ['prepare', 'promise', 'accept', 'accepted
 const nameOf = ({requests}: Value<string>): string => requests.join('+') || noOpName;
 
 /**
- * A cluster of unmodified consensus cores in which nothing happens unless a move makes it happen. It starts with r0
- * leading view 0. The same moves always produce the same state, so undo is a replay.
+ * A cluster of unmodified consensus cores in which nothing happens unless a move makes it happen. It starts
+ * with r0 leading view 0. The same moves always produce the same state, so undo is a replay.
  *
- * To keep the diagram small, the network loses heartbeats and retransmissions, and carries votes only to the leader.
- * Paxos must be safe under any message loss, so this switches no rule off.
+ * To keep the diagram small, the network loses heartbeats and retransmissions, and carries votes only to the
+ * leader. Paxos must be safe under any message loss, so this switches no rule off.
  */
 export class Sandbox {
 	trace = new Trace();
@@ -324,7 +327,10 @@ export class Sandbox {
 		return {from, to, sentAfter: this.trace.lastId, label: describeMessage(this.#naming, message, votedFor)};
 	}
 
-	/** Runs one step of a core: stores its writes, queues its messages and notes what changed. `cause` is the message that it handles. */
+	/**
+	 * Runs one step of a core: stores its writes, queues its messages and notes what changed. `cause` is the
+	 * message that it handles.
+	 */
 	#step(id: ReplicaId, input: Input<string>, cause?: Message<string>): void {
 		const {core, journal, isDown} = this.#machines[id]!;
 		if (isDown) return;
@@ -371,7 +377,10 @@ export class Sandbox {
 		return this.ids.length > 1 ? ` · ${describeTally(votes, this.ids.length)}` : '';
 	}
 
-	/** A failed assertion stops the replica, as it does in production. Any other exception is a bug in this page. */
+	/**
+	 * A failed assertion stops the replica, as it does in production. Any other exception is a bug in this
+	 * page.
+	 */
 	#stopOnFailure(id: ReplicaId, run: () => void): void {
 		try {
 			run();

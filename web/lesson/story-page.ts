@@ -14,7 +14,10 @@ const positions = chapters.flatMap(({name, steps}, chapter) =>
 	steps.map((_, step) => ({chapter, step, href: step === 0 ? `#${name}` : `#${name}/${step + 1}`})),
 );
 
-/** Returns the index in `positions` of the addressed step, or -1 for the cover. An unknown step opens its chapter. */
+/**
+ * Returns the index in `positions` of the addressed step, or -1 for the cover. An unknown step opens its
+ * chapter.
+ */
 function currentIndex(): number {
 	const indexOf = (hash: string) => positions.findIndex(({href}) => href === hash);
 	return Math.max(indexOf(location.hash), indexOf(location.hash.split('/')[0]!));

@@ -1,7 +1,10 @@
 import {catchUp, crash, deliver, drop, elect, type Move, phase1, phase2, propose, restart} from './moves.ts';
 import type {SandboxOptions} from './sandbox.ts';
 
-/** One screen of the story. Its text describes the diagram after `moves`, and may use the markup of `renderProse`. */
+/**
+ * One screen of the story. Its text describes the diagram after `moves`, and may use the markup of
+ * `renderProse`.
+ */
 type Step = {
 	readonly moves: readonly Move[];
 	readonly text: string;

@@ -45,7 +45,9 @@ type Reported = {
 	readonly slots: Map<Slot, View | 'decided'>;
 };
 
-/** Records a simulated chat cluster for the diagram: its messages, and the changes of its cores between them. */
+/**
+ * Records a simulated chat cluster for the diagram: its messages, and the changes of its cores between them.
+ */
 export class ClusterTrace {
 	readonly #trace = new Trace(maxRows);
 	readonly #cores: () => ReadonlyArray<Replica<Request> | undefined>;
@@ -88,7 +90,8 @@ export class ClusterTrace {
 			return;
 		}
 
-		// Every vote goes to every replica. Those that arrive after the decision change nothing, and would double the rows.
+		// Every vote goes to every replica. Those that arrive after the decision change nothing, and would double
+		// the rows.
 		if (messages.every(each => each.type === 'accepted' && core.learner.isDecided(each.slot))) return;
 		this.#noteChanges();
 		this.#trace.addArrow('arrived', arrow);

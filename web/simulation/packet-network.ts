@@ -18,7 +18,10 @@ type Packet = {
 const minLatencyMs = 8;
 const jitterMs = 6;
 
-/** A network whose packets the user can hold back and drop. Each link delivers in order unless a packet is held. */
+/**
+ * A network whose packets the user can hold back and drop. Each link delivers in order unless a packet is
+ * held.
+ */
 export class PacketNetwork {
 	/** Keyed by id. Holding or releasing a packet replaces its object, which cancels the pending delivery. */
 	readonly #packets = new Map<number, Packet>();

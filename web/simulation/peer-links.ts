@@ -12,7 +12,10 @@ const idOf = (host: string): ReplicaId => Number(host.slice(1));
 
 const codec = createPacketCodec(chatCodecs);
 
-/** The diagram leaves out heartbeats, which would bury everything else, and messages that are not part of Paxos. */
+/**
+ * The diagram leaves out heartbeats, which would bury everything else, and messages that are not part of
+ * Paxos.
+ */
 const drawnTypes = [
 	'prepare',
 	'promise',
@@ -46,7 +49,8 @@ export const createPeerLinks = (
 		const deliver = () => {
 			if (arrow) trace.onArrived(arrow, drawn);
 			if (replicaOf(from) === sender && replicaOf(to) === receiver) arrive(packet);
-			// TCP would drop the packet, but the user may hold a leader's proposal to see it arrive after the leader's death.
+			// TCP would drop the packet, but the user may hold a leader's proposal to see it arrive after the
+			// leader's death.
 			else replicaOf(to)?.receiveLate(from, messages);
 		};
 		network.send(from, to, deliver, arrow);

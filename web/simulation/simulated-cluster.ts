@@ -29,10 +29,16 @@ export type SimulatedSettings = Readonly<Partial<Record<keyof typeof defaults, n
 
 /** Duration of a sync on the disk of a running replica. */
 const syncMs = 2;
-/** Much smaller than in production, because a restart scans whole segments, which is slow with the browser's `Buffer`. */
+/**
+ * Much smaller than in production, because a restart scans whole segments, which is slow with the browser's
+ * `Buffer`.
+ */
 const segmentBytes = 32_768;
 
-/** The machine of one replica. `process` is set from a start to the next kill, and `replica` once it has recovered. */
+/**
+ * The machine of one replica. `process` is set from a start to the next kill, and `replica` once it has
+ * recovered.
+ */
 type Machine = {
 	disk: SimulatedDisk;
 	process?: SimulatedProcess;
@@ -103,7 +109,8 @@ export class SimulatedCluster {
 		this.changedAt = performance.now();
 		const host = hostOf(id);
 		machine.disk.schedule = (run, syncedPath) => {
-			// A replica listens once it has recovered. Its first `prepare` then waits for a sync, and finds the peers connected.
+			// A replica listens once it has recovered. Its first `prepare` then waits for a sync, and finds the
+			// peers connected.
 			if (syncedPath !== undefined && this.#peerNetwork.servers.has(host)) timeline.after(syncMs, run);
 			else queueMicrotask(run);
 		};

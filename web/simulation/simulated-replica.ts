@@ -27,7 +27,10 @@ type Cluster = {
 /** The playground has no process log. The monitor shows the events. */
 const log = () => {};
 
-/** One run of a production replica. It serves simulated clients and the monitor, as `ChatClients` serves real ones. */
+/**
+ * One run of a production replica. It serves simulated clients and the monitor, as `ChatClients` serves real
+ * ones.
+ */
 export class SimulatedReplica {
 	readonly chat: ChatReplica;
 	readonly status: StatusReporter;

@@ -145,8 +145,8 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 	}
 
 	/**
-	 * Stops the clients, then checks that all logs are identical and hold every acknowledged message at its position.
-	 * Returns the number of acknowledged messages.
+	 * Stops the clients, then checks that all logs are identical and hold every acknowledged message at its
+	 * position. Returns the number of acknowledged messages.
 	 */
 	async finish(): Promise<number> {
 		await this.stopClients();

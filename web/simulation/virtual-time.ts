@@ -3,8 +3,8 @@ import {Random} from '../../source/simulation/random.ts';
 import type {Timeline} from '../../source/simulation/timeline.ts';
 
 /**
- * The simulation's clock and random numbers. The bundler substitutes these exports for `setTimeout`, `Date.now`,
- * `Math.random` and so on, so production code runs deterministically from a seed, at any speed.
+ * The simulation's clock and random numbers. The bundler substitutes these exports for `setTimeout`,
+ * `Date.now`, `Math.random` and so on, so production code runs deterministically from a seed, at any speed.
  */
 let queue = new EventQueue();
 let random = new Random(0);
@@ -32,8 +32,9 @@ export const settle = () =>
 	});
 
 /**
- * Runs the events of the next millisecond, and then lets the promises that follow from them settle. Both happen in
- * one task of the browser, so the user can act only between two milliseconds, where a replay acts too.
+ * Runs the events of the next millisecond, and then lets the promises that follow from them settle. Both
+ * happen in one task of the browser, so the user can act only between two milliseconds, where a replay acts
+ * too.
  */
 export async function passMillisecond(): Promise<void> {
 	const next = Math.floor(queue.now) + 1;
