@@ -89,7 +89,7 @@ describe('eventsOf', () => {
 			...[0, 1, 2, 3].map(id => eventOf(id)),
 			{type: 'leaderSuspected', view: 1, reason: {type: 'silent'}, replica: 4, at: noon} as const,
 		];
-		for (const filter of ['r2', 'hole 5', 'EVERYTHING']) expect(eventsFrom(events, filter)).toHaveLength(1);
+		for (const filter of ['r2', 'hole 5', 'UNDECIDED']) expect(eventsFrom(events, filter)).toHaveLength(1);
 		expect(eventsFrom(events, 'r4')).toMatchObject([{kind: 'suspect'}]);
 	});
 
