@@ -56,6 +56,7 @@ export function findText(
 export function withoutTexts(bytes: Buffer, start: number, {texts}: Pick<RedactedSlot, 'texts'>): Buffer {
 	const blank = Buffer.from(bytes);
 	for (const [from, to] of texts)
-		if (to > start && from < start + bytes.length) blank.fill(' ', Math.max(0, from - start), to - start);
+		if (to > start && from < start + bytes.length)
+			blank.fill(' ', Math.max(0, from - start), Math.min(bytes.length, to - start));
 	return blank;
 }

@@ -207,6 +207,17 @@ describe('ChatLog.read', () => {
 		);
 	});
 
+	test('hides a redacted text from a peer, wherever the parts begin and end', async () => {
+		const all = slotsOf(['one', 'hunter2', 'three']);
+		const log = await logOf(all);
+		await log.redact([2]);
+		const expected = textOf(all).replace('hunter2', '       ');
+		let received = '';
+		while (received.length < expected.length) received += (await log.readPart(received.length, 3)).bytes;
+		expect(received).toBe(expected);
+		await log.close();
+	});
+
 	test('never returns a partial message while others are appended', async () => {
 		const log = await open();
 		const all = slotsOf(Array.from({length: 400}, (_, index) => 'y'.repeat(index * 7)));
