@@ -10,8 +10,7 @@ const node = pathOf('node.ts');
 const alias = {'node:crypto': node, 'node:path': 'pathe', 'node:perf_hooks': node, 'node:zlib': node};
 
 /**
- * Leaves out the real disk and sockets, which the replication library exports beside the code that the page
- * runs.
+ * Excludes the real disk and socket modules, which the replication library exports but the page never uses.
  */
 const withoutSystem: Plugin = {
 	name: 'without-system',

@@ -4,7 +4,7 @@ import {Diagram, type Lane} from './diagram/diagram.ts';
 import type {Action} from './link.ts';
 import type {SimulatedCluster} from './simulation/simulated-cluster.ts';
 
-/** Under load, only the packets that arrive next are drawn, along with all held ones. */
+/** The maximum number of moving packets to draw, earliest arrival first. Held packets are always drawn. */
 const maxMovingPackets = 4;
 
 const packetButtons = {

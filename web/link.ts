@@ -23,7 +23,7 @@ export type Script = {
 };
 
 /**
- * The content of a shared address: a script, the simulated time to replay it to, and the log hashes at that
+ * The content of a shared link: a script, the simulated time to replay it to, and the log hashes at that
  * time.
  */
 export type Link = {readonly script: Script; readonly atMs: number; readonly log: string};
@@ -80,7 +80,7 @@ export function encodeLink(link: Link): string {
 }
 
 /**
- * Decodes an untrusted URL fragment. Throws an error for the reader if it is truncated, invalid or of another
+ * Decodes an untrusted URL fragment. Throws a user-facing error if it is truncated, invalid or from another
  * version.
  */
 export function decodeLink(fragment: string): Link {

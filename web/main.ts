@@ -11,7 +11,7 @@ function markCurrentSection(): void {
 
 addEventListener('hashchange', event => {
 	if (addressedMode() === mode) return markCurrentSection();
-	// The listeners of the old mode must not act on an address of the new one.
+	// Keep the old mode's listeners from handling a URL that is meant for the new mode.
 	event.stopImmediatePropagation();
 	location.reload();
 });

@@ -1,13 +1,10 @@
 /**
- * The pages in the one HTML file. `lesson` is the story and the challenges; `live` is served by `paxos-chat
- * web`.
+ * The pages that share the single HTML file. `lesson` is the story and the challenges; `live` is served by
+ * `paxos-chat web`.
  */
 export type Mode = 'lesson' | 'playground' | 'recording' | 'live';
 
-/**
- * Returns the mode that the address asks for. Shared links to a playground run start with their version
- * number.
- */
+/** Returns the mode selected by the URL. Shared links to a playground run start with their version number. */
 export function addressedMode(): Mode {
 	if (location.hash === '#recording') return 'recording';
 	if (document.documentElement.dataset.events) return 'live';

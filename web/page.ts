@@ -16,9 +16,9 @@ type Player = {
 	onFrame(passedMs: number, speed: number): void;
 	toggle(): void;
 	step(): void;
-	/** Called when the user closes a text that had replaced the caption. */
+	/** Called when the user closes the exported chat text that was shown in place of the caption. */
 	onTextClosed(): void;
-	/** Intercepts keys and pasted text. Returning true keeps the event from the screen. */
+	/** Intercepts keys and pasted text. If it returns true, the event is not passed on to the TUI. */
 	takeInput?(event: UiEvent): boolean;
 };
 
@@ -147,8 +147,8 @@ export class Page {
 		});
 		find('#play').onclick = toggle;
 		find('#step').onclick = step;
-		// After a mouse click the user can keep typing. Keyboard users keep their focus, and a tap opens no
-		// keyboard.
+		// Refocus the terminal after a mouse click, so the user can keep typing. Keyboard users keep their focus,
+		// and a tap must not open the on-screen keyboard.
 		addEventListener('click', event => {
 			if (event.pointerType === 'mouse' && (event.target as Element).closest('button')) this.terminal.focus();
 		});

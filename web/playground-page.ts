@@ -20,8 +20,8 @@ const slowMotionMs = 15_000;
 /** The real time that the simulation may take in each frame, which leaves enough for 30 frames a second. */
 const frameBudgetMs = 14;
 /**
- * At full speed nobody can follow the diagram, so it is redrawn only this often, which leaves the time to the
- * simulation.
+ * The diagram's redraw interval at full speed. Nobody can follow it then, so the time is better spent
+ * simulating.
  */
 const fullSpeedDrawMs = 400;
 
@@ -40,7 +40,7 @@ const startCase = (scenario: number) => open({...newScript(), scenario});
 const toggle = () => playground.toggle();
 const page = new Page({speeds, frameMs: 30, onFrame, toggle, step, onTextClosed: showCases});
 
-/** Starts a new run without a scenario. `note` says why, if the reader asked for something else. */
+/** Starts a new run without a scenario. `note` tells the user why, if they had asked for something else. */
 function startOver(note = ''): void {
 	open(newScript());
 	introduce(note);

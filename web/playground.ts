@@ -54,7 +54,8 @@ export class Playground {
 		const {seed, replicas, scenario, actions} = options.script;
 		this.#future = actions;
 		resetTime(seed);
-		// Both start the cluster in microtasks alone, so it exists before the next frame or input event.
+		// Either call starts the cluster using only microtasks, so it exists before the next frame or input
+		// event.
 		void (scenario === null ? this.#open((replicas - 1) / 2) : this.#runScenario(scenario));
 	}
 
@@ -77,8 +78,8 @@ export class Playground {
 	 */
 	async advance(until: number, isOver = () => false): Promise<void> {
 		this.isBusy = true;
-		// Only a replay gets here before the cluster has started. Yielding in every frame would use up its
-		// budget.
+		// Yield only if the cluster has not started yet, as in a replay. Yielding every frame would waste the
+		// frame's time budget.
 		if (!this.cluster) await settle();
 		while (!this.#isClosed) {
 			const [next] = this.#future;
@@ -160,7 +161,7 @@ export class Playground {
 			monitor: cluster.monitor.getSnapshot,
 			info: {client: session.client, isReadOnly: false, faultsDisabledReason: null, startAdvice},
 			nick: 'you',
-			// A scenario's clients write in another room, so a small screen would show only an empty chat.
+			// A scenario's clients write to another room, so show the monitor instead of an empty chat.
 			view: this.#options.script.scenario === null ? 'split' : 'monitor',
 			runEffect: effect => this.#runEffect(effect),
 		});
@@ -245,7 +246,7 @@ export class Playground {
 				this.#dispatch(outcome(false, 'this needs a real cluster'));
 				break;
 			case 'demo': {
-				// Without a name, start with the first case.
+				// If no scenario is named, start the first one in the tour.
 				const index = tour.findIndex(({scenario: {name}}) => name === (effect.scenario ?? name));
 				if (index === -1) page.toast('this scenario needs real processes');
 				else startCase(index);
@@ -266,11 +267,11 @@ export class Playground {
 			throw new Error('no such replica');
 		this.#future = future;
 		this.#done.push([this.now, action]);
-		// The effect of a chat message can depend on the state of the cluster.
+		// Refresh the client's view of the cluster first, because the effect of a chat message can depend on it.
 		this.client.observe();
 		if (action.type === 'packet') this.cluster.network[action.to](action.id);
 		else void this.#actions.perform(action);
-		// No frame updates the TUI while the simulation is paused.
+		// Update the TUI here, because frames do not update it while the simulation is paused.
 		if (!this.isBusy) void settle().then(() => this.#observe());
 	}
 }

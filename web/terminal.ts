@@ -5,13 +5,13 @@ import {themes} from '../cli/tui/theme.ts';
 import {createElement, find} from './element.ts';
 
 /**
- * The only Ctrl and Alt shortcuts that the terminal takes. Zoom, find, tabs, history and the rest stay with
- * the browser.
+ * The only Ctrl and Alt shortcuts that the terminal captures. The browser keeps the rest, such as zoom and
+ * find.
  */
 const terminalShortcuts =
 	/^(?:ctrl\+(?:[cg]|up|down|left|right|home|end|backspace)|alt\+(?:[ms]|enter|backspace|up|down))$/;
 
-/** Keys that the TUI knows by the same name, in lower case and without `Arrow`. */
+/** Browser key names that map to the TUI's by dropping the `Arrow` prefix and converting to lower case. */
 const namedKeys =
 	/^(?:Arrow)?(Up|Down|Left|Right|PageUp|PageDown|Home|End|Enter|Escape|Tab|Backspace|Delete)$/;
 
@@ -163,7 +163,7 @@ function spansOf({text, tone, link}: Span, theme: ScreenContent['theme']): reado
 	}
 
 	if (!link) return [span];
-	// The address of this page can contain an invitation, so it must not be sent as the referrer.
+	// This page's URL can contain an invitation, so it must not be sent as the referrer.
 	const attributes = {href: link.href, target: '_blank', rel: 'noopener noreferrer'};
 	return [Object.assign(createElement('a', {}, span), attributes)];
 }

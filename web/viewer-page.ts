@@ -111,7 +111,7 @@ function openScreen(): void {
 }
 
 /**
- * A recorded demonstration has no TUI to control: Space and Right toggle playback, and other keys do nothing.
+ * Handles keys while a recorded demo is shown: Space and Right toggle playback, and other keys do nothing.
  */
 function takeInput(event: UiEvent): boolean {
 	if (!cluster.demo || event.type !== 'key') return false;

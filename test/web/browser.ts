@@ -55,7 +55,7 @@ export async function write(page: Page, text: string): Promise<void> {
 }
 
 /**
- * Returns the diagram's labels and buttons that overlap each other or leave the diagram, and any sideways
+ * Returns the layout problems: labels or buttons that overlap or overflow the diagram, and horizontal
  * scrolling.
  */
 export const layoutFaults = (page: Page): Promise<string[]> =>

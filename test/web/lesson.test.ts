@@ -80,7 +80,8 @@ describe('the challenges', () => {
 					offered.length > 0 && moves.length < 60;
 					offered = sandbox.offeredMoves
 				) {
-					// Uniform choices would mostly start elections, and rarely decide anything.
+					// Favour moves that make progress. Uniformly random ones would mostly start elections and rarely
+					// decide.
 					const progress = offered.filter(({type}) => type === 'deliver' || type === 'propose');
 					const choices = progress.length > 0 && random.next() < 0.75 ? progress : offered;
 					moves.push(choices[Math.floor(random.next() * choices.length)]!);

@@ -46,7 +46,7 @@ describe('the playground in a browser', () => {
 	const openAtFullSpeed = async (size?: typeof phone) => {
 		const page = await open(address, size);
 		await page.locator('#speed').selectOption('1×');
-		// Until then, a fault would be refused or ask for a different confirmation.
+		// Wait for the cluster to settle, or a fault would be refused or ask for a different confirmation.
 		await waitForScreen(page, 'leader r0');
 		await page.locator('.lane').nth(2).filter({hasText: 'applied 2'}).waitFor();
 		return page;
@@ -211,7 +211,8 @@ describe('the playground in a browser', () => {
 			await page.getByRole('button', {name: 'a skipped slot'}).click();
 			for (let caption = 0; caption < 3; caption++) await page.getByText('Continue →').click();
 			await page.getByText('will answer with a promise').waitFor();
-			// Real replicas do not pause for a caption: only a living leader keeps the hole open.
+			// The leader must still be up at this caption: real replicas do not pause, and would fill the hole
+			// without it.
 			await waitForScreen(page, 'leader r0 up 3/3');
 			const [, hole] = /for slot (\d+)/.exec((await page.locator('#caption').textContent())!)!;
 			const promise = page.locator('.label').filter({hasText: 'promise · view 1'}).first();
@@ -271,7 +272,7 @@ describe('the playground in a browser', () => {
 
 			const fontSize = () => page.evaluate<number>('Number.parseFloat(getComputedStyle(terminal).fontSize)');
 			const before = await fontSize();
-			// At 125%, the window holds fewer CSS pixels, and each is larger.
+			// Emulate 125% browser zoom, at which the window holds fewer, larger CSS pixels.
 			await page.setViewportSize({width: 1280 / 1.25, height: 800 / 1.25});
 			expect(1.25 * (await fontSize())).toBeGreaterThan(1.1 * before);
 		},

@@ -56,7 +56,7 @@ testInBrowser(
 		const recorder = directory.start(['record', 'class.jsonl']);
 		const phone = {width: 844, height: 390};
 		const first = await open(address, phone);
-		// Wait, so that the other pages know the leader from their first line.
+		// Wait for a leader first, so the pages opened next see it in their initial state.
 		await waitForScreen(first, 'leader r0');
 		const pages = await Promise.all([open(address), open(address), first] as const);
 		const everywhere = (text: string) => Promise.all(pages.map(page => waitForScreen(page, text)));

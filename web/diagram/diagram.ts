@@ -8,7 +8,7 @@ export type DiagramAction = {
 	readonly run: () => void;
 };
 
-/** The current state of a replica, and the actions on it, shown above its lifeline. */
+/** A replica's current state and action buttons, shown above its lifeline. */
 export type Lane = {
 	readonly role: string;
 	readonly isDown: boolean;
@@ -106,7 +106,8 @@ export class Diagram {
 	}
 
 	/**
-	 * The buttons outlive the content that they were rendered from, so they look their action up when clicked.
+	 * Renders a replica's buttons. They persist across updates, so each looks up its current action when
+	 * clicked.
 	 */
 	#renderLaneActions(id: number): HTMLElement {
 		const current = () => this.#content.lanes[id]!.actions;

@@ -4,17 +4,17 @@ import type {Phrase} from './trace.ts';
 /** How a diagram refers to values and slots. */
 export type Naming<Command> = {
 	readonly nameOf: (value: Value<Command>) => string;
-	/** False if there is only one slot, whose number would be noise. */
+	/** Whether labels include slot numbers. False if there is only one slot. */
 	readonly showsSlots: boolean;
 };
 
 /** A promise that reports more proposals than this is summarized as ranges of slots. */
 const maxListedProposals = 2;
 
-/** Returns `2 of 3`, with spaces at which a note does not wrap. */
+/** Formats a count like `2 of 3`, with non-breaking spaces. */
 export const describeTally = (count: number, total: number): string => `${count}\u00a0of\u00a0${total}`;
 
-/** Returns `A`, or `A in slot 2`. */
+/** Formats a value like `A`, or like `A in slot 2` if slot numbers are shown. */
 export const describeValue = <Command>(
 	naming: Naming<Command>,
 	value: Value<Command>,
@@ -76,8 +76,7 @@ function describeReport<Command>(
 }
 
 /**
- * Returns the note for a message that its receiver drops under rule R2, or undefined if the message is
- * current.
+ * Returns the note for a message that is dropped because its view is stale (rule R2), otherwise undefined.
  */
 export function describeRefusal<Command>(message: Message<Command>, promised: View): Phrase | undefined {
 	if (!('view' in message) || message.view >= promised) return undefined;

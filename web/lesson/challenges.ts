@@ -4,15 +4,15 @@ import {type Envelope, Sandbox, type Tampering} from './sandbox.ts';
 /** A puzzle: make two replicas decide different values. Texts may use the markup of `renderProse`. */
 export type Challenge = {
 	readonly title: string;
-	/** What the replicas do differently. */
+	/** Explains which rule of Paxos the replicas break in this challenge. */
 	readonly premise: string;
-	/** How `tampering` achieves that, for the reader. */
+	/** Explains to the reader how `tampering` makes the replicas break the rule. */
 	readonly method: string;
 	readonly tampering: Tampering;
 	readonly hint: string;
 	/** Why the rule is needed. Shown once the challenge is solved. */
 	readonly moral: string;
-	/** Empty if the challenge cannot be solved. */
+	/** The moves that solve the challenge; empty if it cannot be solved. */
 	readonly solution: readonly Move[];
 };
 
@@ -126,8 +126,9 @@ export const challenges: readonly Challenge[] = [
 ];
 
 /**
- * Replays an attack with every rule on. If it ends with nothing decided, the messages still in flight are
- * delivered, newest first, until a value is; `isExtended` reports that. The remaining messages are discarded.
+ * Replays an attack with all rules enabled. If nothing is decided by the end, delivers the messages in
+ * flight, newest first, until a value is decided, and sets `isExtended`. Any remaining messages are
+ * discarded.
  */
 export function replayWithRules(moves: readonly Move[]): {
 	readonly sandbox: Sandbox;

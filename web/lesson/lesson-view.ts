@@ -27,7 +27,7 @@ export type Control = {
 };
 
 type LessonText = {
-	/** Links to all chapters or challenges, and the index of the one that is shown, or -1. */
+	/** Links to all chapters or challenges. `current` is the index of the one being shown, or -1. */
 	readonly contents: ReadonlyArray<{readonly title: string; readonly href: string}>;
 	readonly current: number;
 	/** The small line above the title. */
@@ -37,7 +37,9 @@ type LessonText = {
 	readonly controls: readonly Control[];
 };
 
-/** Shows everything beside the diagram. The keyboard focus stays on the same control. */
+/**
+ * Renders the lesson's table of contents, text and buttons, keeping the keyboard focus on the same button.
+ */
 export function showText({contents, current, kicker, title, body, controls}: LessonText): void {
 	const links = contents.map((entry, index) =>
 		createElement(
@@ -84,7 +86,7 @@ export function showSandbox(sandbox: Sandbox, highlightAfter: number, play?: (mo
 			actions: offered.filter(move => 'replica' in move && move.replica === id).map(actionOf),
 		})),
 		rows: sandbox.trace.rows,
-		// After a conflict the leftover messages no longer matter, and would only distract from it.
+		// Once two decisions conflict, hide the messages in flight, which would only be a distraction.
 		inFlight: (sandbox.conflict ? [] : sandbox.inFlight).map(({from, to, sentAfter, label, selector}) => {
 			const types = play ? (['deliver', 'drop'] as const) : [];
 			return {from, to, sentAfter, label, actions: types.map(type => actionOf({type, ...selector}))};

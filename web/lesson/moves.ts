@@ -4,8 +4,8 @@ import type {ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 export type MessageKind = 'prepare' | 'promise' | 'accept' | 'accepted';
 
 /**
- * Selects the oldest message in flight that matches. It names no value, so it also applies when a rule is
- * switched.
+ * Selects the oldest matching message in flight. It ignores values, so a move can be replayed under other
+ * rules.
  */
 export type MessageSelector = {
 	readonly kind: MessageKind;
@@ -15,7 +15,7 @@ export type MessageSelector = {
 	readonly slot?: Slot;
 };
 
-/** One action of the reader or the story on a `Sandbox`. */
+/** One move in a `Sandbox`, played by the reader or by the story. */
 export type Move =
 	| {readonly type: 'propose'; readonly replica: ReplicaId; readonly value: string}
 	| {readonly type: 'elect' | 'crash' | 'restart'; readonly replica: ReplicaId}

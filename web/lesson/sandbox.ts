@@ -49,7 +49,10 @@ type Machine = {
 	core: Replica<string>;
 	isDown: boolean;
 	readonly journal: JournalEntry<string>[];
-	/** The replicas whose votes have really arrived since the last restart, keyed by view and slot. */
+	/**
+	 * The replicas whose votes this replica has received since it last started, not counting forged ones. Keyed
+	 * by view and slot.
+	 */
 	readonly votes: Map<string, Set<ReplicaId>>;
 };
 
@@ -131,7 +134,9 @@ export class Sandbox {
 		return undefined;
 	}
 
-	/** The view that a replica's next election would start. Views belong to the replicas in turn. */
+	/**
+	 * Returns the view that a replica's next election would start. Views are assigned to replicas round-robin.
+	 */
 	nextViewOf(id: ReplicaId): View {
 		const {view, voters} = this.core(id);
 		return view + 1 + voters.rankOf(view);
@@ -145,7 +150,7 @@ export class Sandbox {
 			if (this.failures.has(replica)) return [];
 			const restart = {type: 'restart', replica} as const;
 			if (this.#canPropose(replica)) return [{type: 'propose', replica, value}, restart];
-			// A replica that knows the decision would only prepare later slots.
+			// Offer no election to a replica that knows the decision, because it would only prepare later slots.
 			return this.decided(replica, this.slots) ? [restart] : [{type: 'elect', replica}, restart];
 		});
 		const ofMessages = this.inFlight.flatMap(({selector}): Move[] => [
@@ -206,7 +211,9 @@ export class Sandbox {
 		this.#step(id, {type: 'obsolete', requests: [value]});
 	}
 
-	/** Fakes the timeouts: tells a replica that all peers suspect the leader, until it is its turn to run. */
+	/**
+	 * Forces an election: tells the replica that all peers suspect the leader, and ticks it until it campaigns.
+	 */
 	#elect(id: ReplicaId): void {
 		const core = this.core(id);
 		const {view} = core;
@@ -223,7 +230,7 @@ export class Sandbox {
 			if (core.view === view) this.#step(id, {type: 'tick', now: 0});
 		}
 
-		// The ticks also retransmitted messages of the old view.
+		// Discard the messages of the old view that the ticks retransmitted.
 		const fresh = this.#outbox.splice(0).filter(({message}) => 'view' in message && message.view > view);
 		this.#outbox.push(...fresh);
 	}
@@ -279,7 +286,7 @@ export class Sandbox {
 		const {core, votes} = this.#machines[to]!;
 		const refusal = describeRefusal(message, core.view);
 		if (refusal) this.trace.addNote(to, refusal, 'bad');
-		// A candidate's own promise has no arrow, but its report counts like any other.
+		// A candidate's promise to itself has no arrow, so show the proposals that it reports as notes.
 		if (message.type === 'promise' && from === to)
 			for (const {value, slot, view} of message.accepted)
 				this.trace.addNote(to, [

@@ -15,22 +15,22 @@ const positions = chapters.flatMap(({name, steps}, chapter) =>
 );
 
 /**
- * Returns the index in `positions` of the addressed step, or -1 for the cover. An unknown step opens its
- * chapter.
+ * Returns the index in `positions` of the step in the URL, or -1 for the cover page. An unknown step falls
+ * back to the start of its chapter.
  */
 function currentIndex(): number {
 	const indexOf = (hash: string) => positions.findIndex(({href}) => href === hash);
 	return Math.max(indexOf(location.hash), indexOf(location.hash.split('/')[0]!));
 }
 
-/** Goes one step forward or back. The real chat follows the last step. */
+/** Goes one step forward or back. Going forward from the last step opens the chat playground. */
 export function turnPage(by: 1 | -1): void {
 	const index = currentIndex() + by;
 	if (index === positions.length) location.assign('#chat');
 	else location.replace(positions[index]?.href ?? '#story');
 }
 
-/** The cover shows what the rest of the story prevents. */
+/** Shows the cover page, with an example of the conflicting decisions that Paxos prevents. */
 function showCover(): void {
 	const {tampering, solution} = challenges[0]!;
 	const sandbox = new Sandbox({tampering}, solution);
@@ -57,7 +57,7 @@ function showCover(): void {
 	showSandbox(sandbox, sandbox.trace.lastId);
 }
 
-/** Shows the step that the address names. */
+/** Shows the story step selected by the URL fragment. */
 export function showStory(): void {
 	const index = currentIndex();
 	if (index === -1) showCover();

@@ -8,15 +8,15 @@ import type {SandboxOptions} from './sandbox.ts';
 type Step = {
 	readonly moves: readonly Move[];
 	readonly text: string;
-	/** The textbook's word for what this step introduces. */
+	/** The textbook term for the concept that this step introduces. */
 	readonly textbook?: string;
-	/** The number of the challenge that switches this step's rule off, from 1. */
+	/** The 1-based number of the challenge that disables this step's rule. */
 	readonly challenge?: number;
 };
 
 /** Each chapter starts with a new cluster. */
 export type Chapter = {
-	/** The chapter's address is `#name`, and that of its second step `#name/2`. */
+	/** Used in URL fragments: `#name` is the chapter's first step, and `#name/2` its second. */
 	readonly name: string;
 	readonly title: string;
 	readonly cluster?: SandboxOptions;

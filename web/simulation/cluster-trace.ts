@@ -28,7 +28,7 @@ function nameOf({next, requests}: Value<Request>): string {
 	if (!request) return next ? 'voters' : noOpName;
 	if (requests.length > 1) return `${requests.length} requests`;
 	if (request.type !== 'message') return request.type === 'openSession' ? 'session' : 'setup';
-	// The texts of a load test are random.
+	// Load test messages have random text, which is not worth showing.
 	if (isLoad(request)) return '1 request';
 	const characters = [...safeLine(request.text)];
 	return characters.slice(0, maxNameLength).join('') + (characters.length > maxNameLength ? '…' : '');
@@ -108,7 +108,7 @@ export class ClusterTrace {
 		for (const [id, core] of this.#cores().entries()) {
 			if (!core) continue;
 			const {view, proposer, learner} = core;
-			// The state that a replica recovers from its disk is not news.
+			// Do not report the state that a replica recovers from its disk as a change.
 			const reported = this.#reported.get(core) ?? {
 				view,
 				isLeading: false,
@@ -136,7 +136,8 @@ export class ClusterTrace {
 			const state = decided ? 'decided' : accepted?.view;
 			if (state !== undefined && state !== slots.get(slot)) {
 				const value = describeValue(naming, decided ?? accepted!.value, slot);
-				// A decision by votes stores the accepted object itself; one from catch-up stores a copy.
+				// Show the tally only if the slot was decided by votes, in which case the core stores the accepted
+				// object itself. Catch-up stores a copy.
 				const tally = decided === accepted?.value ? ` · ${majorityTextOf(core)}` : '';
 				if (decided) this.#trace.addNote(id, ['decided ', ...value, tally], 'decided');
 				else this.#trace.addNote(id, ['accepted ', ...value]);

@@ -50,7 +50,7 @@ export const createPeerLinks = (
 			if (arrow) trace.onArrived(arrow, drawn);
 			if (replicaOf(from) === sender && replicaOf(to) === receiver) arrive(packet);
 			// TCP would drop the packet, but the user may hold a leader's proposal to see it arrive after the
-			// leader's death.
+			// leader is killed.
 			else replicaOf(to)?.receiveLate(from, messages);
 		};
 		network.send(from, to, deliver, arrow);

@@ -62,7 +62,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 		this.#resend();
 	}
 
-	// SessionClient
+	// Implementation of `SessionClient`
 
 	/** Nothing to do: results are always matched against the current client id. */
 	onClientIdChanged(): void {}
@@ -81,7 +81,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 		}, requestTimeoutMs);
 	}
 
-	// ClusterClient
+	// Implementation of `ClusterClient`
 
 	onApplied(id: ReplicaId, results: readonly RequestResult[]): void {
 		const own = new Set(Array.from(this.#sessions, ({client}) => client));

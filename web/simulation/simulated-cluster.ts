@@ -36,8 +36,7 @@ const syncMs = 2;
 const segmentBytes = 32_768;
 
 /**
- * The machine of one replica. `process` is set from a start to the next kill, and `replica` once it has
- * recovered.
+ * The machine of one replica. `process` is set while it is running, and `replica` once recovery has finished.
  */
 type Machine = {
 	disk: SimulatedDisk;
@@ -109,8 +108,8 @@ export class SimulatedCluster {
 		this.changedAt = performance.now();
 		const host = hostOf(id);
 		machine.disk.schedule = (run, syncedPath) => {
-			// A replica listens once it has recovered. Its first `prepare` then waits for a sync, and finds the
-			// peers connected.
+			// Syncs take time only once the replica has recovered and is listening. That delays its first `prepare`
+			// until the peers are connected.
 			if (syncedPath !== undefined && this.#peerNetwork.servers.has(host)) timeline.after(syncMs, run);
 			else queueMicrotask(run);
 		};

@@ -101,7 +101,8 @@ export class SimulatedReplica {
 			event => this.status.report([event]),
 			() => {},
 		);
-		// A real replica lives on briefly to flush its report. In slow motion it would visibly keep voting.
+		// Kill the replica at once. A real one runs briefly to flush its report, but in slow motion it would be
+		// seen voting.
 		if (command.kind === 'kill') this.#cluster.kill(this.#id);
 		return result;
 	}

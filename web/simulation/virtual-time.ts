@@ -32,9 +32,8 @@ export const settle = () =>
 	});
 
 /**
- * Runs the events of the next millisecond, and then lets the promises that follow from them settle. Both
- * happen in one task of the browser, so the user can act only between two milliseconds, where a replay acts
- * too.
+ * Runs the events of the next millisecond, and lets the resulting promises settle. Both happen in one browser
+ * task, so user actions always fall between two milliseconds and can be replayed exactly.
  */
 export async function passMillisecond(): Promise<void> {
 	const next = Math.floor(queue.now) + 1;
