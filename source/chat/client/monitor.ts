@@ -280,8 +280,7 @@ export class Monitor {
 	}
 
 	#liveReplicas(): readonly MonitoredReplica[] {
-		// Filter by cluster id, because replicas of another cluster stay connected as long as neither cluster has
-		// more replicas responding.
+		// The configured addresses may answer for two different clusters. Report only the larger one's replicas.
 		const [own = []] = this.#clusters();
 		return this.#replicas.filter(
 			({id, state, status}) => state !== 'down' && status !== null && own.includes(id),

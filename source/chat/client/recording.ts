@@ -155,7 +155,10 @@ const demo = v.object({title: text, phase: text, paragraphs, progress: text});
 /** The narration of a demo scenario. */
 export type DemoText = v.InferOutput<typeof demo>;
 
-/** The delta in one line. Messages and events are appended; every other part replaces its previous value. */
+/**
+ * The changes carried by one line of a recording. Messages and events are appended; every other field
+ * replaces its previous value.
+ */
 const change = v.partial(
 	v.object({
 		/** Marks the start of a recording, which may follow an earlier one. */

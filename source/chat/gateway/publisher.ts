@@ -6,10 +6,7 @@ import type {Rooms} from '../state/rooms.ts';
 import type {ClientConnection, ClientServer} from './client-connection.ts';
 import {maxListCharactersPerMs} from './limits.ts';
 
-/**
- * Number of recent redactions sent to a new client, which may still hold the texts from an earlier
- * connection.
- */
+/** How many recent redactions to send on connect, since the client may still have the originals cached. */
 const latestRedactions = 100;
 const maxRecentEvents = 100;
 

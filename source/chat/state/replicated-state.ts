@@ -384,10 +384,11 @@ function classify({session, sequence, nick}: MessageRequest, known: SessionEntry
 
 /**
  * Creates a session entry, which replaces the client's previous one so that late requests cannot consume the
- * new session's sequence numbers. The numbers continue, so client id and sequence number identify a message
- * forever.
+ * new session's sequence numbers. Sequence numbers carry over, so a pair of client id and sequence number is
+ * never reused.
  *
- * An administrative change also gets an entry, but only to deduplicate its retries; that entry cannot write.
+ * An administrative change also gets an entry, but only to deduplicate its retries. That entry cannot be used
+ * to send messages.
  */
 function newSession(
 	slot: Slot,
