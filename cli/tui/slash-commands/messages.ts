@@ -1,5 +1,6 @@
 import {messageAt} from '../../../source/chat/client/message-history.ts';
 import {describeDenial} from '../../../source/chat/protocol/event-text.ts';
+import {emojiRule} from '../../../source/chat/protocol/target-validation.ts';
 import {emojiByName} from '../../../source/chat/state/amendments.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../../source/chat/state/types.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
@@ -16,7 +17,6 @@ import type {CommandContext, LineResult, SlashCommand} from './command.ts';
 const maxQuoted = 200;
 const number = {name: 'number', number: wholeNumber};
 const text = {name: 'text', rest: 'text', isOptional: true} as const;
-const emojiRule = `a reaction is one of: ${emojiNames.join(' ')}`;
 
 /**
  * Commands that refer to a message by its number. They are also run by the shortcuts for the selected

@@ -1,9 +1,12 @@
+import {isCount} from '../../common/checks.ts';
 import {rememberLast} from '../../common/remember-last.ts';
 import {mainRoom, toRoomName} from '../state/rooms.ts';
-import type {Target} from '../state/types.ts';
+import {emojiNames, type Target} from '../state/types.ts';
+import {describeDenial} from './event-text.ts';
 import {nickPattern, roomPattern} from './events.ts';
 
 export const maxTopicBytes = 400;
+export const emojiRule = `a reaction is one of: ${emojiNames.join(' ')}`;
 
 const isRoomName = rememberLast(
 	(room: string) => roomPattern.test(room) && room === toRoomName(room) && room !== mainRoom,
@@ -12,6 +15,9 @@ const isRoomName = rememberLast(
 /** Returns the reason why a message's target or topic is invalid, or undefined if it is valid. */
 export function validateTarget({room, isTopic, reference}: Target, text: string): string | undefined {
 	if (isTopic && reference) return 'a topic cannot refer to a message';
+	// A replica ignores a request that it cannot decode, which would block the session forever.
+	if (reference && !isCount(reference.position)) return describeDenial('messageUnknown');
+	if (reference?.kind === 'react' && !emojiNames.includes(reference.emoji)) return emojiRule;
 	if (isTopic && Buffer.byteLength(text) > maxTopicBytes)
 		return `the topic is longer than ${maxTopicBytes} bytes`;
 	if (room === undefined) return undefined;

@@ -13,7 +13,7 @@ import {
 import type {Session} from '../../../source/chat/client/session.ts';
 import {annotatedText} from '../../../source/chat/state/amendments.ts';
 import {targetOf} from '../../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {ChatMessage, EmojiName} from '../../../source/chat/state/types.ts';
 import {type LogFile, systemDisk} from '../../../source/replication/index.ts';
 import {filesWith} from '../../support/files-with.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';
@@ -113,6 +113,18 @@ describe('references on a cluster', () => {
 		for (const id of [0, 1, 2]) await cluster.stop(id);
 		for (const id of [0, 1, 2]) await cluster.start(id, {dataDirectory: restored});
 		await expectStored(cluster, 1, expected);
+	});
+
+	test('that a replica could not decode fail at once, and do not block the session', async () => {
+		const {session} = await startWithMessages(1);
+		for (const position of [-1, 1.5, Number.MAX_SAFE_INTEGER])
+			expect(await session.reply(position, 'hi')).toMatchObject({
+				reason: 'there is no message with this number',
+			});
+		expect(await session.react(1, 'smile' as EmojiName)).toMatchObject({
+			reason: expect.stringContaining('one of: +1'),
+		});
+		expect(await session.react(1, 'joy')).toMatchObject({status: 'ok'});
 	});
 
 	test('to a private message reach only its two readers', async () => {
