@@ -1,6 +1,5 @@
 import {expect, test} from '@jest/globals';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
-import {onCleanup} from '../support/cleanup.ts';
 import {accept, accepted, CoreHarness, prepare, request, value} from './core-harness.ts';
 
 /** Counts the map operations, and the iteration steps over maps, sets and arrays, while `run` runs. */
@@ -13,7 +12,7 @@ function stepsOf(run: () => void): number {
 			steps++;
 			return original.apply(this, args);
 		};
-		onCleanup(() => {
+		undo.push(() => {
 			owner[name] = original;
 		});
 	};
