@@ -53,9 +53,11 @@ export function changeMachines(
 	return withWorkingCluster(flags, async monitor => {
 		const leaving = change.leaving.map(id => parseReplicaId(monitor.cluster, 'ID', id));
 		const wanted = newPlaces(monitor.cluster, monitor.known, change.addresses);
-		const added =
-			findStartedChange(monitor, leaving, wanted) ??
-			(await startChange(monitor, leaving, wanted, flags, report));
+		const started = findStartedChange(monitor, leaving, wanted);
+		const voters = monitor.leader?.voters ?? [];
+		if (started && leaving.length === 0 && started.every(({id}) => voters.includes(id)))
+			return `${namesOf(started.map(({id}) => id))}: already voting; nothing was changed`;
+		const added = started ?? (await startChange(monitor, leaving, wanted, flags, report));
 		for (const place of added) await startNew(monitor, place, flags, report);
 		await untilVoting(monitor, flags, added, leaving, report);
 		return [
@@ -126,7 +128,7 @@ function decide({cluster, known}: Monitor, places: readonly ReplicaPlace[], flag
 }
 
 /**
- * Returns the new replicas if this change is already in progress, which makes it safe to rerun the command.
+ * Returns the new replicas if the log already has this change, which makes it safe to rerun the command.
  */
 function findStartedChange(
 	monitor: Monitor,
@@ -137,8 +139,7 @@ function findStartedChange(
 	const addresses = wanted.map(formatAddress);
 	const added = places.filter(place => !place.isLeaving && addresses.includes(formatAddress(place)));
 	const areLeaving = leaving.every(id => places.some(place => place.id === id && place.isLeaving));
-	const isUnfinished = leaving.length > 0 || added.some(({id}) => !monitor.leader?.voters.includes(id));
-	return added.length === wanted.length && areLeaving && isUnfinished ? added : undefined;
+	return added.length === wanted.length && areLeaving ? added : undefined;
 }
 
 /** Validates the change and commits it to the log. Resolves with the new replicas. */

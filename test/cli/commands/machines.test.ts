@@ -80,6 +80,9 @@ test('the chat stays available while replicas are added, replaced and removed un
 	await untilAnswered();
 	const added = await newAddresses(2);
 	expect(await directory.run(['add', ...added])).toEqual(success('r3 r4: now voting\n'));
+	expect(await directory.run(['add', ...added])).toEqual(
+		success('r3 r4: already voting; nothing was changed\n'),
+	);
 	await untilAnswered();
 	const rows = await replicas();
 	expect(rows.map(({id, state}) => [id, state])).toEqual([0, 1, 2, 3, 4].map(id => [id, 'up']));
