@@ -21,6 +21,12 @@ export type StateMachine<Command, Transfer> = {
 	readonly membership: Membership;
 	/** The protocol version that a peer must speak to read the log. Older peers are refused. */
 	readonly logVersion: LogVersion;
+	/**
+	 * Tells apart clusters that were founded with the same id and secret; their replicas refuse each other.
+	 * Undefined while the log is empty, and constant from its first slot on. At most 128 characters. An
+	 * application that gives every new cluster a random id can omit it.
+	 */
+	readonly founding?: string | undefined;
 
 	/** Applies the decisions that follow `appliedSlot`, in order, including no-ops and changes of voters. */
 	apply(decisions: readonly Decision<Command>[]): void;

@@ -54,6 +54,8 @@ export type ChatListener = {
 type ChatMachineOptions<Storage> = {
 	/** The recovered state, at the start of the journal. */
 	readonly state: ReplicatedState;
+	/** The hash chain after the first slot, if `state` has applied any. */
+	readonly founding?: string | undefined;
 	readonly storage: Storage;
 	readonly cluster: ClusterConfig;
 	readonly transfers: TransferChannel<LogTransfer>;
@@ -72,6 +74,8 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	readonly state: ReplicatedState;
 	readonly storage: Storage;
 	readonly listeners: ChatListener[] = [];
+	/** The hash chain after the first slot. The slot that `found` writes names the founder's random storage id. */
+	founding: string | undefined;
 	readonly #options: ChatMachineOptions<Storage>;
 	readonly #fetcher: LogFetcher;
 	#members: ChatMembers;
@@ -86,6 +90,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		const {state, storage, cluster, transfers, clock} = options;
 		this.state = state;
 		this.storage = storage;
+		this.founding = options.founding;
 		this.#options = options;
 		this.#members = membersOf(cluster, state.replicas.state);
 		this.#checkpointBytes = state.end.bytes;
@@ -206,6 +211,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 
 	/** Appends slots in chunks, because the chat log can only place index marks at the end of an append. */
 	#append(slots: readonly AppliedSlot[], done: () => void, redacted?: readonly RedactedSlot[]): void {
+		this.founding ??= slots[0]?.end.hash;
 		const last = slots.at(-1);
 		let text = '';
 		for (const slot of slots) {

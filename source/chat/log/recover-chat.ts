@@ -22,19 +22,21 @@ type RecoverOptions = {
 };
 
 /**
- * Recovers the chat's state at the start of the journal, and opens its log. Rejects with a UserError on
- * damage.
+ * Recovers the chat's state at the start of the journal, and opens its log. `founding` is the hash chain
+ * after the first slot, if the state has one. Rejects with a UserError on damage.
  */
-export async function recoverChat(
-	options: RecoverOptions,
-): Promise<{readonly state: ReplicatedState; readonly chatLog: ChatLog}> {
+export async function recoverChat(options: RecoverOptions): Promise<{
+	readonly state: ReplicatedState;
+	readonly founding: string | undefined;
+	readonly chatLog: ChatLog;
+}> {
 	const {disk, paths, start, onError} = options;
 	const redacted = await readRedactions(paths.redactions, disk);
-	const {chat, marks} = await recoverState(options, start, redacted);
+	const {chat, marks, founding} = await recoverState(options, start, redacted);
 	const {erased} = chat.references;
 	// Opening truncates the chat log, which is safe because the journal has everything after that point.
 	const chatLog = await ChatLog.open(paths.chatLog, {marks, end: chat.end, redacted, erased}, onError, disk);
-	return {state: chat, chatLog};
+	return {state: chat, founding, chatLog};
 }
 
 type RecoveredChat = {readonly chat: ReplicatedState; readonly marks: readonly LogPoint[]};
@@ -47,7 +49,7 @@ async function recoverState(
 	options: RecoverOptions,
 	start: LogPoint,
 	redacted: RedactedSlots,
-): Promise<RecoveredChat> {
+): Promise<RecoveredChat & {readonly founding: string | undefined}> {
 	const {paths, log, disk} = options;
 	let cache = await readStateCache(paths.snapshot, disk);
 	const file = await disk.openLog(paths.chatLog);
@@ -63,7 +65,11 @@ async function recoverState(
 		// Update the cache, so that the next start does not have to replay the same part again.
 		if (start.bytes > (cache?.state.end.bytes ?? 0))
 			await writeStateCache(paths.snapshot, {state: chat.state(), marks}, disk);
-		return {chat, marks};
+		// Read on to the next known hash, so that a damaged first slot is not mistaken for another cluster's.
+		let founding: string | undefined;
+		for await (const slots of readSlots(paths.chatLog, file, logStart, marks[1] ?? start, redacted))
+			founding ??= slots[0]?.end.hash;
+		return {chat, marks, founding};
 	} finally {
 		await file.close();
 	}

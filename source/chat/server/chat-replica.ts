@@ -77,7 +77,7 @@ export async function startChatReplica(
 		const {clock, disk} = environment;
 		// Measure before listening, so that a replica with a full disk never accepts a message.
 		if (cluster.reserveBytes > 0) initialFreeBytes = await freeBytesIn(disk, directory);
-		const {state, chatLog} = await recoverChat({
+		const {state, founding, chatLog} = await recoverChat({
 			disk,
 			paths: directory,
 			start,
@@ -87,6 +87,7 @@ export async function startChatReplica(
 		});
 		const machine = new ChatMachine({
 			state,
+			founding,
 			storage: new ChatFiles({
 				chatLog,
 				paths: directory,

@@ -2,6 +2,7 @@ import {isCount, isRandomId} from '../../common/checks.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {
 	ClusterIdentity,
+	Founding,
 	PeerChallenge,
 	PeerHello,
 	PeerReport,
@@ -23,6 +24,7 @@ export type HandshakeError = {
 		| 'certificate'
 		| 'version'
 		| 'cluster'
+		| 'founding'
 		| 'rules'
 		| 'address'
 		| 'id'
@@ -49,6 +51,7 @@ export const decodePeerHello = (data: unknown): PeerHello | undefined =>
 		id: isCount,
 		host: value => typeof value === 'string' && value.length <= maxHostLength,
 		port: value => isCount(value) && value > 0 && value < 65_536,
+		founding: isFounding,
 		...storageGuards,
 		nonce: isRandomId,
 		proof: isShortText,
@@ -59,7 +62,12 @@ export const decodePeerWelcome = (data: unknown): PeerWelcome | undefined =>
 	decodeObject<PeerWelcome>(data, {...storageGuards, id: isCount, proof: isShortText});
 
 export const decodePeerReport = (data: unknown): PeerReport | undefined =>
-	decodeObject<PeerReport>(data, {durableRecords: isCount, freeReserves: isCount, time: isCount});
+	decodeObject<PeerReport>(data, {
+		durableRecords: isCount,
+		freeReserves: isCount,
+		time: isCount,
+		founding: isFounding,
+	});
 
 /** Returns the reason why two replicas cannot work together; undefined if they can. */
 export function identityMismatch(
@@ -79,6 +87,15 @@ export function identityMismatch(
 	if (other.rules !== own.rules)
 		return {kind: 'rules', text: 'has different settings for the replicated state'};
 	return undefined;
+}
+
+/** Returns an error if both replicas have a log, and the two logs began separately. */
+export function foundingMismatch(own: Founding, other: Founding): HandshakeError | undefined {
+	if (own === null || other === null || own === other) return undefined;
+	return {
+		kind: 'founding',
+		text: 'belongs to a cluster that was founded separately with the same secret: stop one of the two clusters',
+	};
 }
 
 /**
@@ -144,6 +161,7 @@ export const ownId = (id: ReplicaId): HandshakeError => ({
 });
 
 const isShortText = (value: unknown): value is string => typeof value === 'string' && value.length <= 128;
+const isFounding = (value: unknown): boolean => value === null || isShortText(value);
 const storageGuards = {
 	storageId: isRandomId,
 	durableRecords: isCount,

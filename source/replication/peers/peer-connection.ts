@@ -8,13 +8,14 @@ import type {Handshake, Prover} from '../wire/authentication.ts';
 import {isValidProof, proofOf} from '../wire/authentication.ts';
 import type {DialError, OutgoingConnection, PeerAddress} from '../wire/network.ts';
 import type {PacketCodec} from '../wire/packet-codec.ts';
-import type {ClusterIdentity, PeerHello, PeerReport, StorageClaim} from '../wire/peer-events.ts';
+import type {ClusterIdentity, Founding, PeerHello, PeerReport, StorageClaim} from '../wire/peer-events.ts';
 import type {LogVersion} from '../wire/versions.ts';
 import type {HandshakeError} from './handshake.ts';
 import {
 	decodePeerChallenge,
 	decodePeerReport,
 	decodePeerWelcome,
+	foundingMismatch,
 	identityMismatch,
 	idMismatch,
 	invalidProof,
@@ -46,6 +47,7 @@ export type ConnectionOptions<Message> = {
 	/** The protocol version of this program, and the one that the log requires. */
 	readonly version: number;
 	logVersion(): LogVersion;
+	founding(): Founding;
 	readonly packets: PacketCodec<Message>;
 	readonly journalLengths: Pick<JournalLengths, 'of' | 'isCurrent' | 'update'>;
 	onMessages(from: ReplicaId, messages: readonly Message[]): void;
@@ -95,6 +97,8 @@ export class PeerConnection<Message> {
 	#handshake: Handshake | undefined;
 	/** Cancels the pending timer: the handshake deadline while connecting, or else the next reconnect. */
 	#cancelTimer: Cancel | undefined;
+	/** The founding that the peer has last reported on this connection. */
+	#founding: Founding = null;
 	#attempts = 0;
 	#protocolErrors = 0;
 	#connectedAtMs = 0;
@@ -151,6 +155,7 @@ export class PeerConnection<Message> {
 		});
 		this.#connection = connection;
 		this.#handshake = undefined;
+		this.#founding = null;
 		this.#protocolErrors = 0;
 		this.#cancelTimer?.();
 		this.#cancelTimer = this.#clock.schedule(() => {
@@ -190,6 +195,15 @@ export class PeerConnection<Message> {
 	#receive(sender: Sender, event: unknown, data: unknown): boolean {
 		const {journalLengths, onMessages, onReport, packets} = this.#options;
 		const {id} = this.#link.peer;
+		const report = event === 'peerReport' ? decodePeerReport(data) : undefined;
+		if (report) this.#founding = report.founding;
+		// Checked at every event, because either end may have got its first slot since the handshake.
+		const mismatch = foundingMismatch(this.#options.founding(), this.#founding);
+		if (mismatch) {
+			this.#fail(mismatch);
+			return true;
+		}
+
 		if (event === 'message') {
 			const messages = packets.decode(data);
 			if (messages) onMessages(id, messages);
@@ -197,7 +211,6 @@ export class PeerConnection<Message> {
 		}
 
 		if (event !== 'peerReport') return this.#link.onOtherEvent(event, data);
-		const report = decodePeerReport(data);
 		if (!report) return false;
 		journalLengths.update({storageId: sender.storageId, durableRecords: report.durableRecords});
 		onReport(id, report);
@@ -222,6 +235,7 @@ export class PeerConnection<Message> {
 			id,
 			host,
 			port,
+			founding: this.#options.founding(),
 			...storage,
 			nonce: handshake.dialerNonce,
 			proof: proofOf(secret, 'dialer', {...handshake, storage}),

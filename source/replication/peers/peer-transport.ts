@@ -6,12 +6,20 @@ import type {Membership} from '../state-machine.ts';
 import type {Handshake, Prover} from '../wire/authentication.ts';
 import {isValidProof, proofOf} from '../wire/authentication.ts';
 import type {ConnectionListener, IncomingConnection, PeerAddress} from '../wire/network.ts';
-import type {PeerChallenge, PeerHello, PeerReport, PeerWelcome, StorageClaim} from '../wire/peer-events.ts';
+import type {
+	Founding,
+	PeerChallenge,
+	PeerHello,
+	PeerReport,
+	PeerWelcome,
+	StorageClaim,
+} from '../wire/peer-events.ts';
 import {negotiateVersions} from '../wire/versions.ts';
 import type {HandshakeError} from './handshake.ts';
 import {
 	decodePeerHello,
 	duplicateReplica,
+	foundingMismatch,
 	helloTimedOut,
 	identityMismatch,
 	invalidProof,
@@ -96,6 +104,8 @@ export class PeerTransport<Message> implements Transport<Message> {
 	readonly #ownAddress: PeerAddress;
 	#members: Members = {peers: [], nextId: 0};
 	#freeReserves = 0;
+	/** The founding that all connected peers have been told. */
+	#reportedFounding: Founding = null;
 	#isStarted = false;
 	#isClosed = false;
 
@@ -124,7 +134,8 @@ export class PeerTransport<Message> implements Transport<Message> {
 
 	/** Starts accepting connections from peers. */
 	listen(): Promise<void> {
-		const {environment, maxBurstBytes} = this.#options;
+		const {environment, founding, maxBurstBytes} = this.#options;
+		this.#reportedFounding = founding();
 		return environment.network.listen(connection => this.#accept(connection), maxBurstBytes);
 	}
 
@@ -190,6 +201,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 
 	/** Sends a `PeerReport` to all peers. */
 	sendReport(): void {
+		this.#reportedFounding = this.#options.founding();
 		this.sendEvent('peerReport', this.#report);
 	}
 
@@ -210,11 +222,12 @@ export class PeerTransport<Message> implements Transport<Message> {
 	}
 
 	get #report(): PeerReport {
-		const {durableRecords, environment} = this.#options;
+		const {durableRecords, environment, founding} = this.#options;
 		return {
 			durableRecords: durableRecords(),
 			freeReserves: this.#freeReserves,
 			time: environment.clock.time(),
+			founding: founding(),
 		};
 	}
 
@@ -224,7 +237,9 @@ export class PeerTransport<Message> implements Transport<Message> {
 
 	#publish(room: string, messages: readonly Message[]): void {
 		if (messages.length === 0) return;
-		const {environment, packets} = this.#options;
+		const {environment, founding, packets} = this.#options;
+		// Peers must know which log these messages are about before they receive them.
+		if (founding() !== this.#reportedFounding) this.sendReport();
 		for (const packet of packets.split(messages))
 			environment.network.publish(room, 'message', packets.encode(packet));
 	}
@@ -321,6 +336,8 @@ export class PeerTransport<Message> implements Transport<Message> {
 		};
 		if (!isValidProof(hello.proof, options.secret, 'dialer', {...handshake, storage: hello}))
 			return invalidProof;
+		const otherFounding = foundingMismatch(options.founding(), hello.founding);
+		if (otherFounding) return otherFounding;
 		const isDuplicate = this.#peers.get(hello.id)?.connection.isConnectedToOtherRun(hello.run);
 		return isDuplicate ? duplicateReplica(hello.id) : {hello, handshake};
 	}

@@ -322,6 +322,7 @@ export class RunningReplica<
 			secret: this.#setup.secret,
 			version: protocol.version,
 			logVersion: () => this.machine.logVersion,
+			founding: () => this.machine.founding ?? null,
 			packets: createPacketCodec(protocol),
 			// A new leader proposes a whole window in one step. That burst must not be mistaken for a slow
 			// consumer.

@@ -11,7 +11,7 @@ import type {ReplicaId} from '../../consensus/index.ts';
  *   storageLost  server -> dialer   proof that the dialer's journal was once longer than it is now
  *   released     server -> dialer   proof that the log has released the dialer from the cluster
  *   message      server -> dialer   a packet of messages; see packet-codec.ts
- *   peerReport   server -> dialer   after the welcome, at intervals, and when `freeReserves` changes
+ *   peerReport   server -> dialer   after the welcome, at intervals, and on a new `freeReserves` or `founding`
  *
  * See authentication.ts for the proofs, and versions.ts for peers of another version.
  */
@@ -22,6 +22,9 @@ export const peersPath = '/peers/';
  * state.
  */
 export type ClusterIdentity = {readonly cluster: string; readonly rules: string};
+
+/** A replica's `StateMachine.founding`; null while it has none, and may therefore join any cluster. */
+export type Founding = string | null;
 
 export type PeerChallenge = ClusterIdentity & {
 	/** The protocol version that both ends use from here on. */
@@ -36,6 +39,7 @@ export type PeerHello = PeerChallenge &
 		/** The dialer's own address, for a server that was down when the dialer joined the cluster. */
 		readonly host: string;
 		readonly port: number;
+		readonly founding: Founding;
 		readonly proof: string;
 	};
 
@@ -59,4 +63,6 @@ export type PeerReport = {
 	readonly freeReserves: number;
 	/** The sender's wall clock, in Unix milliseconds. */
 	readonly time: number;
+	/** Repeated here, because a replica may get its first slot while it is connected. */
+	readonly founding: Founding;
 };

@@ -21,6 +21,7 @@ import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import type {FileOperations} from '../../../source/replication/disk/disk.ts';
 import {readReplicaIdentity} from '../../../source/replication/disk/replica-identity.ts';
+import type {LogPoint} from '../../../source/replication/index.ts';
 import {systemDisk} from '../../../source/replication/index.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
@@ -250,17 +251,22 @@ describe('chat log verification', () => {
 
 	test('runs before messages are sent to readers', async () => {
 		const cluster = await startCluster(0, {...frequentSnapshots, scrubMs: 0});
-		await cluster.runLoad(250);
-		// Wait for a snapshot, or the damaged part would be rewritten from the journal.
-		await cluster.untilSnapshot(0);
+		// Damage the second section of a snapshot. A start checks the first and the last, and rewrites the rest.
+		let marks: readonly LogPoint[] = [];
+		while (marks.length < 3) {
+			await cluster.runLoad(100);
+			marks = (await readStateCache(cluster.filePath(0, 'snapshot'), systemDisk))?.marks ?? [];
+		}
+
 		await cluster.stop(0);
+		const {bytes, position} = marks[1]!;
 		const content = cluster.chatLog(0);
-		content[content.indexOf('"text":"') + 20]! ^= 1;
+		content[content.indexOf('"text":"', bytes) + 20]! ^= 1;
 		writeFileSync(cluster.filePath(0, 'chat.log'), content);
 		await cluster.start(0);
 		const lines: unknown[] = [];
 		const onMessages = (page: readonly unknown[]) => lines.push(...page);
-		const client = cluster.connect({subscribeFrom: {after: 0}, onMessages});
+		const client = cluster.connect({subscribeFrom: {after: position}, onMessages});
 		await cluster.untilFatal(0);
 		client.close();
 		expect(cluster.fatalErrors.get(0)!.message).toContain('chat.log is damaged');

@@ -12,7 +12,7 @@ import {PeerTransport, type SideChannel} from '../../../source/replication/peers
 import {systemHost} from '../../../source/replication/system-environment.ts';
 import type {Network, PeerAddress} from '../../../source/replication/wire/network.ts';
 import {createPacketCodec} from '../../../source/replication/wire/packet-codec.ts';
-import type {ClusterIdentity, StorageClaim} from '../../../source/replication/wire/peer-events.ts';
+import type {ClusterIdentity, Founding, StorageClaim} from '../../../source/replication/wire/peer-events.ts';
 import {SocketNetwork} from '../../../source/replication/wire/socket-network.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 
@@ -47,6 +47,7 @@ export class TestPeer {
 	/** The last side-channel event from each peer; null once the peer has disconnected. */
 	readonly notes = new Map<ReplicaId, unknown>();
 	logVersion = firstLogVersion;
+	founding: Founding = null;
 	readonly logLines: string[] = [];
 	readonly accessLog = new AccessLog(line => this.logLines.push(line));
 	readonly connectedPeersHistory: Array<readonly ReplicaId[]> = [];
@@ -106,6 +107,7 @@ export class TestPeer {
 			version: protocolVersion,
 			cluster: {...identity, ...otherIdentity},
 			logVersion: () => this.logVersion,
+			founding: () => this.founding,
 			storageId: storage.storageId,
 			durableRecords: () => storage.durableRecords,
 			journalLengths: {

@@ -115,6 +115,46 @@ test('PeerTransport broadcasts to every replica but the sender, and unicasts to 
 	}
 });
 
+describe('PeerTransport: separate foundings', () => {
+	const untilRefused = (peer: TestPeer) =>
+		until(
+			() => peer.logLines.some(line => line.includes('founded separately')),
+			`r${peer.id} to log a refusal`,
+		);
+
+	test('refuses a replica of another founding, and does not tell it that it was released', async () => {
+		const [zero, one] = await listenAll(2);
+		zero.founding = 'first';
+		one.founding = 'second';
+		const addresses = addressesOf([zero, one]);
+		zero.open(addresses).transport.setMembers({peers: addressesOf([zero]), nextId: 2});
+		one.open(addresses);
+		await Promise.all([zero, one].map(untilRefused));
+		expect(one.logLines).toEqual([
+			`replica 0 at 127.0.0.1:${zero.port} refuses this replica: it belongs to a cluster that was founded separately with the same secret: stop one of the two clusters`,
+		]);
+		expect(one.connectedPeersHistory).toEqual([]);
+	});
+
+	test('an empty replica hears both clusters, and only its own once it has a first slot', async () => {
+		const [empty, first, second] = await connectPeers(3);
+		first.founding = 'first';
+		second.founding = 'second';
+		for (const {transport} of [first, second]) transport.send(empty.id, [vote(1)]);
+		await until(() => empty.received.length === 2);
+
+		empty.founding = 'first';
+		empty.transport.broadcast([vote(2)]);
+		for (const {transport} of [first, second]) transport.broadcast([vote(3)]);
+		await until(() => empty.connectedPeers.join() === '1' && second.connectedPeers.length === 0);
+		await until(() => empty.received.length > 2 && first.received.length > 0);
+		expect(empty.received.slice(2)).toEqual([{from: first.id, message: vote(3)}]);
+		expect(first.received).toEqual([{from: empty.id, message: vote(2)}]);
+		expect(second.received).toEqual([]);
+		await Promise.all([empty, second].map(untilRefused));
+	});
+});
+
 describe('PeerTransport: connections', () => {
 	test('reports a closed peer immediately, and reconnects when it is back', async () => {
 		const [zero, one, two] = await connectPeers(3);

@@ -96,6 +96,7 @@ export function helloTo(challenge: Challenge, id: number, storage = storageClaim
 		id,
 		host: '127.0.0.1',
 		port: 1,
+		founding: null,
 		...storage,
 		nonce,
 		proof: proofOf(secret, 'dialer', handshake),
