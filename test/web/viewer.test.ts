@@ -152,6 +152,39 @@ testInBrowser(
 	slowMs,
 );
 
+testInBrowser(
+	'rewinding does not reveal any version of a text that its author deleted',
+	async () => {
+		const client = new ClientStore();
+		const monitor = new MonitorStore(placesOf('a b c'), Date.now());
+		const encoder = new RecordingEncoder();
+		const changes = [
+			{text: 'secret original'},
+			{text: 'secret edit', target: {reference: {kind: 'edit', position: 1}}},
+			{text: '', target: {reference: {kind: 'delete', position: 1}}},
+		] as const;
+		const lines = changes.map((change, index) => {
+			const position = 2 * index + 1;
+			const marker = messageAt(position + 1, {text: `line ${index + 1} ends`});
+			client.append(rangeOf([messageAt(position, change), marker]));
+			return `${encoder.encode(client.getSnapshot(), monitor.getSnapshot())}\n`;
+		});
+		const page = await open(`${pageAddress}#recording`);
+		await chooseFile(page, 'deleted', lines.join(''));
+		await waitForScreen(page, 'line 3 ends');
+		for (const line of [2, 1]) {
+			await page.locator('[type=range]').press('ArrowLeft');
+			const screen = page
+				.locator('.screen')
+				.filter({hasText: `line ${line} ends`, hasNotText: `line ${line + 1} ends`});
+			const text = await screen.textContent();
+			expect(text).not.toContain('secret');
+			expect(text).toContain('deleted');
+		}
+	},
+	slowMs,
+);
+
 test(
 	'a demonstration is recorded with its explanations',
 	async () => {
