@@ -1,6 +1,7 @@
 import {messageOf} from '../source/common/errors.ts';
 import {tour} from '../source/demo/tour.ts';
 import {find} from './element.ts';
+import {chapters} from './lesson/story.ts';
 import {decodeLink, encodeLink, type Link, type Script} from './link.ts';
 import {explain, Page, showTime} from './page.ts';
 import {Playground} from './playground.ts';
@@ -34,6 +35,8 @@ let usedAt = 0;
 let drawnAt = 0;
 /** While a link is being replayed, the simulated time at which the replay ends. */
 let replayTargetMs: number | undefined;
+/** True until the first click, or the first key that a presentation remote does not send. */
+let isUntouched = true;
 
 const showCases = () => introduce('');
 const startCase = (scenario: number) => open({...newScript(), scenario});
@@ -51,7 +54,7 @@ function introduce(note: string): void {
 		'The real chat',
 		[
 			...(note ? [['NOTE ', `${note} A new run has started instead.`] as const] : []),
-			'This is the whole program on a simulated network. Type a message below and watch it get decided. Kill the leader, hold a message back, or watch a case:',
+			'This is the whole program on a simulated network. Slots 1 and 2 set up the chat and your session. Votes go to everyone, so followers decide too. Type a message below, kill the leader, or watch a case:',
 		],
 		Object.fromEntries(tour.map(({title}, index) => [title, () => startCase(index)])),
 	);
@@ -163,8 +166,14 @@ function onError(error: unknown): void {
 	});
 }
 
-function onUse({timeStamp}: Event): void {
-	usedAt = timeStamp;
+/** Records a key or click. Page Up returns to the story until the chat is used, and then scrolls the chat. */
+function onUse(event: Event): void {
+	usedAt = event.timeStamp;
+	const key = event instanceof KeyboardEvent ? event.key : undefined;
+	isUntouched &&= key === 'PageUp' || key === 'PageDown';
+	if (key !== 'PageUp' || !isUntouched || location.hash !== '#chat') return;
+	const {name, steps} = chapters.at(-1)!;
+	location.assign(`#${name}/${steps.length}`);
 }
 
 document.title = 'The real chat · Break Paxos';

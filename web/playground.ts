@@ -176,7 +176,7 @@ export class Playground {
 		const buttons = {...(next && {[next.title]: () => startCase(index + 1)}), 'All cases': showCases};
 		const log = (line: string) => this.#dispatch({type: 'notice', text: safeLine(line)});
 		let acknowledged = 0;
-		this.#explain(title, [['NOW ', 'The replicas are starting.']]);
+		this.#explain(title, [['NOW ', 'Setting up the case. It will pause at the first explanation.']]);
 		try {
 			const seen = await scenario.run(async ({f, tunables}, runPhase) => {
 				await this.#open(f, tunables);

@@ -12,6 +12,7 @@ import {
 	startBrowser,
 	testInBrowser,
 	uprightPhone,
+	waitForScreen,
 } from './browser.ts';
 
 const open = startBrowser();
@@ -43,7 +44,7 @@ describe('the story in a browser', () => {
 				}
 
 			await press(page, 'The real chat');
-			await page.locator('.screen').filter({hasText: 'leader r0'}).waitFor();
+			await waitForScreen(page, 'leader r0');
 		},
 		slowMs,
 	);
@@ -62,6 +63,24 @@ describe('the story in a browser', () => {
 			await page.waitForURL(/#promises\/3$/);
 			await page.goto(`${pageAddress}#no-such-chapter`);
 			await page.getByText('Can you break Paxos?').waitFor();
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'returns from the real chat with a remote, unless the chat has been used',
+		async () => {
+			const page = await open(`${pageAddress}#chat`);
+			await waitForScreen(page, 'leader r0');
+			await page.keyboard.press('PageDown');
+			await page.keyboard.press('PageUp');
+			await page.getByRole('button', {name: 'The real chat'}).waitFor();
+			await page.keyboard.press('PageDown');
+			await waitForScreen(page, 'leader r0');
+			await page.keyboard.type('my draft');
+			await page.keyboard.press('PageUp');
+			expect(await page.evaluate('location.hash')).toBe('#chat');
+			await waitForScreen(page, 'my draft');
 		},
 		slowMs,
 	);

@@ -80,7 +80,7 @@ export class ChallengePage {
 		const help = {
 			none: paragraph(
 				'small',
-				'Act with the buttons under each replica. A dashed message waits until you deliver (✓) or drop (✕) it.',
+				'Act with the buttons under each replica. Deliver a dashed message, drop it (✕), or leave it waiting.',
 			),
 			hint: paragraph('aside', `**Hint.** ${hint}`),
 			solution: paragraph(

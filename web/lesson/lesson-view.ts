@@ -107,7 +107,8 @@ function laneOf(sandbox: Sandbox, id: ReplicaId): Omit<Lane, 'actions'> {
 	const badges = (valueIn: (slot: number) => string | undefined): Phrase =>
 		slots.flatMap(slot => {
 			const value = valueIn(slot);
-			return [' ', value ? {value} : '–'];
+			// Keep the slots on one line, because only their order tells them apart.
+			return [slot === 1 ? ' ' : '\u00a0', value ? {value} : '–'];
 		});
 	const only = slots.length === 1 ? sandbox.accepted(id, 1) : undefined;
 	const isDown = sandbox.isDown(id);

@@ -46,7 +46,7 @@ export const chapters: readonly Chapter[] = [
 		steps: [
 			{
 				moves: [propose(0, 'A')],
-				text: 'Now there are three **replicas**, and r0 is their **leader**. It proposes {A}, accepts it itself, and asks the others to accept it too. Dashed arrows are still in flight. (Views come in the next chapter.)',
+				text: 'Now there are three **replicas**, and r0 is their **leader**. It proposes {A} and **accepts** it itself: 1 of 3 votes, not yet a decision. It asks the others to accept it too. Dashed arrows are still in flight. (Views and promises come in the next chapter.)',
 				textbook:
 					'This exchange is **phase 2**. The leader is the **proposer**, and every replica is an **acceptor**.',
 			},
@@ -77,7 +77,7 @@ export const chapters: readonly Chapter[] = [
 			},
 			{
 				moves: [elect(1), drop('prepare', 1, 0)],
-				text: 'So leaderships are numbered. Each is a **view**, and the replicas own the views in turn: r0 has view 0, r1 has view 1. Before r1 may propose anything, it sends **prepare**.',
+				text: 'So leaderships are numbered. Each is a **view**, and the replicas own the views in turn: r0 has view 0, r1 has view 1. Before a leader may propose anything, it sends **prepare**. (r0 did that before the diagram begins.)',
 				textbook: 'A view is a **ballot**, or proposal number. Prepare and promise are **phase 1**.',
 			},
 			{
@@ -136,11 +136,11 @@ export const chapters: readonly Chapter[] = [
 			},
 			{
 				moves: [elect(2), ...phase1(2, 0)],
-				text: 'r2 starts view 2. r0 reports {A}, its own promise reports {B}, and the **highest view** wins. Why? Had {A} been decided in view 0, the leader of view 1 would have heard of it and proposed {A}. It proposed {B}, so {A} was not decided. But {B} may have been.',
+				text: 'r2 starts view 2. It hears of {A} from view 0, and itself holds {B} from view 1. The **highest view** wins. Why? r1 could propose {B} only because a majority without {A} promised to refuse view 0. So view 0 can never decide {A}, but view 1 may have decided {B}.',
 			},
 			{
 				moves: phase2(2, 0),
-				text: 'r0 replaces {A} with {B}, and all decisions agree. Once a value is decided, every later view proposes it, so the highest view in any majority always carries it.',
+				text: 'r0 replaces {A} with {B}, and all decisions agree. Once a value is decided, every majority includes a replica that voted for it. The next leader finds no higher view, so it proposes that value again, and so does each leader after it.',
 				challenge: 5,
 			},
 		],
@@ -151,7 +151,7 @@ export const chapters: readonly Chapter[] = [
 		steps: [
 			{
 				moves: [propose(0, 'A'), drop('accept', 0, 1), elect(1), drop('prepare', 1, 0), ...phase1(1, 2)],
-				text: 'Once again {A} is slow, and r2 promises view 1. From now on r1 relies on that promise: it is the only reason why r1 may propose something other than {A}.',
+				text: 'Once again {A} is slow, and r2 promises view 1. r1 relies on that promise: it may propose another value only because {A} can no longer get a majority in view 0.',
 			},
 			{
 				moves: [crash(2), restart(2)],
@@ -160,7 +160,7 @@ export const chapters: readonly Chapter[] = [
 			},
 			{
 				moves: [deliver('accept', 0, 2)],
-				text: 'The old message arrives and is refused. Had r2 forgotten its promise, it would accept {A}, and r0 would decide {A} while r1 goes on to decide {B}.',
+				text: 'The old message arrives and is refused. Had r2 forgotten its promise, it would accept {A}, and r0 would decide {A}. But r1 already has its promises and does not ask again, so it would go on to decide {B}.',
 				challenge: 4,
 			},
 			{
@@ -177,7 +177,7 @@ export const chapters: readonly Chapter[] = [
 		steps: [
 			{
 				moves: [propose(0, 'A'), drop('accept', 0, 1), drop('accept', 0, 2)],
-				text: 'A chat has many messages, so the replicas keep a **log** of numbered **slots** and run Paxos for each. The leader proposes {A} for slot 1, and both messages are lost.',
+				text: 'A chat has many messages, so the replicas keep a **log** of numbered **slots** and run Paxos for each. The leader proposes {A} for slot 1, and both messages are lost. The boxes at the top now show slot 1, then slot 2.',
 				textbook: 'This is **Multi-Paxos**: one phase 1 covers all slots, so each value needs only phase 2.',
 			},
 			{
@@ -186,15 +186,15 @@ export const chapters: readonly Chapter[] = [
 			},
 			{
 				moves: [elect(1), ...phase1(1, 2)],
-				text: 'r1 takes over {B} for slot 2. No promise reports slot 1, so view 0 has decided nothing there, and now it never can. r1 has never seen {A}, so it fills the hole with a {no-op}, a value that does nothing.',
+				text: 'r1 takes over {B} for slot 2. A majority reports nothing for slot 1 and now refuses view 0, so {A} was not decided and any value is safe. r1 has never seen {A}, and {B} should not wait for a new message, so r1 proposes a {no-op}, a value that does nothing.',
 			},
 			{
 				moves: [...phase2(1, 2), ...phase2(1, 2)],
-				text: 'Why not just skip slot 1? Because r0 still holds {A} there, and a later leader could take it over. Only a **decided** {no-op} closes the slot for everyone. Now the chat can show {B}.',
+				text: 'Why not just skip slot 1? Because r0 still holds {A} there, and a later leader could take it over: some would see {A} before {B}, and others not. Only a **decided** {no-op} closes the slot for everyone. Now the chat can show {B}.',
 			},
 			{
 				moves: [restart(0), catchUp(1, 0)],
-				text: 'r0 returns and learns the same log. {A} was never confirmed, so its sender will retry and get a later slot. That is all of Paxos. Next, watch it run a real chat, or try to break it.',
+				text: 'r0 returns and learns the same log; its old vote for {A} no longer matters. {A} was never confirmed, so its sender will retry and get a later slot. That is all of Paxos. Next, watch it run a real chat, or try to break it.',
 				challenge: 1,
 			},
 		],
