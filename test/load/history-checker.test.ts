@@ -271,7 +271,7 @@ describe('checkHistories with a forged history or log', () => {
 	});
 
 	test('finds a message ordered before one that was acknowledged earlier', () => {
-		// The histories agree with the log, so only the times show the wrong order.
+		// The histories match the log, so only the timestamps reveal the ordering violation.
 		const lines = renumbered(swapped(example.lines, 2, 29)).map((line, index) => ({
 			...line,
 			slot: 3 + index,

@@ -14,7 +14,7 @@ const regressions: [seed: number, profile: ProfileName, variant: Variant, replic
 	[1078, 'stalls', 'fewSessions', 3],
 	// Endless retries of an expired session, with one of three replicas receiving nothing.
 	[1299, 'cuts', 'fewSessions', 3],
-	// A replica that received nothing retried a session opening forever.
+	// A replica that received no messages kept trying to open a session forever.
 	[76, 'stalls', 'pages', 7],
 	// A bare majority, four of seven, never suspected the leader at the same time, because suspicions expired
 	// too early.

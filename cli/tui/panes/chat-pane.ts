@@ -53,7 +53,7 @@ function moreLabel(
 		];
 	}
 
-	// No whole message is below the viewport, only the rest of the last one.
+	// Only the tail of the last message is below the viewport.
 	if (below === 0) return [span('↓ more', 'accent')];
 	const entries = entriesIn(state, input).slice(-below);
 	// Messages that are not loaded are not counted.

@@ -94,7 +94,7 @@ export async function startGateway({connections = 1000, handlers, ...options}: G
 	const {httpServer, quota} = createReplicaHttpServer({untrusted: connections, total: 2000});
 	const log = new SlowLog();
 	const received: SubmittedRequest[] = [];
-	/** Errors reported by the gateway. Any that the test does not remove make it fail. */
+	/** Errors reported by the gateway. The test fails unless it clears them. */
 	const errors: unknown[] = [];
 	const gateway = new ClientGateway({
 		id: 1,
