@@ -107,7 +107,7 @@ describe('TUI', () => {
 		await alice.waitUntil(/r0 .*○ +▓[\s\S]*r1 .*○ +▓[\s\S]*r2 .*○ +▓/);
 		await alice.waitUntil(/above the hole +(decided )?#\d+/);
 		await alice.waitUntil(/r0 .*■ +∅ +■[\s\S]*r1 .*■ +∅ +■[\s\S]*r2 .*■ +∅ +■/);
-		await alice.waitUntil(new RegExp(`no promise reported slot ${slot}`));
+		await alice.waitUntil(new RegExp(`proposes a no-op: no promise .*\\n.*reported slot ${slot}`));
 
 		await alice.type('my draft');
 		expect([alice.overflowCount, bob.overflowCount]).toEqual([0, 0]);
