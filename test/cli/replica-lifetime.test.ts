@@ -151,7 +151,7 @@ test('replicas restarted by a command stop even if the TUI that first started th
 test('restart gives up if the TUI that owns the replicas exits in the meantime', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
 	const restart = directory.start(['restart', 'all']);
-	await waitUntil(() => restart.stdout.startsWith('r0 runs'), 'the restart of r0');
+	await waitUntil(() => restart.stdout.startsWith('r0 is running'), 'the restart of r0');
 	alice.kill('SIGKILL');
 	expect(await restart.exited).toMatchObject({code: 1, stderr: expect.stringContaining('has exited')});
 	await untilStopped();
