@@ -11,7 +11,9 @@ const changed = process.env.MUTANTS === 'all' ? undefined : changedFiles();
 const checks = mutants
 	.flatMap(mutant => mutant.caughtBy.map(check => ({mutant, check})))
 	.filter(
-		({mutant, check}) =>
+		({mutant, check}, index) =>
+			// The first check always runs, so that the suite is never empty and the runner itself is exercised.
+			index === 0 ||
 			changed === undefined ||
 			mutant.edits.some(([file]) => changed.includes(file)) ||
 			changed.some(file => file.startsWith(pathOf(check))),
