@@ -3,7 +3,7 @@ import type {ChatInput, ChatJournalEntry, ChatValue} from '../../source/chat/sta
 import type {Configuration, ProtocolEvent, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {storageIdOf} from './founding.ts';
 import type {ReplicaMachine} from './replica-machine.ts';
-import type {ReplicaRun} from './replica-run.ts';
+import type {RunningChatReplica} from './running-chat-replica.ts';
 import type {Simulation} from './simulation.ts';
 
 /** Rare situations that a campaign must reach, because bugs tend to hide where two of them coincide. */
@@ -212,7 +212,7 @@ export class CoverageTracker {
 		if (view > first) this.#simulation.cover('the next leader reproposed the end of an epoch');
 	}
 
-	#onEvent(id: ReplicaId, event: ProtocolEvent, run: ReplicaRun | undefined): void {
+	#onEvent(id: ReplicaId, event: ProtocolEvent, run: RunningChatReplica | undefined): void {
 		const simulation = this.#simulation;
 		switch (event.type) {
 			case 'viewEntered':

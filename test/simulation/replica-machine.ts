@@ -6,7 +6,7 @@ import {decodeChecksummed} from '../../source/replication/disk/checksummed-json.
 import {type DiskFaultPlan, type Image, SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
 import {loseStorage} from './fault-schedule.ts';
 import {dataDirectory, initialFiles, storageIdOf} from './founding.ts';
-import {ReplicaRun} from './replica-run.ts';
+import {RunningChatReplica} from './running-chat-replica.ts';
 import {type Crash, SimulatedMachine} from './simulated-machine.ts';
 import type {Simulation} from './simulation.ts';
 
@@ -24,7 +24,7 @@ type Storage = {
 /** A machine that runs one chat replica. Each start recovers from the files on its disk. */
 export class ReplicaMachine extends SimulatedMachine {
 	readonly paths: ReplicaPaths;
-	currentRun: ReplicaRun | undefined;
+	currentRun: RunningChatReplica | undefined;
 	isDiskFull = false;
 	/** The corruption injected into synced data, until the next start has dealt with it. */
 	damage: 'a flipped bit' | 'a misdirected write' | undefined;
@@ -131,7 +131,7 @@ export class ReplicaMachine extends SimulatedMachine {
 		if (this.isStorageUnusable) simulation.cover('a replica with unusable storage was not started');
 		else if (this.isDiskFull) simulation.cover('a replica could not start on a full disk');
 		else {
-			this.currentRun = new ReplicaRun(simulation, this, this.spawn());
+			this.currentRun = new RunningChatReplica(simulation, this, this.spawn());
 			void this.currentRun.start(this.skipSlots);
 			this.skipSlots = [];
 		}

@@ -6,7 +6,7 @@ import {StepScript} from '../model-checking/step-script.ts';
 import {heal} from './fault-injector.ts';
 import {noFaults} from './fault-kinds.ts';
 import type {MessageFault} from './faulty-links.ts';
-import type {ReplicaRun} from './replica-run.ts';
+import type {RunningChatReplica} from './running-chat-replica.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {type Settings, Simulation} from './simulation.ts';
 import type {TraceKind} from './trace.ts';
@@ -259,7 +259,7 @@ class ScriptRunner {
 	}
 }
 
-function describeRun({state, core}: ReplicaRun): string {
+function describeRun({state, core}: RunningChatReplica): string {
 	const {view, leader, role, delivered, holes, waiting} = core.status();
 	const parts = [
 		role === 'follower'

@@ -13,7 +13,7 @@ import {hostOf} from './faulty-links.ts';
 import {storageIdOf} from './founding.ts';
 import {InvariantChecker} from './invariant-checker.ts';
 import {ReplicaMachine} from './replica-machine.ts';
-import {decodePacket} from './replica-run.ts';
+import {decodePacket} from './running-chat-replica.ts';
 import type {SimulatedClient} from './simulated-client.ts';
 import type {Crash} from './simulated-machine.ts';
 import {tickMs, World} from './world.ts';

@@ -30,7 +30,7 @@ export function decodePacket(packet: unknown): readonly ChatPeerMessage[] {
  * One process lifetime of a replica, from start to crash. It runs the production code, replaces the client
  * gateway, and reports everything that the replica sends, syncs, decides and applies to the checker.
  */
-export class ReplicaRun {
+export class RunningChatReplica {
 	readonly number: number;
 	readonly #simulation: Simulation;
 	readonly #machine: ReplicaMachine;
