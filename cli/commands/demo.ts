@@ -50,7 +50,7 @@ export async function demo(args: readonly string[], flags: Flags): Promise<numbe
 	}
 
 	const ok = results.length === selected.length && results.every(isOk);
-	if (flags.json) print(`${JSON.stringify({ok, stories: results.map(toJson)})}\n`);
+	if (flags.json) print(`${JSON.stringify({ok, scenarios: results.map(toJson)})}\n`);
 	return signal.aborted ? (signal.reason as number) : Number(!ok);
 }
 
@@ -100,9 +100,8 @@ export function formatVerdicts(
 	return [...kept, ...verdicts].join('');
 }
 
-/** Converts a result to its `--json` form, in which a scenario is a `story` and its phases are `acts`. */
+/** Converts a result to the form that `--json` prints, which docs/json.md describes. */
 function toJson(result: ScenarioResult) {
 	const {scenario, outcome, seen, phases, durationSeconds, directory} = result;
-	const acts = phases.map(({title, facts}) => ({act: title, facts}));
-	return {story: scenario, ok: isOk(result), outcome, seen, acts, seconds: durationSeconds, directory};
+	return {scenario, ok: isOk(result), outcome, seen, phases, seconds: durationSeconds, directory};
 }

@@ -37,7 +37,7 @@ const coveredElsewhere: Record<string, string> = {
 const selectNames = (from: typeof scenarios): readonly string[] =>
 	from.map(({name}) => name).filter(name => process.env.SCENARIOS === 'all' || !(name in coveredElsewhere));
 
-type DemoOutput = {readonly ok: boolean; readonly stories: ReadonlyArray<Record<string, unknown>>};
+type DemoOutput = {readonly ok: boolean; readonly scenarios: ReadonlyArray<Record<string, unknown>>};
 
 /** Runs `paxos-chat demo` as a user does. */
 const demo = (args: readonly string[]) => runCommand(['demo', ...args], {cwd: process.cwd()});
@@ -70,10 +70,10 @@ describe('paxos-chat demo', () => {
 			const repetitions = repetitionsOf[name];
 			const argument = repetitions === undefined ? name : `${name}:${repetitions}`;
 			const {code, stdout, stderr} = await demo([argument, '--json']);
-			const {ok, stories} = JSON.parse(stdout) as DemoOutput;
+			const {ok, scenarios: results} = JSON.parse(stdout) as DemoOutput;
 			// Assert this first, so that a failure prints its reason and the progress log.
-			expect({...stories[0], progress: ok ? '' : stderr}).toMatchObject({
-				story: name,
+			expect({...results[0], progress: ok ? '' : stderr}).toMatchObject({
+				scenario: name,
 				outcome: 'PASS',
 				ok: true,
 				directory: null,

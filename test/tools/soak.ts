@@ -40,8 +40,7 @@ const plan: readonly (readonly [scenario: string, repetitions: number, runs: num
 
 /** A line of the record file. */
 type SoakRecord = {
-	/** Name of the scenario. */
-	readonly story: string;
+	readonly scenario: string;
 	readonly rounds: number;
 	/** End of the run, ISO 8601. */
 	readonly at: string;
@@ -114,7 +113,7 @@ process.exitCode = shutdown.signal.aborted ? 130 : Number(hasFailed);
 function nextScenario() {
 	const shares = plan
 		.filter(([name]) => only === undefined || name === only)
-		.map(row => ({row, share: records.filter(({story}) => story === row[0]).length / row[2]}));
+		.map(row => ({row, share: records.filter(({scenario}) => scenario === row[0]).length / row[2]}));
 	const next = shares.reduce((least, each) => (each.share < least.share ? each : least));
 	return next.share < 1 ? next.row : undefined;
 }
@@ -125,7 +124,7 @@ function toRecord(
 ): SoakRecord {
 	const outagesMs = phases.flatMap(({facts}) => facts.outagesMs);
 	return {
-		story: scenario,
+		scenario,
 		rounds: repetitions,
 		at: new Date().toISOString(),
 		commit,
@@ -142,7 +141,7 @@ function toRecord(
 function formatOutcomes(): string {
 	const outcomes: readonly ScenarioOutcome[] = ['PASS', 'FAIL', 'NOT SHOWN'];
 	const rows = names.flatMap(name => {
-		const own = records.filter(each => each.story === name);
+		const own = records.filter(each => each.scenario === name);
 		if (own.length === 0) return [];
 		const repetitions = own.reduce((sum, {outcome, rounds}) => sum + (outcome === 'PASS' ? rounds : 0), 0);
 		const {unit} = allScenarios.find(each => each.name === name)!.repetitions;
