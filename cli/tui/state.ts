@@ -71,8 +71,8 @@ export type Completions = {
 	readonly start: number;
 	readonly choices: readonly Completion[];
 	/**
-	 * What is being completed: part of a `command`, or a word in a message, either `requested` with Tab or
-	 * `suggested` after `@`.
+	 * The kind of completion: part of a slash `command`, or a word in a message, which is either `requested`
+	 * with Tab or `suggested` after `@`.
 	 */
 	readonly kind: 'command' | 'requested' | 'suggested';
 };

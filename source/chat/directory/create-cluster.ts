@@ -7,7 +7,7 @@ import {createVersionRequest} from '../state/log-version.ts';
 import {newSecret, writeSecretFile} from './cluster-secret.ts';
 import {replicaPath} from './paths.ts';
 
-/** What a restored cluster inherits: the end point of the copied chat log, and the TLS private key. */
+/** The state that a restored cluster inherits: the end of the copied chat log, and the TLS private key. */
 type Inheritance = {readonly start?: LogPoint; readonly privateKey?: string | undefined};
 
 /**

@@ -359,7 +359,7 @@ export class ChatLog {
 	}
 }
 
-/** What recovery has found out about the file. */
+/** The index, end and redactions of a chat log file, as established by recovery. */
 type LogContents = {
 	readonly marks: readonly LogPoint[];
 	readonly end: LogPoint;
