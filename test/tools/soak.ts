@@ -2,6 +2,7 @@ import {appendFileSync, existsSync, mkdirSync, readFileSync} from 'node:fs';
 import {dirname} from 'node:path';
 import {integer, oneOf, path} from '../../cli/arguments/argument-types.ts';
 import {formatTable} from '../../cli/commands/helpers/table.ts';
+import {countOf} from '../../source/common/count-of.ts';
 import type {ScenarioOutcome} from '../../source/demo/harness/expectations.ts';
 import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner.ts';
 import {LatencyHistogram} from '../../source/load/latency-histogram.ts';
@@ -164,7 +165,7 @@ function formatSummary(): string {
 	const failoversMs = new LatencyHistogram();
 	for (const ms of records.flatMap(each => each.failoversMs)) failoversMs.record(ms);
 	const [p50, p99, longest] = [0.5, 0.99, 1].map(share => failoversMs.quantile(share));
-	return `${records.length} runs in ${Math.round(seconds / 60)} min, ${records[0]!.at} to ${records.at(-1)!.at}, on ${commits}
-failovers: p50 ${p50} ms, p99 ${p99} ms, longest ${longest} ms
-`;
+	const period = `${records[0]!.at} to ${records.at(-1)!.at}`;
+	const total = `${countOf(records.length, 'run')} in ${Math.round(seconds / 60)} min, ${period}, on ${commits}\n`;
+	return p50 === null ? total : `${total}failovers: p50 ${p50} ms, p99 ${p99} ms, longest ${longest} ms\n`;
 }
