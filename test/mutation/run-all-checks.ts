@@ -44,9 +44,9 @@ const checkScope = async (name: string): Promise<string | undefined> => {
 };
 
 /** Tries seeds until one fails. No seed is fixed, because any code change alters which ones fail. */
-const checkSimulation = async (mix: string): Promise<string | undefined> => {
+const checkSimulation = async (profile: string): Promise<string | undefined> => {
 	for (let seed = 0; seed < seedCount; seed++) {
-		const {ok, failure} = await simulate(mix === '' ? {seed} : {seed, profile: mix as ProfileName});
+		const {ok, failure} = await simulate(profile === '' ? {seed} : {seed, profile: profile as ProfileName});
 		if (!ok) return failure!;
 	}
 

@@ -7,8 +7,8 @@ import {simulateAll} from './worker-pool.ts';
 /** Totals of all runs with the same fault profile. */
 export type ProfileReport = ReturnType<typeof emptyReport>;
 
-const emptyReport = (mix: ProfileName) => ({
-	mix,
+const emptyReport = (profile: ProfileName) => ({
+	profile,
 	ok: true,
 	runs: 0,
 	/** The first `maxFailuresShown` failures, each with its seed. */
@@ -31,11 +31,11 @@ export type CampaignReport = {
 	readonly seed: number;
 	readonly runs: number;
 	readonly seconds: number;
-	readonly mixes: readonly ProfileReport[];
+	readonly profiles: readonly ProfileReport[];
 	/** How often each kind of fault occurred. */
 	readonly faults: Readonly<Record<string, number>>;
 	/** For each coverage point and fault, the number of runs in which it occurred. */
-	readonly sights: Readonly<Record<string, number>>;
+	readonly coverage: Readonly<Record<string, number>>;
 	/**
 	 * The coverage points and faults that occurred in no run. Any entry fails a campaign of `fullCoverageRuns`
 	 * or more.
@@ -87,7 +87,7 @@ class CampaignSummary {
 	readonly #seed: number;
 	readonly #profiles = new Map<ProfileName, ProfileReport>();
 	readonly #faults: Record<string, number> = {};
-	readonly #sights: Record<string, number> = {};
+	readonly #coverage: Record<string, number> = {};
 	#runs = 0;
 	#failedSeed: number | null = null;
 
@@ -95,18 +95,19 @@ class CampaignSummary {
 		this.#seed = seed;
 	}
 
-	add({seed, mix, ok, failure, events, messages, slots, lines, views, slowest, sights}: RunReport): void {
+	add(run: RunReport): void {
+		const {seed, profile, ok, failure, events, messages, slots, lines, views, slowest, coverage} = run;
 		this.#runs++;
-		const total = this.#profiles.get(mix) ?? emptyReport(mix);
-		this.#profiles.set(mix, total);
+		const total = this.#profiles.get(profile) ?? emptyReport(profile);
+		this.#profiles.set(profile, total);
 		total.runs++;
 		total.leastEvents = Math.min(total.leastEvents, events);
 		total.events += events;
 		total.messages += messages;
 		total.slots += slots;
 		total.lines += lines;
-		for (const [name, times] of Object.entries(sights)) {
-			this.#sights[name] = (this.#sights[name] ?? 0) + 1;
+		for (const [name, times] of Object.entries(coverage)) {
+			this.#coverage[name] = (this.#coverage[name] ?? 0) + 1;
 			if (!name.startsWith(faultPrefix)) continue;
 			const kind = name.slice(faultPrefix.length);
 			this.#faults[kind] = (this.#faults[kind] ?? 0) + times;
@@ -127,15 +128,15 @@ class CampaignSummary {
 
 	report(seconds: number): CampaignReport {
 		const expected = [...coveragePoints, ...Object.keys(faultKinds).map(kind => faultPrefix + kind)];
-		const missing = expected.filter(name => !this.#sights[name]);
+		const missing = expected.filter(name => !this.#coverage[name]);
 		return {
 			ok: this.#failedSeed === null && (this.#runs < fullCoverageRuns || missing.length === 0),
 			seed: this.#seed,
 			runs: this.#runs,
 			seconds,
-			mixes: profileNames.flatMap(mix => this.#profiles.get(mix) ?? []),
+			profiles: profileNames.flatMap(profile => this.#profiles.get(profile) ?? []),
 			faults: this.#faults,
-			sights: this.#sights,
+			coverage: this.#coverage,
 			missing,
 			failedSeed: this.#failedSeed,
 		};

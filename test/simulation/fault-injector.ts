@@ -371,8 +371,8 @@ function undecidedReplacement({
 	return undefined;
 }
 
-/** Ends all faults, then gives each replica outside `core` a permanent one. Returns their descriptions. */
-export function heal(simulation: Simulation, core: readonly ReplicaId[]): string[] {
+/** Ends all faults, then gives each replica that is not `healthy` a permanent one. Returns their descriptions. */
+export function heal(simulation: Simulation, healthy: readonly ReplicaId[]): string[] {
 	simulation.faults = {...noFaults, checkpointBytes: simulation.faults.checkpointBytes};
 	simulation.links.heal();
 	for (const machine of simulation.machines) {
@@ -381,7 +381,7 @@ export function heal(simulation: Simulation, core: readonly ReplicaId[]): string
 	}
 
 	return simulation.ids
-		.filter(id => !core.includes(id))
+		.filter(id => !healthy.includes(id))
 		.map(id => {
 			const [fault, apply] = simulation.random.pick(Object.entries(permanentFaults));
 			simulation.cover(`fault: permanent ${fault}`);

@@ -188,15 +188,15 @@ export type RunConfig = {
 
 export type RunReport = {
 	readonly seed: number;
-	readonly mix: ProfileName;
+	readonly profile: ProfileName;
 	readonly variant: Variant;
 	readonly replicas: number;
 	readonly ok: boolean;
 	/** The first violation, with its invariant; null if there is none. */
 	readonly failure: string | null;
 	/** The healed majority, and the permanent faults of the other replicas. */
-	readonly core: readonly ReplicaId[];
-	readonly wrong: readonly string[];
+	readonly healthyReplicas: readonly ReplicaId[];
+	readonly permanentFaults: readonly string[];
 	/** Messages and requests that reached a replica, and sudden faults. Ticks do not count. */
 	readonly events: number;
 	readonly messages: number;
@@ -212,7 +212,7 @@ export type RunReport = {
 	/** Hash of the trace, if `isHashed` was set. */
 	readonly hash: string | null;
 	/** How often each coverage point was reached. */
-	readonly sights: Readonly<Record<string, number>>;
+	readonly coverage: Readonly<Record<string, number>>;
 };
 
 /**
@@ -257,8 +257,8 @@ async function simulateMembership(
 	const outcome = await observe(simulation, {...config, replicas: members}, () => simulation.run(events));
 	return {
 		...outcome,
-		core: simulation.members.map(({id}) => id),
-		wrong: [],
+		healthyReplicas: simulation.members.map(({id}) => id),
+		permanentFaults: [],
 		messages: 0,
 		slots: 0,
 		lines: simulation.history.commands.length,
@@ -282,14 +282,14 @@ async function observe(world: World, config: ResolvedRunConfig<ProfileName>, run
 	);
 	return {
 		seed,
-		mix: profile,
+		profile,
 		variant,
 		replicas,
 		ok: failure === null,
 		failure,
 		events: world.eventCount,
 		hash: world.trace.hash,
-		sights: Object.fromEntries(world.coverage),
+		coverage: Object.fromEntries(world.coverage),
 	};
 }
 
@@ -335,8 +335,8 @@ class SimulationRun {
 		const {highestView} = simulation;
 		return {
 			...outcome,
-			core: this.#healthyReplicas,
-			wrong: this.#permanentFaults,
+			healthyReplicas: this.#healthyReplicas,
+			permanentFaults: this.#permanentFaults,
 			messages: simulation.sentCount,
 			slots: simulation.checker.decided.size,
 			lines: simulation.checker.messageTexts.length - 1,

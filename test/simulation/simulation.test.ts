@@ -16,13 +16,13 @@ const minRunsCovered = 2;
 describe('simulate', () => {
 	test(`keeps every invariant in ${runs} seeds, and a healed majority serves in bounded time`, async () => {
 		const report = await campaign({seed, runs});
-		expect(report.mixes.flatMap(({failures}) => failures)).toEqual([]);
-		expect(report.mixes.map(({mix}) => mix)).toEqual(profileNames);
+		expect(report.profiles.flatMap(({failures}) => failures)).toEqual([]);
+		expect(report.profiles.map(({profile}) => profile)).toEqual(profileNames);
 		// A single node has no peers, so its only events are calls and faults.
-		for (const {mix, leastEvents} of report.mixes)
-			expect(leastEvents).toBeGreaterThanOrEqual(mix === 'node' ? 200 : 1000);
+		for (const {profile, leastEvents} of report.profiles)
+			expect(leastEvents).toBeGreaterThanOrEqual(profile === 'node' ? 200 : 1000);
 		expect(report.missing).toEqual([]);
-		const rare = [...coveragePoints].filter(name => report.sights[name]! < minRunsCovered);
+		const rare = [...coveragePoints].filter(name => report.coverage[name]! < minRunsCovered);
 		expect(rare).toEqual([]);
 		expect(report.ok).toBe(true);
 	}, 1_200_000);

@@ -3,6 +3,7 @@ import {tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {integer, path} from '../../cli/arguments/argument-types.ts';
 import {InputRecorder} from '../../source/chat/server/monitoring/input-recording.ts';
+import {countOf} from '../../source/common/count-of.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {type CampaignReport, campaign, type ProfileReport} from '../simulation/campaign.ts';
 import {isMembershipProfile, type RunReport, simulate} from '../simulation/run.ts';
@@ -45,14 +46,14 @@ process.exitCode = isOk ? 0 : 1;
 
 async function simulateMany(): Promise<boolean> {
 	const onProgress = (report: CampaignReport) =>
-		log(`${report.runs} runs starting at seed ${seed}, in ${Math.round(report.seconds)} s`);
+		log(`${countOf(report.runs, 'run')} starting at seed ${seed}, in ${Math.round(report.seconds)} s`);
 	const report = await campaign({seed, runs, minutes: flags.minutes, onProgress});
 	onProgress(report);
 	if (flags.json) {
 		print(JSON.stringify(report));
 	} else {
-		for (const profile of report.mixes) for (const line of formatProfile(profile)) print(line);
-		for (const [name, times] of Object.entries(report.sights))
+		for (const line of report.profiles.flatMap(formatProfile)) print(line);
+		for (const [name, times] of Object.entries(report.coverage))
 			if (name.startsWith('expected failure')) print(`${name}, in ${times} runs`);
 		if (!report.ok) for (const name of report.missing) print(`FAIL never covered: ${name}`);
 	}
@@ -65,7 +66,7 @@ async function simulateOne(): Promise<boolean> {
 	const reader = flags.verbose && !flags.json ? (_kind: string, line: string) => print(line) : undefined;
 	const report = await simulate({seed, isHashed: true, ...(reader && {reader})});
 	if (!report.ok || flags.trace !== undefined) await recordInputs(seed);
-	if (flags.json) print(JSON.stringify({ok: report.ok, seed, runs: 1, mixes: [report]}));
+	if (flags.json) print(JSON.stringify({ok: report.ok, seed, runs: 1, profiles: [report]}));
 	else for (const line of formatRun(report)) print(line);
 	return report.ok;
 }
@@ -86,38 +87,44 @@ async function recordInputs(failedSeed: number) {
 		recorders.set(id, recorder);
 		return recorder;
 	};
-	await simulate({
+	const {profile} = await simulate({
 		seed: failedSeed,
 		createObserver: (options, ...state) => recorderOf(options.id).startRun(options, ...state),
 	});
 	for (const recorder of recorders.values()) recorder.close();
-	log(`traces of ${recorders.size} replicas: ${directory}; see paxos-chat replay`);
+	if (isMembershipProfile(profile))
+		log(`seed ${failedSeed} is a membership run, which records no traces; use --verbose`);
+	else log(`traces of ${recorders.size} replicas: ${directory}; see paxos-chat replay`);
 }
 
-function formatProfile(profile: ProfileReport): string[] {
-	const {runs, failed, slots, events, viewsToHeal, viewsLater, slowestTicks, failures} = profile;
+function formatProfile(report: ProfileReport): string[] {
+	const {profile, runs, failed, slots, events, viewsToHeal, viewsLater, slowestTicks, failures} = report;
 	const verdict = failed === 0 ? 'ok  ' : 'FAIL';
+	const chatFigures = [
+		`${Math.round(slots / runs)} slots per run`,
+		`at most ${countOf(viewsToHeal, 'view')} to recover and ${viewsLater} later`,
+	];
 	const figures = [
-		`${runs} runs`,
+		countOf(runs, 'run'),
 		`${failed} failed`,
-		`${Math.round(events / runs)} events and ${Math.round(slots / runs)} slots per run`,
-		...(isMembershipProfile(profile.mix)
-			? []
-			: [`at most ${viewsToHeal} views to recover and ${viewsLater} later`]),
+		`${Math.round(events / runs)} events per run`,
+		...(isMembershipProfile(profile) ? [] : chatFigures),
 		`slowest result ${slowestTicks.toFixed(1)} ticks`,
 	];
 	return [
-		`${verdict} ${profile.mix.padEnd(9)} ${figures.join(', ')}`,
+		`${verdict} ${profile.padEnd(9)} ${figures.join(', ')}`,
 		...failures.map(failure => `     ${failure}`),
 	];
 }
 
 function formatRun(report: RunReport): string[] {
-	const {mix, variant, replicas, core, wrong, events, slots, lines, hash, failure} = report;
-	const healthy = core.map(id => `r${id}`).join(' ');
+	const {profile, variant, replicas, events, slots, lines, hash, failure} = report;
+	const progress = isMembershipProfile(profile) ? `${lines} commands` : `${slots} slots, ${lines} messages`;
+	const healthy = report.healthyReplicas.map(id => `r${id}`).join(' ');
+	const faults = report.permanentFaults.join(', ') || 'none';
 	return [
-		`seed ${seed}: ${mix}, ${variant}, n=${replicas}; ${events} events, ${slots} slots, ${lines} messages`,
-		...(core.length > 0 ? [`healthy: ${healthy}; permanent faults: ${wrong.join(', ') || 'none'}`] : []),
+		`seed ${seed}: ${profile}, ${variant}, n=${replicas}; ${events} events, ${progress}`,
+		...(healthy ? [`healthy: ${healthy}; permanent faults: ${faults}`] : []),
 		`hash ${hash}`,
 		failure === null ? 'ok' : `${report.ok ? 'expected failure:' : 'FAIL'} ${failure}`,
 	];

@@ -38,6 +38,13 @@ test('model-check reports each scope', async () => {
 });
 
 describe('simulate', () => {
+	test('claims neither slots nor traces for a membership run, which records neither', async () => {
+		const {code, stdout, stderr} = await runTool('simulate', '--seed', '7', '--trace', 'traces');
+		expect(code).toBe(0);
+		expect(stdout).toMatch(/^seed 7: node, .* events, \d+ commands$/m);
+		expect(stderr).toBe('seed 7 is a membership run, which records no traces; use --verbose\n');
+	}, 60_000);
+
 	test('records the inputs of a run that fails', async () => {
 		const folder = join(directory, 'with-bug');
 		for (const part of ['source', 'cli', 'test/simulation', 'test/model-checking', 'test/tools'])
