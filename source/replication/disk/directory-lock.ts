@@ -39,9 +39,14 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 
 	// Check the path instead of opening the file, because closing any descriptor for it would release the lock.
 	refuseSpecialFile(path);
+	const sqlite = loadSqlite();
+	if (!sqlite)
+		throw new UserError(
+			`file locks need Node 22.13 or later, but this is ${process.versions.node}: update Node`,
+		);
 	let database: DatabaseSync | undefined;
 	try {
-		database = new (loadSqlite().DatabaseSync)(path);
+		database = new sqlite.DatabaseSync(path);
 		database.exec(lockStatement);
 	} catch (error) {
 		database?.close();
@@ -72,11 +77,11 @@ export async function isLocked(directory: string): Promise<boolean> {
 }
 
 /** Loads SQLite without Node 22's warning that it is experimental, which would end up in the log. */
-function loadSqlite(): typeof import('node:sqlite') {
+function loadSqlite(): typeof import('node:sqlite') | undefined {
 	const {emitWarning} = process;
 	process.emitWarning = () => {};
 	try {
-		return process.getBuiltinModule('node:sqlite');
+		return process.getBuiltinModule?.('node:sqlite');
 	} finally {
 		process.emitWarning = emitWarning;
 	}

@@ -12,6 +12,15 @@ import {createSampleReplica, replicas} from '../../chat/log/sample-replica.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
 describe('systemDisk', () => {
+	test('blames the Node version, not the disk, if it cannot lock without SQLite', async () => {
+		const spy = jest.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined);
+		try {
+			await expect(systemDisk.lock(temporaryDirectory())).rejects.toThrow(/^file locks need Node 22\.13/);
+		} finally {
+			spy.mockRestore();
+		}
+	});
+
 	test('retries every file operation until the process has free file descriptors', async () => {
 		const directory = temporaryDirectory();
 		const path = join(directory, 'file');
