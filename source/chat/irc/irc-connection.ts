@@ -501,7 +501,7 @@ export class IrcConnection {
 			else this.#host.onRenamed(this, from);
 		} else if (failure.denial === 'nameTaken') {
 			this.#wantedNick = null;
-			this.reply('433', `${nick} :this nick, or one that looks like it, belongs to someone else`);
+			this.reply('433', `${nick} :${failure.reason}`);
 		} else if (from === null) this.refuse(failure.reason);
 		else this.notify(failure.reason);
 		this.#resumeReading();

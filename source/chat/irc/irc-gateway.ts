@@ -10,6 +10,7 @@ import type {ClientOptions} from '../client/client-options.ts';
 import type {Credentials} from '../client/credentials.ts';
 import type {OpenFailure, Session, SubmitResult} from '../client/session.ts';
 import type {ClusterConfig} from '../cluster.ts';
+import {describeDenial} from '../protocol/event-text.ts';
 import {personIdOf} from '../protocol/identity.ts';
 import {addressedNicks} from '../state/addressing.ts';
 import {isAmendment} from '../state/amendments.ts';
@@ -74,7 +75,7 @@ const maxConfirmMs = 2000;
 const explainAfterMs = 2000;
 
 const ambiguous =
-	'another of your clients is indistinguishable from this one: give each a device name, or one may miss messages after reconnecting (docs/irc.md, Devices)';
+	'another of your clients is indistinguishable from this one: give each a device name, or one may miss messages after reconnecting (docs/irc.md, Multiple devices)';
 
 /**
  * An IRC server that bridges IRC clients to the cluster, multiplexing them over one connection to a replica.
@@ -215,11 +216,14 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		const {password} = connection;
 		const own = password === null ? undefined : credentialsOfPassword(password);
 		const key = toRoomName(nick);
-		if (!(await this.#isFree(connection, key, own))) return {reason: '', denial: 'nameTaken'};
+		const reason = own
+			? describeDenial('nameTaken')
+			: `this nick is already connected; if that is you, name this device in the username, as in ${nick}@laptop`;
+		if (!(await this.#isFree(connection, key, own))) return {reason, denial: 'nameTaken'};
 		const device = `${key} ${connection.deviceName}`;
 		if (!own) {
 			const earlier = this.#opening.get(device);
-			if (earlier?.isRegistered) return {reason: '', denial: 'nameTaken'};
+			if (earlier?.isRegistered) return {reason, denial: 'nameTaken'};
 			// A login stays pending while there is no quorum, so the earlier one is probably from this same client,
 			// before it reconnected.
 			earlier?.close('another client wants this nick');

@@ -401,9 +401,9 @@ describe('an IRC client', () => {
 		const alice = await open().join('alice');
 		const other = open();
 		other.send('NICK Alice', 'USER u 0 * :u');
-		await other.waitFor(/ 433 \* Alice /);
+		await other.waitFor(/ 433 \* Alice :this nick is already connected; .* Alice@laptop/);
 		other.send('NICK eve');
-		await other.waitFor(/ 433 \* eve /);
+		await other.waitFor(/ 433 \* eve :.* is taken/);
 		other.send('NICK no+good');
 		await other.waitFor(/ 432 \* no\+good /);
 		other.send('NICK dan');
