@@ -9,6 +9,18 @@ export const userDirectory = (
 	environment: Readonly<NodeJS.ProcessEnv> = process.env,
 ): string =>
 	join(
-		environment[`XDG_${kind}_HOME`] || join(environment.HOME || homedir(), defaultPaths[kind]),
+		environment[`XDG_${kind}_HOME`] || join(environment.HOME || homeOrRoot(), defaultPaths[kind]),
 		'paxos-chat',
 	);
+
+/**
+ * Returns the user's home directory, or `/` for a user who has no passwd entry, as under systemd's
+ * `DynamicUser` without nss-systemd.
+ */
+function homeOrRoot(): string {
+	try {
+		return homedir();
+	} catch {
+		return '/';
+	}
+}

@@ -1,0 +1,14 @@
+import {describe, expect, jest, test} from '@jest/globals';
+
+jest.unstable_mockModule('node:os', () => ({
+	homedir: () => {
+		throw new Error('uv_os_homedir returned ENOENT');
+	},
+}));
+const {userDirectory} = await import('../../source/common/user-directory.ts');
+
+describe('userDirectory', () => {
+	test('falls back to / for a user with neither HOME nor a passwd entry', () => {
+		expect(userDirectory('DATA', {})).toBe('/.local/share/paxos-chat');
+	});
+});
