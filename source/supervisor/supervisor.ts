@@ -1,6 +1,6 @@
 import {replicaPath} from '../chat/directory/paths.ts';
 import {readProcessFile, removeOwner, runningReplicas} from '../chat/directory/process-file.ts';
-import {UserError} from '../common/errors.ts';
+import {storageLostCode, UserError} from '../common/errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {type ReplicaOutput, ReplicaProcess} from './replica-process.ts';
 import {killReplica, stopReplicas} from './stop-replicas.ts';
@@ -96,7 +96,9 @@ export class Supervisor {
 		});
 		if (await replica.ready) return replica.pid!;
 		const how = await replica.exited;
-		throw new UserError(`r${id} did not start: ${replica.failure ?? how}`, how === 'exit code 2' ? 2 : 1);
+		// Pass on the exit codes that tell a service manager not to try again.
+		const code = ([2, storageLostCode] as const).find(each => how === `exit code ${each}`) ?? 1;
+		throw new UserError(`r${id} did not start: ${replica.failure ?? how}`, code);
 	}
 
 	/**

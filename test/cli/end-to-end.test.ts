@@ -341,6 +341,14 @@ describe('paxos-chat cluster', () => {
 		expect((await third.stop('SIGTERM')).code).toBe(0);
 		expect((await directory.run(['verify'])).code).toBe(1);
 	});
+
+	test('exits with 6 if its only replica has damaged storage, so that systemd does not restart it', async () => {
+		writeFileSync(join(directory.path, 'data/replica-2/meta'), 'nonsense');
+		expect(await directory.run(['cluster', '2'])).toMatchObject({
+			code: 6,
+			stderr: expect.stringContaining('r2 did not start: '),
+		});
+	});
 });
 
 describe('without a majority', () => {
