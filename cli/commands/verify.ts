@@ -3,6 +3,7 @@ import {
 	type Verification,
 	verifyStorage as verifyData,
 } from '../../source/chat/backup/verify.ts';
+import {countOf} from '../../source/common/count-of.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';
 import {print} from '../output.ts';
@@ -38,6 +39,6 @@ function rowOf({id, ok, isRunning, log, journal}: ReplicaVerification): readonly
 		String(log?.messages ?? '-'),
 		String(log?.bytes ?? '-'),
 		log?.sha256.slice(0, 16) ?? '-',
-		journal ? `${journal.entries} entries after slot ${journal.startSlot}${torn}` : '-',
+		journal ? `${countOf(journal.entries, 'entry', 'entries')} after slot ${journal.startSlot}${torn}` : '-',
 	];
 }

@@ -52,7 +52,10 @@ test('erases a password from every file, even if all replicas are killed right a
 	await replicas[0]!.stop('SIGTERM');
 	expect(await verify()).toMatchObject({code: 0});
 	expect(chatLog(1).equals(chatLog(2))).toBe(true);
-	expect(await directory.run(['verify', '--data', 'copy'])).toMatchObject({code: 0});
+	expect(await directory.run(['verify', '--data', 'copy'])).toMatchObject({
+		code: 0,
+		stdout: expect.stringContaining(' 1 entry after slot '),
+	});
 	expect(await directory.run(['restore', 'data', '--data', 'restored'])).toMatchObject({code: 0});
 	expect(await directory.run(['verify', '--data', 'restored'])).toMatchObject({code: 0});
 	expect(found()).toEqual([]);
