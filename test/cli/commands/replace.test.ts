@@ -32,7 +32,7 @@ test('restores the vote of a replica with new storage, while the chat stays avai
 	expect(await directory.run(['kill', '2'])).toMatchObject({code: 0});
 	rmSync(pathOf('replica-2'), {recursive: true});
 	const {code, stderr} = await directory.run(['restart', '2']);
-	expect([code, stderr]).toEqual([1, expect.stringContaining('replica-2 is missing (is its disk mounted?)')]);
+	expect([code, stderr]).toEqual([6, expect.stringContaining('replica-2 is missing (is its disk mounted?)')]);
 	await say('two');
 	expect(await directory.run(['replace', '2'])).toMatchObject({
 		code: 0,
