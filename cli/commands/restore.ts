@@ -5,6 +5,7 @@ import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {knownReplicasPath} from '../../source/chat/directory/known-replicas.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {storageLostCode} from '../../source/common/errors.ts';
+import {joinWithAnd} from '../../source/common/join-with-and.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -30,7 +31,7 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 	print(`${data} is a new cluster with the ${what} of ${source}, up to message ${messages}\n`);
 	for (const gap of gaps) log(`not everything was restored: ${gap}`);
 	if (absentReplicas.length > 0) {
-		const names = absentReplicas.map(id => `replica-${id}`).join(' and ');
+		const names = joinWithAnd(absentReplicas.toSorted((a, b) => a - b).map(id => `replica-${id}`));
 		log(
 			`the last messages may be missing, as ${source} does not have ${names}: to be sure, restore a directory that has the storage of all replicas`,
 		);

@@ -1,4 +1,5 @@
 import {createHash} from 'node:crypto';
+import {joinWithAnd} from '../common/join-with-and.ts';
 import type {Logger} from '../common/logger.ts';
 import {majorityOf} from '../consensus/index.ts';
 import type {ReplicaIdentity} from '../replication/index.ts';
@@ -125,6 +126,6 @@ async function findMembers(
 	const others = asked.filter((_, index) => answers[index] !== undefined);
 	if (others.length < majorityOf(known.length) && others.every(address => known.includes(address))) return [];
 	throw new Error(
-		`${directory} belongs to a different cluster than ${others.join(' and ')}: start this node with its own directory, or with an empty one and \`join\``,
+		`${directory} belongs to a different cluster than ${joinWithAnd(others)}: start this node with its own directory, or with an empty one and \`join\``,
 	);
 }

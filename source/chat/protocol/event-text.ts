@@ -1,4 +1,5 @@
 import {countOf} from '../../common/count-of.ts';
+import {joinWithAnd} from '../../common/join-with-and.ts';
 import type {LogLevel} from '../../common/logger.ts';
 import {programName} from '../../common/program-name.ts';
 import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} from '../../consensus/index.ts';
@@ -215,7 +216,7 @@ export const writersOfReserve = 'members and holders of the cluster secret';
 
 /** Explains that messages are refused because of full disks. `f` is the number of tolerated failures. */
 export function describeFullDisks(replicas: readonly ReplicaId[], f: number): string {
-	const ids = replicas.map(id => `r${id}`).join(' and ');
+	const ids = joinWithAnd(replicas.map(id => `r${id}`));
 	const disks = replicas.length === 1 ? `the disk of ${ids} is` : `the disks of ${ids} are`;
 	return `${disks} nearly full${replicas.length > f ? '' : ' and too few others are connected'}; free some space there`;
 }

@@ -1,4 +1,5 @@
 import {storageLostCode, UserError} from '../../common/errors.ts';
+import {joinWithAnd} from '../../common/join-with-and.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
 
@@ -10,6 +11,6 @@ export const stateDiverged = (
 	against: readonly ReplicaId[],
 ) =>
 	new UserError(
-		`replica ${id} diverged after slot ${slot} from ${against.map(peer => `r${peer}`).join(' and ')}, which agree: ${path} is damaged; it is stopping, and the others continue without it`,
+		`replica ${id} diverged after slot ${slot} from ${joinWithAnd(against.map(peer => `r${peer}`))}, which agree: ${path} is damaged; it is stopping, and the others continue without it`,
 		storageLostCode,
 	);

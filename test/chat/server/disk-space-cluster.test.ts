@@ -137,7 +137,7 @@ describe('a cluster with nearly full disks', () => {
 		const {report, description} = await cluster.tryLoad(10, {timeoutMs: 1000});
 		expect([report.acknowledged, description]).toEqual([
 			0,
-			'no space: the disks of r0 and r1 and r2 are nearly full; free some space there; messages are queued',
+			'no space: the disks of r0, r1 and r2 are nearly full; free some space there; messages are queued',
 		]);
 		freeBytes.fill(1000);
 		await cluster.runLoad(10);
