@@ -77,6 +77,9 @@ spec:
             timeoutSeconds: 5
           readinessProbe:
             httpGet: {scheme: HTTPS, port: chat, path: /readyz}
+            # A new pod has a new address, and cluster DNS gives its peers the old one for up to 30 seconds.
+            # If it were ready before they have reconnected, an update or a drain would stop the next pod too early.
+            initialDelaySeconds: 45
             periodSeconds: 2
             timeoutSeconds: 2
           resources:

@@ -18,7 +18,7 @@ type Container = {
 	readonly ports: ReadonlyArray<{name: string; containerPort: number}>;
 	readonly volumeMounts: ReadonlyArray<{name: string; mountPath: string}>;
 	readonly livenessProbe: Probe;
-	readonly readinessProbe: Probe;
+	readonly readinessProbe: Probe & {readonly initialDelaySeconds?: number};
 };
 
 const manifests = parseAllDocuments(textOf('examples/kubernetes/paxos-chat.yaml')).map(each => each.toJS());
@@ -133,6 +133,13 @@ function publishNames(published: readonly string[]): void {
 test('no pod waits for the readiness of another one', () => {
 	expect(statefulSet.spec.podManagementPolicy).toBe('Parallel');
 	expect(service.spec).toMatchObject({clusterIP: 'None', publishNotReadyAddresses: true});
+});
+
+test('a new pod is not ready while its peers may still resolve its old address', () => {
+	const [dnsCacheSeconds, connectTimeoutSeconds] = [30, 5];
+	expect(container.readinessProbe.initialDelaySeconds).toBeGreaterThan(
+		dnsCacheSeconds + connectTimeoutSeconds,
+	);
 });
 
 testWithTools(['ip'], network ? undefined : 'this user is not allowed to create network namespaces')(
