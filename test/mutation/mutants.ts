@@ -716,6 +716,11 @@ const replicaMutants: readonly Mutant[] = [
 		'test chat/log/power-cuts',
 		'await chatLog.sync();',
 	]),
+	...mutantsOf('source/chat/log/recover-chat.ts', [
+		'recovery erases texts whose redaction records are not durable',
+		'test chat/log/power-cuts erases no text',
+		'if (redacted.size > 0) await disk.syncDirectory(dirname(paths.redactions));',
+	]),
 	...mutantsOf(
 		'source/chat/log/log-fetcher.ts',
 		[

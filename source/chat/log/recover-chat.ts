@@ -1,3 +1,4 @@
+import {dirname} from 'node:path';
 import type {Logger} from '../../common/logger.ts';
 import type {Disk, LogPoint, ReadableFile} from '../../replication/index.ts';
 import {logStart} from '../../replication/index.ts';
@@ -32,6 +33,9 @@ export async function recoverChat(options: RecoverOptions): Promise<{
 }> {
 	const {disk, paths, start, onError} = options;
 	const redacted = await readRedactions(paths.redactions, disk);
+	// After a kill, the file's latest rename may exist only in the page cache. Recovery erases texts based on
+	// these records, so they must survive a power cut first.
+	if (redacted.size > 0) await disk.syncDirectory(dirname(paths.redactions));
 	const {chat, marks, founding} = await recoverState(options, start, redacted);
 	const {erased} = chat.references;
 	// Opening truncates the chat log, which is safe because the journal has everything after that point.

@@ -164,6 +164,10 @@ test(
 	timeoutMs,
 );
 
+// The process was killed before the rename of its redaction records was durable. The next start erased the
+// text anyway, and a power cut then left a chat log that could no longer be verified.
+test('recovery erases no text before its redaction record is durable', () => new CrashHistory(111).play());
+
 /** One replica on one disk, through crashes and restarts. */
 class CrashHistory {
 	readonly random: Random;
