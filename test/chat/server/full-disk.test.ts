@@ -74,7 +74,7 @@ describe('replica processes on a real full disk', () => {
 			});
 			expect(report.acknowledged).toBeGreaterThan(100);
 			expect(description).toMatch(
-				/^no space: the disks of r\d and r\d.* are nearly full; free some space there/,
+				/^no space: the disks of (?:r\d, )?r\d and r\d are nearly full; free some space there/,
 			);
 
 			let lines = 0;
