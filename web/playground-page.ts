@@ -35,7 +35,7 @@ let usedAt = 0;
 let drawnAt = 0;
 /** While a link is being replayed, the simulated time at which the replay ends. */
 let replayTargetMs: number | undefined;
-/** True until the first click, or the first key that a presentation remote does not send. */
+/** Whether the chat has had no input yet, apart from Page Up and Page Down, which a remote sends. */
 let isUntouched = true;
 
 const showCases = () => introduce('');

@@ -371,7 +371,10 @@ function undecidedReplacement({
 	return undefined;
 }
 
-/** Ends all faults, then gives each replica that is not `healthy` a permanent one. Returns their descriptions. */
+/**
+ * Ends all faults, then injects a permanent fault into each replica that is not in `healthy`. Returns the
+ * descriptions of those faults.
+ */
 export function heal(simulation: Simulation, healthy: readonly ReplicaId[]): string[] {
 	simulation.faults = {...noFaults, checkpointBytes: simulation.faults.checkpointBytes};
 	simulation.links.heal();

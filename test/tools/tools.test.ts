@@ -38,7 +38,7 @@ test('model-check reports each scope', async () => {
 });
 
 describe('simulate', () => {
-	test('claims neither slots nor traces for a membership run, which records neither', async () => {
+	test('reports no slot count and no traces for a membership run', async () => {
 		const {code, stdout, stderr} = await runTool('simulate', '--seed', '7', '--trace', 'traces');
 		expect(code).toBe(0);
 		expect(stdout).toMatch(/^seed 7: node, .* events, \d+ commands$/m);

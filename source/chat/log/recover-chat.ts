@@ -33,8 +33,8 @@ export async function recoverChat(options: RecoverOptions): Promise<{
 }> {
 	const {disk, paths, start, onError} = options;
 	const redacted = await readRedactions(paths.redactions, disk);
-	// After a kill, the file's latest rename may exist only in the page cache. Recovery erases texts based on
-	// these records, so they must survive a power cut first.
+	// After a kill, the rename of the redactions file may exist only in the page cache. Make it durable before
+	// recovery erases the texts that it lists, or a power cut would leave a log that cannot be verified.
 	if (redacted.size > 0) await disk.syncDirectory(dirname(paths.redactions));
 	const {chat, marks, founding} = await recoverState(options, start, redacted);
 	const {erased} = chat.references;

@@ -12,7 +12,7 @@ import {createSampleReplica, replicas} from '../../chat/log/sample-replica.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
 describe('systemDisk', () => {
-	test('blames the Node version, not the disk, if it cannot lock without SQLite', async () => {
+	test('names the required Node version if SQLite is unavailable for locking', async () => {
 		const spy = jest.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined);
 		try {
 			await expect(systemDisk.lock(temporaryDirectory())).rejects.toThrow(/^file locks need Node 22\.13/);
