@@ -43,6 +43,7 @@ export async function batch(flags: Flags): Promise<number> {
 		nick: nickOf(flags, cluster),
 		...(flags.via === undefined ? {} : {via: flags.via}),
 		timeoutMs,
+		waitsForSkips: flags.timeout === undefined,
 		onConnectionStatus: isTui ? undefined : adviseWhenOffline(cluster, flags),
 		...(history === undefined ? {} : {onOperation: operation => history.append(operation)}),
 	});

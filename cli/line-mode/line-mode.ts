@@ -119,6 +119,7 @@ class LineMode {
 			...(via === undefined ? {} : {via}),
 			subscribeFrom: 'now',
 			timeoutMs: this.#timeoutMs,
+			waitsForSkips: flags.timeout === undefined,
 			onMessages: messages => this.#onMessages(messages),
 			withAmendments: true,
 			onRedacted: redactions => {

@@ -138,7 +138,14 @@ export class Application {
 					},
 			},
 			startLoad: load =>
-				startLoad({...load, cluster, credentials, messageBytes: 100, timeoutMs: loadTimeoutMs}),
+				startLoad({
+					...load,
+					cluster,
+					credentials,
+					messageBytes: 100,
+					timeoutMs: loadTimeoutMs,
+					waitsForSkips: true,
+				}),
 		});
 	}
 

@@ -1,5 +1,6 @@
 import type {Client} from '../chat/client/client.ts';
 import type {ClientOptions} from '../chat/client/client-options.ts';
+import type {ConnectionStatus} from '../chat/client/client-store.ts';
 import type {Credentials} from '../chat/client/credentials.ts';
 import type {Session, SubmitResult} from '../chat/client/session.ts';
 import type {ClusterConfig} from '../chat/cluster.ts';
@@ -27,6 +28,8 @@ export type LoadOptions = {
 	readonly via?: ReplicaId;
 	/** Ends the load if no message is acknowledged for this long. */
 	readonly timeoutMs: number;
+	/** See `ClientOptions.waitsForSkips`. */
+	readonly waitsForSkips?: boolean;
 	/** The number of sessions that share one connection. Default: 1. */
 	readonly sessionsPerConnection?: number;
 	/** How long `stop` waits for in-flight messages to complete. Default: 1500. */
@@ -139,10 +142,13 @@ export class RunningLoad {
 	}
 
 	async #run(): Promise<LoadResult> {
-		const {timeoutMs} = this.#options;
+		const {timeoutMs, waitsForSkips} = this.#options;
+		let heldAt = Number.NEGATIVE_INFINITY;
 		const silence = setInterval(
 			() => {
-				if (monotonicMs() - this.#meter.lastAckAt > timeoutMs) this.#end.resolve('silent');
+				const now = monotonicMs();
+				if (waitsForSkips && this.#connection?.isHeldBySkip) heldAt = now;
+				if (now - Math.max(this.#meter.lastAckAt, heldAt) > timeoutMs) this.#end.resolve('silent');
 			},
 			Math.min(100, timeoutMs / 4),
 		);
@@ -237,8 +243,13 @@ export class RunningLoad {
 		return view === null || this.#firstView === null ? 0 : viewsBetween(this.#firstView, view);
 	}
 
+	/** The status of the first connection, which stands for all of them. */
+	get #connection(): ConnectionStatus | undefined {
+		return this.#clients[0]?.store.getSnapshot().connection;
+	}
+
 	#description(): string {
-		return this.#clients[0]?.store.getSnapshot().connection.description ?? '';
+		return this.#connection?.description ?? '';
 	}
 
 	#createReport(): LoadReport {

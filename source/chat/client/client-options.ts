@@ -37,6 +37,8 @@ export type ClientOptions = LogReadsOptions & {
 	 * never.
 	 */
 	readonly timeoutMs?: number;
+	/** Suspends `timeoutMs` while messages wait for a slot that the leader has skipped. Default: false. */
+	readonly waitsForSkips?: boolean;
 	/**
 	 * Called if the log holds a different message at a position that was acknowledged to this client, which
 	 * means that a replica is faulty or an impostor. Requires a subscription.

@@ -41,6 +41,8 @@ export type ConnectionStatus = {
 	readonly description: string;
 	/** True if the client is offline because the user is not allowed to read the chat. */
 	readonly isDenied?: boolean;
+	/** True if messages wait for a slot that the leader has skipped by fault injection. */
+	readonly isHeldBySkip?: boolean;
 };
 
 /** A message submitted by this user, with its delivery state. */

@@ -451,10 +451,11 @@ export class Client implements SessionClient {
 	}
 
 	#checkTimeout(): void {
-		const {timeoutMs, onTimeout} = this.#options;
+		const {timeoutMs, waitsForSkips, onTimeout} = this.#options;
 		if (timeoutMs === undefined || this.#hasTimedOut) return;
+		const isSuspended = waitsForSkips && this.#connectionStatus?.isHeldBySkip;
 		// Only messages can time out, not a session that is being opened in advance.
-		if (![...this.#sessions.values()].some(session => session.hasPendingMessage)) {
+		if (isSuspended || ![...this.#sessions.values()].some(session => session.hasPendingMessage)) {
 			this.#acknowledgedAt = null;
 			return;
 		}
@@ -510,7 +511,8 @@ export class Client implements SessionClient {
 			Date.now(),
 		);
 		const isSame = connection.state === last?.state && connection.description === last.description;
-		if (isSame && connection.roundTripMs === last.roundTripMs && connection.retryAt === last.retryAt) return;
+		const details = ['roundTripMs', 'retryAt', 'isHeldBySkip'] as const;
+		if (isSame && details.every(key => connection[key] === last[key])) return;
 		this.#connectionStatus = connection;
 		this.store.setConnection(connection);
 		if (!isSame) this.#options.onConnectionStatus?.(connection);

@@ -35,7 +35,8 @@ export function describeConnection(facts: ConnectionFacts, now: number): Connect
 	const retryAt = connectedTo === null ? facts.retryAt : null;
 	const [state, description] = stateOf(facts);
 	const isDenied = state === 'offline' && facts.denial !== null;
-	return {state, sinceMs: now, replica, address, roundTripMs, retryAt, description, isDenied};
+	const isHeldBySkip = state === 'waiting' && !facts.isSilent && facts.serviceState?.isHoleSkipped === true;
+	return {state, sinceMs: now, replica, address, roundTripMs, retryAt, description, isDenied, isHeldBySkip};
 }
 
 function stateOf(facts: ConnectionFacts): readonly [ConnectionStatus['state'], description: string] {

@@ -126,6 +126,7 @@ const connection = v.object({
 	retryAt: v.nullable(time),
 	description: text,
 	isDenied: v.exactOptional(v.boolean()),
+	isHeldBySkip: v.exactOptional(v.boolean()),
 });
 const replica = v.object({
 	id,

@@ -130,6 +130,7 @@ const hasServiceStateChanged = (lastSent: ServiceState | undefined, state: Servi
 	lastSent.hasQuorum !== state.hasQuorum ||
 	lastSent.replicasToStart !== state.replicasToStart ||
 	lastSent.hole !== state.hole ||
+	lastSent.isHoleSkipped !== state.isHoleSkipped ||
 	lastSent.fullDisks.join() !== state.fullDisks.join();
 
 const hasLogGrown = (lastSent: ServiceState | undefined, state: ServiceState): boolean =>

@@ -271,6 +271,7 @@ const serviceState = v.object({
 	hasQuorum: v.boolean(),
 	replicasToStart: count,
 	hole: v.nullable(positiveInteger),
+	isHoleSkipped: v.boolean(),
 	fullDisks: replicaIdsSchema,
 });
 

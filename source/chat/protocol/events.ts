@@ -73,6 +73,8 @@ export type ServiceState = {
 	readonly replicasToStart: number;
 	/** The lowest hole, which blocks delivery of all later slots; null if there is none. */
 	readonly hole: Slot | null;
+	/** Whether a working leader announces that it has skipped `hole` by fault injection. */
+	readonly isHoleSkipped: boolean;
 	/** Replicas whose disks are nearly full, if new messages are refused for that reason; otherwise empty. */
 	readonly fullDisks: readonly ReplicaId[];
 };

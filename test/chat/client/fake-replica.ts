@@ -39,6 +39,7 @@ export const healthyState: ServiceState = {
 	appliedSlot: 0,
 	hasQuorum: true,
 	hole: null,
+	isHoleSkipped: false,
 	replicasToStart: 0,
 	fullDisks: [],
 };

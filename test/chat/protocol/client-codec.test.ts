@@ -35,6 +35,7 @@ const serviceState = fc.record({
 	hasQuorum: fc.boolean(),
 	replicasToStart: fc.nat(),
 	hole: fc.option(number),
+	isHoleSkipped: fc.boolean(),
 	fullDisks: fc.array(id, {maxLength: 5}),
 });
 /** The ids of the clients that share a connection, by index. */

@@ -46,6 +46,8 @@ export class StatusReporter {
 	 * found.
 	 */
 	#recovery: {readonly ownSlot: Slot; readonly leaderSlot: Slot | null} | null = null;
+	/** The skipped slot in the latest heartbeat from a leader; 0 if there is none. */
+	#announcedSkip: Slot = 0;
 	#publishedAtMs = 0;
 	#appliedSlot: Slot = 0;
 	/** When `#appliedSlot` last changed, in milliseconds on the monotonic clock. */
@@ -70,8 +72,10 @@ export class StatusReporter {
 			},
 		});
 		replica.observe({
-			onHeartbeat: (_from, {isLeading, deliveredSlot}) => {
-				if (isLeading) this.#setRecoveryEnd(deliveredSlot);
+			onHeartbeat: (_from, {isLeading, deliveredSlot, skippedSlot}) => {
+				if (!isLeading) return;
+				this.#setRecoveryEnd(deliveredSlot);
+				this.#announcedSkip = skippedSlot;
 			},
 			wakeInMs: () => this.#dueInMs,
 			onWake: () => this.#onWake(),
@@ -163,6 +167,7 @@ export class StatusReporter {
 	serviceState(): ServiceState {
 		const {diskSpace, replica, state: chat, voters} = this.#sources.chat;
 		const {core} = replica;
+		const skippedSlot = core.proposer.phase === 'leading' ? core.proposer.skippedSlot : this.#announcedSkip;
 		return {
 			view: Math.max(0, core.view),
 			leader: core.leader,
@@ -171,6 +176,7 @@ export class StatusReporter {
 			hasQuorum: voters.hasQuorum,
 			replicasToStart: voters.replicasToStart,
 			hole: core.hole,
+			isHoleSkipped: core.hole === skippedSlot && replica.voters.leader !== null,
 			fullDisks: diskSpace.fullDisks,
 		};
 	}

@@ -1,7 +1,9 @@
 import {beforeAll, expect, test} from '@jest/globals';
 import {AdminClient} from '../../../../source/chat/client/admin-client.ts';
-import type {Client} from '../../../../source/chat/client/client.ts';
+import {Client} from '../../../../source/chat/client/client.ts';
+import type {ClientOptions} from '../../../../source/chat/client/client-options.ts';
 import {readSecret} from '../../../../source/chat/directory/cluster-secret.ts';
+import {startLoad} from '../../../../source/load/load-generator.ts';
 import {closeAfterTest} from '../../../support/cleanup.ts';
 import {InProcessCluster, until} from '../test-cluster.ts';
 
@@ -57,3 +59,29 @@ test('heal fails while no majority can fill the hole', async () => {
 	for (const id of [1, 2]) expect(await administrator.execute(id, {kind: 'heal'})).toMatchObject({ok: true});
 	expect(await waiting).toMatchObject({status: 'ok'});
 });
+
+test('clients that wait for skips time out only once the leader has lost its majority', async () => {
+	await administrator.execute(0, {kind: 'skip', slot: null});
+	const timedOut: string[] = [];
+	const options = {cluster: cluster.config, credentials: await cluster.operator(), timeoutMs: 3000};
+	const send = (name: string, more: Partial<ClientOptions>) => {
+		const sender = closeAfterTest(new Client({...options, ...more, onTimeout: () => timedOut.push(name)}));
+		sender.session(name).submitUntracked('hello', () => {});
+	};
+	send('at-leader', {waitsForSkips: true});
+	send('at-follower', {waitsForSkips: true, via: 1});
+	const load = startLoad({
+		...options,
+		waitsForSkips: true,
+		messages: 1,
+		clients: 1,
+		messageBytes: 10,
+		nick: 'load',
+	});
+	void load.ended.then(() => timedOut.push('load'));
+	send('impatient', {timeoutMs: 4000});
+	await until(() => timedOut.length > 0, 'the first timeout');
+	expect(timedOut).toEqual(['impatient']);
+	await Promise.all([cluster.stop(0), cluster.stop(2)]);
+	await until(() => timedOut.length === 4, 'the other timeouts');
+}, 60_000);
