@@ -124,4 +124,19 @@ describe('Acceptor', () => {
 		expect(core.receive(0, heartbeat(3, {isSuspecting: true})).takeOutput().writes).toEqual([]);
 		expect(core.replica.view).toBe(5);
 	});
+
+	test('leaves the votes that the snapshot covers out of a new journal, even after a restart', () => {
+		const core = new CoreHarness(1).receive(0, accept(0, 1, one), accept(0, 2, one), accept(0, 3, two));
+		const {writes} = core.receive(0, accepted(0, 1), accepted(0, 2)).takeOutput();
+		for (const {replica} of [core.compact(2), new CoreHarness(1, {}, writes, 2)])
+			expect(replica.toEntries()).toEqual([
+				{type: 'view', view: 0},
+				{type: 'accepted', view: 0, slot: 3, value: two},
+			]);
+	});
+
+	test.each([4, 5])('stops the replica on an attempt to enter view %i from view 5', view => {
+		const {acceptor} = new CoreHarness(1).receive(2, heartbeat(5)).replica;
+		expect(() => acceptor.enterView(view)).toThrow('R1');
+	});
 });

@@ -88,4 +88,17 @@ describe('a replica with a backlog limit', () => {
 		for (let slot = 2; slot < 100; slot++) core.receive(2, accepted(0, slot));
 		expect(JSON.stringify(core.replica.learner.fingerprint)).toBe(before);
 	});
+
+	test('does not count a vote that a higher view has replaced', () => {
+		const core = new CoreHarness(1, {backlogBytes: 300, windowSlots: 2});
+		for (const view of [0, 3, 6]) core.receive(0, accept(view, 10, one));
+		core.takeOutput();
+		expect(core.receive(0, accept(6, 11, two)).takeMessages('accepted')).toEqual([accepted(6, 11)]);
+	});
+
+	test('still decides the proposals that it accepted before the backlog was full', () => {
+		const core = new CoreHarness(1, {backlogBytes: 1}).receive(0, accept(0, 1, one), accept(0, 2, two));
+		core.receive(2, accepted(0, 1)).receive(2, accepted(0, 2));
+		expect(core.takeOutput().decisions.map(({slot}) => slot)).toEqual([1, 2]);
+	});
 });

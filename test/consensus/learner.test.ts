@@ -5,6 +5,17 @@ const one = value(request(1));
 const two = value(request(2));
 const three = value(request(3));
 
+/** Builds a reply to a log request that holds the whole log. */
+const log = (...values: readonly (typeof one)[]) =>
+	({type: 'logEntries', fromSlot: 1, values, deliveredSlot: values.length}) as const;
+
+/** Returns the messages with which a replica answers a request for its log. */
+function replyTo(core: CoreHarness, fromSlot: number) {
+	core.takeOutput();
+	const {messages} = core.receive(2, {type: 'logRequest', fromSlot}).takeOutput();
+	return messages.map(({message}) => message);
+}
+
 describe('Learner', () => {
 	test('decides a slot when a majority has voted for it, including its own vote', () => {
 		const core = new CoreHarness(1).receive(0, accept(0, 1, one));
@@ -121,5 +132,70 @@ describe('Learner', () => {
 			extraRetainBytes: 1,
 		});
 		expect(core.receive(2, {type: 'logRequest', fromSlot: 1}).takeMessages('logEntries')).toHaveLength(1);
+	});
+
+	test('counts the votes that arrive before the proposal', () => {
+		const core = new CoreHarness(1).receive(0, accepted(0, 1)).receive(2, accepted(0, 1));
+		expect(core.takeOutput().decisions).toEqual([]);
+		expect(core.receive(0, accept(0, 1, one)).takeOutput().decisions).toEqual([{slot: 1, value: one}]);
+	});
+
+	test('keeps no record of the votes for a slot once it is decided', () => {
+		const decidedWith = (voter: number) =>
+			new CoreHarness(1).receive(0, accept(0, 1, one)).receive(voter, accepted(0, 1));
+		const stateOf = ({replica}: CoreHarness) => replica.learner.fingerprint;
+		expect(stateOf(decidedWith(2))).toEqual(stateOf(decidedWith(0)));
+		const lateVote = decidedWith(0).compact(1).receive(2, accepted(0, 1));
+		expect(stateOf(lateVote)).toEqual(stateOf(decidedWith(0).compact(1)));
+	});
+
+	test('does not serve a decision above a hole, which the end of the epoch may still void', () => {
+		const core = new CoreHarness(1).receive(0, accept(0, 2, two), accepted(0, 2));
+		expect(core.replica.status()).toMatchObject({decided: 2, delivered: 0});
+		expect(replyTo(core, 2)).toEqual([]);
+	});
+
+	test('splits a long log into pages', () => {
+		const core = new CoreHarness(1, {batchBytes: 300}).receive(0, log(one, two, three));
+		expect(replyTo(core, 1)).toEqual([{...log(one, two), deliveredSlot: 3}]);
+	});
+
+	test('retains only the latest values that the snapshot covers, up to retainBytes', () => {
+		const core = new CoreHarness(1, {retainBytes: 300}).receive(0, log(one, two, three)).compact(3);
+		expect(replyTo(core, 1)).toEqual([{type: 'compacted', compactedThrough: 3}]);
+		expect(replyTo(core, 2)).toMatchObject([{type: 'logEntries', values: [two, three]}]);
+	});
+
+	test('does not store a dropped value again when a late page repeats it', () => {
+		const core = new CoreHarness(1).receive(0, log(one)).compact(1).receive(2, log(one));
+		expect(replyTo(core, 1)).toEqual([{type: 'compacted', compactedThrough: 1}]);
+	});
+
+	test("drops the decisions that a peer's snapshot covers, and delivers the later ones", () => {
+		const core = new CoreHarness(1, {retainBytes: 1000}).receive(0, log(one));
+		core.receive(0, accept(0, 3, two), accepted(0, 3), accept(0, 4, three), accepted(0, 4)).takeOutput();
+		expect(core.compact(3).takeOutput().decisions).toEqual([{slot: 4, value: three}]);
+		for (const slot of [1, 3])
+			expect(replyTo(core, slot)).toEqual([{type: 'compacted', compactedThrough: 3}]);
+	});
+
+	test("finds the hole that a peer's snapshot leaves if it is lost in a restart", () => {
+		const core = new CoreHarness(1).compact(2).receive(0, accept(0, 3, three), accepted(0, 3));
+		const restarted = new CoreHarness(1, {}, core.takeOutput().writes).tick();
+		expect(restarted.replica.status()).toMatchObject({delivered: 0, decided: 3, holes: [1, 2]});
+	});
+
+	test('lists only as many holes as it is asked for', () => {
+		const {learner} = new CoreHarness(1).receive(0, accept(0, 9, one), accepted(0, 9)).replica;
+		expect(learner.holes(3)).toEqual([1, 2, 3]);
+	});
+
+	test('refuses a journal that has a decision but not its value', () => {
+		expect(() => new CoreHarness(1, {}, [{type: 'decided', slot: 1}])).toThrow('without a value');
+	});
+
+	test('stops the replica on an attempt to drop a slot that is not delivered', () => {
+		const {learner} = new CoreHarness(1).receive(0, log(one)).replica;
+		expect(() => learner.compact(2, 0)).toThrow('R8');
 	});
 });

@@ -178,4 +178,108 @@ describe('Proposer', () => {
 		core.takeOutput();
 		expect(proposals(core.tick(4))).toEqual([]);
 	});
+
+	test('retransmits only the lowest slots when the proposals exceed batchBytes', () => {
+		const core = new CoreHarness(0, {batchBytes: 300}).lead();
+		core.submit(request(1)).submit(request(2)).submit(request(3)).tick(2).takeOutput();
+		expect(proposals(core.tick(2))).toEqual([
+			[1, 1],
+			[2, 1],
+		]);
+	});
+
+	test('stops the replica on an attempt to prepare a view twice, or two views at once', () => {
+		const {proposer} = new CoreHarness(0).campaign().replica;
+		expect(() => proposer.prepare(3, 1)).toThrow('R3');
+		proposer.stepDown();
+		expect(() => proposer.prepare(0, 1)).toThrow('R3');
+	});
+
+	test('ignores a change of voters that is requested before it leads', () => {
+		const next = {...firstVoters(3), epoch: 1};
+		const core = new CoreHarness(0).campaign().step({type: 'changeVoters', now: 1000, next});
+		expect(proposals(core.lead())).toEqual([]);
+	});
+
+	test('holds no requests while another replica leads', () => {
+		const core = new CoreHarness(1).receive(2, {type: 'request', requests: [request(1)]});
+		expect(core.replica.proposer.hasCommands).toBe(false);
+	});
+
+	test('proposes a recovered request again if it is repeated after its delivery', () => {
+		const core = new CoreHarness(0).lead(3, [{view: 1, slot: 1, value: one}]).receive(1, accepted(3, 1));
+		expect(core.takeOutput().decisions).toEqual([{slot: 1, value: one}]);
+		expect(proposals(core.submit(request(1)))).toEqual([[2, 1]]);
+	});
+
+	test("proposes again only the requests whose slots a peer's snapshot has covered", () => {
+		const core = new CoreHarness(0, {windowSlots: 3, batchRequests: 1, queueRequests: 9}).lead();
+		const requests = [1, 2, 3, 4, 5].map(sequence => request(sequence));
+		// The snapshot covers request 1. Request 2 is in flight, 3 is decided above a hole, and 4 and 5 are queued.
+		core
+			.submit(...requests)
+			.receive(1, accepted(0, 3))
+			.takeOutput();
+		core.compact(1).receive(1, {type: 'request', requests});
+		for (let slot = 2; slot < 10; slot++) core.receive(1, accepted(0, slot));
+		expect(core.takeMessages('accept').flatMap(({value: proposed}) => proposed.requests)).toEqual([
+			request(4),
+			request(5),
+			request(1),
+		]);
+	});
+
+	describe('with a promise in several pages', () => {
+		const firstPage = promise(3, 1, {untilSlot: 2, accepted: [{view: 1, slot: 1, value: one}]});
+		const lastPage = promise(3, 2, {accepted: [{view: 1, slot: 2, value: two}]});
+
+		test('does not lead on a last page that arrives before the first', () => {
+			const core = new CoreHarness(0).campaign(3).receive(1, lastPage);
+			expect(proposals(core)).toEqual([]);
+			core.receive(1, firstPage, lastPage);
+			expect(core.takeMessages('accept')).toEqual([accept(3, 1, one), accept(3, 2, two)]);
+		});
+
+		test('requests the missing page again on a heartbeat', () => {
+			const core = new CoreHarness(0).campaign(3).receive(1, firstPage);
+			core.takeOutput();
+			expect(core.tick(2).takeOutput().messages).toContainEqual({to: 1, message: prepare(3, 2)});
+		});
+
+		test('leaves it out of the reported number of promises until it is complete', () => {
+			const core = new CoreHarness(0).campaign(3).receive(1, firstPage);
+			core.takeOutput();
+			const {events} = core.receive(2, promise(3, 1)).takeOutput();
+			expect(events).toContainEqual({type: 'promiseReceived', view: 3, promises: 2, needed: 2});
+		});
+	});
+
+	describe('with a skipped slot', () => {
+		/** Returns a leader that has skipped slot 1, has proposed slot 2, and is to skip slots 3 and 4. */
+		function skipping(): CoreHarness {
+			const core = new CoreHarness(0, {skipSlots: [1, 3, 4]}).lead().submit(request(1));
+			expect(proposals(core)).toEqual([[2, 1]]);
+			return core;
+		}
+
+		test('does not offer a slot that it will skip as the next free one', () => {
+			expect(skipping().replica.proposer.nextFreeSlot).toBe(5);
+		});
+
+		test('cancels the pending skips on heal, and retransmits the no-op like any proposal', () => {
+			const core = skipping().step({type: 'heal'}).submit(request(2));
+			expect(proposals(core)).toEqual([
+				[1, 0],
+				[3, 1],
+			]);
+			expect(proposals(core.tick(4))).toContainEqual([1, 0]);
+		});
+
+		test('has nothing to heal once it has lost its view or the slot is decided', () => {
+			for (const core of [skipping().receive(1, heartbeat(1)), skipping().compact(1)]) {
+				expect(core.replica.proposer.skippedSlot).toBe(0);
+				expect(proposals(core.step({type: 'heal'}))).toEqual([]);
+			}
+		});
+	});
 });
