@@ -1,5 +1,6 @@
 import {getEventListeners} from 'node:events';
 import {constants} from 'node:os';
+import type {Logger} from '../source/common/logger.ts';
 
 const controller = new AbortController();
 
@@ -9,13 +10,15 @@ const controller = new AbortController();
  */
 export const shutdownSignal: AbortSignal = controller.signal;
 
-let isService = false;
+/** Undefined unless the process is a service. */
+let logSignal: Logger | undefined;
 
 /**
- * Makes SIGTERM exit with code 0, because service managers such as systemd treat any other code as a failure.
+ * Reports signals to `log`, and makes SIGTERM exit with code 0, because service managers such as systemd
+ * treat any other code as a failure.
  */
-export function runAsService(): void {
-	isService = true;
+export function runAsService(log: Logger): void {
+	logSignal = log;
 }
 
 /**
@@ -47,21 +50,35 @@ export const quiesceTimeoutMs = 1300;
 
 /**
  * Aborts `shutdownSignal` on the first signal. Calls `exit` on a second signal, after `shutdownTimeoutMs`, or
- * immediately if `shutdownSignal` has no listeners.
+ * immediately if `shutdownSignal` has no listeners. SIGUSR1 is ignored, and so is SIGHUP unless standard
+ * output or standard error is a terminal.
  */
 export function listenForSignals(exit: (code: number) => void): void {
+	// Without a listener, Node opens a debugger that gives every local user control of the process.
+	process.on('SIGUSR1', () => logSignal?.('received SIGUSR1: ignored'));
+	// Node resets the signals that it inherits as ignored, so `nohup` shows only in the redirected output.
+	const hasTerminal = process.stdout.isTTY || process.stderr.isTTY;
 	for (const signal of terminationSignals) {
 		if (constants.signals[signal] === undefined) continue;
 		process.on(signal, () => {
+			if (signal === 'SIGHUP' && !hasTerminal) {
+				logSignal?.('received SIGHUP: ignored, because the output is not a terminal');
+				return;
+			}
+
+			logSignal?.(`received ${signal}: stopping${shutdownSignal.aborted ? ' at once' : ''}`);
 			const code = 128 + constants.signals[signal];
-			const cleanCode = isService && signal === 'SIGTERM' ? 0 : code;
+			const cleanCode = logSignal && signal === 'SIGTERM' ? 0 : code;
 			const hasListeners = getEventListeners(shutdownSignal, 'abort').length > 0;
 			if (shutdownSignal.aborted || !hasListeners) {
 				exit(shutdownSignal.aborted ? code : cleanCode);
 				return;
 			}
 
-			setTimeout(exit, shutdownTimeoutMs, code);
+			setTimeout(() => {
+				logSignal?.(`the shutdown did not finish within ${shutdownTimeoutMs} ms: exiting`, 'warn');
+				exit(code);
+			}, shutdownTimeoutMs);
 			controller.abort(cleanCode);
 		});
 	}

@@ -3,7 +3,7 @@ import {ClusterRecorder} from '../../source/chat/client/recorder.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {log} from '../output.ts';
+import {log, serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
 import {rememberReplicas, startAdvice} from './cluster-flags.ts';
 import {findRunningClusters} from './cluster-probe.ts';
@@ -36,7 +36,7 @@ export function followCluster(
 	void findRunningClusters(cluster).then(({size}) => {
 		if (size === 0) log(`no replica is responding; ${startAdvice(cluster, flags)}`);
 	});
-	runAsService();
+	runAsService(serviceLog);
 	void untilShutdown().then(resolve);
 	return {recorder, ended};
 }

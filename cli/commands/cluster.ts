@@ -21,7 +21,7 @@ import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown}
  * are restarted.
  */
 export async function cluster(idTexts: readonly string[], flags: Flags): Promise<number> {
-	runAsService();
+	runAsService(serviceLog);
 	const {cluster: config, ids} = await findOwnReplicas('cluster', idTexts, flags);
 	if ((await runningReplicas(flags.data)).length > 0) return joinOthers(config, ids, flags);
 	const ports = await Promise.allSettled(ids.map(id => tryToListen(id, config)));
@@ -69,6 +69,8 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	const code = await Promise.race([shutdown, stopped.promise]);
 	clearInterval(waiting);
 	await supervisor.stop(quiesceTimeoutMs);
+	if (!shutdownSignal.aborted)
+		serviceLog('all replicas have stopped: exiting', code === 0 ? 'info' : 'error');
 	return code;
 }
 

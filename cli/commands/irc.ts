@@ -2,10 +2,14 @@ import {X509Certificate} from 'node:crypto';
 import {appendFileSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname} from 'node:path';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {ownCertificate} from '../../source/chat/directory/certificate.ts';
+import {
+	ownCertificate,
+	type ServerCertificate,
+	watchOwnCertificate,
+} from '../../source/chat/directory/certificate.ts';
 import type {DevicesFile} from '../../source/chat/irc/devices.ts';
 import {IrcGateway} from '../../source/chat/irc/irc-gateway.ts';
-import {UserError} from '../../source/common/errors.ts';
+import {messageOf, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {createPrivateDirectory} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -19,6 +23,7 @@ import {toListenError} from './helpers/listen-error.ts';
 
 /** `paxos-chat irc`: runs a gateway for IRC clients until Ctrl+C. */
 export async function irc(flags: Flags): Promise<number> {
+	runAsService(serviceLog);
 	const {host, port} = flags.listen ?? {host: '127.0.0.1', port: 6667};
 	const cluster = loadCluster(flags);
 	// Beyond loopback, require TLS and passwords to prevent eavesdropping and impersonation.
@@ -40,13 +45,21 @@ export async function irc(flags: Flags): Promise<number> {
 			? 'with TLS and a password (see docs/irc.md)'
 			: 'without TLS and without a password';
 		serviceLog(`IRC clients connect to ${host}, port ${chosenPort}, ${security}; press Ctrl+C to stop`);
-		if (certificate)
-			serviceLog(`certificate fingerprint: ${new X509Certificate(certificate.cert).fingerprint256}`);
+		if (certificate) {
+			serviceLog(describeCertificate(certificate));
+			watchOwnCertificate(
+				renewed => {
+					gateway.setCertificate(renewed);
+					serviceLog(`reloaded; ${describeCertificate(renewed)}`);
+				},
+				error => serviceLog(`keeping the previous certificate: ${messageOf(error)}`, 'warn'),
+			);
+		}
+
 		void findRunningClusters(cluster).then(({size}) => {
 			if (size === 0)
 				serviceLog(`no replica is responding, so nobody can log in; ${startAdvice(cluster, flags)}`, 'warn');
 		});
-		runAsService();
 		const end = await Promise.race([untilShutdown(), denial.promise]);
 		if (typeof end === 'string') throw new UserError(end);
 		return end;
@@ -56,6 +69,9 @@ export async function irc(flags: Flags): Promise<number> {
 		await gateway.close();
 	}
 }
+
+const describeCertificate = ({cert}: ServerCertificate): string =>
+	`certificate fingerprint: ${new X509Certificate(cert).fingerprint256}`;
 
 /**
  * Returns this gateway's own devices file. Writes are frequent and are not fsynced: the file only has to

@@ -17,11 +17,12 @@ import {serviceLog} from '../output.ts';
 import {onSignal, runAsService, untilShutdown} from '../shutdown.ts';
 
 export async function replica(idTexts: readonly string[], flags: Flags): Promise<number> {
-	runAsService();
+	runAsService(serviceLog);
 	const {cluster, ids} = await findOwnReplicas('replica', idTexts, flags);
 	const id = ids[0]!;
 	// Prefix the id, because replicas on one machine may share a terminal or log file.
 	const log: Logger = (line, level) => serviceLog(`r${id} ${line}`, level);
+	runAsService(log);
 	const recorder = flags.trace === undefined ? undefined : new InputRecorder(flags.trace, log);
 	try {
 		return await runReplica(cluster, id, flags, recorder, log);
@@ -64,7 +65,10 @@ async function runReplica(
 	);
 	const code = await Promise.race([
 		untilShutdown(),
-		waitForOwnerExit(flags.data, id).then(() => 0),
+		waitForOwnerExit(flags.data, id).then(() => {
+			log('is stopping, because the command that started it has ended');
+			return 0;
+		}),
 		fatalError.promise.catch(error => exitIfReleased(error, log)),
 	]);
 	await server.stop();

@@ -7,10 +7,11 @@ import {
 	type KeyObject,
 	X509Certificate,
 } from 'node:crypto';
-import {existsSync} from 'node:fs';
-import {readFile, writeFile} from 'node:fs/promises';
+import {existsSync, watchFile} from 'node:fs';
+import {readFile, realpath, writeFile} from 'node:fs/promises';
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
+import {unlessMissing} from '../../common/system-errors.ts';
 import {userDirectory} from '../../common/user-directory.ts';
 import {createPrivateDirectory, createPrivateFile, readKey, systemDisk} from '../../replication/index.ts';
 import type {ReplicaAddress} from '../cluster.ts';
@@ -116,12 +117,16 @@ export async function ensureCertificate(
 	return true;
 }
 
+const ownCertificateName = 'irc.pem';
+const watchIntervalMs = 1000;
+
 /**
  * Reads the IRC gateway's TLS key and certificate from `irc.pem`, creating a self-signed pair if the file is
- * missing. Users may replace the file with their own. Rejects with a UserError if it is invalid.
+ * missing. Users may replace the file with their own, or with a link. Rejects with a UserError if it is
+ * invalid.
  */
 export async function ownCertificate(directory = userDirectory('DATA')): Promise<ServerCertificate> {
-	const path = join(directory, 'irc.pem');
+	const path = join(directory, ownCertificateName);
 	if (!existsSync(path)) {
 		const {privateKey} = generateKeyPairSync('ec', {namedCurve: 'P-256'});
 		const {key, cert} = pemOf(privateKey, await createCertificate(privateKey));
@@ -129,13 +134,35 @@ export async function ownCertificate(directory = userDirectory('DATA')): Promise
 		await createPrivateFile(path, key + cert);
 	}
 
-	const text = (await readKey(path, systemDisk)) ?? '';
+	return readCertificate(path);
+}
+
+/**
+ * Calls `onRenewed` whenever `irc.pem`, or the file that it links to, has changed. Calls `onError` instead if
+ * the file is unusable, or if `onRenewed` throws. Does not keep the process alive.
+ */
+export function watchOwnCertificate(
+	onRenewed: (certificate: ServerCertificate) => void,
+	onError: (error: unknown) => void,
+): void {
+	const path = join(userDirectory('DATA'), ownCertificateName);
+	// Unlike `watch`, polling notices when a link further down the chain is pointed at a new file.
+	watchFile(path, {interval: watchIntervalMs, persistent: false}, () => {
+		readCertificate(path).then(onRenewed).catch(onError);
+	});
+}
+
+async function readCertificate(path: string): Promise<ServerCertificate> {
+	const target = await unlessMissing(realpath(path));
+	if (target === undefined)
+		throw new UserError(`${path} is missing, or links to a missing file: restore it`, 2);
+	const text = (await readKey(target, systemDisk)) ?? '';
 	try {
 		if (new X509Certificate(text).checkPrivateKey(createPrivateKey(text))) return {key: text, cert: text};
 	} catch {}
 
 	throw new UserError(
-		`${path} does not contain a private key and its certificate in PEM format; remove it to generate a new one`,
+		`${path} does not contain a private key and its certificate in PEM format; repair it, or remove it to get a self-signed one at the next start`,
 		2,
 	);
 }

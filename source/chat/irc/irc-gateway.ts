@@ -1,7 +1,7 @@
 import {once} from 'node:events';
 import {type AddressInfo, createServer, type Server, type Socket} from 'node:net';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {createServer as createEncryptedServer} from 'node:tls';
+import {createServer as createEncryptedServer, Server as EncryptedServer} from 'node:tls';
 import {AccessLog} from '../../common/access-log.ts';
 import {ConnectionQuota} from '../../common/connection-quota.ts';
 import {safeNick} from '../../common/safe-text.ts';
@@ -10,6 +10,7 @@ import type {ClientOptions} from '../client/client-options.ts';
 import type {Credentials} from '../client/credentials.ts';
 import type {OpenFailure, Session, SubmitResult} from '../client/session.ts';
 import type {ClusterConfig} from '../cluster.ts';
+import type {ServerCertificate} from '../directory/certificate.ts';
 import {describeDenial} from '../protocol/event-text.ts';
 import {personIdOf} from '../protocol/identity.ts';
 import {addressedNicks} from '../state/addressing.ts';
@@ -39,7 +40,7 @@ export type IrcGatewayOptions = {
 	/** The nick of the gateway's owner, reserved for them even before its first use. */
 	readonly nick?: string;
 	/** TLS key and certificate in PEM format, for serving other machines. If set, clients need a password. */
-	readonly certificate?: {readonly key: string; readonly cert: string} | undefined;
+	readonly certificate?: ServerCertificate | undefined;
 	readonly devicesFile?: DevicesFile;
 	/** See `ClientOptions.onReplicas`. */
 	readonly onReplicas?: ClientOptions['onReplicas'];
@@ -57,6 +58,7 @@ export type IrcGatewayOptions = {
 	readonly log: (line: string) => void;
 };
 
+const minVersion = 'TLSv1.2';
 const maxConnections = 5000;
 /** Maximum connections per person. Exceeding it closes that person's oldest connection. */
 const maxPerPerson = 20;
@@ -141,7 +143,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		const onConnection = (socket: Socket) => void this.#connections.add(new IrcConnection(socket, this));
 		const timeout = {handshakeTimeout: registrationMs};
 		this.#server = certificate
-			? createEncryptedServer({...certificate, ...timeout, minVersion: 'TLSv1.2'}, onConnection)
+			? createEncryptedServer({...certificate, ...timeout, minVersion}, onConnection)
 			: createServer(onConnection);
 		this.#server.maxConnections = maxConnections;
 		this.#server.on('connection', socket => this.#unregistered.add(socket));
@@ -154,6 +156,14 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		// Ignore accept errors such as EMFILE; existing connections are unaffected.
 		this.#server.on('error', () => {});
 		return (this.#server.address() as AddressInfo).port;
+	}
+
+	/**
+	 * Replaces the certificate of a gateway that uses TLS. Open connections are unaffected. Throws, and keeps
+	 * the previous certificate, if OpenSSL refuses the new one.
+	 */
+	setCertificate(certificate: ServerCertificate): void {
+		if (this.#server instanceof EncryptedServer) this.#server.setSecureContext({...certificate, minVersion});
 	}
 
 	async close(): Promise<void> {

@@ -1,0 +1,125 @@
+import {X509Certificate} from 'node:crypto';
+import {
+	chmodSync,
+	existsSync,
+	mkdirSync,
+	readFileSync,
+	renameSync,
+	symlinkSync,
+	writeFileSync,
+} from 'node:fs';
+import {join, resolve} from 'node:path';
+import {connect} from 'node:tls';
+import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {ownCertificate} from '../../source/chat/directory/certificate.ts';
+import {isAlive, runningReplicas} from '../../source/chat/directory/process-file.ts';
+import {onCleanup} from '../support/cleanup.ts';
+import {TestTerminal} from '../support/terminal.ts';
+import {TestDirectory, TestProcess, waitUntil} from './test-process.ts';
+
+/** These tests start real replicas, which is slow on a busy machine. */
+jest.setTimeout(60_000);
+
+let directory: TestDirectory;
+beforeEach(async () => {
+	directory = await TestDirectory.create(0);
+});
+
+const pathOf = (...names: readonly string[]) => join(directory.path, ...names);
+const textOf = (name: string) => (existsSync(pathOf(name)) ? readFileSync(pathOf(name), 'utf8') : '');
+
+describe('a service', () => {
+	test.each([
+		['replica 0', / is listening on /],
+		['cluster', /Ctrl\+C stops them/],
+		['irc --listen 127.0.0.1:0', /IRC clients connect to /],
+		['web --listen 127.0.0.1:0', /only this machine can open it/],
+		['record class.jsonl', /recording until Ctrl\+C/],
+	])('survives SIGHUP and SIGUSR1, and logs why it stops: %s', async (command, started) => {
+		const service = directory.start(command.split(' '));
+		await service.waitForLog(started);
+		service.process.kill('SIGUSR1');
+		service.process.kill('SIGHUP');
+		await service.waitForLog(
+			/ INFO {2}(?:r0 )?received SIGHUP: ignored, because the output is not a terminal$/m,
+		);
+		const {code, stderr} = await service.stop('SIGTERM');
+		expect(code).toBe(0);
+		expect(stderr).toMatch(/ INFO {2}(?:r0 )?received SIGTERM: stopping$/m);
+		expect(stderr).not.toMatch(/debugger|inspector/i);
+	});
+
+	test('outlives its terminal if its output is redirected', async () => {
+		const script = '"$@" > cluster.log 2>&1; true';
+		const program = ['/bin/sh', '-c', script, 'sh', process.execPath, resolve('cli/bin.js')] as const;
+		const terminal = new TestTerminal(['cluster'], {cwd: directory.path, program});
+		await waitUntil(() => textOf('cluster.log').includes('Ctrl+C stops them'), 'the cluster to start');
+		const owner = (await runningReplicas(pathOf('data')))[0]!.owner!;
+		onCleanup(() => void (isAlive(owner) && process.kill(owner, 'SIGKILL')));
+		await terminal.dispose();
+		await waitUntil(() => textOf('cluster.log').includes('received SIGHUP: ignored'), 'the hang-up');
+		expect(await directory.run(['--nick', 'ann'], 'hello\n')).toMatchObject({stdout: '#1 ann: hello\n'});
+
+		await directory.run(['stop']);
+		await waitUntil(() => !isAlive(owner), 'the cluster to stop');
+		expect(textOf('cluster.log')).toMatch(/ INFO {2}all replicas have stopped: exiting$/m);
+	});
+
+	test('stops on SIGHUP if its output is a terminal', async () => {
+		const terminal = new TestTerminal(['cluster'], {cwd: directory.path});
+		await terminal.waitUntil(/Ctrl\+C stops them/, 30_000);
+		process.kill(terminal.pid, 'SIGHUP');
+		expect(await terminal.exited).toBe(129);
+		expect(await directory.hasReplicas()).toBe(false);
+	});
+});
+
+test('a replica logs that it stops because the chat that started it was killed', async () => {
+	const chat = directory.start(['--nick', 'ann']);
+	await waitUntil(() => textOf('data/replicas.log').includes('is listening on'), 'the replica to start');
+	await chat.stop('SIGKILL');
+	await waitUntil(async () => (await runningReplicas(pathOf('data'))).length === 0, 'the replica to stop');
+	expect(textOf('data/replicas.log')).toMatch(
+		/ r0 is stopping, because the command that started it has ended$/m,
+	);
+});
+
+test('the IRC gateway follows a linked certificate, reloads it, and keeps it if the new one is unusable', async () => {
+	const newPem = async (name: string) => (await ownCertificate(pathOf(name))).cert;
+	const [first, second] = [await newPem('first'), await newPem('second')];
+	const fingerprintOf = (pem: string) => new X509Certificate(pem).fingerprint256;
+	const replaceWith = (text: string, mode = 0o600) => {
+		writeFileSync(pathOf('next.pem'), text);
+		chmodSync(pathOf('next.pem'), mode);
+		renameSync(pathOf('next.pem'), pathOf('live.pem'));
+	};
+	replaceWith(first);
+	mkdirSync(pathOf('paxos-chat'), {mode: 0o700});
+	symlinkSync(pathOf('live.pem'), pathOf('paxos-chat', 'irc.pem'));
+	const options = {cwd: directory.path, environment: {XDG_DATA_HOME: directory.path}};
+	const gateway = new TestProcess(['irc', '--listen', '0.0.0.0:0'], options);
+	onCleanup(async () => void (await gateway.stop('SIGKILL')));
+	await gateway.waitForLog(/certificate fingerprint: /);
+	const port = Number(/, port (\d+),/.exec(gateway.stderr)![1]);
+	const served = () =>
+		new Promise<string>((done, fail) => {
+			const socket = connect({host: '127.0.0.1', port, rejectUnauthorized: false}, () => {
+				done(socket.getPeerCertificate().fingerprint256);
+				socket.destroy();
+			}).on('error', fail);
+		});
+	expect(await served()).toBe(fingerprintOf(first));
+
+	replaceWith(second.slice(0, -100));
+	await gateway.waitForLog(
+		/ WARN {2}keeping the previous certificate: .* does not contain a private key and/,
+	);
+	replaceWith(second, 0o644);
+	await gateway.waitForLog(/ WARN {2}keeping the previous certificate: .* can be read by other users/);
+	expect(await served()).toBe(fingerprintOf(first));
+
+	chmodSync(pathOf('live.pem'), 0o600);
+	await gateway.waitForLog(new RegExp(`certificate fingerprint: ${fingerprintOf(second)}`));
+	expect(await served()).toBe(fingerprintOf(second));
+	expect(gateway.stderr.match(/keeping the previous certificate/g)).toHaveLength(2);
+});
