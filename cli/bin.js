@@ -20,6 +20,10 @@ const load = path =>
 		exit('parts of the program are missing: run `npm ci` first');
 	});
 
+// Hints name the command as it was started. The variable passes that name on to the replicas.
+const {findInvocation} = await load('../dist/cli/invocation.js');
+process.env.PAXOS_CHAT_COMMAND ||= findInvocation(fileURLToPath(import.meta.url));
+
 // V8 reads heap flags only at startup, so re-exec with them. Supervised replicas get them from the
 // supervisor.
 const {argv, execArgv, execPath, platform} = process;

@@ -12,6 +12,9 @@ process.env.NODE_COMPILE_CACHE ??= fileURLToPath(
 // Allow small files and short timeouts, so that tests cover more in less time.
 process.env.PAXOS_CHAT_TEST_SETTINGS ??= '1';
 
+// Keep hints independent of where the checkout is.
+process.env.PAXOS_CHAT_COMMAND = 'npx paxos-chat';
+
 // Isolate the tests from the developer's own identity, joined cluster and drafts.
 for (const name of ['XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME'])
 	process.env[name] = fileURLToPath(new URL('../node_modules/.cache/home-of-tests', import.meta.url));

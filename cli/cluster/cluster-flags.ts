@@ -16,6 +16,7 @@ import {defaultConfigPath} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
+import {shellQuote} from '../../source/common/shell-quote.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {releaseMarkerPath} from '../../source/replication/index.ts';
 import {parseValue, replicaId} from '../arguments/argument-types.ts';
@@ -179,9 +180,6 @@ const secretFileFlag = (path: string | undefined): string =>
 /** Returns the command line that restores the chat in `source` into a new cluster. */
 export const restoreCommand = (source: string, flags: ClusterSelection): string =>
 	`${programName} restore ${shellQuote(source)}${clusterFlags({...flags, data: `${source}-new`})}`;
-
-export const shellQuote = (text: string): string =>
-	/^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
 /** Returns the OS user name, or '' in containers where the user has none and `userInfo` throws. */
 function systemUserName(): string {

@@ -10,13 +10,14 @@ import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {openRegularSync} from '../../source/common/regular-file.ts';
+import {shellQuote} from '../../source/common/shell-quote.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {ensureDataDirectory} from '../../source/replication/index.ts';
 import {Supervisor} from '../../source/supervisor/supervisor.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
 import {quiesceTimeoutMs, untilShutdown} from '../shutdown.ts';
-import {clusterFlags, fullClusterFlags, loadCluster, shellQuote} from './cluster-flags.ts';
+import {clusterFlags, fullClusterFlags, loadCluster} from './cluster-flags.ts';
 import {dataAdvice, findRunningClusters, type RunningClusters, refuseOtherCluster} from './cluster-probe.ts';
 import {startReplicas} from './local-cluster.ts';
 

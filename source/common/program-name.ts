@@ -1,2 +1,5 @@
-/** The command that runs this program, for help and error texts. In a checkout it needs `npx`. */
-export const programName = import.meta.url.includes('/node_modules/') ? 'paxos-chat' : 'npx paxos-chat';
+/**
+ * The command that runs this program, for hints. `cli/bin.js` sets the variable to the command as it was
+ * started, and replicas inherit it. There is no `process` in a browser.
+ */
+export const programName: string = globalThis.process?.env.PAXOS_CHAT_COMMAND || 'paxos-chat';

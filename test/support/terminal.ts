@@ -57,7 +57,13 @@ export class TestTerminal {
 			parser.registerOscHandler(code, data => this.controlSequences.push(`OSC ${code} ${data}`) > 0);
 		for (const final of ['q', 'p', '|', 'r'])
 			parser.registerDcsHandler({final}, data => this.controlSequences.push(`DCS ${data}`) > 0);
-		const {PATH = '', HOME = '', XDG_CONFIG_HOME = '', XDG_DATA_HOME = ''} = process.env;
+		const {
+			PATH = '',
+			HOME = '',
+			XDG_CONFIG_HOME = '',
+			XDG_DATA_HOME = '',
+			PAXOS_CHAT_COMMAND = '',
+		} = process.env;
 		const [path, ...programArgs] = program;
 		this.#pty = spawn(path, [...programArgs, ...args], {
 			cols: columns,
@@ -74,6 +80,7 @@ export class TestTerminal {
 				XDG_CONFIG_HOME,
 				XDG_DATA_HOME,
 				XDG_STATE_HOME: cwd,
+				PAXOS_CHAT_COMMAND,
 				...environment,
 			},
 		});

@@ -3,6 +3,7 @@ import {readdir, rename, rm} from 'node:fs/promises';
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {isLoopback} from '../../common/local-address.ts';
+import {programName} from '../../common/program-name.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {
 	createPrivateDirectory,
@@ -34,12 +35,12 @@ export async function ensureFounded(location: SecretLocation, cluster: Cluster):
 		throw new UserError(`a restore into ${data} has not finished: run it again, or delete ${data}`, 2);
 	if (secretFile !== undefined)
 		throw new UserError(
-			`there is no ${secretFile}: check the path, or, for a new cluster, create it with \`paxos-chat secret\``,
+			`there is no ${secretFile}: check the path, or, for a new cluster, create it with \`${programName} secret\``,
 			2,
 		);
 	if (!cluster.replicas.every(({host}) => isLoopback(host)))
 		throw new UserError(
-			`no secret: run \`paxos-chat secret\` on one machine and copy ${secretPath(location)} to the others`,
+			`no secret: run \`${programName} secret\` on one machine and copy ${secretPath(location)} to the others`,
 			2,
 		);
 	const voters = cluster.replicas.map(({id}) => id);

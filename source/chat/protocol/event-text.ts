@@ -1,7 +1,6 @@
 import {countOf} from '../../common/count-of.ts';
 import {joinWithAnd} from '../../common/join-with-and.ts';
 import type {LogLevel} from '../../common/logger.ts';
-import {programName} from '../../common/program-name.ts';
 import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} from '../../consensus/index.ts';
 import {fullViewName, viewName} from '../../consensus/index.ts';
 import {maxEditsPerMessage, maxReactionsPerMessage, referenceWindow} from '../state/references.ts';
@@ -230,9 +229,10 @@ export function describeFounding(replicasToStart: number, f: number): string {
 	return `a new cluster needs ${2 * f} of its ${2 * f + 1} replicas for the first start: start ${more}`;
 }
 
+/** The IRC gateway shows these to strangers, so they do not use `programName`, which may be a local path. */
 const denialTexts: Readonly<Record<Denial, string>> = {
 	nameTaken: 'this name, or one that looks like it, is taken: choose another',
-	notMember: `this chat is members-only: ask for an invitation, then run \`${programName} join\``,
+	notMember: 'this chat is members-only: ask for an invitation, then run `paxos-chat join`',
 	readOnly: 'your invitation is read-only',
 	invitationUnknown: 'this invitation was revoked, or never existed here: ask for a new one',
 	invitationExpired: 'this invitation has expired: ask for a new one',

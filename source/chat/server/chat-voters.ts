@@ -1,5 +1,4 @@
 import type {Logger} from '../../common/logger.ts';
-import {programName} from '../../common/program-name.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {RunningReplica} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
@@ -110,6 +109,7 @@ export class ChatVoters {
 		this.#replica.propose([createVersionRequest(version)]);
 	}
 
+	/** Clients see this text too, so its hints do not use `programName`, which may be a path on this machine. */
 	get #notice(): string | undefined {
 		const {voters, proposer, leader, learner, options} = this.#replica.core;
 		const {missing} = this.#replica.voters;
@@ -120,7 +120,7 @@ export class ChatVoters {
 			return `waiting for ${namesOf(missing)}: a replica gets its vote once it is reachable and has caught up`;
 		const knowsOfLog = [...this.#replica.voters.livePeers.values()].some(peer => peer.deliveredSlot > 0);
 		if (voters.ids.length === 0 && !knowsOfLog)
-			return `has no vote yet and has not reached a replica that has one: start the replicas that have the log or, if this is a new cluster and all its replicas are up, run: ${programName} found`;
+			return 'has no vote yet and has not reached a replica that has one: start the replicas that have the log or, if this is a new cluster and all its replicas are up, run: paxos-chat found';
 		const leaderSlot = this.#replica.voters.lastSlotOf(leader ?? options.id);
 		if (leaderSlot === undefined || learner.deliveredSlot < leaderSlot) return undefined;
 		return voters.isVoting || !voters.has(options.id)

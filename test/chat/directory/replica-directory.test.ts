@@ -358,7 +358,7 @@ describe('founding a cluster', () => {
 		const elsewhere = [...clusterOn(2).replicas, {id: 2, host: '192.0.2.7', port: 7100, bind: '192.0.2.7'}];
 		expect(
 			await refusal(() => ensureFounded({data: join(parent, 'other')}, {replicas: elsewhere}), 2),
-		).toMatch(/^no secret: run `paxos-chat secret` on one machine and copy .*\/secret to the others$/);
+		).toMatch(/^no secret: run `npx paxos-chat secret` on one machine and copy .*\/secret to the others$/);
 		expect(existsSync(join(parent, 'other'))).toBe(false);
 	});
 
