@@ -1,7 +1,7 @@
 import {commands} from './arguments/command-table.ts';
 import {helpOf, mainHelp} from './arguments/help.ts';
 import {parseArguments} from './arguments/parse-arguments.ts';
-import {handleClosedOutput, logError, print} from './output.ts';
+import {handleClosedOutput, logError, printLine, printLines} from './output.ts';
 import {listenForSignals, shutdownSignal} from './shutdown.ts';
 
 async function run(argv: readonly string[]): Promise<number> {
@@ -10,10 +10,10 @@ async function run(argv: readonly string[]): Promise<number> {
 	process.title = ['paxos-chat', ...argv].join(' ');
 	switch (command.type) {
 		case 'help':
-			print(command.command === null ? mainHelp() : helpOf(command.command));
+			printLines((command.command === null ? mainHelp() : helpOf(command.command)).trimEnd().split('\n'));
 			return 0;
 		case 'version':
-			print(`${command.version}\n`);
+			printLine(command.version);
 			return 0;
 		case 'run':
 			return commands[command.name].run(command.args, command.flags);

@@ -1,13 +1,19 @@
 import {explainError} from '../source/chat/advice.ts';
 import {UserError} from '../source/common/errors.ts';
 import type {Logger} from '../source/common/logger.ts';
-import {escapeUnprintable} from '../source/common/safe-text.ts';
+import {escapeLine, escapeUnprintable} from '../source/common/safe-text.ts';
 import {adviceFor, isSystemError} from '../source/common/system-errors.ts';
 
-/** Writes text or JSON to standard output, with unprintable characters escaped. */
-export function print(text: string): void {
-	process.stdout.write(escapeUnprintable(text));
+/**
+ * Writes lines of text or JSON to standard output. Unprintable characters and newlines within a line are
+ * escaped, because paths, file contents and the answers of replicas can contain anything.
+ */
+export function printLines(lines: readonly string[]): void {
+	process.stdout.write(lines.map(line => `${escapeLine(line)}\n`).join(''));
 }
+
+/** Writes one line to standard output, escaped as by `printLines`. */
+export const printLine = (line: string): void => printLines([line]);
 
 /** Writes a progress or error line to standard error. */
 export function log(line: string): void {
@@ -33,7 +39,7 @@ export function logError(error: unknown): number {
 		write(`paxos-chat: ${message}; ${adviceFor(error)}, then try again`, 'error');
 	else write(`paxos-chat: ${isUserError ? '' : 'internal error: '}${message || 'no reason given'}`, 'error');
 	if (process.env.PAXOS_CHAT_DEBUG === '1' && error instanceof Error)
-		process.stderr.write(escapeUnprintable(`${error.stack}\n`));
+		for (const line of String(error.stack).split('\n')) log(`  ${line}`);
 	return isUserError ? error.exitCode : 1;
 }
 

@@ -10,7 +10,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, restoreCommand} from '../cluster/cluster-flags.ts';
 import {findRunningClusters} from '../cluster/cluster-probe.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 
 /**
  * `paxos-chat backup DIRECTORY`: copies the chat in DATA into a new cluster directory with a single replica.
@@ -30,8 +30,8 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 		log,
 		check: found => requireWholeChat(found, lengths, cluster, flags),
 	});
-	print(`${directory} contains the chat from ${flags.data} up to message ${messages}\n`);
-	print(`to start a new cluster from it: ${restoreCommand(directory, flags)}\n`);
+	printLine(`${directory} contains the chat from ${flags.data} up to message ${messages}`);
+	printLine(`to start a new cluster from it: ${restoreCommand(directory, flags)}`);
 	// The copy is known to be complete if DATA holds a majority of the journals, or if a majority confirmed the
 	// end of the log.
 	if (absentReplicas.length === 0 || (report && confirmedLength(report) !== null)) return 0;

@@ -1,6 +1,7 @@
 import type {MonitorReport} from '../../source/chat/client/monitor-report.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {UserError} from '../../source/common/errors.ts';
+import {escapeLine} from '../../source/common/safe-text.ts';
 import {viewName} from '../../source/consensus/index.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
 import {OperationLog} from '../../source/load/operation-log.ts';
@@ -17,7 +18,7 @@ import {
 } from '../cluster/cluster-flags.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
 import {printJson} from '../line-mode/json-lines.ts';
-import {isTerminal, log, print} from '../output.ts';
+import {isTerminal, log, printLines} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {openTui} from '../tui/open-tui.ts';
 import {formatAgreement, formatLoadSummary} from './helpers/load-summary.ts';
@@ -79,9 +80,10 @@ function printReport(report: LoadReport, logs: MonitorReport | undefined, flags:
 	if (flags.json)
 		printJson({...report, agreement: logs?.agreement ?? 'unknown', comparedAt: logs?.comparedAt ?? null});
 	else
-		print(
-			`${[...formatLoadSummary(report), logs ? formatAgreement(logs) : `logs not compared: ${monitorAdvice(flags)}`].join('\n')}\n`,
-		);
+		printLines([
+			...formatLoadSummary(report),
+			logs ? formatAgreement(logs) : `logs not compared: ${monitorAdvice(flags)}`,
+		]);
 }
 
 /** Returns 0 if every message was acknowledged. Otherwise throws a UserError with the reason. */
@@ -120,7 +122,7 @@ class ProgressLine {
 		const where = view === null ? '' : `, view ${viewName(view)}`;
 		const line = `${acknowledged} of ${load.messages} acknowledged, ${currentRate} per second${where}${reason}`;
 		if (this.#isTerminal)
-			process.stderr.write(`\r\u001B[K${line.slice(0, (process.stderr.columns ?? 80) - 1)}`);
+			process.stderr.write(`\r\u001B[K${escapeLine(line).slice(0, (process.stderr.columns ?? 80) - 1)}`);
 		else if (line !== this.#lastLine) log(line);
 		this.#lastLine = line;
 	}

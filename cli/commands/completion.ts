@@ -2,7 +2,7 @@ import {readConfig} from '../../source/chat/config.ts';
 import {type ArgumentType, oneOf, parseValue, path} from '../arguments/argument-types.ts';
 import {argumentsOf, type Command} from '../arguments/command.ts';
 import {commonFlags, type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
-import {print} from '../output.ts';
+import {printLines} from '../output.ts';
 
 type CommandTable = Readonly<Record<string, Command>>;
 
@@ -19,12 +19,12 @@ export async function completion(
 ): Promise<number> {
 	const script = scripts[parseValue('SHELL', shellName, shell)];
 	if (words.length === 0) {
-		print(script);
+		printLines(script.trimEnd().split('\n'));
 		return 0;
 	}
 
 	const candidates = await candidatesFor(words, commands);
-	print(candidates === 'files' ? '<files>\n' : candidates.map(line => `${line.join('\t')}\n`).join(''));
+	printLines(candidates === 'files' ? ['<files>'] : candidates.map(line => line.join('\t')));
 	return 0;
 }
 

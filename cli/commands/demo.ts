@@ -4,7 +4,7 @@ import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner
 import {scenarios} from '../../source/demo/index.ts';
 import {type TourStop, tour} from '../../source/demo/tour.ts';
 import {type Flags, flagVariables} from '../arguments/flags.ts';
-import {isTerminal, log, print} from '../output.ts';
+import {isTerminal, log, printLine, printLines} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import type {Paragraph} from '../tui/demo-content.ts';
 import {openDemoScreen} from '../tui/open-tui.ts';
@@ -46,11 +46,11 @@ export async function demo(args: readonly string[], flags: Flags): Promise<numbe
 		}
 	} finally {
 		await screen?.close();
-		if (!flags.json) print(formatVerdicts(results));
+		if (!flags.json) printLines(formatVerdicts(results));
 	}
 
 	const ok = results.length === selected.length && results.every(isOk);
-	if (flags.json) print(`${JSON.stringify({ok, scenarios: results.map(toJson)})}\n`);
+	if (flags.json) printLine(JSON.stringify({ok, scenarios: results.map(toJson)}));
 	return signal.aborted ? (signal.reason as number) : Number(!ok);
 }
 
@@ -92,12 +92,12 @@ function verdictOf(result: ScenarioResult, description: string): readonly Paragr
 /** Formats the final summary, with one line such as `PASS       failover: …` per scenario. */
 export function formatVerdicts(
 	results: ReadonlyArray<Pick<ScenarioResult, 'scenario' | 'outcome' | 'seen' | 'directory'>>,
-): string {
+): readonly string[] {
 	const kept = results.flatMap(({scenario, directory}) =>
-		directory === null ? [] : [`${scenario}: logs, journals and histories are in ${directory}\n`],
+		directory === null ? [] : [`${scenario}: logs, journals and histories are in ${directory}`],
 	);
-	const verdicts = results.map(({scenario, outcome, seen}) => `${outcome.padEnd(9)}  ${scenario}: ${seen}\n`);
-	return [...kept, ...verdicts].join('');
+	const verdicts = results.map(({scenario, outcome, seen}) => `${outcome.padEnd(9)}  ${scenario}: ${seen}`);
+	return [...kept, ...verdicts];
 }
 
 /** Converts a result to the form that `--json` prints, which docs/json.md describes. */

@@ -12,7 +12,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {withClient, withMonitor} from '../cluster/cluster-access.ts';
 import {clusterError, loadCluster} from '../cluster/cluster-flags.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
-import {log, print} from '../output.ts';
+import {log, printLines} from '../output.ts';
 
 const pageMessages = 1000;
 
@@ -41,7 +41,7 @@ export async function exportRoom([name = mainRoom]: readonly string[], flags: Fl
 			text: '',
 		})) {
 			count += part.messages.length;
-			print(part.messages.map(lineOf).join(''));
+			printLines(part.messages.map(lineOf));
 			if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain');
 		}
 
@@ -63,5 +63,5 @@ function lineOf(message: ChatMessage): string {
 	const {at, nick, target} = message;
 	const date = new Date(at - 60_000 * new Date(at).getTimezoneOffset()).toISOString();
 	const what = target?.isTopic ? ' sets the topic:' : ':';
-	return `${date.slice(0, 10)} ${date.slice(11, 16)} ${safeNick(nick)}${what} ${safeLine(annotatedText(message))}\n`;
+	return `${date.slice(0, 10)} ${date.slice(11, 16)} ${safeNick(nick)}${what} ${safeLine(annotatedText(message))}`;
 }

@@ -7,7 +7,7 @@ import type {Command} from '../arguments/command.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadCluster, nickOf, parseReplicaIds, timeoutMsOf} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 
 /** `paxos-chat kill ID…`: tells each replica to send itself SIGKILL. */
 export const kill: Command['run'] = (ids, flags) => execute(flags, {kind: 'kill'}, ids, 'was killed');
@@ -41,7 +41,7 @@ async function execute(
 	const refused = outcomes.find(({ok, isReached}) => !ok && isReached);
 	const failed = refused ?? (outcomes.some(({ok}) => ok) ? undefined : outcomes[0]);
 	for (const [index, outcome] of outcomes.entries()) {
-		if (outcome.ok) print(`r${ids[index]} ${done}\n`);
+		if (outcome.ok) printLine(`r${ids[index]} ${done}`);
 		else if (outcome !== failed) log(outcome.reason);
 	}
 

@@ -2,7 +2,7 @@ import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, monitorAdvice} from '../cluster/cluster-flags.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 import {errorFromOutcome, openAdminClient} from './faults.ts';
 
 const pollMs = 500;
@@ -31,6 +31,6 @@ export async function foundRunningCluster(flags: Flags): Promise<number> {
 	);
 	if (obstacle !== undefined)
 		throw new UserError(`the cluster is founded, but ${obstacle}; ${monitorAdvice(flags)}`, 4);
-	print(`the cluster is founded, and ${ids.map(id => `r${id}`).join(' ')} vote\n`);
+	printLine(`the cluster is founded, and ${ids.map(id => `r${id}`).join(' ')} vote`);
 	return 0;
 }

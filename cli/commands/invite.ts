@@ -12,7 +12,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {changeMembers} from '../cluster/cluster-access.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 
 const defaultDays = 7;
 const dayMs = 86_400_000;
@@ -27,7 +27,7 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
 	const {expires: days = defaultDays, gateway, readOnly} = flags;
 	if (gateway && readOnly) throw new UserError('--gateway and --read-only are mutually exclusive', 2);
 	const word = await newInvitation(cluster, flags, nick, readOnly ? 'read' : gateway ? 'gateway' : 'write');
-	print(`${encodeInvitation(cluster, {cluster: clusterIdOf(secret), word, nick})}\n`);
+	printLine(encodeInvitation(cluster, {cluster: clusterIdOf(secret), word, nick}));
 	log(
 		`send this line to ${nick}, who runs: paxos-chat join; ${readOnly ? 'anyone who has it can read the chat' : 'the first person to use it becomes a member'}; it expires in ${countOf(days, 'day')}`,
 	);
@@ -58,6 +58,6 @@ export async function revoke([name = '']: readonly string[], flags: Flags): Prom
 	const cluster = loadCluster(flags);
 	await requireSecret(flags, 'revoke');
 	await changeMembers(cluster, flags, nick, {type: 'revoke'});
-	print(`${nick} is no longer a member, and the name is free\n`);
+	printLine(`${nick} is no longer a member, and the name is free`);
 	return 0;
 }

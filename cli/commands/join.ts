@@ -14,7 +14,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {withClient} from '../cluster/cluster-access.ts';
 import {clusterFlags, nickOf, startAdvice} from '../cluster/cluster-flags.ts';
 import {readLines} from '../line-mode/input-lines.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 
 /**
  * `paxos-chat join`: redeems an invitation and saves its cluster as the user's default. The invitation is
@@ -46,10 +46,10 @@ export async function join(_: readonly string[], flags: Flags): Promise<number> 
 	};
 	await writeAtomically(path, `${JSON.stringify(config, null, '\t')}\n`, systemDisk);
 	const command = `${programName}${clusterFlags({...flags, config: path, data: 'data'})}`;
-	print(
+	printLine(
 		isReader
-			? `you can read the chat; to open it, run: ${command} --read-only\n`
-			: `you are a member of the chat, as ${nick}; to open it, run: ${command}\n`,
+			? `you can read the chat; to open it, run: ${command} --read-only`
+			: `you are a member of the chat, as ${nick}; to open it, run: ${command}`,
 	);
 	return 0;
 }

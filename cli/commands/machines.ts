@@ -17,7 +17,7 @@ import {clusterFlags, loadCluster, monitorAdvice, nickOf, parseReplicaId} from '
 import {requireSecret} from '../cluster/credentials.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {checkNewAddress, isOwnAddress} from '../cluster/new-address.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 
 /** A membership change: the ids of the replicas to remove, and the addresses of those to add. */
 export type MachineChange = {readonly leaving: readonly string[]; readonly addresses: readonly string[]};
@@ -37,7 +37,7 @@ export function move(changes: readonly string[], flags: Flags): Promise<number> 
 }
 
 async function run(change: MachineChange, flags: Flags): Promise<number> {
-	print(`${await changeMachines(change, flags, log)}\n`);
+	printLine(await changeMachines(change, flags, log));
 	return 0;
 }
 
@@ -89,7 +89,7 @@ export function cancel(flags: Flags): Promise<number> {
 		const dropped = places.filter(({isLeaving}) => isLeaving).map(({id}) => id);
 		await decide(monitor, places, flags);
 		await untilVoting(monitor, flags, [], dropped, log);
-		print(`the replicas are ${namesOf(kept)}; ${describeReleased(dropped)}\n`);
+		printLine(`the replicas are ${namesOf(kept)}; ${describeReleased(dropped)}`);
 		return 0;
 	});
 }

@@ -1,4 +1,5 @@
 import {setTimeout as sleep} from 'node:timers/promises';
+import {isDeepStrictEqual} from 'node:util';
 import type {Monitor} from '../../source/chat/client/monitor.ts';
 import type {MonitorReport, ReplicaReport} from '../../source/chat/client/monitor-report.ts';
 import {isCutOff} from '../../source/chat/protocol/events.ts';
@@ -7,7 +8,7 @@ import {programName} from '../../source/common/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireAccess, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';
-import {exitWithoutReader, isTerminal, print} from '../output.ts';
+import {exitWithoutReader, isTerminal, printLines} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
 import {openTui} from '../tui/open-tui.ts';
 import {formatTable} from './helpers/table.ts';
@@ -22,7 +23,7 @@ export async function monitor(flags: Flags): Promise<number> {
 async function printOnce(client: Monitor, flags: Flags): Promise<number> {
 	const report = await client.once();
 	requireAccess(client, flags);
-	print(flags.json ? `${JSON.stringify(report)}\n` : formatReport(report));
+	printLines(flags.json ? [JSON.stringify(report)] : formatReport(report));
 	if (report.agreement === 'diverged') return 5;
 	requireAnswer(client, flags);
 	return exitCodes[report.state];
@@ -39,13 +40,13 @@ const intervalMs = 1000;
 async function printRepeatedly(client: Monitor, flags: Flags): Promise<number> {
 	exitWithoutReader();
 	const shutdown = untilShutdown();
-	let last = '';
+	let last: readonly string[] = [];
 	while (!shutdownSignal.aborted) {
 		const report = await client.once();
 		requireAccess(client, flags);
-		const text = flags.json ? `${JSON.stringify(report)}\n` : `${formatReport(report)}\n`;
-		if (flags.json || text !== last) print(text);
-		last = text;
+		const lines = flags.json ? [JSON.stringify(report)] : [...formatReport(report), ''];
+		if (flags.json || !isDeepStrictEqual(lines, last)) printLines(lines);
+		last = lines;
 		await sleep(intervalMs, undefined, {signal: shutdownSignal}).catch(() => {});
 	}
 
@@ -58,7 +59,14 @@ async function printRepeatedly(client: Monitor, flags: Flags): Promise<number> {
  */
 const tableHeader = ['id', 'address', 'state', 'view', 'role', 'decided', 'applied', 'messages', 'hash'];
 
-function formatReport({replicas, agreement, comparedAt, freshThrough, leftOut, why}: MonitorReport): string {
+function formatReport({
+	replicas,
+	agreement,
+	comparedAt,
+	freshThrough,
+	leftOut,
+	why,
+}: MonitorReport): readonly string[] {
 	const text = (value: unknown) => String(value ?? '-');
 	const newest = replicas.reduce((one, other) => (compareViews(other, one) > 0 ? other : one));
 	const currentVoters = newest.voters ?? [];
@@ -88,16 +96,17 @@ function formatReport({replicas, agreement, comparedAt, freshThrough, leftOut, w
 				`has no vote, because the vote belongs to its previous storage; to transfer it: ${programName} replace ${id}`,
 			faults?.isIsolated && 'is isolated from its peers',
 			faults?.loss && `drops ${Math.round(faults.loss * 100)}% of the messages from its peers`,
-		].flatMap(remark => (remark ? [`r${id}: ${remark}\n`] : [])),
+		].flatMap(remark => (remark ? [`r${id}: ${remark}`] : [])),
 	);
-	const voters =
-		currentVoters.length === 0
-			? ''
-			: `epoch ${newest.epoch}: ${currentVoters.map(id => `r${id}`).join(' ')} vote\n`;
 	const where = comparedAt === null ? '' : ` at slot ${comparedAt}`;
 	const missing = leftOut.length === 0 ? '' : `, without ${leftOut.map(id => `r${id}`).join(' ')}`;
-	const freshness = freshThrough === null ? 'possibly stale: not confirmed by a majority\n' : '';
-	return `${formatTable([tableHeader, ...rows])}${remarks.join('')}${voters}agreement ${agreement}${where}${missing}\n${freshness}${why === null ? '' : `${why}\n`}`;
+	const summary = [
+		currentVoters.length > 0 && `epoch ${newest.epoch}: ${currentVoters.map(id => `r${id}`).join(' ')} vote`,
+		`agreement ${agreement}${where}${missing}`,
+		freshThrough === null && 'possibly stale: not confirmed by a majority',
+		why,
+	].flatMap(line => line || []);
+	return [...formatTable([tableHeader, ...rows]), ...remarks, ...summary];
 }
 
 const compareViews = (one: ReplicaReport, other: ReplicaReport): number =>

@@ -1,6 +1,6 @@
 import {spawn} from 'node:child_process';
 import {fileURLToPath, pathToFileURL} from 'node:url';
-import {isTerminal, log, print} from '../output.ts';
+import {isTerminal, log, printLine} from '../output.ts';
 
 /** The command that opens a file in its default application, by platform. */
 const openers: Readonly<Partial<Record<NodeJS.Platform, readonly [program: string, ...args: string[]]>>> = {
@@ -13,7 +13,7 @@ export const pagePath = fileURLToPath(new URL('../../playground.html', import.me
 
 /** `paxos-chat playground`: prints the page's URL and, on a terminal, opens it in the browser. */
 export async function playground(): Promise<number> {
-	print(`${pathToFileURL(pagePath).href}\n`);
+	printLine(pathToFileURL(pagePath).href);
 	if (!isTerminal()) return 0;
 	const [program, ...args] = openers[process.platform] ?? ['xdg-open'];
 	const browser = spawn(program, [...args, pagePath], {detached: true, stdio: 'ignore'});

@@ -7,7 +7,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {changeMembers, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 
 /** `paxos-chat redact POSITION`: erases a message's text from all replicas' logs. Accepts `123` or `#123`. */
 export async function redact([text = '']: readonly string[], flags: Flags): Promise<number> {
@@ -19,7 +19,7 @@ export async function redact([text = '']: readonly string[], flags: Flags): Prom
 		await monitor.once();
 		return findLeftovers(monitor, flags.data);
 	});
-	print(`the text of #${position} was erased from this chat\n`);
+	printLine(`the text of #${position} was erased from this chat`);
 	if (leftovers.length > 0)
 		log(`these unused directories may still contain it; delete them: ${leftovers.join(', ')}`);
 	log('it may already have been read or copied: if it was a password, change it');

@@ -9,7 +9,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
 import {fullClusterFlags, loadCluster, parseReplicaId, restoreCommand} from '../cluster/cluster-flags.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 import {openAdminClient} from './faults.ts';
 import {requireLeader} from './skip.ts';
 
@@ -57,7 +57,7 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 			4,
 		);
 	const subject = ids.length === 1 ? names : `each of ${names}`;
-	print(`${subject} ${hadVote ? 'is already running and voting' : 'now votes with its new storage'}\n`);
+	printLine(`${subject} ${hadVote ? 'is already running and voting' : 'now votes with its new storage'}`);
 	return 0;
 }
 

@@ -4,16 +4,16 @@ import {
 } from '../../source/chat/server/monitoring/input-recording.ts';
 import {fullViewName} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {print} from '../output.ts';
+import {printLines} from '../output.ts';
 
 /** `paxos-chat replay FILE`: replays a trace on the consensus core. Exits with 1 if any output differs. */
 export async function replay([path = '']: readonly string[], flags: Flags): Promise<number> {
 	const result = await replayFile(path);
-	print(flags.json ? `${JSON.stringify(result)}\n` : formatReplay(result));
+	printLines(flags.json ? [JSON.stringify(result)] : formatReplay(result));
 	return result.ok ? 0 : 1;
 }
 
-function formatReplay({lives, steps, torn, replica, broken, difference}: Replay): string {
+function formatReplay({lives, steps, torn, replica, broken, difference}: Replay): readonly string[] {
 	const lines = torn.map(line => `line ${line} is incomplete because its process was killed: skipped`);
 	if (broken) lines.push(`line ${broken.line}: ${broken.text}, as recorded`);
 	const {id, role, view, delivered} = replica;
@@ -24,5 +24,5 @@ function formatReplay({lives, steps, torn, replica, broken, difference}: Replay)
 			? `DIFFERENT: line ${difference.line}, ${difference.text}`
 			: `ok: ${summary}, every output as recorded`,
 	);
-	return `${lines.join('\n')}\n`;
+	return lines;
 }

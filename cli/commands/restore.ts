@@ -10,7 +10,7 @@ import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {clusterFlags, loadCluster} from '../cluster/cluster-flags.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 
 /** `paxos-chat restore SOURCE`: creates a new cluster in DATA from a backup. */
 export async function restore([source = '']: readonly string[], flags: Flags): Promise<number> {
@@ -28,7 +28,7 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 	});
 	const {messages, gaps, isDamaged, absentReplicas, members} = restored;
 	const what = last === undefined ? 'chat' : `last ${countOf(Math.min(last, messages), 'message')}`;
-	print(`${data} is a new cluster with the ${what} of ${source}, up to message ${messages}\n`);
+	printLine(`${data} is a new cluster with the ${what} of ${source}, up to message ${messages}`);
 	for (const gap of gaps) log(`not everything was restored: ${gap}`);
 	if (absentReplicas.length > 0) {
 		const names = joinWithAnd(absentReplicas.toSorted((a, b) => a - b).map(id => `replica-${id}`));
@@ -37,11 +37,11 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 		);
 	}
 
-	print(
-		`anything revoked or redacted after ${source} was written is back: repeat \`revoke\` and \`redact\`\n`,
+	printLine(
+		`anything revoked or redacted after ${source} was written is back: repeat \`revoke\` and \`redact\``,
 	);
-	if (members.length > 0) print(`members: ${members.join(', ')}\n`);
-	for (const step of await nextSteps(restored, cluster, flags)) print(`${step}\n`);
+	if (members.length > 0) printLine(`members: ${members.join(', ')}`);
+	for (const step of await nextSteps(restored, cluster, flags)) printLine(step);
 	return isDamaged ? storageLostCode : 0;
 }
 

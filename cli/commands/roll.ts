@@ -8,7 +8,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, monitorAdvice} from '../cluster/cluster-flags.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 import {openAdminClient} from './faults.ts';
 
 /**
@@ -35,11 +35,11 @@ export async function roll(flags: Flags): Promise<number> {
 		}
 
 		await untilAllVote(monitor, flags);
-		print('all replicas on this machine were restarted and are voting\n');
+		printLine('all replicas on this machine were restarted and are voting');
 		const raised = await raisedLogVersion(monitor, flags);
 		if (raised && raised.slot > startSlot)
-			print(
-				`the log requires protocol ${raised.version} as of slot ${raised.slot}: older releases can no longer participate\n`,
+			printLine(
+				`the log requires protocol ${raised.version} as of slot ${raised.slot}: older releases can no longer participate`,
 			);
 		return 0;
 	});

@@ -16,7 +16,7 @@ import {toUserError} from '../../source/common/system-errors.ts';
 import {systemDisk, systemHost} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
-import {print} from '../output.ts';
+import {printLine} from '../output.ts';
 
 /**
  * `paxos-chat secret`: creates the cluster secret unless it exists, and never prints it. If the cluster uses
@@ -26,15 +26,15 @@ import {print} from '../output.ts';
 export async function secret(flags: Flags): Promise<number> {
 	const {config, metrics} = flags;
 	if (metrics) {
-		print(`${metricsTokenOf(await requireSecret(flags, '--metrics'))}\n`);
+		printLine(metricsTokenOf(await requireSecret(flags, '--metrics')));
 		return 0;
 	}
 
 	const isNewCluster = (await readSecret(flags)) === undefined;
 	if (isNewCluster) await createSecret(flags);
-	else print(`${secretPath(flags)}: already exists, and was not changed\n`);
+	else printLine(`${secretPath(flags)}: already exists, and was not changed`);
 	if (await ensureCertificate(config, flags, isNewCluster))
-		print(`${config}: added a new certificate; copy the file to the other machines of the cluster\n`);
+		printLine(`${config}: added a new certificate; copy the file to the other machines of the cluster`);
 	return 0;
 }
 
@@ -59,15 +59,15 @@ async function createSecret(flags: Flags): Promise<void> {
 		await writeSecretFile(flags, {secret: newSecret(systemHost)}).catch((error: unknown) => {
 			throw toUserError(secretFile, error);
 		});
-		print(`${secretFile}: created; start all replicas with it, then run once: ${programName} found\n`);
+		printLine(`${secretFile}: created; start all replicas with it, then run once: ${programName} found`);
 		return;
 	}
 
 	const founder = addressOf(cluster, flags.id ?? 0);
 	if (!founder) throw new UserError(`--id: ${config} has no replica ${flags.id}`, 2);
 	await found(data, [founder.id]);
-	print(`${secretPath(flags)}: created; copy it to the other machines of the cluster\n`);
-	print(`${data}: contains the storage of r${founder.id}, which must run on ${founder.host}\n`);
+	printLine(`${secretPath(flags)}: created; copy it to the other machines of the cluster`);
+	printLine(`${data}: contains the storage of r${founder.id}, which must run on ${founder.host}`);
 }
 
 /**

@@ -5,7 +5,7 @@ import {integer, parseValue} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
 import {clusterError, loadCluster, timeoutMsOf} from '../cluster/cluster-flags.ts';
-import {log, print} from '../output.ts';
+import {log, printLine} from '../output.ts';
 import {errorFromOutcome, openAdminClient} from './faults.ts';
 
 /** `paxos-chat skip [SLOT]`: makes the leader skip a slot, and prints the slot. */
@@ -17,7 +17,7 @@ export async function skip([slotText]: readonly string[], flags: Flags): Promise
 	const leader = await withMonitor(cluster, flags, monitor => requireLeader(monitor, flags));
 	const outcome = await client.execute(leader, {kind: 'skip', slot});
 	if (outcome.ok) {
-		print(`${outcome.slot}\n`);
+		printLine(String(outcome.slot));
 		log(`r${leader} skips slot ${outcome.slot} if it is still the leader`);
 		return 0;
 	}

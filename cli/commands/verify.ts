@@ -6,18 +6,18 @@ import {
 import {countOf} from '../../source/common/count-of.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';
-import {print} from '../output.ts';
+import {printLines} from '../output.ts';
 import {formatTable} from './helpers/table.ts';
 
 /** `paxos-chat verify`: checks the files in DATA without changing them. Works while replicas run. */
 export async function verify(flags: Flags): Promise<number> {
 	const result = await verifyData(flags.data, loadCluster(flags).sessions, flags.secretFile);
-	print(flags.json ? `${JSON.stringify(result)}\n` : formatVerification(result));
+	printLines(flags.json ? [JSON.stringify(result)] : formatVerification(result));
 	if (result.diverged) return 5;
 	return result.ok ? 0 : 1;
 }
 
-function formatVerification({replicas, problems, divergence, ok}: Verification): string {
+function formatVerification({replicas, problems, divergence, ok}: Verification): readonly string[] {
 	const found = [...problems, ...replicas.flatMap(replica => replica.problems)];
 	if (divergence) {
 		const [first, second] = divergence.replicas;
@@ -25,8 +25,7 @@ function formatVerification({replicas, problems, divergence, ok}: Verification):
 	}
 
 	const verdict = ok ? 'ok: no damage, and each log is a prefix of the longest' : 'NOT ok';
-	const lines = found.map(problem => `${problem}\n`).join('');
-	return `${formatTable([tableHeader, ...replicas.map(rowOf)])}${lines}${verdict}\n`;
+	return [...formatTable([tableHeader, ...replicas.map(rowOf)]), ...found, verdict];
 }
 
 const tableHeader = ['replica', 'state', 'messages', 'bytes', 'log (SHA-256)', 'journal'];

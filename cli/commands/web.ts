@@ -12,7 +12,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {clusterFlags, loadCluster} from '../cluster/cluster-flags.ts';
 import {optionalSecret, requireSecret} from '../cluster/credentials.ts';
 import {followCluster} from '../cluster/follow-cluster.ts';
-import {isTerminal, log, print} from '../output.ts';
+import {isTerminal, log, printLines} from '../output.ts';
 import {toListenError} from './helpers/listen-error.ts';
 import {WebServer} from './helpers/web-server.ts';
 import {newInvitation} from './invite.ts';
@@ -38,7 +38,7 @@ export async function web(flags: Flags): Promise<number> {
 			address =>
 				`http://${formatAddress({host: address, port: chosenPort})}/${key === null ? '' : `?${key}`}`,
 		);
-		print(`${links.join('\n')}\n`);
+		printLines(links);
 		if (isLoopback(host))
 			log(
 				`only this machine can open it; for others: ${programName} web${clusterFlags(flags)} --listen 0.0.0.0:${chosenPort}`,
@@ -96,6 +96,6 @@ function printCode(link: string): void {
 	const rows = renderUnicodeCompact(link, {border: 2}).split('\n');
 	const {columns = 0, rows: height = 0} = process.stdout;
 	if (!isTerminal() || rows.length + 4 > height || rows[0]!.length > columns) return;
-	// Write directly, because `print` would escape the color codes.
+	// Write directly, because `printLines` would escape the color codes.
 	process.stdout.write(rows.map(row => `\u001b[97;40m${row}\u001b[0m\n`).join(''));
 }

@@ -4,7 +4,7 @@ import {decodeRangeRequest} from '../../source/chat/protocol/reading-codec.ts';
 import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../source/chat/state/types.ts';
 import {isCount} from '../../source/common/checks.ts';
-import {print} from '../output.ts';
+import {printLine} from '../output.ts';
 import type {LineResult} from '../tui/slash-commands/command.ts';
 
 /**
@@ -16,7 +16,7 @@ export type ShownMessage = ChatMessage & {readonly room: string};
 const defaultReadLimit = 50;
 
 /** Prints an event as one line of JSON. */
-export const printJson = (event: object): void => print(`${JSON.stringify(event)}\n`);
+export const printJson = (event: object): void => printLine(JSON.stringify(event));
 
 /** Converts a message to its JSON form, with its current text and reactions. */
 export const toJsonMessage = ({

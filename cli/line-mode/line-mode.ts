@@ -31,7 +31,7 @@ import {
 	rememberReplicas,
 	timeoutMsOf,
 } from '../cluster/cluster-flags.ts';
-import {exitWithoutReader, log, print} from '../output.ts';
+import {exitWithoutReader, log, printLines} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {conversationOf, noteOf} from '../tui/conversations.ts';
 import type {LineResult, LineState} from '../tui/slash-commands/command.ts';
@@ -305,18 +305,16 @@ class LineMode {
 			isMentionOf(message, this.#state.nick);
 		const messages = this.#isInteractive ? all.filter(isShown) : all;
 		const {redacted} = this.#client.store;
-		print(
-			messages
-				.map(message => {
-					const {position, room} = message;
-					const nick = safeNick(message.nick);
-					const content = isAmendment(message)
-						? `${nick} ${describeAmendment(message)}`
-						: (noteOf(message, redacted) ?? `${nick}: ${annotatedText(message)}`);
-					const place = room === mainRoom ? '' : `${room} `;
-					return `#${position} ${safeLine(place + content, {keepsTabs: true})}\n`;
-				})
-				.join(''),
+		printLines(
+			messages.map(message => {
+				const {position, room} = message;
+				const nick = safeNick(message.nick);
+				const content = isAmendment(message)
+					? `${nick} ${describeAmendment(message)}`
+					: (noteOf(message, redacted) ?? `${nick}: ${annotatedText(message)}`);
+				const place = room === mainRoom ? '' : `${room} `;
+				return `#${position} ${safeLine(place + content, {keepsTabs: true})}`;
+			}),
 		);
 	}
 

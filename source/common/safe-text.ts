@@ -42,6 +42,9 @@ export function safeNick(nick: string): SafeText {
 export const escapeUnprintable = (text: string): string =>
 	text.replace(emojiOrUnprintable, (match, kept?: string) => kept ?? match.replace(/./gs, escapeCodeUnit));
 
+/** Like `escapeUnprintable`, but also escapes newlines, so that the text cannot forge a line of output. */
+export const escapeLine = (text: string): string => escapeUnprintable(text).replace(/\n/g, escapeCodeUnit);
+
 const escapeCodeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
 const maxCharacters = 4096;

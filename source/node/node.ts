@@ -1,3 +1,4 @@
+import {escapeLine} from '../common/safe-text.ts';
 import {createSystemEnvironment, defaultSettings, systemHost} from '../replication/index.ts';
 import {HttpJoinChannel} from './http-join-channel.ts';
 import {toNodeError} from './node-errors.ts';
@@ -49,4 +50,4 @@ export async function recoverCluster<Command, Result, State>(
 	});
 }
 
-const warn = (line: string): void => process.emitWarning(line, 'PaxosNode');
+const warn = (line: string): void => process.emitWarning(escapeLine(line), 'PaxosNode');

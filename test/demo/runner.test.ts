@@ -35,7 +35,7 @@ test('formatVerdicts prints one line per scenario, after the directories of fail
 		{scenario: 'leader-crash', outcome: 'FAIL', seen: 'a lost message', directory: 'DIRECTORY'},
 		{scenario: 'failover', outcome: 'NOT SHOWN', seen: 'no request was in flight', directory: null},
 	]);
-	expect(verdicts.trim().split('\n')).toEqual([
+	expect(verdicts).toEqual([
 		'leader-crash: logs, journals and histories are in DIRECTORY',
 		'PASS       kill-loop: 8 kills',
 		'FAIL       leader-crash: a lost message',

@@ -154,7 +154,7 @@ function formatOutcomes(): string {
 		];
 	});
 	const head = ['scenario', 'runs', ...outcomes, 'acknowledged', 'longest outage', 'passed repetitions'];
-	return formatTable([head, ...rows]);
+	return `${formatTable([head, ...rows]).join('\n')}\n`;
 }
 
 /** Formats the total duration, dates and commits of all runs, and the quantiles of the `failover` outages. */

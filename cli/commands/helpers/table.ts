@@ -1,10 +1,9 @@
-export function formatTable(rows: ReadonlyArray<readonly string[]>): string {
+export function formatTable(rows: ReadonlyArray<readonly string[]>): readonly string[] {
 	const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map(row => row[column]?.length ?? 0)));
-	const lines = rows.map(row =>
+	return rows.map(row =>
 		row
 			.map((cell, column) => cell.padEnd(widths[column]!))
 			.join('  ')
 			.trimEnd(),
 	);
-	return `${lines.join('\n')}\n`;
 }

@@ -21,6 +21,18 @@ describe('paxos-chat backup while the other replicas are down', () => {
 		expect(existsSync(join(directory.path, 'copy'))).toBe(true);
 	});
 
+	test('escapes a newline in the name of the folder, as do restore and verify', async () => {
+		const name = 'copy\nok: forged';
+		const backup = await directory.run(['backup', name]);
+		const restore = await directory.run(['restore', name, '--data', `${name}2`]);
+		writeFileSync(join(directory.path, name, 'replica-0', 'chat.log'), 'damaged\n');
+		const verify = await directory.run(['verify', '--data', name]);
+		for (const {stdout, stderr} of [backup, restore, verify]) {
+			expect(stdout + stderr).not.toMatch(/^ok: forged/m);
+			expect(stdout).toContain('copy\\u000aok: forged');
+		}
+	}, 60_000);
+
 	test('fails and creates nothing if part of the log is zeroed', async () => {
 		const log = readFileSync(chatLog);
 		const at = log.indexOf('{"position":4,');
