@@ -262,7 +262,10 @@ export const commands = {
 			['paxos-chat replica 0 --skip 12', 'leave slot 12 empty and continue with slot 13'],
 			['paxos-chat replica 0 --trace r0.trace', 'record every input of the consensus core, for `replay`'],
 		],
-		notes: ['A trace contains the messages in plain text, and grows by a few hundred bytes per message.'],
+		notes: [
+			'The first slots found the cluster, and cannot be skipped: slot 1 on one machine, and up to slot f+2 on several.',
+			'A trace contains the messages in plain text, and grows by a few hundred bytes per message.',
+		],
 		run: async (args, flags) => (await import('../commands/replica.ts')).replica(args, flags),
 	},
 	stop: {

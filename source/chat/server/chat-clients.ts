@@ -199,8 +199,14 @@ export class ChatClients {
 	}
 
 	#execute(command: AdminRequest): Promise<CommandResult> {
-		const {commands, replica} = this.#parts.chat;
+		const {commands, replica, voters} = this.#parts.chat;
 		if (isOperatorCommand(command)) return Promise.resolve(commands.execute(command));
+		const {refusalReason} = voters;
+		if (command.kind === 'skip' && refusalReason !== undefined)
+			return Promise.resolve({
+				ok: false,
+				reason: `founding the cluster needs the next slots; ${refusalReason}`,
+			});
 		return executeFaultCommand(command, replica, event => this.#status.report([event]));
 	}
 }

@@ -1,5 +1,5 @@
 import type {Logger} from '../../common/logger.ts';
-import type {ReplicaId} from '../../consensus/index.ts';
+import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {RunningReplica} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {addressOf} from '../cluster.ts';
@@ -64,6 +64,16 @@ export class ChatVoters {
 		if (this.#isFounded || ids.length === 0) return 0;
 		const started = new Set([core.options.id, ...ids, ...voters.livePeers.keys()]);
 		return Math.max(0, 2 * this.#cluster.f - started.size);
+	}
+
+	/**
+	 * The lowest slot that founding the cluster cannot need. Slot 1 names the first voters. The next change of
+	 * voters makes them at least f+1, and each later one may add a single replica.
+	 */
+	get firstSlotAfterFounding(): Slot {
+		const {core, voters} = this.#replica;
+		const changes = Math.min(voters.missing.length, this.#cluster.f + 1);
+		return changes === 0 ? 2 : Math.max(1, core.learner.deliveredSlot) + changes + 1;
 	}
 
 	/** Stops changing the voters and the log version, so that all logs are identical when the cluster stops. */

@@ -86,6 +86,17 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 		sleptMs: () => 1000 * uptime() - performance.now(),
 	});
 	const {replica} = chat;
+	// A change of voters behind a hole would keep the cluster from starting.
+	const lowestSkip = chat.voters.firstSlotAfterFounding;
+	const tooLow = options.skipSlots.find(slot => slot < lowestSkip);
+	if (tooLow !== undefined) {
+		await replica.stop();
+		throw new UserError(
+			`--skip ${tooLow}: founding the cluster may need that slot; the lowest that can be skipped is ${lowestSkip}`,
+			2,
+		);
+	}
+
 	replica.faults.setLoss(options.loss);
 	clients = new ChatClients(options, {chat, directory, httpServer, quota, accessLog, readMarks});
 	// Accept errors such as EMFILE are not fatal; the client will retry.

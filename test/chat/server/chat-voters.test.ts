@@ -190,6 +190,19 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		]);
 	});
 
+	test.each([
+		[2, '0a 1a 2a 3a 4a', 1, 2],
+		[2, '0a 1a 2a 3a 4a', 1000, 2],
+		[2, '', 0, 5],
+		[2, '0a', 1, 5],
+		[2, '0a 1a 2a', 2, 5],
+		[1, '0a', 1, 4],
+	])('with f = %d and the voters "%s" at slot %d, founding ends before slot %d', (f, voters, slot, first) => {
+		core = coreOf(voters);
+		core.learner.deliveredSlot = slot;
+		expect(create(f).firstSlotAfterFounding).toBe(first);
+	});
+
 	test('refuses messages that would be on fewer than f+1 disks', () => {
 		const reasons = ['', '0a', '0a 1a 2a', '0a 1a 2a 3a'].map(voters => {
 			core = coreOf(voters);
