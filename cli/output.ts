@@ -15,9 +15,23 @@ export function printLines(lines: readonly string[]): void {
 /** Writes one line to standard output, escaped as by `printLines`. */
 export const printLine = (line: string): void => printLines([line]);
 
-/** Writes a progress or error line to standard error. */
+let hasProgressLine = false;
+
+/** Writes a progress or error line to standard error, in place of the line that `showProgress` has drawn. */
 export function log(line: string): void {
+	clearProgress();
 	process.stderr.write(`${toSingleLine(line)}\n`);
+}
+
+/** Draws a line on standard error, which must be a terminal. The next line replaces it. */
+export function showProgress(line: string): void {
+	process.stderr.write(`\r\u001B[K${toSingleLine(line).slice(0, (process.stderr.columns ?? 80) - 1)}`);
+	hasProgressLine = true;
+}
+
+export function clearProgress(): void {
+	if (hasProgressLine) process.stderr.write('\r\u001B[K');
+	hasProgressLine = false;
 }
 
 let hasTimestamps = false;

@@ -1,7 +1,6 @@
 import type {MonitorReport} from '../../source/chat/client/monitor-report.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {escapeLine} from '../../source/common/safe-text.ts';
 import {viewName} from '../../source/consensus/index.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
 import {OperationLog} from '../../source/load/operation-log.ts';
@@ -18,7 +17,7 @@ import {
 } from '../cluster/cluster-flags.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
 import {printJson} from '../line-mode/json-lines.ts';
-import {isTerminal, log, printLines} from '../output.ts';
+import {clearProgress, isTerminal, log, printLines, showProgress} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {openTui} from '../tui/open-tui.ts';
 import {formatAgreement, formatLoadSummary} from './helpers/load-summary.ts';
@@ -107,7 +106,6 @@ function exitCodeOf(
  * Shows batch progress: updates one line in place on a terminal, and otherwise logs a line on each change.
  */
 class ProgressLine {
-	readonly #isTerminal = process.stderr.isTTY;
 	readonly #timer: NodeJS.Timeout;
 	#lastLine = '';
 
@@ -121,15 +119,14 @@ class ProgressLine {
 		const reason = currentRate === 0 ? `; ${description}` : '';
 		const where = view === null ? '' : `, view ${viewName(view)}`;
 		const line = `${acknowledged} of ${load.messages} acknowledged, ${currentRate} per second${where}${reason}`;
-		if (this.#isTerminal)
-			process.stderr.write(`\r\u001B[K${escapeLine(line).slice(0, (process.stderr.columns ?? 80) - 1)}`);
+		if (process.stderr.isTTY) showProgress(line);
 		else if (line !== this.#lastLine) log(line);
 		this.#lastLine = line;
 	}
 
 	clear(): void {
 		clearInterval(this.#timer);
-		if (this.#isTerminal) process.stderr.write('\r\u001B[K');
+		clearProgress();
 	}
 }
 
