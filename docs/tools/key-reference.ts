@@ -37,14 +37,15 @@ export function keyReference(): string {
 		return lines.length === 0 ? '' : `### ${title}\n\n| keys | action |\n|---|---|\n${lines.join('\n')}\n`;
 	});
 	const commands = slashNames.map(name => {
-		const {description, needsConfirmation, keys = {}, aliases = []} = commandOf(name);
+		const {description, needsConfirmation, asksUnless, keys = {}, aliases = []} = commandOf(name);
 		const shownKeys = Object.entries(keys).map(
 			([scope, names]) =>
 				`${names.map(key => inlineCode(formatKey(key))).join(' ')}${scope in scopes ? ` ${scopes[scope]}` : ''}`,
 		);
+		const unless = asksUnless === undefined ? '' : `, unless ${asksUnless}`;
 		const also =
 			aliases.length === 0 ? '' : `; also ${aliases.map(alias => inlineCode(`/${alias}`)).join(' ')}`;
-		return `| ${inlineCode(usageOf(name))} | ${shownKeys.join(', ')} | ${description}${needsConfirmation ? ' (asks first)' : ''}${also} | ${inlineCode(exampleOf(name))} |`;
+		return `| ${inlineCode(usageOf(name))} | ${shownKeys.join(', ')} | ${description}${needsConfirmation ? ` (asks first${unless})` : ''}${also} | ${inlineCode(exampleOf(name))} |`;
 	});
 	const settings = settingNames.map(name => {
 		const {description, values} = settingOf(name);
@@ -56,7 +57,8 @@ export function keyReference(): string {
 			'outside the chat. `Ctrl+G` opens a searchable list of all commands and keys.\n',
 		'## Commands\n',
 		'Any unambiguous prefix works, as in `/j dev`. A trailing `!`, as in `/kill r1!`, skips the confirmation unless the chat\n' +
-			'would lose its majority. To send a message that starts with a slash, type `//text`.\n',
+			'would lose its majority. The keys for faults and repairs, including `R` and `H`, always ask. To send a message that\n' +
+			'starts with a slash, type `//text`.\n',
 		`| command | keys | description | example |\n|---|---|---|---|\n${commands.join('\n')}\n`,
 		'## Settings\n',
 		'`/set` lists the settings, and `/set NAME VALUE` changes one. All except `mouse` are saved.\n',

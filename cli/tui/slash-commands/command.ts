@@ -71,6 +71,8 @@ export type SlashCommand = {
 	readonly hint?: string;
 	/** The command asks for confirmation before it acts. */
 	readonly needsConfirmation?: true;
+	/** When the typed command acts without asking nevertheless, as a clause that can follow "unless". */
+	readonly asksUnless?: string;
 	/** The command sends a message or injects a fault, so --read-only disables it. */
 	readonly isWrite?: true;
 	/** The command requires the cluster secret, so it is hidden from members. */

@@ -21,7 +21,10 @@ const share: SlashArgument = {
 
 const faultCommand = (
 	key: string,
-	command: Pick<SlashCommand, 'description' | 'arguments' | 'example' | 'hint' | 'needsConfirmation'>,
+	command: Pick<
+		SlashCommand,
+		'description' | 'arguments' | 'example' | 'hint' | 'needsConfirmation' | 'asksUnless'
+	>,
 	faultOf: (context: CommandContext) => Fault,
 ): SlashCommand => ({
 	arguments: [replicas],
@@ -84,6 +87,7 @@ export const faultCommands = {
 			example: '/restart r1',
 			hint: 'restart',
 			needsConfirmation: true,
+			asksUnless: 'it only starts replicas that are down',
 		},
 		context => {
 			const {state, input, isTyped} = context;

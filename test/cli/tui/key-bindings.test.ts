@@ -15,7 +15,7 @@ import {
 import {formatKey, parseKeys} from '../../../cli/tui/terminal/key-names.ts';
 import {bindings} from '../../../cli/tui/update/overlay-keys.ts';
 import {keyReference} from '../../../docs/tools/key-reference.ts';
-import {enterLine, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {downReplica, enterLine, pictureOf, press, replicasOf, screenInputOf, uiStateOf} from './fixtures.ts';
 
 describe('key bindings', () => {
 	test('bind each key at most once among scopes that are active together', () => {
@@ -47,6 +47,18 @@ describe('key bindings', () => {
 	])('show %s as %s', (key, expected) => {
 		expect(formatKey(key)).toBe(expected);
 	});
+});
+
+test('no command that docs/keys.md marks with "asks first" acts without asking', () => {
+	const rows = readFileSync('docs/keys.md', 'utf8').matchAll(/\(asks first\).* \| `(.+)` \|$/gm);
+	const examples = [...rows].map(([, example]) => example!);
+	expect(examples).toContain('/skip');
+	const inputs = [replicasOf(5), replicasOf(5, downReplica(1))].map(replicas =>
+		screenInputOf({monitor: {replicas}}),
+	);
+	const acts = (line: string) =>
+		inputs.some(input => enterLine(line, input).effects.some(({type}) => type !== 'saveInput'));
+	expect(examples.filter(acts)).toEqual([]);
 });
 
 test('docs/keys.md matches the tables of keys and commands', () => {
