@@ -1,4 +1,5 @@
 import type {FaultAccess} from '../cli/tui/fault-execution.ts';
+import {maxSlotMessages} from '../cli/tui/panes/log-grid.ts';
 import {type Effect, outcome, type UiEvent} from '../cli/tui/state.ts';
 import {isUserAction, UserActions} from '../cli/tui/user-actions.ts';
 import {messageOf} from '../source/common/errors.ts';
@@ -235,7 +236,7 @@ export class Playground {
 			}
 			case 'lookUp':
 				void store
-					.read({slot: effect.slot, after: 0, by: 1, limit: 1})
+					.read({slot: effect.slot, after: 0, by: 1, limit: maxSlotMessages})
 					.then(found => this.#dispatch({type: 'slotFound', found}));
 				break;
 			case 'forget':

@@ -27,6 +27,7 @@ import {partOf, searchedPart} from './conversations.ts';
 import {searchHistory} from './history-search.ts';
 import {InputHistory} from './input-history-file.ts';
 import type {HistorySearch} from './message-search.ts';
+import {maxSlotMessages} from './panes/log-grid.ts';
 import {ScreenController} from './screen-controller.ts';
 import {SettingsFile} from './settings-file.ts';
 import {openInEditor, presentDemo, saveFile} from './side-actions.ts';
@@ -353,7 +354,7 @@ export class Application {
 			case 'readMissed':
 				return this.#readMissed(effect);
 			case 'lookUp': {
-				const found = await store.read({slot: effect.slot, after: 0, by: 1, limit: 1});
+				const found = await store.read({slot: effect.slot, after: 0, by: 1, limit: maxSlotMessages});
 				return screen.dispatch({type: 'slotFound', found});
 			}
 			case 'search':

@@ -25,7 +25,7 @@ export async function executeFault(
 		const {id} = currentLeader(access.monitor.getSnapshot());
 		if (id === null) throw new Error('there is no leader now: try again');
 		const slot = requireOk(await access.send(id, fault)).slot!;
-		const text = `r${id} skips slot ${slot}: the messages in ${slot + 1} and ${slot + 2} will wait for it`;
+		const text = `r${id} skips slot ${slot}: messages in later slots will wait for it`;
 		return {text, skippedSlot: slot};
 	}
 

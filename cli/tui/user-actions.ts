@@ -53,7 +53,11 @@ export class UserActions {
 				const hole = client.store.getSnapshot().serviceState?.hole;
 				const isBlocked = hole != null && hole === this.#skippedSlot;
 				const second = isBlocked && session.hasPendingMessage ? this.#secondSession : null;
-				if (second !== null) this.#secondSession = null;
+				if (second !== null) {
+					this.#secondSession = null;
+					dispatch(outcome(true, 'a second client sends this message: the first still waits for its answer'));
+				}
+
 				await (second ?? session).submit(action.text, action.target);
 				return;
 			}

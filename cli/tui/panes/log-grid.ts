@@ -21,7 +21,7 @@ import {conversationOf} from '../conversations.ts';
 import {allReplicaEvents, sourceLabel} from '../event-feed.ts';
 import {glyphs} from '../glyphs.ts';
 import type {UiState} from '../state.ts';
-import {fill, justify, type Row, span, truncate} from '../text-rows.ts';
+import {fill, justify, type Row, span, truncate, widthOf} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {flow, labeledRows, windowOf} from './lists.ts';
 import {hashCell, stateMark} from './replicas.ts';
@@ -155,11 +155,12 @@ export function logRows(
 	const cursorRow: Row =
 		cursorIndex === -1 ? [] : [fill(labelWidth + cursorIndex * columnWidth), span(glyphs.cursor, 'accent')];
 	const hasLegend = state.view === 'log';
+	const detailHeight = height - head.length - Math.min(grid.length, minGridRows) - 2;
 	const details = hasDetails
 		? [
 				cursorRow,
 				viewRow(input, columns),
-				...slotDetailRows(state, input, cursor, width),
+				...slotDetailRows(state, input, cursor, width, detailHeight),
 				[],
 				...summaryRows(state, input, width),
 				...(hasLegend ? [[], ...legendRows(input, width)] : []),
@@ -282,12 +283,18 @@ function viewRow({monitor}: ScreenInput, {slots, width}: SlotColumns): Row {
 	];
 }
 
-function slotDetailRows(state: UiState, input: ScreenInput, slot: Slot, width: number): readonly Row[] {
+/** Describes a slot. Its messages get as much of `height` as the other facts leave. */
+function slotDetailRows(
+	state: UiState,
+	input: ScreenInput,
+	slot: Slot,
+	width: number,
+	height: number,
+): readonly Row[] {
 	const rows = slotStateRows(state, input, slot, width);
 	if (slot < 1 || slot > lastSlot(input)) return rows;
-	return [
-		...rows,
-		...factRows('value', describeValue(state, input, slot), width),
+	const above = [...rows, ...factRows('value', describeValue(state, input, slot), width)];
+	const below = [
 		...factRows('votes', votesOf(input, slot), width),
 		...eventsOfSlot(input, slot).flatMap(({at, replicas, kind, text}) =>
 			factRows(
@@ -297,6 +304,7 @@ function slotDetailRows(state: UiState, input: ScreenInput, slot: Slot, width: n
 			),
 		),
 	];
+	return [...above, ...messageRows(state, slot, width, height - above.length - below.length), ...below];
 }
 
 const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
@@ -316,7 +324,7 @@ const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
 };
 
 /** Describes the value decided in a slot, or why it is not known. */
-function describeValue({lookup, ownNicks}: UiState, input: ScreenInput, slot: Slot): string {
+function describeValue({lookup}: UiState, input: ScreenInput, slot: Slot): string {
 	if (slot > lastAppliedSlot(input.monitor)) {
 		const states = input.monitor.replicas.map(({status}) => cellOf(status, slot, false).state);
 		if (states.includes('decidedSlot')) return 'decided; applied after all earlier slots';
@@ -328,17 +336,44 @@ function describeValue({lookup, ownNicks}: UiState, input: ScreenInput, slot: Sl
 	if (report.kinds.length === 0) return 'from before this chat log';
 	const others = report.kinds.flatMap(kind => kindTexts[kind] || []);
 	if (end === after) return others.join(', ');
-	const room = first && conversationOf(first, ownNicks);
-	const text = room
-		? `#${first.position} ${room === mainRoom ? '' : `${room} `}${safeNick(first.nick)} ${describeContent(first)}  ${formatTime(first.at)}`
-		: `#${after + 1} is private`;
-	return [`${countOf(end - after, 'message')}; ${text}`, ...others].join(', ');
+	const time = first === undefined ? '' : ` at ${formatTime(first.at)}`;
+	return [`${countOf(end - after, 'message')}${time}`, ...others].join(', ');
 }
 
-const describeContent = (message: ChatMessage): string =>
-	isAmendment(message)
-		? truncate(safeLine(describeAmendment(message)), 60)
-		: `"${truncate(safeLine(message.text), 60)}"`;
+/** How many messages of a slot are read from the chat log. They fit into one page even if they are long. */
+export const maxSlotMessages = 50;
+const factLabelWidth = 8;
+const minMessageRows = 2;
+
+/** Lists the messages of a slot, one per row. If they do not all fit, the last row counts the rest. */
+function messageRows({lookup, ownNicks}: UiState, slot: Slot, width: number, height: number): readonly Row[] {
+	if (lookup?.found?.slot?.slot !== slot) return [];
+	const {after, end, messages} = lookup.found;
+	const maxRows = Math.min(Math.max(minMessageRows, height), maxSlotMessages);
+	const shown = end - after <= maxRows ? end - after : maxRows - 1;
+	const lines = Array.from({length: shown}, (_, index) => {
+		const position = after + 1 + index;
+		const message = messages.find(each => each.position === position);
+		const room = message && conversationOf(message, ownNicks);
+		return room ? describeMessage(message, room, width - factLabelWidth - 1) : `#${position} is private`;
+	});
+	if (after + shown < end) lines.push(`and ${end - after - shown} more, up to #${end}`);
+	return lines.map(line => [fill(factLabelWidth), span(line)]);
+}
+
+/** Describes a message and the request that carried it, shortening the text so that both fit in `width`. */
+function describeMessage(message: ChatMessage, room: string, width: number): string {
+	const {position, nick, text, client, sequence} = message;
+	const author = `#${position} ${room === mainRoom ? '' : `${room} `}${safeNick(nick)} `;
+	const request = `  from client ${safeLine(client.slice(0, 8))}, sequence ${sequence}`;
+	const textWidth = Math.max(minTextWidth, width - widthOf(author + request));
+	const content = isAmendment(message)
+		? truncate(safeLine(describeAmendment(message)), textWidth)
+		: `"${truncate(safeLine(text), textWidth - 2)}"`;
+	return truncate(author + content + request, width);
+}
+
+const minTextWidth = 8;
 
 const maxSlotEvents = 5;
 
@@ -348,7 +383,7 @@ const eventsOfSlot = (input: ScreenInput, slot: Slot) =>
 		.slice(-maxSlotEvents);
 
 const factRows = (name: string, text: string, width: number, tone?: Tone): readonly Row[] =>
-	labeledRows(span(` ${name}`.padEnd(8), 'dim'), span(text, tone), width - 1);
+	labeledRows(span(` ${name}`.padEnd(factLabelWidth), 'dim'), span(text, tone), width - 1);
 
 /** Describes a slot's votes, grouped by view: a value is decided once a majority accepts it in one view. */
 function votesOf({info, monitor}: ScreenInput, slot: Slot): string {

@@ -316,6 +316,25 @@ describe('filtered log view', () => {
 		expect(pictureOf(state, input)).toContain('#41 bob deleted #7');
 	});
 
+	test('lists the messages of a slot with their clients and sequence numbers, as far as they fit', () => {
+		const pictureWith = (end: number) => {
+			const messages = [
+				chatMessageOf(41, {text: 'long '.repeat(50), client: 'a'.repeat(32), sequence: 7}),
+				chatMessageOf(43, {text: 'short', client: 'b'.repeat(32), sequence: 1}),
+			];
+			const slot = {slot: 8, kinds: ['message'], from: 1, through: 8, noOps: []} as const;
+			const lookup = {slot: 8, found: {after: 40, end, messages, slot}};
+			return pictureOf({...log, log: {slot: 8, isIrregularOnly: false}, lookup}, input);
+		};
+		expect(pictureWith(43)).toMatch(
+			/3 messages.*\n.*#41 \w+ "long .*…" +from client aaaaaaaa, sequence 7.*\n.*#42 is private.*\n.*#43 \w+ "short" +from client bbbbbbbb, sequence 1.*\n.*votes/,
+		);
+		const [, last, more] = /#(\d+) is private.*\n.*and (\d+) more, up to #540.*\n.*votes/.exec(
+			pictureWith(540),
+		)!;
+		expect(Number(last) + Number(more)).toBe(540);
+	});
+
 	test('looks up an old slot in the chat log, and notes that its votes are not kept', () => {
 		const slotStates = {from: 900, states: 'E'.repeat(101), views: Array.from({length: 101}, () => 6)};
 		const replicas = allReporting({slotStates, appliedSlot: 1000, decided: 1000, accepted: 1000});
