@@ -1,5 +1,6 @@
 import {mkdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
+import {setTimeout as sleep} from 'node:timers/promises';
 import {describe, expect} from '@jest/globals';
 import {waitUntil} from '../cli/test-process.ts';
 import {root, textOf} from '../source-files.ts';
@@ -19,6 +20,8 @@ const test = testWithTools(
 	machines ? undefined : 'this user is not allowed to create network namespaces',
 );
 const timeoutMs = 180_000;
+/** How long it takes to explain the hole of case 4. This exceeds the default timeout of a client. */
+const explanationMs = 45_000;
 
 /** Returns the code blocks under a heading of docs/assignment.md. */
 function blocksOf(heading: string): ReadonlyArray<{readonly language: string; readonly text: string}> {
@@ -98,32 +101,29 @@ const patternOf = (line: string): RegExp =>
 	new RegExp(`^${line.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&').replaceAll('…', '.*')}$`);
 
 describe.each([
-	['one machine', () => 0],
-	['five machines', (shell: number) => shell],
-])('docs/assignment.md on %s', (where, machineOf) => {
-	const setUp = async () => {
-		const reader = new Reader(machineOf);
-		await reader.follow('With plain commands', `Set up ${where}`);
-		return reader;
-	};
-
+	['one machine', () => 0, explanationMs],
+	['five machines', (shell: number) => shell, 0],
+])('docs/assignment.md on %s', (where, machineOf, pauseMs) => {
 	test(
-		'the logs stay identical while two primaries die',
+		'works from top to bottom, and leaves identical logs after each case',
 		async () => {
-			const reader = await setUp();
+			const reader = new Reader(machineOf);
+			await reader.follow('With plain commands', `Set up ${where}`);
 			await reader.follow('Start the replicas', 'Case 1: normal operation');
 			expect((await reader.commonLog(ids)).filter(line => 'text' in line)).toHaveLength(5000);
 			await reader.follow('Case 2: the primary dies', 'Case 3: the next primary dies too');
 			expect((await reader.commonLog([2, 3, 4])).at(-1)!.position).toBeGreaterThan(5000);
-		},
-		timeoutMs,
-	);
 
-	test(
-		'the skipped slot is a no-op in five identical logs, which survive a crash of all replicas',
-		async () => {
-			const reader = await setUp();
-			await reader.follow('Case 4: the primary skips a slot');
+			await reader.follow('Start over');
+			for (const {language, text} of blocksOf(`Set up ${where}`))
+				if (language === 'console') await reader.type(text);
+			const [untilHole, fromKill] = blocksOf('Case 4: the primary skips a slot');
+			await reader.type(untilHole!.text);
+			// Only a client with an explicit timeout gives up while the hole lasts.
+			const impatient = reader.type(`r2$ echo late | paxos-chat --nick bob --timeout 2
+paxos-chat: nothing was acknowledged for 2 s (waiting: slot 12 is a hole)…`);
+			await Promise.all([impatient, sleep(pauseMs)]);
+			await reader.type(fromKill!.text);
 			const log = await reader.commonLog(ids);
 			expect(log.filter(({slot}) => slot === 12)).toEqual([
 				{position: expect.any(Number), slot: 12, noOp: true},
@@ -131,13 +131,14 @@ describe.each([
 			expect(log.flatMap(({text}) => text ?? [])).toEqual(
 				Array.from({length: 20}, (_, index) => `${index + 1}`),
 			);
-			await reader.follow('Bonus: recovery');
+
+			await reader.follow('Bonus: recovery', 'Stop the replicas');
 			const recovered = await reader.commonLog(ids);
 			expect(recovered.slice(0, log.length)).toEqual(log);
 			const texts = recovered.flatMap(({text}) => text ?? []);
 			expect(new Set(texts).size).toBe(texts.length);
 		},
-		timeoutMs,
+		2 * timeoutMs,
 	);
 });
 
@@ -160,6 +161,36 @@ client$
 #1 alice: hello
 client$ paxos-chat monitor --once --json
 …{"id":0,…"epoch":2,"view":0,"leader":0,…`);
+	},
+	timeoutMs,
+);
+
+test(
+	'a slot that founding may need cannot be skipped, but the next one can',
+	async () => {
+		const reader = new Reader(shell => shell);
+		await reader.follow('With plain commands', 'Set up five machines');
+		// Each replica joins on its own, so that founding takes as many slots as it can.
+		await reader.type(`r0$ paxos-chat replica 0 --skip 4; echo "code $?"
+…--skip 4: founding the cluster may need that slot; the lowest that can be skipped is 5
+code 2
+r0$ paxos-chat replica 0 --skip 5 --faults &
+r1$ paxos-chat replica 1 &
+r2$ paxos-chat replica 2 &
+… r2 view 0 enters view 0…: the voters are now r0 r1 r2
+client$ paxos-chat skip
+paxos-chat: …founding the cluster needs the next slots…
+r3$ paxos-chat replica 3 &
+… r3 view 0 enters view 0…: the voters are now r0 r1 r2 r3
+r4$ paxos-chat replica 4 &
+… r4 view 0 enters view 0…: the voters are now r0 r1 r2 r3 r4
+client$ echo hello | paxos-chat --nick alice
+waiting: slot 5 is a hole
+r0$ kill -9 $!
+client$
+#1 alice: hello
+client$ paxos-chat monitor --once --json
+…{"id":1,…"epoch":3,"view":1,"leader":1,…`);
 	},
 	timeoutMs,
 );
