@@ -1,39 +1,33 @@
 import {registerHooks} from 'node:module';
 import {mock as nodeMock} from 'node:test';
-import {setTimeout as delay} from 'node:timers/promises';
 import {expect} from 'expect';
 
 /**
  * A minimal subset of jest for running tests against mutants. It starts much faster, and stops at the first
- * failure.
+ * failure. It ignores the timeouts of tests, because a slow test must not pass for a caught mutant.
  */
 type TestFunction = (...row: never[]) => unknown;
 type Test = {
 	readonly name: string;
 	readonly run: () => unknown;
-	readonly timeoutMs: number;
 	readonly hooks: Hooks;
 };
 type Hooks = {readonly before: readonly TestFunction[]; readonly after: readonly TestFunction[]};
 
 const tests: Test[] = [];
 let hooks: Hooks = {before: [], after: []};
-let defaultTimeoutMs = 5000;
 
-const addTest = (name: string, run: () => unknown, timeoutMs = defaultTimeoutMs) =>
-	void tests.push({name, run, timeoutMs, hooks});
+const addTest = (name: string, run: () => unknown) => void tests.push({name, run, hooks});
 const each =
 	<Row>(rows: readonly Row[]) =>
-	(name: string, run: (...row: unknown[]) => unknown, timeoutMs?: number) => {
-		for (const row of rows) addTest(name, () => (Array.isArray(row) ? run(...row) : run(row)), timeoutMs);
+	(name: string, run: (...row: unknown[]) => unknown) => {
+		for (const row of rows) addTest(name, () => (Array.isArray(row) ? run(...row) : run(row)));
 	};
 
 export {expect};
 export const test = Object.assign(addTest, {each, concurrent: addTest});
 export const jest = {
-	setTimeout(timeoutMs: number) {
-		defaultTimeoutMs = timeoutMs;
-	},
+	setTimeout(_timeoutMs: number) {},
 	spyOn(object: Record<string, (...args: unknown[]) => unknown>, name: string) {
 		const {mock} = nodeMock.method(object, name);
 		return {
@@ -81,13 +75,10 @@ export async function loadTests(file: string): Promise<readonly string[]> {
 export async function firstFailure(part: string): Promise<string | undefined> {
 	const chosen = tests.filter(({name}) => name.includes(part));
 	if (chosen.length === 0) throw new Error(`there is no test "${part}"`);
-	for (const {name, run, timeoutMs, hooks} of chosen) {
-		const timeout = delay(timeoutMs, undefined, {ref: false}).then(() => {
-			throw new Error(`not finished after ${timeoutMs / 1000} s`);
-		});
+	for (const {name, run, hooks} of chosen) {
 		try {
 			for (const prepare of hooks.before) await prepare();
-			await Promise.race([run(), timeout]);
+			await run();
 		} catch (error) {
 			return `${name}: ${(error as Error).message}`;
 		}

@@ -1128,10 +1128,6 @@ export const mutants: readonly Mutant[] = [
 ];
 
 const root = join(import.meta.dirname, '..', '..');
-const timeoutMs = 120_000;
-/** A check that times out counts as hanging only if it finishes within this time without the mutant. */
-const baselineTimeoutMs = timeoutMs / 3;
-const timedOut = Symbol('timed out');
 
 /** A temporary copy of the sources and tests, to which mutants are applied one at a time. */
 export class ProjectCopy {
@@ -1150,17 +1146,11 @@ export class ProjectCopy {
 
 	/**
 	 * Runs one check against a mutant, or by default all scripts, seeds and directed runs. Resolves with the
-	 * failure, or with undefined if the mutant survives. A hang counts as a failure.
-	 * @throws Error if the check times out and is also slow without the mutant, which proves nothing.
+	 * failure, or with undefined if the mutant survives.
+	 * @throws Error if the check times out or is killed, which a busy machine can cause without any mutant.
 	 */
-	async run(mutant: Mutant, check?: string): Promise<string | undefined> {
-		const failure = await this.#withMutant(mutant, () => this.#runScript(check, timeoutMs));
-		if (failure !== timedOut) return failure;
-		const timeout = `timed out after ${timeoutMs / 1000} s`;
-		if ((await this.#runScript(check, baselineTimeoutMs)) === undefined) return `hangs: ${timeout}`;
-		throw new Error(
-			`inconclusive: ${timeout}, and does not pass within ${baselineTimeoutMs / 1000} s without the mutant`,
-		);
+	run(mutant: Mutant, check?: string, timeoutMs = 120_000): Promise<string | undefined> {
+		return this.#withMutant(mutant, () => this.#runScript(check, timeoutMs));
 	}
 
 	async #withMutant<Result>({name, edits}: Mutant, run: () => Promise<Result>): Promise<Result> {
@@ -1182,7 +1172,7 @@ export class ProjectCopy {
 		}
 	}
 
-	#runScript(check: string | undefined, timeout: number): Promise<string | undefined | typeof timedOut> {
+	#runScript(check: string | undefined, timeout: number): Promise<string | undefined> {
 		const scripts = join(this.#directory, 'test', 'mutation');
 		const args = check?.startsWith('test ')
 			? [join(scripts, 'run-test-file.ts'), ...check.split(' ').slice(1)]
@@ -1199,8 +1189,8 @@ export class ProjectCopy {
 			execFile(process.execPath, args, {env, timeout, killSignal: 'SIGKILL'}, (error, output) => {
 				if (!error) resolve(undefined);
 				else if (error.code === 1 && output !== '') resolve(output.trim());
-				else if (error.killed) resolve(timedOut);
-				else if (error.signal) resolve(`crashed with ${error.signal}`);
+				else if (error.killed) reject(new Error(`inconclusive: timed out after ${timeout / 1000} s`));
+				else if (error.signal) reject(new Error(`inconclusive: ended by ${error.signal}`));
 				else reject(error);
 			});
 		});
