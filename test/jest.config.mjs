@@ -1,5 +1,7 @@
+import {globSync} from 'node:fs';
 import {fileURLToPath} from 'node:url';
 import vm from 'node:vm';
+import {placeOf} from './suites.ts';
 
 if (!vm.SourceTextModule)
 	throw new Error('run the tests through `npm test`: --experimental-vm-modules is missing');
@@ -19,64 +21,21 @@ process.env.PAXOS_CHAT_COMMAND = 'npx paxos-chat';
 for (const name of ['XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME'])
 	process.env[name] = fileURLToPath(new URL('../node_modules/.cache/home-of-tests', import.meta.url));
 
-const pathsOf = names => names.map(name => `<rootDir>/test/${name}`);
-
-/**
- * Slow tests, which `npm test` skips unless given a path; `npm run test:slow` runs them. They include every
- * file that starts a process cluster or a TUI, except `cli/end-to-end`.
- */
-const slow = pathsOf([
-	'cli/replica-lifetime.test.ts',
-	'cli/commands/export.test.ts',
-	'cli/installed.test.ts',
-	'cli/commands/interrupted-removal.test.ts',
-	'cli/commands/join.test.ts',
-	'cli/line-mode/json-mode.test.ts',
-	'cli/commands/machines.test.ts',
-	'cli/commands/redact.test.ts',
-	'cli/commands/replace.test.ts',
-	'cli/several-machines.test.ts',
-	'demo/assignment.test.ts',
-	'demo/runner.test.ts',
-	'demo/scenarios.test.ts',
-	'demo/invited-people.test.ts',
-	'demo/separate-machines.test.ts',
-	'chat/gateway/client-gateway-fuzz.test.ts',
-	'chat/irc/real-clients.test.ts',
-	'examples/',
-	'model-checking/',
-	'mutation/mutants.test.ts',
-	'node/linearizability.test.ts',
-	'replication/peers/peer-transport.test.ts',
-	'releases/',
-	'chat/server/disk-space-cluster.test.ts',
-	'chat/server/full-disk.test.ts',
-	'chat/server/presence.test.ts',
-	'chat/server/processes.test.ts',
-	'simulation/directed-runs.test.ts',
-	'simulation/simulation.test.ts',
-	'tools/',
-	'cli/tui/cluster.e2e.test.ts',
-	'cli/tui/conversations.e2e.test.ts',
-	'cli/tui/demonstration.e2e.test.ts',
-	'cli/tui/exits.e2e.test.ts',
-	'cli/tui/screen.e2e.test.ts',
-	'cli/tui/terminal-kinds.e2e.test.ts',
-	'cli/tui/untrusted-text.e2e.test.ts',
-	'web/',
-]);
-
-const isSlowRun = process.env.TESTS === 'slow';
+const suite = process.env.TESTS ?? 'fast';
+// A test that is named by its path runs whichever suite it is in.
 const hasPath = process.argv.some(argument => /^test\/(?!jest\.config)/.test(argument));
-const patternOf = path => (path.endsWith('/') ? `${path}**/*.test.{ts,tsx}` : path);
+const files = globSync('**/*.test.{ts,tsx}', {cwd: import.meta.dirname}).filter(
+	file => hasPath || placeOf(file).suite === suite,
+);
+if (files.length === 0) throw new Error(`TESTS=${suite} is not a suite: use fast, slow or nightly`);
 
 export default {
 	rootDir: fileURLToPath(new URL('..', import.meta.url)),
-	testMatch: isSlowRun ? slow.map(patternOf) : ['<rootDir>/test/**/*.test.{ts,tsx}'],
-	testPathIgnorePatterns: ['/node_modules/', ...(isSlowRun || hasPath ? [] : slow)],
+	testMatch: files.map(file => `<rootDir>/test/${file}`),
+	...(suite !== 'fast' && {testSequencer: '<rootDir>/test/sequencer.mjs'}),
 	// Tests are idle a third of the time, so three workers saturate two cores. Slow tests start busy processes
 	// of their own.
-	maxWorkers: isSlowRun ? 2 : 3,
+	maxWorkers: suite === 'fast' ? 3 : 2,
 	// Node never frees the modules of a test file, and a large heap slows down later files, so recycle large
 	// workers.
 	workerIdleMemoryLimit: '400MB',

@@ -15,7 +15,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 45
     container:
       # Debian packages every program that the tests drive; on Ubuntu, Chromium is a snap.
       image: node:24-bookworm
@@ -27,14 +27,12 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The mutation tests select their mutants by comparing with the parent commit.
-          fetch-depth: 2
           persist-credentials: false
       - name: Trust the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Install the programs that the tests drive
         run: .ci/install-tools
-      - name: Lint, check types and run all tests
+      - name: Lint, check types and run the fast and slow tests
         run: .ci/run 2>&1 | tee "$RUNNER_TEMP/ci.log"
       - name: Fail if a test was skipped
         run: if grep '^SKIPPED ' "$RUNNER_TEMP/ci.log"; then exit 1; fi

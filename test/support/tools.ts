@@ -5,7 +5,7 @@ import {test} from '@jest/globals';
 type DefineTest = (name: string, run: () => Promise<void>, timeoutMs?: number) => void;
 
 /**
- * If true, a missing tool fails a test instead of skipping it. Set by `.ci/run`, which installs the tools.
+ * If true, a missing tool fails a test instead of skipping it. `.ci/prepare` installs the tools and sets it.
  */
 const areToolsRequired = process.env.REQUIRE_TOOLS === '1';
 

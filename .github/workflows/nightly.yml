@@ -1,0 +1,34 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    container:
+      # Debian packages every program that the tests drive; on Ubuntu, Chromium is a snap.
+      image: node:24-bookworm
+      # --privileged lets tests create network namespaces and mount small file systems. --init reaps killed replicas.
+      options: --privileged --init
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Trust the checkout
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Install the programs that the tests drive
+        run: .ci/install-tools
+      - name: Run the nightly tests and fresh seeds
+        run: .ci/nightly 2>&1 | tee "$RUNNER_TEMP/ci.log"
+      - name: Fail if a test was skipped
+        run: if grep '^SKIPPED ' "$RUNNER_TEMP/ci.log"; then exit 1; fi

@@ -1,0 +1,28 @@
+import {execFileSync} from 'node:child_process';
+import {matchesGlob} from 'node:path';
+import {expect, test} from '@jest/globals';
+import {filesIn, root, textOf} from './source-files.ts';
+import {nightlyPatterns, slowFiles} from './suites.ts';
+
+const testFiles = filesIn('test')
+	.filter(path => /\.test\.tsx?$/.test(path))
+	.map(path => path.slice('test/'.length));
+
+test('Jest runs every test file in exactly one suite', () => {
+	const args = ['node_modules/jest/bin/jest.js', '--config', 'test/jest.config.mjs', '--listTests'];
+	const listed = ['fast', 'slow', 'nightly'].flatMap(TESTS => {
+		const options = {cwd: root, env: {...process.env, TESTS}, encoding: 'utf8'} as const;
+		return execFileSync(process.execPath, args, options).trimEnd().split('\n');
+	});
+	expect(listed.map(path => path.slice(`${root}/test/`.length)).sort()).toEqual([...testFiles].sort());
+}, 60_000);
+
+test('every entry of a suite matches a test file', () => {
+	const isUnused = (pattern: string) => !testFiles.some(file => matchesGlob(file, pattern));
+	expect([...slowFiles, ...nightlyPatterns].filter(isUnused)).toEqual([]);
+});
+
+test('docs/testing.md lists the files of the slow suite, and no other', () => {
+	const rows = textOf('docs/testing.md').matchAll(/^\| `test\/([^`]+)` \| \S/gm);
+	expect(Array.from(rows, ([, file]) => file).sort()).toEqual([...slowFiles].sort());
+});

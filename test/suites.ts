@@ -1,0 +1,57 @@
+/**
+ * Assigns every test file to one suite. `.ci/run` runs `fast` and `slow`, and `.ci/nightly` runs `nightly`. A
+ * file that neither list matches is in `fast`. Paths are relative to `test/`. Files start in the order of
+ * their list, so put long ones first.
+ */
+import {matchesGlob} from 'node:path';
+
+export type Suite = 'fast' | 'slow' | 'nightly';
+
+/**
+ * The searches for safety violations, and one run with real processes of each case of the assignment and of
+ * each kind of component. docs/testing.md says what each file stands for.
+ */
+export const slowFiles: readonly string[] = [
+	'demo/scenarios.test.ts',
+	'cli/tui/screen.e2e.test.ts',
+	'cli/commands/machines.test.ts',
+	'chat/irc/real-clients.test.ts',
+	'node/linearizability.test.ts',
+	'web/viewer.test.ts',
+	'demo/separate-machines.test.ts',
+	'replication/peers/peer-transport.test.ts',
+	'cli/signals.test.ts',
+	'cli/installed.test.ts',
+	'web/lesson.test.ts',
+	'simulation/directed-runs.test.ts',
+	'model-checking/model-checker.test.ts',
+	// Last, because its threads use every core that the other files have left.
+	'simulation/simulation.test.ts',
+];
+
+/** Glob patterns for all other tests that take long. `slowFiles` takes precedence. */
+export const nightlyPatterns: readonly string[] = [
+	'soak/**',
+	'demo/**',
+	'cli/replica-lifetime.test.ts',
+	'cli/several-machines.test.ts',
+	'**/*.e2e.test.ts',
+	'releases/**',
+	'examples/**',
+	'web/**',
+	'chat/server/{disk-space-cluster,full-disk,presence,processes}.test.ts',
+	'cli/commands/{export,interrupted-removal,join,redact,replace}.test.ts',
+	'cli/line-mode/json-mode.test.ts',
+	'cli/special-files.test.ts',
+	'chat/gateway/client-gateway-fuzz.test.ts',
+	'tools/**',
+	// Last, because it keeps two cores busy, which would disturb tests that run in real time.
+	'mutation/mutants.test.ts',
+];
+
+/** Returns the suite of a test file, and its place in the order in which that suite starts its files. */
+export function placeOf(file: string): {readonly suite: Suite; readonly rank: number} {
+	if (slowFiles.includes(file)) return {suite: 'slow', rank: slowFiles.indexOf(file)};
+	const rank = nightlyPatterns.findIndex(pattern => matchesGlob(file, pattern));
+	return rank === -1 ? {suite: 'fast', rank: 0} : {suite: 'nightly', rank};
+}
