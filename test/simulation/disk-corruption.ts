@@ -9,18 +9,18 @@ export type Corruption = (image: Image, random: Random) => void;
 
 /** Flips one journal bit. Spares the payload of the last record, where corruption looks like a torn write. */
 export const flippedBit: Corruption = (image, random) => {
-	const files = filesOf(image);
+	const files = filesOf(image, {sparesEmptyRecord: false});
 	if (files.length === 0) return;
 	const {content, end} = random.pick(files);
 	content[random.below(end)]! ^= 1 << random.below(8);
 };
 
 /**
- * Overwrites a synced sector with zeros or with another sector's data. Spares the last record, like
- * `flippedBit`.
+ * Overwrites a synced sector with zeros or with another sector's data. Spares the last record even if it is
+ * empty, because a journal that has lost its whole tail looks as if the tail had never been written.
  */
 export const misdirectedWrite: Corruption = (image, random) => {
-	const files = filesOf(image);
+	const files = filesOf(image, {sparesEmptyRecord: true});
 	if (files.length === 0) return;
 	const {content, end} = random.pick(files);
 	const whole = Math.floor(end / sectorBytes);
@@ -38,7 +38,10 @@ export const misdirectedWrite: Corruption = (image, random) => {
  * Returns each journal segment with the end of its corruptible range. Segments without such a range are
  * omitted.
  */
-function filesOf(image: Image): {readonly content: Buffer; readonly end: number}[] {
+function filesOf(
+	image: Image,
+	{sparesEmptyRecord}: {readonly sparesEmptyRecord: boolean},
+): {readonly content: Buffer; readonly end: number}[] {
 	const segments = [...image].filter(([path]) => path.endsWith('.segment')).sort();
 	const files = segments.map(([, content]) => {
 		let [last, end] = [0, 0];
@@ -47,6 +50,6 @@ function filesOf(image: Image): {readonly content: Buffer; readonly end: number}
 		return {content, last, end};
 	});
 	const newest = files.findLast(({end}) => end > 0);
-	if (newest && newest.end > newest.last + headerBytes) newest.end = newest.last;
+	if (newest && (sparesEmptyRecord || newest.end > newest.last + headerBytes)) newest.end = newest.last;
 	return files.filter(({end}) => end > 0);
 }
