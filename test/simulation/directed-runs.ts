@@ -31,12 +31,11 @@ type Bounds = Omit<DirectedRun, 'name' | 'n' | 'run'>;
 const unitsPerSecond = 1000;
 
 const chat = async (simulation: Simulation, time: number, pause = 300) => {
-	for (const client of clientsOf(simulation)) client.chat(Number.POSITIVE_INFINITY, pause);
+	for (const client of simulation.clients) client.chat(Number.POSITIVE_INFINITY, pause);
 	await simulation.advance(time);
 };
-const clientsOf = ({clients}: Simulation) => [...clients.values()];
 const answerCount = (simulation: Simulation) =>
-	clientsOf(simulation).reduce((sum, {answeredCount}) => sum + answeredCount, 0);
+	simulation.clients.reduce((sum, {answeredCount}) => sum + answeredCount, 0);
 const expectThat = (condition: boolean, otherwise: string) => {
 	if (!condition) throw new Error(otherwise);
 };
@@ -45,7 +44,7 @@ const expectView = ({highestView}: Simulation, view: number) =>
 const expectSameLogs = ({machines}: Simulation, ids: readonly ReplicaId[]) =>
 	expectThat(new Set(ids.map(id => machines[id]!.currentRun?.log)).size === 1, 'logs differ');
 const expectSameLogsWhenQuiet = async (simulation: Simulation) => {
-	for (const client of clientsOf(simulation)) client.stopChatting();
+	for (const client of simulation.clients) client.stopChatting();
 	await simulation.advance(2 * unitsPerSecond);
 	expectSameLogs(simulation, simulation.ids);
 };
@@ -102,7 +101,7 @@ function weakFollower(n: number, id: ReplicaId): DirectedRun[] {
 			directedRun(`${id} receives nothing, ${name}`, n, unaffected, async simulation => {
 				simulation.links.cut(simulation.ids, [id]);
 				await chat(simulation, 15 * unitsPerSecond);
-				const said = clientsOf(simulation).reduce((sum, client) => sum + client.submittedCount, 0);
+				const said = simulation.clients.reduce((sum, client) => sum + client.submittedCount, 0);
 				const slots = simulation.checker.decided.size;
 				expectThat(slots <= said + 5, `${slots} slots for ${said} messages`);
 			}),
@@ -196,10 +195,10 @@ function pendingWork(n: number): DirectedRun[] {
 			simulation.crash(0);
 			await simulation.advance(2 * unitsPerSecond);
 			// Let the most recent decisions reach every replica.
-			for (const client of clientsOf(simulation)) client.stopChatting();
+			for (const client of simulation.clients) client.stopChatting();
 			await simulation.advance(unitsPerSecond);
 			expectSameLogs(simulation, simulation.ids.slice(1));
-			expectThat(clientsOf(simulation)[1]!.answeredCount >= 3, 'the hole was not filled');
+			expectThat(simulation.clients[1]!.answeredCount >= 3, 'the hole was not filled');
 		}),
 		directedRun(
 			'a follower lags while the leader receives nothing',
@@ -209,7 +208,7 @@ function pendingWork(n: number): DirectedRun[] {
 				const {links, ids} = simulation;
 				links.cut(ids, [n - 1]);
 				await chat(simulation, 5 * unitsPerSecond);
-				for (const client of clientsOf(simulation)) client.stopChatting();
+				for (const client of simulation.clients) client.stopChatting();
 				await simulation.advance(2 * unitsPerSecond);
 				links.restoreAll();
 				links.cut(ids, [0]);
@@ -227,7 +226,7 @@ function pendingWork(n: number): DirectedRun[] {
 				const others = ids.slice(1);
 				for (const id of others) links.cut([id], others);
 				links.cut([0], [n - 1]);
-				clientsOf(simulation)[0]!.submit();
+				simulation.clients[0]!.submit();
 				await simulation.advance(25);
 				links.restoreAll();
 				links.cut(ids, [0]);
@@ -247,7 +246,7 @@ function pendingWork(n: number): DirectedRun[] {
 			expectThat(simulation.rejectedCount > 0, 'no request was rejected');
 			links.restoreAll();
 			await simulation.advance(10 * unitsPerSecond);
-			expectThat(!clientsOf(simulation).some(({answeredCount}) => answeredCount < 5), 'no recovery');
+			expectThat(!simulation.clients.some(({answeredCount}) => answeredCount < 5), 'no recovery');
 		}),
 	];
 }

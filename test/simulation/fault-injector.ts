@@ -332,7 +332,7 @@ const faultActions: Readonly<
 	},
 
 	'client restart'({random, clients}) {
-		random.pick([...clients.values()]).restart();
+		random.pick(clients).restart();
 		return undefined;
 	},
 };

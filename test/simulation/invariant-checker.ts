@@ -1,3 +1,4 @@
+import type {Rejection} from '../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import {decodeLogLines} from '../../source/chat/state/log-lines.ts';
@@ -8,7 +9,8 @@ import type {
 	ChatMessage,
 	ChatProposal,
 	ChatValue,
-	MessageRequest,
+	ClientMessage,
+	ClientRequest,
 	Request,
 	RequestResult,
 } from '../../source/chat/state/types.ts';
@@ -38,12 +40,14 @@ type Vote = {readonly view: View; readonly text: string};
 /** The result of applying a slot. It must be the same on every replica. */
 type SlotResult = {readonly text: string; readonly hash: string; readonly position: number};
 
-/** A client message, recorded at the time of its submission. */
+/** A request that carries a client message, recorded when it is first sent. */
 type Submission = {
-	readonly request: MessageRequest;
+	readonly request: ClientMessage;
 	/** The highest acknowledged position and the highest applied slot at the time of submission. */
 	readonly acknowledgedBefore: number;
 	readonly appliedBefore: Slot;
+	/** Whether the client was told that this request was not applied, and so that it is safe to resend. */
+	isReportedNotApplied: boolean;
 };
 
 /**
@@ -68,12 +72,21 @@ export class InvariantChecker {
 	/** All storage directories that ever existed, and the current one of each replica. */
 	readonly #durableStates: DurableState[] = [];
 	readonly #currentStates: DurableState[] = [];
-	/** The submitted messages, indexed by their text, which is unique within a simulation. */
-	readonly #submissions = new Map<string, Submission>();
+	/**
+	 * The submitted messages, indexed by their text, which is unique within a simulation. A message has several
+	 * requests if it was resent in a new session.
+	 */
+	readonly #submissions = new Map<string, Submission[]>();
 	readonly #openings = new Set<string>();
+	/** The user behind each client id. A user gets a new client id whenever a session expires. */
+	readonly #people = new Map<string, string | undefined>();
 	readonly #positions = new Map<string, number>();
-	/** The texts of messages that were reported to their clients as not applied, and so as safe to resend. */
-	readonly #notApplied = new Set<string>();
+	/** The ids of the clients that have restarted, and so may not know which sequence numbers they have used. */
+	readonly #resumedClients = new Set<string>();
+	/** The refused requests, as "client/session/sequence". Only their numbers may be skipped or reused. */
+	readonly #refused = new Set<string>();
+	/** The text that each "client/session/sequence" was last used for. */
+	readonly #texts = new Map<string, string>();
 	readonly #messages = new Map<number, ChatMessage>();
 	/** The positions of deleted messages and of their edits. */
 	readonly #erased = new Set<number>();
@@ -129,32 +142,55 @@ export class InvariantChecker {
 	}
 
 	/** Records the first submission of a client request. */
-	onSubmitted(request: Request) {
+	onSubmitted(request: Request | ClientRequest) {
 		if (request.type === 'raiseLogVersion') return;
-		if (request.type !== 'message') this.#openings.add(request.client);
-		else
-			this.#submissions.set(request.text, {
-				request,
-				acknowledgedBefore: this.#highestAcknowledged,
-				appliedBefore: Math.max(0, this.#slotResults.length - 1),
-			});
+		if (request.type !== 'message') {
+			this.#openings.add(request.client);
+			return;
+		}
+
+		this.oneMessagePerNumber(request);
+		const submission = {
+			request,
+			acknowledgedBefore: this.#highestAcknowledged,
+			appliedBefore: Math.max(0, this.#slotResults.length - 1),
+			isReportedNotApplied: false,
+		};
+		this.#submissions.set(request.text, [...(this.#submissions.get(request.text) ?? []), submission]);
+	}
+
+	/** Checks that a session does not send two messages under one sequence number. */
+	oneMessagePerNumber({client, session, sequence, text}: ClientMessage) {
+		const id = `${client}/${session}/${sequence}`;
+		const known = this.#texts.get(id) ?? text;
+		this.#texts.set(id, text);
+		if (known === text || this.#refused.has(id)) return;
+		throw new InvariantViolation('per-session order', `${id} is used for "${known}" and for "${text}"`);
+	}
+
+	/** Records that a client has restarted with its secret. */
+	onResumed(client: string) {
+		this.#resumedClients.add(client);
+	}
+
+	/** Checks a message that a session has reported to its user as `failed`. */
+	onFailed(text: string) {
+		for (const submission of this.#submissions.get(text) ?? []) submission.isReportedNotApplied = true;
+		this.notAppliedMeansNever(text);
 	}
 
 	/** Checks a result that a client has received. */
-	onAnswered(request: MessageRequest, answer: RequestResult) {
-		if (answer.status === 'gap') {
-			throw new InvariantViolation(
-				'per-session order',
-				`${request.client}/${request.session}/${request.sequence} skipped a number`,
-			);
-		}
-
-		const {appliedBefore} = this.#submissions.get(request.text)!;
+	onAnswered(request: ClientMessage, answer: RequestResult | Rejection) {
+		const {client, session, sequence} = request;
+		if (answer.status === 'refused') this.#refused.add(`${client}/${session}/${sequence}`);
+		if (answer.status === 'gap' && !this.#refused.has(`${client}/${session}/${sequence - 1}`))
+			throw new InvariantViolation('per-session order', `${client}/${session}/${sequence} skipped a number`);
+		const submission = this.#submissionOf(request);
 		if (
 			answer.status === 'declined' ||
-			(answer.status === 'expired' && answer.unknownThrough <= appliedBefore)
+			(answer.status === 'expired' && answer.unknownThrough <= submission.appliedBefore)
 		) {
-			this.#notApplied.add(request.text);
+			submission.isReportedNotApplied = true;
 			this.notAppliedMeansNever(request.text);
 		}
 
@@ -247,6 +283,8 @@ export class InvariantChecker {
 		this.decidedByAMajority(slot, text);
 		this.validity(slot, value);
 		this.decided.set(slot, text);
+		for (const request of value.requests)
+			if (request.type === 'openSession') this.#people.set(request.client, request.opener?.person);
 		if (value.next) this.#configurations.push(value.next);
 	}
 
@@ -260,18 +298,23 @@ export class InvariantChecker {
 		this.logsAreIdentical(id, slot, after);
 	}
 
+	/** Returns the submission of a message under this client id. Each resend has a new one. */
+	#submissionOf({client, text}: Pick<ChatMessage, 'client' | 'text'>): Submission {
+		return this.#submissions.get(text)!.findLast(({request}) => request.client === client)!;
+	}
+
 	/** Checks a chat message the first time that any replica applies it. */
 	#onMessage(message: ChatMessage) {
 		const {slot, position, text} = message;
 		this.exactlyOnce(position, text);
-		const {request, acknowledgedBefore} = this.#submissions.get(text)!;
+		const {request, acknowledgedBefore} = this.#submissionOf(message);
 		this.sessionOrder(slot, request);
 		this.realTimeOrder(position, text, acknowledgedBefore);
 		this.messageTexts[position] = text;
 		this.#positions.set(text, position);
-		this.notAppliedMeansNever(text);
 		this.referencesAreAllowed(message);
 		this.#messages.set(position, message);
+		this.notAppliedMeansNever(text);
 		const reference = message.target?.reference;
 		if (reference?.kind !== 'delete') return;
 		this.#erased.add(reference.position);
@@ -299,12 +342,13 @@ export class InvariantChecker {
 		const {kind, position: referred} = target.reference;
 		const original = this.#messages.get(referred);
 		const readers = original?.target?.readers;
+		const personOf = (id: string) => this.#people.get(id) ?? id;
 		const isAllowed =
 			original !== undefined &&
 			!this.#erased.has(referred) &&
 			`${readers?.toSorted()}` === `${target.readers?.toSorted()}` &&
-			(readers?.includes(client) ?? true) &&
-			(kind === 'reply' || kind === 'react' || original.client === client);
+			(readers?.includes(personOf(client)) ?? true) &&
+			(kind === 'reply' || kind === 'react' || personOf(original.client) === personOf(client));
 		if (!isAllowed)
 			throw new InvariantViolation(
 				'references are valid',
@@ -448,14 +492,15 @@ export class InvariantChecker {
 	validity(slot: Slot, value: ChatValue) {
 		for (const request of value.requests) {
 			const isMessage = request.type === 'message';
-			const submitted = isMessage && this.#submissions.get(request.text)?.request;
 			const isOpening = !isMessage && 'client' in request && this.#openings.has(request.client);
 			const isSaid =
 				isMessage &&
-				submitted &&
-				submitted.client === request.client &&
-				submitted.session === request.session &&
-				submitted.sequence === request.sequence;
+				this.#submissions
+					.get(request.text)
+					?.some(
+						({request: {client, session, sequence}}) =>
+							client === request.client && session === request.session && sequence === request.sequence,
+					);
 			if (!isOpening && !isSaid)
 				throw new InvariantViolation(
 					'validity',
@@ -482,7 +527,8 @@ export class InvariantChecker {
 
 	notAppliedMeansNever(text: string) {
 		const position = this.#positions.get(text);
-		if (position === undefined || !this.#notApplied.has(text)) return;
+		if (position === undefined || !this.#submissionOf(this.#messages.get(position)!).isReportedNotApplied)
+			return;
 		throw new InvariantViolation(
 			'a request reported as not applied is never applied',
 			`a client was told that "${text}" was not applied, but it is at ${position}`,
@@ -490,11 +536,13 @@ export class InvariantChecker {
 	}
 
 	/**
-	 * Checks that a client's sequence numbers are consecutive. A new session may continue them or restart at 1.
+	 * Checks that a client's sequence numbers are consecutive. They may start again at 1 only in a new
+	 * session of a client that has restarted.
 	 */
-	sessionOrder(slot: Slot, {client, session, sequence}: MessageRequest) {
+	sessionOrder(slot: Slot, {client, session, sequence}: ClientMessage) {
 		const last = this.#sequences.get(client) ?? {session: 0, sequence: 0};
-		const isNext = sequence === last.sequence + 1 || (session !== last.session && sequence === 1);
+		const mayStartAgain = session !== last.session && this.#resumedClients.has(client);
+		const isNext = sequence === last.sequence + 1 || (mayStartAgain && sequence === 1);
 		if (!isNext) {
 			throw new InvariantViolation(
 				'per-session order',
@@ -514,7 +562,7 @@ export class InvariantChecker {
 		);
 	}
 
-	acknowledgedIsInLog({text}: MessageRequest, position: number, slot: Slot) {
+	acknowledgedIsInLog({text}: ClientMessage, position: number, slot: Slot) {
 		if (this.messageTexts[position] !== text) {
 			throw new InvariantViolation(
 				'acknowledged messages are in the log',

@@ -316,9 +316,12 @@ class SimulationRun {
 		// Either each request goes to a random replica, or all go to one.
 		const chooseReplica = random.chance(0.5) ? () => one : () => random.pick(ids);
 		this.#clients = ['ada', 'bob', 'cyd'].map(
-			name => new SimulatedClient(this.#simulation, name, chooseReplica, 'everybody'),
+			name => new SimulatedClient(this.#simulation, name, chooseReplica),
 		);
-		for (const client of this.#clients) client.deletesMessages = config.seed % 3 === 0;
+		for (const client of this.#clients) {
+			client.competesForName = true;
+			client.deletesMessages = config.seed % 3 === 0;
+		}
 	}
 
 	async report(): Promise<RunReport> {

@@ -1,11 +1,15 @@
 import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
+import {completeRequest} from '../../source/chat/gateway/request-completion.ts';
 import type {ChatListener} from '../../source/chat/log/chat-machine.ts';
 import {readStateCache} from '../../source/chat/log/state-cache.ts';
+import {createRejection} from '../../source/chat/protocol/client-codec.ts';
+import type {Rejection} from '../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
 import {chatCodecs} from '../../source/chat/protocol/peer-codec.ts';
 import {type ChatReplica, type RunningChat, startChatReplica} from '../../source/chat/server/chat-replica.ts';
+import {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
 import type {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
-import type {Request, RequestResult, SubmittedRequest} from '../../source/chat/state/types.ts';
+import type {ClientRequest, Request, RequestResult} from '../../source/chat/state/types.ts';
 import {type ProtocolEvent, Replica, type ReplicaId, type Slot} from '../../source/consensus/index.ts';
 import {decodeEntry} from '../../source/replication/journal/entry-codec.ts';
 import {payloadOf, recordAt} from '../../source/replication/journal/record.ts';
@@ -15,6 +19,7 @@ import type {SimulatedProcess} from '../../source/simulation/simulated-process.t
 import {dataDirectory} from './founding.ts';
 import {InvariantViolation} from './invariant-checker.ts';
 import type {ReplicaMachine} from './replica-machine.ts';
+import type {SimulatedClient} from './simulated-client.ts';
 import type {Simulation} from './simulation.ts';
 import {describeChatMessages, describeEntry, describeMessage, formatEvent} from './trace-format.ts';
 
@@ -36,8 +41,10 @@ export class RunningChatReplica {
 	readonly #machine: ReplicaMachine;
 	readonly #process: SimulatedProcess;
 	#chat: ChatReplica | undefined;
-	/** The clients that have sent requests to this run, and receive its results. */
-	readonly #clients = new Set<string>();
+	/** Supplies the service state for clients. It is never started, because there are no monitors. */
+	#status: StatusReporter | undefined;
+	/** The clients that have sent requests to this run, and receive its results, by client id. */
+	readonly #clients = new Map<string, SimulatedClient>();
 	/** How far each journal segment has been read for the checker. */
 	readonly #segmentOffsets = new Map<string, number>();
 	/** The peer that was asked for its log, and the applied slot at that time. */
@@ -108,12 +115,19 @@ export class RunningChatReplica {
 		if (this.isStarted) this.#process.dispatch(this.replica.guard(() => order(this.replica)));
 	}
 
-	submit(request: SubmittedRequest): void {
+	submit(request: ClientRequest, client: SimulatedClient): void {
 		this.handle(() => {
-			this.#clients.add(request.client);
+			this.#clients.set(request.client, client);
 			const chat = this.#chat!;
+			const visitor = {person: client.person, isTrusted: true, invitation: null};
+			const completed = completeRequest(request, visitor, chat.state, true, () => client.newNonce());
+			if (typeof completed === 'string') {
+				this.#sendResults([createRejection(request, 'refused', completed)]);
+				return;
+			}
+
 			const refusal = this.#simulation.hasVoterPolicy ? chat.voters.refusalReason : undefined;
-			const {results, refused} = chat.submit([request], refusal);
+			const {results, refused} = chat.submit([completed], refusal);
 			if (refused.length > 0) this.#simulation.cover('a request was refused during bootstrap');
 			for (const result of results) {
 				this.#simulation.cover('a retry was answered from the session table');
@@ -145,6 +159,16 @@ export class RunningChatReplica {
 			log: line => this.#onLogLine(line),
 		});
 		this.#chat = chat;
+		this.#status = new StatusReporter({
+			chat,
+			cluster,
+			hasFaultInjection: false,
+			clients: () => this.#clients.size,
+			log() {},
+			hasMonitors: () => false,
+			sendEvents() {},
+			sendStatus() {},
+		});
 		this.#recoveredSlot = chat.state.appliedSlot;
 		checker.statesAreEqual(id, chat.state.state());
 		if (!simulation.hasVoterPolicy) chat.voters.quiesce();
@@ -301,13 +325,14 @@ export class RunningChatReplica {
 		this.#logSource = {peer, slot: appliedSlot};
 	}
 
-	#sendResults(results: readonly RequestResult[]): void {
-		const {clients, eventQueue, random} = this.#simulation;
+	#sendResults(results: ReadonlyArray<RequestResult | Rejection>): void {
+		const {eventQueue, random} = this.#simulation;
 		for (const result of results) {
-			const client = clients.get(result.client);
-			if (!client || !this.#clients.has(result.client)) continue;
+			const client = this.#clients.get(result.client);
+			if (!client) continue;
+			const serviceState = this.#status!.serviceState();
 			eventQueue.schedule(random.between(1, 3), () => {
-				if (this.#process.isAlive) client.onAnswer(result);
+				if (this.#process.isAlive) client.onAnswer(result, serviceState);
 			});
 		}
 	}

@@ -1,64 +1,60 @@
+import {ClientStore} from '../../source/chat/client/client-store.ts';
+import {emptyRange} from '../../source/chat/client/log-reads.ts';
+import {Session, type SessionClient, type SubmitResult} from '../../source/chat/client/session.ts';
+import type {Rejection, ServiceState} from '../../source/chat/protocol/events.ts';
+import {clientIdOf} from '../../source/chat/protocol/nonce.ts';
 import {isAmendment} from '../../source/chat/state/amendments.ts';
-import {createTarget, normalizeRequest} from '../../source/chat/state/requests.ts';
-import type {
-	MessageRequest,
-	Reference,
-	RequestResult,
-	SessionlessRequest,
-	SubmittedRequest,
-	Target,
-} from '../../source/chat/state/types.ts';
+import type {ClientRequest, Destination, Reference, RequestResult} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Simulation} from './simulation.ts';
 
+/** The name for which clients compete; see `SimulatedClient.competesForName`. */
+const contestedName = 'everybody';
+
 /**
- * A client with one session. It sends one request at a time, and retries it with the same sequence number
- * until a replica returns a result. If the session has expired, the outcome of the message stays unknown, and
- * the next message opens a new session.
+ * A user who writes through a production `Session`, one message at a time. This class replaces only the
+ * connection: it carries requests to the replicas, and repeats them until the session has moved on.
  */
-export class SimulatedClient {
+export class SimulatedClient implements SessionClient {
 	readonly name: string;
-	/** The client id: 32 hex digits, as on the wire. */
-	readonly id: string;
+	/** The user's id, which a real replica derives from a signature. */
+	readonly person: string;
+	readonly store = new ClientStore(() => Promise.resolve(emptyRange(0)));
 	/** Chooses the replica for the next request. */
 	chooseReplica: () => ReplicaId;
-	/** The numbers of messages submitted, acknowledged, and abandoned with an unknown outcome. */
+	/** The numbers of messages submitted, acknowledged, and completed with an unknown outcome. */
 	submittedCount = 0;
 	answeredCount = 0;
 	unknownCount = 0;
-	/** Messages whose references the log has declined. */
-	declinedCount = 0;
 	/** Whether this client also deletes messages. Each deletion forces checkpoints, which keep the journal short. */
 	deletesMessages = false;
+	/**
+	 * Whether this client occasionally claims or revokes a name that others want too, and sends its private
+	 * messages to that name. A revocation ends sessions, and makes replicas disagree briefly on the recipient.
+	 */
+	competesForName = false;
 	/** The longest wait for a result so far, in units of simulated time. */
 	longestAnsweredWait = 0;
-	#session = 0;
-	#sequence = 0;
-	/** The current message, until its result is known. */
+	#session: Session;
+	/** The session of the latest revocation. Like `Client.changeMembers`, each revocation has its own. */
+	#adminSession: Session | undefined;
+	/** The text of the current message, until its result is known. */
 	#text: string | undefined;
-	#request: SubmittedRequest | undefined;
 	#submittedAt = 0;
 	#chatUntilCount = 0;
 	#isChatting = false;
-	#openings = 0;
+	#nonceCount = 0;
 	/** The position of this client's last acknowledged message that is not an amendment. */
 	#lastPosition = 0;
-	/** Identifies the current request, so that scheduled retries of earlier ones do nothing. */
-	#requestNumber = 0;
-	readonly #wantedName: string;
 	readonly #simulation: Simulation;
 
-	/**
-	 * The client tries to claim `wantedName` before its own name, so that several clients can compete for one
-	 * name.
-	 */
-	constructor(simulation: Simulation, name: string, chooseReplica: () => ReplicaId, wantedName = name) {
-		this.#wantedName = wantedName;
+	constructor(simulation: Simulation, name: string, chooseReplica: () => ReplicaId) {
 		this.#simulation = simulation;
 		this.name = name;
-		this.id = Buffer.from(name).toString('hex').padEnd(32, '0').slice(0, 32);
+		this.person = clientIdOf(name);
 		this.chooseReplica = chooseReplica;
-		simulation.clients.set(this.id, this);
+		this.#session = this.#createSession(this.newNonce());
+		simulation.clients.push(this);
 	}
 
 	get isWaiting(): boolean {
@@ -75,7 +71,7 @@ export class SimulatedClient {
 
 	/** Opens the session before the first message. */
 	openSession(): void {
-		if (!this.#request) this.#nextRequest();
+		void this.#session.open();
 	}
 
 	/** Submits a message. Returns false if the previous message has no result yet. */
@@ -84,7 +80,11 @@ export class SimulatedClient {
 		this.submittedCount++;
 		this.#text = text;
 		this.#submittedAt = this.#simulation.eventQueue.now;
-		if (!this.#request) this.#nextRequest();
+		if (this.competesForName) this.#competeForName();
+		const target = this.#target();
+		const kind = target?.reference?.kind;
+		const onResult = (result: SubmitResult) => this.#onCompleted(text, target, result);
+		this.#session.submitUntracked(kind === 'react' || kind === 'delete' ? '' : text, onResult, target);
 		return true;
 	}
 
@@ -106,91 +106,103 @@ export class SimulatedClient {
 		this.#chatUntilCount = 0;
 	}
 
-	/**
-	 * Simulates a client crash that loses everything but the client id. The current message may or may not be
-	 * in the log.
-	 */
+	/** Closes the session, whatever it has in flight, and resumes it from nothing but its secret. */
 	restart(): void {
 		this.#simulation.cover('a client restarted with its secret');
-		if (this.isWaiting) this.unknownCount++;
-		this.#session = 0;
-		this.#request = undefined;
-		this.#text = undefined;
+		this.#simulation.checker.onResumed(this.#session.client);
+		this.#session.close('the client restarted');
+		this.#session = this.#createSession(this.#session.secret);
 	}
 
-	/** Handles a result from a replica to which this client has sent requests. */
-	onAnswer(result: RequestResult): void {
-		const request = this.#request;
-		if (!request || result.client !== this.id) return;
-		if (result.status === 'opened') {
-			// Ignore a late result for an earlier session, which has already ended.
-			if (request.type === 'message' || result.nonce !== request.nonce) return;
-			if (request.type !== 'openSession') {
-				this.#nextRequest();
-				return;
-			}
+	/** Receives a result from a replica to which this client has sent requests, with that replica's state. */
+	onAnswer(result: RequestResult | Rejection, serviceState: ServiceState): void {
+		this.store.setServiceState(serviceState);
+		const session = [this.#session, this.#adminSession].find(each => each?.client === result.client);
+		if (!session?.request) return;
+		const {request} = session;
+		const sent = this.#withText(request);
+		session.onResult({...result, clientIndex: 0});
+		if (session.request === request) return;
+		this.#simulation.cover(`a client received the status ${result.status}`);
+		if (sent.type !== 'message') return;
+		this.#simulation.checker.onAnswered(sent, result);
+		if (this.isWaiting) this.#simulation.cover('a message was resent after its session expired');
+	}
 
-			this.#session = result.session;
-			this.#sequence = result.sequence;
-			this.#request = undefined;
-			if (this.isWaiting) this.#nextRequest();
-			return;
-		}
+	// Implementation of `SessionClient`
 
-		if (result.status === 'denied') {
-			if (request.type === 'message' || result.nonce !== request.nonce) return;
-			this.#simulation.cover('a client received the status denied');
-			this.#nextRequest();
-			return;
-		}
+	/** Draws no random numbers, so that the number of nonces does not affect the rest of the run. */
+	newNonce(): string {
+		return clientIdOf(`${this.name} ${++this.#nonceCount}`);
+	}
 
-		if (request.type !== 'message') return;
-		if (result.session !== request.session || result.sequence !== request.sequence) return;
-		this.#simulation.checker.onAnswered(request, result);
-		this.#simulation.trace.add('client', () => `${this.name} gets result: ${describeResult(result)}`);
-		if (result.status !== 'ok') this.#simulation.cover(`a client received the status ${result.status}`);
+	/** Nothing to do: results are always matched against the current client id. */
+	onClientIdChanged(): void {}
+
+	sendRequest(session: Session): void {
+		const simulation = this.#simulation;
+		const request = session.request!;
+		const sent = this.#withText(request);
+		simulation.checker.onSubmitted(sent);
+		const send = () => {
+			if (session.request !== request) return;
+			const replica = this.chooseReplica();
+			simulation.submit(replica, sent, this);
+			session.onSent(replica);
+			simulation.eventQueue.schedule(simulation.random.between(200, 400), send);
+		};
+		send();
+	}
+
+	#createSession(secret: string): Session {
+		// With this callback, the session picks a similar nick if it has lost its own to another client.
+		return new Session(this, this.name, {secret, onRenamed() {}});
+	}
+
+	/** Gives deletions and reactions a text too, because the checker identifies messages by their text. */
+	#withText(request: ClientRequest): ClientRequest {
+		return request.type === 'message' && request.text === '' ? {...request, text: this.#text!} : request;
+	}
+
+	#onCompleted(text: string, target: Destination | undefined, result: SubmitResult): void {
+		const simulation = this.#simulation;
+		simulation.trace.add('client', () => `${this.name} gets result: ${describeResult(result)}`);
 		if (result.status === 'ok') {
-			this.#sequence = result.sequence;
-			if (!isAmendment(request)) this.#lastPosition = result.position;
+			if (!isAmendment({target})) this.#lastPosition = result.position;
 			this.answeredCount++;
-		} else if (result.status === 'declined') {
-			this.#sequence = result.sequence;
-			this.declinedCount++;
-		} else {
-			this.#session = 0;
+		} else if (result.status === 'unknown') {
+			simulation.cover('the outcome of a message was unknown');
 			this.unknownCount++;
-		}
+		} else simulation.checker.onFailed(text);
 
 		this.longestAnsweredWait = this.longestWait;
-		this.#request = undefined;
 		this.#text = undefined;
 	}
 
-	/** Sends the next request: the current message, or the opening of a session if there is none. */
-	#nextRequest(): void {
-		this.#request = this.#session === 0 ? this.#sessionlessRequest() : this.#messageRequest();
-		this.#simulation.checker.onSubmitted(this.#request);
-		this.#sendWithRetry(++this.#requestNumber);
+	#competeForName(): void {
+		const {random} = this.#simulation;
+		if (random.chance(0.2)) void this.#session.open(random.pick([this.name, contestedName, contestedName]));
+		if (this.#adminSession?.hasPendingRequest || !random.chance(0.1)) return;
+		this.#adminSession = new Session(this, contestedName);
+		void this.#adminSession.change({type: 'revoke'});
 	}
 
 	/** Varies the target, so that some messages are topics, notices, direct messages or go to other rooms. */
-	#target(): Pick<MessageRequest, 'target'> {
-		const targets: readonly Target[] = [
+	#target(): Destination | undefined {
+		const targets: readonly Destination[] = [
 			{room: `#room${this.submittedCount}`},
 			{room: '#ops', isTopic: true},
-			{room: '@bob', readers: [this.id]},
+			{room: `@${this.competesForName ? contestedName : this.name}`},
 			{isNotice: true},
 		];
-		const target = targets[this.submittedCount % 8] ?? this.#referringTarget();
-		return target ? {target: createTarget(target)} : {};
+		return targets[this.submittedCount % 8] ?? this.#referringTarget();
 	}
 
 	/**
 	 * Returns a target that refers to the client's last message or a nearby one, which may be private, someone
-	 * else's or not written yet. A client's first eight messages have no references. Unlike real deletions and
-	 * reactions, these have a text, because the checker identifies messages by their text.
+	 * else's or not written yet. A client's first eight messages have no references.
 	 */
-	#referringTarget(): Target | undefined {
+	#referringTarget(): Destination | undefined {
 		const count = this.submittedCount;
 		if (count < 8 || count % 8 === 4) return undefined;
 		const position = this.#lastPosition + [0, -1, 0, -2, 0, 3, 0][count % 7]!;
@@ -201,44 +213,11 @@ export class SimulatedClient {
 			{kind: 'react', position, emoji: 'tada'},
 			{kind: this.deletesMessages ? 'delete' : 'edit', position},
 		];
-		return position < 1 ? undefined : {reference: references[count % 5]!, salt: this.id};
-	}
-
-	#messageRequest(): MessageRequest {
-		return {
-			type: 'message',
-			client: this.id,
-			session: this.#session,
-			sequence: this.#sequence + 1,
-			nick: this.name,
-			text: this.#text!,
-			...this.#target(),
-		};
-	}
-
-	/**
-	 * Returns a request to open a session, or occasionally to revoke a name, which ends other clients'
-	 * sessions.
-	 */
-	#sessionlessRequest(): SessionlessRequest {
-		const head = {client: this.id, nonce: `opening ${++this.#openings}`, nick: this.name};
-		const nameKey = this.#openings % 2 === 1 ? this.#wantedName : this.name;
-		if (this.#openings % 5 === 3)
-			return normalizeRequest({...head, type: 'revoke', person: this.id, nameKey});
-		const opener = {person: this.id, nameKey, claimsName: true, isTrusted: true, invitation: null};
-		return normalizeRequest({...head, type: 'openSession', opener});
-	}
-
-	#sendWithRetry(requestNumber: number): void {
-		if (!this.#request || requestNumber !== this.#requestNumber) return;
-		this.#simulation.submit(this.chooseReplica(), this.#request);
-		this.#simulation.eventQueue.schedule(this.#simulation.random.between(200, 400), () =>
-			this.#sendWithRetry(requestNumber),
-		);
+		return position < 1 ? undefined : {reference: references[count % 5]!};
 	}
 }
 
-function describeResult(result: RequestResult): string {
+function describeResult(result: SubmitResult): string {
 	if (result.status === 'ok') return `position ${result.position}, slot ${result.slot}`;
-	return result.status;
+	return `${result.status}, ${result.reason}`;
 }

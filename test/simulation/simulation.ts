@@ -2,7 +2,7 @@ import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {defaults} from '../../source/chat/cluster.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import {createVersionRequest} from '../../source/chat/state/log-version.ts';
-import type {Request, SubmittedRequest} from '../../source/chat/state/types.ts';
+import type {ClientRequest, Request} from '../../source/chat/state/types.ts';
 import type {ReplicaId, ReplicaOptions, View} from '../../source/consensus/index.ts';
 import {noView} from '../../source/consensus/index.ts';
 import type {CoreTracer} from '../../source/replication/replica/replica-setup.ts';
@@ -58,7 +58,7 @@ export class Simulation extends World {
 	readonly options: Settings;
 	readonly cluster: ClusterConfig;
 	readonly machines: readonly ReplicaMachine[];
-	readonly clients = new Map<string, SimulatedClient>();
+	readonly clients: SimulatedClient[] = [];
 	readonly coverageTracker = new CoverageTracker(this);
 	/** The replicas for which an administrator has requested `replace`. */
 	readonly candidates = new Set<ReplicaId>();
@@ -136,11 +136,11 @@ export class Simulation extends World {
 	}
 
 	/** Sends a client request to a replica. The request is dropped if the replica is down. */
-	submit(id: ReplicaId, request: SubmittedRequest): void {
+	submit(id: ReplicaId, request: ClientRequest, client: SimulatedClient): void {
 		this.eventQueue.schedule(this.random.between(1, 3), () => {
 			const {currentRun} = this.machines[id]!;
 			if (currentRun) this.eventCount++;
-			currentRun?.submit(request);
+			currentRun?.submit(request, client);
 		});
 	}
 

@@ -2,7 +2,7 @@ import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {describeConnection} from '../../source/chat/client/connection-state.ts';
 import {Session, type SessionClient, type SessionOptions} from '../../source/chat/client/session.ts';
 import type {MessageRange, ReadRequest} from '../../source/chat/protocol/events.ts';
-import {clientIdOf} from '../../source/chat/protocol/nonce.ts';
+import {clientIdOf, newNonce} from '../../source/chat/protocol/nonce.ts';
 import {decodeLogLines, kindOf} from '../../source/chat/state/log-lines.ts';
 import {isLoad} from '../../source/chat/state/rooms.ts';
 import type {RequestResult} from '../../source/chat/state/types.ts';
@@ -20,6 +20,7 @@ const minHoleMs = 300;
 export class SimulatedClient implements ClusterClient, LoadClient, SessionClient {
 	readonly store = new ClientStore(request => Promise.resolve(this.#read(request)));
 	readonly wasReached = true;
+	readonly newNonce = newNonce;
 	replica: ReplicaId | null;
 	readonly #cluster: SimulatedCluster;
 	readonly #person: string;

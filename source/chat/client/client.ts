@@ -8,6 +8,7 @@ import type {
 	ServiceState,
 	Welcome,
 } from '../protocol/events.ts';
+import {newNonce} from '../protocol/nonce.ts';
 import {isAmendment} from '../state/amendments.ts';
 import {type EncodedRequest, encodeRequest} from '../state/requests.ts';
 import type {MemberChange} from '../state/types.ts';
@@ -46,6 +47,7 @@ const maxBusyRetryMs = 2000;
 export class Client implements SessionClient {
 	readonly #reads: LogReads;
 	readonly store: ClientStore;
+	readonly newNonce = newNonce;
 	/**
 	 * Reads messages visible to this user: by default the latest ones, or those of a room or range (see
 	 * `ReadRequest`).

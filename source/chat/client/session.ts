@@ -2,7 +2,7 @@ import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import {validateRequest} from '../protocol/client-codec.ts';
 import {describeDenial, isDenial} from '../protocol/event-text.ts';
 import type {IndexedResult} from '../protocol/events.ts';
-import {clientIdOf, newNonce} from '../protocol/nonce.ts';
+import {clientIdOf} from '../protocol/nonce.ts';
 import {resultIdOf} from '../state/requests.ts';
 import type {ClientRequest, Denial, Destination, EmojiName, MemberChange} from '../state/types.ts';
 import type {ClientStore} from './client-store.ts';
@@ -39,7 +39,10 @@ export type SessionOptions = {
 	readonly onRenamed?: (nick: string, takenNick: string | null) => void;
 };
 
+/** What a session needs from its client. A session itself has no clock, socket or source of randomness. */
 export type SessionClient = {
+	/** Returns 32 hex digits that never repeat and cannot be guessed, for use as a secret or a nonce. */
+	newNonce(): string;
 	/** Sends the session's request, batched with the others of this event loop turn. */
 	sendRequest(session: Session): void;
 	onClientIdChanged(session: Session, oldClientId: string): void;
@@ -106,7 +109,7 @@ export class Session {
 	constructor(
 		sessionClient: SessionClient,
 		nick: string,
-		{secret = newNonce(), claimsName = true, credentials, onRenamed}: SessionOptions = {},
+		{secret = sessionClient.newNonce(), claimsName = true, credentials, onRenamed}: SessionOptions = {},
 	) {
 		this.credentials = credentials;
 		this.#onRenamed = onRenamed;
@@ -375,9 +378,10 @@ export class Session {
 		if (change) {
 			// Applying an administrative change closes the session, so it must be reopened afterwards.
 			this.#session = 0;
-			this.#request = {...change, client, nonce: newNonce(), nick};
+			this.#request = {...change, client, nonce: this.#sessionClient.newNonce(), nick};
 		} else if (this.#session === 0 || this.#sessionNick !== nick) {
-			this.#request = {type: 'openSession', client, nonce: newNonce(), nick, claimsName: this.#claimsName};
+			const nonce = this.#sessionClient.newNonce();
+			this.#request = {type: 'openSession', client, nonce, nick, claimsName: this.#claimsName};
 		} else if (text === null) {
 			this.#complete(openedResult);
 			return;
@@ -407,7 +411,7 @@ export class Session {
 	 */
 	#replaceClientId(): void {
 		const oldClientId = this.#client;
-		this.#secret = newNonce();
+		this.#secret = this.#sessionClient.newNonce();
 		this.#client = clientIdOf(this.#secret);
 		this.#session = 0;
 		this.#sequence = 0;

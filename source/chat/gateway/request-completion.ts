@@ -13,17 +13,18 @@ export function completeRequest(
 	{invitation, isTrusted, person}: Pick<Opener, 'invitation' | 'isTrusted' | 'person'>,
 	{members}: {readonly members: Pick<Members, 'ownerOf'>},
 	isOpen: boolean,
+	newSalt = newNonce,
 ): SubmittedRequest | Denial {
 	if (request.type === 'message') {
 		const {target} = request;
 		// Always add a salt, since the original may be private. The state machine drops it if not.
-		if (target?.reference) return {...request, target: createTarget({...target, salt: newNonce()})};
+		if (target?.reference) return {...request, target: createTarget({...target, salt: newSalt()})};
 		// Hot path: a public message needs no extra fields, so avoid copying it.
 		if (!target?.room?.startsWith('@')) return request as MessageRequest;
 		const recipient = members.ownerOf(nameKeyOf(target.room.slice(1)));
 		if (recipient === undefined) return 'nameUnknown';
 		const readers = [...new Set([person, recipient])];
-		return {...request, target: createTarget({...target, readers, salt: newNonce()})};
+		return {...request, target: createTarget({...target, readers, salt: newSalt()})};
 	}
 
 	if (request.type === 'redact' || request.type === 'changeReplicas')

@@ -1,5 +1,9 @@
+import {ClientStore} from '../../../source/chat/client/client-store.ts';
+import {emptyRange} from '../../../source/chat/client/log-reads.ts';
+import {Session} from '../../../source/chat/client/session.ts';
 import {addressOf, type ClusterConfig, defaults, withReplicas} from '../../../source/chat/cluster.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
+import {completeRequest} from '../../../source/chat/gateway/request-completion.ts';
 import {type ChatReplica, startChatReplica} from '../../../source/chat/server/chat-replica.ts';
 import {
 	cancelChange,
@@ -7,8 +11,7 @@ import {
 	noChange,
 	type ReplicaListState,
 } from '../../../source/chat/state/replica-list.ts';
-import {normalizeRequest} from '../../../source/chat/state/requests.ts';
-import type {ReplicaPlace, RequestResult, SubmittedRequest} from '../../../source/chat/state/types.ts';
+import type {ReplicaPlace} from '../../../source/chat/state/types.ts';
 import {releasedError} from '../../../source/replication/disk/release-marker.ts';
 import {isReleasedError, randomId} from '../../../source/replication/index.ts';
 import {hostOf} from '../faulty-links.ts';
@@ -54,13 +57,7 @@ export class ChatHost extends MemberHost {
 
 	/** Opens a session and sends one message in it. */
 	async submit(text: string): Promise<unknown> {
-		const head = this.#newClient();
-		const {client, nick} = head;
-		const opener = {person: client, nameKey: nick, claimsName: false, isTrusted: true, invitation: null};
-		const opened = await this.#request(normalizeRequest({...head, type: 'openSession', opener}));
-		if (opened.status !== 'opened') throw new Error(`a session was not opened: ${opened.status}`);
-		const {session} = opened;
-		const result = await this.#request({type: 'message', client, session, sequence: 1, nick, text});
+		const result = await this.#newSession().submit(text);
 		return result.status === 'ok' ? result.position - 1 : result.status;
 	}
 
@@ -113,10 +110,7 @@ export class ChatHost extends MemberHost {
 	}
 
 	async #changeReplicas(places: readonly ReplicaPlace[], after: number): Promise<void> {
-		const head = this.#newClient();
-		await this.#request(
-			normalizeRequest({...head, type: 'changeReplicas', person: head.client, places, after}),
-		);
+		await this.#newSession().change({type: 'changeReplicas', places, after});
 	}
 
 	override crash(crash?: Crash): void {
@@ -168,21 +162,30 @@ export class ChatHost extends MemberHost {
 		if (list.slot > this.#known.list.slot) this.#known.list = list;
 	}
 
-	#newClient() {
-		return {client: randomId(this.process!.environment), nonce: 'first', nick: 'ada'};
-	}
-
-	/** Resubmits a request until it has a result. The promise never settles if the process crashes. */
-	#request(request: SubmittedRequest): Promise<RequestResult> {
+	/** Creates a session with this machine's replica. It gets no more results if the process crashes. */
+	#newSession(): Session {
 		const chat = this.#chat!;
-		const {clock} = this.process!.environment;
-		return new Promise(resolve => {
+		const {environment} = this.process!;
+		const sendRequest = (session: Session) => {
+			const request = session.request!;
+			const visitor = {person: session.client, isTrusted: true, invitation: null};
+			const completed = completeRequest(request, visitor, chat.state, true);
+			if (typeof completed === 'string') throw new Error(`a request was refused: ${completed}`);
 			const poll = chat.replica.guard(() => {
-				const [result] = chat.submit([request], chat.voters.refusalReason).results;
-				if (result) resolve(result);
-				else clock.schedule(poll, pollMs);
+				session.onSent(this.id);
+				const [result] = chat.submit([completed], chat.voters.refusalReason).results;
+				// Like a real connection, deliver the result outside the replica's step.
+				if (result) queueMicrotask(() => session.onResult({...result, clientIndex: 0}));
+				else environment.clock.schedule(poll, pollMs);
 			});
 			poll();
-		});
+		};
+		const client = {
+			store: new ClientStore(() => Promise.resolve(emptyRange(0))),
+			newNonce: () => randomId(environment),
+			sendRequest,
+			onClientIdChanged() {},
+		};
+		return new Session(client, 'ada', {claimsName: false});
 	}
 }
