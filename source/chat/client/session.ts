@@ -302,13 +302,13 @@ export class Session {
 				break;
 			}
 			case 'gap':
-				// Reopen the session to learn its last sequence number.
+				// The missing message may still arrive, followed by a late copy of this one. Reopening the session
+				// before the next message rules that out from then on.
 				this.#session = 0;
-				this.#sequence = 0;
 				this.#complete({
 					...this.#attemptInfo(),
-					status: 'failed',
-					reason: `sequence ${sequence} is out of order for the session; send the message again`,
+					status: 'unknown',
+					reason: 'the message arrived out of order: it may or may not be in the log',
 				});
 				break;
 		}
@@ -420,7 +420,7 @@ export class Session {
 
 	#onOpened(nick: string, session: Slot, sequence: number): void {
 		if (sequence < this.#sequence) {
-			// The previous session was evicted, so the sequence numbers would restart.
+			// The previous session was evicted or had a gap, so sequence numbers would be used again.
 			this.#replaceClientId();
 			this.#startRequest();
 			return;

@@ -393,16 +393,17 @@ describe('Session, results', () => {
 		expect(await session.submit('three')).toMatchObject({status: 'ok', sequence: 1});
 	});
 
-	test('returns failed after a gap, and resynchronizes its sequence number', async () => {
+	test('returns unknown after a gap, and does not reuse a sequence number under its client id', async () => {
 		const {chat, session} = await startClient(1);
 		await session.submit('one');
 		await session.submit('two');
 		chat.setSequence(session.client, 1);
 		expect(await session.submit('three')).toMatchObject({
-			status: 'failed',
+			status: 'unknown',
 			reason: expect.stringContaining('out of order'),
 		});
-		expect(await session.submit('four')).toMatchObject({status: 'ok', sequence: 2});
+		expect(await session.submit('four')).toMatchObject({status: 'ok', sequence: 1});
+		expect(chat.messages[2]!.client).not.toBe(chat.messages[0]!.client);
 	});
 
 	test('returns failed after a refusal, and reuses the sequence number', async () => {
