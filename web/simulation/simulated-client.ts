@@ -1,7 +1,7 @@
 import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {describeConnection} from '../../source/chat/client/connection-state.ts';
 import {Session, type SessionClient, type SessionOptions} from '../../source/chat/client/session.ts';
-import type {MessageRange, ReadRequest} from '../../source/chat/protocol/events.ts';
+import type {MessageRange, ReadRequest, Rejection} from '../../source/chat/protocol/events.ts';
 import {clientIdOf, newNonce} from '../../source/chat/protocol/nonce.ts';
 import {decodeLogLines, kindOf} from '../../source/chat/state/log-lines.ts';
 import {isLoad} from '../../source/chat/state/rooms.ts';
@@ -135,7 +135,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 		this.store.setConnection(status);
 	}
 
-	#answer(from: ReplicaId, results: readonly RequestResult[]): void {
+	#answer(from: ReplicaId, results: ReadonlyArray<RequestResult | Rejection>): void {
 		this.#cluster.network.send(from, 'clients', () => {
 			this.#readNewMessages();
 			for (const session of this.#sessions)

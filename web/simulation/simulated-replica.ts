@@ -2,7 +2,8 @@ import type {MonitorStore} from '../../source/chat/client/monitor-store.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
 import {completeRequest} from '../../source/chat/gateway/request-completion.ts';
-import type {CommandResult, FaultRequest} from '../../source/chat/protocol/events.ts';
+import {createRejection} from '../../source/chat/protocol/client-codec.ts';
+import type {CommandResult, FaultRequest, Rejection} from '../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
 import {type ChatReplica, startChatReplica} from '../../source/chat/server/chat-replica.ts';
 import {executeFaultCommand} from '../../source/chat/server/monitoring/fault-commands.ts';
@@ -82,13 +83,10 @@ export class SimulatedReplica {
 	}
 
 	/** Submits a request. Returns the results that are already known; the rest arrive through `onApplied`. */
-	submit(request: ClientRequest, person: string): readonly RequestResult[] {
+	submit(request: ClientRequest, person: string): ReadonlyArray<RequestResult | Rejection> {
 		const visitor = {person, isTrusted: true, invitation: null};
 		const completed = completeRequest(request, visitor, this.chat.state, true);
-		const {client} = request;
-		const nonce = request.type === 'message' ? '' : request.nonce;
-		if (typeof completed === 'string')
-			return [{status: 'denied', denial: completed, client, nonce, session: 0, sequence: 0}];
+		if (typeof completed === 'string') return [createRejection(request, 'refused', completed)];
 		const {results} = this.chat.submit([completed]);
 		this.status.counts.retriesAnswered += results.length;
 		return results;
