@@ -3,7 +3,7 @@ import {basename, join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {scopes} from '../model-checking/scopes.ts';
 import {directedRuns} from '../simulation/directed-runs.ts';
-import {profileNames} from '../simulation/run.ts';
+import {profileNames, variantNames} from '../simulation/run.ts';
 import {filesIn, textOf} from '../source-files.ts';
 import {mutants} from './mutants.ts';
 
@@ -42,6 +42,7 @@ describe('the table of mutants', () => {
 			...filesIn('test/consensus/scripts').map(path => `script ${basename(path, '.txt')}`),
 			'simulation',
 			...profileNames.map(name => `simulation ${name}`),
+			...profileNames.flatMap(name => variantNames.map(variant => `simulation ${name} ${variant}`)),
 			...directedRuns.map(({name, n}) => `directed ${name}, n=${n}`),
 			...Object.keys(scopes).map(name => `scope ${name}`),
 		]);

@@ -1117,9 +1117,114 @@ const networkMutants: readonly Mutant[] = [
 	),
 ];
 
+const clientMutants: readonly Mutant[] = [
+	...mutantsOf(
+		'source/chat/client/session.ts',
+		[
+			'a retry gets a new sequence number',
+			'simulation lossy',
+			'this.#messageAttempts++;',
+			'if (this.#messageAttempts++ > 0) Object.assign(this.#request, {sequence: this.#request.sequence + 1});',
+		],
+		[
+			'the late result of a retry completes the next message',
+			'simulation lossy',
+			'result.session !== session || result.sequence !== sequence',
+			'result.session !== session',
+		],
+		[
+			'a declined message does not use up its sequence number',
+			'simulation noFaults',
+			'const {denial} = result;\n\t\t\t\tthis.#sequence = sequence;',
+			'const {denial} = result;',
+		],
+		[
+			'a refused retry is reported as failed',
+			'test chat/client/client returns unknown if a retry is refused',
+			'if (this.#messageAttempts <= 1)',
+			'if (true)',
+		],
+		[
+			'a message is always resent after its session expired',
+			'simulation lossy fewSessions',
+			'if (result.unknownThrough <= this.#requestedAfter) {',
+			'if (true) {',
+		],
+		[
+			'a message is never resent after its session expired',
+			'test chat/client/client resends a message after its session expired',
+			'if (result.unknownThrough <= this.#requestedAfter) {',
+			'if (false) {',
+		],
+		[
+			'an expiry is judged by the last attempt instead of the first',
+			'simulation lossy fewSessions',
+			'if (this.#requestAttempts++ === 0)\n',
+			'this.#requestAttempts++;\n',
+		],
+		['the client id is kept after an expiry', 'simulation lossy fewSessions', 'this.#secret = this.#sessionClient.newNonce();'],
+		[
+			'an eviction goes unnoticed when the session is reopened',
+			'simulation lossy fewSessions',
+			'if (sequence < this.#sequence) {',
+			'if (false) {',
+		],
+		[
+			'an expired message is reported as failed instead of unknown',
+			'simulation lossy fewSessions',
+			"this.#complete({...facts, status: 'unknown', reason});",
+			"this.#complete({...facts, status: 'failed', reason});",
+		],
+		[
+			'a message in flight is reported as failed when the session closes',
+			'simulation lossy',
+			'each === messages[0] && facts.sequence !== null',
+			'false',
+		],
+		[
+			'a message that arrived out of order is reported as failed',
+			'test chat/client/client returns unknown after a gap',
+			"status: 'unknown',\n\t\t\t\t\treason: 'the message arrived",
+			"status: 'failed',\n\t\t\t\t\treason: 'the message arrived",
+		],
+	),
+	...mutantsOf(
+		'source/chat/client/client.ts',
+		[
+			'a request is not retried after a busy result',
+			'test chat/client/client retries a request on the same connection',
+			'this.#retryBusyRequests();',
+		],
+		[
+			'a request is not retried on a new connection',
+			'test chat/client/client resends with the same sequence number',
+			'this.#reads.onConnected(connection);\n\t\tthis.#resubmitAll();',
+			'this.#reads.onConnected(connection);\n\t\tif (this.#acknowledgedAt === null) this.#resubmitAll();',
+		],
+	),
+];
+
+/** Bugs that keep the protocol correct, but make a write wait longer. */
+const delayMutants: readonly Mutant[] = mutantsOf(
+	'source/replication/peers/message-batching.ts',
+	[
+		'a waiting peer gets votes only with the next batch',
+		'test simulation/message-delays',
+		'for (const peer of this.#waiting.keys()) this.#transport.send(peer, votes);',
+	],
+	[
+		'votes are batched among five voters',
+		'test simulation/message-delays',
+		'this.#waiting.size <= 1 && this.#twoPeers()',
+		'this.#waiting.size <= 1',
+	],
+);
+
 export const mutants: readonly Mutant[] = [
 	...consensusMutants,
 	...chatMutants,
+	...clientMutants,
+	...delayMutants,
 	...referenceMutants,
 	...logWalkMutants,
 	...replicaMutants,

@@ -4,7 +4,7 @@ import {checkModel} from '../model-checking/model-checker.ts';
 import {type ScopeName, scopes} from '../model-checking/scopes.ts';
 import {directedRuns, runDirected} from '../simulation/directed-runs.ts';
 import {runInterruptedHandOver} from '../simulation/membership/interrupted-hand-over.ts';
-import {type ProfileName, simulate} from '../simulation/run.ts';
+import {type ProfileName, simulate, type Variant} from '../simulation/run.ts';
 import {runScript} from '../simulation/script-runner.ts';
 
 /**
@@ -13,7 +13,7 @@ import {runScript} from '../simulation/script-runner.ts';
  *
  *   node run-all-checks.ts [CHECK]
  *
- * CHECK is `script NAME`, `simulation [MIX]`, `directed NAME, n=REPLICAS`, `hand-over MEMBERS`, or `scope
+ * CHECK is `script NAME`, `simulation [PROFILE [VARIANT]]`, `directed NAME, n=REPLICAS`, `hand-over MEMBERS`, or `scope
  * NAME` for a scope of the model checker.
  */
 const scriptDirectory = join(import.meta.dirname, '..', 'consensus', 'scripts');
@@ -44,9 +44,10 @@ const checkScope = async (name: string): Promise<string | undefined> => {
 };
 
 /** Tries seeds until one fails. No seed is fixed, because any code change alters which ones fail. */
-const checkSimulation = async (profile: string): Promise<string | undefined> => {
+const checkSimulation = async (name: string): Promise<string | undefined> => {
+	const [profile, variant] = name.split(' ') as [ProfileName | '', Variant?];
 	for (let seed = 0; seed < seedCount; seed++) {
-		const {ok, failure} = await simulate(profile === '' ? {seed} : {seed, profile: profile as ProfileName});
+		const {ok, failure} = await simulate({seed, ...(profile && {profile}), ...(variant && {variant})});
 		if (!ok) return failure!;
 	}
 

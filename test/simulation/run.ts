@@ -170,6 +170,7 @@ const variants = {
 	fewSessions: {sessions: 2},
 } as const satisfies Record<string, Partial<Settings & {sessions: number}>>;
 export type Variant = keyof typeof variants;
+export const variantNames = Object.keys(variants) as Variant[];
 
 /** The configuration of a run. Omitted parameters are derived from the seed. */
 export type RunConfig = {
@@ -233,7 +234,7 @@ export function simulate(config: RunConfig): Promise<RunReport> {
 	// Rotate through the profiles, so that any range of seeds covers them evenly.
 	const profile = config.profile ?? profileNames[seed % profileNames.length]!;
 	const random = new Random(seed * 7919 + 1);
-	const variant = random.pick(Object.keys(variants) as Variant[]);
+	const variant = random.pick(variantNames);
 	const replicas = random.pick([1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 7, 7]);
 	const checkpointBytes = random.pick([Number.POSITIVE_INFINITY, 600, 2000, 5000]);
 	const hasOneFounder = random.chance(0.15);
