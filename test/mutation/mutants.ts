@@ -1162,7 +1162,11 @@ const clientMutants: readonly Mutant[] = [
 			'if (this.#requestAttempts++ === 0)\n',
 			'this.#requestAttempts++;\n',
 		],
-		['the client id is kept after an expiry', 'simulation lossy fewSessions', 'this.#secret = this.#sessionClient.newNonce();'],
+		[
+			'the client id is kept after an expiry',
+			'simulation lossy fewSessions',
+			'this.#secret = this.#sessionClient.newNonce();',
+		],
 		[
 			'an eviction goes unnoticed when the session is reopened',
 			'simulation lossy fewSessions',

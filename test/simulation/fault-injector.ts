@@ -331,6 +331,11 @@ const faultActions: Readonly<
 		return undefined;
 	},
 
+	'client disconnect'({random, clients}) {
+		random.pick(clients).disconnect();
+		return undefined;
+	},
+
 	'client restart'({random, clients}) {
 		random.pick(clients).restart();
 		return undefined;

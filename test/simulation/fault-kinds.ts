@@ -49,6 +49,7 @@ const suddenFaults = {
 	'interrupted transfer': 'a link is cut during a chat log transfer',
 	'compaction during an election': 'a replica truncates its journal while another one collects promises',
 	skip: 'the leader is told to skip a slot',
+	'client disconnect': 'a client loses its connection, and with it every result until it sends again',
 	'client restart': 'a client restarts, keeping only its secret',
 } as const;
 export type SuddenFault = keyof typeof suddenFaults;

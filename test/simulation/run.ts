@@ -20,7 +20,13 @@ import type {World} from './world.ts';
  */
 const profiles = {
 	noFaults: {...noFaults, suddenFaults: {skip: 0.0005}},
-	lossy: {...noFaults, loss: 0.2, duplicate: 0.1, late: 0.05, suddenFaults: {'client restart': 0.002}},
+	lossy: {
+		...noFaults,
+		loss: 0.2,
+		duplicate: 0.1,
+		late: 0.05,
+		suddenFaults: {'client disconnect': 0.01, 'client restart': 0.002},
+	},
 	crashes: {
 		...noFaults,
 		cacheLoss: 0.3,
@@ -140,6 +146,7 @@ const profiles = {
 			'interrupted transfer': 0.002,
 			'compaction during an election': 0.002,
 			skip: 0.0005,
+			'client disconnect': 0.003,
 			'client restart': 0.001,
 		},
 	},

@@ -43,6 +43,7 @@ export class SimulatedClient implements SessionClient {
 	#submittedAt = 0;
 	#chatUntilCount = 0;
 	#isChatting = false;
+	#isConnected = true;
 	#nonceCount = 0;
 	/** The position of this client's last acknowledged message that is not an amendment. */
 	#lastPosition = 0;
@@ -106,6 +107,11 @@ export class SimulatedClient implements SessionClient {
 		this.#chatUntilCount = 0;
 	}
 
+	/** Drops all results until the next request or retry. */
+	disconnect(): void {
+		this.#isConnected = false;
+	}
+
 	/** Closes the session, whatever it has in flight, and resumes it from nothing but its secret. */
 	restart(): void {
 		this.#simulation.cover('a client restarted with its secret');
@@ -116,6 +122,7 @@ export class SimulatedClient implements SessionClient {
 
 	/** Receives a result from a replica to which this client has sent requests, with that replica's state. */
 	onAnswer(result: RequestResult | Rejection, serviceState: ServiceState): void {
+		if (!this.#isConnected) return;
 		this.store.setServiceState(serviceState);
 		const session = [this.#session, this.#adminSession].find(each => each?.client === result.client);
 		if (!session?.request) return;
@@ -147,6 +154,7 @@ export class SimulatedClient implements SessionClient {
 		const send = () => {
 			if (session.request !== request) return;
 			const replica = this.chooseReplica();
+			this.#isConnected = true;
 			simulation.submit(replica, sent, this);
 			session.onSent(replica);
 			simulation.eventQueue.schedule(simulation.random.between(200, 400), send);
