@@ -1158,7 +1158,7 @@ const clientMutants: readonly Mutant[] = [
 		],
 		[
 			'an expiry is judged by the last attempt instead of the first',
-			'simulation lossy fewSessions',
+			'test chat/client/client if an earlier attempt may have been applied',
 			'if (this.#requestAttempts++ === 0)\n',
 			'this.#requestAttempts++;\n',
 		],

@@ -375,6 +375,25 @@ describe('Session, results', () => {
 		await until('the new id is attached', () => r0.hasClient(session.client));
 	});
 
+	test('does not resend after an expiry if an earlier attempt may have been applied', async () => {
+		const {r0, chat, session} = await startClient(1);
+		r0.onMessage((request, socket) => {
+			if (chat.messages.length > 0) {
+				r0.applyRequests([request], socket);
+				return;
+			}
+
+			// The first attempt is applied, and the client learns of much later slots before it retries.
+			chat.apply(request);
+			chat.expire(request.client);
+			chat.unknownThrough = 400;
+			r0.setServiceState({appliedSlot: 500});
+			r0.sendResults(socket, [{...refusedOf(request, 'wait'), status: 'busy'}]);
+		});
+		expect(await session.submit('one')).toMatchObject({status: 'unknown', retries: 1});
+		expect(chat.messages.map(({text}) => text)).toEqual(['one']);
+	});
+
 	test('ignores a late opening result for an expired session', async () => {
 		const {r0, chat, session} = await startClient(1);
 		chat.unknownThrough = 1000;
