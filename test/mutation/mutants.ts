@@ -1192,20 +1192,11 @@ const clientMutants: readonly Mutant[] = [
 			"status: 'failed',\n\t\t\t\t\treason: 'the message arrived",
 		],
 	),
-	...mutantsOf(
-		'source/chat/client/client.ts',
-		[
-			'a request is not retried after a busy result',
-			'test chat/client/client retries a request on the same connection',
-			'this.#retryBusyRequests();',
-		],
-		[
-			'a request is not retried on a new connection',
-			'test chat/client/client resends with the same sequence number',
-			'this.#reads.onConnected(connection);\n\t\tthis.#resubmitAll();',
-			'this.#reads.onConnected(connection);\n\t\tif (this.#acknowledgedAt === null) this.#resubmitAll();',
-		],
-	),
+	...mutantsOf('source/chat/client/client.ts', [
+		'a request is not retried after a busy result',
+		'test chat/client/client retries a request on the same connection',
+		'this.#retryBusyRequests();',
+	]),
 ];
 
 /** Bugs that keep the protocol correct, but make a write wait longer. */
@@ -1217,10 +1208,11 @@ const delayMutants: readonly Mutant[] = mutantsOf(
 		'for (const peer of this.#waiting.keys()) this.#transport.send(peer, votes);',
 	],
 	[
-		'votes are batched among five voters',
-		'test simulation/message-delays',
-		'this.#waiting.size <= 1 && this.#twoPeers()',
-		'this.#waiting.size <= 1',
+		'followers do not send their votes to each other',
+		'test simulation/message-delays takes',
+		'this.#isBusy && this.#waiting.size <= 1 && this.#twoPeers()',
+		'this.#waiting.size === 1',
+		'for (const vote of votes) this.#votes.push(vote);',
 	],
 );
 

@@ -68,11 +68,12 @@ describe('a write under load', () => {
 	/** More than `windowSlots`, so that requests have to share slots. */
 	const clientCount = 90;
 
-	// The bounds are not derived: they are the measured values (90, 116 and 169) plus about a tick.
+	// The bounds are not derived: they are the measured values (see docs/performance.md) plus about a tick.
 	test.each([
 		{replicas: 3, sites: [leader], bound: 100},
 		{replicas: 3, sites: [0, 1, 2], bound: 130},
 		{replicas: 5, sites: [0, 1, 2, 3, 4], bound: 180},
+		{replicas: 5, sites: [4], bound: 220},
 	])('stays within its bound with clients at sites $sites of $replicas', async ({replicas, sites, bound}) => {
 		const clientSites = Array.from({length: clientCount}, (_, index) => sites[index % sites.length]!);
 		expect(await slowestWrite(replicas, clientSites, unitsPerTick)).toBeLessThanOrEqual(bound);
