@@ -12,7 +12,7 @@ const voters = {
 };
 
 /** Creates the read tracker of replica 0, which has accepted and applied slot 3. */
-function createReads() {
+function createReads(connectedStorageOf = storageIdOf) {
 	const state = {appliedSlot: 3 as Slot, configuration: voters.configuration, voters};
 	const sent: ReadMessage[] = [];
 	const clock = new ManualClock();
@@ -27,7 +27,7 @@ function createReads() {
 		core: core as unknown as Replica<string>,
 		clock,
 		machine: state,
-		storageIdOf,
+		storageIdOf: connectedStorageOf,
 		transport: {broadcast: messages => sent.push(...messages), send: (_, messages) => sent.push(...messages)},
 	});
 	let answered = 0;
@@ -96,4 +96,59 @@ test('queries are not retransmitted for cancelled reads', () => {
 
 	expect(sent).toHaveLength(2);
 	expect(reads.dueInMs).toBe(Number.POSITIVE_INFINITY);
+});
+
+test("a read counts an answer only from the voter's own storage", () => {
+	for (const storageId of ['new storage', storageIdOf(2)]) {
+		const {answer, answered, begin} = createReads(() => storageId);
+		begin();
+		answer(1, 3);
+		expect(answered()).toBe(0);
+	}
+});
+
+test('a read completes once, however often the state changes', () => {
+	const {answer, answered, begin, reads, sent, state} = createReads();
+	begin();
+	state.voters = {...voters, epoch: 2};
+	state.configuration = {...voters.configuration, epoch: 2};
+	reads.check();
+	answer(1, 3);
+	reads.check();
+	expect([answered(), sent.length]).toEqual([1, 2]);
+	begin();
+	answer(1, 3);
+	expect(answered()).toBe(2);
+});
+
+test('a read that is cancelled before its query is sent sends none', () => {
+	const {clock, reads, sent} = createReads();
+	reads.add(() => {})();
+	clock.advance(0);
+	expect(sent).toEqual([]);
+});
+
+test('a query is answered with the highest accepted slot, even if it is not applied', () => {
+	const {reads, sent, state} = createReads();
+	state.appliedSlot = 1;
+	reads.onMessage(2, {type: 'acceptedRequest', round: 8});
+	expect(sent).toEqual([{type: 'acceptedSlot', round: 8, epoch: 1, slot: 3}]);
+});
+
+test('a query is retransmitted at intervals until a majority has answered, and new reads do not delay that', () => {
+	const {answer, begin, clock, reads, sent} = createReads();
+	const repeatAfter = (ms: number) => {
+		const before = sent.length;
+		clock.advance(ms);
+		reads.repeatIfDue();
+		return sent.slice(before);
+	};
+	begin();
+	const intervalMs = reads.dueInMs;
+	expect(repeatAfter(intervalMs - 1)).toEqual([]);
+	begin();
+	answer(1, 5);
+	expect(repeatAfter(1)).toEqual([{type: 'acceptedRequest', round: 1}]);
+	expect(repeatAfter(intervalMs - 1)).toEqual([]);
+	expect(repeatAfter(1)).toHaveLength(1);
 });
