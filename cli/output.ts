@@ -25,7 +25,7 @@ export function log(line: string): void {
 
 /** Draws a line on standard error, which must be a terminal. The next line replaces it. */
 export function showProgress(line: string): void {
-	process.stderr.write(`\r\u001B[K${toSingleLine(line).slice(0, (process.stderr.columns ?? 80) - 1)}`);
+	process.stderr.write(`\r\u001B[K${toSingleLine(line).slice(0, (process.stderr.columns || 80) - 1)}`);
 	hasProgressLine = true;
 }
 

@@ -2,6 +2,7 @@ import type {ScreenContent} from '../cli/tui/screen-content.ts';
 import type {UiEvent} from '../cli/tui/state.ts';
 import {graphemesOf, type Row, type Span, widthOf} from '../cli/tui/text-rows.ts';
 import {themes} from '../cli/tui/theme.ts';
+import {isAmbiguousRead} from '../cli/tui/update/held-input.ts';
 import {createElement, find} from './element.ts';
 
 /**
@@ -40,8 +41,13 @@ export class Terminal {
 			if ((event as InputEvent).isComposing) return;
 			const text = this.#input.value;
 			this.#input.value = '';
-			for (const [part] of text.matchAll(/\n|[^\n]+/g))
-				dispatch({type: 'key', key: part === '\n' ? {name: 'enter'} : {text: part}});
+			const events = Array.from(
+				text.matchAll(/\n|[^\n]+/g),
+				([part]) => ({type: 'key', key: part === '\n' ? {name: 'enter'} : {text: part}}) as const,
+			);
+			// Several lines at once come from a drop or from the clipboard of an on-screen keyboard.
+			if (isAmbiguousRead(events)) dispatch({type: 'paste', text});
+			else for (const each of events) dispatch(each);
 		});
 		this.#input.addEventListener('compositionend', () => this.#input.dispatchEvent(new InputEvent('input')));
 		this.#input.addEventListener('paste', event => {

@@ -1,6 +1,6 @@
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import type {LineResult, LineState} from '../tui/slash-commands/command.ts';
-import {commandOf, parseInput, slashNames} from '../tui/slash-commands.ts';
+import {commandOf, isIndentedCommand, parseInput, slashNames} from '../tui/slash-commands.ts';
 
 /** Interprets a line typed in line mode as either a message or a slash command that works without the TUI. */
 export function runLine(
@@ -10,6 +10,8 @@ export function runLine(
 	replicaCount: number,
 	monitorAdvice: string,
 ): LineResult {
+	if (isIndentedCommand(line))
+		return {lines: ['not sent: a command starts without a blank, and // begins a message with a slash']};
 	const offered = slashNames.filter(name => commandOf(name).runInLineMode);
 	const parsed = parseInput(line, replicaCount, offered);
 	if (parsed.type === 'text') return {message: {text: parsed.text}};

@@ -25,10 +25,11 @@ import {replicaOf, undecidedMessages} from './cluster-view.ts';
 import {ConversationFile} from './conversation-file.ts';
 import {partOf, searchedPart} from './conversations.ts';
 import {searchHistory} from './history-search.ts';
+import {historyEntryOf} from './input-history.ts';
 import {InputHistory} from './input-history-file.ts';
 import type {HistorySearch} from './message-search.ts';
 import {maxSlotMessages} from './panes/log-grid.ts';
-import {ScreenController} from './screen-controller.ts';
+import {type OuterEffect, ScreenController} from './screen-controller.ts';
 import {SettingsFile} from './settings-file.ts';
 import {openInEditor, presentDemo, saveFile} from './side-actions.ts';
 import {
@@ -41,7 +42,8 @@ import {
 	type UiState,
 } from './state.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
-import {TerminalSession, terminalSize} from './terminal/terminal-session.tsx';
+import {terminalSize} from './terminal/terminal-output.ts';
+import {TerminalSession} from './terminal/terminal-session.tsx';
 import {conversationsAfterLeaving} from './update/conversations.ts';
 import {readMarksOf} from './update/read-marks.ts';
 import {isUserAction, UserActions} from './user-actions.ts';
@@ -299,7 +301,7 @@ export class Application {
 		const {sawDivergence} = screen.state;
 		// Save unsent drafts to the input history for the next start.
 		for (const {line} of conversationsAfterLeaving(screen.state, screen.input))
-			if (line.text !== '') this.#inputHistory.add(line.text);
+			if (line.text !== '') this.#inputHistory.add(historyEntryOf(line));
 		await this.#terminal?.close();
 		this.#publishReadMarks(screen);
 		for (const {text} of undecidedMessages(this.#client.store.getSnapshot()))
@@ -326,7 +328,7 @@ export class Application {
 	readonly #notify = (line: string): void => this.#screen?.dispatch({type: 'notice', text: safeLine(line)});
 	readonly #reportError = (error: unknown): void => this.#screen?.dispatch(outcome(false, messageOf(error)));
 
-	async #perform(effect: Effect): Promise<void> {
+	async #perform(effect: OuterEffect): Promise<void> {
 		const {store} = this.#client;
 		const {replicas} = this.#options;
 		const screen = this.#screen!;

@@ -59,6 +59,8 @@ export class ConversationFile {
 					firstUnread,
 					isMuted,
 					draft: line.lastEdit === 'refused' ? '' : line.text,
+					reference: line.reference,
+					isPasted: line.isPasted,
 				}),
 			),
 		});
@@ -72,10 +74,11 @@ export class ConversationFile {
 }
 
 function decode(value: unknown): readonly Conversation[] {
-	const {name, unreadCount, isMentioned, isJoined, firstUnread, isMuted, draft} = {
+	const {name, unreadCount, isMentioned, isJoined, firstUnread, isMuted, draft, reference, isPasted} = {
 		...(value as object),
-	} as Partial<Record<keyof Conversation | 'draft', unknown>>;
+	} as Partial<Record<keyof Conversation | keyof Line | 'draft', unknown>>;
 	if (typeof name !== 'string' || !roomPattern.test(name.replace(/^@/, '#'))) return [];
+	const text = typeof draft === 'string' ? sanitizeInput(draft) : '';
 	return [
 		{
 			...newConversation(name),
@@ -84,9 +87,18 @@ function decode(value: unknown): readonly Conversation[] {
 			isJoined: isJoined !== false,
 			firstUnread: isCount(firstUnread) ? firstUnread : null,
 			isMuted: isMuted === true,
-			...(typeof draft === 'string' && draft !== '' && {line: lineOf(sanitizeInput(draft))}),
+			line: {
+				...emptyLine,
+				text,
+				cursor: text.length,
+				reference: decodeReference(reference),
+				isPasted: isPasted === true,
+			},
 		},
 	];
 }
 
-const lineOf = (text: string): Line => ({...emptyLine, text, cursor: text.length});
+function decodeReference(value: unknown): Line['reference'] {
+	const {kind, position} = {...(value as object)} as Partial<Record<'kind' | 'position', unknown>>;
+	return (kind === 'reply' || kind === 'edit') && isCount(position) ? {kind, position} : null;
+}

@@ -9,7 +9,8 @@ import {type Screen, ScreenController} from './screen-controller.ts';
 import {initialUiState, type UiEvent, type UiState} from './state.ts';
 import type {Key} from './terminal/key-names.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
-import {TerminalSession, terminalSize} from './terminal/terminal-session.tsx';
+import {terminalSize} from './terminal/terminal-output.ts';
+import {TerminalSession} from './terminal/terminal-session.tsx';
 import type {ThemeName} from './theme.ts';
 
 export type DemoScreenOptions = {

@@ -124,7 +124,8 @@ export function overviewSizes({width, height}: Size, replicaCount: number, wants
 }
 
 /** Returns the active key scopes in lookup order, most specific first. */
-export function keyScopesOf({overlay, popup, selectedPosition, view}: UiState): readonly KeyScope[] {
+export function keyScopesOf({held, overlay, popup, selectedPosition, view}: UiState): readonly KeyScope[] {
+	if (held !== null) return ['held'];
 	if (overlay !== null) return [overlay.type];
 	if (showsChat(view) && selectedPosition !== null) return ['message', 'anywhere'];
 	if (showsChat(view)) return popup === null ? ['line', 'anywhere'] : ['popup', 'line', 'anywhere'];

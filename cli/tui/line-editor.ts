@@ -14,9 +14,21 @@ export type Line = {
 	 * rejected input: it can be edited, but typing anything that does not start with whitespace replaces it.
 	 */
 	readonly lastEdit: 'typed' | 'killed' | 'refused' | 'other';
+	/** The mode of the line: the message that its text answers or replaces; null for an ordinary message. */
+	readonly reference: {readonly kind: 'reply' | 'edit'; readonly position: number} | null;
+	/** Whether the start of the text was pasted or loaded rather than typed, so that a slash there may be text. */
+	readonly isPasted: boolean;
 };
 
-export const emptyLine: Line = {text: '', cursor: 0, killRing: [], undoStack: [], lastEdit: 'other'};
+export const emptyLine: Line = {
+	text: '',
+	cursor: 0,
+	killRing: [],
+	undoStack: [],
+	lastEdit: 'other',
+	reference: null,
+	isPasted: false,
+};
 const maxUndo = 200;
 const maxKillRing = 20;
 /** In UTF-16 code units. A draft that exceeds the size of a message is sent in parts. */
@@ -44,6 +56,7 @@ export function insert(line: Line, input: string): Line {
 		cursor: snapToGrapheme(joined, cursor + text.length),
 		undoStack,
 		lastEdit: 'typed',
+		isPasted: line.isPasted && cursor > 0,
 	};
 }
 

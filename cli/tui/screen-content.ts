@@ -4,7 +4,7 @@ import {entriesOf} from './menu.ts';
 import {chatPane} from './panes/chat-pane.ts';
 import {clusterPanes} from './panes/cluster-panes.ts';
 import {peoplePane, roomsPane} from './panes/conversation-list.ts';
-import {confirmationPane, detailPane, menuPane} from './panes/dialogs.ts';
+import {confirmationPane, detailPane, heldPane, menuPane} from './panes/dialogs.ts';
 import {type HeaderContent, header} from './panes/header.ts';
 import {hintBar} from './panes/hints.ts';
 import {completionsPane, inputTitle} from './panes/input.ts';
@@ -56,8 +56,8 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 	const {sizes, isStacked, input: line} = layoutOf(state, input);
 	const inputSize = {width: columns, height: (line?.rows.length ?? 0) + 2};
 	const inputTop = rows - 1 - inputSize.height;
-	const isSearching = state.overlay?.type === 'search' || state.search !== null;
-	const isTyping = state.overlay === null && state.selectedPosition === null;
+	const isSearching = state.held === null && (state.overlay?.type === 'search' || state.search !== null);
+	const isTyping = state.held === null && state.overlay === null && state.selectedPosition === null;
 	const warning = [span(`  !! ${monitor.agreement.description}`.padEnd(columns), 'alarm')];
 	return {
 		...emptyScreen(state, input),
@@ -96,7 +96,8 @@ function tooSmallRows(state: UiState, input: ScreenInput): readonly Row[] {
 }
 
 function dialogPane(state: UiState, input: ScreenInput): PaneContent | undefined {
-	const {overlay} = state;
+	const {held, overlay} = state;
+	if (held !== null) return heldPane(held, input);
 	if (overlay?.type === 'dialog') return confirmationPane(overlay, input);
 	if (overlay?.type === 'menu') return menuPane(overlay, entriesOf(overlay.query, state, input), input);
 	return state.showsDetail ? detailPane(state, input) : undefined;

@@ -14,14 +14,17 @@ type SnapshotSource<Snapshot> = {
 	readonly subscribe: (listener: () => void) => () => void;
 };
 
+/** An effect that acts on something outside the screen. */
+export type OuterEffect = Exclude<Effect, {type: 'replay'}>;
+
 export type ScreenControllerOptions = {
 	readonly client: SnapshotSource<ClientSnapshot>;
 	readonly monitor: SnapshotSource<MonitorSnapshot>;
 	readonly info: SessionInfo;
 	readonly initialState: UiState;
 	readonly size: () => {readonly columns: number; readonly rows: number};
-	readonly runEffect: (effect: Effect) => void;
-	/** Called when a dialog opens. Keys that arrive before `onTypedAheadRead` is called count as type-ahead. */
+	readonly runEffect: (effect: OuterEffect) => void;
+	/** Called when a question appears. Keys that arrive before `onTypedAheadRead` is called count as type-ahead. */
 	readonly readTypedAhead?: () => void;
 	/** Receives fatal exceptions from the reducer or renderer. If omitted, they are rethrown. */
 	readonly onError?: (error: unknown) => void;
@@ -91,18 +94,8 @@ export class ScreenController {
 	};
 
 	dispatch(event: UiEvent): void {
-		const wasAsking = this.#state.overlay?.type === 'dialog';
-		// Type-ahead must not answer a dialog that the user has not seen yet.
-		if (wasAsking && this.#isReadingTypedAhead && event.type === 'key' && 'name' in event.key) return;
 		this.#guard(() => {
-			const {state, effects} = update(this.#state, event, this.input);
-			this.#state = state;
-			for (const effect of effects) this.#options.runEffect(effect);
-			if (!wasAsking && state.overlay?.type === 'dialog' && this.#options.readTypedAhead !== undefined) {
-				this.#isReadingTypedAhead = true;
-				this.#options.readTypedAhead();
-			}
-
+			this.#apply(event);
 			this.#redraw();
 		});
 	}
@@ -125,6 +118,26 @@ export class ScreenController {
 		for (const unsubscribe of this.#unsubscribers) unsubscribe();
 		clearInterval(this.#secondsTimer);
 		clearTimeout(this.#refreshTimer);
+	}
+
+	#apply(event: UiEvent): void {
+		const before = this.#state;
+		// Type-ahead must not answer a question that the user has not seen yet.
+		const isEarly = this.#isReadingTypedAhead && event.type === 'key';
+		if (isEarly && questionOf(before) === 'dialog' && 'name' in event.key) return;
+		const isHeld = isEarly && questionOf(before) === 'held';
+		const {state, effects} = update(before, isHeld ? {type: 'hold', events: [event]} : event, this.input);
+		this.#state = state;
+		const question = questionOf(state);
+		if (question !== null && question !== questionOf(before) && this.#options.readTypedAhead) {
+			this.#isReadingTypedAhead = true;
+			this.#options.readTypedAhead();
+		}
+
+		for (const effect of effects) {
+			if (effect.type === 'replay') for (const each of effect.events) this.#apply(each);
+			else this.#options.runEffect(effect);
+		}
 	}
 
 	#redraw(): void {
@@ -180,6 +193,12 @@ export class ScreenController {
 			now: this.#now(),
 		};
 	}
+}
+
+/** Returns the kind of question that is on the screen, if any. */
+function questionOf({held, overlay}: UiState): 'held' | 'dialog' | null {
+	if (held !== null) return 'held';
+	return overlay?.type === 'dialog' ? 'dialog' : null;
 }
 
 /** Structural sharing: reuses the parts of `previous` that equal `next`, so that React can skip them. */

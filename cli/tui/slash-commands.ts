@@ -155,6 +155,9 @@ export function refusalOfCommand(name: SlashName, context: CommandContext): stri
 		: (refusal?.(context) ?? null);
 }
 
+/** Whether a line would be a command, but for the blanks before its slash. */
+export const isIndentedCommand = (line: string): boolean => /^\s+\/[a-z]/i.test(line);
+
 export type ParsedInput =
 	| {readonly type: 'text'; readonly text: string}
 	| {readonly type: 'command'; readonly name: SlashName; readonly values: ParsedValues}
@@ -183,11 +186,14 @@ export function parseInput(line: string, idLimit: number, offered = slashNames):
 
 	if (names.length > 1) return {type: 'wrong', reason: `${word} is ambiguous: /${names.join(', /')}`};
 
-	const rest = trimmed.slice(word.length).trim();
+	const rest = afterWord(trimmed, word);
 	return commandOf(name).needsConfirmation && rest.endsWith('!')
-		? parseArguments(name, rest.slice(0, -1).trim(), idLimit, {isTyped: true, skipConfirmation: true})
+		? parseArguments(name, rest.slice(0, -1).trimEnd(), idLimit, {isTyped: true, skipConfirmation: true})
 		: parseArguments(name, rest, idLimit, {isTyped: true});
 }
+
+/** Returns what follows the first word. Text that starts on a line of its own keeps its indentation. */
+const afterWord = (text: string, word: string): string => text.slice(word.length).replace(/^\s*\n|^\s+/, '');
 
 function parseArguments(
 	name: SlashName,
@@ -202,10 +208,7 @@ function parseArguments(
 	let rest = text;
 	for (const argument of slashArgumentsOf(name)) {
 		const value = argument.rest ? rest : (/^\S+/.exec(rest)?.[0] ?? '');
-		// An optional number before a text argument can be omitted, as in `/edit see you`.
-		const isFollowedByText = slashArgumentsOf(name).at(-1)?.rest === 'text';
-		if (argument.number && argument.isOptional && isFollowedByText && !/^#?\d+$/.test(value)) continue;
-		rest = rest.slice(value.length).trim();
+		rest = afterWord(rest, value);
 		if (value === '') {
 			if (argument.isOptional) continue;
 			return wrong(`${argument.name} is missing, as in ${exampleOf(name)}`);

@@ -51,8 +51,18 @@ export type DialogState = Confirmation & {
 	readonly type: 'dialog';
 	readonly selectedButton: 'cancel' | 'confirm' | 'alternative';
 	/** An optional third button with an action of its own. */
-	readonly alternative?: {readonly label: string; readonly onConfirm: ConfirmedAction};
-	readonly onConfirm: ConfirmedAction;
+	readonly alternative?: {readonly label: string; readonly onConfirm: DialogAction};
+	readonly onConfirm: DialogAction;
+};
+
+/** What a button does. `submit` enters the input line as a message or as a command, whatever it starts with. */
+type DialogAction = ConfirmedAction | {readonly type: 'submit'; readonly as: 'message' | 'command'};
+
+/** Input that waits until the user says how it was entered; see `update/held-input.ts`. */
+export type HeldInput = {
+	readonly events: readonly KeyboardEvent[];
+	/** The selected answer. There is no default, because the user may still be typing. */
+	readonly choice: 'typed' | 'pasted' | null;
 };
 
 /** Returns the dialog's fault if it targets replicas, which the user can then change; otherwise null. */
@@ -178,6 +188,7 @@ export type UiState = {
 	readonly inputHistory: readonly string[];
 	readonly historyCursor: {readonly index: number; readonly draft: Line} | null;
 	readonly overlay: Overlay | null;
+	readonly held: HeldInput | null;
 	readonly selectedReplica: ReplicaId;
 	/** Whether the selection tracks the leader, which it does until the user selects a replica. */
 	readonly followsLeader: boolean;
@@ -238,9 +249,14 @@ export type UiState = {
 	readonly lastConnectionDescription: string;
 };
 
-export type UiEvent =
+export type KeyboardEvent =
 	| {readonly type: 'key'; readonly key: Key}
-	| {readonly type: 'paste'; readonly text: string}
+	| {readonly type: 'paste'; readonly text: string};
+
+export type UiEvent =
+	| KeyboardEvent
+	/** Input that may have been either typed or pasted. */
+	| {readonly type: 'hold'; readonly events: readonly KeyboardEvent[]}
 	/** The user switched screens with a button on the web page. */
 	| {readonly type: 'showView'; readonly view: ScreenView}
 	/** A store changed, or the clock ticked. */
@@ -292,6 +308,8 @@ export type Effect =
 	/** Change the user's nick; results in a `renamed` or an `outcome` event. */
 	| {readonly type: 'rename'; readonly nick: string}
 	| ConfirmedAction
+	/** Dispatch input that was held. The screen controller runs this effect itself. */
+	| {readonly type: 'replay'; readonly events: readonly KeyboardEvent[]}
 	/** Load the messages before (-1) or after (1) a position. */
 	| {readonly type: 'loadHistory'; readonly position: number; readonly by: -1 | 1}
 	/** Read the messages in the range (`after`, `through`]; results in `missed` events. */
@@ -381,6 +399,7 @@ export const initialUiState = ({
 	chatView: given.view === 'chat' ? 'chat' : 'split',
 	popup: null,
 	overlay: null,
+	held: null,
 	selectedPosition: null,
 	selectedReplica: 0,
 	followsLeader: true,

@@ -16,6 +16,7 @@ const titles: Readonly<Record<KeyScope, string>> = {
 	batch: 'Load test',
 	anywhere: 'Everywhere',
 	dialog: 'Confirmation dialogs',
+	held: 'When several lines arrive at once',
 	menu: 'Command list',
 	search: 'Search',
 };

@@ -1,7 +1,6 @@
-import {type Instance, render, type SuspendTerminal, useApp, useCursor, useInput, usePaste} from 'ink';
+import {type Instance, render, type SuspendTerminal, useApp, useCursor, usePaste} from 'ink';
 import {useEffect, useSyncExternalStore} from 'react';
 import type {Screen} from '../screen-controller.ts';
-import {parseKeys} from '../terminal/key-names.ts';
 import {screenOutput} from '../terminal/screen-output.ts';
 import {App} from './app.tsx';
 
@@ -24,20 +23,18 @@ export const renderScreen = (
 		interactive: true,
 		patchConsole: false,
 		exitOnCtrlC: false,
-		// Alternate keys identify the physical key on non-Latin layouts: see `toBaseLayoutKey`.
+		// Alternate keys identify the physical key on non-Latin layouts: see `key-sequences.ts`.
 		kittyKeyboard: {mode: 'auto', flags: ['disambiguateEscapeCodes', 'reportAlternateKeys']},
 	});
 
-/** Renders the current content of a screen, and dispatches keys and pastes to it. */
+/** Renders the current content of a screen. */
 function LiveApp({screen, onMount}: LiveAppProps) {
 	const content = useSyncExternalStore(screen.subscribe, screen.getContent);
 	const {setCursorPosition} = useCursor();
 	setCursorPosition(content.cursor ?? undefined);
-	useInput((input, key) => {
-		for (const each of parseKeys(input, key)) screen.dispatch({type: 'key', key: each});
-	});
 	const {suspendTerminal} = useApp();
 	useEffect(() => onMount?.(suspendTerminal), [onMount, suspendTerminal]);
-	usePaste(text => screen.dispatch({type: 'paste', text}));
+	// The hook makes Ink manage raw mode and bracketed paste. The input itself is decoded by `TerminalInput`.
+	usePaste(() => {});
 	return <App content={content} />;
 }

@@ -14,7 +14,8 @@ const maxHrefLength = 2000;
 export function findLinks(line: string): readonly LinkRange[] {
 	if (!line.includes('://')) return [];
 	linkify ??= new (loadLinkify())({fuzzyLink: false, fuzzyEmail: false});
-	return (linkify.match(line) ?? []).flatMap(({index: start, raw}) => {
+	// linkify-it finds no URL directly after a backtick.
+	return (linkify.match(line.replace(/`(?=http)/gi, ' ')) ?? []).flatMap(({index: start, raw}) => {
 		// Strip closing Markdown delimiters, which are not part of the URL.
 		const text = raw.replace(/`.*|(?<!\*)\*+$/, '');
 		const end = start + text.length;

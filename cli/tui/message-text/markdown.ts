@@ -2,7 +2,7 @@ import type {Token} from 'marked';
 import {findLinks} from './links.ts';
 import {loadLexer} from './packages.ts';
 
-/** A part of a line. `markup` is a delimiter, such as `**`, which is not displayed. */
+/** A part of a line. `markup` is a delimiter, such as `**`. */
 export type InlineSegment = {
 	readonly text: string;
 	readonly style: 'plain' | 'bold' | 'italic' | 'boldItalic' | 'code' | 'markup';
@@ -64,7 +64,7 @@ export function parseInline(line: string): readonly InlineSegment[] {
 	const visit = (tokens: readonly Token[], style: InlineSegment['style']) => {
 		for (const token of tokens) {
 			const isEmphasis = token.type === 'em' || token.type === 'strong';
-			if (token.type !== 'codespan' && (!isEmphasis || isLiteral(line, offset, token.raw))) {
+			if (token.type !== 'codespan' && !isEmphasis) {
 				take(token.raw.length, style);
 				continue;
 			}
@@ -81,21 +81,10 @@ export function parseInline(line: string): readonly InlineSegment[] {
 	return offset === line.length ? segments : plain;
 }
 
-/**
- * Masks text that must not be parsed as Markdown (links, HTML, `snake_case`, `__init__`), preserving offsets.
- */
+/** Masks text that must not be parsed as Markdown (links and HTML), preserving offsets. */
 function maskLiterals(line: string): string {
 	let masked = line;
 	for (const {start, end} of findLinks(line))
 		masked = masked.slice(0, start) + 'x'.repeat(end - start) + masked.slice(end);
-	return masked.replace(/[[<]/g, '(').replace(/_{2,}|(?<=\w)_(?=\w)/g, run => 'x'.repeat(run.length));
+	return masked.replace(/[[<]/g, '(');
 }
-
-/**
- * Whether the emphasis parsed at `offset` is more likely a multiplication or a glob pattern, whose asterisks
- * must stay visible.
- */
-const isLiteral = (line: string, offset: number, raw: string): boolean =>
-	/[a-z\d/.]/i.test(line.charAt(offset - 1)) ||
-	/[a-z\d/]/i.test(line.charAt(offset + raw.length)) ||
-	raw.startsWith('*.');

@@ -1,28 +1,6 @@
 import {maxTextBytes} from '../../../source/chat/protocol/events.ts';
 import {graphemesOf} from '../text-rows.ts';
-import {parseInline, parseLines} from './markdown.ts';
-import {loadEmoji} from './packages.ts';
-
-/**
- * Matches one or more consecutive `:name:` shortcodes, except inside a time, an address or a path such as
- * `std::x::y`.
- */
-const shortcodes = /(?<![\w:/=])(?::[\w+-]+:)+(?![\w:])/g;
-
-/** Replaces GitHub's shortcodes, such as `:smile:`, with their emoji, except in code and in links. */
-export function withEmoji(message: string): string {
-	const emojiOf = (code: string, name: string) =>
-		Object.hasOwn(loadEmoji(), name) ? loadEmoji()[name]! : code;
-	const inWord = (word: string) =>
-		word.includes('://') ? word : word.replace(shortcodes, run => run.replace(/:([^:]+):/g, emojiOf));
-	const inLine = (line: string) =>
-		parseInline(line)
-			.map(({text, style}) => (style === 'code' ? text : text.replace(/\S+/g, inWord)))
-			.join('');
-	return parseLines(message)
-		.map(({text, kind}) => (kind === 'prose' ? inLine(text) : text))
-		.join('\n');
-}
+import {parseLines} from './markdown.ts';
 
 const bytesOf = (text: string): number => Buffer.byteLength(text);
 

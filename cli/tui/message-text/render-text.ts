@@ -3,7 +3,6 @@
  * wrapped and folded. Styles and links stay data until the terminal or the browser draws them.
  */
 import {safeText} from '../../../source/common/safe-text.ts';
-import {searchable} from '../../../source/common/searchable.ts';
 import {glyphs} from '../glyphs.ts';
 import {formatKey} from '../terminal/key-names.ts';
 import {fill, type Row, span, wrapText} from '../text-rows.ts';
@@ -65,11 +64,7 @@ function styledLines(untrusted: string, {format, searchText}: TextOptions): read
 		.replaceAll('\t', '    ')
 		.replace(/^\n+|(?<!\n)\n+$/g, '');
 	const lines = format === 'plain' ? plainLines(text) : formattedLines(text);
-	if (searchText === '') return lines;
-	const isIn = (each: readonly StyledLine[]) => each.some(line => searchable(line.text).includes(searchText));
-	// Searches run on the raw text, so a match can include markup. In that case, show the raw text.
-	const source = plainLines(text);
-	return (!isIn(lines) && isIn(source) ? source : lines).map(line => withMatches(line, searchText));
+	return lines.map(line => withMatches(line, searchText));
 }
 
 /**

@@ -1,9 +1,8 @@
-import {safeText} from '../../../source/common/safe-text.ts';
 import {searchable} from '../../../source/common/searchable.ts';
 import {graphemesOf, type Hyperlink, type Row, type Span} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {findLinks} from './links.ts';
-import {parseInline, parseLines} from './markdown.ts';
+import {type MarkdownLine, parseInline, parseLines} from './markdown.ts';
 
 /** A styled part of a line, in UTF-16 code units. `end` is exclusive. */
 type StyleRange = {
@@ -13,7 +12,7 @@ type StyleRange = {
 	readonly link?: Hyperlink;
 };
 
-/** A line as it is displayed, without markup. Where ranges overlap, the later one sets the tone. */
+/** A line as it is displayed. Where ranges overlap, the later one sets the tone. */
 export type StyledLine = {
 	readonly text: string;
 	readonly isCode: boolean;
@@ -23,32 +22,28 @@ export type StyledLine = {
 export const plainLines = (text: string): readonly StyledLine[] =>
 	text.split('\n').map(line => ({text: line, isCode: false, ranges: []}));
 
-/** Interprets the Markdown and the links in a sanitized text. */
+/**
+ * Styles the Markdown and the links in a sanitized text. Delimiters are dimmed but stay visible, because they may
+ * be part of a command or a formula. Only a line that consists of a code fence gives way to the block's gutter.
+ */
 export function formattedLines(text: string): readonly StyledLine[] {
 	const lines = parseLines(text)
-		.filter(({kind}) => kind === 'prose' || kind === 'code')
-		.map(line => (line.kind === 'code' ? {text: line.text, isCode: true, ranges: []} : proseLine(line.text)));
-	if (lines.every(line => line.text.trim() === '')) return plainLines(text);
-	// Detect links after removing the markup, so that markup cannot make a URL appear to extend beyond its
-	// target.
-	return lines.map(line => ({
-		...line,
-		ranges: [...line.ranges, ...findLinks(line.text).map((range): StyleRange => ({...range, tone: 'link'}))],
-	}));
+		.filter(line => line.kind === 'prose' || line.kind === 'code' || /[^`\s]/.test(line.text))
+		.map(line => ({text: line.text, isCode: line.kind === 'code', ranges: rangesOf(line)}));
+	return lines.every(line => line.text.trim() === '') ? plainLines(text) : lines;
 }
 
-function proseLine(source: string): StyledLine {
+function rangesOf({text, kind}: MarkdownLine): readonly StyleRange[] {
+	if (kind === 'opening') return [{start: 0, end: text.length, tone: 'dim'}];
 	const ranges: StyleRange[] = [];
-	let text = '';
-	for (const {text: part, style} of parseInline(source)) {
-		if (style === 'markup') continue;
-		if (style !== 'plain') ranges.push({start: text.length, end: text.length + part.length, tone: style});
-		text += part;
+	let start = 0;
+	for (const {text: part, style} of kind === 'prose' ? parseInline(text) : []) {
+		const end = start + part.length;
+		if (style !== 'plain') ranges.push({start, end, tone: style === 'markup' ? 'dim' : style});
+		start = end;
 	}
 
-	// Removing markup can create sequences that the sanitizer never saw, such as long runs of combining marks.
-	const isSafe = text === source || text.split(/ +/).every(word => safeText(word) === word);
-	return isSafe ? {text, isCode: false, ranges} : {text: source, isCode: false, ranges: []};
+	return [...ranges, ...findLinks(text).map((range): StyleRange => ({...range, tone: 'link'}))];
 }
 
 /**

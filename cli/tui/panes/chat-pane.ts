@@ -30,7 +30,10 @@ export function chatPane(state: UiState, input: ScreenInput, size: Size, hasRoom
 		status,
 		footer: connectionProblemSpans(input, labelWidth),
 	});
-	const isCovered = state.popup !== null || (state.overlay !== null && state.overlay.type !== 'search');
+	const isCovered =
+		state.popup !== null ||
+		state.held !== null ||
+		(state.overlay !== null && state.overlay.type !== 'search');
 	return {...pane, rows: withoutHiddenLinks(pane.rows, isCovered)};
 }
 

@@ -1,7 +1,8 @@
+import {safeLine} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
 import type {MenuEntry} from '../menu.ts';
-import {type DialogState, faultIn, type Overlay, type UiState} from '../state.ts';
+import {type DialogState, faultIn, type HeldInput, type Overlay, type UiState} from '../state.ts';
 import {
 	fill,
 	fitWidth,
@@ -14,37 +15,71 @@ import {
 	widthOf,
 	wrapText,
 } from '../text-rows.ts';
+import {textOfEvents} from '../update/held-input.ts';
 import {windowOf} from './lists.ts';
 import {createPane, type PaneContent} from './pane.ts';
 import {detailRows} from './replicas.ts';
 
+type Question = {
+	readonly title: string;
+	readonly lines: readonly string[];
+	readonly hint?: string | undefined;
+	readonly buttons: ReadonlyArray<readonly [label: string, isSelected: boolean]>;
+	readonly tone: 'warn' | 'bad';
+};
+
 export function confirmationPane(dialog: DialogState, input: ScreenInput): PaneContent {
-	const {columns, monitor} = input;
-	const longest = Math.max(widthOf(dialog.title) + 4, ...dialog.lines.map(widthOf), 46);
-	const inner = Math.min(longest, columns - 6, 72);
-	const text = dialog.lines.flatMap(line => wrapText(line, inner)).map((line): Row => [span(` ${line}`)]);
-	const button = (label: string, isChosen: boolean): Row => [
-		span(isChosen ? ` ${glyphs.selected}` : '  ', 'bold'),
-		span(`[ ${label} ]`, isChosen ? 'selected' : 'plain'),
+	const {title, lines, confirmLabel, alternative, selectedButton} = dialog;
+	const lastId = Math.min(9, Math.max(...input.monitor.replicas.map(({id}) => id)));
+	const buttons: Question['buttons'] = [
+		['Cancel', selectedButton === 'cancel'],
+		[confirmLabel, selectedButton === 'confirm'],
+		...(alternative ? [[alternative.label, selectedButton === 'alternative'] as const] : []),
 	];
-	const fault = faultIn(dialog);
-	const lastId = Math.min(9, Math.max(...monitor.replicas.map(({id}) => id)));
-	const hint: Row = [span(` 0-${lastId}: another replica  a: all`, 'dim')];
-	const {alternative, selectedButton} = dialog;
-	const buttons = [
-		button('Cancel', selectedButton === 'cancel'),
-		button(dialog.confirmLabel, selectedButton === 'confirm'),
-		...(alternative ? [button(alternative.label, selectedButton === 'alternative')] : []),
+	const hint = faultIn(dialog) === null ? undefined : `0-${lastId}: another replica  a: all`;
+	return questionPane({title, lines, hint, buttons, tone: dialog.stopsService ? 'bad' : 'warn'}, input);
+}
+
+const maxQuotedLines = 4;
+
+/** Builds the question whether the held lines were typed or pasted. */
+export function heldPane({events, choice}: HeldInput, input: ScreenInput): PaneContent {
+	const held = textOfEvents(events).trim().split('\n');
+	const quoted = held
+		.slice(0, maxQuotedLines)
+		.map(line =>
+			truncate(`${glyphs.gutter} ${safeLine(line)}`, Math.min(maxQuestionWidth, input.columns - 6)),
+		);
+	const lines = [...quoted, 'Typed lines are entered one by one. A paste goes into the draft.'];
+	const buttons: Question['buttons'] = [
+		['typed', choice === 'typed'],
+		['pasted', choice === 'pasted'],
 	];
-	const buttonRow = buttons.flatMap((each, index) => (index === 0 ? each : [span('  '), ...each]));
-	const buttonRows = rowWidth(buttonRow) <= inner ? [buttonRow] : buttons;
+	const title = `Were these ${held.length} lines typed or pasted?`;
+	return questionPane({title, lines, buttons, tone: 'warn'}, input);
+}
+
+const maxQuestionWidth = 72;
+
+function questionPane({title, lines, hint, buttons, tone}: Question, input: ScreenInput): PaneContent {
+	const longest = Math.max(widthOf(title) + 4, ...lines.map(widthOf), 46);
+	const inner = Math.min(longest, input.columns - 6, maxQuestionWidth);
+	const text = lines.flatMap(line => wrapText(line, inner)).map((line): Row => [span(` ${line}`)]);
+	const drawn = buttons.map(
+		([label, isSelected]): Row => [
+			span(isSelected ? ` ${glyphs.selected}` : '  ', 'bold'),
+			span(`[ ${label} ]`, isSelected ? 'selected' : 'plain'),
+		],
+	);
+	const buttonRow = drawn.flatMap((each, index) => (index === 0 ? each : [span('  '), ...each]));
+	const buttonRows = rowWidth(buttonRow) <= inner ? [buttonRow] : drawn;
 	// In a short window, drop the hint first and then the start of the text; the end states the consequences.
 	const height = input.rows - 2 - buttonRows.length;
-	const extras = [...(fault === null ? [] : [hint]), []].slice(0, Math.max(0, height - text.length));
+	const hintRows = hint === undefined ? [] : [[span(` ${hint}`, 'dim')]];
+	const extras = [...hintRows, []].slice(0, Math.max(0, height - text.length));
 	const rows = [...text.slice(-height), ...extras, ...buttonRows];
-	const tone = dialog.stopsService ? 'bad' : 'warn';
-	const title: Row = [span(truncate(dialog.title, inner - 2), tone)];
-	return createPane({width: inner + 4, height: rows.length + 2}, rows, {title}, tone);
+	const labels = {title: [span(truncate(title, inner - 2), tone)]};
+	return createPane({width: inner + 4, height: rows.length + 2}, rows, labels, tone);
 }
 
 /** Builds the dialog with the full status of the selected replica. */

@@ -3,7 +3,6 @@ import {mainRoom} from '../../../source/chat/state/rooms.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
-import {referenceDraftOf} from '../reference-draft.ts';
 import type {UiState} from '../state.ts';
 import {
 	fill,
@@ -72,13 +71,12 @@ export function inputBox(
 }
 
 /** Returns the title of the input pane, which names the message that is being edited or replied to. */
-export function inputTitle({line}: UiState, {client}: ScreenInput, width: number): Row {
-	const draft = referenceDraftOf(line);
-	if (draft === undefined) return [];
-	const original = messageAt(client.entries, draft.position);
-	const subject = original ? `${safeNick(original.nick)}: ${safeLine(original.text)}` : `#${draft.position}`;
-	const action = draft.kind === 'edit' ? 'editing' : 'replying to';
-	return [span(truncate(`${action} ${subject}`, width), 'warn')];
+export function inputTitle({line: {reference}}: UiState, {client}: ScreenInput, width: number): Row {
+	if (reference === null) return [];
+	const {kind, position} = reference;
+	const original = messageAt(client.entries, position);
+	const subject = original ? `${safeNick(original.nick)}: ${safeLine(original.text)}` : `#${position}`;
+	return [span(truncate(`${kind === 'edit' ? 'editing' : 'replying to'} ${subject}`, width), 'warn')];
 }
 
 /** Builds the completion popup, at most `maxHeight` rows high. */

@@ -9,7 +9,7 @@ import type {Completion, UiState, UpdateResult} from '../state.ts';
 /**
  * The context in which a key binding applies. `line` covers views with an input line, where letters are typed
  * as text; `message` replaces it while a message is selected; `panes` covers all other views, where letters
- * are shortcuts. `dialog`, `menu` and `search` are modal; otherwise the most specific scope wins.
+ * are shortcuts. `held`, `dialog`, `menu` and `search` are modal; otherwise the most specific scope wins.
  */
 export type KeyScope =
 	| 'anywhere'
@@ -21,6 +21,7 @@ export type KeyScope =
 	| 'log'
 	| 'events'
 	| 'batch'
+	| 'held'
 	| 'dialog'
 	| 'menu'
 	| 'search';

@@ -7,9 +7,10 @@ import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import {conversationOf, isByUser, messagesIn} from '../conversations.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
+import {loadEmoji} from '../message-text/packages.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {ask} from '../update/confirmations.ts';
-import {say, showError, withEffects, withLine} from '../update/results.ts';
+import {say, showError, withEffects, withLine, withoutReference} from '../update/results.ts';
 import {choice, wholeNumber} from './arguments.ts';
 import type {CommandContext, LineResult, SlashCommand} from './command.ts';
 
@@ -32,7 +33,7 @@ export const messageCommands = {
 		run(context) {
 			const {state, numbers, texts} = context;
 			const position = numbers.number!;
-			if (texts.text === undefined) return withDraft(state, `/reply ${position} ${state.line.text}`);
+			if (texts.text === undefined) return startReply(state, position);
 			return withEffects(state, send(context, {kind: 'reply', position}, texts.text));
 		},
 		runInLineMode: ({numbers, texts}) => sendLine({kind: 'reply', position: numbers.number!}, texts.text),
@@ -52,8 +53,7 @@ export const messageCommands = {
 			const message = messageAt(input.client.entries, position);
 			if (message === undefined)
 				return showError(state, `#${position} is not loaded: /goto ${position} shows it`, input);
-			const cleared = state.line.text === '' ? state : withLineInHistory(state);
-			return withDraft(cleared, `/edit ${message.position} ${sanitizeInput(message.text)}`);
+			return startEdit(state, message);
 		},
 		runInLineMode: ({numbers: {number: position}, texts}) =>
 			position === undefined
@@ -154,12 +154,22 @@ function refusalToRefer(context: CommandContext): string | null {
 	return null;
 }
 
-/** Accepts `+1`, `:+1:` and the emoji itself. */
+/** Accepts `+1`, `:+1:`, the emoji itself, and what the input line makes of its shortcode. */
 const parseEmoji = (word: string) =>
-	emojiNames.find(name => [name, `:${name}:`, emojiByName[name]].includes(word));
+	emojiNames.find(name => [name, `:${name}:`, emojiByName[name], loadEmoji()[name]].includes(word));
 
-const withDraft = (state: UiState, draft: string): UpdateResult =>
-	withEffects(withLine(state, withText(state.line, draft)));
+/** Turns the draft into a reply. */
+function startReply(state: UiState, position: number): UpdateResult {
+	const {line} = withoutReference(state);
+	return withEffects(withLine(state, {...line, reference: {kind: 'reply', position}}));
+}
+
+/** Loads a message into the input line. The draft moves to the input history. */
+function startEdit(state: UiState, {position, text: original}: ChatMessage): UpdateResult {
+	const cleared = state.line.text === '' ? state : withLineInHistory(state);
+	const line = withText(cleared.line, sanitizeInput(original));
+	return withEffects(withLine(cleared, {...line, reference: {kind: 'edit', position}, isPasted: true}));
+}
 
 const send = ({state}: CommandContext, reference: Reference, content = '') =>
 	say(state, content, {reference});

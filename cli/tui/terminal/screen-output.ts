@@ -1,5 +1,5 @@
 import {filler, graphemesOf, hasKnownWidth, widthOf} from '../text-rows.ts';
-import {withWrite} from './terminal-output.ts';
+import {withProperties} from './terminal-output.ts';
 
 /** The escape sequences that Ink uses to erase its previous frame and position the cursor. */
 const movements = /\u001b\[(?:[\d;]*[A-HJK]|\?25[hl])/g;
@@ -56,7 +56,7 @@ export function screenOutput(terminal: NodeJS.WriteStream): NodeJS.WriteStream {
 		const output = isDrawing ? draw(data) : data === enterAlternateScreen ? data + resetScreen : data;
 		return terminal.write(output, ...rest);
 	};
-	return withWrite(terminal, write as typeof terminal.write);
+	return withProperties(terminal, () => ({write: write as typeof terminal.write}));
 }
 
 /** Matches a colour or style (SGR), the start or end of a hyperlink (OSC 8), or the text between them. */

@@ -12,7 +12,7 @@ export class TerminalOutput {
 		const writeToStdout = stdout.write;
 		const writeToStderr = stderr.write;
 		const write = writeToStdout.bind(stdout);
-		this.stream = withWrite(stdout, write);
+		this.stream = withProperties(stdout, () => ({write, ...terminalSize()}));
 		stdout.write = stderr.isTTY ? drop : (writeToStderr.bind(stderr) as typeof stdout.write);
 		if (stderr.isTTY) stderr.write = drop;
 		this.#release = () => {
@@ -37,14 +37,21 @@ function drop(_data: unknown, encoding?: unknown, done?: unknown): boolean {
 	return true;
 }
 
-/** Returns a proxy for `stream` with its `write` method replaced. */
-export const withWrite = (
+/** Returns the size of the window. Serial lines and some containers report 0x0, for which 80x24 is assumed. */
+export const terminalSize = (): {readonly columns: number; readonly rows: number} => ({
+	columns: process.stdout.columns || 80,
+	rows: process.stdout.rows || 24,
+});
+
+/** Returns a proxy for `stream` in which the current result of `overrides` replaces its own properties. */
+export const withProperties = (
 	stream: NodeJS.WriteStream,
-	write: NodeJS.WriteStream['write'],
+	overrides: () => Partial<NodeJS.WriteStream>,
 ): NodeJS.WriteStream =>
 	new Proxy(stream, {
 		get(target, name) {
-			if (name === 'write') return write;
+			const replaced = overrides();
+			if (Object.hasOwn(replaced, name)) return Reflect.get(replaced, name);
 			const value: unknown = Reflect.get(target, name);
 			return typeof value === 'function' ? value.bind(target) : value;
 		},

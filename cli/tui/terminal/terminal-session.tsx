@@ -6,7 +6,7 @@ import {renderScreen} from '../components/render-screen.tsx';
 import type {Screen} from '../screen-controller.ts';
 import type {Effect} from '../state.ts';
 import {type Mention, notificationOf} from './notification.ts';
-import {statusRequest, type TerminalInput, type TerminalReport} from './terminal-input.ts';
+import {statusRequest, type TerminalInput} from './terminal-input.ts';
 import {TerminalOutput} from './terminal-output.ts';
 
 const minBellIntervalMs = 2000;
@@ -64,13 +64,13 @@ export class TerminalSession {
 		const onMount = (suspendTerminal: SuspendTerminal) => {
 			this.#suspendInk = suspendTerminal;
 		};
-		this.#input.onReport = this.#onReport;
 		this.#instance = renderScreen(
 			{stdin: this.#input.stream, stdout: this.#output.stream},
 			{screen: this.#screen, onMount},
 		);
 		this.#instance.waitUntilExit().then(() => this.#ended.resolve(), this.#ended.reject);
 		await this.#instance.waitUntilRenderFlush();
+		this.#input.connect(this.#screen);
 	}
 
 	/** Finds the end of type-ahead with a status query, falling back to a timeout if there is no reply. */
@@ -158,15 +158,6 @@ export class TerminalSession {
 		this.#output.write(`\u0007${mention ? notificationOf(mention, process.env) : ''}`);
 	}
 
-	readonly #onReport = ({name}: TerminalReport): void => {
-		if (name === 'status') this.#screen.onTypedAheadRead();
-		else if (name === 'focus' || name === 'blur')
-			this.#screen.dispatch({type: 'focusChange', hasFocus: name === 'focus'});
-		// Wheel reports can still arrive after mouse reporting has been turned off.
-		else if (name === 'escape' || this.#screen.state.isMouseOn)
-			this.#screen.dispatch({type: 'key', key: {name}});
-	};
-
 	readonly #onResize = (): void => this.#screen.refresh();
 	readonly #onCrash = (): void => {
 		this.#instance?.unmount();
@@ -205,11 +196,6 @@ const copyToTmux = (text: string): Promise<boolean> =>
 		);
 		child.stdin!.on('error', () => {}).end(text);
 	});
-
-export function terminalSize(): {readonly columns: number; readonly rows: number} {
-	const {columns = 80, rows = 24} = process.stdout;
-	return {columns, rows};
-}
 
 /**
  * Stops the whole process group as Ctrl+Z does, because the shell also waits for parents such as `npm start`.

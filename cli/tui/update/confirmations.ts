@@ -1,6 +1,6 @@
 import {otherClientCount, type ScreenInput, undecidedMessages} from '../cluster-view.ts';
 import {applicablePart, confirmationOf, describeFault, type Fault} from '../fault-dialogs.ts';
-import {withLineInHistory} from '../input-history.ts';
+import {historyEntryOf, withLineInHistory} from '../input-history.ts';
 import {showsChat} from '../screen-size.ts';
 import {
 	type ConfirmedAction,
@@ -11,11 +11,12 @@ import {
 	type UpdateResult,
 } from '../state.ts';
 import {showView} from './display.ts';
-import {maxNotices, showError, withEffects, withNotice, withToast} from './results.ts';
+import {maxNotices, showError, withEffects, withNotice, withoutReference, withToast} from './results.ts';
 
 const quitConfirmMs = 2000;
 
 type DialogContent = Omit<DialogState, 'type' | 'selectedButton'>;
+type ActionDialog = DialogContent & {readonly onConfirm: ConfirmedAction};
 
 /**
  * Opens a dialog with Cancel preselected, so a stray Enter is harmless. If `isConfirmed` is set, the action
@@ -23,17 +24,16 @@ type DialogContent = Omit<DialogState, 'type' | 'selectedButton'>;
  */
 export function ask(
 	state: UiState,
-	question: DialogContent,
+	question: ActionDialog,
 	input: ScreenInput,
 	isConfirmed = false,
 ): UpdateResult {
 	if (isConfirmed && !question.stopsService) return runConfirmed(state, question.onConfirm, input);
-	return withEffects({
-		...state,
-		toast: null,
-		overlay: {type: 'dialog', selectedButton: 'cancel', ...question},
-	});
+	return openDialog(state, question);
 }
+
+export const openDialog = (state: UiState, question: DialogContent): UpdateResult =>
+	withEffects({...state, toast: null, overlay: {type: 'dialog', selectedButton: 'cancel', ...question}});
 
 export const cancelDialog = (state: UiState, input: ScreenInput): UpdateResult =>
 	withEffects({...withToast(state, 'cancelled', input), overlay: null});
@@ -94,12 +94,14 @@ function startFault(state: UiState, asked: Fault, input: ScreenInput): UpdateRes
 	return withEffects(withToast(next, `${describeFault(fault)} …`, input), {type: 'fault', fault});
 }
 
-/** Handles Ctrl+C: moves a draft to the history, or else quits if pressed twice within `quitConfirmMs`. */
+/** Handles Ctrl+C: moves a draft to the history, cancels a reply or an edit, or else quits if pressed twice within `quitConfirmMs`. */
 export function interrupt(state: UiState, input: ScreenInput): UpdateResult {
 	if (state.line.text !== '' && showsChat(state.view)) {
 		const cleared = withToast(withLineInHistory(state), 'cleared; ↑ brings it back', input);
-		return withEffects(cleared, {type: 'saveInput', text: state.line.text});
+		return withEffects(cleared, {type: 'saveInput', text: historyEntryOf(state.line)});
 	}
+
+	if (state.line.reference !== null && showsChat(state.view)) return withEffects(withoutReference(state));
 
 	if (state.quitArmedUntil > input.now)
 		return ask(state, quitDialog(state, input), input, dependentClientCount(state, input) === 0);
@@ -150,7 +152,7 @@ export const confirmQuit = (state: UiState, input: ScreenInput): UpdateResult =>
 export const quitFromPanes = (state: UiState, input: ScreenInput): UpdateResult =>
 	input.info.isMonitor ? confirmQuit(state, input) : ask(state, quitDialog(state, input), input);
 
-function quitDialog(state: UiState, input: ScreenInput): DialogContent {
+function quitDialog(state: UiState, input: ScreenInput): ActionDialog {
 	const undecided = undecidedMessages(input.client).length;
 	const others = dependentClientCount(state, input);
 	const {ownsReplicas} = input.info;

@@ -157,6 +157,7 @@ export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult 
 		: conversations;
 	const next: UiState = {
 		...state,
+		line: isOther ? {...state.line, reference: null} : state.line,
 		conversations: known,
 		countedPosition: after,
 		missedThrough: through,

@@ -39,7 +39,7 @@ export function browseHistory(state: UiState, by: -1 | 1): UiState {
 				...state,
 				historyCursor: {index, draft},
 				popup: null,
-				line: {...draft, text, cursor: text.length, lastEdit: 'other'},
+				line: {...draft, text, cursor: text.length, lastEdit: 'other', isPasted: false},
 			};
 	}
 
@@ -76,6 +76,6 @@ export function acceptSearch(state: UiState): UpdateResult {
 	return withEffects({
 		...state,
 		overlay: null,
-		line: text === undefined ? state.line : withText(state.line, text),
+		line: text === undefined ? state.line : {...withText(state.line, text), isPasted: false},
 	});
 }

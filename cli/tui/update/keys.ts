@@ -1,6 +1,5 @@
 import type {ScreenInput} from '../cluster-view.ts';
-import {type Edit, withText} from '../line-editor.ts';
-import {referenceDraftOf} from '../reference-draft.ts';
+import type {Edit} from '../line-editor.ts';
 import type {KeyScope} from '../slash-commands/command.ts';
 import {commandOf, isOffered, slashNames} from '../slash-commands.ts';
 import type {UiState, UpdateResult} from '../state.ts';
@@ -10,7 +9,7 @@ import {leaveView, refusalOfView, searchOverlay, showNextView} from './display.t
 import {browseHistory, completeInput, editLine} from './input.ts';
 import {type Binding, type Hint, type KeyHandler, type KeyTable, toBindings} from './key-table.ts';
 import {moveSelection, moveSlot, openEvent, openSlot} from './navigation.ts';
-import {showError, stopSearch, withEffects, withLine} from './results.ts';
+import {showError, stopSearch, withEffects, withoutReference} from './results.ts';
 import {scroll, scrollToEnd} from './scrolling.ts';
 import {startSelection} from './selection.ts';
 import {runCommand, submitInput} from './submit.ts';
@@ -27,6 +26,11 @@ const move =
 const {NEGATIVE_INFINITY: first, POSITIVE_INFINITY: last} = Number;
 /** Chat rows scrolled per notch of the mouse wheel. */
 const wheelRows = 3;
+/** Wheel reports can still arrive after mouse reporting has been turned off. */
+const wheel =
+	(by: -1 | 1): KeyHandler =>
+	(state, input) =>
+		state.isMouseOn ? moveSelection(state, input, by, false, wheelRows) : withEffects(state);
 
 const digitKeys = Array.from('123456789', digit => `alt+${digit}`);
 
@@ -64,8 +68,8 @@ const keyTable: KeyTable = {
 			(state, input) => showNextConversation(state, input, -1),
 		],
 		[digitKeys, 'switch to the conversation at that position in the list', showNumberedConversation],
-		[['wheelup'], 'scroll back', (state, input) => moveSelection(state, input, -1, false, wheelRows)],
-		[['wheeldown'], 'scroll forward', (state, input) => moveSelection(state, input, 1, false, wheelRows)],
+		[['wheelup'], 'scroll back', wheel(-1)],
+		[['wheeldown'], 'scroll forward', wheel(1)],
 		[['ctrl+z'], 'suspend (resume with fg)', state => withEffects(state, {type: 'suspend'})],
 		[['ctrl+c'], 'clear the line; twice: quit', interrupt],
 	],
@@ -75,7 +79,7 @@ const keyTable: KeyTable = {
 			['escape'],
 			'cancel a search, a reply or an edit; otherwise go to the end of the chat',
 			leaveHistory,
-			({line}) => referenceDraftOf(line) && 'cancel',
+			({line}) => (line.reference === null ? undefined : 'cancel'),
 		],
 		[['tab'], 'complete a command, an argument, a nick, a #room or an :emoji:', completeInput],
 		[['alt+enter', 'ctrl+j', 'shift+enter'], 'newline', edit('newline'), lineHint('newline')],
@@ -135,13 +139,7 @@ const keyTable: KeyTable = {
 /** Handles Esc in the chat: cancels a running search, a reply or an edit, or else scrolls to the newest message. */
 function leaveHistory(state: UiState): UpdateResult {
 	if (state.search !== null) return stopSearch(state);
-	const draft = referenceDraftOf(state.line);
-	if (draft) {
-		// The text of a reply remains as an ordinary draft.
-		const text = draft.kind === 'reply' ? state.line.text.slice(draft.prefixLength) : '';
-		return withEffects(withLine(state, withText(state.line, text)));
-	}
-
+	if (state.line.reference !== null) return withEffects(withoutReference(state));
 	return state.anchor === null ? withEffects(state) : scrollToEnd(state);
 }
 

@@ -6,17 +6,19 @@ import {commandOf, exampleOf, parseInput, slashArgumentsOf} from '../slash-comma
 import type {UiState, UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {cancelDialog, runConfirmed} from './confirmations.ts';
+import {heldKeys} from './held-input.ts';
 import {acceptSearch, completeInput, moveCompletion} from './input.ts';
 import {type Binding, type KeyTable, toBindings} from './key-table.ts';
 import {commandBindings, plainBindings} from './keys.ts';
 import {showError, withEffects, withToast} from './results.ts';
 import {closeSearch, editQuery, findNext} from './scrolling.ts';
 import {selectionKeys} from './selection.ts';
-import {acceptsWord, enterPopup, runCommand, submitInput} from './submit.ts';
+import {acceptsWord, enterPopup, runCommand, submitAs, submitInput} from './submit.ts';
 
-/** Key bindings of the overlays: selected message, completion popup, dialog, command menu and search. */
+/** Key bindings of the overlays: selected message, completion popup, questions, command menu and search. */
 const keyTable: KeyTable = {
 	message: selectionKeys,
+	held: heldKeys,
 	popup: [
 		[['enter'], 'run the selected command, or insert the selected word', enterPopup, enterHint],
 		[['tab'], 'accept', completeInput, 'accept'],
@@ -98,7 +100,10 @@ function pressButton(state: UiState, input: ScreenInput): UpdateResult {
 	if (overlay?.type !== 'dialog' || overlay.selectedButton === 'cancel') return cancelDialog(state, input);
 	const {onConfirm, alternative, selectedButton} = overlay;
 	const confirmed = selectedButton === 'alternative' && alternative ? alternative.onConfirm : onConfirm;
-	return runConfirmed({...state, overlay: null}, confirmed, input);
+	const closed = {...state, overlay: null};
+	return confirmed.type === 'submit'
+		? submitAs(confirmed.as, closed, input)
+		: runConfirmed(closed, confirmed, input);
 }
 
 function deleteCharacter(state: UiState, input: ScreenInput): UpdateResult {

@@ -1,7 +1,6 @@
 import {type MessageKind, targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import type {Line} from '../line-editor.ts';
-import {withEmoji} from '../message-text/outgoing.ts';
+import {type Line, withText} from '../line-editor.ts';
 import type {Effect, Notice, UiState, UpdateResult} from '../state.ts';
 
 const toastMs = 4000;
@@ -31,13 +30,19 @@ export const withLine = (state: UiState, line: Line): UiState => ({
 	selectedPosition: null,
 });
 
+/** Cancels a reply or an edit. The text of a reply remains as an ordinary draft. */
+export function withoutReference(state: UiState): UiState {
+	const line = state.line.reference?.kind === 'edit' ? withText(state.line, '') : state.line;
+	return withLine(state, {...line, reference: null});
+}
+
 export const stopSearch = (state: UiState): UpdateResult =>
 	state.search === null ? withEffects(state) : withEffects({...state, search: null}, {type: 'stopSearch'});
 
 /** Returns the effect that sends `text` to the current conversation. */
 export const say = ({conversation}: UiState, text: string, kind?: MessageKind): Effect & {type: 'say'} => ({
 	type: 'say',
-	text: withEmoji(text),
+	text,
 	target: targetOf(conversation, kind),
 });
 

@@ -74,14 +74,19 @@ const hintIf =
 		return (message && label({message, state, input})) || undefined;
 	};
 
-/** Runs a slash command on the selected message, which stays selected only if the command is refused. */
+/** Runs a slash command on the selected message. It stays selected if the command is refused, or is a reaction. */
 function run(
 	{message, state, input}: Selection,
 	name: SlashName,
 	texts: ParsedValues['texts'] = {},
 ): UpdateResult {
 	const values = {numbers: {number: message.position}, texts};
-	const result = runCommand({...state, selectedPosition: null}, name, values, input);
+	const result = runCommand(
+		name === 'react' ? state : {...state, selectedPosition: null},
+		name,
+		values,
+		input,
+	);
 	return result.state.toast?.isError ? withEffects({...state, toast: result.state.toast}) : result;
 }
 

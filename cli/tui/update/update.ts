@@ -9,6 +9,7 @@ import {graphemesOf} from '../text-rows.ts';
 import {refreshDialog} from './confirmations.ts';
 import {onMissed} from './conversations.ts';
 import {showView} from './display.ts';
+import {hold} from './held-input.ts';
 import {lookUpSlot} from './navigation.ts';
 import {bindingOf} from './overlay-keys.ts';
 import {andThen, withEffects, withLine, withNotice, withToast} from './results.ts';
@@ -28,7 +29,9 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 		case 'key':
 			return onKey(state, event.key, input);
 		case 'paste':
-			return onPaste(state, event.text, input);
+			return state.held === null ? onPaste(state, event.text, input) : hold(state, [event]);
+		case 'hold':
+			return hold(state, event.events);
 		case 'storeUpdate':
 			return onStoreUpdate(state, input);
 		case 'outcome': {
@@ -76,6 +79,11 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 }
 
 function onKey(before: UiState, key: Key, input: ScreenInput): UpdateResult {
+	if (before.held !== null) {
+		const binding = 'name' in key ? bindingOf(key.name, ['held']) : undefined;
+		return binding?.run(before, input) ?? hold(before, [{type: 'key', key}]);
+	}
+
 	// Only a second Ctrl+C in a row quits.
 	const isInterrupt = 'name' in key && key.name === 'ctrl+c';
 	const current: UiState = isInterrupt ? before : {...before, toast: null, quitArmedUntil: 0};

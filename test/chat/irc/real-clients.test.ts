@@ -82,7 +82,7 @@ testWithClients(
 			screen.sendKeys('-l', text);
 			await screen.waitUntil(shown => shown.includes(`> ${text}`));
 			screen.sendKeys('Enter');
-			// Wait for each line, because the TUI treats several lines in one read as a paste.
+			// Wait for each line, because the TUI asks a question if several lines arrive in one read.
 			await screen.waitUntil(shown => !shown.includes(`> ${text}`));
 		};
 		const sayAll = async (phase: string) => {

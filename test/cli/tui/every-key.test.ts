@@ -65,7 +65,7 @@ const searching = {
 
 /** The UI state in which the keys of each scope are tested. */
 const statesByScope: Readonly<Record<KeyScope, UiState>> = {
-	anywhere: fullState,
+	anywhere: {...fullState, isMouseOn: true},
 	line: fullState,
 	message: {...fullState, selectedPosition: 12},
 	popup: stateAfter(uiStateOf(), "'/s'"),
@@ -75,6 +75,7 @@ const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 	events: {...fullState, view: 'events'},
 	batch: {...fullState, view: 'batch', load},
 	dialog: stateAfter({...fullState, view: 'monitor'}, 'K'),
+	held: {...fullState, held: {events: [{type: 'paste', text: 'a\nb'}], choice: 'typed'}},
 	menu: {...fullState, overlay: {type: 'menu', query: 'r', index: 5}},
 	search: {...fullState, overlay: searching},
 };

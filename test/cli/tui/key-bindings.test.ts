@@ -1,6 +1,5 @@
 import {readFileSync} from 'node:fs';
 import {describe, expect, test} from '@jest/globals';
-import type {Key as InkKey} from 'ink';
 import {entriesOf} from '../../../cli/tui/menu.ts';
 import {isTiny, shownView} from '../../../cli/tui/screen-size.ts';
 import type {KeyScope} from '../../../cli/tui/slash-commands/command.ts';
@@ -12,7 +11,7 @@ import {
 	slashNames,
 	usageOf,
 } from '../../../cli/tui/slash-commands.ts';
-import {formatKey, parseKeys} from '../../../cli/tui/terminal/key-names.ts';
+import {formatKey} from '../../../cli/tui/terminal/key-names.ts';
 import {bindings} from '../../../cli/tui/update/overlay-keys.ts';
 import {keyReference} from '../../../docs/tools/key-reference.ts';
 import {downReplica, enterLine, pictureOf, press, replicasOf, screenInputOf, uiStateOf} from './fixtures.ts';
@@ -63,27 +62,6 @@ test('no command that docs/keys.md marks with "asks first" acts without asking',
 
 test('docs/keys.md matches the tables of keys and commands', () => {
 	expect(readFileSync('docs/keys.md', 'utf8')).toBe(keyReference());
-});
-
-describe('parseKeys', () => {
-	test.each<[string, Partial<InkKey>, readonly object[]]>([
-		['hello\r', {}, [{text: 'hello'}, {name: 'enter'}]],
-		['a\u0015b', {}, [{text: 'a'}, {name: 'ctrl+u'}, {text: 'b'}]],
-		['\r\r', {}, [{name: 'enter'}, {name: 'enter'}]],
-		['a\tb', {}, [{text: 'a'}, {name: 'tab'}, {text: 'b'}]],
-		['\n', {}, [{name: 'ctrl+j'}]],
-		['ü👍', {}, [{text: 'ü👍'}]],
-		['', {return: true}, [{name: 'enter'}]],
-		['', {return: true, meta: true}, [{name: 'alt+enter'}]],
-		['', {tab: true, shift: true}, [{name: 'shift+tab'}]],
-		['1', {meta: true}, [{name: 'alt+1'}]],
-		['c', {ctrl: true}, [{name: 'ctrl+c'}]],
-		['', {leftArrow: true, ctrl: true}, [{name: 'ctrl+left'}]],
-		['K', {shift: true}, [{text: 'K'}]],
-		['', {}, []],
-	])('parses %j with %j as %j', (input, flags, expected) => {
-		expect(parseKeys(input, flags as InkKey)).toEqual(expected);
-	});
 });
 
 describe('parseInput', () => {

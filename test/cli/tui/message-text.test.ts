@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
 import {withoutHiddenLinks} from '../../../cli/tui/message-text/links.ts';
 import {parseInline} from '../../../cli/tui/message-text/markdown.ts';
-import {splitMessage, withEmoji} from '../../../cli/tui/message-text/outgoing.ts';
+import {splitMessage} from '../../../cli/tui/message-text/outgoing.ts';
 import {renderText} from '../../../cli/tui/message-text/render-text.ts';
 import {drawScreen} from '../../../cli/tui/screen-content.ts';
 import {type Row, rowWidth, textOf} from '../../../cli/tui/text-rows.ts';
@@ -74,13 +74,13 @@ const hostileText = fc.string({
 
 describe('Markdown', () => {
 	test.each([
-		['**bold** and *italic* or _italic_', '<bold:bold> and <italic:italic> or <italic:italic>'],
-		['***both*** **a *b***', '<boldItalic:both> <bold:a ><boldItalic:b>'],
-		['run `a *b* c` or `` `x` ``', 'run <code:a *b* c> or <code:`x`>'],
-		['**see `C:\\`**', '<bold:see ><code:C:\\>'],
+		['**bold** and *italic* or _italic_', '**<bold:bold>** and *<italic:italic>* or _<italic:italic>_'],
+		['***both*** **a *b***', '***<boldItalic:both>*** **<bold:a >*<boldItalic:b>***'],
+		['run `a *b* c` or `` `x` ``', 'run `<code:a *b* c>` or `` <code:`x`> ``'],
+		['**see `C:\\`**', '**<bold:see >`<code:C:\\>`**'],
 		[
 			'```js\nif (a) {\n\t**b**\n\n}\n```\ndone',
-			'│ <code:if (a) {>\n│     <code:**b**>\n│ <code:>\n│ <code:}>\n┊ done',
+			'```js\n│ <code:if (a) {>\n│     <code:**b**>\n│ <code:>\n│ <code:}>\n┊ done',
 		],
 		['````\n```\n````', '│ <code:```>'],
 		['unclosed:\n```\n  x', 'unclosed:\n│   <code:x>'],
@@ -89,6 +89,8 @@ describe('Markdown', () => {
 	});
 
 	test.each([
+		'rm -rf *cache* build',
+		'count(*), max(*)',
 		'2*3*4 and 2 * 3 * 4',
 		'snake_case_name __init__',
 		'src/*.ts test/*.ts *.js,*.md',
@@ -100,7 +102,7 @@ describe('Markdown', () => {
 		'`\u0301` would sit on the frame',
 		'*a* '.repeat(61),
 	])('shows %j as typed', text => {
-		expect(tagged(render(text, {width: 300}))).toBe(text);
+		expect(render(text, {width: 300}).map(textOf)).toEqual([text]);
 	});
 
 	test('keeps the indentation of code that wraps', () => {
@@ -114,7 +116,7 @@ describe('Markdown', () => {
 		expect(tagged(render('*a* https://a.example', {format: 'plain'}))).toBe('*a* https://a.example');
 	});
 
-	test('hides only delimiters', () => {
+	test('dims only delimiters', () => {
 		fc.assert(
 			fc.property(hostileText, text => {
 				const line = text.replaceAll('\n', ' ');
@@ -157,11 +159,10 @@ describe('Markdown', () => {
 describe('links', () => {
 	test.each([
 		['see (https://a.example/b_(c)).', 'see (<link:https://a.example/b_(c)>).'],
-		['**https://a.example/b**', '<link:https://a.example/b>'],
-		['`http://localhost:7100/a`', '<link:http://localhost:7100/a>'],
+		['**https://a.example/b**', '**<link:https://a.example/b>**'],
+		['`http://localhost:7100/a`', '`<link:http://localhost:7100/a>`'],
 		['https://a.example/_b_/*c*/d', '<link:https://a.example/_b_/*c*/d>'],
 		['[your bank](https://evil.example)', '[your bank](<link:https://evil.example>)'],
-		['https://evil.example`.bank.example`', '<link:https://evil.example.bank.example>'],
 	])('are found in %j', (text, expected) => {
 		expect(tagged(render(text))).toBe(expected);
 	});
@@ -169,6 +170,7 @@ describe('links', () => {
 	test.each([
 		'javascript:alert(1) file:///etc/passwd ftp://a.example www.a.example a@b.example',
 		'https://bank.example@evil.example/',
+		'https://evil.example`.bank.example`',
 		'https://evil.example\\.bank.example/',
 		'https://evil.example\u2024bank.example/',
 		'https://\u0430pple.com/',
@@ -298,28 +300,6 @@ describe('folding', () => {
 			'aaaaaa <inverse:bb >\n<inverse:cc>',
 		);
 		expect(tagged(render('**a** b', {searchText: 'a**'}))).toBe('**<inverse:a**> b');
-	});
-});
-
-describe('emoji shortcodes', () => {
-	test.each([
-		[':smile: **:+1:** :tada::white_check_mark:!', '😄 **👍** 🎉✅!'],
-		['`:smile:` :smile:\n```\n:smile:\n```\n:smile:', '`:smile:` 😄\n```\n:smile:\n```\n😄'],
-	])('are replaced in %j', (text, expected) => {
-		expect(withEmoji(text)).toBe(expected);
-	});
-
-	test.each(['1:100:2 std::x::y', 'https://a.example/?:smile:', ':no_such_name: :constructor:'])(
-		'stay in %j',
-		text => {
-			expect(withEmoji(text)).toBe(text);
-		},
-	);
-
-	test.each(['hi :wave:', '/me :wave:', '/msg bob :wave:'])('are replaced when %j is sent', line => {
-		expect(enterLine(line).effects).toContainEqual(
-			expect.objectContaining({type: 'say', text: expect.stringMatching(/👋$/)}),
-		);
 	});
 });
 

@@ -1,6 +1,7 @@
 import {expect, test} from '@jest/globals';
 import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
 import type {Effect} from '../../../cli/tui/state.ts';
+import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
 import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {FakeTerminal} from './fake-terminal.ts';
@@ -24,7 +25,9 @@ function start(columns: number, rows: number, change: Parameters<typeof screenIn
 		runEffect: effect => effects.push(effect),
 	});
 	terminal.on('resize', () => screen.refresh());
-	const app = renderScreen(terminal.streams, {screen});
+	const keyboard = new TerminalInput(terminal.streams.stdin);
+	const app = renderScreen({...terminal.streams, stdin: keyboard.stream}, {screen});
+	keyboard.connect(screen);
 	onCleanup(() => app.unmount());
 	const updateClient = (change: Partial<ClientSnapshot>) => {
 		client = {...client, ...change};
@@ -53,7 +56,9 @@ test('handles typed keys, a chunk with Enter, and a paste, and moves the cursor'
 	terminal.keys.write('漢字 hi');
 	await terminal.waitFor(text => text.includes('alice> 漢字 hi'));
 	expect(terminal.cursor).toEqual({x: '│ alice> '.length + 7, y: 21});
-	terminal.keys.write(' there\rsecond');
+	terminal.keys.write(' there\r');
+	await terminal.waitFor(text => /alice> +│/.test(text));
+	terminal.keys.write('second');
 	await terminal.waitFor(text => text.includes('alice> second'));
 	expect(effects).toContainEqual({type: 'say', text: '漢字 hi there'});
 	terminal.keys.write('\u001b[200~ pasted\r\ntext\u001b[201~');
@@ -61,6 +66,12 @@ test('handles typed keys, a chunk with Enter, and a paste, and moves the cursor'
 	terminal.keys.write('\r');
 	await terminal.waitFor(text => /alice> +│/.test(text));
 	expect(effects).toContainEqual({type: 'say', text: 'second pasted\ntext'});
+});
+
+test('enables the kitty keyboard protocol with alternate keys if the terminal supports it', async () => {
+	const {terminal} = start(80, 24);
+	terminal.keys.write('\u001b[?0u');
+	await terminal.waitFor(() => terminal.rawOutput.includes('\u001b[>5u'));
 });
 
 test('redraws the whole screen after each of seven resizes', async () => {

@@ -44,10 +44,10 @@ describe('a selected message', () => {
 
 	test('is edited in the input line, and the draft is kept in the history', () => {
 		const {state} = press(start, "'draft' shift+up up e", input);
-		expect(state).toMatchObject({line: {text: '/edit 2 at nono'}, inputHistory: ['draft']});
+		expect(state).toMatchObject({line: {text: 'at nono'}, inputHistory: ['draft']});
 		const result = press(state, "backspace backspace 'on' enter", input);
 		expect(sent(result)).toEqual(sayOf('at noon', {kind: 'edit', position: 2}));
-		expect(press(start, "'/edit' enter", input).state.line.text).toBe('/edit 2 at nono');
+		expect(press(start, "'/edit' enter", input).state.line.text).toBe('at nono');
 	});
 
 	test('is named above the input line, and Esc cancels the edit or the reply', () => {
@@ -60,7 +60,7 @@ describe('a selected message', () => {
 	});
 
 	test('is not needed to correct the last own message', () => {
-		expect(sent(press(start, "'/edit at noon' enter", input))).toEqual(
+		expect(sent(press(start, "'/edit' enter ctrl+w 'noon' enter", input))).toEqual(
 			sayOf('at noon', {kind: 'edit', position: 2}),
 		);
 	});

@@ -119,7 +119,7 @@ test('scrolls the chat by three rows per wheel step', () => {
 	const messages = Array.from({length: 100}, (_, index) => chatMessageOf(index + 1));
 	const input = screenInputOf({client: {messages}, columns: 80, rows: 24});
 	const bottom = (script: string) => {
-		const {state} = press(uiStateOf({lastPosition: 100}), script, input);
+		const {state} = press(uiStateOf({lastPosition: 100, isMouseOn: true}), script, input);
 		return /message (\d+)(?![\s\S]*message \d)/.exec(pictureOf(state, input))?.[1];
 	};
 	expect([bottom(''), bottom('wheelup'), bottom('wheelup wheelup'), bottom('wheelup wheeldown')]).toEqual([

@@ -1,135 +1,164 @@
-import {expect, test} from '@jest/globals';
+import {afterEach, describe, expect, jest, test} from '@jest/globals';
+import fc from 'fast-check';
+import type {ScreenControllerOptions} from '../../../cli/tui/screen-controller.ts';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
-import {until} from '../../chat/client/fake-replica.ts';
-import {onCleanup} from '../../support/cleanup.ts';
 import {FakeTerminal} from './fake-terminal.ts';
+import {chatMessageOf, createScreen, noon, pictureOf, screenInputOf, uiStateOf} from './fixtures.ts';
 
-/** Opens a `TerminalInput` on a fake terminal, and records the keys and reports that it emits. */
-async function open(typedBefore = '') {
-	const {streams, keys} = new FakeTerminal(80, 24);
-	const received = {keys: '', reports: [] as string[]};
-	keys.write(typedBefore);
-	const input = new TerminalInput(streams.stdin);
-	onCleanup(() => input.stream.setRawMode(false));
-	input.stream.on('data', data => {
-		received.keys += data;
+const [up, right, left, home, selectKey, escapeKey] = ['A', 'C', 'D', 'H', '1;2A', '27u'].map(
+	end => `\u001b[${end}`,
+) as [string, string, string, string, string, string];
+const statusReply = '\u001b[0n';
+const pasteOf = (text: string) => `\u001b[200~${text}\u001b[201~`;
+
+const messages = [
+	chatMessageOf(1, {text: 'ok then', target: {room: '#ops'}}),
+	chatMessageOf(2, {text: 'lunch?'}),
+	chatMessageOf(3, {nick: 'alice', text: 'at nono'}),
+];
+const input = screenInputOf({client: {messages}, info: {isMember: true}, columns: 80, rows: 24});
+const content = {} as ReturnType<NonNullable<ScreenControllerOptions['draw']>>;
+const {keys: keyboard, streams} = new FakeTerminal(80, 24);
+
+afterEach(() => {
+	jest.useRealTimers();
+});
+
+/** Connects the keyboard to a new screen. Time stands still until a test advances it. */
+function open(options: Partial<ScreenControllerOptions> = {}, typedBefore?: string) {
+	jest.useFakeTimers();
+	const sent: string[] = [];
+	const screen = createScreen(input, {
+		initialState: uiStateOf({view: 'chat'}),
+		now: () => noon,
+		draw: () => content,
+		runEffect(effect) {
+			if (effect.type !== 'say') return;
+			const {room = '#main', reference} = effect.target ?? {};
+			sent.push(`${room}${reference ? JSON.stringify(reference) : ''}: ${effect.text}`);
+		},
+		...options,
 	});
-	input.onReport = ({name}) => received.reports.push(name);
-	const write = async (data: string) => {
-		keys.write(data);
-		await turn();
+	keyboard.removeAllListeners('data');
+	const terminalInput = new TerminalInput(streams.stdin);
+	const read = (...reads: readonly string[]) => {
+		for (const data of reads) keyboard.emit('data', data);
 	};
-	await turn();
-	return {received, write, input};
+	if (typedBefore !== undefined) read(typedBefore);
+	jest.advanceTimersByTime(1);
+	terminalInput.connect(screen);
+	return {screen, sent, read};
 }
 
-const turn = async (): Promise<void> => {
-	for (let count = 0; count < 3; count++) await new Promise(resolve => setImmediate(resolve));
-};
+describe('several lines in one read', () => {
+	const stalled = () => {
+		const opened = open({readTypedAhead: () => {}});
+		opened.read('ok\r/msg bob secret\r');
+		return opened;
+	};
 
-test.each([
-	['background colour, BEL', '\u001b]11;rgb:1e1e/1e1e/1e1e\u0007'],
-	['palette colour, ST', '\u001b]4;1;rgb:cdcd/0000/0000\u001b\\'],
-	['clipboard', '\u001b]52;c;aGVsbG8K\u0007'],
-	['window title', '\u001b]lwork: vim\u001b\\'],
-	['setting (DECRQSS)', '\u001bP1$r0;4m\u001b\\'],
-	['name and version', '\u001bP>|tmux 3.3a\u001b\\'],
-	['capability', '\u001bP1+r544e=787465726d\u001b\\'],
-	['graphics', '\u001b_Gi=31;OK\u001b\\'],
-	['mouse, X10', '\u001b[M !!'],
-	['mouse, SGR', '\u001b[<0;10;5M\u001b[<0;10;5m'],
-])('swallows a terminal reply, however it is split: %s', async (_, answer) => {
-	const {received, write} = await open();
-	for (let at = 1; at < answer.length; at++) {
-		await write(`a${answer.slice(0, at)}`);
-		await write(`${answer.slice(at)}b`);
-	}
+	test('are held behind a question, together with what is typed next', () => {
+		const {screen, sent, read} = stalled();
+		read(statusReply, ...'lunh', left, 'c', right, '?', '\r', '\r');
+		expect(pictureOf(screen.state, input)).toMatch(
+			/Were these 3 lines typed or pasted\?[\s\S]*\/msg bob secret/,
+		);
+		expect(sent).toEqual([]);
+		read(right, '\r');
+		expect(sent).toEqual(['#main: ok', '@bob: secret', '@bob: lunch?']);
+	});
 
-	expect(received).toEqual({keys: 'ab'.repeat(answer.length - 1), reports: []});
-});
+	test('go into the draft if they were pasted', () => {
+		const {screen, sent, read} = stalled();
+		read(statusReply, 'more\r', right, right, '\r');
+		expect([screen.state.line.text, sent]).toEqual(['ok\n/msg bob secret\nmore\n', []]);
+	});
 
-test.each([
-	['cursor key', '\u001b[1;5A'],
-	['application cursor key', '\u001bOA'],
-	['keyboard protocol', '\u001b[?1u'],
-	['device attributes', '\u001b[?62;22c'],
-	['paste', '\u001b[200~one\r\n\u001b]0;two\u0007\u001b[201~'],
-	['letter with Alt', '\u001bx'],
-	['Enter with Alt', '\u001b\r'],
-	['cursor key with Alt', '\u001b\u001b[A'],
-	['function key of rxvt', '\u001b[2$'],
-])('forwards a sequence in one piece, however it is split: %s', async (_, sequence) => {
-	const {received, write} = await open();
-	for (let at = 1; at < sequence.length; at++) {
-		await write(sequence.slice(0, at));
-		await write(sequence.slice(at));
-	}
+	test('are discarded by Esc', () => {
+		const {screen, sent, read} = stalled();
+		read(statusReply, escapeKey, 'hi\r');
+		expect([screen.state.held, sent]).toEqual([null, ['#main: hi']]);
+	});
 
-	expect(received).toEqual({keys: sequence.repeat(sequence.length - 1), reports: []});
-});
+	test('cannot be answered by keys that were typed before the question appeared', () => {
+		const {screen, sent, read} = stalled();
+		read(right, right, '\r', escapeKey, statusReply);
+		expect([screen.state.held?.choice, sent]).toEqual([null, []]);
+	});
 
-test('treats several lines in one read as a paste, even without bracketed paste', async () => {
-	const {received, write} = await open();
-	await write('typed\rand\u0015again\ror\r');
-	expect(received.keys).toBe('typed\rand\u0015again\ror\r');
-	received.keys = '';
-	// A long paste arrives in several reads.
-	await write('one\rtwo\r');
-	await write('three\r');
-	await until('the paste', () => received.keys !== '');
-	expect(received.keys).toBe('\u001b[200~one\rtwo\rthree\r\u001b[201~');
-	await write('\r');
-	expect(received.keys.endsWith('~\r')).toBe(true);
-});
-
-test.each([
-	['Russian Ctrl+C', '\u001b[1089::99;5u', '\u001b[99;5u'],
-	['Greek Ctrl+Shift+C', '\u001b[968:936:99;6u', '\u001b[99;6u'],
-	['Hebrew Alt+E', '\u001b[1511::101;3u', '\u001b[101;3u'],
-	// Latin layouts may swap keys, such as Z and Y; there the shortcut follows the letter.
-	['German Ctrl+Z', '\u001b[122::121;5u', '\u001b[122::121;5u'],
-])('maps a shortcut to the base layout only if its letter is not Latin: %s', async (_, sent, expected) => {
-	const {received, write} = await open();
-	await write(sent);
-	expect(received.keys).toBe(expected);
-});
-
-test('reports the wheel, the focus and Esc', async () => {
-	const {received, write} = await open();
-	await write('x\u001b[I\u001b[Oy\u001b[<64;10;5M\u001b[<65;120;36M');
-	await write('\u001b');
-	await until('Esc', () => received.reports.length === 5);
-	expect(received).toEqual({
-		keys: 'xy',
-		reports: ['focus', 'blur', 'wheelup', 'wheeldown', 'escape'],
+	test('do not confirm a dialog that one of them opens', () => {
+		const {screen, sent, read} = open({readTypedAhead: () => {}});
+		read('ok\r/delete 3\r', right, '\r', statusReply, right, '\r');
+		expect([screen.state.overlay?.type, sent]).toEqual(['dialog', ['#main: ok']]);
 	});
 });
 
-test('delivers a status reply in order with the surrounding keys', async () => {
-	const {received, write, input} = await open();
-	input.onReport = ({name}) => {
-		received.keys += `<${name}>`;
+test('splitting or joining reads never changes who gets which text', () => {
+	const keystrokes = fc.array(
+		fc.oneof(
+			{weight: 4, arbitrary: fc.constantFrom('ok', 'lunch', ' ', 'ü👍', '@b', ':tada:', 'r', 'e', '1', '/')},
+			{weight: 4, arbitrary: fc.constant('\r')},
+			{weight: 2, arbitrary: fc.constantFrom('/msg bob ', '/join ops\r', '/edit\r', '/reply 2\r', '/part\r')},
+			{
+				weight: 2,
+				arbitrary: fc.constantFrom(up, right, left, home, selectKey, escapeKey, '\u001b1', '\u001b\r'),
+			},
+			{weight: 1, arbitrary: fc.constantFrom(...'\t\n\u007f\u0015\u0013\u0012\u001f')},
+			{weight: 1, arbitrary: fc.constantFrom(pasteOf('/quit\rnow'), pasteOf('a\rb'), '\u001b[I')},
+		),
+		{minLength: 5, maxLength: 40, size: 'max'},
+	);
+	let questions = 0;
+	let messagesSent = 0;
+	/** Returns what the reads send, for a user who answers truthfully when asked about held lines. */
+	const outcomeOf = (reads: readonly string[]) => {
+		const {screen, sent, read} = open();
+		for (const data of reads) {
+			read(data);
+			if (screen.state.held === null) continue;
+			questions++;
+			for (const name of ['right', 'enter']) screen.dispatch({type: 'key', key: {name}});
+		}
+
+		screen.close();
+		messagesSent += sent.length;
+		const {conversation, line} = screen.state;
+		return {sent, conversation, draft: line.text, reference: line.reference};
 	};
-	await write('K\u001b[C\r\u001b[0nä\u001b[0n\u001b[0n');
-	await write('b');
-	await until('the rest', () => received.keys.endsWith('b'));
-	expect(received.keys).toBe('K\u001b[C\r<status>ä<status><status>b');
+	fc.assert(
+		fc.property(keystrokes, fc.array(fc.integer({min: 1, max: 24})), (typed, lengths) => {
+			const characters = Array.from(typed.join(''));
+			const expected = outcomeOf(characters);
+			expect(outcomeOf([typed.join('')])).toEqual(expected);
+			const reads = [...lengths, characters.length].map(length => characters.splice(0, length).join(''));
+			expect(outcomeOf(reads)).toEqual(expected);
+		}),
+		{numRuns: 500, examples: [[['ok', ' ', '\u001f', '\r'], []]]},
+	);
+	expect(questions).toBeGreaterThan(10);
+	expect(messagesSent).toBeGreaterThan(500);
 });
 
-test('recovers from an unterminated reply', async () => {
-	const {received, write} = await open();
-	await write('\u001b]');
-	await write('\u001b[Ahello\u001b[31');
-	await write('\r');
-	expect(received).toEqual({keys: '\u001b[Ahello\r', reports: []});
+test.each([30, 80, 120])('an arrow key survives gaps of %d ms between its bytes', gapMs => {
+	const {screen, read} = open();
+	for (const part of ['ab', ...left, 'X']) {
+		read(part);
+		jest.advanceTimersByTime(gapMs);
+	}
+
+	expect(screen.state.line.text).toBe('aXb');
 });
 
-test('recognises Enter typed before raw mode was enabled', async () => {
-	// The terminal driver has already translated Enter to a newline.
-	const {received, write, input} = await open('hello\n');
-	await write('line\nfeed');
-	// Ink enables raw mode when it starts reading.
-	input.stream.setRawMode(true);
-	await write('\n');
-	expect(received.keys).toBe('hello\rline\nfeed\n');
+test('a lone Esc arrives after its timeout', () => {
+	const {screen, read} = open();
+	read(selectKey, '\u001b');
+	expect(screen.state.selectedPosition).toBe(3);
+	jest.advanceTimersByTime(200);
+	expect(screen.state.selectedPosition).toBeNull();
+});
+
+test('Enter is recognised if it was typed before raw mode, when the terminal driver made it a newline', () => {
+	const {screen, sent, read} = open({}, 'hello\n');
+	read('line\nfeed');
+	expect([sent, screen.state.line.text]).toEqual([['#main: hello'], 'line\nfeed']);
 });

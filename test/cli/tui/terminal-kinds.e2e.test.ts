@@ -39,6 +39,27 @@ test('adapts colour, characters and mode to the terminal', async () => {
 	expect([plain, dumb].map(({isAlternate}) => isAlternate)).toEqual([true, false]);
 }, 30_000);
 
+test('assumes 80x24 in a terminal that reports no size', async () => {
+	const script = `stty cols 0 rows 0; exec '${process.execPath}' '${resolve('cli/bin.js')}' --read-only`;
+	const screen = open([], {columns: 80, rows: 24, program: ['/bin/sh', '-c', script]});
+	await screen.waitUntil(/^│ read-only> +│\n╰─{78}╯\n.*\/help *$/m);
+});
+
+testInTmux('never joins lines that a stalled link delivers at once, and reads the keypad', async () => {
+	const {cluster, chat} = await startFakeCluster(3);
+	directory.useReplicas(cluster);
+	const tmux = new Tmux(directory.path, `'${process.execPath}' '${resolve('cli/bin.js')}' --nick ann`);
+	await tmux.waitUntil(/● online/);
+	tmux.sendKeys('-l', 'ok\r/join ops\r');
+	await tmux.waitUntil(/Were these 2 lines typed or pasted/);
+	tmux.sendKeys('-l', 'at \u001bOq\u001b[57401;129u\r');
+	await tmux.waitUntil(/┊ at 12/);
+	tmux.sendKeys('Right', 'Enter');
+	await tmux.waitUntil(() => chat.messages.length === 2);
+	expect(chat.messages.map(({text}) => text)).toEqual(['ok', 'at 12']);
+	await tmux.waitUntil(/#ops ann>/);
+});
+
 test('exits with code 0 when the reader of a pipe closes it', () => {
 	const {status, stderr} = spawnSync(
 		'/bin/sh',

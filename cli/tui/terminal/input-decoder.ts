@@ -1,0 +1,146 @@
+import type {KeyboardEvent, UiEvent} from '../state.ts';
+import type {Key} from './key-names.ts';
+import {controlKey, csiKey, ss3Key, withAlt} from './key-sequences.ts';
+
+/** Something that the terminal sent. A `reply` answers a status query or the kitty protocol's query. */
+export type TerminalEvent =
+	| KeyboardEvent
+	| Extract<UiEvent, {type: 'focusChange'}>
+	| {readonly type: 'reply'; readonly sequence: string};
+
+const escapeByte = '\u001b';
+const pasteStart = '\u001b[200~';
+const pasteEnd = '\u001b[201~';
+const interrupts = ['\u0003', '\u001b[99;5u'];
+
+/**
+ * The grammar of terminal input, after ECMA-48, in order of precedence. A slash never belongs to a sequence, so
+ * that a truncated one cannot turn a command into a message.
+ */
+const grammar = [
+	/(?<text>[^\0-\u001f\u007f]+)/,
+	/(?<control>[^\u001b])/,
+	// Mouse events in the X10 encoding, and the function keys of the Linux console.
+	/\u001b\[M[^\u001b]{3}|\u001b\[\[[A-E]/,
+	// Replies that carry a string (OSC, DCS, APC) end with BEL or ST, or are cut short by a control character.
+	/\u001b(?:\][\dlL]|P[\d>!]|_G)[^\0-\u001f]*(?:\u0007|\u001b\\|(?=[\0-\u001a\u001c-\u001f]|\u001b[^\\]))/,
+	// The start of a sequence that the next read may complete.
+	/(?<incomplete>\u001b(?:\[M[^\u001b]*|\[\[|\[(?![2-8]\$)[0-?]*[ -.]*|O[\d;]*|[\]P_]|\u001b\[?)?$)/,
+	/(?<incompleteString>\u001b(?:\][\dlL]|P[\d>!]|_G)[^\0-\u001f]*\u001b?$)/,
+	/\u001b\u001b\[(?<altArrow>[A-D])/,
+	/\u001b\[(?<csi>[2-8]\$|[0-?]*[ -.]*[@-~])/,
+	/\u001bO(?<ss3>[\d;]*[@-~])/,
+	// A truncated sequence.
+	/\u001b(?:\[[0-?]*[ -.]*|O[\d;]+)/,
+	/\u001b(?<altKey>[^\u001b])/,
+	/(?<escape>\u001b)/,
+];
+const token = new RegExp(grammar.map(({source}) => source).join('|'), 'uy');
+
+/** A lone Esc cannot be told from the start of a sequence that a slow link has split, except by waiting. */
+const escapeTimeoutMs = 150;
+const sequenceTimeoutMs = 1000;
+
+/**
+ * Turns the bytes from a terminal into events. The result does not depend on how the bytes are divided into
+ * reads, except that `flush` ends an escape sequence early. Unknown sequences produce nothing.
+ */
+export class InputDecoder {
+	/** An incomplete escape sequence, or the text of a paste that has not ended yet. */
+	#pending = '';
+	#state: 'keys' | 'paste' | 'stalledPaste' = 'keys';
+	#isAfterEnter = false;
+
+	/** How long to wait for more input before calling `flush`, in milliseconds; null if nothing is pending. */
+	get timeoutMs(): number | null {
+		if (this.#state !== 'keys') return sequenceTimeoutMs;
+		if (this.#pending === '') return null;
+		return /^\u001b+$/.test(this.#pending) ? escapeTimeoutMs : sequenceTimeoutMs;
+	}
+
+	/** Decodes one read. */
+	decode(data: string): readonly TerminalEvent[] {
+		if (this.#state === 'stalledPaste' && interrupts.includes(data)) return this.decode(pasteEnd);
+		const events: TerminalEvent[] = [];
+		let rest = data;
+		while (rest !== '')
+			rest = this.#state === 'keys' ? this.#readKeys(rest, events) : this.#readPaste(rest, events);
+		return events;
+	}
+
+	/**
+	 * Gives up on an incomplete sequence. A paste stays open, because its remaining lines would otherwise be
+	 * taken for typed ones; if its end never comes, Ctrl+C ends it.
+	 */
+	flush(): readonly TerminalEvent[] {
+		if (this.#state !== 'keys') {
+			this.#state = 'stalledPaste';
+			return [];
+		}
+
+		const pending = this.#pending;
+		this.#pending = '';
+		return /^\u001b+$/.test(pending) ? Array.from(pending, () => keyEvent({name: 'escape'})) : [];
+	}
+
+	/** Decodes input up to the start of a paste, and returns what follows. */
+	#readKeys(data: string, events: TerminalEvent[]): string {
+		const input = this.#pending + data;
+		this.#pending = '';
+		token.lastIndex = 0;
+		for (let match = token.exec(input); match !== null; match = token.exec(input)) {
+			const [sequence] = match;
+			const groups = match.groups!;
+			// Some terminals send Enter as CR LF.
+			const isPartOfEnter = this.#isAfterEnter && sequence === '\n';
+			this.#isAfterEnter = sequence === '\r';
+			if (sequence === pasteStart) {
+				this.#state = 'paste';
+				return input.slice(token.lastIndex);
+			}
+
+			this.#pending = groups.incomplete ?? groups.incompleteString ?? '';
+			const event = isPartOfEnter ? undefined : eventOf(sequence, groups);
+			if (event !== undefined) events.push(event);
+		}
+
+		return '';
+	}
+
+	/** Collects a paste, and returns what follows its end. */
+	#readPaste(data: string, events: TerminalEvent[]): string {
+		const searchFrom = this.#pending.length - pasteEnd.length;
+		const input = this.#pending + data;
+		const end = input.indexOf(pasteEnd, searchFrom);
+		this.#state = end === -1 ? 'paste' : 'keys';
+		this.#pending = end === -1 ? input : '';
+		if (end === -1) return '';
+		events.push({type: 'paste', text: input.slice(0, end)});
+		return input.slice(end + pasteEnd.length);
+	}
+}
+
+const keyEvent = (key: Key): KeyboardEvent => ({type: 'key', key});
+
+type Groups = Readonly<Record<string, string | undefined>>;
+
+function eventOf(sequence: string, groups: Groups): TerminalEvent | undefined {
+	const {csi = ''} = groups;
+	if (csi === 'I' || csi === 'O') return {type: 'focusChange', hasFocus: csi === 'I'};
+	if (/^(?:0n|\?\d+u)$/.test(csi)) return {type: 'reply', sequence};
+	const key = keyOf(groups);
+	return key && keyEvent(key);
+}
+
+function keyOf({text, control, altArrow, csi, ss3, altKey, escape: loneEscape}: Groups): Key | undefined {
+	if (text !== undefined) return {text};
+	if (control !== undefined) return controlKey(control);
+	if (altArrow !== undefined) return withAlt(csiKey('', altArrow)!);
+	if (csi?.startsWith('<64;')) return {name: 'wheelup'};
+	if (csi?.startsWith('<65;')) return {name: 'wheeldown'};
+	if (csi !== undefined) return csiKey(csi.slice(0, -1), csi.at(-1)!);
+	if (ss3 !== undefined) return ss3Key(ss3.slice(0, -1), ss3.at(-1)!);
+	if (altKey !== undefined)
+		return withAlt(/[\0-\u001f\u007f]/.test(altKey) ? controlKey(altKey) : {text: altKey});
+	return loneEscape === undefined ? undefined : controlKey(escapeByte);
+}
