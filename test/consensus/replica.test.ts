@@ -114,6 +114,14 @@ describe('Replica', () => {
 		expect(core.replica.view).toBe(0);
 	});
 
+	test('counts a suspicion for two heartbeats, so that one late heartbeat does not break a bare majority', () => {
+		const core = new CoreHarness(1).receive(0, leading).receive(2, heartbeat(0, {isSuspecting: true}));
+		core.tick(2 * options.heartbeatTicks);
+		expect(core.replica.view).toBe(0);
+		core.step({type: 'disconnected', peer: 0});
+		expect(core.replica.view).toBe(1);
+	});
+
 	test('delays its campaign by one stagger for each candidate ahead of it', () => {
 		const core = new CoreHarness(2).receive(0, leading);
 		const step = () => core.receive(1, heartbeat(0, {isSuspecting: true})).tick();

@@ -1216,6 +1216,66 @@ const delayMutants: readonly Mutant[] = mutantsOf(
 	],
 );
 
+/**
+ * Bugs that the simulator has found, each with a check that does not depend on a seed. A seed does not keep a
+ * bug out, because any change to the code or the simulator gives it a different run.
+ */
+const regressionMutants: readonly Mutant[] = [
+	...mutantsOf(
+		'source/chat/state/replicated-state.ts',
+		[
+			'the requests of an expired session are retried forever',
+			'test chat/state/replicated-state opened in an applied slot and is not in the table',
+			"kind === 'superseded' || this.#isExpired(request, kind);",
+			"kind === 'superseded';",
+		],
+		[
+			'a request that has opened a session is retried forever',
+			'test chat/state/replicated-state by its nonce',
+			'return this.#sessionlessResult(request) !== undefined;',
+			'return false;',
+		],
+	),
+	...mutantsOf('source/consensus/failure-detector.ts', [
+		'suspicions expire before a bare majority has formed',
+		'test consensus/replica counts a suspicion for two heartbeats',
+		'this.#options.staggerTicks - 1',
+		'this.#options.heartbeatTicks + 1',
+	]),
+	...mutantsOf('source/consensus/proposer.ts', [
+		'a candidate with enough promises waits for the snapshot of another voter',
+		'test consensus/proposer leads without catching up',
+		'if (known.length < this.#voters.majority) return;',
+		'if (known.length < Math.max(this.#voters.majority, complete.length)) return;',
+	]),
+	...mutantsOf('source/consensus/replica.ts', [
+		'a snapshot without new slots does not empty the backlog',
+		'test consensus/backlog resumes voting and requesting missing slots after a snapshot',
+		'if (slot > this.learner.deliveredSlot) this.#continueAfter(slot, configuration);',
+		'if (slot <= this.learner.deliveredSlot) return;\n\t\tthis.#continueAfter(slot, configuration);',
+	]),
+	...mutantsOf(
+		'source/chat/log/log-fetcher.ts',
+		[
+			'a peer that has begun to send its log is asked for the rest forever',
+			'test chat/log/log-fetcher is not asked for the rest forever',
+			'this.#notBeforeMs.set(peer, now + 1.5 * retryMs);',
+			'if (this.#progressAtMs === Number.NEGATIVE_INFINITY) this.#notBeforeMs.set(peer, now + 1.5 * retryMs);',
+		],
+		[
+			'a log transfer stalls when the replica learns slots by other means',
+			'test chat/log/log-fetcher resumes from the new end immediately',
+			'if (fromByte !== this.#findNextByte()) return this.#request(from);',
+			'if (fromByte !== this.#findNextByte()) return;',
+		],
+	),
+	...mutantsOf('source/node/open-node.ts', [
+		'a node uses storage whose directory entry is not durable',
+		'test node/first-start',
+		'await disk.syncDirectory(application.directory);',
+	]),
+];
+
 export const mutants: readonly Mutant[] = [
 	...consensusMutants,
 	...chatMutants,
@@ -1226,6 +1286,7 @@ export const mutants: readonly Mutant[] = [
 	...replicaMutants,
 	...storageMutants,
 	...networkMutants,
+	...regressionMutants,
 ];
 
 const root = join(import.meta.dirname, '..', '..');

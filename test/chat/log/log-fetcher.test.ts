@@ -245,6 +245,13 @@ describe('a peer that stops mid-transfer', () => {
 		expect(network.replicas[1]!.marks.map(({bytes}) => bytes)).not.toContain(next[1]);
 	});
 
+	test('is not asked for the rest forever, although its heartbeats still arrive', () => {
+		const network = new TestNetwork({slots: 20, textBytes: 1000});
+		let parts = 0;
+		network.intercept = (from, message) => (from === 1 && ++parts >= 10 ? null : message);
+		expect(network.run(2500)).toBe(true);
+	});
+
 	test('does not get its successor blamed for the corrupt bytes it sent', () => {
 		const network = new TestNetwork({slots: 20, textBytes: 1000});
 		network.intercept = (from, message) => {
