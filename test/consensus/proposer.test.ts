@@ -48,6 +48,18 @@ describe('Proposer', () => {
 		]);
 	});
 
+	test.each(['123', '132', '213', '231', '312', '321'])(
+		'takes the highest view of three reports for one slot, which arrive in the order %s',
+		order => {
+			// With seven voters, the candidate needs all three promises besides its own, which reports nothing.
+			const core = new CoreHarness(0, {replicas: 7}, [{type: 'view', view: 6}]);
+			for (const peer of [1, 2, 3, 4]) core.receive(peer, heartbeat(6, {isSuspecting: true}));
+			for (const [index, view] of [...order].map(Number).entries())
+				core.receive(index + 1, promise(7, 1, {accepted: [{view, slot: 1, value: value(request(view))}]}));
+			expect(core.takeMessages('accept')).toEqual([accept(7, 1, value(request(3)))]);
+		},
+	);
+
 	test('proposes new requests after all slots that older views left undecided', () => {
 		const core = new CoreHarness(0).campaign().submit(request(7));
 		core.lead(0, [{view: 0, slot: 2, value: two}]);

@@ -253,6 +253,14 @@ const consensusMutants: readonly Mutant[] = [
 			'!known',
 		],
 		[
+			'each report is compared with the previous one, not with the highest',
+			['simulation elections', 'test consensus/proposer three reports'],
+			'const latest = new Map<Slot, Proposal<Command>>();',
+			'const latest = new Map<Slot, Proposal<Command>>();\n\t\tconst previous = new Map(latest);',
+			'const known = latest.get(slot);',
+			'const known = previous.get(slot);\n\t\t\tprevious.set(slot, proposal);',
+		],
+		[
 			'no-ops replace reported proposals',
 			'script highest-view-wins',
 			'decided ?? proposal?.value ?? noOp',

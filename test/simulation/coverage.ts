@@ -1,7 +1,9 @@
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
+import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import type {ChatInput, ChatJournalEntry, ChatValue} from '../../source/chat/state/types.ts';
 import type {Configuration, ProtocolEvent, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {storageIdOf} from './founding.ts';
+import type {Reports} from './received-promises.ts';
 import type {ReplicaMachine} from './replica-machine.ts';
 import type {RunningChatReplica} from './running-chat-replica.ts';
 import type {Simulation} from './simulation.ts';
@@ -16,6 +18,7 @@ export const coveragePoints = [
 	'a log transfer resumed from another peer',
 	'a log chunk ended in the middle of a slot',
 	'a promise was split into pages',
+	'three views were reported for one slot, the highest two with different values',
 	'a new leader proposed both a no-op and a recovered value',
 	'an already decided value was reproposed',
 	'a skipped slot was filled with a no-op',
@@ -141,6 +144,15 @@ export class CoverageTracker {
 				candidate?.view === message.view && candidate.learner.deliveredSlot < message.unknownThrough;
 			if (isBehind) this.#simulation.cover('a candidate lacked slots that a peer had compacted');
 		}
+	}
+
+	/** Called for each proposal, with what the leader's promises report about its slot. */
+	onProposed(reports: Reports): void {
+		const byView = new Map([...reports.values()].flatMap(vote => (vote ? [[vote.view, vote.value]] : [])));
+		if (byView.size < 3) return;
+		const [highest, second] = [...byView].sort(([a], [b]) => b - a).map(([, value]) => encodeValue(value));
+		if (highest !== second)
+			this.#simulation.cover('three views were reported for one slot, the highest two with different values');
 	}
 
 	onInput(machine: ReplicaMachine, {type}: ChatInput): void {

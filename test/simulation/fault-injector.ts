@@ -1,6 +1,7 @@
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {majorityOf, type Voter} from '../../source/consensus/index.ts';
 import {diskFaultActions} from './disk-faults.ts';
+import {startElectionStorm} from './election-storm.ts';
 import {noFaults, type SuddenFault} from './fault-kinds.ts';
 import {canLoseStorage, loseStorage, replaceStorage, scheduleFault, startLater} from './fault-schedule.ts';
 import type {ReplicaMachine} from './replica-machine.ts';
@@ -213,6 +214,8 @@ const faultActions: Readonly<
 		machine.currentRun?.handle(({faults}) => faults.disconnected(peer));
 		return undefined;
 	},
+
+	'election storm': startElectionStorm,
 
 	reset(_simulation, machine) {
 		machine.resetConnections();

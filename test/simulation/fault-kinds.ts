@@ -33,6 +33,7 @@ const suddenFaults = {
 	pause: 'a replica is paused, and then receives all delayed messages at once',
 	'clock jump': 'the wall clock of a replica jumps by up to a day',
 	'false disconnect': 'a healthy peer is reported as disconnected',
+	'election storm': 'several leaders in a row are deposed while their proposals are lost',
 	reset: 'all connections of a replica are reset',
 	cut: 'links of a replica are cut in both directions',
 	'one-way cut': 'links of a replica are cut, each in one direction or both',

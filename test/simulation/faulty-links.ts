@@ -41,6 +41,8 @@ export class FaultyLinks implements Links {
 	readonly slowdowns = new Map<string, number>();
 	/** Per-link overrides of the fault profile's bandwidth, in bytes per time unit. */
 	readonly bandwidths = new Map<string, number>();
+	/** If set, proposals to all other replicas are lost. */
+	proposalReceivers: readonly ReplicaId[] | undefined;
 	messageFaults: MessageFault[] = [];
 	/** Called before a packet is handed to a connection. */
 	onArrival: (from: number, to: number, packet: string) => void = () => {};
@@ -106,11 +108,12 @@ export class FaultyLinks implements Links {
 		for (const [a, b] of links) this.connect(a, b);
 	}
 
-	/** Restores all cut links, and clears their slowdowns and bandwidth limits. */
+	/** Restores all cut links, and clears their slowdowns, bandwidth limits and loss of proposals. */
 	heal(): void {
 		this.restoreAll();
 		this.slowdowns.clear();
 		this.bandwidths.clear();
+		this.proposalReceivers = undefined;
 	}
 
 	/** Delivers the held messages. */
@@ -136,7 +139,9 @@ export class FaultyLinks implements Links {
 		if (link.isCut) return;
 		const loss = Math.max(faults.loss, this.lossRates.get(link.from) ?? 0, this.lossRates.get(link.to) ?? 0);
 		const isHeartbeatsOnly = this.heartbeatsOnly.has(link.from);
-		if (loss + faults.duplicate + faults.late + this.messageFaults.length === 0 && !isHeartbeatsOnly) {
+		const losesProposals = this.proposalReceivers?.includes(link.to) === false;
+		const isFiltered = isHeartbeatsOnly || losesProposals || this.messageFaults.length > 0;
+		if (loss + faults.duplicate + faults.late === 0 && !isFiltered) {
 			this.#send(link, packet, arrive);
 			return;
 		}
@@ -146,6 +151,7 @@ export class FaultyLinks implements Links {
 			const single = JSON.stringify([row]);
 			if (random.chance(loss)) this.#world.cover('fault: loss');
 			else if (isHeartbeatsOnly && type !== 'heartbeat') continue;
+			else if (losesProposals && type === 'accept') continue;
 			else if (!this.#applyMessageFault(link, type, () => this.#deliver(link, single, 1, arrive))) {
 				this.#send(link, single, arrive);
 				if (!random.chance(faults.duplicate)) continue;

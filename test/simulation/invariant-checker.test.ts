@@ -2,7 +2,7 @@ import {expect, test} from '@jest/globals';
 import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
 import type {ChatValue} from '../../source/chat/state/types.ts';
 import {firstViewOf} from '../../source/consensus/index.ts';
-import {firstVoters, request, value} from '../consensus/core-harness.ts';
+import {accept, firstVoters, promise, request, value} from '../consensus/core-harness.ts';
 import {InvariantChecker, InvariantViolation} from './invariant-checker.ts';
 
 const chatMessage = (position: number, text: string, at = 1) => ({
@@ -43,11 +43,21 @@ const violations: Record<string, () => void> = {
 		checker.onDurable(0, [{type: 'accepted', view: 0, slot: 1, value: value(request(1))}]);
 		checker.onDecided(0, 0, 1, value(request(1)));
 	},
-	'decided by a majority'() {
+	'decided by a majority of one view'() {
 		const checker = new InvariantChecker(firstVoters(3));
-		checker.onDurable(0, [{type: 'accepted', view: 0, slot: 1, value: value(request(1))}]);
+		for (const id of [0, 1, 2])
+			checker.onDurable(id, [{type: 'accepted', view: id, slot: 1, value: value(request(1))}]);
 		checker.onSubmitted(request(1));
 		checker.onDecided(0, 0, 1, value(request(1)));
+	},
+	'a promise reports the latest votes'() {
+		const checker = withVotes(value(request(1)));
+		checker.onDurable(1, [{type: 'view', view: 2}]);
+		checker.onSent(1, 1, promise(2, 1));
+	},
+	'a proposal follows from its promises'() {
+		const votes = [1, 2].map(view => ({view, slot: 1, value: value(request(view))}));
+		withVotes().proposalFollowsFromPromises(0, accept(3, 1, value(request(1))), new Map(votes.entries()));
 	},
 	'no slot is applied past a hole'() {
 		withVotes(value(request(1)), value(request(2))).onDecided(0, 0, 2, value(request(2)));
@@ -139,4 +149,11 @@ const violations: Record<string, () => void> = {
 test.each(Object.keys(violations))('InvariantChecker finds a violation of "%s"', invariant => {
 	expect(violations[invariant]).toThrow(InvariantViolation);
 	expect(violations[invariant]).toThrow(new RegExp(`^${invariant}: `));
+});
+
+test('InvariantChecker accepts a promise that reports a vote which became durable after a later one', () => {
+	const checker = new InvariantChecker(firstVoters(3));
+	const voteIn = (view: number) => ({view, slot: 1, value: value(request(view))});
+	for (const view of [3, 2]) checker.onDurable(1, [{type: 'accepted', ...voteIn(view)}]);
+	expect(() => checker.onSent(1, 1, promise(3, 1, {accepted: [voteIn(2)]}))).not.toThrow();
 });

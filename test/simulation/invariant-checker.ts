@@ -14,8 +14,9 @@ import type {
 	Request,
 	RequestResult,
 } from '../../source/chat/state/types.ts';
-import type {Configuration, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
+import type {Configuration, Promised, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf, leaderOf, noView} from '../../source/consensus/index.ts';
+import {coversSlot, type Reports} from './received-promises.ts';
 
 /** Thrown when an invariant is violated. The message starts with the name of the invariant. */
 export class InvariantViolation extends Error {
@@ -31,11 +32,31 @@ type DurableState = {
 	readonly id: ReplicaId;
 	readonly storageId: string;
 	view: View;
-	readonly votes: Map<Slot, Vote>;
+	/** Every vote that has been durable for each slot, in the order of their views. */
+	readonly votes: Map<Slot, Vote[]>;
 	/** The last slot that is durable in the chat log. */
 	logSlot: Slot;
 };
 type Vote = {readonly view: View; readonly text: string};
+
+/** Avoids the core's `majorityOf`, so that a bug in it is detected. */
+const isMajority = (count: number, voters: Configuration['voters']) => 2 * count > voters.length;
+
+const describeVote = (vote: Vote | undefined) => (vote ? `${vote.text} from view ${vote.view}` : 'no vote');
+const describeReport = (report: ChatProposal | undefined) =>
+	describeVote(report && {view: report.view, text: encodeValue(report.value)});
+
+/**
+ * Records a durable vote, unless it is known. A vote may become durable after one from a higher view, because
+ * a new journal starts with the latest votes while earlier ones are still waiting to be written.
+ */
+function addVote({votes}: DurableState, {view, slot, value}: ChatProposal) {
+	const known = votes.get(slot) ?? [];
+	if (known.some(vote => vote.view === view)) return;
+	known.push({view, text: encodeValue(value)});
+	known.sort((one, other) => one.view - other.view);
+	votes.set(slot, known);
+}
 
 /** The result of applying a slot. It must be the same on every replica. */
 type SlotResult = {readonly text: string; readonly hash: string; readonly position: number};
@@ -216,8 +237,7 @@ export class InvariantChecker {
 		for (const entry of entries) {
 			if (entry.type === 'decided') continue;
 			state.view = Math.max(state.view, entry.view);
-			if (entry.type === 'accepted' && entry.view >= (state.votes.get(entry.slot)?.view ?? noView))
-				state.votes.set(entry.slot, {view: entry.view, text: encodeValue(entry.value)});
+			if (entry.type === 'accepted') addVote(state, entry);
 		}
 	}
 
@@ -234,12 +254,11 @@ export class InvariantChecker {
 			);
 		}
 
-		for (const [slot, vote] of state.votes)
-			if (slot > logSlot) this.noVoteIsForgotten(id, slot, vote, votes.get(slot));
+		for (const [slot, durable] of state.votes)
+			if (slot > logSlot) this.noVoteIsForgotten(id, slot, durable.at(-1)!, votes.get(slot));
 		// Entries whose sync never completed may still have survived the crash.
 		state.view = view;
-		for (const vote of votes.values())
-			state.votes.set(vote.slot, {view: vote.view, text: encodeValue(vote.value)});
+		for (const vote of votes.values()) addVote(state, vote);
 	}
 
 	/** Records that the first `bytes` bytes of a replica's chat log are durable. */
@@ -247,7 +266,7 @@ export class InvariantChecker {
 		this.#currentStates[id]!.logSlot = this.#logEnds.findLastIndex(end => end <= bytes);
 	}
 
-	/** Checks a message that a replica is sending to its peers. */
+	/** Checks a message that a replica is sending to its peers, or a promise that it sends to itself. */
 	onSent(id: ReplicaId, run: number, message: ChatPeerMessage) {
 		if (!('view' in message)) return;
 		this.onlyVotersTakePart(id, message);
@@ -261,6 +280,7 @@ export class InvariantChecker {
 		if (message.type === 'accepted') this.voteDurableBeforeSent(id, message.view, message.slot);
 		if (message.type === 'promise') {
 			for (const {view, slot} of message.accepted) this.voteDurableBeforeSent(id, view, slot);
+			this.promiseReportsLatestVotes(id, message);
 		}
 
 		if (message.type === 'prepare') {
@@ -366,7 +386,7 @@ export class InvariantChecker {
 	}
 
 	acceptedViewNeverDecreases(id: ReplicaId, view: View, slot: Slot, text: string) {
-		const known = this.#currentStates[id]!.votes.get(slot);
+		const known = this.#currentStates[id]!.votes.get(slot)?.at(-1);
 		if (!known || view > known.view || (view === known.view && text === known.text)) return;
 		throw new InvariantViolation(
 			'accepted view never decreases',
@@ -410,7 +430,7 @@ export class InvariantChecker {
 
 	voteDurableBeforeSent(id: ReplicaId, view: View, slot: Slot) {
 		const {votes, logSlot} = this.#currentStates[id]!;
-		const vote = votes.get(slot);
+		const vote = votes.get(slot)?.at(-1);
 		// Slots in the log are decided, and no leader proposes another value there (rule R8).
 		if ((vote && vote.view >= view) || slot <= logSlot) return;
 		throw new InvariantViolation(
@@ -457,22 +477,66 @@ export class InvariantChecker {
 	}
 
 	/**
-	 * Checks that a majority of the epoch's voters has accepted the value. Votes are attributed to storage, not
-	 * to replicas.
+	 * Checks that a majority of the epoch's voters has accepted the value in one and the same view (rule R6).
+	 * Votes are attributed to storage, not to replicas.
 	 */
 	decidedByAMajority(slot: Slot, text: string) {
 		const {epoch, voters} = this.#configurations.at(-1)!;
-		const votes = voters.filter(({storageId}) =>
-			this.#durableStates.some(state => {
-				const vote = state.storageId === storageId ? state.votes.get(slot) : undefined;
-				return vote?.text === text && epochOf(vote.view) === epoch;
-			}),
-		);
-		// Avoid the core's `majorityOf`, so that a bug in it is detected.
-		if (2 * votes.length > voters.length) return;
+		const votersByView = new Map<View, Set<string>>();
+		for (const {storageId, votes} of this.#durableStates) {
+			if (!voters.some(voter => voter.storageId === storageId)) continue;
+			for (const vote of votes.get(slot) ?? [])
+				if (vote.text === text && epochOf(vote.view) === epoch)
+					votersByView.set(vote.view, (votersByView.get(vote.view) ?? new Set<string>()).add(storageId));
+		}
+
+		const count = Math.max(0, ...[...votersByView.values()].map(({size}) => size));
+		if (isMajority(count, voters)) return;
 		throw new InvariantViolation(
-			'decided by a majority',
-			`slot ${slot} was applied with ${votes.length} durable votes of ${voters.length}`,
+			'decided by a majority of one view',
+			`slot ${slot} was applied, but no view has more than ${count} durable votes of ${voters.length} for its value`,
+		);
+	}
+
+	/**
+	 * Checks that a page of a promise reports, for every slot that it covers, the sender's latest vote from an
+	 * earlier view of the same epoch, and nothing else. A repeated promise may instead report a vote from the
+	 * promised view itself.
+	 */
+	promiseReportsLatestVotes(id: ReplicaId, promise: Promised<Request>) {
+		const {votes} = this.#currentStates[id]!;
+		const reports = new Map(promise.accepted.map(report => [report.slot, report]));
+		for (const slot of new Set([...votes.keys(), ...reports.keys()])) {
+			if (!coversSlot(promise, slot)) continue;
+			const report = reports.get(slot);
+			const lastView = report?.view === promise.view ? promise.view : promise.view - 1;
+			const latest = votes
+				.get(slot)
+				?.findLast(({view}) => view <= lastView && epochOf(view) === epochOf(promise.view));
+			if (report?.view === latest?.view && (report && encodeValue(report.value)) === latest?.text) continue;
+			throw new InvariantViolation(
+				'a promise reports the latest votes',
+				`r${id} promised view ${promise.view} with ${describeReport(report)} for slot ${slot}, but has ${describeVote(latest)}`,
+			);
+		}
+	}
+
+	/**
+	 * Checks that the promises of some majority allow a proposal (rule R4): either none of them reports a vote
+	 * for its slot, or the vote from the highest view among them is for its value.
+	 */
+	proposalFollowsFromPromises(id: ReplicaId, {view, slot, value}: ChatProposal, reports: Reports) {
+		const {voters} = this.#configurations[epochOf(view)]!;
+		const votes = voters.filter(voter => reports.has(voter.id)).map(voter => reports.get(voter.id));
+		const hasMajorityUpTo = (highest: View) =>
+			isMajority(votes.filter(vote => (vote?.view ?? noView) <= highest).length, voters);
+		if (hasMajorityUpTo(noView)) return;
+		const text = encodeValue(value);
+		if (votes.some(vote => vote && hasMajorityUpTo(vote.view) && encodeValue(vote.value) === text)) return;
+		const received = [...reports].map(([from, report]) => `r${from} reports ${describeReport(report)}`);
+		throw new InvariantViolation(
+			'a proposal follows from its promises',
+			`r${id} proposed ${text} for slot ${slot} in view ${view}, where ${received.join(', ') || 'it has no promise'}`,
 		);
 	}
 

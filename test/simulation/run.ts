@@ -107,6 +107,8 @@ const profiles = {
 			skip: 0.0003,
 		},
 	},
+	// Slots stay undecided through many views, so that the voters hold different votes for them.
+	elections: {...noFaults, loss: 0.2, duplicate: 0.05, suddenFaults: {'election storm': 0.05}},
 	all: {
 		...noFaults,
 		cacheLoss: 0.3,
@@ -242,9 +244,11 @@ export function simulate(config: RunConfig): Promise<RunReport> {
 	const profile = config.profile ?? profileNames[seed % profileNames.length]!;
 	const random = new Random(seed * 7919 + 1);
 	const variant = random.pick(variantNames);
-	const replicas = random.pick([1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 7, 7]);
+	// A majority must have three members to report three different views for one slot.
+	const hasElections = profile === 'elections';
+	const replicas = random.pick(hasElections ? [5, 7] : [1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 7, 7]);
 	const checkpointBytes = random.pick([Number.POSITIVE_INFINITY, 600, 2000, 5000]);
-	const hasOneFounder = random.chance(0.15);
+	const hasOneFounder = random.chance(0.15) && !hasElections;
 	const resolved = {...config, variant: config.variant ?? variant, replicas: config.replicas ?? replicas};
 	if (isMembershipProfile(profile)) return simulateMembership({...resolved, profile}, random);
 	return new SimulationRun({...resolved, profile}, checkpointBytes, hasOneFounder).report();
@@ -370,8 +374,9 @@ class SimulationRun {
 
 	async #injectFaults() {
 		const simulation = this.#simulation;
-		// A single replica has few events besides requests, so it needs more of them.
-		const pause = simulation.replicas === 1 ? 60 : 600;
+		// A single replica has few events besides requests, so it needs more of them. So do frequent elections,
+		// which are of interest only while slots are open.
+		const pause = simulation.replicas === 1 || this.#config.profile === 'elections' ? 60 : 600;
 		for (const client of this.#clients) client.chat(Number.POSITIVE_INFINITY, pause);
 		const events = simulation.random.between(minEvents, maxEvents(simulation.replicas));
 		const faultInjector = new FaultInjector(simulation);

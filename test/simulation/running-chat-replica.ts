@@ -9,8 +9,14 @@ import {chatCodecs} from '../../source/chat/protocol/peer-codec.ts';
 import {type ChatReplica, type RunningChat, startChatReplica} from '../../source/chat/server/chat-replica.ts';
 import {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
 import type {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
-import type {ClientRequest, Request, RequestResult} from '../../source/chat/state/types.ts';
-import {type ProtocolEvent, Replica, type ReplicaId, type Slot} from '../../source/consensus/index.ts';
+import type {ChatInput, ClientRequest, Request, RequestResult} from '../../source/chat/state/types.ts';
+import {
+	type Output,
+	type ProtocolEvent,
+	Replica,
+	type ReplicaId,
+	type Slot,
+} from '../../source/consensus/index.ts';
 import {decodeEntry} from '../../source/replication/journal/entry-codec.ts';
 import {payloadOf, recordAt} from '../../source/replication/journal/record.ts';
 import type {CoreTracer} from '../../source/replication/replica/replica-setup.ts';
@@ -18,6 +24,7 @@ import {createPacketCodec} from '../../source/replication/wire/packet-codec.ts';
 import type {SimulatedProcess} from '../../source/simulation/simulated-process.ts';
 import {dataDirectory} from './founding.ts';
 import {InvariantViolation} from './invariant-checker.ts';
+import {ReceivedPromises} from './received-promises.ts';
 import type {ReplicaMachine} from './replica-machine.ts';
 import type {SimulatedClient} from './simulated-client.ts';
 import type {Simulation} from './simulation.ts';
@@ -47,6 +54,7 @@ export class RunningChatReplica {
 	readonly #clients = new Map<string, SimulatedClient>();
 	/** How far each journal segment has been read for the checker. */
 	readonly #segmentOffsets = new Map<string, number>();
+	readonly #promises = new ReceivedPromises();
 	/** The peer that was asked for its log, and the applied slot at that time. */
 	#logSource: {readonly peer: ReplicaId; readonly slot: Slot} | undefined;
 	/** The last applied slot at the end of startup. */
@@ -257,9 +265,31 @@ export class RunningChatReplica {
 					deliveredSlot = slot;
 				}
 
+				this.#checkProposals(input, output);
 				return output;
 			};
 		};
+	}
+
+	/** Compares the proposals of one step with the promises that have reached the core up to that step. */
+	#checkProposals(input: ChatInput, output: Output<Request>): void {
+		const {checker, coverageTracker} = this.#simulation;
+		const {id} = this.#machine;
+		if (input.type === 'messages') {
+			for (const message of input.messages) {
+				if (message.type !== 'promise') continue;
+				// A candidate's own promise never appears on the network.
+				if (input.from === id) checker.onSent(id, this.number, message);
+				this.#promises.add(input.from, message);
+			}
+		}
+
+		for (const {message, isRepeat} of output.messages) {
+			if (message.type !== 'accept' || isRepeat) continue;
+			const reports = this.#promises.reportsFor(message.view, message.slot);
+			checker.proposalFollowsFromPromises(id, message, reports);
+			coverageTracker.onProposed(reports);
+		}
 	}
 
 	/**

@@ -24,6 +24,11 @@ describe('simulate', () => {
 		expect(report.missing).toEqual([]);
 		const rare = [...coveragePoints].filter(name => report.coverage[name]! < minRunsCovered);
 		expect(rare).toEqual([]);
+		// A maximum needs three elements to be tested, so rule R4 must not depend on a few lucky seeds.
+		const elections = report.profiles.find(({profile}) => profile === 'elections')!;
+		expect(
+			report.coverage['three views were reported for one slot, the highest two with different values'],
+		).toBeGreaterThanOrEqual(elections.runs / 2);
 		expect(report.ok).toBe(true);
 	}, 1_200_000);
 
