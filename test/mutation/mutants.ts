@@ -932,11 +932,26 @@ const storageMutants: readonly Mutant[] = [
 		"hash('sha256', text) === checksum ?",
 		'checksum ?',
 	]),
-	...mutantsOf('source/replication/replica/linearizable-reads.ts', [
-		'a read consults only the local replica',
-		'test replication/replica/linearizable-reads a read waits for a majority',
-		'if (round.answers.size < voters.majority) return;',
-	]),
+	...mutantsOf(
+		'source/replication/replica/linearizable-reads.ts',
+		[
+			'a read consults only the local replica',
+			'test replication/replica/linearizable-reads a read waits for a majority',
+			'if (round.answers.size < voters.majority) return;',
+		],
+		[
+			'a read joins a round that was sent before it began',
+			['simulation node', 'test replication/replica/linearizable-reads began after'],
+			'const number = ++this.#lastRound;',
+			`const open = this.#rounds.findLast(({epoch, slot}) => epoch === core.voters.epoch && slot === undefined);
+		if (open) {
+			for (const read of reads) open.reads.add(read);
+			return;
+		}
+
+		const number = ++this.#lastRound;`,
+		],
+	),
 	...mutantsOf(
 		'source/node/node-state.ts',
 		[

@@ -83,6 +83,10 @@ export const coveragePoints = [
 	'all members were replaced at once',
 	'a member caught up with a large backlog',
 	'a command was retried with its id',
+	'two reads overlapped, and a command completed between their starts',
+	'a read was aborted',
+	'a command was aborted before it left its node',
+	'a command was aborted with an unknown outcome',
 	'a request was refused during bootstrap',
 	'a proposal was initially sent to only one follower',
 ] as const;

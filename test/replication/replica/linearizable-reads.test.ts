@@ -56,6 +56,20 @@ test('a read waits for a majority, and for the highest slot that any of them has
 	expect(answered()).toBe(1);
 });
 
+test('an answer does not complete a read that began after the query was sent', () => {
+	const {answer, answered, begin, reads, state} = createReads();
+	begin();
+	// Replica 1 answers, and then decides and acknowledges slot 4 with replica 2. Its answer is delayed.
+	begin();
+	reads.onMessage(1, {type: 'acceptedSlot', round: 1, epoch: 1, slot: 3});
+	expect(answered()).toBe(1);
+	answer(1, 4);
+	expect(answered()).toBe(1);
+	state.appliedSlot = 4;
+	reads.check();
+	expect(answered()).toBe(2);
+});
+
 test('a read asks the next voters if the epoch ends meanwhile', () => {
 	const {answer, answered, begin, reads, sent, state} = createReads();
 	begin();

@@ -61,9 +61,15 @@ export class ChatHost extends MemberHost {
 		return result.status === 'ok' ? result.position - 1 : result.status;
 	}
 
-	read(): Promise<number> {
+	read(signal?: AbortSignal): Promise<number> {
 		const {replica, state} = this.#chat!;
-		return new Promise(resolve => replica.read(() => resolve(state.position)));
+		return new Promise((resolve, reject) => {
+			const cancel = replica.read(() => resolve(state.position));
+			signal?.addEventListener('abort', () => {
+				cancel();
+				reject(signal.reason);
+			});
+		});
 	}
 
 	/**

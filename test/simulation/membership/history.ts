@@ -10,6 +10,7 @@ export class History {
 	/** The length up to which the list has been acknowledged or read. */
 	observedLength = 0;
 	readonly #submitted = new Set<string>();
+	readonly #notApplied = new Set<string>();
 
 	onSubmitted(command: string): void {
 		this.#submitted.add(command);
@@ -25,6 +26,13 @@ export class History {
 		if (!this.#submitted.delete(command))
 			throw new InvariantViolation('exactly once', `${found}, which is a duplicate`);
 		this.commands.push(command);
+		this.#checkNotApplied(command);
+	}
+
+	/** Records that the only call with this command has failed with the outcome `not applied`. */
+	onNotApplied(command: string): void {
+		this.#notApplied.add(command);
+		this.#checkNotApplied(command);
 	}
 
 	/**
@@ -44,5 +52,13 @@ export class History {
 		if (length < observedBefore)
 			throw new InvariantViolation('real-time order', `saw ${length} commands after ${observedBefore}`);
 		this.observedLength = Math.max(this.observedLength, length);
+	}
+
+	#checkNotApplied(command: string): void {
+		if (!this.#notApplied.has(command) || !this.commands.includes(command)) return;
+		throw new InvariantViolation(
+			'a request reported as not applied is never applied',
+			`"${titleOf(command)}" is at ${this.commands.indexOf(command)}`,
+		);
 	}
 }

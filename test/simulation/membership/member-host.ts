@@ -47,10 +47,10 @@ export abstract class MemberHost extends SimulatedMachine {
 	/** True if this machine is guaranteed to find out when the cluster no longer needs it. */
 	abstract readonly learnsOfRelease: boolean;
 
-	/** Resolves with the index of the command in the list. */
-	abstract submit(command: string): Promise<unknown>;
+	/** Resolves with the index of the command in the list. Only a host with retries observes the signal. */
+	abstract submit(command: string, signal?: AbortSignal): Promise<unknown>;
 	/** Resolves with the length of the list, as a linearizable read. */
-	abstract read(): Promise<number>;
+	abstract read(signal?: AbortSignal): Promise<number>;
 	/**
 	 * Attempts a move once, as an operator on this machine would. Resolves with true if the move is in the log.
 	 */

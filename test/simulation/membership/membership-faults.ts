@@ -5,7 +5,7 @@ import type {MembershipSimulation} from './membership-simulation.ts';
 
 /** Probability of a sudden fault per event. */
 const faultChance = 0.004;
-/** Probability that a change of voters or a join request triggers a targeted fault. */
+/** Probability that a change of voters, a join request or a read triggers a targeted fault. */
 const aimedChance = 0.3;
 
 /** Injects the sudden faults of a `MembershipSimulation`. All of them end when the cluster is healed. */
@@ -63,6 +63,15 @@ export class MembershipFaults {
 				this.#later(() => this.#crashAll());
 			},
 		});
+	}
+
+	/** Sometimes delays what a reader receives, so that others acknowledge commands while its query is open. */
+	onRead({id}: MemberHost): void {
+		const {ids, isHealed, links, random} = this.#simulation;
+		if (isHealed || !random.chance(aimedChance)) return;
+		this.#simulation.cover('fault: slow link');
+		for (const peer of ids) links.slowdowns.set(`${peer}>${id}`, 30);
+		this.#later(() => links.slowdowns.clear());
 	}
 
 	#injectOneOf(faults: Readonly<Record<string, () => unknown>>): void {

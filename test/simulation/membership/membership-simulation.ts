@@ -1,4 +1,5 @@
 import {majorityOf} from '../../../source/consensus/index.ts';
+import {NodeError} from '../../../source/node/index.ts';
 import type {Settings as LibrarySettings} from '../../../source/replication/settings.ts';
 import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
 import {type FaultProfile, noFaults} from '../fault-kinds.ts';
@@ -32,6 +33,8 @@ const backlogCommands = 24;
 const backlogBandwidth = 100;
 /** Duration of the isolation in an interrupted hand-over: enough for several elections and reconnections. */
 const isolationUnits = 2000;
+/** The probability that a read or a command has a signal that aborts. */
+const abortChance = 0.2;
 
 export type MembershipOptions = {
 	readonly application: 'node' | 'chat';
@@ -42,8 +45,15 @@ export type MembershipOptions = {
 	readonly moves: readonly number[];
 };
 
-/** A call of `submit` that has not returned. */
-type Call = {readonly host: MemberHost; readonly process: unknown; readonly observedLength: number};
+/** A call of `submit` whose outcome is not known. */
+type Call = {
+	readonly host: MemberHost;
+	readonly process: unknown;
+	readonly observedLength: number;
+	readonly isAborted: boolean;
+};
+
+const isInProgress = ({host, process, isAborted}: Call) => host.process === process && !isAborted;
 
 /**
  * A deterministic simulation of a cluster whose members are replaced under faults. Like TigerBeetle's
@@ -71,6 +81,8 @@ export class MembershipSimulation extends World {
 	readonly #traffic = new CatchUpTraffic();
 	/** The outstanding calls by command, in order of submission. */
 	readonly #calls = new Map<string, Call>();
+	/** The reads that have not returned. */
+	readonly #reads = new Set<Pick<Call, 'process' | 'observedLength'>>();
 	/**
 	 * The moves that are not in the log yet, each with the id of its first newcomer and the number of
 	 * newcomers.
@@ -242,10 +254,27 @@ export class MembershipSimulation extends World {
 		if (this.isHealed) return;
 		const {random} = this;
 		this.#onAnyHost(host => {
-			if (random.chance(0.3)) this.#read(host);
-			else if (!this.#retry(host)) this.#submit(host, this.#newCommand(host, random.chance(0.03)));
+			if (random.chance(0.3)) {
+				// Reads from one turn of the event loop share a query, which must survive an abort of one of them.
+				for (let count = random.between(1, 2); count > 0; count--) this.#read(host);
+			} else if (!this.#retry(host)) {
+				const command = this.#newCommand(host, random.chance(0.03));
+				const submitted = this.#submit(host, command, this.#abortSometimes(host));
+				if (random.chance(0.3)) this.#readAround(submitted);
+			}
 		});
 		this.eventQueue.schedule(1 + random.below(150), () => this.#callForever());
+	}
+
+	/** Returns a signal for some calls. It aborts before the call has left its machine, or at any later stage. */
+	#abortSometimes({process}: MemberHost): AbortSignal | undefined {
+		const {eventQueue, random} = this;
+		if (!random.chance(abortChance)) return undefined;
+		const controller = new AbortController();
+		eventQueue.schedule(random.below(random.pick([1, 20, 200])), () =>
+			process!.dispatch(() => controller.abort()),
+		);
+		return controller.signal;
 	}
 
 	#newCommand({largeCommandLength}: MemberHost, isLarge = false): string {
@@ -255,39 +284,60 @@ export class MembershipSimulation extends World {
 	}
 
 	/**
-	 * Retries a command whose process has crashed. Returns false if there is none, or if the host cannot retry.
+	 * Retries a command whose call was aborted, or whose process has crashed. Returns false if there is none, or
+	 * if the host cannot retry.
 	 */
 	#retry(host: MemberHost): boolean {
-		const [command, call] = [...this.#calls].find(([, each]) => each.host.process !== each.process) ?? [];
+		const [command, call] = [...this.#calls].find(([, each]) => !isInProgress(each)) ?? [];
 		if (!host.hasRetries || command === undefined) return false;
 		this.cover('a command was retried with its id');
 		this.#calls.delete(command);
-		this.#submit(host, command, call!.observedLength);
+		void this.#submit(host, command, undefined, call!.observedLength);
 		return true;
 	}
 
-	#submit(host: MemberHost, command: string, observedLength = this.history.observedLength): void {
+	/**
+	 * Submits a command, and resolves when the call has ended and its outcome is checked. A retry must have no
+	 * `signal`, because `not applied` would say nothing about the earlier attempts.
+	 */
+	#submit(
+		host: MemberHost,
+		command: string,
+		signal?: AbortSignal,
+		observedLength = this.history.observedLength,
+	): Promise<void> {
 		const {founders, history} = this;
 		const haveAllVotes = host.status?.voters === founders;
-		const earlier = [...this.#calls.values()].filter(({process}) => process === host.process);
+		const earlier = [...this.#calls.values()].filter(each => each.host === host && isInProgress(each));
+		const call = {host, process: host.process, observedLength, isAborted: false};
 		this.eventCount++;
-		this.#calls.set(command, {host, process: host.process, observedLength});
+		this.#calls.set(command, call);
 		const onResult = (index: unknown) => {
 			history.onAcknowledged(command, index, observedLength);
 			this.#isRedundant ||= haveAllVotes;
-			if (host.hasRetries && [...this.#calls.values()].some(call => earlier.includes(call)))
+			if (host.hasRetries && [...this.#calls.values()].some(each => earlier.includes(each)))
 				throw new InvariantViolation(
 					'order',
 					`"${titleOf(command)}" overtook an earlier call on n${host.id}`,
 				);
 		};
+		const onError = (error: Error) => {
+			if (!(error instanceof NodeError && error.code === 'ABORTED')) this.#onCallFailed(host, error);
+			else if (error.outcome === 'not applied') {
+				this.cover('a command was aborted before it left its node');
+				history.onNotApplied(command);
+			} else {
+				this.cover('a command was aborted with an unknown outcome');
+				this.#calls.set(command, {...call, isAborted: true});
+			}
+		};
 		const end = (check: () => void) => {
 			this.#calls.delete(command);
 			this.check(check);
 		};
-		host.submit(command).then(
+		return host.submit(command, signal).then(
 			index => end(() => onResult(index)),
-			error => end(() => this.#onCallFailed(host, error)),
+			error => end(() => onError(error)),
 		);
 	}
 
@@ -295,13 +345,36 @@ export class MembershipSimulation extends World {
 		if (host.role === 'member') this.fail(error);
 	}
 
+	/**
+	 * Reads on a random machine now, and again as soon as `submitted` has returned. The second read must see the
+	 * command, even if the first one is still waiting for answers that predate it.
+	 */
+	#readAround(submitted: Promise<void>): void {
+		this.#onAnyHost(host => {
+			const {process} = host;
+			this.#read(host);
+			this.#faults.onRead(host);
+			void submitted.then(() => process!.dispatch(() => this.#read(host)));
+		});
+	}
+
 	#read(host: MemberHost): void {
 		const {history} = this;
 		const {observedLength} = history;
-		host.read().then(
-			length => this.check(() => history.onRead(length, observedLength)),
-			() => this.cover('a read timed out'),
-		);
+		const read = {process: host.process, observedLength};
+		if (
+			[...this.#reads].some(older => older.process === read.process && older.observedLength < observedLength)
+		)
+			this.cover('two reads overlapped, and a command completed between their starts');
+		this.#reads.add(read);
+		const signal = this.#abortSometimes(host);
+		host
+			.read(signal)
+			.then(
+				length => this.check(() => history.onRead(length, observedLength)),
+				() => this.cover(signal?.aborted ? 'a read was aborted' : 'a read timed out'),
+			)
+			.finally(() => this.#reads.delete(read));
 	}
 
 	/** Cuts one member off while the others decide large commands. Returns that member. */
@@ -314,7 +387,7 @@ export class MembershipSimulation extends World {
 		await this.advance(200);
 		const lastLength = this.history.commands.length + backlogCommands;
 		for (let count = 0; count < backlogCommands; count++)
-			if (writer.status) this.#submit(writer, this.#newCommand(writer, true));
+			if (writer.status) void this.#submit(writer, this.#newCommand(writer, true));
 		const end = this.eventQueue.now + healingUnits / 10;
 		while (this.history.commands.length < lastLength && this.eventQueue.now < end) await this.advance(20);
 		return laggard;
@@ -343,8 +416,8 @@ export class MembershipSimulation extends World {
 		const {members} = this;
 		await this.#waitUntilNone('does not start', () => members.find(({status}) => !status));
 		const startedAt = this.eventQueue.now;
-		for (const host of members) this.#submit(host, this.#newCommand(host));
-		const isWaiting = ({host, process}: Call) => host.role === 'member' && host.process === process;
+		for (const host of members) void this.#submit(host, this.#newCommand(host));
+		const isWaiting = (call: Call) => call.host.role === 'member' && isInProgress(call);
 		await this.#waitUntilNone('has no result', () => [...this.#calls.values()].find(isWaiting)?.host);
 		this.slowestTicks = (this.eventQueue.now - startedAt) / unitsPerTick;
 		await this.#waitUntilNone('does not see the hand-over end', () =>

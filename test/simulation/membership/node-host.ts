@@ -33,12 +33,12 @@ export class NodeHost extends MemberHost {
 		return members && {length: this.#list.length, members: members.length, voters};
 	}
 
-	submit(command: string): Promise<unknown> {
-		return this.#node!.submit(command, {id: titleOf(command)});
+	submit(command: string, signal?: AbortSignal): Promise<unknown> {
+		return this.#node!.submit(command, {id: titleOf(command), signal});
 	}
 
-	read(): Promise<number> {
-		return this.#node!.read(() => this.#list.length);
+	read(signal?: AbortSignal): Promise<number> {
+		return this.#node!.read(() => this.#list.length, {signal});
 	}
 
 	/** Follows docs/node.md: starts the new nodes, and then removes the old ones. */
