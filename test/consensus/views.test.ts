@@ -37,6 +37,11 @@ describe('views', () => {
 		expect(viewsBetween(firstViewOf(3), 7)).toBe(0);
 	});
 
+	test('counts views from an epoch after the first', () => {
+		expect(viewsBetween(firstViewOf(2) + 1, firstViewOf(2) + 4)).toBe(3);
+		expect(viewsBetween(firstViewOf(2) + 7, firstViewOf(3) + 1)).toBe(2);
+	});
+
 	test('has no leader and no majority without voters', () => {
 		expect(leaderOf(noView, noVoters.voters)).toBeUndefined();
 		expect(majorityOf(0)).toBe(Number.POSITIVE_INFINITY);

@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ChatValue} from '../../source/chat/state/types.ts';
 import {type Configuration, firstViewOf, noOp, type Slot} from '../../source/consensus/index.ts';
+import {noVoters, Voters} from '../../source/consensus/voters.ts';
 import {
 	accept,
 	accepted,
@@ -30,6 +31,30 @@ const log = (from: Slot, ...values: readonly ChatValue[]) =>
 const first = firstViewOf(1);
 const one = value(request(1));
 const two = value(request(2));
+
+describe('Voters', () => {
+	const votersOf = (...voters: readonly Voter[]) => new Voters(options, {epoch: 0, voters});
+
+	test('gives a replica no vote if its storage is listed under the id of another', () => {
+		expect(votersOf(r0, r1).isVoting).toBe(true);
+		expect(votersOf({id: 1, storageId: options.storageId}, r2).isVoting).toBe(false);
+	});
+
+	test('has only the replicas that the configuration lists', () => {
+		expect([0, 1, 2, 3].filter(id => votersOf(r0, r2).has(id))).toEqual([0, 2]);
+	});
+
+	test.each([0, 2])('stops the replica if epoch 0 decides the voters of epoch %i', epoch => {
+		const voters = votersOf(r0, r1, r2);
+		expect(() => voters.onDelivered(ending(epoch, r0))).toThrow('R12');
+		expect(voters.ids).toEqual([0, 1, 2]);
+	});
+
+	test('has no voters and no possible majority before the first configuration', () => {
+		const voters = new Voters(options, noVoters);
+		expect([voters.ids, voters.majority]).toEqual([[], Number.POSITIVE_INFINITY]);
+	});
+});
 
 test('a replica that catches up through many epochs suspects a silent leader as quickly as the others', () => {
 	const epochs = [1, 2, 3, 4, 5].map(epoch => ending(epoch, r0, r1, r2));

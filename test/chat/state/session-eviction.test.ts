@@ -53,6 +53,13 @@ describe('SessionTable', () => {
 		expect(table.state().map(({client}) => client)).toEqual(['a1', 'x1', 'z1']);
 	});
 
+	test("keeps a person's sessions in one group after one of them is forgotten", () => {
+		const table = tableOf(4, 'a1 a2 a3 b1 b2');
+		table.forget('a1');
+		table.use('a4', sessionOf('a'));
+		expect(table.evict()).toEqual(['a2']);
+	});
+
 	test('lists the smallest group first', () => {
 		const clients = tableOf(9, 'a1 a2 a3 b1 c1 c2').state();
 		expect(clients.map(({client}) => client).join(' ')).toBe('b1 c1 c2 a1 a2 a3');

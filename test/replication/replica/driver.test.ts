@@ -1,6 +1,12 @@
 import {describe, expect, test} from '@jest/globals';
 import type {Request} from '../../../source/chat/state/types.ts';
-import type {Input, JournalEntry, Message, ReplicaId} from '../../../source/consensus/index.ts';
+import {
+	type Input,
+	type JournalEntry,
+	type Message,
+	noOp,
+	type ReplicaId,
+} from '../../../source/consensus/index.ts';
 import {type DriverCallbacks, ReplicaDriver} from '../../../source/replication/replica/driver.ts';
 import {
 	accept,
@@ -23,17 +29,17 @@ const two = value(request(2));
 const forwarded = (...requests: readonly Request[]) => ({type: 'request', requests}) as const;
 
 /**
- * Starts the driver of replica 1, a follower in view 0, with a journal whose writes finish only on command.
- * The records are empty when it returns.
+ * Starts the driver of a replica, by default of replica 1, a follower in view 0, with a journal whose writes
+ * finish only on command. The records are empty when it returns.
  */
-function startDriver(overrides: Partial<DriverCallbacks<Request, Ping>> = {}) {
+function startDriver(overrides: Partial<DriverCallbacks<Request, Ping>> = {}, core = new CoreHarness(1)) {
 	const writes: {readonly entries: readonly JournalEntry<Request>[]; done(): void}[] = [];
 	const deferred: (readonly JournalEntry<Request>[])[] = [];
 	const packets: Packet[] = [];
 	const inputs: Input<Request>[] = [];
 	const obsolete = new Set<Request>();
 	const driver = new ReplicaDriver<Request, Ping>(
-		new CoreHarness(1).replica,
+		core.replica,
 		{append: (entries, done) => writes.push({entries, done}), defer: entries => deferred.push(entries)},
 		{
 			broadcast: messages => packets.push({to: 'all', messages}),
@@ -56,10 +62,23 @@ function startDriver(overrides: Partial<DriverCallbacks<Request, Ping>> = {}) {
 		},
 	);
 	const finishWrite = () => writes.shift()!.done();
-	finishWrite();
+	const finishAllWrites = () => {
+		while (writes.length > 0) finishWrite();
+	};
+	finishAllWrites();
 	packets.length = 0;
 	inputs.length = 0;
-	return {driver, writes, deferred, packets, inputs, obsolete, finishWrite};
+	return {driver, writes, deferred, packets, inputs, obsolete, finishWrite, finishAllWrites};
+}
+
+/** Starts the driver of the leader of view 0. `takeProposals` finishes the writes and returns new proposals. */
+function startLeader() {
+	const {driver, packets, finishAllWrites} = startDriver({}, new CoreHarness(0).lead());
+	const takeProposals = () => {
+		finishAllWrites();
+		return packets.splice(0).flatMap(({messages}) => messages.filter(({type}) => type === 'accept'));
+	};
+	return {driver, takeProposals};
 }
 
 describe('ReplicaDriver', () => {
@@ -190,6 +209,31 @@ describe('ReplicaDriver', () => {
 		}
 
 		expect(driver.replica.status().isSuspecting).toBe(false);
+	});
+
+	test('sends one heartbeat for every heartbeatTicks ticks', () => {
+		const {driver, packets} = startDriver();
+		for (let tick = 0; tick < 2 * options.heartbeatTicks; tick++) driver.tick();
+		expect(packets).toEqual([
+			{to: 'all', messages: [heartbeat(0)]},
+			{to: 'all', messages: [heartbeat(0)]},
+		]);
+	});
+
+	test('proposes a change of voters, stamped with the current time', () => {
+		const {driver, takeProposals} = startLeader();
+		const next = {...firstVoters(2), epoch: 1};
+		driver.changeVoters(next);
+		expect(takeProposals()).toEqual([accept(0, 1, {at: 1000, requests: [], next})]);
+	});
+
+	test('leaves a skipped slot open, and fills it with a no-op on heal', () => {
+		const {driver, takeProposals} = startLeader();
+		driver.skip(1);
+		driver.propose([request(1)]);
+		expect(takeProposals()).toEqual([accept(0, 2, one)]);
+		driver.heal();
+		expect(takeProposals()).toEqual([accept(0, 1, noOp)]);
 	});
 
 	test('reports a suspicion as soon as the leader disconnects', () => {

@@ -83,6 +83,25 @@ test('a read asks the next voters if the epoch ends meanwhile', () => {
 	expect(answered()).toBe(1);
 });
 
+test('a read ignores the answer of a voter that is already in the next epoch', () => {
+	const {answer, answered, begin} = createReads();
+	begin();
+	answer(1, 3, 2);
+	expect(answered()).toBe(0);
+	answer(2, 3);
+	expect(answered()).toBe(1);
+});
+
+test.each([1, 2])('an answer from epoch %i has no effect on a query whose epoch has just ended', epoch => {
+	const {answer, answered, begin, reads, sent, state} = createReads();
+	begin();
+	state.voters = {...voters, epoch: 2};
+	answer(1, 3, epoch);
+	expect([answered(), sent.length]).toEqual([0, 1]);
+	reads.check();
+	expect([answered(), sent.length]).toEqual([0, 2]);
+});
+
 test('a read does not complete in an epoch that a state transfer has ended ahead of the core', () => {
 	const {answer, answered, begin, reads, state} = createReads();
 	begin();
