@@ -774,6 +774,12 @@ const storageMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/replication/journal/journal.ts',
 		[
+			'a vote joins a record that a waiting rotation supersedes',
+			'test replication/journal/journal keep a vote that is appended while a rotation waits',
+			'this.#queue.at(-1) ??',
+			'this.#queue.findLast(({isRotation}) => !isRotation) ??',
+		],
+		[
 			'the journal ignores a short write',
 			'test chat/log/power-cuts',
 			'else if (from + written < length) this.#writeRest(record, from + written, length);',
@@ -1143,6 +1149,12 @@ const networkMutants: readonly Mutant[] = [
 const clientMutants: readonly Mutant[] = [
 	...mutantsOf(
 		'source/chat/client/session.ts',
+		[
+			'a sent message can be withdrawn after a disconnection',
+			'test chat/client/client does not withdraw a sent message while it is disconnected',
+			'if (this.#messageAttempts > 0) return false;',
+			'if (this.sentAt !== null) return false;',
+		],
 		[
 			'a retry gets a new sequence number',
 			'simulation lossy',

@@ -742,6 +742,24 @@ describe('Client', () => {
 		expect(r0.messageRequests.map(({text}) => text)).toEqual(['one', 'three']);
 	});
 
+	test('does not withdraw a sent message while it is disconnected', async () => {
+		const {r0, chat, client, session} = await startClient(1, {requestTimeoutMs: 10_000});
+		r0.onMessage(request => void chat.apply(request));
+		const results = ['one', 'two'].map(text => session.submit(text));
+		await until('the first is in the log', () => chat.messages.length === 1);
+		await r0.stop();
+		await until('the client has lost its connection', () => session.sentAt === null);
+		const isWithdrawn = session.withdraw(client.store.getSnapshot().pending[0]!.key);
+		delete r0.behavior.submit;
+		await r0.start();
+		expect(await Promise.all(results)).toMatchObject([
+			{status: 'ok', position: 1},
+			{status: 'ok', position: 2},
+		]);
+		expect(chat.messages.map(({text}) => text)).toEqual(['one', 'two']);
+		expect(isWithdrawn).toBe(false);
+	});
+
 	test('withdraws the first message before a replica is reached', async () => {
 		const {r0, client, session} = await startClient(1, {}, [down]);
 		const results = ['one', 'two'].map(text => session.submit(text));

@@ -305,6 +305,16 @@ describe('Journal segments', () => {
 		expect(segmentsOf(image).length).toBeLessThanOrEqual(2);
 		expect(await open(image)).toMatchObject({start, entries: [...entries, accepted(61, 'new')]});
 	});
+
+	test('keep a vote that is appended while a rotation waits behind other records', async () => {
+		const {journal, files} = await open();
+		// The first record is being written, so the second one and the rotation have to wait.
+		for (const number of [1, 2]) journal.append([view(number)], () => {});
+		const rotated = journal.rotate({start: logStart, entries: [view(2)]});
+		await new Promise<void>(done => journal.append([accepted(1, 'late')], done));
+		await rotated;
+		expect(await entriesIn(files.contents())).toEqual([view(2), accepted(1, 'late')]);
+	});
 });
 
 describe('Journal entries', () => {
