@@ -235,7 +235,10 @@ describe('links', () => {
 	test('reach the terminal as OSC 8, closed in every row, without moving the frame', async () => {
 		const terminal = new FakeTerminal(80, 24, 'current');
 		const input = chatOf([`👍 漢字 ${address} 👍 **end**`]);
-		const app = renderScreen(terminal.streams, {screen: createScreen(input)});
+		const screen = createScreen(input);
+		// Stop the screen's clock, whose first tick would draw the message again.
+		screen.close();
+		const app = renderScreen(terminal.streams, {screen});
 		onCleanup(() => app.unmount());
 		await terminal.waitFor(text => text.includes('end'));
 		const links = [...terminal.rawOutput.matchAll(/\u001b\]8;id=chat;(.*?)\u0007(.*?)\u001b\]8;;\u0007/g)];
