@@ -27,14 +27,16 @@ type RunStart = {
 type SnapshotStart = {readonly slot: Slot; readonly configuration: Configuration};
 type RecordedStep = {readonly input: ChatInput; readonly digest?: string; readonly broken?: string};
 
-/** JSON has no Infinity, so this string represents it in `holeTimeoutTicks`. */
+/** JSON has no Infinity, so this string represents it in the timeouts that can be turned off. */
 const infinity = 'never';
 const encode = (line: RunStart | RecordedStep): string =>
 	`${JSON.stringify(line, (_key, value: unknown) => (value === Number.POSITIVE_INFINITY ? infinity : value))}\n`;
+const decodeTicks = (ticks: number | typeof infinity): number =>
+	ticks === infinity ? Number.POSITIVE_INFINITY : ticks;
 const decodeOptions = (options: ReplicaOptions): ReplicaOptions => ({
 	...options,
-	holeTimeoutTicks:
-		(options.holeTimeoutTicks as unknown) === infinity ? Number.POSITIVE_INFINITY : options.holeTimeoutTicks,
+	holeTimeoutTicks: decodeTicks(options.holeTimeoutTicks),
+	skipHoldTicks: decodeTicks(options.skipHoldTicks),
 });
 
 const initialDigest = '';
