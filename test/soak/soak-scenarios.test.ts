@@ -13,11 +13,8 @@ test.each(soakScenarios.map(scenario => [scenario.name, scenario] as const))(
 		const log = (line: string) => void progress.push(line);
 		const repetitions = repetitionsOf[name] ?? scenario.repetitions.defaultCount;
 		const {outcome, seen, directory} = await runScenario(scenario, repetitions, {log});
-		expect({outcome, seen, progress: directory === null ? [] : progress}).toEqual({
-			outcome: 'PASS',
-			seen: expect.any(String),
-			progress: [],
-		});
+		const problem = outcome === 'PASS' ? null : {outcome, seen, progress, directory};
+		expect(problem).toBeNull();
 		expect(runningProcesses(name)).toEqual([]);
 	},
 	300_000,

@@ -2,14 +2,13 @@ import {monotonicMs} from '../../../source/common/monotonic.ts';
 import {assume} from '../../../source/demo/harness/expectations.ts';
 import {singleClusterScenario} from '../../../source/demo/harness/scenario.ts';
 import {isQueueFull} from '../harness/replica-log.ts';
+import {heapMegabytes, smallHeapTunables} from '../harness/small-heap.ts';
 
 /** The queue capacity of each replica, far below the number of concurrent requests. */
 const queueRequests = 64;
 const messageBytes = 4000;
 const processes = 3;
 const clientsPerProcess = 100;
-/** A heap limit smaller than the total size of all requests. */
-const heapMegabytes = 64;
 /** The time within which the original clients must be served again after the overload. */
 const maxRecoverySeconds = 10;
 /** The highest median latency allowed after the overload, even on a slow machine. */
@@ -20,7 +19,7 @@ export const overload = singleClusterScenario({
 	name: 'overload',
 	description: `${processes * clientsPerProcess} clients overload replicas that queue ${queueRequests} requests each: they get backpressure, the view is stable, and latency recovers afterwards`,
 	repetitions: {unit: `thousands of messages of ${messageBytes} bytes`, defaultCount: 17},
-	options: {heapMegabytes, tunables: {queueRequests, checkpointBytes: 4_194_304, retainBytes: 8_388_608}},
+	options: {heapMegabytes, tunables: {queueRequests, ...smallHeapTunables}},
 
 	async run(cluster, thousands) {
 		const earlierClients = cluster.startClients();

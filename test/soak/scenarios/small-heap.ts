@@ -1,9 +1,8 @@
 import {assume} from '../../../source/demo/harness/expectations.ts';
 import {singleClusterScenario} from '../../../source/demo/harness/scenario.ts';
 import {slowDiskEnvironment, slowDownDisk} from '../harness/slow-disk.ts';
+import {heapMegabytes, smallHeapTunables} from '../harness/small-heap.ts';
 
-/** The JavaScript heap limit of each replica, which excludes buffers. */
-const heapMegabytes = 64;
 const messageBytes = 4000;
 /**
  * The sync delay of one follower in the second half. That follower must not buffer everything that the others
@@ -19,7 +18,7 @@ export const smallHeap = singleClusterScenario({
 	options: {
 		environment: slowDiskEnvironment,
 		heapMegabytes,
-		tunables: {checkpointBytes: 4_194_304, retainBytes: 8_388_608},
+		tunables: smallHeapTunables,
 	},
 
 	async run(cluster, thousands) {
