@@ -31,6 +31,7 @@ export async function expectDemoToPass(name: string, repetitions?: number): Prom
 		outcome: 'PASS',
 		ok: true,
 		directory: null,
+		progress: '',
 	});
 	expect({code, ok}).toEqual({code: 0, ok: true});
 	expect(runningProcesses(name)).toEqual([]);

@@ -75,6 +75,8 @@ export class TestCluster extends ScenarioCluster {
 	readonly #statusMonitor: StatusMonitor;
 	/** The most recent process of each replica, with its output. */
 	readonly #replicas = new Map<ReplicaId, {readonly process: ReplicaProcess; readonly lines: string[]}>();
+	/** The replicas that a membership change releases, which exit by themselves. */
+	readonly #leaving = new Set<ReplicaId>();
 	/** The replicas that are listening and have neither been killed nor exited. */
 	readonly #alive = new Set<ReplicaId>();
 	readonly #adminClient: AdminClient;
@@ -218,9 +220,25 @@ export class TestCluster extends ScenarioCluster {
 		await this.programs.startCommand([command, ...args], {onLine: line => this.log(line)}).expectExit(0);
 		// The CLI starts new replicas as detached processes. Restart them as children, so they cannot outlive
 		// this process.
-		const isOther = ({id}: {readonly id: ReplicaId}) => !this.#alive.has(id);
+		const isOther = ({id}: {readonly id: ReplicaId}) => !this.#alive.has(id) && !this.#leaving.has(id);
 		const ids = await stopReplicas(this.files.dataDirectory, 0, isOther);
 		await Promise.all(ids.map(id => this.restart(id)));
+	}
+
+	/** Runs a membership change that releases the running replicas `ids`, and waits until they exit. */
+	async release(ids: readonly ReplicaId[], ...change: Parameters<typeof this.changeMachines>): Promise<void> {
+		const exits: string[] = [];
+		for (const id of ids) {
+			expect(`replica ${id} is running`, this.#alive.delete(id), 'it is down');
+			this.#leaving.add(id);
+			void this.#replicas.get(id)!.process.exited.then(status => exits.push(status));
+		}
+
+		await this.changeMachines(...change);
+		await this.waitUntil('the released replicas exit', () => exits.length === ids.length);
+		const isClean = exits.every(status => status === 'exit code 0');
+		expect('the released replicas exit with code 0', isClean, exits.join(', '));
+		for (const id of ids) await this.#waitUntilDisconnected(id);
 	}
 
 	async skip(leader: ReplicaId): Promise<Slot> {

@@ -50,8 +50,7 @@ export const leaderLeaves = singleClusterScenario({
 				look: 'The new replica catches up first. Then a single log slot changes the voters.',
 				proves: 'No client waits long, and nothing is lost or written twice.',
 			});
-			await cluster.changeMachines('replace', `${leader}=${await newAddress()}`);
-			await cluster.kill(leader);
+			await cluster.release([leader], 'replace', `${leader}=${await newAddress()}`);
 			await cluster.waitForMessages(1000);
 		}
 
@@ -80,8 +79,7 @@ export const growUnderLoad = singleClusterScenario({
 			await cluster.waitForLeader();
 			await cluster.waitForMessages(100);
 			await cluster.restartAll();
-			await cluster.changeMachines('remove', `${first}`, `${second}`);
-			await Promise.all([cluster.kill(first), cluster.kill(second)]);
+			await cluster.release([first, second], 'remove', `${first}`, `${second}`);
 		}
 
 		expectVoterChanges(cluster, 2 * repetitions);
