@@ -216,7 +216,7 @@ describe('PeerTransport: connections', () => {
 		const zero = await openAlone();
 		const {peer: first} = await RawPeer.authenticate(zero.port, 1);
 		const {peer: second} = await RawPeer.authenticate(zero.port, 1);
-		await first.closed();
+		await until(() => first.isClosed, 'the end of the first connection');
 		zero.transport.broadcast([vote(1)]);
 		expect(await second.event('message')).toEqual(encodePacket([vote(1)]));
 		expect(first.events.some(([name]) => name === 'message')).toBe(false);
@@ -448,8 +448,8 @@ describe('PeerTransport: refused handshakes', () => {
 		const {peer: original, hello} = await RawPeer.authenticate(zero.port, 1);
 		const {peer: attacker} = await RawPeer.connect(zero.port);
 		attacker.send('hello', hello);
+		await until(() => attacker.isClosed, "the end of the attacker's connection");
 		expect(await attacker.event('refused')).toMatch(/cannot prove/);
-		await attacker.closed();
 		zero.transport.broadcast([vote(1)]);
 		expect(await original.event('message')).toEqual(encodePacket([vote(1)]));
 	});
