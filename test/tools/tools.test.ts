@@ -39,10 +39,10 @@ test('model-check reports each scope', async () => {
 
 describe('simulate', () => {
 	test('reports no slot count and no traces for a membership run', async () => {
-		const {code, stdout, stderr} = await runTool('simulate', '--seed', '7', '--trace', 'traces');
+		const {code, stdout, stderr} = await runTool('simulate', '--seed', '8', '--trace', 'traces');
 		expect(code).toBe(0);
-		expect(stdout).toMatch(/^seed 7: node, .* events, \d+ commands$/m);
-		expect(stderr).toBe('seed 7 is a membership run, which records no traces; use --verbose\n');
+		expect(stdout).toMatch(/^seed 8: node, .* events, \d+ commands$/m);
+		expect(stderr).toBe('seed 8 is a membership run, which records no traces; use --verbose\n');
 	}, 60_000);
 
 	test('records the inputs of a run that fails', async () => {

@@ -149,7 +149,7 @@ describe('the playground in a browser', () => {
 		async () => {
 			const page = await openAtFullSpeed();
 			await write(page, '*see* https://a.example/b [x](javascript:alert(1)) :tada:');
-			await waitForScreen(page, 'decided #1');
+			await waitForScreen(page, '✓ *see*');
 			const link = page.locator('.screen a');
 			expect(await link.allTextContents()).toEqual(['https://a.example/b']);
 			expect(await link.getAttribute('href')).toBe('https://a.example/b');
