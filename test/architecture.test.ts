@@ -14,6 +14,18 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
 	'source/node': ['common', 'consensus', 'replication/index.ts'],
 	'source/chat': ['common', 'consensus', 'replication/index.ts'],
 	'source/load': ['common', 'consensus', 'chat/state', 'chat/client', 'chat/cluster.ts'],
+	// The screen is shared by the TUI and the browser.
+	'source/screen': [
+		'common',
+		'consensus',
+		'chat/argument-types.ts',
+		'chat/cluster.ts',
+		'chat/client',
+		'chat/protocol',
+		'chat/state',
+		'load',
+		'demo/scenario-names.ts',
+	],
 	// The supervisor starts replicas as processes, and never loads their code.
 	'source/supervisor': ['common', 'consensus', 'chat/directory/paths.ts', 'chat/directory/process-file.ts'],
 	// The simulated environment, for the tests and the playground.
@@ -34,18 +46,41 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
 	],
 };
 
+/** The parts of `cli`, from the bottom up, each with the other parts that it may import. */
+const allowedCliImports: Readonly<Record<string, readonly string[]>> = {
+	'cli/cluster': ['arguments/flags.ts', 'output.ts', 'shutdown.ts'],
+	'cli/line-mode': ['arguments/flags.ts', 'cluster', 'output.ts', 'shutdown.ts'],
+	'cli/tui': ['arguments/flags.ts', 'cluster', 'output.ts', 'shutdown.ts'],
+	'cli/commands': ['arguments', 'cluster', 'line-mode', 'tui', 'output.ts', 'shutdown.ts'],
+};
+
+/** Lists the imports from `part` that match `candidates` and lead neither to `part` nor to `allowed`. */
+function forbiddenImports(part: string, candidates: RegExp, allowed: readonly string[]): readonly string[] {
+	const files = within(part);
+	expect(files).not.toEqual([]);
+	return files.flatMap(path =>
+		importsOf(path)
+			.filter(name => candidates.test(name))
+			.filter(name => ![part, ...allowed].some(place => name === place || name.startsWith(`${place}/`)))
+			.map(name => `${path} -> ${name}`),
+	);
+}
+
+const projectFile = /^(?:source|cli|web|bench|test|docs)\//;
+
 describe('imports', () => {
 	test.each(Object.entries(allowedImports))('of %s come from the layers below it', (part, allowed) => {
-		const files = within(part);
-		expect(files).not.toEqual([]);
-		const permitted = [part, ...allowed.map(name => `source/${name}`)];
-		const others = files.flatMap(path =>
-			importsOf(path)
-				.filter(name => /^(?:source|cli|bench|test|docs)\//.test(name))
-				.filter(name => !permitted.some(place => name === place || name.startsWith(`${place}/`)))
-				.map(name => `${path} -> ${name}`),
-		);
-		expect(others).toEqual([]);
+		const places = allowed.map(name => `source/${name}`);
+		expect(forbiddenImports(part, projectFile, places)).toEqual([]);
+	});
+
+	test.each(Object.entries(allowedCliImports))('of %s come from the parts below it', (part, allowed) => {
+		const places = allowed.map(name => `cli/${name}`);
+		expect(forbiddenImports(part, projectFile, ['source', ...places])).toEqual([]);
+	});
+
+	test('of the browser page come from source only', () => {
+		expect(forbiddenImports('web', projectFile, ['source'])).toEqual([]);
 	});
 
 	test('of the product never come from tests or tools', () => {
@@ -209,34 +244,14 @@ describe('processes', () => {
 	});
 });
 
-describe('the TUI', () => {
-	/** The files that connect the TUI to the file system, clients, the supervisor and the terminal. */
-	const outer = [
-		'cli/tui/application.ts',
-		'cli/tui/conversation-file.ts',
-		'cli/tui/demo-screen.ts',
-		'cli/tui/components/render-screen.tsx',
-		'cli/tui/components/app.tsx',
-		'cli/tui/components/text-row.tsx',
-		'cli/tui/components/panes.tsx',
-		'cli/tui/settings-file.ts',
-		'cli/tui/history-search.ts',
-		'cli/tui/input-history-file.ts',
-		'cli/tui/message-text/packages.ts',
-		'cli/tui/open-tui.ts',
-		'cli/tui/side-actions.ts',
-		'cli/tui/terminal/lean-ink.ts',
-		'cli/tui/terminal/terminal-input.ts',
-		'cli/tui/terminal/terminal-output.ts',
-		'cli/tui/terminal/terminal-session.tsx',
-		'cli/tui/user-actions.ts',
-	];
-	const inner = within('cli/tui').filter(path => !outer.includes(path));
-	/**
-	 * The files of `source` that the pure part of the TUI may import: data types, formatters and the program
-	 * name.
-	 */
+describe('the screen', () => {
+	/** These files carry out actions through a client, and load packages. */
+	const outer = ['source/screen/message-text/packages.ts', 'source/screen/user-actions.ts'];
+	const inner = within('source/screen').filter(path => !outer.includes(path));
+	/** The other files that the screen may import: data types, formatters and the program name. */
 	const shown = [
+		'source/chat/argument-types.ts',
+		'source/chat/cluster.ts',
 		'source/chat/state/addressing.ts',
 		'source/chat/state/amendments.ts',
 		'source/chat/state/rooms.ts',
@@ -265,7 +280,8 @@ describe('the TUI', () => {
 			importsOf(path)
 				.filter(
 					name =>
-						/^(?:node:|socket\.io|react)/.test(name) || (name.startsWith('source/') && !shown.includes(name)),
+						/^(?:node:|socket\.io|react)/.test(name) ||
+						(/^source\/(?!screen)/.test(name) && !shown.includes(name)),
 				)
 				.map(name => `${path} -> ${name}`),
 		);
@@ -273,7 +289,7 @@ describe('the TUI', () => {
 	});
 
 	test('has panes that neither wait nor read a clock', () => {
-		const found = within('cli/tui/panes').flatMap(path =>
+		const found = within('source/screen/panes').flatMap(path =>
 			(
 				codeOf(path).match(/\b(?:Date\.now|Math\.random|setTimeout|setInterval|async|await|process)\b/g) ?? []
 			).map(name => `${path}: ${name}`),

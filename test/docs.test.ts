@@ -3,10 +3,10 @@ import {basename, dirname, join, resolve} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {commands} from '../cli/arguments/command-table.ts';
 import {flagTable, spellingOf} from '../cli/arguments/flags.ts';
-import {commandsMatching, slashNames} from '../cli/tui/slash-commands.ts';
 import {tunables} from '../source/chat/cluster.ts';
 import {metrics} from '../source/chat/server/monitoring/metrics.ts';
 import type {Scenario} from '../source/demo/harness/scenario.ts';
+import {commandsMatching, slashNames} from '../source/screen/slash-commands.ts';
 import {allScenarios} from './soak/index.ts';
 import {filesIn, root, textOf} from './source-files.ts';
 

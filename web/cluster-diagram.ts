@@ -1,5 +1,5 @@
-import {isIsolated} from '../cli/tui/cluster-view.ts';
 import {type ReplicaId, viewName} from '../source/consensus/index.ts';
+import {isIsolated} from '../source/screen/cluster-view.ts';
 import {Diagram, type Lane} from './diagram/diagram.ts';
 import type {Action} from './link.ts';
 import type {SimulatedCluster} from './simulation/simulated-cluster.ts';

@@ -1,9 +1,9 @@
 import {hash} from 'node:crypto';
 import * as v from 'valibot';
-import type {UserAction} from '../cli/tui/user-actions.ts';
 import {decodeTarget} from '../source/chat/state/requests.ts';
 import type {Destination} from '../source/chat/state/types.ts';
 import {tour} from '../source/demo/tour.ts';
+import type {UserAction} from '../source/screen/user-actions.ts';
 
 /**
  * A user action that can affect the log. Actions are recorded with their times so that a link can replay

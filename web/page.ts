@@ -1,9 +1,9 @@
-import type {SessionInfo} from '../cli/tui/cluster-view.ts';
-import {ScreenController, type ScreenControllerOptions} from '../cli/tui/screen-controller.ts';
-import type {ScreenView} from '../cli/tui/screen-size.ts';
-import {type Effect, initialUiState, type UiEvent} from '../cli/tui/state.ts';
 import type {ClientSnapshot} from '../source/chat/client/client-store.ts';
 import type {MonitorSnapshot} from '../source/chat/client/monitor-store.ts';
+import type {SessionInfo} from '../source/screen/cluster-view.ts';
+import {ScreenController, type ScreenControllerOptions} from '../source/screen/screen-controller.ts';
+import type {ScreenView} from '../source/screen/screen-size.ts';
+import {type Effect, initialUiState, type UiEvent} from '../source/screen/state.ts';
 import {createElement, find} from './element.ts';
 import {Terminal} from './terminal.ts';
 

@@ -1,11 +1,11 @@
-import type {FaultAccess} from '../cli/tui/fault-execution.ts';
-import {maxSlotMessages} from '../cli/tui/panes/log-grid.ts';
-import {type Effect, outcome, type UiEvent} from '../cli/tui/state.ts';
-import {isUserAction, UserActions} from '../cli/tui/user-actions.ts';
 import {messageOf} from '../source/common/errors.ts';
 import {safeLine} from '../source/common/safe-text.ts';
 import type {Caption} from '../source/demo/harness/presenter.ts';
 import {tour} from '../source/demo/tour.ts';
+import type {FaultAccess} from '../source/screen/fault-execution.ts';
+import {maxSlotMessages} from '../source/screen/panes/log-grid.ts';
+import {type Effect, outcome, type UiEvent} from '../source/screen/state.ts';
+import {isUserAction, UserActions} from '../source/screen/user-actions.ts';
 import {drawCluster} from './cluster-diagram.ts';
 import {find} from './element.ts';
 import type {Action, Script} from './link.ts';

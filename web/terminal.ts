@@ -1,8 +1,8 @@
-import type {ScreenContent} from '../cli/tui/screen-content.ts';
-import type {UiEvent} from '../cli/tui/state.ts';
-import {graphemesOf, type Row, type Span, widthOf} from '../cli/tui/text-rows.ts';
-import {themes} from '../cli/tui/theme.ts';
-import {isAmbiguousRead} from '../cli/tui/update/held-input.ts';
+import type {ScreenContent} from '../source/screen/screen-content.ts';
+import type {UiEvent} from '../source/screen/state.ts';
+import {graphemesOf, type Row, type Span, widthOf} from '../source/screen/text-rows.ts';
+import {themes} from '../source/screen/theme.ts';
+import {isAmbiguousRead} from '../source/screen/update/held-input.ts';
 import {createElement, find} from './element.ts';
 
 /**

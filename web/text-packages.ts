@@ -1,4 +1,4 @@
-/** Replaces `cli/tui/message-text/packages.ts` in the browser, where the packages are part of the bundle. */
+/** Replaces `source/screen/message-text/packages.ts` in the browser, where the packages are part of the bundle. */
 import {nameToEmoji} from 'gemoji';
 import {LinkifyIt} from 'linkify-it';
 import {Lexer} from 'marked';

@@ -1,11 +1,11 @@
-import {drawDemo} from '../cli/tui/demo-content.ts';
-import {irregularSlots} from '../cli/tui/panes/log-grid.ts';
-import {drawScreen} from '../cli/tui/screen-content.ts';
-import type {Effect, UiEvent} from '../cli/tui/state.ts';
 import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/chat/client/recording.ts';
 import type {MessageRange} from '../source/chat/protocol/events.ts';
 import type {ChatMessage} from '../source/chat/state/types.ts';
 import type {Slot} from '../source/consensus/index.ts';
+import {drawDemo} from '../source/screen/demo-content.ts';
+import {irregularSlots} from '../source/screen/panes/log-grid.ts';
+import {drawScreen} from '../source/screen/screen-content.ts';
+import type {Effect, UiEvent} from '../source/screen/state.ts';
 import {find} from './element.ts';
 import {addressedMode} from './mode.ts';
 import {explain, Page, showTime} from './page.ts';

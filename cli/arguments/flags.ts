@@ -1,5 +1,3 @@
-import {builtInConfig, defaultConfigPath} from '../../source/common/config-path.ts';
-import {UserError} from '../../source/common/errors.ts';
 import {
 	type ArgumentType,
 	anyReplicaId,
@@ -11,7 +9,9 @@ import {
 	path,
 	probability,
 	seconds,
-} from './argument-types.ts';
+} from '../../source/chat/argument-types.ts';
+import {builtInConfig, defaultConfigPath} from '../../source/common/config-path.ts';
+import {UserError} from '../../source/common/errors.ts';
 
 /** A flag that takes a value. A `repeated` flag may be given more than once. */
 type ValueFlag<Value, Type extends 'value' | 'repeated' = 'value'> = {

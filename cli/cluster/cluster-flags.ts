@@ -1,5 +1,6 @@
 import {existsSync} from 'node:fs';
 import {userInfo} from 'node:os';
+import {parseValue, replicaId} from '../../source/chat/argument-types.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import {type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
@@ -19,7 +20,6 @@ import {programName} from '../../source/common/program-name.ts';
 import {shellQuote} from '../../source/common/shell-quote.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {releaseMarkerPath} from '../../source/replication/index.ts';
-import {parseValue, replicaId} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
 import {statePathOf} from './state-file.ts';

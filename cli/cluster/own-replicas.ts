@@ -1,3 +1,4 @@
+import {anyReplicaId, parseValue} from '../../source/chat/argument-types.ts';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {hasStorage, localReplicaIds} from '../../source/chat/directory/local-storage.ts';
@@ -5,7 +6,6 @@ import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {anyReplicaId, parseValue} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {clusterFlags, loadCluster, parseReplicaId} from './cluster-flags.ts';
 

@@ -1,8 +1,10 @@
 import type {MonitorReport} from '../../source/chat/client/monitor-report.ts';
+import {formatAgreement} from '../../source/chat/client/monitor-report.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {viewName} from '../../source/consensus/index.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
+import {formatLoadSummary} from '../../source/load/load-summary.ts';
 import {OperationLog} from '../../source/load/operation-log.ts';
 import type {LoadReport, LoadResult, RunningLoad} from '../../source/load/running-load.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -20,7 +22,6 @@ import {printJson} from '../line-mode/json-lines.ts';
 import {clearProgress, isTerminal, log, printLines, showProgress} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {openTui} from '../tui/open-tui.ts';
-import {formatAgreement, formatLoadSummary} from './helpers/load-summary.ts';
 
 const defaultTimeoutSeconds = 120;
 

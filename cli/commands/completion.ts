@@ -1,5 +1,5 @@
+import {type ArgumentType, oneOf, parseValue, path} from '../../source/chat/argument-types.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {type ArgumentType, oneOf, parseValue, path} from '../arguments/argument-types.ts';
 import {argumentsOf, type Command} from '../arguments/command.ts';
 import {commonFlags, type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
 import {printLines} from '../output.ts';

@@ -3,10 +3,10 @@ import {suggestion} from '../../source/common/suggestion.ts';
 import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner.ts';
 import {scenarios} from '../../source/demo/index.ts';
 import {type TourStop, tour} from '../../source/demo/tour.ts';
+import type {Paragraph} from '../../source/screen/demo-content.ts';
 import {type Flags, flagVariables} from '../arguments/flags.ts';
 import {isTerminal, log, printLine, printLines} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
-import type {Paragraph} from '../tui/demo-content.ts';
 import {openDemoScreen} from '../tui/open-tui.ts';
 
 /** The exit code for SIGINT, also used when Ctrl+C arrives as a keypress in the TUI. */

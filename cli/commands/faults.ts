@@ -1,8 +1,8 @@
+import {parseValue, probability} from '../../source/chat/argument-types.ts';
 import {AdminClient, type AdminCommandResult} from '../../source/chat/client/admin-client.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import type {FaultCommand} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {parseValue, probability} from '../arguments/argument-types.ts';
 import type {Command} from '../arguments/command.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadCluster, nickOf, parseReplicaIds, timeoutMsOf} from '../cluster/cluster-flags.ts';

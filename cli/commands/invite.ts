@@ -1,3 +1,4 @@
+import {nick as nickType, parseValue} from '../../source/chat/argument-types.ts';
 import {encodeInvitation} from '../../source/chat/client/invitation.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {shortPasswordOf} from '../../source/chat/irc/login.ts';
@@ -7,7 +8,6 @@ import type {Access} from '../../source/chat/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
-import {nick as nickType, parseValue} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {changeMembers} from '../cluster/cluster-access.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';

@@ -3,8 +3,8 @@ import type {Flags} from '../arguments/flags.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
 import {followCluster} from '../cluster/follow-cluster.ts';
+import {createRecording} from '../cluster/recording-file.ts';
 import {log} from '../output.ts';
-import {createRecording} from './helpers/recording-file.ts';
 
 /** `paxos-chat record FILE`: records the cluster for playback in the playground, until Ctrl+C. */
 export async function record([path = '']: readonly string[], flags: Flags): Promise<number> {

@@ -1,7 +1,7 @@
+import {integer, parseValue} from '../../source/chat/argument-types.ts';
 import type {Monitor} from '../../source/chat/client/monitor.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {integer, parseValue} from '../arguments/argument-types.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
 import {clusterError, loadCluster, timeoutMsOf} from '../cluster/cluster-flags.ts';

@@ -4,8 +4,8 @@ import {decodeRangeRequest} from '../../source/chat/protocol/reading-codec.ts';
 import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../source/chat/state/types.ts';
 import {isCount} from '../../source/common/checks.ts';
+import type {LineResult} from '../../source/screen/slash-commands/command.ts';
 import {printLine} from '../output.ts';
-import type {LineResult} from '../tui/slash-commands/command.ts';
 
 /**
  * A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`).

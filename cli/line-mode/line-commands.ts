@@ -1,6 +1,6 @@
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
-import type {LineResult, LineState} from '../tui/slash-commands/command.ts';
-import {commandOf, isIndentedCommand, parseInput, slashNames} from '../tui/slash-commands.ts';
+import type {LineResult, LineState} from '../../source/screen/slash-commands/command.ts';
+import {commandOf, isIndentedCommand, parseInput, slashNames} from '../../source/screen/slash-commands.ts';
 
 /** Interprets a line typed in line mode as either a message or a slash command that works without the TUI. */
 export function runLine(

@@ -22,6 +22,8 @@ import {
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
+import {conversationOf, noteOf} from '../../source/screen/conversations.ts';
+import type {LineResult, LineState} from '../../source/screen/slash-commands/command.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {
 	adviseWhenOffline,
@@ -33,8 +35,6 @@ import {
 } from '../cluster/cluster-flags.ts';
 import {exitWithoutReader, log, printLines} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
-import {conversationOf, noteOf} from '../tui/conversations.ts';
-import type {LineResult, LineState} from '../tui/slash-commands/command.ts';
 import {readLines} from './input-lines.ts';
 import {parseJsonInput, printJson, type ShownMessage, toJsonEvent, toJsonMessage} from './json-lines.ts';
 

@@ -16,22 +16,12 @@ import {safeLine} from '../../source/common/safe-text.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
 import type {RunningLoad} from '../../source/load/running-load.ts';
-import {builtInNotice, nickOf, rememberReplicas, startAdvice} from '../cluster/cluster-flags.ts';
-import {dataAdvice} from '../cluster/cluster-probe.ts';
-import type {LocalReplicas} from '../cluster/local-replicas.ts';
-import {log} from '../output.ts';
-import {shutdownSignal} from '../shutdown.ts';
-import {replicaOf, undecidedMessages} from './cluster-view.ts';
-import {ConversationFile} from './conversation-file.ts';
-import {partOf, searchedPart} from './conversations.ts';
-import {searchHistory} from './history-search.ts';
-import {historyEntryOf} from './input-history.ts';
-import {InputHistory} from './input-history-file.ts';
-import type {HistorySearch} from './message-search.ts';
-import {maxSlotMessages} from './panes/log-grid.ts';
-import {type OuterEffect, ScreenController} from './screen-controller.ts';
-import {SettingsFile} from './settings-file.ts';
-import {openInEditor, presentDemo, saveFile} from './side-actions.ts';
+import {replicaOf, undecidedMessages} from '../../source/screen/cluster-view.ts';
+import {partOf, searchedPart} from '../../source/screen/conversations.ts';
+import {historyEntryOf} from '../../source/screen/input-history.ts';
+import type {HistorySearch} from '../../source/screen/message-search.ts';
+import {maxSlotMessages} from '../../source/screen/panes/log-grid.ts';
+import {type OuterEffect, ScreenController} from '../../source/screen/screen-controller.ts';
 import {
 	type Effect,
 	initialUiState,
@@ -40,13 +30,23 @@ import {
 	startedLoad,
 	type UiEvent,
 	type UiState,
-} from './state.ts';
+} from '../../source/screen/state.ts';
+import {conversationsAfterLeaving} from '../../source/screen/update/conversations.ts';
+import {readMarksOf} from '../../source/screen/update/read-marks.ts';
+import {isUserAction, UserActions} from '../../source/screen/user-actions.ts';
+import {builtInNotice, nickOf, rememberReplicas, startAdvice} from '../cluster/cluster-flags.ts';
+import {dataAdvice} from '../cluster/cluster-probe.ts';
+import type {LocalReplicas} from '../cluster/local-replicas.ts';
+import {log} from '../output.ts';
+import {shutdownSignal} from '../shutdown.ts';
+import {ConversationFile} from './conversation-file.ts';
+import {searchHistory} from './history-search.ts';
+import {InputHistory} from './input-history-file.ts';
+import {SettingsFile} from './settings-file.ts';
+import {openInEditor, presentDemo, saveFile} from './side-actions.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
 import {terminalSize} from './terminal/terminal-output.ts';
 import {TerminalSession} from './terminal/terminal-session.tsx';
-import {conversationsAfterLeaving} from './update/conversations.ts';
-import {readMarksOf} from './update/read-marks.ts';
-import {isUserAction, UserActions} from './user-actions.ts';
 
 export type TuiOptions = {
 	/** Keyboard input, buffered since the program started. */
@@ -340,7 +340,7 @@ export class Application {
 				this.#publishPresence(screen);
 				return this.#saveConversations();
 			case 'machines': {
-				const {changeMachines} = await import('../commands/machines.ts');
+				const {changeMachines} = await import('../cluster/change-machines.ts');
 				return this.#notify(await changeMachines(effect.change, replicas.flags, this.#notify));
 			}
 			case 'redact': {

@@ -5,9 +5,9 @@ import {roomPattern} from '../../source/chat/protocol/events.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount} from '../../source/common/checks.ts';
 import {createPrivateDirectory} from '../../source/replication/index.ts';
+import {emptyLine, type Line, sanitizeInput} from '../../source/screen/line-editor.ts';
+import {type Conversation, newConversation, type UiState} from '../../source/screen/state.ts';
 import {statePathOf} from '../cluster/state-file.ts';
-import {emptyLine, type Line, sanitizeInput} from './line-editor.ts';
-import {type Conversation, newConversation, type UiState} from './state.ts';
 
 type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition'>;
 

@@ -3,15 +3,15 @@ import type {MonitorStore} from '../../source/chat/client/monitor-store.ts';
 import {Recorder} from '../../source/chat/client/recorder.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import type {Caption, Presenter} from '../../source/demo/harness/presenter.ts';
-import {type DemoContent, drawDemo, type Paragraph} from './demo-content.ts';
-import type {ScreenContent} from './screen-content.ts';
-import {type Screen, ScreenController} from './screen-controller.ts';
-import {initialUiState, type UiEvent, type UiState} from './state.ts';
-import type {Key} from './terminal/key-names.ts';
+import {type DemoContent, drawDemo, type Paragraph} from '../../source/screen/demo-content.ts';
+import type {Key} from '../../source/screen/key-names.ts';
+import type {ScreenContent} from '../../source/screen/screen-content.ts';
+import {type Screen, ScreenController} from '../../source/screen/screen-controller.ts';
+import {initialUiState, type UiEvent, type UiState} from '../../source/screen/state.ts';
+import type {ThemeName} from '../../source/screen/theme.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
 import {terminalSize} from './terminal/terminal-output.ts';
 import {TerminalSession} from './terminal/terminal-session.tsx';
-import type {ThemeName} from './theme.ts';
 
 export type DemoScreenOptions = {
 	readonly input: TerminalInput;

@@ -2,8 +2,8 @@ import type {ClientStore} from '../../source/chat/client/client-store.ts';
 import {findFirst, readMatching, readParts} from '../../source/chat/client/log-reads.ts';
 import {maxSearchLength} from '../../source/chat/protocol/events.ts';
 import {searchable} from '../../source/common/searchable.ts';
-import type {SearchedPart} from './conversations.ts';
-import {type HistorySearch, matches, type SearchGoal} from './message-search.ts';
+import type {SearchedPart} from '../../source/screen/conversations.ts';
+import {type HistorySearch, matches, type SearchGoal} from '../../source/screen/message-search.ts';
 
 /**
  * The number of search results fetched per request. Some may be false positives, such as a nick inside a

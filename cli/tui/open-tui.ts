@@ -2,7 +2,7 @@ import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
-import {createRecording} from '../commands/helpers/recording-file.ts';
+import {createRecording} from '../cluster/recording-file.ts';
 import {log} from '../output.ts';
 import type {TuiOptions} from './application.ts';
 import type {DemoScreen, DemoScreenOptions} from './demo-screen.ts';

@@ -2,8 +2,8 @@ import {mkdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import * as v from 'valibot';
 import {userDirectory} from '../../source/common/user-directory.ts';
-import type {Screen} from './screen-controller.ts';
-import {themeNames} from './theme.ts';
+import type {Screen} from '../../source/screen/screen-controller.ts';
+import {themeNames} from '../../source/screen/theme.ts';
 
 const schema = v.partial(
 	v.object({chatView: v.picklist(['chat', 'split']), theme: v.picklist(themeNames), hasNotices: v.boolean()}),

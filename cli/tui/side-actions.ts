@@ -4,7 +4,7 @@ import {homedir, tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {countOf} from '../../source/common/count-of.ts';
 import {messageOf} from '../../source/common/errors.ts';
-import {outcome, type UiEvent} from './state.ts';
+import {outcome, type UiEvent} from '../../source/screen/state.ts';
 
 /** Writes a new file that only its owner can read. Fails if the file exists. */
 export async function saveFile(path: string, text: string): Promise<UiEvent> {

@@ -1,9 +1,9 @@
-import {settingNames, settingOf} from '../../cli/tui/settings.ts';
-import type {KeyScope} from '../../cli/tui/slash-commands/command.ts';
-import {commandOf, exampleOf, slashNames, usageOf} from '../../cli/tui/slash-commands.ts';
-import {formatKey, formatKeys} from '../../cli/tui/terminal/key-names.ts';
-import {plainBindings} from '../../cli/tui/update/keys.ts';
-import {overlayBindings} from '../../cli/tui/update/overlay-keys.ts';
+import {formatKey, formatKeys} from '../../source/screen/key-names.ts';
+import {settingNames, settingOf} from '../../source/screen/settings.ts';
+import type {KeyScope} from '../../source/screen/slash-commands/command.ts';
+import {commandOf, exampleOf, slashNames, usageOf} from '../../source/screen/slash-commands.ts';
+import {plainBindings} from '../../source/screen/update/keys.ts';
+import {overlayBindings} from '../../source/screen/update/overlay-keys.ts';
 
 const titles: Readonly<Record<KeyScope, string>> = {
 	line: 'Input line',

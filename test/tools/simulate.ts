@@ -1,7 +1,7 @@
 import {mkdirSync, mkdtempSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
-import {integer, path} from '../../cli/arguments/argument-types.ts';
+import {integer, path} from '../../source/chat/argument-types.ts';
 import {InputRecorder} from '../../source/chat/server/monitoring/input-recording.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';

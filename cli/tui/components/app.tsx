@@ -1,7 +1,7 @@
 import {Box} from 'ink';
 import {useMemo} from 'react';
-import type {ScreenContent} from '../screen-content.ts';
-import {themes} from '../theme.ts';
+import type {ScreenContent} from '../../../source/screen/screen-content.ts';
+import {themes} from '../../../source/screen/theme.ts';
 import {
 	ChatPane,
 	Dialog,

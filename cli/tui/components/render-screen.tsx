@@ -1,6 +1,6 @@
 import {type Instance, render, type SuspendTerminal, useApp, useCursor, usePaste} from 'ink';
 import {useEffect, useSyncExternalStore} from 'react';
-import type {Screen} from '../screen-controller.ts';
+import type {Screen} from '../../../source/screen/screen-controller.ts';
 import {screenOutput} from '../terminal/screen-output.ts';
 import {App} from './app.tsx';
 

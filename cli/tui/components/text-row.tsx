@@ -1,8 +1,8 @@
 import {Text} from 'ink';
 import {createContext, memo, use} from 'react';
-import {toAscii} from '../glyphs.ts';
-import {type Hyperlink, type Row, type Span, withFillers} from '../text-rows.ts';
-import {themes} from '../theme.ts';
+import {toAscii} from '../../../source/screen/glyphs.ts';
+import {type Hyperlink, type Row, type Span, withFillers} from '../../../source/screen/text-rows.ts';
+import {themes} from '../../../source/screen/theme.ts';
 
 /** Provides the theme and the ASCII-only flag to all components. */
 export const StyleContext = createContext({theme: themes.dark, isAscii: false});

@@ -1,5 +1,5 @@
-import type {KeyboardEvent, UiEvent} from '../state.ts';
-import type {Key} from './key-names.ts';
+import type {Key} from '../../../source/screen/key-names.ts';
+import type {KeyboardEvent, UiEvent} from '../../../source/screen/state.ts';
 import {controlKey, csiKey, ss3Key, withAlt} from './key-sequences.ts';
 
 /** Something that the terminal sent. A `reply` answers a status query or the kitty protocol's query. */

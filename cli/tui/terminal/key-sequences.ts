@@ -2,7 +2,7 @@
  * The keys behind the bytes that terminals send. Sources: "XTerm Control Sequences" by Thomas Dickey, the
  * specification of the kitty keyboard protocol, and urxvt(7).
  */
-import type {Key} from './key-names.ts';
+import type {Key} from '../../../source/screen/key-names.ts';
 
 /** The bits of a sequence's modifier parameter, which is sent plus one. Caps Lock and Num Lock are ignored. */
 const shift = 1;

@@ -1,9 +1,6 @@
 import {isPrivate} from '../../../source/chat/state/rooms.ts';
-import type {Target} from '../../../source/chat/state/types.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
-
-/** The message that triggers a desktop notification. */
-export type Mention = {readonly nick: string; readonly text: string; readonly target?: Target};
+import type {Mention} from '../../../source/screen/state.ts';
 
 const maxCharacters = 200;
 

@@ -1,4 +1,4 @@
-import {filler, graphemesOf, hasKnownWidth, widthOf} from '../text-rows.ts';
+import {filler, graphemesOf, hasKnownWidth, widthOf} from '../../../source/screen/text-rows.ts';
 import {withProperties} from './terminal-output.ts';
 
 /** The escape sequences that Ink uses to erase its previous frame and position the cursor. */

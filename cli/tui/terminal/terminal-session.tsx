@@ -1,11 +1,11 @@
 import {execFile} from 'node:child_process';
 import {setTimeout as sleep} from 'node:timers/promises';
 import type {Instance, SuspendTerminal} from 'ink';
+import type {Screen} from '../../../source/screen/screen-controller.ts';
+import type {Effect, Mention} from '../../../source/screen/state.ts';
 import {exitWithoutReader} from '../../output.ts';
 import {renderScreen} from '../components/render-screen.tsx';
-import type {Screen} from '../screen-controller.ts';
-import type {Effect} from '../state.ts';
-import {type Mention, notificationOf} from './notification.ts';
+import {notificationOf} from './notification.ts';
 import {statusRequest, type TerminalInput} from './terminal-input.ts';
 import {TerminalOutput} from './terminal-output.ts';
 

@@ -95,3 +95,16 @@ function createReplicaReport(
 		counts: status?.counts ?? null,
 	};
 }
+
+/** One line that says whether the logs agree, and which replicas were compared. */
+export function formatAgreement({agreement, comparedAt, replicas}: MonitorReport): string {
+	if (agreement === 'unknown') return 'logs not compared: fewer than two replicas are up and caught up';
+	const compared = replicas.filter(({hashSlot}) => hashSlot === comparedAt);
+	if (agreement === 'diverged')
+		return `logs DIVERGED by slot ${comparedAt}: ${compared.map(({id, hash}) => `r${id} ${hash!.slice(0, 8)}`).join(', ')}`;
+	const names = compared.map(({id}) => `r${id}`).join(' ');
+	const others = replicas
+		.filter(replica => !compared.includes(replica))
+		.map(({id, state}) => `; r${id} is ${state}`);
+	return `logs identical on ${names} up to slot ${comparedAt}, hash ${compared[0]!.hash!.slice(0, 8)}${others.join('')}`;
+}

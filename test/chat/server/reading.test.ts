@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
-import type {SearchGoal} from '../../../cli/tui/message-search.ts';
 import {targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {SearchGoal} from '../../../source/screen/message-search.ts';
 import {startCluster, until} from './test-cluster.ts';
 
 const textsOf = (messages: readonly ChatMessage[]) => messages.map(({text}) => text);

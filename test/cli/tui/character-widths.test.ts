@@ -3,9 +3,6 @@ import {beforeAll, expect, test} from '@jest/globals';
 import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
 import {safeLine} from '../../../source/common/safe-text.ts';
 import {hostile} from '../../common/hostile-text.ts';
-import {temporaryDirectory} from '../../support/temporary-directory.ts';
-import {Tmux, testInTmux} from '../../support/tmux.ts';
-import {FakeTerminal, type WidthTable} from './fake-terminal.ts';
 import {
 	applyEvents,
 	chatMessageOf,
@@ -14,7 +11,10 @@ import {
 	noon,
 	screenInputOf,
 	uiStateOf,
-} from './fixtures.ts';
+} from '../../screen/fixtures.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {Tmux, testInTmux} from '../../support/tmux.ts';
+import {FakeTerminal, type WidthTable} from './fake-terminal.ts';
 
 /** Samples of text whose display width differs between terminals. */
 const texts = [

@@ -1,9 +1,9 @@
 import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
-import {type DemoContent, drawDemo} from '../../../cli/tui/demo-content.ts';
 import {DemoScreen} from '../../../cli/tui/demo-screen.ts';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
+import {type DemoContent, drawDemo} from '../../../source/screen/demo-content.ts';
+import {expectWholeScreen, replicasOf, screenInputOf, uiStateOf} from '../../screen/fixtures.ts';
 import {FakeTerminal} from './fake-terminal.ts';
-import {expectWholeScreen, replicasOf, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const paragraph = (label: string, text: string) => ({label, tone: 'plain' as const, text});
 const content: DemoContent = {

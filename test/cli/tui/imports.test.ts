@@ -3,9 +3,9 @@ import {expect, test} from '@jest/globals';
 import {packagesOf} from '../imports.ts';
 
 test.each([
-	'cli/tui/screen-content.ts',
-	'cli/tui/update/update.ts',
-	'cli/tui/screen-controller.ts',
+	'source/screen/screen-content.ts',
+	'source/screen/update/update.ts',
+	'source/screen/screen-controller.ts',
 	'docs/tools/key-reference.ts',
 ])('%s imports no network, no file system and no React', path => {
 	const allowed = ['node:module', 'string-width'];

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {InputDecoder} from '../../../cli/tui/terminal/input-decoder.ts';
-import {bindings} from '../../../cli/tui/update/overlay-keys.ts';
+import {bindings} from '../../../source/screen/update/overlay-keys.ts';
 
 const esc = '\u001b';
 const csi = `${esc}[`;

@@ -1,11 +1,11 @@
 import {expect, test} from '@jest/globals';
 import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
-import type {Effect} from '../../../cli/tui/state.ts';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
 import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
+import type {Effect} from '../../../source/screen/state.ts';
+import {chatMessageOf, createScreen, screenInputOf} from '../../screen/fixtures.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {FakeTerminal} from './fake-terminal.ts';
-import {chatMessageOf, createScreen, screenInputOf} from './fixtures.ts';
 
 function start(columns: number, rows: number, change: Parameters<typeof screenInputOf>[0] = {}) {
 	const terminal = new FakeTerminal(columns, rows);

@@ -1,9 +1,16 @@
 import {afterEach, describe, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {ScreenControllerOptions} from '../../../cli/tui/screen-controller.ts';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
+import type {ScreenControllerOptions} from '../../../source/screen/screen-controller.ts';
+import {
+	chatMessageOf,
+	createScreen,
+	noon,
+	pictureOf,
+	screenInputOf,
+	uiStateOf,
+} from '../../screen/fixtures.ts';
 import {FakeTerminal} from './fake-terminal.ts';
-import {chatMessageOf, createScreen, noon, pictureOf, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const [up, right, left, home, selectKey, escapeKey] = ['A', 'C', 'D', 'H', '1;2A', '27u'].map(
 	end => `\u001b[${end}`,

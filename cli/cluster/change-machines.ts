@@ -1,0 +1,239 @@
+import {hostAndPort, parseValue} from '../../source/chat/argument-types.ts';
+import type {Monitor} from '../../source/chat/client/monitor.ts';
+import {addressOf, type ClusterConfig, type MachineChange, withReplicas} from '../../source/chat/cluster.ts';
+import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
+import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
+import {cancelChange, isChangePending, withLeaving} from '../../source/chat/state/replica-list.ts';
+import type {ReplicaPlace} from '../../source/chat/state/types.ts';
+import {UserError} from '../../source/common/errors.ts';
+import {isLoopback} from '../../source/common/local-address.ts';
+import {programName} from '../../source/common/program-name.ts';
+import {formatAddress} from '../../source/common/sockets/address.ts';
+import type {ReplicaId} from '../../source/consensus/index.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {changeMembers, pollUntilClear, requireAnswer, withMonitor} from './cluster-access.ts';
+import {clusterFlags, loadCluster, monitorAdvice, nickOf, parseReplicaId} from './cluster-flags.ts';
+import {requireSecret} from './credentials.ts';
+import {LocalReplicas} from './local-replicas.ts';
+import {checkNewAddress, isOwnAddress} from './new-address.ts';
+
+/**
+ * Commits the new replica list to the log, and waits until the change has taken effect. Resolves with a
+ * summary. Rejects with a UserError if the change is refused or makes no progress within `--timeout`.
+ */
+export function changeMachines(
+	change: MachineChange,
+	flags: Flags,
+	report: (line: string) => void,
+): Promise<string> {
+	return withWorkingCluster(flags, async monitor => {
+		const leaving = change.leaving.map(id => parseReplicaId(monitor.cluster, 'ID', id));
+		const wanted = newPlaces(monitor.cluster, monitor.known, change.addresses);
+		const started = findStartedChange(monitor, leaving, wanted);
+		const voters = monitor.leader?.voters ?? [];
+		if (started && leaving.length === 0 && started.every(({id}) => voters.includes(id)))
+			return `${namesOf(started.map(({id}) => id))}: already voting; nothing was changed`;
+		const added = started ?? (await startChange(monitor, leaving, wanted, flags, report));
+		for (const place of added) await startNew(monitor, place, flags, report);
+		await untilVoting(monitor, flags, added, leaving, report);
+		return [
+			...(added.length > 0 ? [`${namesOf(added.map(({id}) => id))}: now voting`] : []),
+			...(leaving.length > 0 ? [describeReleased(leaving)] : []),
+		].join('; ');
+	});
+}
+
+/**
+ * Resets the replica list to the current voters, which is an ordinary change in the log. Resolves with a
+ * summary.
+ */
+export function cancelMachineChange(flags: Flags, report: (line: string) => void): Promise<string> {
+	return withWorkingCluster(flags, async monitor => {
+		const {known, leader, cluster} = monitor;
+		const voters = leader?.voters ?? [];
+		if (!isChangePending(known, voters))
+			throw new UserError('no added replica is waiting for its vote, so there is nothing to cancel');
+		const places = cancelChange(
+			known,
+			voters,
+			(cluster.listed ?? []).map(({id}) => id),
+		);
+		if (!places)
+			throw new UserError(
+				`only ${namesOf(voters)} vote, so cancelling would shrink the cluster: correct the address with \`replace ID=HOST:PORT\`, or use \`remove\``,
+			);
+		const kept = places.filter(({isLeaving}) => !isLeaving).map(({id}) => id);
+		const dropped = places.filter(({isLeaving}) => isLeaving).map(({id}) => id);
+		await decide(monitor, places, flags);
+		await untilVoting(monitor, flags, [], dropped, report);
+		return `the replicas are ${namesOf(kept)}; ${describeReleased(dropped)}`;
+	});
+}
+
+/**
+ * Runs `use` with a monitor, unless the cluster has no majority: a change would then stay pending and take
+ * effect unexpectedly later.
+ */
+async function withWorkingCluster<Result>(
+	flags: Flags,
+	use: (monitor: Monitor) => Promise<Result>,
+): Promise<Result> {
+	const listed = loadCluster(flags, true);
+	await requireSecret(flags, 'this');
+	return withMonitor(listed, flags, async monitor => {
+		const {state, why} = await monitor.once();
+		requireAnswer(monitor, flags);
+		if (state === 'unavailable') throw new UserError(`${why}; nothing was changed`, 4);
+		return use(monitor);
+	});
+}
+
+/**
+ * Returns the replica addresses from the log, falling back to cluster.json, whose addresses may work only
+ * from this machine.
+ */
+const placesOf = ({known, cluster}: Monitor): readonly ReplicaPlace[] =>
+	known.places.length > 0 ? known.places : cluster.replicas.map(place => withLeaving(place, false));
+
+function decide({cluster, known}: Monitor, places: readonly ReplicaPlace[], flags: Flags): Promise<void> {
+	return changeMembers(cluster, flags, nickOf(flags, cluster), {
+		type: 'changeReplicas',
+		places,
+		after: known.slot,
+	});
+}
+
+/**
+ * Returns the new replicas if the log already has this change, which makes it safe to rerun the command.
+ */
+function findStartedChange(
+	monitor: Monitor,
+	leaving: readonly ReplicaId[],
+	wanted: readonly ReplicaPlace[],
+): readonly ReplicaPlace[] | undefined {
+	const places = placesOf(monitor);
+	const addresses = wanted.map(formatAddress);
+	const added = places.filter(place => !place.isLeaving && addresses.includes(formatAddress(place)));
+	const areLeaving = leaving.every(id => places.some(place => place.id === id && place.isLeaving));
+	return added.length === wanted.length && areLeaving ? added : undefined;
+}
+
+/** Validates the change and commits it to the log. Resolves with the new replicas. */
+async function startChange(
+	monitor: Monitor,
+	leaving: readonly ReplicaId[],
+	added: readonly ReplicaPlace[],
+	flags: Flags,
+	report: (line: string) => void,
+): Promise<readonly ReplicaPlace[]> {
+	const {cluster} = monitor;
+	const before = placesOf(monitor).map(place =>
+		withLeaving(place, place.isLeaving || leaving.includes(place.id)),
+	);
+	refuseLossOfMajority(monitor, before.filter(({isLeaving}) => !isLeaving).length, added.length, leaving);
+	const places = [...before, ...added];
+	const next = withReplicas(cluster, {places});
+	for (const {id} of added) await checkNewAddress(addressOf(next, id)!, cluster, flags.force, report);
+	await decide(monitor, places, flags);
+	return added;
+}
+
+/** Starts a new replica if its address is on this machine, and otherwise reports how to start it. */
+async function startNew(
+	monitor: Monitor,
+	place: ReplicaPlace,
+	flags: Flags,
+	report: (line: string) => void,
+): Promise<void> {
+	const {id, host} = place;
+	const seen = monitor.store.replica(id);
+	if (seen?.status && seen.state !== 'down') return;
+	if (!(await isOwnAddress(place))) {
+		report(
+			`to start r${id} on ${host}, copy ${secretPath(flags)} and ${flags.config} there, and run: ${programName} cluster ${id}`,
+		);
+		return;
+	}
+
+	// The new process reads its address from DATA. Write it here, as there may be no running replica to do so.
+	await pollUntilClear(flags, () =>
+		addressOf(monitor.cluster, id) ? undefined : 'the new list has not arrived',
+	);
+	writeKnownReplicas(knownReplicasPath(flags.data), monitor.known);
+	await new LocalReplicas(monitor.cluster, {...flags, leaveRunning: true}).startNew(id);
+}
+
+function newPlaces(
+	{replicas}: ClusterConfig,
+	{nextId}: KnownReplicas,
+	addresses: readonly string[],
+): readonly ReplicaPlace[] {
+	const firstId = Math.max(nextId, ...replicas.map(({id}) => id + 1));
+	return addresses.map((text, index) => {
+		const {host, port} = parseValue('HOST:PORT', hostAndPort, text);
+		if (!isLoopback(host) && replicas[0]?.certificate === undefined)
+			throw new UserError(
+				`${text}: this is a single-machine cluster without encryption; to use several machines, create a cluster with their addresses and restore this chat into it`,
+				2,
+			);
+		return {id: firstId + index, host, port};
+	});
+}
+
+/** Throws a UserError if a removal would leave the remaining replicas without a live majority. */
+function refuseLossOfMajority(
+	monitor: Monitor,
+	kept: number,
+	added: number,
+	leaving: readonly ReplicaId[],
+): void {
+	const {replicas} = monitor.store.getSnapshot();
+	const up = replicas.filter(({id, state}) => state !== 'down' && !leaving.includes(id)).length;
+	if (added === 0 && 2 * up <= kept)
+		throw new UserError(
+			`only ${up} of the ${kept} remaining replicas would be up, which is not a majority: start the others first`,
+		);
+}
+
+async function untilVoting(
+	monitor: Monitor,
+	flags: Flags,
+	added: readonly ReplicaPlace[],
+	leaving: readonly ReplicaId[],
+	report: (line: string) => void,
+): Promise<void> {
+	const findObstacle = () => {
+		const {replicas} = monitor.store.getSnapshot();
+		const {leader} = monitor;
+		const hasNoVote = ({id}: ReplicaPlace) => !leader?.voters.includes(id);
+		// A removed replica stays in the list until the new voters confirm that they have taken over.
+		const remaining = leaving.filter(id => addressOf(monitor.cluster, id));
+		if (leader && remaining.length === 0 && !added.some(hasNoVote)) return undefined;
+		// Outgoing replicas keep their votes until all incoming replicas have become voters.
+		const missing = leader
+			? monitor.cluster.replicas.filter(place => !place.isLeaving && hasNoVote(place))
+			: added;
+		const all = Math.max(...replicas.map(({status}) => status?.messages ?? 0));
+		const progress = missing.map(place => {
+			const {status, state, description} = replicas.find(({id}) => id === place.id) ?? {};
+			const why = state === 'down' ? ` (${description})` : '';
+			if (!status) return `r${place.id} at ${formatAddress(place)} is not responding yet${why}`;
+			const share = all === 0 ? 100 : Math.floor((100 * status.messages) / all);
+			return `r${place.id} has ${share}% of the chat`;
+		});
+		return progress.join(', ') || 'waiting for the remaining replicas to take over';
+	};
+	const obstacle = await pollUntilClear(flags, findObstacle, {report, intervalMs: 100});
+	if (obstacle === undefined) return;
+	const undoAdvice = added.length > 0 ? `, or undo it: ${programName} cancel${clusterFlags(flags)}` : '';
+	throw new UserError(
+		`${obstacle}: the change stays pending, and completes once the replicas are running; ${monitorAdvice(flags)}${undoAdvice}`,
+		4,
+	);
+}
+
+const describeReleased = (ids: readonly ReplicaId[]): string =>
+	`${namesOf(ids)}: no longer in the cluster, may be switched off`;
+
+const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');

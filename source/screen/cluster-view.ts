@@ -1,0 +1,222 @@
+import type {ClientSnapshot} from '../chat/client/client-store.ts';
+import type {MonitoredReplica, MonitorSnapshot} from '../chat/client/monitor-store.ts';
+import {neededVoters} from '../chat/client/needed-voters.ts';
+import {isCutOff, type ReplicaEvent} from '../chat/protocol/events.ts';
+import type {ReplicaId, Slot} from '../consensus/index.ts';
+
+export type SessionInfo = {
+	readonly replicaCount: number;
+	/** Client id of this TUI's session, used to recognise the user's own messages. */
+	readonly client: string;
+	/** The user is an invited member rather than an operator, so the TUI hides operational detail. */
+	readonly isMember: boolean;
+	/** Whether the client subscribes to the chat; false with --batch. */
+	readonly hasChat: boolean;
+	/** The TUI was started by `paxos-chat monitor`. */
+	readonly isMonitor?: boolean;
+	readonly isReadOnly: boolean;
+	readonly isAscii: boolean;
+	/** Whether this process started the replicas and will stop them on exit. */
+	readonly ownsReplicas: boolean;
+	/** Startup phase: probing for running replicas or starting its own; null once startup is complete. */
+	readonly startupStatus: 'looking' | 'starting' | null;
+	/** Why fault commands are not available; null if they are. */
+	readonly faultsDisabledReason: string | null;
+	/** Advice shown to the user when no replica answers. */
+	readonly startAdvice: string;
+};
+
+/** Everything that rendering and the reducer need in addition to `UiState`. */
+export type ScreenInput = {
+	readonly client: ClientSnapshot;
+	readonly monitor: MonitorSnapshot;
+	readonly info: SessionInfo;
+	readonly columns: number;
+	readonly rows: number;
+	/** The current time, in Unix milliseconds. */
+	readonly now: number;
+};
+
+/**
+ * A replica's state as displayed. It refines the monitor's `down` into `down` (no connection), `silent`
+ * (connected but sending nothing, like a frozen process), `unseen` (unreachable from here, but connected to
+ * other replicas) and `denied` (running, but refusing this user access).
+ */
+export type ReplicaState = MonitoredReplica['state'] | 'silent' | 'unseen' | 'denied';
+export function stateOf({state, reachedBy, isConnected, isDenied}: MonitoredReplica): ReplicaState {
+	if (state !== 'down') return state;
+	if (isDenied) return 'denied';
+	if (reachedBy.length > 0) return 'unseen';
+	return isConnected ? 'silent' : 'down';
+}
+
+/** Describes why a replica is not up; empty if it is. */
+export function describeProblem(replica: MonitoredReplica): string {
+	const {killedBy, description, reachedBy} = replica;
+	if (stateOf(replica) === 'unseen') return `${description}; connected to ${replicaNames(reachedBy)}`;
+	if (killedBy !== null) return `killed by ${killedBy}`;
+	return stateOf(replica) === 'down' && description === 'refused' ? 'is not running' : description;
+}
+
+/** Describes the connection. Members are told only whether the chat is available, not about replicas. */
+export function connectionText({client: {connection}, info}: ScreenInput): string {
+	const {state, description, isDenied} = connection;
+	if (!info.isMember || isDenied) return description.replace(/\b(r\d+) refused/g, '$1 is not running');
+	return state === 'online' ? 'online' : 'the chat is unavailable; your messages are queued';
+}
+
+export const isUp = ({state, status}: MonitoredReplica): boolean => state !== 'down' && status !== null;
+export const isIsolated = (replica: MonitoredReplica): boolean =>
+	isUp(replica) && isCutOff(replica.status!.faults);
+/**
+ * Whether a replica's status may be stale: it is unreachable, or injected faults cut it off from its peers.
+ */
+export const isOutdated = (replica: MonitoredReplica): boolean => !isUp(replica) || isIsolated(replica);
+export const lastAppliedSlot = ({replicas}: MonitorSnapshot): Slot =>
+	Math.max(0, ...replicas.map(({status}) => status?.appliedSlot ?? 0));
+/** Returns the undecided slots that block later ones on a replica; empty if its status is stale. */
+export const holesOf = (replica: MonitoredReplica): readonly Slot[] =>
+	isOutdated(replica) ? [] : replica.status!.holes;
+/** Whether a replica is up but has no vote, because its storage is not in the voter set. */
+export const isNonVoting = (replica: MonitoredReplica): boolean =>
+	isUp(replica) && replica.status!.role === 'nonVoting';
+/** Replicas that can be part of a majority: running, voting and not isolated. `unseen` ones are included. */
+export const availableVoters = (monitor: MonitorSnapshot): readonly ReplicaId[] =>
+	monitor.replicas
+		.filter(
+			each =>
+				!['unknown', 'denied', 'down', 'silent'].includes(stateOf(each)) &&
+				!isIsolated(each) &&
+				!isNonVoting(each),
+		)
+		.map(({id}) => id);
+/** Whether a majority is up; null while that depends on replicas whose state is unknown. */
+export function hasQuorum(monitor: MonitorSnapshot): boolean | null {
+	const needed = neededVoters(monitor.replicas);
+	const up = availableVoters(monitor).length;
+	if (up >= needed) return true;
+	const unknown = monitor.replicas.filter(each => ['unknown', 'denied'].includes(stateOf(each))).length;
+	return up + unknown < needed ? false : null;
+}
+
+/** Whether any replica denies this user access, which hides that replica's state. */
+export const isAccessDenied = ({replicas}: MonitorSnapshot): boolean =>
+	replicas.some(({isDenied}) => isDenied);
+
+/** Returns the status text shown until the cluster's state is known. */
+export const waitingText = ({startupStatus}: SessionInfo): string =>
+	startupStatus === 'starting' ? 'starting the replicas' : 'looking for the replicas';
+
+/** Shows replicas that were never seen as `unknown`, because refused connections are expected at startup. */
+export const beforeStart = (monitor: MonitorSnapshot): MonitorSnapshot => ({
+	...monitor,
+	replicas: monitor.replicas.map(replica =>
+		replica.state === 'down' && replica.lastSeenAt === null
+			? {...replica, state: 'unknown', description: 'not started yet'}
+			: replica,
+	),
+});
+
+export const replicaOf = ({replicas}: Pick<MonitorSnapshot, 'replicas'>, id: ReplicaId) =>
+	replicas.find(replica => replica.id === id);
+
+/** Returns the exclusive upper bound of replica ids. Lower ids may belong to removed replicas. */
+export const idLimitOf = ({replicas}: Pick<MonitorSnapshot, 'replicas'>): number =>
+	1 + Math.max(-1, ...replicas.map(({id}) => id));
+
+/**
+ * Returns the newest view reported by a voting replica, and its leader. `id` is null if the leader is
+ * unknown, has no quorum, or is down, silent or isolated, even though it may still consider itself leader.
+ */
+export function currentLeader(monitor: MonitorSnapshot): {
+	readonly id: ReplicaId | null;
+	readonly view: number | null;
+} {
+	const reports = monitor.replicas.flatMap(replica =>
+		isOutdated(replica) || isNonVoting(replica) || replica.status!.view < 0 ? [] : [replica.status!],
+	);
+	if (reports.length === 0) return {id: null, view: null};
+	const view = Math.max(...reports.map(report => report.view));
+	const id = reports.find(report => report.view === view && report.leader !== null)?.leader ?? null;
+	const leader = id === null ? undefined : replicaOf(monitor, id);
+	const canLead =
+		leader !== undefined &&
+		hasQuorum(monitor) !== false &&
+		!['down', 'silent'].includes(stateOf(leader)) &&
+		!isIsolated(leader);
+	return {id: canLead ? id : null, view};
+}
+
+/** Returns the user's messages that have no outcome yet. */
+export const undecidedMessages = ({pending}: ClientSnapshot): ClientSnapshot['pending'] =>
+	pending.filter(({completedAt}) => completedAt === undefined);
+
+/** Number of clients connected to any replica, excluding this one. */
+export function otherClientCount({client, monitor}: ScreenInput): number {
+	const clients = monitor.replicas.reduce((sum, each) => sum + (isUp(each) ? each.status!.clients : 0), 0);
+	// A replica may count this client before the client knows that it is connected.
+	const own = client.connection.state === 'offline' ? 0 : 1;
+	return Math.max(0, clients - own);
+}
+
+export const replicaNames = (ids: readonly ReplicaId[]): string =>
+	ids.map(id => `r${id}`).join(' ') || 'none';
+
+/**
+ * Groups replica ids by `keyOf`, in order of first appearance. Replicas with an undefined key are omitted.
+ */
+export function groupReplicas<Key>(
+	{replicas}: MonitorSnapshot,
+	keyOf: (replica: MonitoredReplica) => Key | undefined,
+): ReadonlyArray<readonly [Key, readonly ReplicaId[]]> {
+	return [...Map.groupBy(replicas, keyOf)].flatMap(([key, group]) =>
+		key === undefined ? [] : [[key, group.map(({id}) => id)]],
+	);
+}
+
+/** Formats a duration in its largest unit: `340ms`, `12s`, `3m` or `2h`. */
+export function formatDuration(ms: number): string {
+	if (ms < 1000) return `${Math.max(0, Math.round(ms))}ms`;
+	const seconds = Math.floor(ms / 1000);
+	if (seconds < 60) return `${seconds}s`;
+	return seconds < 3600 ? `${Math.floor(seconds / 60)}m` : `${Math.floor(seconds / 3600)}h`;
+}
+
+/** Returns a suffix such as ` (skipped)` for a hole caused by a fault command; empty for other holes. */
+export function requestedSkipText({replicas}: MonitorSnapshot, slot?: Slot): string {
+	for (const replica of replicas) {
+		const skipped = isOutdated(replica) ? null : replica.status!.skippedSlot;
+		if (skipped === null || (slot !== undefined && skipped.slot !== slot)) continue;
+		return skipped.remainingMs === null
+			? ' (skipped)'
+			: ` (skipped, ${formatDuration(skipped.remainingMs)} left)`;
+	}
+
+	return '';
+}
+
+/** Formats a Unix time in milliseconds as local `HH:MM:SS` or `HH:MM`. */
+export const formatTime = (at: number, withSeconds = true): string =>
+	new Date(at).toTimeString().slice(0, withSeconds ? 8 : 5);
+
+export const formatTimeMs = (at: number): string =>
+	`${formatTime(at)}.${String(Math.floor(at) % 1000).padStart(3, '0')}`;
+
+/** Formats a Unix time in milliseconds as a local date: `Mon 2 Nov 2026`. */
+export function formatDate(at: number): string {
+	const [weekday, month, day, year] = new Date(at).toDateString().split(' ');
+	return `${weekday} ${Number(day)} ${month} ${year}`;
+}
+
+/** Whether an event also appears as a chat notice. Recovery from an empty disk is a normal first start. */
+export const isShownInChat = (event: ReplicaEvent): boolean =>
+	event.type === 'recovered' ? event.ownSlot > 0 : chatEventTypes.has(event.type);
+const chatEventTypes: ReadonlySet<ReplicaEvent['type']> = new Set([
+	'noOpProposed',
+	'votersProposed',
+	'leading',
+	'faultInjected',
+	'lossInjected',
+	'skipRequested',
+	'skipMissed',
+]);

@@ -1,0 +1,87 @@
+import {searchable} from '../common/searchable.ts';
+import type {ScreenInput} from './cluster-view.ts';
+import {type Line, withText} from './line-editor.ts';
+import {loadEmoji} from './message-text/packages.ts';
+import {choice, nickChoices, roomChoices} from './slash-commands/arguments.ts';
+import {
+	commandGroups,
+	commandOf,
+	commandsMatching,
+	distanceToName,
+	isOffered,
+	offeredCommands,
+	slashArgumentsOf,
+	slashNames,
+	usageOf,
+} from './slash-commands.ts';
+import type {Completion, Completions, UiState} from './state.ts';
+
+/**
+ * Returns the completions of the word at the cursor, or null if there are none. Commands, their arguments and `@nick`
+ * are offered while typing. Bare nicks, `#rooms` and `:emoji:` are offered only if Tab has requested them.
+ */
+export function completionsFor(state: UiState, input: ScreenInput, isRequested: boolean): Completions | null {
+	const {text, cursor} = state.line;
+	const before = text.slice(0, cursor);
+	const start = before.search(/(?<!\S)\S*$/);
+	const word = before.slice(start);
+	const found = (choices: readonly Completion[], kind: Completions['kind']): Completions | null =>
+		choices.length === 0 ? null : {title: word, start, choices, kind};
+	if (/^\/[a-z]*$/i.test(before)) return found(commandsFor(word, input), 'command');
+	const [, head] = /^\/([a-z]+)\s/i.exec(before) ?? [];
+	if (head !== undefined) {
+		const [name, other] = commandsMatching(head, offeredCommands(input.info));
+		if (name === undefined || other !== undefined) return null;
+		const values = before.slice(head.length + 2).split(/\s+/);
+		const expected = slashArgumentsOf(name);
+		const last = expected.at(-1);
+		const argument = expected[values.length - 1] ?? (last?.rest ? last : undefined);
+		if (argument?.choices || argument?.rest !== 'text') {
+			const choices = argument?.choices?.(state, input, values) ?? [];
+			const isOpen = ({text}: Completion) =>
+				startsWith(text, word) && text !== `#${word}` && !values.includes(text);
+			return found(choices.filter(isOpen), 'command');
+		}
+	}
+
+	if (!isRequested && !word.startsWith('@')) return null;
+	return found(wordsFor(word, state, input), isRequested ? 'requested' : 'suggested');
+}
+
+/** Tests for a prefix, ignoring case and the leading `#` of a room name. */
+const startsWith = (text: string, prefix: string): boolean =>
+	[text, text.replace(/^#/, '')].some(each => searchable(each).startsWith(searchable(prefix)));
+
+/** Completes a word in a message: a room after `#`, an emoji after `:`, and otherwise a nick to mention. */
+function wordsFor(word: string, state: UiState, input: ScreenInput): readonly Completion[] {
+	if (word === '') return [];
+	if (word.startsWith(':')) return emojiFor(word.toLowerCase());
+	const isRoom = word.startsWith('#');
+	const choices = isRoom
+		? roomChoices(state, input)
+		: nickChoices(state, input).map(({text}) => choice(`@${text}`));
+	const prefix = isRoom || word.startsWith('@') ? word : `@${word}`;
+	return choices.filter(({text}) => startsWith(text, prefix)).map(each => ({...each, text: `${each.text} `}));
+}
+
+/** Returns the emoji whose shortcode starts with `prefix`, shortest name first. */
+const emojiFor = (prefix: string): readonly Completion[] =>
+	Object.entries(loadEmoji())
+		.filter(([name]) => `:${name}:`.startsWith(prefix))
+		.sort(([one], [other]) => one.length - other.length)
+		.map(([name, emoji]) => ({text: `${emoji} `, label: `${emoji} :${name}:`, description: ''}));
+
+/** Returns the available commands whose name or alias starts with `word`, best match first. */
+const commandsFor = (word: string, {info}: ScreenInput): readonly Completion[] =>
+	// For members, list the chat commands first, as the help does.
+	(info.isMember ? commandGroups.flatMap(([, names]) => names) : slashNames)
+		.filter(name => distanceToName(word, name) < 3 && isOffered(name, info))
+		.toSorted((one, other) => distanceToName(word, one) - distanceToName(word, other))
+		.map(name => ({
+			text: `/${name}${slashArgumentsOf(name).length > 0 ? ' ' : ''}`,
+			label: usageOf(name),
+			description: commandOf(name).description,
+		}));
+
+export const acceptCompletion = (line: Line, from: number, {text}: Completion): Line =>
+	withText(line, line.text.slice(0, from) + text + line.text.slice(line.cursor), from + text.length);

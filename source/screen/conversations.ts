@@ -1,0 +1,145 @@
+import type {ClientSnapshot} from '../chat/client/client-store.ts';
+import {
+	type ChatPart,
+	type HistoryEntry,
+	isMessage,
+	isOmittedFrom,
+	isUnloaded,
+} from '../chat/client/message-history.ts';
+import {isLoad, loadRoom, mainRoom, privately, toRoomName} from '../chat/state/rooms.ts';
+import type {ChatMessage, Target} from '../chat/state/types.ts';
+import {safeLine, safeNick} from '../common/safe-text.ts';
+import type {ScreenInput} from './cluster-view.ts';
+import type {SearchGoal} from './message-search.ts';
+import {peopleIn} from './panes/participants.ts';
+import type {UiState} from './state.ts';
+
+/**
+ * Returns the conversation that a message belongs to, for the user with the nicks `ownNicks`: `#ops`, or
+ * `@bob` for private messages to and from bob. Returns null for a private message between other nicks, which
+ * can arrive because all clients of one OS user share an identity.
+ */
+export function conversationOf(
+	message: {readonly nick: string; readonly target?: Target | undefined},
+	ownNicks: readonly string[],
+): string | null {
+	const room = message.target?.room ?? mainRoom;
+	if (!room.startsWith('@')) return room;
+	if (isNickOf(message.nick, ownNicks)) return toRoomName(room);
+	return isNickOf(room.slice(1), ownNicks) ? `@${toRoomName(message.nick)}` : null;
+}
+
+const isNickOf = (nick: string, ownNicks: readonly string[]): boolean =>
+	ownNicks.some(own => toRoomName(own) === toRoomName(nick));
+
+/** Whether the user wrote a message, in this TUI or another client. */
+export const isByUser = (
+	{client, nick}: ChatMessage,
+	{ownNicks}: Pick<UiState, 'ownNicks'>,
+	{info}: ScreenInput,
+): boolean => client === info.client || ownNicks.includes(nick);
+
+type Shown = Pick<UiState, 'conversation' | 'ownNicks'>;
+
+/** Describes the current conversation as a filter for loading history. */
+export const partOf = ({conversation, ownNicks}: Shown): ChatPart => ({
+	name: conversation.startsWith('@') ? [conversation, ...ownNicks].join(' ') : conversation,
+	room: conversation.startsWith('@') ? privately : conversation,
+	includes: message => conversationOf(message, ownNicks) === conversation,
+});
+
+/** A part of the chat to search. Without a `room`, it covers all conversations except the load room. */
+export type SearchedPart = Pick<ChatPart, 'includes'> & {readonly room?: string};
+
+/**
+ * Returns the part of the chat to search. Text and mention searches cover all conversations except the
+ * load-test room, which is searched only while it is the current conversation.
+ */
+export function searchedPart(state: Shown, {type}: Pick<SearchGoal, 'type'>): SearchedPart {
+	if (type === 'first' || state.conversation === loadRoom) return partOf(state);
+	return {includes: message => !isLoad(message) && conversationOf(message, state.ownNicks) !== null};
+}
+
+const cache = new WeakMap<
+	readonly HistoryEntry[],
+	{readonly name: string; readonly entries: readonly HistoryEntry[]}
+>();
+
+/** Returns the current conversation's history: its messages, and placeholders for unloaded ranges. */
+export function entriesIn(
+	state: Shown,
+	{client}: {readonly client: Pick<ScreenInput['client'], 'entries'>},
+): readonly HistoryEntry[] {
+	const part = partOf(state);
+	const {name, includes} = part;
+	const cached = cache.get(client.entries);
+	if (cached?.name === name) return cached.entries;
+	const entries: HistoryEntry[] = [];
+	for (const entry of client.entries) {
+		const last = entries.at(-1);
+		if (isMessage(entry)) {
+			if (includes(entry)) entries.push(entry);
+		} else if (!isOmittedFrom(entry, part)) continue;
+		else if (isUnloaded(last)) entries[entries.length - 1] = {...last, position: entry.position};
+		else entries.push({...entry, omitted: 'unloaded'});
+	}
+
+	cache.set(client.entries, {name, entries});
+	return entries;
+}
+
+/** Returns the loaded messages of the current conversation. */
+export const messagesIn = (state: Shown, input: Parameters<typeof entriesIn>[1]): readonly ChatMessage[] =>
+	entriesIn(state, input).filter(isMessage);
+
+/**
+ * Returns the text shown in place of a topic change or a redacted message; undefined for ordinary messages.
+ * `redacted` maps positions to the nick that redacted them.
+ */
+export function noteOf(message: ChatMessage, redacted: ReadonlyMap<number, string>): string | undefined {
+	const {nick, position, target, text} = message;
+	if (message.isDeleted) return `${nick} deleted a message`;
+	if (text === '') return `${redacted.get(position) ?? 'an administrator'} removed a message from ${nick}`;
+	return target?.isTopic ? describeTopic(message) : undefined;
+}
+
+const describeTopic = ({nick, text}: Pick<ChatMessage, 'nick' | 'text'>): string =>
+	text.trim() === '' ? `${nick} removed the topic` : `${nick} set the topic: ${text.trim()}`;
+
+const maxNamed = 10;
+
+/** Describes a room's known occupants and its topic: `ann, bob - release on Friday`. */
+export function describeRoom(name: string, client: ClientSnapshot): string {
+	const people = peopleIn(name, client);
+	const nicks = (people ?? []).map(({nick}) => safeNick(nick));
+	const hidden = nicks.length - maxNamed;
+	const named = hidden > 0 ? [...nicks.slice(0, maxNamed), `${hidden} more`] : nicks;
+	const topic = safeLine(client.rooms.find(each => each.name === name)?.topic ?? '');
+	return [people?.length === 0 ? 'nobody is there' : named.join(', '), topic]
+		.filter(text => text !== '')
+		.join(' - ');
+}
+
+/** Returns the names of all rooms that have occupants or messages, #main first. */
+export const roomNames = ({rooms, people}: Pick<ClientSnapshot, 'people' | 'rooms'>): readonly string[] => [
+	...new Set([
+		mainRoom,
+		...[...rooms.map(({name}) => name), ...(people ?? []).flatMap(each => each.rooms)].sort(),
+	]),
+];
+
+/** Returns a line for each of the first `maxListed` rooms, then a count of the rest followed by `advice`. */
+export function roomLines(client: ClientSnapshot, maxListed = 20, advice = ''): readonly string[] {
+	const names = roomNames(client);
+	const shown = names.slice(0, maxListed).map(name => `${name}: ${describeRoom(name, client)}`);
+	const hidden = names.length - shown.length;
+	return hidden > 0 ? [...shown, `and ${hidden} more${advice}`] : shown;
+}
+
+/** Describes a room's topic and who set it. */
+export function topicText(name: string, client: Pick<ClientSnapshot, 'rooms'>): string {
+	if (name.startsWith('@')) return 'only rooms have topics';
+	const room = client.rooms.find(each => each.name === name);
+	if (!room?.topic) return `${name} has no topic; /topic TEXT sets one`;
+	return `the topic of ${name} is: ${safeLine(room.topic)} (set by ${safeLine(room.topicBy)})`;
+}

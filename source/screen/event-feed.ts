@@ -1,0 +1,144 @@
+import {describeEvent, eventKind} from '../chat/protocol/event-text.ts';
+import type {ReplicaEvent} from '../chat/protocol/events.ts';
+import {searchable} from '../common/searchable.ts';
+import type {ReplicaId, Slot} from '../consensus/index.ts';
+import {viewName} from '../consensus/index.ts';
+import {isShownInChat, replicaNames, type ScreenInput} from './cluster-view.ts';
+import type {LocalEvent, UiState} from './state.ts';
+
+/** An entry in the events pane. Identical reports from several replicas are merged into one entry. */
+export type FeedEvent = {
+	/** Time of the first report, in Unix milliseconds. */
+	readonly at: number;
+	/** The replicas that reported the event or were affected by it; empty for the user's fault commands. */
+	readonly replicas: readonly ReplicaId[];
+	readonly kind: string;
+	/** Short label: `hole 5`, `view 1`. */
+	readonly topic: string;
+	readonly text: string;
+	readonly slot: Slot | null;
+	/** Whether the event is also listed in the load view. */
+	readonly isImportant: boolean;
+};
+
+/** Identical reports are merged if they are within both limits: time and number of intervening events. */
+const mergeWindowMs = 2000;
+const mergeWindowEvents = 30;
+
+/** Returns the replica events and local events that match the filter, oldest first. */
+export function eventsOf({localEvents, events}: UiState, {monitor, info}: ScreenInput): readonly FeedEvent[] {
+	const all = combineEvents(monitor.events, localEvents);
+	const filter = searchable(events.filter);
+	if (filter === '') return all;
+	const textOf = ({replicas, kind, topic, text}: FeedEvent) =>
+		searchable(
+			`${sourceLabel(replicas, info.replicaCount)} ${replicaNames(replicas)} ${kind} ${topic} ${text}`,
+		);
+	return all.filter(event => textOf(event).includes(filter));
+}
+
+export const allReplicaEvents = ({monitor}: ScreenInput): readonly FeedEvent[] =>
+	combineEvents(monitor.events, []);
+
+/** Labels the source of an event as `r0 r2`, `r0 +3`, `all` or `you`, naming at most `maxNamed` replicas. */
+export function sourceLabel(ids: readonly ReplicaId[], replicaCount: number, maxNamed = 2): string {
+	if (ids.length === 0) return 'you';
+	if (ids.length === replicaCount && replicaCount > 1) return 'all';
+	return ids.length <= maxNamed ? replicaNames(ids) : `r${ids[0]} +${ids.length - 1}`;
+}
+
+/** Frames are drawn much more often than events arrive, so merged lists are cached by their source arrays. */
+const mergedCache = new WeakMap<readonly ReplicaEvent[], readonly FeedEvent[]>();
+const combinedCache = new WeakMap<
+	readonly FeedEvent[],
+	{localEvents: readonly LocalEvent[]; all: readonly FeedEvent[]}
+>();
+
+function combineEvents(
+	replicaEvents: readonly ReplicaEvent[],
+	localEvents: readonly LocalEvent[],
+): readonly FeedEvent[] {
+	const merged = mergedCache.get(replicaEvents) ?? mergeEvents(replicaEvents);
+	mergedCache.set(replicaEvents, merged);
+	if (localEvents.length === 0) return merged;
+	const cached = combinedCache.get(merged);
+	if (cached?.localEvents === localEvents) return cached.all;
+	// Drop local observations that the replica has also reported itself, such as `killed by ann`.
+	const isReported = ({at, replica, text}: LocalEvent) =>
+		replica !== null &&
+		merged.some(
+			event =>
+				event.text === text && event.replicas.includes(replica) && Math.abs(event.at - at) <= mergeWindowMs,
+		);
+	const own = localEvents.filter(event => !isReported(event)).map(fromLocalEvent);
+	const all = sortByTime([...merged, ...own]);
+	combinedCache.set(merged, {localEvents, all});
+	return all;
+}
+
+const sortByTime = (events: readonly FeedEvent[]): readonly FeedEvent[] =>
+	events.toSorted((one, other) => one.at - other.at);
+
+const fromLocalEvent = ({at, replica, kind, text}: LocalEvent): FeedEvent => ({
+	at,
+	replicas: replica === null ? [] : [replica],
+	kind,
+	topic: kind,
+	text,
+	slot: null,
+	isImportant: true,
+});
+
+/** Kinds of events that do not belong to a view. */
+const viewlessKinds: ReadonlySet<string> = new Set(['fault', 'start', 'busy']);
+
+/** Merges identical reports, for example from five replicas that enter the same view. */
+function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
+	const all: Array<FeedEvent & {replicas: ReplicaId[]; text: string}> = [];
+	const indexByKey = new Map<string, number>();
+	/**
+	 * Index of each replica's latest start entry. Events after a restart are never merged into earlier entries.
+	 */
+	const startIndexes = new Map<ReplicaId, number>();
+	for (const event of events) {
+		const {at, replica, view} = event;
+		const slot = 'slot' in event ? event.slot : null;
+		const kind = eventKind(event);
+		const text = describeEvent(event);
+		// A candidate reports every promise it receives; list only the latest count.
+		const isCount = event.type === 'promiseReceived';
+		const key = isCount ? `count ${view} ${replica}` : `${kind} ${view} ${slot} ${text}`;
+		const index = indexByKey.get(key) ?? -1;
+		const same = all[index];
+		const isMerged =
+			same !== undefined &&
+			index >= Math.max(all.length - mergeWindowEvents, startIndexes.get(replica) ?? 0) &&
+			Math.abs(at - same.at) <= mergeWindowMs &&
+			(isCount || !same.replicas.includes(replica));
+		if (event.type === 'started') startIndexes.set(replica, isMerged ? index : all.length);
+		if (isMerged) {
+			if (isCount) Object.assign(same, {at, text});
+			else {
+				same.replicas.push(replica);
+				same.text = describeEvent(event, undefined, same.replicas.length);
+			}
+
+			continue;
+		}
+
+		indexByKey.set(key, all.length);
+		const topic =
+			slot !== null
+				? `${kind} ${slot}`
+				: viewlessKinds.has(kind)
+					? kind
+					: kind === 'view'
+						? `view ${viewName(view)}`
+						: `${kind} v${viewName(view)}`;
+		const isImportant = isShownInChat(event) || ['hole', 'suspect', 'voters'].includes(kind);
+		all.push({at, replicas: [replica], kind, topic, text, slot, isImportant});
+	}
+
+	for (const {replicas} of all) replicas.sort((one, other) => one - other);
+	return sortByTime(all);
+}

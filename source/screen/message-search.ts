@@ -1,0 +1,38 @@
+import type {ChatMessage} from '../chat/state/types.ts';
+import {searchable} from '../common/searchable.ts';
+
+/** The target of a chat search. `position` is a message number. */
+export type SearchGoal =
+	| {readonly type: 'text'; readonly text: string}
+	| {readonly type: 'mention'; readonly nick: string; readonly ownClient: string}
+	/** The first message of the conversation. */
+	| {readonly type: 'first'}
+	| {readonly type: 'position'; readonly position: number}
+	| {readonly type: 'slot'; readonly slot: number};
+
+/** Whether a message replies to `nick`, or contains it as a whole word in any case. */
+export const mentions = ({target, text}: ChatMessage, nick: string): boolean =>
+	(target?.reference?.nick === nick && text !== '') ||
+	new RegExp(`(?<![\\p{L}\\p{N}_-])${searchable(nick)}(?![\\p{L}\\p{N}_-])`, 'u').test(searchable(text));
+
+export function matches(goal: SearchGoal, message: ChatMessage): boolean {
+	switch (goal.type) {
+		case 'text':
+			return searchable(message.text).includes(goal.text);
+		case 'mention':
+			return message.client !== goal.ownClient && message.nick !== goal.nick && mentions(message, goal.nick);
+		case 'first':
+			return true;
+		case 'position':
+			return message.position === goal.position;
+		case 'slot':
+			return message.slot === goal.slot;
+	}
+}
+
+export type HistorySearch = {
+	readonly goal: SearchGoal;
+	/** The search starts just past this position and runs backwards (`by` is -1) or forwards (1). */
+	readonly from: number;
+	readonly by: -1 | 1;
+};

@@ -1,0 +1,70 @@
+import {isUnloaded} from '../../chat/client/message-history.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {entriesIn} from '../conversations.ts';
+import {formatKey} from '../key-names.ts';
+import {messageArea} from '../layout.ts';
+import {withoutHiddenLinks} from '../message-text/links.ts';
+import type {UiState} from '../state.ts';
+import {fitHeight, type Row, rowWidth, span} from '../text-rows.ts';
+import {conversationBar} from './conversation-list.ts';
+import {connectionProblemSpans} from './header.ts';
+import {unreadKey} from './hints.ts';
+import {MessageList, unreadCount} from './messages.ts';
+import {createPane, labelMargin, type PaneContent, type Size} from './pane.ts';
+
+/**
+ * Builds the chat pane, with messages aligned to the bottom. Without a room list, the title lists the rooms.
+ */
+export function chatPane(state: UiState, input: ScreenInput, size: Size, hasRoomList: boolean): PaneContent {
+	const {width, height} = messageArea(state, input)!;
+	const visible = new MessageList(state, input, width).visibleRows(state.anchor, height);
+	const rows = [
+		...fitHeight([], height - visible.rows.length),
+		...visible.rows.map(row => [span(' '), ...row]),
+	];
+	const labelWidth = size.width - labelMargin;
+	const status = moreLabel(visible, state, input);
+	const titleWidth = labelWidth - (status.length === 0 ? 0 : rowWidth(status) + 3);
+	const pane = createPane(size, rows, {
+		title: conversationBar(state, input, titleWidth, !hasRoomList),
+		status,
+		footer: connectionProblemSpans(input, labelWidth),
+	});
+	const isCovered =
+		state.popup !== null ||
+		state.held !== null ||
+		(state.overlay !== null && state.overlay.type !== 'search');
+	return {...pane, rows: withoutHiddenLinks(pane.rows, isCovered)};
+}
+
+/**
+ * Returns the label that counts messages below the viewport or, when at the end, unread messages above it.
+ */
+function moreLabel(
+	chat: Pick<ReturnType<MessageList['visibleRows']>, 'from' | 'below'>,
+	state: UiState,
+	input: ScreenInput,
+): Row {
+	const {from, below} = chat;
+	if (state.anchor === null) {
+		if (state.firstUnread === null || state.firstUnread >= from) return [];
+		const hasGap = entriesIn(state, input).some(
+			each => isUnloaded(each) && each.position >= state.firstUnread!,
+		);
+		return [
+			span(`${formatKey(unreadKey)}: ${hasGap ? '' : `${unreadCount(state, input)} `}new above`, 'accent'),
+		];
+	}
+
+	// Only the tail of the last message is below the viewport.
+	if (below === 0) return [span('↓ more', 'accent')];
+	const entries = entriesIn(state, input).slice(-below);
+	// Messages that are not loaded are not counted.
+	const atLeast = entries.some(isUnloaded) ? '+' : '';
+	const unread = unreadCount(
+		state,
+		input,
+		entries.flatMap(each => (isUnloaded(each) ? [] : each)),
+	);
+	return [span(`↓ ${below}${atLeast} more${unread === 0 ? '' : `, ${unread}${atLeast} new`}`, 'accent')];
+}

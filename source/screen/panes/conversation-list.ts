@@ -1,0 +1,105 @@
+import {mainRoom} from '../../chat/state/rooms.ts';
+import {safeLine, safeNick} from '../../common/safe-text.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {conversationOf} from '../conversations.ts';
+import {glyphs} from '../glyphs.ts';
+import type {Conversation, UiState} from '../state.ts';
+import {type Row, rowWidth, selectedRow, span, truncate} from '../text-rows.ts';
+import {nickTone} from '../theme.ts';
+import {windowOf} from './lists.ts';
+import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
+import {participantsText, peopleIn} from './participants.ts';
+
+const minCaptionWidth = 15;
+
+/** Builds the chat title: the conversation's name (all open ones if `listsAll`), followed by its caption. */
+export function conversationBar(state: UiState, input: ScreenInput, width: number, listsAll: boolean): Row {
+	const isList = listsAll && state.conversations.length > 1;
+	const list = isList ? listSpans(state, input, width) : [span(state.conversation, 'bold')];
+	const caption = captionOf(state, input);
+	const left = width - rowWidth(list) - 2;
+	if (caption === '' || left < minCaptionWidth) return list;
+	return [...list, span('  '), span(truncate(safeLine(caption), left), 'dim')];
+}
+
+/** Returns a room's topic or, in a private conversation, the other person's presence; empty if unknown. */
+function captionOf({conversation}: UiState, {client}: ScreenInput): string {
+	if (conversation.startsWith('@'))
+		return peopleIn(conversation, client) === null ? '' : participantsText(client, conversation);
+	const topic = client.rooms.find(({name}) => name === conversation)?.topic;
+	return topic ? `topic: ${topic}` : '';
+}
+
+export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneContent {
+	const {width, height} = innerSize(size);
+	const shownIndex = state.conversations.findIndex(({name}) => name === state.conversation);
+	const rows = state.conversations.map((each, index) =>
+		index === shownIndex
+			? selectedRow([span(`${glyphs.selected} ${each.name}`)], width)
+			: [span('  '), ...conversationSpans(each, state, input)],
+	);
+	return createPane(size, windowOf(rows, shownIndex, height), {title: [span('Rooms', 'bold')]});
+}
+
+/** Builds the pane that lists the people in the current conversation. */
+export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): PaneContent {
+	const people = peopleIn(state.conversation, client);
+	const rows = people?.map(
+		({nick, away}): Row => [
+			span(`  ${safeNick(nick)}`, nickTone(nick, state.nickTones)),
+			span(away === null ? '' : ' (away)', 'dim'),
+		],
+	) ?? [[span('  not known', 'dim')]];
+	return createPane(size, windowOf(rows, 0, innerSize(size).height), {
+		title: [span('People', 'bold')],
+		status: people ? [span(String(people.length), 'dim')] : [],
+	});
+}
+
+/** Lists the conversations that fit in `width`, giving priority to the current one and then unread ones. */
+function listSpans(state: UiState, input: ScreenInput, width: number): Row {
+	const pieces = state.conversations.map(each => ({
+		isShown: each.name === state.conversation,
+		hasUnread: each.unreadCount > 0,
+		row: conversationSpans(each, state, input),
+	}));
+	const order = pieces.toSorted(
+		(one, other) =>
+			Number(other.isShown) - Number(one.isShown) || Number(other.hasUnread) - Number(one.hasUnread),
+	);
+	const fitting = new Set<(typeof pieces)[number]>();
+	let left = width - 3;
+	for (const piece of order) {
+		left -= rowWidth(piece.row) + 2;
+		if (left < -2) break;
+		fitting.add(piece);
+	}
+
+	const shown = pieces.filter(piece => fitting.has(piece)).map(({row}) => row);
+	if (shown.length < pieces.length) shown.push([span(glyphs.more, 'dim')]);
+	return shown.flatMap((row, index) => (index === 0 ? row : [span('  '), ...row]));
+}
+
+function conversationSpans(
+	{name, unreadCount, isMentioned}: Conversation,
+	state: UiState,
+	{client}: ScreenInput,
+): Row {
+	if (name === state.conversation) return [span(`[${name}]`, 'bold')];
+	const hasFailed = client.pending.some(
+		pending => pending.state === 'failed' && conversationOf(pending, state.ownNicks) === name,
+	);
+	return [
+		span(name, unreadCount === 0 ? 'dim' : isMentioned ? 'warn' : 'accent'),
+		...(unreadCount === 0
+			? []
+			: [span(` ${unreadCount}${isMentioned ? '!' : ''}`, isMentioned ? 'warn' : 'accent')]),
+		...(hasFailed ? [span(' failed', 'bad')] : []),
+	];
+}
+
+/** Returns the placeholder text for an empty conversation. */
+export const introductionOf = ({conversation}: Pick<UiState, 'conversation'>): string =>
+	conversation.startsWith('@')
+		? `Only you and ${conversation.slice(1)} receive these messages. They are stored in every replica's log, so anyone who runs a replica can read them.`
+		: `No messages in ${conversation} yet.${conversation === mainRoom ? '' : ' Your first message creates the room.'}`;

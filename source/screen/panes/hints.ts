@@ -1,0 +1,49 @@
+import {safeLine} from '../../common/safe-text.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {formatKey} from '../key-names.ts';
+import {keyScopesOf} from '../layout.ts';
+import {showsChat} from '../screen-size.ts';
+import {commandOf} from '../slash-commands.ts';
+import type {UiState} from '../state.ts';
+import {fitWidth, type Row, rowWidth, span, truncate} from '../text-rows.ts';
+import {bindings} from '../update/overlay-keys.ts';
+
+/** Builds the bottom row: the current toast, or hints for as many active keys as fit. */
+export function hintBar(state: UiState, input: ScreenInput): Row {
+	const {columns, now} = input;
+	const {toast} = state;
+	if (toast !== null && toast.expiresAt > now) {
+		const text = truncate(safeLine(toast.text), columns - 2);
+		return fitWidth([span(' '), span(text, toast.isError ? 'bad' : 'accent')], columns);
+	}
+
+	const active = keyScopesOf(state);
+	// An open popup shows only its own keys. Keys common to all panes precede pane-specific ones.
+	const scopes = active.includes('popup')
+		? ['popup']
+		: active.includes('panes')
+			? ['panes', ...active]
+			: active;
+	const last: Row = active.includes('line') ? [span('/help', 'bold')] : [];
+	const availableWidth = columns - rowWidth(last) - 3;
+	const row: Row[number][] = [span(' ')];
+	const isUnread =
+		state.conversations.some(({unreadCount}) => unreadCount > 0) ||
+		(!showsChat(state.view) && state.firstUnread !== null);
+	if (active.includes('anywhere') && !active.includes('message') && isUnread)
+		row.push(span(formatKey(unreadKey), 'bold'), span(' unread  '));
+	const shown = new Set<string>();
+	const acting = scopes.flatMap(here => bindings.filter(({scope}) => scope === here));
+	for (const {keys, hint: label} of acting) {
+		const hint = typeof label === 'function' ? label(state, input) : label;
+		if (hint === undefined || shown.has(hint)) continue;
+		shown.add(hint);
+		const piece = [span(formatKey(keys[0]!), 'bold'), span(` ${hint}  `)];
+		if (rowWidth([...row, ...piece]) <= availableWidth) row.push(...piece);
+	}
+
+	return fitWidth([...row, ...last], columns);
+}
+
+/** The shortcut that jumps to unread messages. */
+export const [unreadKey = ''] = commandOf('unread').keys?.anywhere ?? [];

@@ -1,0 +1,105 @@
+import {messageAt} from '../../chat/client/message-history.ts';
+import {mainRoom} from '../../chat/state/rooms.ts';
+import {safeLine, safeNick} from '../../common/safe-text.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {glyphs} from '../glyphs.ts';
+import type {UiState} from '../state.ts';
+import {
+	fill,
+	fitWidth,
+	graphemesOf,
+	type Row,
+	rowWidth,
+	selectedRow,
+	span,
+	truncate,
+	widthOf,
+} from '../text-rows.ts';
+import {nickTone} from '../theme.ts';
+import {createPane, type PaneContent} from './pane.ts';
+
+export type InputBox = {
+	readonly rows: readonly Row[];
+	/** Cursor position, relative to the first visible row. */
+	readonly cursor: {readonly x: number; readonly y: number};
+};
+
+/** Returns the wrapped input line: at most `maxInputRows` rows around the cursor. */
+export function inputBox(
+	{line, nick, nickTones, conversation}: UiState,
+	{info}: ScreenInput,
+	width: number,
+	maxInputRows: number,
+): InputBox {
+	const name = info.isReadOnly ? 'read-only' : truncate(nick, 10);
+	const place = conversation === mainRoom ? '' : `${truncate(conversation, 12)} `;
+	const prompt: Row = [span(` ${place}`, 'bold'), span(`${name}> `, nickTone(nick, nickTones))];
+	const indent = rowWidth(prompt);
+	const textWidth = Math.max(8, width - indent - 1);
+	const rows: string[] = [];
+	let cursor = {x: indent, y: 0};
+	let at = 0;
+	for (const part of line.text.split('\n')) {
+		let row = '';
+		let used = 0;
+		if (at === line.cursor) cursor = {x: indent, y: rows.length};
+		for (const grapheme of graphemesOf(part)) {
+			const drawn = grapheme === '\t' ? '    ' : grapheme;
+			const step = widthOf(drawn);
+			if (used + step > textWidth) {
+				rows.push(row);
+				row = '';
+				used = 0;
+			}
+
+			row += drawn;
+			used += step;
+			at += grapheme.length;
+			if (at === line.cursor) cursor = {x: indent + used, y: rows.length};
+		}
+
+		rows.push(row);
+		at++;
+	}
+
+	const top = Math.max(0, Math.min(cursor.y - maxInputRows + 1, rows.length - maxInputRows));
+	const tone = line.lastEdit === 'refused' ? 'inverse' : 'plain';
+	const shown = rows
+		.slice(top, top + maxInputRows)
+		.map((text, index): Row => [...(index === 0 && top === 0 ? prompt : [fill(indent)]), span(text, tone)]);
+	return {rows: shown, cursor: {x: cursor.x, y: cursor.y - top}};
+}
+
+/** Returns the title of the input pane, which names the message that is being edited or replied to. */
+export function inputTitle({line: {reference}}: UiState, {client}: ScreenInput, width: number): Row {
+	if (reference === null) return [];
+	const {kind, position} = reference;
+	const original = messageAt(client.entries, position);
+	const subject = original ? `${safeNick(original.nick)}: ${safeLine(original.text)}` : `#${position}`;
+	return [span(truncate(`${kind === 'edit' ? 'editing' : 'replying to'} ${subject}`, width), 'warn')];
+}
+
+/** Builds the completion popup, at most `maxHeight` rows high. */
+export function completionsPane(
+	{title, choices, index: selectedIndex}: NonNullable<UiState['popup']>,
+	width: number,
+	maxHeight: number,
+): PaneContent {
+	const count = Math.max(1, Math.min(8, maxHeight - 2));
+	const from = Math.max(0, Math.min(selectedIndex - count + 1, choices.length - count));
+	const shown = choices.slice(from, from + count);
+	const labelWidth = Math.min(Math.floor(width / 2), Math.max(...shown.map(({label}) => widthOf(label))) + 2);
+	const rows = shown.map(({label, description}, index): Row => {
+		const isSelected = from + index === selectedIndex;
+		const row = [
+			span(`${isSelected ? glyphs.selected : ' '} `),
+			...fitWidth([span(label)], labelWidth),
+			span(` ${truncate(description, width - labelWidth - 5)}`, 'dim'),
+		];
+		return isSelected ? selectedRow(row, width - 2) : row;
+	});
+	return createPane({width, height: rows.length + 2}, rows, {
+		title: title === '' ? [] : [span(title, 'bold')],
+		status: [span(`${selectedIndex + 1} of ${choices.length}`, 'dim')],
+	});
+}

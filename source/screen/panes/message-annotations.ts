@@ -1,0 +1,41 @@
+import {type HistoryEntry, messageAt} from '../../chat/client/message-history.ts';
+import {emojiByName, groupReactions} from '../../chat/state/amendments.ts';
+import type {ChatMessage} from '../../chat/state/types.ts';
+import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {glyphs} from '../glyphs.ts';
+import {type Row, rowWidth, span, truncate} from '../text-rows.ts';
+
+/** If more people than this add the same reaction, a count is shown instead of their nicks. */
+const maxNamed = 3;
+
+/**
+ * Returns the line shown above a reply, which quotes the current text of the message being replied to.
+ * Returns undefined for other messages.
+ */
+export function replyLine({target, text}: ChatMessage, entries: readonly HistoryEntry[]): string | undefined {
+	if (target?.reference === undefined || text === '') return undefined;
+	const {nick = '', position} = target.reference;
+	const original = messageAt(entries, position);
+	const quoted = original ? safeLine(original.text.replace(/\s+/g, ' ')) || '(deleted)' : `#${position}`;
+	return `${glyphs.reply} ${safeNick(nick)}: ${quoted}`;
+}
+
+/** Lays out the reactions to a message in rows of at most `width` columns, highlighting those of the user. */
+export function reactionRows(
+	{reactions}: ChatMessage,
+	ownNicks: readonly string[],
+	width: number,
+	isAscii: boolean,
+): readonly Row[] {
+	const rows: Row[] = [];
+	for (const {emoji, nicks} of groupReactions(reactions)) {
+		const people = nicks.length > maxNamed ? `${nicks.length}` : nicks.map(safeNick).join(', ');
+		const label = truncate(`[${isAscii ? emoji : emojiByName[emoji]} ${people}]`, width);
+		const piece = span(label, nicks.some(nick => ownNicks.includes(nick)) ? 'warn' : 'dim');
+		const extended = [...(rows.at(-1) ?? []), span(' '), piece];
+		if (rows.length > 0 && rowWidth(extended) <= width) rows[rows.length - 1] = extended;
+		else rows.push([piece]);
+	}
+
+	return rows;
+}

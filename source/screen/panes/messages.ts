@@ -1,0 +1,512 @@
+import type {PendingMessage} from '../../chat/client/client-store.ts';
+import {
+	type HistoryEntry,
+	indexOfPosition,
+	isOmission,
+	isUnloaded,
+	type Omission,
+} from '../../chat/client/message-history.ts';
+import {describeAmendment, isAmendment} from '../../chat/state/amendments.ts';
+import {loadRoom, mainRoom} from '../../chat/state/rooms.ts';
+import type {ChatMessage} from '../../chat/state/types.ts';
+import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {formatDate, formatDuration, formatTime, type ScreenInput} from '../cluster-view.ts';
+import {conversationOf, entriesIn, isByUser, messagesIn, noteOf} from '../conversations.ts';
+import {glyphs} from '../glyphs.ts';
+import {mentions} from '../message-search.ts';
+import {isFoldRow, isHighlighted, renderText, type TextFormat} from '../message-text/render-text.ts';
+import type {Anchor, Notice, UiState} from '../state.ts';
+import {
+	fill,
+	justify,
+	type Row,
+	rowWidth,
+	selectedRow,
+	span,
+	truncate,
+	widthOf,
+	wrapText,
+} from '../text-rows.ts';
+import {nickTone, type Tone} from '../theme.ts';
+import {introductionOf} from './conversation-list.ts';
+import {firstRows} from './lists.ts';
+import {reactionRows, replyLine} from './message-annotations.ts';
+
+/** A gap in the message numbers is annotated if it spans at least this many messages in other rooms. */
+const minOthers = 100;
+
+/**
+ * A virtualized message list: it is laid out upwards from the scroll position, and only as far as visible.
+ */
+export class MessageList {
+	readonly #entries: readonly HistoryEntry[];
+	readonly #tailRows: readonly Row[];
+	readonly #state: UiState;
+	readonly #input: ScreenInput;
+	readonly #width: number;
+	readonly #columns: MessageColumns;
+	/** Notices by the index of the entry above them. Those after the last entry are in `#tailRows`. */
+	readonly #notices = new Map<number, Notice[]>();
+	readonly #pendingBySequence = new Map<string, PendingMessage>();
+
+	constructor(state: UiState, input: ScreenInput, width: number) {
+		this.#state = state;
+		this.#input = input;
+		this.#width = width;
+		this.#entries = entriesIn(state, input);
+		this.#columns = columnsOf(width);
+		const last = input.client.entries.at(-1)?.position ?? 0;
+		const latestNotices: Notice[] = [];
+		// Scan backwards to find the last message that precedes each notice, since timestamps can be out of
+		// order.
+		let index = this.#entries.length - 1;
+		const isLater = (entry: HistoryEntry, at: number) => isOmission(entry) || entry.at > at;
+		for (const notice of state.notices.toReversed()) {
+			const {at, afterPosition, conversation} = notice;
+			if (conversation !== state.conversation) continue;
+			while (index >= 0 && isLater(this.#entries[index]!, at)) index--;
+			// The message at `afterPosition` may belong to another conversation.
+			const above = indexOfPosition(this.#entries, afterPosition + 1) - 1;
+			const after = Math.max(above, index);
+			const isLatest = after >= this.#entries.length - 1;
+			const together = isLatest ? latestNotices : (this.#notices.get(after) ?? []);
+			if (this.#hasRoomFor(notice, together)) together.unshift(notice);
+			if (!isLatest) this.#notices.set(after, together);
+		}
+
+		for (const pending of input.client.pending)
+			if (pending.sequence !== null)
+				this.#pendingBySequence.set(`${pending.client} ${pending.sequence}`, pending);
+		const pending = input.client.pending.filter(
+			each => conversationOf(each, state.ownNicks) === state.conversation,
+		);
+		const isShown = ({position}: PendingMessage) => position === undefined || position > last;
+		const tail = [
+			...latestNotices.map(notice => ({at: notice.at, rows: this.#noticeRows([notice])})),
+			...pending.filter(isShown).map(each => ({at: each.sinceMs, rows: this.#pendingRows(each)})),
+		].sort((one, other) => one.at - other.at);
+		const catchUpRows = this.#catchUpRows(last);
+		const isEmpty = this.#entries.length === 0 && pending.length === 0 && catchUpRows.length === 0;
+		const hasWelcome = state.conversation === mainRoom && state.logEnd.position === 0;
+		this.#tailRows = [
+			...(isEmpty && state.conversation === mainRoom
+				? this.#otherRoomRows(1, input.client.lastPosition)
+				: []),
+			...(isEmpty ? (hasWelcome ? welcomeRows(input, width) : this.#introductionRows()) : []),
+			...catchUpRows,
+			...tail.flatMap(({rows}) => rows),
+		];
+	}
+
+	/**
+	 * Returns the rows of a viewport of `height` rows, the position of its first entry, and the number of
+	 * entries below it.
+	 */
+	visibleRows(
+		anchor: Anchor | null,
+		height: number,
+	): {readonly rows: readonly Row[]; readonly from: number; readonly below: number} {
+		let {index, cut} = this.#locate(anchor);
+		const below = this.#entries.length - 1 - index;
+		const rows: Row[][] = [];
+		let count = 0;
+		for (; index >= 0 && count < height; index--) {
+			const own = this.#rowsAt(index);
+			const shown = cut === 0 ? own : own.slice(0, own.length - cut);
+			cut = 0;
+			rows.unshift(shown as Row[]);
+			count += shown.length;
+		}
+
+		const all = rows.flat();
+		const from = this.#entries[index + 1]?.position ?? Number.POSITIVE_INFINITY;
+		return {rows: all.slice(Math.max(0, all.length - height)), from, below: Math.max(0, below)};
+	}
+
+	/** Returns the anchor after scrolling by `by` rows (up if negative); null means the end of the chat. */
+	scroll(anchor: Anchor | null, by: number, height: number): Anchor | null {
+		let {index, cut: hiddenRows} = this.#locate(anchor);
+		hiddenRows -= by;
+		while (hiddenRows < 0) {
+			index++;
+			if (index > this.#entries.length) return null;
+			hiddenRows += this.#rowsAt(index).length;
+		}
+
+		while (hiddenRows >= this.#rowsAt(index).length) {
+			if (index === 0) break;
+			hiddenRows -= this.#rowsAt(index).length;
+			index--;
+		}
+
+		// Stop when the first row is at the top of the window.
+		let above = -hiddenRows;
+		for (let at = index; at >= 0 && above < height; at--) above += this.#rowsAt(at).length;
+		if (above < height) {
+			let missing = height - above;
+			while (missing > hiddenRows) {
+				missing -= hiddenRows;
+				index++;
+				if (index > this.#entries.length) return null;
+				hiddenRows = this.#rowsAt(index).length;
+			}
+
+			hiddenRows -= missing;
+		}
+
+		const isLast = index === this.#entries.length - 1 && this.#tailRows.length === 0;
+		if ((isLast || index >= this.#entries.length) && hiddenRows === 0) return null;
+		return {position: this.#entries[index]?.position ?? Number.POSITIVE_INFINITY, hiddenRows};
+	}
+
+	/** Returns the anchor that roughly centres a message in the viewport. */
+	anchorAt(position: number, height: number): Anchor | null {
+		const rows = this.#rowsAt(indexOfPosition(this.#entries, position));
+		// In a tall message, scroll to the row that contains the search match.
+		const match = rows.findIndex(isHighlighted);
+		const hiddenRows = match === -1 ? 0 : rows.length - 1 - match;
+		return this.scroll({position, hiddenRows}, Math.floor(height / 2), height);
+	}
+
+	/** Returns the positions of the visible messages that are long enough to fold, oldest first. */
+	longMessages(anchor: Anchor | null, height: number): readonly number[] {
+		const {from, below} = this.visibleRows(anchor, height);
+		return this.#entries
+			.slice(indexOfPosition(this.#entries, from), this.#entries.length - below)
+			.filter(entry => !isOmission(entry) && this.#messageRows(entry).some(isFoldRow))
+			.map(({position}) => position);
+	}
+
+	/**
+	 * Returns `anchor` if the first row of the message at `position` is visible, and otherwise an anchor that
+	 * puts that row at the top of the viewport.
+	 */
+	anchorShowingStart(position: number, anchor: Anchor | null, height: number): Anchor | null {
+		const hiddenRows = this.#rowsAt(indexOfPosition(this.#entries, position)).length - 1;
+		const top = this.scroll({position, hiddenRows}, height - 1, height);
+		if (top === null || anchor === null) return top;
+		const distance = anchor.position - top.position || top.hiddenRows - anchor.hiddenRows;
+		return distance < 0 && anchor.position > position ? anchor : top;
+	}
+
+	/** Returns the nearest unloaded range within `height` rows above (-1) or below (1) the anchor, if any. */
+	unloadedNear(anchor: Anchor | null, by: -1 | 1, height: number): Omission | undefined {
+		let {index, cut} = this.#locate(anchor);
+		for (let count = -cut; count <= height; index += by) {
+			const entry = this.#entries[index];
+			if (isUnloaded(entry)) return entry;
+			if (entry === undefined && (by > 0 || index < 0)) return undefined;
+			count += this.#rowsAt(index).length;
+		}
+
+		return undefined;
+	}
+
+	/**
+	 * Finds the entry at the bottom of the viewport. An index one past the last entry refers to `#tailRows`.
+	 */
+	#locate(anchor: Anchor | null): {index: number; cut: number} {
+		const end = {index: this.#entries.length, cut: 0};
+		if (anchor === null || this.#entries.length === 0) return end;
+		const index = indexOfPosition(this.#entries, anchor.position);
+		return index >= this.#entries.length
+			? {...end, cut: Math.min(anchor.hiddenRows, this.#tailRows.length)}
+			: {index, cut: Math.min(anchor.hiddenRows, this.#rowsAt(index).length - 1)};
+	}
+
+	#rowsAt(index: number): readonly Row[] {
+		const entry = this.#entries[index];
+		if (entry === undefined) return this.#tailRows;
+		const before = this.#entries[index - 1];
+		const notices = this.#noticeRows(this.#notices.get(index));
+		// The first entry also carries any notices that precede it.
+		const rows: Row[] = before === undefined ? [...this.#noticeRows(this.#notices.get(-1))] : [];
+		if (isOmission(entry))
+			return [...rows, ...this.#gapRows(entry.first, entry.position, 'not loaded yet'), ...notices];
+		if (!isOmission(before))
+			rows.push(...this.#otherRoomRows((before?.position ?? 0) + 1, entry.position - 1));
+		if (before === undefined && this.#state.conversation.startsWith('@'))
+			rows.push(...this.#introductionRows());
+		const date = formatDate(entry.at);
+		if (before === undefined || isOmission(before) || formatDate(before.at) !== date)
+			rows.push(dividerRow(date, this.#width, glyphs.line, 'dim'));
+		if (this.#state.firstUnread === entry.position)
+			rows.push(dividerRow('unread', this.#width, glyphs.dotted, 'accent'));
+		return [...rows, ...this.#messageRows(entry), ...notices];
+	}
+
+	#introductionRows(): readonly Row[] {
+		return wrapText(introductionOf(this.#state), this.#width - 4).map(row => [span(`  ${row}`, 'dim')]);
+	}
+
+	#otherRoomRows(first: number, last: number): readonly Row[] {
+		if (last - first + 1 < minOthers) return [];
+		return this.#gapRows(first, last, `in other rooms; load messages go to ${loadRoom}`);
+	}
+
+	#gapRows(first: number, last: number, where: string): readonly Row[] {
+		return this.#textRows(`#${first} to #${last} ${where}`, 'dim', '').map(
+			(row): Row => [fill(this.#columns.prefixWidth), ...row],
+		);
+	}
+
+	#messageRows(message: ChatMessage): readonly Row[] {
+		const pending = this.#pendingBySequence.get(`${message.client} ${message.sequence}`);
+		const isOwn = pending !== undefined || message.client === this.#input.info.client;
+		const isFound = this.#state.foundPosition === message.position;
+		const note = noteOf(message, this.#input.client.redacted);
+		const tone = nickTone(message.nick, this.#state.nickTones);
+		const isExpanded = this.#state.expanded.has(message.position);
+		const format = note === undefined ? (isExpanded ? 'expanded' : 'folded') : 'plain';
+		const isSelected = this.#state.selectedPosition === message.position;
+		const quoted = replyLine(message, this.#input.client.entries);
+		const key = `${this.#width} ${isSelected} ${quoted} ${format} ${tone} ${note} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
+		const cached = rowCache.get(message);
+		if (cached?.key === key) return cached.rows;
+		const {nick, at, position} = message;
+		const text = note ?? message.text;
+		const isByOther = !isOwn && !isByUser(message, this.#state, this.#input);
+		const isMention = isByOther && note === undefined && mentions(message, this.#state.nick);
+		const labels = isOwn ? decidedLabels(position, pending, this.#input.now) : [];
+		const meta = message.lastEdit === undefined ? labels : [`edited ${labels.at(-1) ?? ''}`.trim()];
+		const [first = [], ...rest] = this.#layoutRows({
+			at,
+			...(note !== undefined ? {nick: '--', tone: 'dim'} : {nick: safeNick(nick), tone}),
+			glyph: isFound || isSelected ? glyphs.selected : isOwn ? glyphs.decided : isMention ? '@' : ' ',
+			glyphTone: isOwn && !isFound ? 'dim' : 'warn',
+			text,
+			format,
+			textTone: isMention ? 'bold' : 'plain',
+			meta,
+			metaTone: 'dim',
+		});
+		const {prefixWidth} = this.#columns;
+		const textWidth = this.#width - prefixWidth;
+		const indent = (row: Row): Row => [fill(prefixWidth), ...row];
+		const rows = [
+			...(quoted === undefined ? [] : [indent([span(truncate(quoted, textWidth), 'dim')])]),
+			isSelected ? selectedRow(first, this.#width) : first,
+			...rest,
+			...reactionRows(message, this.#state.ownNicks, textWidth, this.#input.info.isAscii).map(indent),
+		];
+		rowCache.set(message, {key, rows});
+		return rows;
+	}
+
+	#pendingRows(pending: PendingMessage): readonly Row[] {
+		const {glyph = glyphs[pending.state], labels, tone} = pendingStatus(pending, this.#input);
+		const rows = this.#layoutRows({
+			at: pending.sinceMs,
+			nick: safeNick(pending.nick),
+			tone: nickTone(pending.nick, this.#state.nickTones),
+			glyph,
+			glyphTone: tone,
+			text: isAmendment(pending) ? `(${describeAmendment(pending)})` : pending.text,
+			format: 'pending',
+			textTone: 'plain',
+			meta: labels,
+			metaTone: tone,
+		});
+		if (pending.state !== 'failed') return rows;
+		const advice = `${pending.isUnknown ? 'check the chat first; ' : ''}/resend ${pending.key}, /cancel ${pending.key}`;
+		const reason = `${safeLine(pending.reason ?? '')} (${advice})`;
+		const indent = fill(this.#columns.prefixWidth);
+		return [...rows, ...this.#textRows(reason, 'bad', '').map((row): Row => [indent, ...row])];
+	}
+
+	/** Returns the "catching up" row, which keeps old messages from being mistaken for the latest ones. */
+	#catchUpRows(last: number): readonly Row[] {
+		const {position, sinceMs} = this.#state.logEnd;
+		const {now} = this.#input;
+		if (last >= position || (sinceMs !== null && now - sinceMs < normalDelayMs)) return [];
+		const text = last === 0 ? `loading ${position} messages` : `catching up: #${last} of #${position}`;
+		return [[fill(this.#columns.prefixWidth), span(`${text}${glyphs.more}`, 'warn')]];
+	}
+
+	/**
+	 * Whether there is room for a notice above the `later` notices. The limits keep notices from filling the
+	 * window.
+	 */
+	#hasRoomFor(notice: Notice, later: readonly Notice[]): boolean {
+		if (notice.kind === 'answer') return later.length < noticeLimit(this.#input);
+		if (!this.#state.hasNotices && !notice.isError) return false;
+		const others = later.filter(({kind}) => kind !== 'answer');
+		return others.length === 0 || this.#noticeRows([notice, ...others]).length <= maxNoticeRows(this.#input);
+	}
+
+	#noticeRows(notices: readonly Notice[] = []): readonly Row[] {
+		return notices.flatMap(({at, text, isError, kind}) => {
+			const rows = this.#layoutRows({
+				at,
+				nick: '--',
+				tone: 'dim',
+				glyph: isError ? '!' : ' ',
+				glyphTone: isError ? 'bad' : 'dim',
+				text: safeLine(text),
+				textTone: isError ? 'bad' : 'dim',
+				meta: [],
+				metaTone: 'dim',
+			});
+			return kind === 'event' ? firstRows(rows, maxNoticeRows(this.#input), this.#width) : rows;
+		});
+	}
+
+	#layoutRows(message: {
+		readonly at: number;
+		readonly nick: string;
+		readonly tone: Tone;
+		readonly glyph: string;
+		readonly glyphTone: Tone;
+		readonly text: string;
+		readonly textTone: Tone;
+		readonly format?: TextFormat;
+		/** Variants of the right-hand label, longest first. Space is reserved for the shortest. */
+		readonly meta: readonly string[];
+		readonly metaTone: Tone;
+	}): readonly Row[] {
+		const columns = this.#columns;
+		const nick = truncate(message.nick, columns.nickWidth);
+		const head: Row = [
+			span(`${formatTime(message.at, columns.hasSeconds)} `, 'dim'),
+			fill(columns.nickWidth - widthOf(nick)),
+			span(nick, message.tone),
+			span(' '),
+			span(message.glyph, message.glyphTone),
+			span(' '),
+		];
+		const [first = [], ...rest] = this.#textRows(
+			message.text,
+			message.textTone,
+			message.meta.at(-1) ?? '',
+			message.format,
+		);
+		const below = rest.map((row): Row => [fill(columns.prefixWidth), ...row]);
+		const room = this.#width - columns.prefixWidth - rowWidth(first) - 2;
+		const meta = message.meta.find(label => widthOf(label) <= room);
+		const above: Row = [...head, ...first];
+		return [
+			meta === undefined ? above : justify(above, [span(meta, message.metaTone)], this.#width),
+			...below,
+		];
+	}
+
+	#textRows(text: string, tone: Tone, meta: string, format: TextFormat = 'plain'): readonly Row[] {
+		const width = this.#width - this.#columns.prefixWidth - (meta === '' ? 0 : widthOf(meta) + 2);
+		return renderText(text, {width, tone, format, searchText: this.#state.searchText});
+	}
+}
+
+function dividerRow(text: string, width: number, line: string, tone: Tone): Row {
+	const label = ` ${text} `;
+	const before = line.repeat(Math.max(0, Math.floor((width - label.length) / 2)));
+	return [span((before + label).padEnd(width, line), tone)];
+}
+
+/** Maximum number of consecutive command outputs shown in the chat. */
+export const noticeLimit = ({rows}: ScreenInput): number => Math.max(1, Math.floor(rows / 4));
+/**
+ * Maximum number of rows for consecutive notices, excluding command output. Replica events that do not fit
+ * are still listed in the events pane.
+ */
+const maxNoticeRows = ({rows}: ScreenInput): number => (rows < 30 ? 2 : Math.floor(rows / 4));
+
+function welcomeRows({info}: ScreenInput, width: number): readonly Row[] {
+	const aboutRooms = '/join #NAME opens a room, and /msg NICK TEXT writes to one person.';
+	const aboutPaxos = [
+		'A message is decided when a majority of the replicas has stored it. Its number never changes after that.',
+		'Shift+Tab shows the replicas: there K kills one, and S makes the leader skip a slot. /kill and /skip do that here.',
+	];
+	const instructions = info.isReadOnly
+		? ['Read-only: nothing is sent.', 'Shift+Tab shows the replicas.']
+		: [
+				'Type a message, and press Enter.',
+				...(info.isMember ? [aboutRooms] : aboutPaxos),
+				'/help lists the commands. Ctrl+C twice quits.',
+			];
+	return instructions.flatMap(text =>
+		wrapText(text, width - 4).map((row, index): Row => [span(`${index === 0 ? '  ' : '    '}${row}`, 'dim')]),
+	);
+}
+
+const rowCache = new WeakMap<ChatMessage, {readonly key: string; readonly rows: readonly Row[]}>();
+
+type MessageColumns = {
+	readonly prefixWidth: number;
+	readonly nickWidth: number;
+	readonly hasSeconds: boolean;
+};
+
+function columnsOf(width: number): MessageColumns {
+	const nickWidth = width > 50 ? 8 : 6;
+	const hasSeconds = width > 100;
+	return {nickWidth, hasSeconds, prefixWidth: (hasSeconds ? 9 : 6) + nickWidth + 3};
+}
+
+/**
+ * How long a new message may take to arrive in a healthy cluster before the chat reports that it is behind.
+ */
+const normalDelayMs = 300;
+const recentMs = 10_000;
+const recentKey = (pending: PendingMessage | undefined, now: number): string =>
+	pending?.completedAt !== undefined && now - pending.completedAt < recentMs ? 'fresh' : '';
+const decidedLabels = (
+	position: number,
+	pending: PendingMessage | undefined,
+	now: number,
+): readonly string[] =>
+	recentKey(pending, now) === '' ? [`#${position}`] : [`decided #${position}`, `#${position}`];
+
+/** Returns the status labels of a pending message, longest first, and their tone. */
+function pendingStatus(
+	pending: PendingMessage,
+	{client: {connection, serviceState}, info, now}: ScreenInput,
+): {readonly glyph?: string; readonly labels: readonly string[]; readonly tone: Tone} {
+	const age = now - pending.sinceMs;
+	const ageText = age >= 1000 ? `, ${formatDuration(age)}` : '';
+	// Members are not told about replicas, slots or retries.
+	if (info.isMember && (pending.state === 'sent' || pending.state === 'retried'))
+		return {
+			glyph: glyphs.sent,
+			labels: [`sending${ageText}`, 'sending'],
+			tone: pending.state === 'sent' ? 'accent' : 'warn',
+		};
+	const last = pending.replicas.at(-1);
+	const hole = connection.state === 'waiting' ? serviceState?.hole : null;
+	// The client retries a message that is blocked by a hole even though nothing was lost, so show it as
+	// waiting.
+	if (hole != null && (pending.state === 'sent' || pending.state === 'retried')) {
+		const reason = `waiting for slot ${hole}`;
+		return {glyph: glyphs.sent, labels: [reason + ageText, reason, 'waits'], tone: 'warn'};
+	}
+
+	switch (pending.state) {
+		case 'queued':
+			return {labels: [`queued${ageText}`, 'queued'], tone: 'warn'};
+		case 'sent':
+			return {labels: [`sent to r${last}${ageText}`, `sent to r${last}`, 'sent'], tone: 'accent'};
+		case 'retried': {
+			const route = pending.replicas.slice(-2).map(id => `r${id}`);
+			const short = `retry ${pending.retries}`;
+			return {
+				labels: [`${short}, ${[...new Set(route)].join('>')}${ageText}`, `${short}${ageText}`, short],
+				tone: 'warn',
+			};
+		}
+		case 'decided':
+			return {labels: [`decided #${pending.position}`, `#${pending.position}`], tone: 'good'};
+		case 'failed':
+			return {labels: [pending.isUnknown ? 'unknown' : 'failed'], tone: 'bad'};
+	}
+}
+
+/** Counts other people's unread messages among `messages`, by default the current conversation. */
+export function unreadCount(
+	state: UiState,
+	input: ScreenInput,
+	messages: readonly ChatMessage[] = messagesIn(state, input),
+): number {
+	const {firstUnread} = state;
+	if (firstUnread === null) return 0;
+	const from = messages.findLastIndex(({position}) => position < firstUnread) + 1;
+	return messages.slice(from).filter(message => !isByUser(message, state, input)).length;
+}

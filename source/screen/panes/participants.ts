@@ -1,0 +1,102 @@
+import type {ClientSnapshot} from '../../chat/client/client-store.ts';
+import type {Presence} from '../../chat/protocol/events.ts';
+import {annotatedText} from '../../chat/state/amendments.ts';
+import {mainRoom, toRoomName} from '../../chat/state/rooms.ts';
+import type {ChatMessage} from '../../chat/state/types.ts';
+import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {formatDate, formatTime} from '../cluster-view.ts';
+
+/** People beyond this limit are counted rather than listed by name. */
+const maxListed = 40;
+const maxNamed = 3;
+
+/** Describes who is present in a conversation, whether or not they have posted. */
+export function participantsText(client: ClientSnapshot, conversation = mainRoom): string {
+	const people = peopleIn(conversation, client);
+	if (people === null) {
+		const {state, description} = client.connection;
+		return `presence is not known${state === 'online' ? ' yet' : `: ${description}`}`;
+	}
+
+	if (conversation.startsWith('@')) {
+		const person = people[0];
+		if (!person) return `${conversation.slice(1)} is not here`;
+		if (person.away === null) return `${safeNick(person.nick)} is here`;
+		return `${safeNick(person.nick)} is away${person.away && `: ${safeLine(person.away)}`}`;
+	}
+
+	const place = conversation === mainRoom ? 'here' : `in ${conversation}`;
+	if (people.length === 0) return `nobody is ${place}`;
+	const names = people.slice(0, maxListed).map(({nick, away}) => {
+		const reason = away === null ? '' : away === '' ? ' (away)' : ` (away: ${safeLine(away)})`;
+		return `${safeNick(nick)}${reason}`;
+	});
+	const hidden = people.length - names.length;
+	const rest = hidden > 0 ? ` and ${hidden} more` : '';
+	return `${people.length === 1 ? '1 person is' : `${people.length} people are`} ${place}: ${names.join(', ')}${rest}`;
+}
+
+/**
+ * Returns the people in a room, or the other party of a private conversation; null if presence is unknown.
+ */
+export const peopleIn = (
+	conversation: string,
+	{connection, people}: Pick<ClientSnapshot, 'connection' | 'people'>,
+): readonly Presence[] | null =>
+	people === null || ['connecting', 'offline'].includes(connection.state)
+		? null
+		: people.filter(isIn(conversation));
+
+export const isIn =
+	(conversation: string) =>
+	({nick, rooms}: Presence): boolean =>
+		conversation.startsWith('@') ? `@${toRoomName(nick)}` === conversation : rooms.includes(conversation);
+
+/** Summarizes in one line who joined, left, went away or came back between two lists; empty if no change. */
+export function describeChanges(
+	before: readonly Presence[],
+	after: readonly Presence[],
+	ownNicks: readonly string[],
+): string {
+	const isOther = ({nick}: Presence) => !ownNicks.includes(nick);
+	const earlier = new Map(before.map(presence => [presence.nick, presence]));
+	const present = new Set(after.map(({nick}) => nick));
+	const others = after.filter(isOther);
+	const joined = others.filter(({nick}) => !earlier.has(nick));
+	const left = before.filter(each => isOther(each) && !present.has(each.nick));
+	const changed = others.filter(({nick, away}) => away !== (earlier.get(nick)?.away ?? null));
+	const away = changed.filter(each => each.away !== null);
+	const back = changed.filter(each => each.away === null);
+	const reason = away.length === 1 && away[0]!.away ? `: ${safeLine(away[0]!.away)}` : '';
+	const are = ({length}: readonly Presence[]) => (length === 1 ? 'is' : 'are');
+	return [
+		sentence(joined, 'joined'),
+		sentence(left, 'left'),
+		sentence(away, `${are(away)} away${reason}`),
+		sentence(back, `${are(back)} back`),
+	]
+		.filter(text => text !== '')
+		.join('; ');
+}
+
+function sentence(people: readonly Presence[], predicate: string): string {
+	if (people.length === 0) return '';
+	const names = people.slice(0, maxNamed).map(({nick}) => safeNick(nick));
+	const last = names.pop()!;
+	if (people.length > maxNamed) return `${people.length} people ${predicate}`;
+	return `${names.length === 0 ? '' : `${names.join(', ')} and `}${last} ${predicate}`;
+}
+
+/** Formats messages as plain text without control characters. */
+export function transcript(messages: readonly ChatMessage[]): string {
+	return messages
+		.map(message => {
+			const {position, slot, nick, at} = message;
+			const rows = annotatedText(message)
+				.split('\n')
+				.map(row => safeLine(row, {keepsTabs: true}))
+				.join('\n\t');
+			return `#${position} slot ${slot} ${formatDate(at)} ${formatTime(at)} ${safeNick(nick)}: ${rows}\n`;
+		})
+		.join('');
+}

@@ -1,0 +1,396 @@
+import type {MonitoredReplica} from '../../chat/client/monitor-store.ts';
+import {neededVoters} from '../../chat/client/needed-voters.ts';
+import {countOf} from '../../common/count-of.ts';
+import {safeLine} from '../../common/safe-text.ts';
+import {fullViewName, viewName} from '../../consensus/index.ts';
+import {
+	availableVoters,
+	currentLeader,
+	describeProblem,
+	formatDuration,
+	groupReplicas,
+	hasQuorum,
+	holesOf,
+	isAccessDenied,
+	isIsolated,
+	isNonVoting,
+	isOutdated,
+	isUp,
+	lastAppliedSlot,
+	type ReplicaState,
+	replicaNames,
+	replicaOf,
+	requestedSkipText,
+	type ScreenInput,
+	stateOf,
+	waitingText,
+} from '../cluster-view.ts';
+import {glyphs} from '../glyphs.ts';
+import type {UiState} from '../state.ts';
+import {fill, type Row, type Span, selectedRow, span, truncate, widthOf} from '../text-rows.ts';
+import type {Tone} from '../theme.ts';
+import {sparkline} from './charts.ts';
+import {flow, windowOf} from './lists.ts';
+
+const stateTones: Readonly<Record<ReplicaState, Tone>> = {
+	up: 'good',
+	electing: 'warn',
+	behind: 'warn',
+	unknown: 'dim',
+	down: 'bad',
+	silent: 'bad',
+	unseen: 'warn',
+	denied: 'bad',
+};
+
+const isStarting = (replica: MonitoredReplica, {info}: ScreenInput): boolean =>
+	replica.isStarting || (replica.state === 'unknown' && info.startupStatus === 'starting');
+
+/** Returns the symbol and tone for a replica's state. */
+export function stateMark(replica: MonitoredReplica, input: ScreenInput): readonly [string, Tone] {
+	if (isNonVoting(replica) || isStarting(replica, input)) return [glyphs.electing, 'warn'];
+	if (isIsolated(replica)) return [glyphs.behind, 'warn'];
+	const state = stateOf(replica);
+	return [glyphs[state], stateTones[state]];
+}
+
+type Column = {
+	readonly name: string;
+	/** Minimum width. A column also grows to fit its heading and its longest cell. */
+	readonly width?: number;
+	readonly isLeftAligned?: true;
+	/** The value is self-reported, so it goes stale when the replica is cut off (see `isOutdated`). */
+	readonly isReported?: true;
+	/** If the table is too wide, columns with the highest value are dropped first; 0 is never dropped. */
+	readonly dropPriority: number;
+	readonly cell: (replica: MonitoredReplica, input: ScreenInput) => readonly [text: string, tone?: Tone];
+};
+
+const countCell = (value: number | undefined): readonly [string] => [
+	value === undefined ? '-' : String(value),
+];
+const stateWidth = 10;
+const maxExtraGap = 5;
+const roleLabels = {
+	leader: 'leader',
+	candidate: 'candidate',
+	follower: 'follower',
+	nonVoting: 'no vote',
+} as const;
+
+const tableColumns: readonly Column[] = [
+	{name: 'ID', width: 3, isLeftAligned: true, dropPriority: 0, cell: ({id}) => [`r${id}`, 'bold']},
+	{
+		name: 'STATE',
+		width: stateWidth,
+		isLeftAligned: true,
+		dropPriority: 0,
+		cell: (replica, input) => [stateLabel(replica, input), stateMark(replica, input)[1]],
+	},
+	{
+		name: 'VIEW',
+		isReported: true,
+		dropPriority: 0,
+		cell: ({status}) => [status === null ? '-' : viewName(status.view)],
+	},
+	{
+		name: 'LEADER',
+		isReported: true,
+		dropPriority: 0,
+		cell: (replica, input) => {
+			const leader = replica.status?.leader;
+			if (leader === undefined || leader === null) return [leader === null ? '?' : '-'];
+			const isGone = !isOutdated(replica) && isOutdated(replicaOf(input.monitor, leader) ?? replica);
+			if (isGone) return [`(r${leader})`, 'dim'];
+			return [`r${leader}`, replica.id === currentLeader(input.monitor).id ? 'accent' : 'plain'];
+		},
+	},
+	{
+		name: 'ROLE',
+		width: 9,
+		isLeftAligned: true,
+		dropPriority: 3,
+		// An isolated leader, or the leader of an older view, still reports itself as leader.
+		cell: (replica, {monitor}) => {
+			if (isOutdated(replica)) return ['unknown', 'dim'];
+			const {role} = replica.status!;
+			if (role === 'leader')
+				return replica.id === currentLeader(monitor).id ? [roleLabels.leader, 'accent'] : ['deposed', 'dim'];
+			return [roleLabels[role]];
+		},
+	},
+	{name: 'ACCEPTED', isReported: true, dropPriority: 6, cell: ({status}) => countCell(status?.accepted)},
+	{name: 'DECIDED', isReported: true, dropPriority: 5, cell: ({status}) => countCell(status?.decided)},
+	{name: 'APPLIED', isReported: true, dropPriority: 1, cell: ({status}) => countCell(status?.appliedSlot)},
+	{
+		name: 'BEHIND',
+		isReported: true,
+		dropPriority: 4,
+		// Replicas report at different times, so under load a gap does not necessarily mean lag.
+		cell: ({status, state}, {monitor}) => [
+			status === null ? '-' : String(lastAppliedSlot(monitor) - status.appliedSlot),
+			state === 'behind' ? 'warn' : 'plain',
+		],
+	},
+	{
+		name: 'LOG HASH',
+		width: 8,
+		isLeftAligned: true,
+		dropPriority: 0,
+		cell: hashCell,
+	},
+	{
+		name: 'RTT',
+		width: 5,
+		dropPriority: 7,
+		cell: ({roundTripMs, state}) => [
+			roundTripMs === null || state === 'down' ? '-' : `${Math.max(1, Math.round(roundTripMs))}ms`,
+		],
+	},
+];
+
+function stateLabel(replica: MonitoredReplica, input: ScreenInput): string {
+	const state = stateOf(replica);
+	const {sinceMs} = replica;
+	if (isStarting(replica, input)) return `${glyphs.electing} starting`;
+	if (isNonVoting(replica)) return `${glyphs.electing} learning`;
+	if (isIsolated(replica))
+		return `${glyphs.behind} ${replica.status?.faults?.isIsolated ? 'isolated' : 'deaf'}`;
+	if (state === 'denied') return `${glyphs.denied} no access`;
+	const label = `${glyphs[state]} ${state === 'electing' ? 'elect' : state}`;
+	const age = input.now - sinceMs;
+	const labelWithAge = `${label} ${formatDuration(age)}`;
+	return state === 'up' || age < 1000 || widthOf(labelWithAge) > stateWidth ? label : labelWithAge;
+}
+
+export function hashCell(
+	{id}: MonitoredReplica,
+	{monitor: {agreement}}: ScreenInput,
+): readonly [string, Tone?] {
+	const hash = agreement.hashes.find(each => each.id === id)?.hash;
+	if (hash === undefined) return ['--------', 'dim'];
+	const isDifferent = agreement.state === 'diverged' && hash !== agreement.hashes[0]?.hash;
+	return [hash.slice(0, 8), isDifferent ? 'alarm' : 'plain'];
+}
+
+/**
+ * Builds the replica table and its heading in at most `height` rows, scrolled to the selected replica.
+ * Columns that do not fit are dropped.
+ */
+export function replicaTable(
+	state: UiState,
+	input: ScreenInput,
+	width: number,
+	height: number,
+	isFocused: boolean,
+): readonly Row[] {
+	const {monitor} = input;
+	const {replicas} = monitor;
+	let columns = tableColumns.map(column => {
+		const cells = replicas.map(replica => cellOf(replica, column, input));
+		const widths = [column.name, ...cells.map(({text}) => text)].map(widthOf);
+		return {...column, cells, width: Math.max(column.width ?? 0, ...widths)};
+	});
+	const total = () => 2 + columns.reduce((sum, column) => sum + column.width + 1, 0);
+	// Drop columns rather than shrink the gaps below two spaces.
+	while (total() + columns.length - 1 > width && columns.some(({dropPriority}) => dropPriority > 0)) {
+		const first = Math.max(...columns.map(({dropPriority}) => dropPriority));
+		columns = columns.filter(({dropPriority}) => dropPriority !== first);
+	}
+
+	// Spread any spare width over the gaps, so that the table fills its pane.
+	const gap = fill(
+		1 + Math.min(maxExtraGap, Math.max(0, Math.floor((width - total() + 1) / columns.length))),
+	);
+	const padded = (cell: Span, column: (typeof columns)[number]): Row => {
+		const padding = fill(column.width - widthOf(cell.text));
+		return column.isLeftAligned ? [cell, padding, gap] : [padding, cell, gap];
+	};
+	const head: Row = [span('  '), ...columns.flatMap(column => padded(span(column.name, 'dim'), column))];
+	const rows = replicas.map((replica, index): Row => {
+		const cells = columns.flatMap(column => padded(column.cells[index]!, column));
+		const isSelected = isFocused && replica.id === state.selectedReplica;
+		return isSelected ? selectedRow([span(`${glyphs.selected} `), ...cells], width) : [span('  '), ...cells];
+	});
+	const selected = replicas.findIndex(({id}) => id === state.selectedReplica);
+	return [head, ...windowOf(rows, selected, height - 1)];
+}
+
+/** Renders a table cell. Values that may be stale are dimmed and parenthesized. */
+function cellOf(replica: MonitoredReplica, column: Column, input: ScreenInput): Span {
+	const [text, tone = 'plain'] = column.cell(replica, input);
+	const isOld = column.isReported && replica.status !== null && isOutdated(replica);
+	return isOld ? span(`(${text})`, 'dim') : span(text, tone);
+}
+
+export function agreementRow({monitor}: ScreenInput, width: number): Row {
+	const {agreement} = monitor;
+	const text = truncate(safeLine(agreement.description), width - 2);
+	switch (agreement.state) {
+		case 'identical': {
+			// Shorten the wording rather than truncate, so that the slot and the replicas stay visible.
+			const {comparedAt, hashes} = agreement;
+			const names = replicaNames(hashes.map(({id}) => id).sort((one, other) => one - other));
+			const texts = [
+				`hashes ${safeLine(agreement.description)}`,
+				`hashes identical up to slot ${comparedAt} on ${names}`,
+				`identical up to ${comparedAt} on ${names}`,
+				`same to ${comparedAt}: ${names}`,
+			];
+			return [
+				span(glyphs.ok, 'good'),
+				span(` ${texts.find(each => widthOf(each) + 2 <= width) ?? texts.at(-1)}`),
+			];
+		}
+		case 'diverged':
+			return [span(`!! ${text} `, 'alarm')];
+		case 'unknown':
+			return [span(`? ${text}`, 'dim')];
+	}
+}
+
+/** Lists the remaining fault tolerance, holes and replica problems in at most `height` rows. */
+export function warningRows(input: ScreenInput, width: number, height: number): readonly Row[] {
+	const {monitor} = input;
+	const spans = monitor.replicas.flatMap((replica): Row => {
+		const {id, status} = replica;
+		const state = stateOf(replica);
+		const faults = isUp(replica) ? status!.faults : null;
+		const faultSpans = [
+			...(faults?.isIsolated ? [span(`! r${id} isolated`, 'warn')] : []),
+			...(faults && faults.loss > 0
+				? [span(`! r${id} loses ${Math.round(faults.loss * 100)}%`, 'warn')]
+				: []),
+		];
+		if (isNonVoting(replica)) return [span(`${glyphs.electing} r${id} has no vote`, 'warn'), ...faultSpans];
+		if (state === 'up' || state === 'unknown' || isIsolated(replica)) return faultSpans;
+		const [mark, tone] = stateMark(replica, input);
+		if (isStarting(replica, input)) return [span(`${mark} r${id} is starting`, tone)];
+		return [span(`${mark} r${id} ${safeLine(describeProblem(replica)) || state}`, tone), ...faultSpans];
+	});
+	return flow([...capacitySpans(input), ...holeSpans(input), ...spans], width, height);
+}
+
+function holeSpans({monitor}: ScreenInput): Row {
+	return groupReplicas(monitor, replica => holesOf(replica)[0]).map(([slot, ids]) =>
+		span(`${glyphs.hole} hole at ${slot}${requestedSkipText(monitor, slot)} on ${replicaNames(ids)}`, 'bad'),
+	);
+}
+
+function capacitySpans({client, monitor, info}: ScreenInput): Row {
+	const quorum = hasQuorum(monitor);
+	if (quorum === null) return isAccessDenied(monitor) ? [] : [span(waitingText(info), 'dim')];
+	const up = availableVoters(monitor).length;
+	const needed = neededVoters(monitor.replicas);
+	const spareReplicas = up - needed;
+	if (!quorum) return [span(`NO QUORUM: ${up} of ${info.replicaCount} up, ${needed} needed`, 'alarm')];
+	const replicasToStart = client.serviceState?.replicasToStart ?? 0;
+	if (replicasToStart > 0) return [span(`NEW CLUSTER: start ${replicasToStart} more`, 'alarm')];
+	if (spareReplicas === 0) return [span('one more failure stops the chat', 'warn')];
+	return [span(`${spareReplicas} more may fail`, 'dim')];
+}
+
+const latencyWindowMs = 60_000;
+
+/** Latency percentiles of the user's messages in the last minute, measured from Enter to the decision. */
+function latencySpans({client, now}: ScreenInput): Row {
+	const times = client.pending
+		.flatMap(({state, sinceMs, completedAt = 0}) =>
+			state === 'decided' && now - completedAt < latencyWindowMs ? [completedAt - sinceMs] : [],
+		)
+		.sort((one, other) => one - other);
+	if (times.length === 0) return [];
+	const at = (share: number) => formatDuration(times[Math.max(0, Math.ceil(share * times.length) - 1)]!);
+	return [span(`  own p50 ${at(0.5)} p99 ${at(0.99)}`, 'dim')];
+}
+
+/** Zero padding for the throughput chart, so that an idle cluster does not cause a redraw every second. */
+const idleHistory = Array.from({length: 60}, () => 0);
+
+export function throughputRow(input: ScreenInput, width: number): Row {
+	const {perSecond, history} = input.monitor.throughput;
+	const chartWidth = Math.max(4, Math.min(60, width - 40));
+	return [
+		span('msg/s ', 'dim'),
+		span(sparkline([...idleHistory, ...history], chartWidth), 'dim'),
+		span(`  ${perSecond}/s`),
+		...latencySpans(input),
+	];
+}
+
+/** Builds the legend of state symbols and colours: green is healthy, yellow degraded and red unavailable. */
+function symbolRows(): readonly Row[] {
+	const {up, electing, behind, down, silent, unseen} = glyphs;
+	const label = (text: string) => span(` ${text.padEnd(10)} `, 'dim');
+	return [
+		[
+			label('colours'),
+			span('healthy  ', 'good'),
+			span('waiting or degraded  ', 'warn'),
+			span('missing', 'bad'),
+		],
+		[label('symbols'), span(`${up} up  `, 'good'), span(`${electing} electing, no vote  `, 'warn')],
+		[
+			label(''),
+			span(`${behind} behind or isolated  `, 'warn'),
+			span(`${unseen} not reachable from here`, 'warn'),
+		],
+		[
+			label(''),
+			span(`${down} down  `, 'bad'),
+			span(`${silent} silent  `, 'bad'),
+			span('(20) out of date', 'dim'),
+		],
+	];
+}
+
+export function detailRows(state: UiState, input: ScreenInput): readonly Row[] {
+	const replica = replicaOf(input.monitor, state.selectedReplica);
+	if (replica === undefined) return [];
+	const {status} = replica;
+	const pair = (name: string, value: string): Row => [span(` ${name.padEnd(10)} `, 'dim'), span(value)];
+	const shownState = stateOf(replica);
+	const problem = safeLine(describeProblem(replica));
+	const stateText = problem === '' ? shownState : `${shownState}: ${problem}`;
+	if (status === null) return [pair('address', safeLine(replica.address)), pair('state', stateText)];
+	return [
+		pair('address', safeLine(replica.address)),
+		pair('state', `${stateText}; seen here for ${formatDuration(input.now - replica.sinceMs)}`),
+		...(isUp(replica)
+			? isIsolated(replica)
+				? [pair('', 'isolated, so this may be stale:')]
+				: []
+			: [pair('', 'its last report:')]),
+		pair(
+			'view',
+			`${fullViewName(status.view)}, leader ${status.leader === null ? 'unknown' : `r${status.leader}`}, it is ${status.role}${status.isSuspecting ? ', SUSPECTS the leader' : ''}`,
+		),
+		pair(
+			'slots',
+			`accepted ${status.accepted}, decided ${status.decided}, applied ${status.appliedSlot}, snapshot ${status.compactedThrough}`,
+		),
+		pair('holes', status.holes.join(' ') || 'none'),
+		pair(
+			'waiting',
+			`${countOf(status.waiting, 'request')}; skips requested: ${status.skips.join(' ') || 'none'}`,
+		),
+		pair('chat', `${countOf(status.messages, 'message')}; ${countOf(status.clients, 'client')} connected`),
+		pair('peers', replicaNames(status.connectedPeers)),
+		pair(
+			'faults',
+			status.faults === null
+				? 'fault commands disabled'
+				: `loss ${Math.round(status.faults.loss * 100)}%${status.faults.isIsolated ? ', ISOLATED' : ''}, dropped ${status.faults.dropped}`,
+		),
+		pair(
+			'counts',
+			`${countOf(status.counts.viewsEntered, 'view')} entered, ${countOf(status.counts.noOps, 'no-op')}, ${countOf(status.counts.retriesAnswered, 'retry', 'retries')} answered`,
+		),
+		pair('hash', `${status.hash.slice(0, 32)} after slot ${status.hashSlot}`),
+		pair(
+			'last seen',
+			isUp(replica) ? 'now' : `${formatDuration(input.now - (replica.lastSeenAt ?? input.now))} ago`,
+		),
+		...symbolRows(),
+	];
+}

@@ -1,0 +1,233 @@
+import {suggestion} from '../common/suggestion.ts';
+import type {ScreenInput, SessionInfo} from './cluster-view.ts';
+import {choice, replicaNumber} from './slash-commands/arguments.ts';
+import {chatCommands} from './slash-commands/chat.ts';
+import type {
+	CommandContext,
+	LineContext,
+	LineResult,
+	ParsedValues,
+	SlashArgument,
+	SlashCommand,
+} from './slash-commands/command.ts';
+import {displayCommands} from './slash-commands/display.ts';
+import {faultCommands, networkCommands} from './slash-commands/faults.ts';
+import {machineCommands} from './slash-commands/machines.ts';
+import {messageCommands} from './slash-commands/messages.ts';
+import {loadCommands, requestCommands} from './slash-commands/requests.ts';
+import {roomCommands} from './slash-commands/rooms.ts';
+import {paneCommands, searchCommands, viewCommands} from './slash-commands/views.ts';
+import type {Completion, UiState, UpdateResult} from './state.ts';
+import {openMenu} from './update/display.ts';
+import {showNotice, withEffects} from './update/results.ts';
+
+const onlyForOperators = 'only operators of the cluster can do that';
+
+const helpCommands = {
+	help: {
+		description: 'all commands and keys; or one command',
+		arguments: [{name: 'command', isOptional: true, choices: commandChoices}],
+		example: '/help kill',
+		aliases: ['keys'],
+		keys: {panes: ['?', '/'], anywhere: ['ctrl+g']},
+		hint: 'commands',
+		run: ({state, input, texts}: CommandContext): UpdateResult => {
+			const name = nameOf(texts.command);
+			if (name === undefined) return withEffects(openMenu(state));
+			const isForOthers = input.info.isMember && commandOf(name).needsSecret;
+			return showNotice(state, isForOthers ? `/${name}: ${onlyForOperators}` : describeCommand(name), input);
+		},
+		runInLineMode: ({texts}: LineContext): LineResult => {
+			const name = nameOf(texts.command);
+			if (name !== undefined) return {lines: [describeCommand(name)]};
+			const lines = slashNames
+				.filter(each => commandOf(each).runInLineMode)
+				.map(each => `${usageOf(each)}: ${commandOf(each).description}`);
+			return {lines: [...lines, '// begins a message that starts with a slash']};
+		},
+	},
+} as const satisfies Readonly<Record<string, SlashCommand>>;
+
+/**
+ * All slash commands. Their order breaks ties in completion. To add a command, add it to one of the tables in
+ * `slash-commands/`.
+ */
+const slashCommands = {
+	...faultCommands,
+	...loadCommands,
+	...viewCommands,
+	...helpCommands,
+	...networkCommands,
+	...paneCommands,
+	...searchCommands,
+	...messageCommands,
+	...chatCommands,
+	...roomCommands,
+	...requestCommands,
+	...machineCommands,
+	...displayCommands,
+} as const satisfies Readonly<Record<string, SlashCommand>>;
+
+export type SlashName = keyof typeof slashCommands;
+export const slashNames = Object.keys(slashCommands) as readonly SlashName[];
+export const commandOf = (name: SlashName): SlashCommand => slashCommands[name];
+export const slashArgumentsOf = (name: SlashName): readonly SlashArgument[] =>
+	commandOf(name).arguments ?? [];
+export const exampleOf = (name: SlashName): string => commandOf(name).example ?? `/${name}`;
+
+/** The sections of the help, in display order. */
+const groups = {
+	Chat: {...chatCommands, ...requestCommands},
+	Messages: messageCommands,
+	Rooms: roomCommands,
+	Search: searchCommands,
+	Screens: {...viewCommands, ...paneCommands},
+	'Faults and load': {...faultCommands, ...networkCommands, ...loadCommands},
+	Machines: machineCommands,
+	General: {...helpCommands, ...displayCommands},
+};
+
+/** Each help section with the names of its commands. */
+export const commandGroups = Object.entries(groups).map(
+	([group, commands]) => [group, Object.keys(commands) as readonly SlashName[]] as const,
+);
+
+/** Whether a command is available to this user at all, given their role and --read-only. */
+export function isOffered(name: SlashName, {isMember, isReadOnly}: SessionInfo): boolean {
+	const {needsSecret, isWrite} = commandOf(name);
+	return !(needsSecret && isMember) && !(isWrite && isReadOnly);
+}
+
+export const offeredCommands = (info: SessionInfo): readonly SlashName[] =>
+	slashNames.filter(name => isOffered(name, info));
+
+function commandChoices(_: UiState, {info}: ScreenInput): readonly Completion[] {
+	return offeredCommands(info).map(name => choice(name, commandOf(name).description));
+}
+
+/**
+ * Returns the commands that `word` could refer to. An exact name or alias matches even if the command is
+ * unavailable, so that the user can be told why. A prefix matches only `offered` commands, by name or else by
+ * alias.
+ */
+export function commandsMatching(word: string, offered: readonly SlashName[]): readonly SlashName[] {
+	const exact = nameOf(word);
+	if (exact !== undefined) return [exact];
+	const byName = offered.filter(name => distanceToName(word, name) === 1);
+	return byName.length > 0 ? byName : offered.filter(name => distanceToName(word, name) === 2);
+}
+
+/** Resolves a command name or alias, with or without the leading slash. */
+export function nameOf(text = ''): SlashName | undefined {
+	const word = text.replace(/^\//, '').toLowerCase();
+	return (
+		slashNames.find(name => name === word) ?? slashNames.find(name => commandOf(name).aliases?.includes(word))
+	);
+}
+
+/** Ranks `word` against a command: 0 exact, 1 name prefix, 2 alias prefix, 3 substring, Infinity no match. */
+export function distanceToName(word: string, name: SlashName): number {
+	const typed = word.replace(/^\//, '').toLowerCase();
+	const names: readonly string[] = [name, ...(commandOf(name).aliases ?? [])];
+	if (names.includes(typed)) return 0;
+	if (name.startsWith(typed)) return 1;
+	if (names.some(each => each.startsWith(typed))) return 2;
+	return names.some(each => each.includes(typed)) ? 3 : Number.POSITIVE_INFINITY;
+}
+
+/** Returns a command's syntax, such as `/kill [replicas]` or `/goto <number>`. */
+export const usageOf = (name: SlashName): string =>
+	[
+		`/${name}`,
+		...slashArgumentsOf(name).map(each => (each.isOptional ? `[${each.name}]` : `<${each.name}>`)),
+	].join(' ');
+
+/** Returns a command's one-line help: syntax, description and example. */
+const describeCommand = (name: SlashName): string =>
+	`${usageOf(name)}: ${commandOf(name).description}; for example ${exampleOf(name)}`;
+
+/** Returns why a command is currently unavailable, or null if it can run. */
+export function refusalOfCommand(name: SlashName, context: CommandContext): string | null {
+	const {isWrite, needsSecret, refusal} = commandOf(name);
+	if (needsSecret && context.input.info.isMember) return onlyForOperators;
+	return isWrite && context.input.info.isReadOnly
+		? 'read-only: restart without --read-only'
+		: (refusal?.(context) ?? null);
+}
+
+/** Whether a line would be a command, but for the blanks before its slash. */
+export const isIndentedCommand = (line: string): boolean => /^\s+\/[a-z]/i.test(line);
+
+export type ParsedInput =
+	| {readonly type: 'text'; readonly text: string}
+	| {readonly type: 'command'; readonly name: SlashName; readonly values: ParsedValues}
+	| {readonly type: 'wrong'; readonly reason: string};
+
+/**
+ * Parses an entered line. `//` starts a message that begins with a slash. Only `offered` commands can be abbreviated,
+ * or are suggested for a misspelled name.
+ */
+export function parseInput(line: string, idLimit: number, offered = slashNames): ParsedInput {
+	if (!line.startsWith('/')) return {type: 'text', text: line};
+	if (line.startsWith('//')) return {type: 'text', text: line.slice(1)};
+	const trimmed = line.trim();
+	const [head = ''] = trimmed.split(/\s/, 1);
+	// Treat `/skip!` as `/skip !`.
+	const word = head.replace(/!$/, '');
+	const names = word === '/' ? [] : commandsMatching(word, offered);
+	const [name] = names;
+	if (name === undefined) {
+		const hint = suggestion(word.slice(1).toLowerCase(), offered).replace('mean ', 'mean /');
+		return {
+			type: 'wrong',
+			reason: `unknown command ${head}${hint || '; /help lists them, // begins a message'}`,
+		};
+	}
+
+	if (names.length > 1) return {type: 'wrong', reason: `${word} is ambiguous: /${names.join(', /')}`};
+
+	const rest = afterWord(trimmed, word);
+	return commandOf(name).needsConfirmation && rest.endsWith('!')
+		? parseArguments(name, rest.slice(0, -1).trimEnd(), idLimit, {isTyped: true, skipConfirmation: true})
+		: parseArguments(name, rest, idLimit, {isTyped: true});
+}
+
+/** Returns what follows the first word. Text that starts on a line of its own keeps its indentation. */
+const afterWord = (text: string, word: string): string => text.slice(word.length).replace(/^\s*\n|^\s+/, '');
+
+function parseArguments(
+	name: SlashName,
+	text: string,
+	idLimit: number,
+	how: Pick<ParsedValues, 'isTyped' | 'skipConfirmation'>,
+): ParsedInput {
+	const numbers: Record<string, number> = {};
+	const texts: Record<string, string> = {};
+	const wrong = (reason: string): ParsedInput => ({type: 'wrong', reason: `${usageOf(name)}: ${reason}`});
+	let ids: ParsedValues['ids'];
+	let rest = text;
+	for (const argument of slashArgumentsOf(name)) {
+		const value = argument.rest ? rest : (/^\S+/.exec(rest)?.[0] ?? '');
+		rest = afterWord(rest, value);
+		if (value === '') {
+			if (argument.isOptional) continue;
+			return wrong(`${argument.name} is missing, as in ${exampleOf(name)}`);
+		}
+
+		if (argument.rest === 'replicas') {
+			const {expected, parse} = replicaNumber(idLimit);
+			const words = value.toLowerCase().split(/[\s,]+/);
+			const wrongWord = words.find(word => word !== 'all' && parse(word) === undefined);
+			if (wrongWord !== undefined) return wrong(`${wrongWord} is not ${expected}, or all`);
+			ids = words.includes('all') ? 'all' : [...new Set(words.map(word => parse(word)!))];
+		} else if (argument.number) {
+			const {expected, parse} = argument.number(idLimit);
+			const number = parse(value);
+			if (number === undefined) return wrong(`${value} is not ${expected}`);
+			numbers[argument.name] = number;
+		} else texts[argument.name] = value;
+	}
+
+	if (rest !== '') return wrong(`unexpected argument: ${rest}`);
+	return {type: 'command', name, values: {numbers, texts, ...(ids && {ids}), ...how}};
+}

@@ -1,0 +1,119 @@
+import {nick as nickType} from '../../chat/argument-types.ts';
+import {maxAwayLength} from '../../chat/protocol/events.ts';
+import {isUp} from '../cluster-view.ts';
+import {messagesIn} from '../conversations.ts';
+import {foldKey} from '../message-text/render-text.ts';
+import {participantsText, transcript} from '../panes/participants.ts';
+import {copySelection, plainChat} from '../update/clipboard.ts';
+import {toggleVisibleFold} from '../update/folding.ts';
+import {say, showError, showNotice, withEffects, withToast} from '../update/results.ts';
+import {nickChoices, replicaChoices, replicaNumber} from './arguments.ts';
+import type {SlashCommand} from './command.ts';
+
+/** Commands about the chat and this client's connection. */
+export const chatCommands = {
+	nick: {
+		description: 'change your nick',
+		arguments: [{name: 'name', choices: nickChoices}],
+		example: '/nick alice',
+		isWrite: true,
+		run: ({state, input, texts}) => {
+			const nick = nickType.parse(texts.name ?? '');
+			return nick === undefined
+				? showError(state, `a nick is ${nickType.expected}`, input)
+				: withEffects(withToast(state, `requesting the nick ${nick}`, input), {type: 'rename', nick});
+		},
+		runInLineMode: ({texts}) => ({state: {nick: texts.name!}}),
+	},
+	me: {
+		description: 'describe an action, as on IRC',
+		aliases: ['action'],
+		arguments: [{name: 'text', rest: 'text'}],
+		example: '/me waves',
+		isWrite: true,
+		run: ({state, texts}) => withEffects(state, say(state, `* ${state.nick} ${texts.text ?? ''}`)),
+		runInLineMode: ({state: {nick}, texts}) => ({message: {text: `* ${nick} ${texts.text}`}}),
+	},
+	who: {
+		description: 'list the people in this conversation',
+		aliases: ['names'],
+		run: ({state, input}) => showNotice(state, participantsText(input.client, state.conversation), input),
+		runInLineMode: ({state: {room}, client}) => ({lines: [participantsText(client, room)]}),
+	},
+	away: {
+		description: 'mark yourself as away until you write or run it again',
+		arguments: [{name: 'reason', rest: 'text', isOptional: true}],
+		example: '/away lunch',
+		isWrite: true,
+		run: ({state, input, texts: {reason}}) => {
+			const {away, text, isRefused} = toggleAway(state.away, reason);
+			if (isRefused) return showError(state, text, input);
+			return withEffects(withToast({...state, away}, text, input), {type: 'presence'});
+		},
+		runInLineMode: ({state, texts: {reason}}) => {
+			const {away, text} = toggleAway(state.away, reason);
+			return {state: {away}, lines: [text]};
+		},
+	},
+	editor: {
+		description: 'write in your own editor ($VISUAL, $EDITOR)',
+		keys: {line: ['ctrl+x']},
+		arguments: [{name: 'text', rest: 'text', isOptional: true}],
+		example: '/editor',
+		run: ({state, texts}) => withEffects(state, {type: 'edit', text: texts.text ?? state.line.text}),
+	},
+	save: {
+		description: 'write the loaded messages to a new file',
+		arguments: [{name: 'file', rest: 'text'}],
+		example: '/save chat.txt',
+		run: ({state, input, texts}) =>
+			withEffects(state, {type: 'save', path: texts.file ?? '', text: transcript(messagesIn(state, input))}),
+	},
+	copy: {
+		description: 'copy the message that was found, or the last one; in the monitor, the state hash',
+		keys: {panes: ['y']},
+		run: ({state, input}) => copySelection(state, input),
+	},
+	more: {
+		description: 'unfold a long message on the screen, or fold it again',
+		keys: {line: [foldKey]},
+		run: ({state, input}) => toggleVisibleFold(state, input),
+	},
+	plain: {
+		description: 'the chat as plain text, to select it with the mouse',
+		run: ({state, input}) => withEffects(state, {type: 'plainView', text: plainChat(state, input)}),
+	},
+	connect: {
+		description: 'connect to another replica',
+		arguments: [{name: 'replica', number: replicaNumber, choices: (_, input) => replicaChoices(input)}],
+		example: '/connect r1',
+		refusal: ({input: {monitor}, numbers: {replica: id}}) =>
+			id === undefined || monitor.replicas.some(each => each.id === id && isUp(each))
+				? null
+				: `r${id} does not answer`,
+		run: ({state, input, numbers}) => {
+			const id = numbers.replica!;
+			return withEffects(withToast(state, `connecting to r${id}`, input), {type: 'connect', id});
+		},
+	},
+	status: {
+		description: 'the connection, and whether the replicas agree',
+		run: ({state, input: {client, monitor, now}}) =>
+			showNotice(state, `${client.connection.description}; ${monitor.agreement.description}`, {now}),
+		runInLineMode: ({client, monitorAdvice}) => ({
+			lines: [`${client.connection.description}; for all replicas ${monitorAdvice}`],
+		}),
+	},
+} as const satisfies Readonly<Record<string, SlashCommand>>;
+
+/** Returns the new away status after `/away`, and the feedback to show to the user. */
+function toggleAway(
+	before: string | null,
+	reason = '',
+): {readonly away: string | null; readonly text: string; readonly isRefused?: true} {
+	if (reason.length > maxAwayLength)
+		return {away: before, text: `the reason is limited to ${maxAwayLength} characters`, isRefused: true};
+	return reason === '' && before !== null
+		? {away: null, text: 'you are back'}
+		: {away: reason, text: 'you are away until you write, or enter /away'};
+}

@@ -1,0 +1,120 @@
+import type {ArgumentType} from '../../chat/argument-types.ts';
+import type {ClientSnapshot} from '../../chat/client/client-store.ts';
+import type {ReadRequest} from '../../chat/protocol/events.ts';
+import type {MessageKind} from '../../chat/state/rooms.ts';
+import type {ReplicaId} from '../../consensus/index.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import type {Completion, UiState, UpdateResult} from '../state.ts';
+
+/**
+ * The context in which a key binding applies. `line` covers views with an input line, where letters are typed
+ * as text; `message` replaces it while a message is selected; `panes` covers all other views, where letters
+ * are shortcuts. `held`, `dialog`, `menu` and `search` are modal; otherwise the most specific scope wins.
+ */
+export type KeyScope =
+	| 'anywhere'
+	| 'line'
+	| 'message'
+	| 'popup'
+	| 'panes'
+	| 'monitor'
+	| 'log'
+	| 'events'
+	| 'batch'
+	| 'held'
+	| 'dialog'
+	| 'menu'
+	| 'search';
+
+export type SlashArgument = {
+	readonly name: string;
+	readonly isOptional?: true;
+	/** The argument takes the rest of the line instead of one word: free text, or replica ids or `all`. */
+	readonly rest?: 'text' | 'replicas';
+	/** Parser for a numeric argument. `idLimit` is the exclusive upper bound of replica ids. */
+	readonly number?: (idLimit: number) => ArgumentType<number>;
+	/** Returns the argument's completions. `earlier` holds the arguments typed so far. */
+	readonly choices?: (
+		state: UiState,
+		input: ScreenInput,
+		earlier: readonly string[],
+	) => readonly Completion[];
+};
+
+export type ParsedValues = {
+	/** Validated numeric arguments by name: ids, slots, counts, and fractions from 0 to 1. */
+	readonly numbers: Readonly<Record<string, number>>;
+	readonly texts: Readonly<Record<string, string>>;
+	readonly ids?: readonly ReplicaId[] | 'all';
+	/**
+	 * Set by a trailing `!`, as in `/kill r1!`. Skips the confirmation unless the command would make the chat
+	 * unavailable.
+	 */
+	readonly skipConfirmation?: true;
+	/** Set if the command was typed in the input line rather than run by a shortcut or from the menu. */
+	readonly isTyped?: true;
+};
+export type CommandContext = ParsedValues & {readonly state: UiState; readonly input: ScreenInput};
+
+/**
+ * The definition of a slash command. Parsing, completion, shortcuts, the menu, line mode and docs/keys.md are
+ * all derived from it.
+ */
+export type SlashCommand = {
+	readonly description: string;
+	/** The command's arguments, in order; none by default. */
+	readonly arguments?: readonly SlashArgument[];
+	/** An example for the help and for error messages; required if the command takes arguments. */
+	readonly example?: string;
+	readonly aliases?: readonly string[];
+	readonly keys?: Readonly<Partial<Record<KeyScope, readonly string[]>>>;
+	/** The label shown next to the command's shortcut in the hint bar. */
+	readonly hint?: string;
+	/** The command asks for confirmation before it acts. */
+	readonly needsConfirmation?: true;
+	/** When the typed command acts without asking nevertheless, as a clause that can follow "unless". */
+	readonly asksUnless?: string;
+	/** The command sends a message or injects a fault, so --read-only disables it. */
+	readonly isWrite?: true;
+	/** The command requires the cluster secret, so it is hidden from members. */
+	readonly needsSecret?: true;
+	/** Returns why the command is currently unavailable, or null if it can run. */
+	readonly refusal?: (context: CommandContext) => string | null;
+	readonly run: (context: CommandContext) => UpdateResult;
+	/** Runs the command in line mode. Commands without this handler are available only in the TUI. */
+	readonly runInLineMode?: (context: LineContext) => LineResult;
+};
+
+/** The user's state in line mode. */
+export type LineState = {
+	readonly nick: string;
+	/** The destination of the user's messages: a room, or `@bob`. */
+	readonly room: string;
+	/** The rooms whose messages are printed, in addition to private messages. */
+	readonly rooms: readonly string[];
+	/** The away message, which may be empty; null if the user is not away. */
+	readonly away: string | null;
+};
+export type LineContext = {
+	readonly state: LineState;
+	readonly client: ClientSnapshot;
+	readonly numbers: ParsedValues['numbers'];
+	readonly texts: ParsedValues['texts'];
+	/** Advice on how to view the state of all replicas. */
+	readonly monitorAdvice: string;
+};
+type LineMessage = {
+	readonly text: string;
+	readonly room?: string;
+	readonly kind?: MessageKind | undefined;
+};
+export type LineResult = {
+	readonly state?: Partial<LineState>;
+	/** Messages to read from the history; undefined if the command was invalid. */
+	readonly wanted?: ReadRequest | undefined;
+	/** A message to send to the chat. */
+	readonly message?: LineMessage;
+	/** Lines to print. */
+	readonly lines?: readonly string[];
+	readonly quits?: true;
+};

@@ -1,0 +1,62 @@
+import {oneOf} from '../../chat/argument-types.ts';
+import {suggestion} from '../../common/suggestion.ts';
+import {isSetting, type SettingName, settingNames, settingOf} from '../settings.ts';
+import type {UpdateResult} from '../state.ts';
+import {confirmQuit} from '../update/confirmations.ts';
+import {setMouse} from '../update/display.ts';
+import {showError, showNotice, withEffects, withToast} from '../update/results.ts';
+import {choice} from './arguments.ts';
+import type {CommandContext, SlashCommand} from './command.ts';
+
+/** Commands that control the TUI itself: settings, clearing notices and quitting. */
+export const displayCommands = {
+	set: {
+		description: `show or change settings: ${settingNames.join(', ')}`,
+		arguments: [
+			{
+				name: 'setting',
+				isOptional: true,
+				choices: () =>
+					settingNames.map(name => ({...choice(name, settingOf(name).description), text: `${name} `})),
+			},
+			{
+				name: 'value',
+				isOptional: true,
+				choices: (_state, _input, [name = '']) =>
+					isSetting(name) ? settingOf(name).values.map(value => choice(value)) : [],
+			},
+		],
+		example: '/set theme light',
+		run: changeSetting,
+	},
+	clear: {
+		description: 'hide notices and the unread line, and redraw the screen',
+		keys: {anywhere: ['ctrl+l']},
+		run: ({state}) => withEffects({...state, firstUnread: null, anchor: null, notices: []}, {type: 'redraw'}),
+	},
+	quit: {
+		description: 'quit; the TUI asks whether to stop the replicas that it started',
+		run: ({state, input}) => confirmQuit(state, input),
+		runInLineMode: () => ({quits: true}),
+	},
+} as const satisfies Readonly<Record<string, SlashCommand>>;
+
+/** Runs /set: changes a setting, shows it if no value is given, or lists all settings if no name is given. */
+function changeSetting({state, input, texts: {setting: name, value}}: CommandContext): UpdateResult {
+	const show = (each: SettingName) => `${each} ${settingOf(each).get(state)}`;
+	if (name === undefined)
+		return showNotice(state, `${settingNames.map(show).join(', ')}; /set NAME VALUE changes one`, input);
+	if (!isSetting(name))
+		return showError(
+			state,
+			`unknown setting ${name}${suggestion(name, settingNames)}; /set lists them`,
+			input,
+		);
+	const {values, description, set} = settingOf(name);
+	if (value === undefined)
+		return showNotice(state, `${show(name)} (${values.join(', ')}): ${description}`, input);
+	if (!values.includes(value)) return showError(state, `${name} is ${oneOf(...values).expected}`, input);
+	if (name === 'mouse') return setMouse(state, value === 'on', input);
+	const place = name === 'bell' ? ` in ${state.conversation}` : '';
+	return withEffects(withToast({...state, ...set(state, value)}, `${name}: ${value}${place}`, input));
+}

@@ -1,0 +1,179 @@
+import {messageAt} from '../../chat/client/message-history.ts';
+import {describeDenial} from '../../chat/protocol/event-text.ts';
+import {emojiRule} from '../../chat/protocol/target-validation.ts';
+import {emojiByName} from '../../chat/state/amendments.ts';
+import {type ChatMessage, emojiNames, type Reference} from '../../chat/state/types.ts';
+import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {conversationOf, isByUser, messagesIn} from '../conversations.ts';
+import {withLineInHistory} from '../input-history.ts';
+import {sanitizeInput, withText} from '../line-editor.ts';
+import {loadEmoji} from '../message-text/packages.ts';
+import type {UiState, UpdateResult} from '../state.ts';
+import {ask} from '../update/confirmations.ts';
+import {say, showError, withEffects, withLine, withoutReference} from '../update/results.ts';
+import {choice, wholeNumber} from './arguments.ts';
+import type {CommandContext, LineResult, SlashCommand} from './command.ts';
+
+/** Maximum number of characters of a message quoted in a dialog. */
+const maxQuoted = 200;
+const number = {name: 'number', number: wholeNumber};
+const text = {name: 'text', rest: 'text', isOptional: true} as const;
+
+/**
+ * Commands that refer to a message by its number. They are also run by the shortcuts for the selected
+ * message.
+ */
+export const messageCommands = {
+	reply: {
+		description: 'reply to a message',
+		arguments: [number, text],
+		example: '/reply 12 good idea',
+		isWrite: true,
+		refusal: refusalToRefer,
+		run(context) {
+			const {state, numbers, texts} = context;
+			const position = numbers.number!;
+			if (texts.text === undefined) return startReply(state, position);
+			return withEffects(state, send(context, {kind: 'reply', position}, texts.text));
+		},
+		runInLineMode: ({numbers, texts}) => sendLine({kind: 'reply', position: numbers.number!}, texts.text),
+	},
+	edit: {
+		description: 'correct one of your messages; without a number, your last one',
+		arguments: [{...number, isOptional: true}, text],
+		example: '/edit 12 see you on Friday',
+		isWrite: true,
+		refusal: refusalToRefer,
+		run(context) {
+			const {state, input, numbers, texts} = context;
+			const position = numbers.number ?? lastOwnPosition(context);
+			if (position === undefined) return showError(state, 'you have no message here to edit', input);
+			if (texts.text !== undefined)
+				return withEffects(state, send(context, {kind: 'edit', position}, texts.text));
+			const message = messageAt(input.client.entries, position);
+			if (message === undefined)
+				return showError(state, `#${position} is not loaded: /goto ${position} shows it`, input);
+			return startEdit(state, message);
+		},
+		runInLineMode: ({numbers: {number: position}, texts}) =>
+			position === undefined
+				? {lines: ['/edit needs the number of a message and its new text']}
+				: sendLine({kind: 'edit', position}, texts.text),
+	},
+	delete: {
+		description: 'delete one of your messages',
+		arguments: [number],
+		example: '/delete 12',
+		needsConfirmation: true,
+		isWrite: true,
+		refusal: refusalToRefer,
+		run(context) {
+			const {state, input, numbers, skipConfirmation} = context;
+			const position = numbers.number!;
+			const lines = [
+				quotationOf(context),
+				'It will be removed from this chat with its edits. Backups and IRC clients keep what they already have.',
+			];
+			const onConfirm = send(context, {kind: 'delete', position});
+			return ask(
+				state,
+				{title: `Delete #${position}?`, lines, confirmLabel: 'delete', onConfirm},
+				input,
+				skipConfirmation,
+			);
+		},
+		runInLineMode: ({numbers}) => sendLine({kind: 'delete', position: numbers.number!}),
+	},
+	react: {
+		description: 'add or remove a reaction to a message',
+		arguments: [
+			number,
+			{name: 'emoji', choices: () => emojiNames.map(name => choice(name, emojiByName[name]))},
+		],
+		example: '/react 12 +1',
+		isWrite: true,
+		refusal: refusalToRefer,
+		run(context) {
+			const {state, input, numbers, texts} = context;
+			const emoji = parseEmoji(texts.emoji!);
+			if (emoji === undefined) return showError(state, emojiRule, input);
+			return withEffects(state, send(context, {kind: 'react', position: numbers.number!, emoji}));
+		},
+		runInLineMode({numbers, texts}) {
+			const emoji = parseEmoji(texts.emoji!);
+			return emoji ? sendLine({kind: 'react', position: numbers.number!, emoji}) : {lines: [emojiRule]};
+		},
+	},
+	redact: {
+		needsSecret: true,
+		description: "remove the text of anyone's message from all logs, such as a password",
+		arguments: [number],
+		example: '/redact 123',
+		needsConfirmation: true,
+		isWrite: true,
+		refusal: ({input}) => input.info.faultsDisabledReason,
+		run(context) {
+			const {state, input, numbers, skipConfirmation} = context;
+			const position = numbers.number!;
+			const title = `Remove the text of #${position}?`;
+			const lines = [
+				quotationOf(context),
+				'It disappears from all logs and screens. Someone may already have read or copied it, so change any exposed password.',
+			];
+			const onConfirm = {type: 'redact', position} as const;
+			return ask(state, {title, lines, confirmLabel: 'remove', onConfirm}, input, skipConfirmation);
+		},
+	},
+} as const satisfies Readonly<Record<string, SlashCommand>>;
+
+const originalOf = ({input, numbers}: CommandContext): ChatMessage | undefined =>
+	numbers.number === undefined ? undefined : messageAt(input.client.entries, numbers.number);
+
+const lastOwnPosition = ({state, input}: CommandContext): number | undefined =>
+	messagesIn(state, input).findLast(
+		each => isByUser(each, state, input) && each.text !== '' && !each.target?.isTopic,
+	)?.position;
+
+function quotationOf(context: CommandContext): string {
+	const message = originalOf(context);
+	return message
+		? `${safeNick(message.nick)}: ${safeLine(message.text).slice(0, maxQuoted)}`
+		: 'This message is not loaded here, or it is private.';
+}
+
+/** Refuses early what the log would certainly decline. Only the log knows the author, who may have had another nick. */
+function refusalToRefer(context: CommandContext): string | null {
+	const {state} = context;
+	const message = originalOf(context);
+	if (message === undefined) return null;
+	if (message.text === '') return describeDenial('messageRedacted');
+	if (message.target?.isTopic) return 'this is a topic change: use /topic to set a new one';
+	const conversation = conversationOf(message, state.ownNicks);
+	if (conversation !== state.conversation)
+		return `#${message.position} is in another conversation: /goto ${message.position} shows it`;
+	return null;
+}
+
+/** Accepts `+1`, `:+1:`, the emoji itself, and what the input line makes of its shortcode. */
+const parseEmoji = (word: string) =>
+	emojiNames.find(name => [name, `:${name}:`, emojiByName[name], loadEmoji()[name]].includes(word));
+
+/** Turns the draft into a reply. */
+function startReply(state: UiState, position: number): UpdateResult {
+	const {line} = withoutReference(state);
+	return withEffects(withLine(state, {...line, reference: {kind: 'reply', position}}));
+}
+
+/** Loads a message into the input line. The draft moves to the input history. */
+function startEdit(state: UiState, {position, text: original}: ChatMessage): UpdateResult {
+	const cleared = state.line.text === '' ? state : withLineInHistory(state);
+	const line = withText(cleared.line, sanitizeInput(original));
+	return withEffects(withLine(cleared, {...line, reference: {kind: 'edit', position}, isPasted: true}));
+}
+
+const send = ({state}: CommandContext, reference: Reference, content = '') =>
+	say(state, content, {reference});
+
+const sendLine = (reference: Reference, content = ''): LineResult => ({
+	message: {text: content, kind: {reference}},
+});

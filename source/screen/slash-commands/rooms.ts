@@ -1,0 +1,107 @@
+import {validateTarget} from '../../chat/protocol/target-validation.ts';
+import {type MessageKind, mainRoom, targetOf, toRoomName} from '../../chat/state/rooms.ts';
+import {roomLines, topicText} from '../conversations.ts';
+import {noticeLimit} from '../panes/messages.ts';
+import type {UpdateResult} from '../state.ts';
+import {leaveConversation, refusalToLeave, showConversation} from '../update/conversations.ts';
+import {say, showError, showNotice, withEffects} from '../update/results.ts';
+import {nickChoices, roomChoices} from './arguments.ts';
+import type {CommandContext, LineResult, LineState, SlashCommand} from './command.ts';
+
+/** Commands about rooms and private conversations. */
+export const roomCommands = {
+	join: {
+		description: 'open a room, or go to it',
+		arguments: [{name: 'room', choices: roomChoices}],
+		example: '/join #ops',
+		run: context => {
+			const {room = ''} = context.texts;
+			return open(context, toRoomName(room.startsWith('#') ? room : `#${room}`));
+		},
+		runInLineMode: ({state, texts: {room = ''}}) => enter(state, room.startsWith('#') ? room : `#${room}`),
+	},
+	part: {
+		description: 'close this room or conversation',
+		aliases: ['leave', 'close'],
+		refusal: ({state, input}) => refusalToLeave(state, input),
+		run: ({state, input}) => leaveConversation(state, input),
+		runInLineMode: ({state: {room, rooms}}) =>
+			room === mainRoom
+				? {lines: ['#main cannot be closed']}
+				: showPlace(
+						mainRoom,
+						rooms.filter(each => each !== room),
+					),
+	},
+	msg: {
+		description: 'send a private message; every replica stores it',
+		aliases: ['query'],
+		arguments: [
+			{name: 'nick', choices: nickChoices},
+			{name: 'text', rest: 'text', isOptional: true},
+		],
+		example: '/msg bob hello',
+		isWrite: true,
+		run: context => {
+			const {nick = '', text} = context.texts;
+			const opened = open(context, toRoomName(/^[@#]/.test(nick) ? nick : `@${nick}`));
+			if (text === undefined || opened.state.toast?.isError) return opened;
+			return withEffects(opened.state, ...opened.effects, say(opened.state, text));
+		},
+		runInLineMode: ({state, texts: {nick = '', text}}) => {
+			const room = /^[@#]/.test(nick) ? nick : `@${nick}`;
+			return text === undefined ? enter(state, room) : {message: {text, room}};
+		},
+	},
+	topic: {
+		description: 'show or set the topic; - removes it',
+		arguments: [{name: 'text', rest: 'text', isOptional: true}],
+		example: '/topic release on Friday',
+		run: ({state, input, texts: {text}}) => {
+			const {conversation} = state;
+			if (text === undefined) return showNotice(state, topicText(conversation, input.client), input);
+			if (input.info.isReadOnly)
+				return showError(state, 'read-only: restart without --read-only to set the topic', input);
+			const problem = problemOf(conversation, text, {isTopic: true});
+			// Messages cannot be empty, so a single space clears the topic.
+			return problem === undefined
+				? withEffects(state, say(state, text === '-' ? ' ' : text, {isTopic: true}))
+				: showError(state, problem, input);
+		},
+		runInLineMode: ({state: {room}, client, texts: {text}}) =>
+			text === undefined
+				? {lines: [topicText(room, client)]}
+				: {message: {text: text === '-' ? '' : text, kind: {isTopic: true}}},
+	},
+	list: {
+		description: 'all rooms, with people and topics',
+		run: ({state, input}) => {
+			const lines = roomLines(input.client, noticeLimit(input) - 1, ': /join and Tab shows them');
+			return lines.reduce((before, line) => showNotice(before.state, line, input), withEffects(state));
+		},
+		runInLineMode: ({client}) => ({lines: roomLines(client)}),
+	},
+} as const satisfies Readonly<Record<string, SlashCommand>>;
+
+function open({state, input}: CommandContext, name: string): UpdateResult {
+	const problem = problemOf(name);
+	return problem === undefined ? showConversation(state, name, input) : showError(state, problem, input);
+}
+
+function enter({rooms}: LineState, name: string): LineResult {
+	const room = toRoomName(name);
+	const problem = room === mainRoom ? undefined : problemOf(room);
+	if (problem !== undefined) return {lines: [problem]};
+	return showPlace(room, room.startsWith('@') || rooms.includes(room) ? rooms : [...rooms, room]);
+}
+
+const showPlace = (room: string, rooms: readonly string[]): LineResult => ({
+	state: {room, rooms},
+	lines: [
+		`writing ${room.startsWith('@') ? `to ${room.slice(1)}, privately` : `in ${room}`}; showing ${rooms.join(' ')}`,
+	],
+});
+
+/** Returns why `name` is not a valid destination or `text` not a valid topic; undefined if both are valid. */
+const problemOf = (name: string, text = '', kind?: MessageKind): string | undefined =>
+	validateTarget(targetOf(name, kind) ?? {}, text);

@@ -1,0 +1,430 @@
+import type {ClientSnapshot} from '../chat/client/client-store.ts';
+import type {MonitorSnapshot} from '../chat/client/monitor-store.ts';
+import type {MachineChange} from '../chat/cluster.ts';
+import type {MessageRange, Presence, ReplicaEvent} from '../chat/protocol/events.ts';
+import {mainRoom} from '../chat/state/rooms.ts';
+import type {ChatMessage, Destination, Target} from '../chat/state/types.ts';
+import {type SafeText, safeLine} from '../common/safe-text.ts';
+import type {ReplicaId, Slot} from '../consensus/index.ts';
+import {emptyMetrics, type LoadMetrics} from '../load/load-metrics.ts';
+import type {ReplicaState} from './cluster-view.ts';
+import type {Confirmation, Fault} from './fault-dialogs.ts';
+import type {Key} from './key-names.ts';
+import {emptyLine, type Line} from './line-editor.ts';
+import type {HistorySearch} from './message-search.ts';
+import type {ScreenView} from './screen-size.ts';
+import type {NickTones, ThemeName} from './theme.ts';
+
+/** A local line in the chat pane, such as an error or a command's output. It is never sent to the cluster. */
+export type Notice = {
+	/** Position of the last message received before the notice, which is shown below that message. */
+	readonly afterPosition: number;
+	/** The conversation that was on screen when the notice was created. */
+	readonly conversation: string;
+	readonly at: number;
+	readonly text: string;
+	/** Set on a replica event. Reports with the same `key` are merged into one notice for all `replicas`. */
+	readonly report?: {readonly key: string; readonly replicas: readonly ReplicaId[]};
+	/**
+	 * Set on a presence notice: the presence list before the change, and the time at which the notice was
+	 * created.
+	 */
+	readonly people?: {readonly before: readonly Presence[]; readonly sinceMs: number};
+	readonly isError: boolean;
+	/** `event`: reported by a replica, and also listed in the events pane. `answer`: output of a command. */
+	readonly kind?: 'event' | 'answer';
+};
+/** An event recorded by the TUI itself: the user's fault command, or a replica state change it observed. */
+export type LocalEvent = {
+	readonly at: number;
+	/** The replica whose state changed; null for a fault command. */
+	readonly replica: ReplicaId | null;
+	readonly kind: 'command' | 'down' | 'silent' | 'unseen' | 'back';
+	readonly text: string;
+};
+
+/** A scroll position: the viewport ends with the message at `position`, minus its last `hiddenRows` rows. */
+export type Anchor = {readonly position: number; readonly hiddenRows: number};
+
+export type DialogState = Confirmation & {
+	readonly type: 'dialog';
+	readonly selectedButton: 'cancel' | 'confirm' | 'alternative';
+	/** An optional third button with an action of its own. */
+	readonly alternative?: {readonly label: string; readonly onConfirm: DialogAction};
+	readonly onConfirm: DialogAction;
+};
+
+/** What a button does. `submit` enters the input line as a message or as a command, whatever it starts with. */
+type DialogAction = ConfirmedAction | {readonly type: 'submit'; readonly as: 'message' | 'command'};
+
+/** Input that waits until the user says how it was entered; see `update/held-input.ts`. */
+export type HeldInput = {
+	readonly events: readonly KeyboardEvent[];
+	/** The selected answer. There is no default, because the user may still be typing. */
+	readonly choice: 'typed' | 'pasted' | null;
+};
+
+/** Returns the dialog's fault if it targets replicas, which the user can then change; otherwise null. */
+export const faultIn = ({onConfirm}: DialogState) =>
+	onConfirm.type === 'fault' && onConfirm.fault.kind !== 'skip' ? onConfirm.fault : null;
+
+/** A candidate for completing a word in the input line. */
+export type Completion = {
+	readonly text: string;
+	readonly label: string;
+	readonly description: string;
+};
+export type Completions = {
+	readonly title: string;
+	/** Start index of the text that a choice replaces, which extends to the cursor. */
+	readonly start: number;
+	readonly choices: readonly Completion[];
+	/**
+	 * The kind of completion: part of a slash `command`, or a word in a message, which is either `requested`
+	 * with Tab or `suggested` after `@`.
+	 */
+	readonly kind: 'command' | 'requested' | 'suggested';
+};
+
+export type Overlay =
+	| DialogState
+	| {readonly type: 'menu'; readonly query: string; readonly index: number}
+	| {
+			readonly type: 'search';
+			readonly scope: 'history' | 'chat';
+			readonly query: string;
+			readonly index: number;
+			/** Scroll position before the search, restored if the search is cancelled. */
+			readonly previousAnchor: Anchor | null;
+			/** The current conversation and the list of open conversations when the search started. */
+			readonly previousConversation: string;
+			readonly previouslyOpen: readonly string[];
+	  };
+
+export type LoadState = {
+	readonly messages: number;
+	readonly clients: number;
+	/** Start of the load run, in Unix milliseconds. */
+	readonly startedAt: number;
+	readonly endedAt: number | null;
+	readonly metrics: LoadMetrics;
+	/** The load is draining: it sends no new requests and waits for those in flight. */
+	readonly isStopping: boolean;
+	readonly summary: string | null;
+};
+
+export const startedLoad = ({
+	messages,
+	clients,
+	startedAt,
+}: Pick<LoadState, 'messages' | 'clients' | 'startedAt'>): LoadState => ({
+	messages,
+	clients,
+	startedAt,
+	endedAt: null,
+	metrics: emptyMetrics,
+	isStopping: false,
+	summary: null,
+});
+
+/** Maximum frame rate for updates that the user did not cause. */
+export const refreshHz = 5;
+
+/** An open room or private conversation. */
+export type Conversation = {
+	/** A room such as `#ops`, or a private conversation such as `@bob`. */
+	readonly name: string;
+	/**
+	 * Number of unread messages from other people, starting at `firstUnread`; 0 while the conversation is on
+	 * screen.
+	 */
+	readonly unreadCount: number;
+	readonly isMentioned: boolean;
+	/**
+	 * False if the room was opened by a mention and the user has not viewed it yet. The user is then not listed
+	 * as present in it.
+	 */
+	readonly isJoined: boolean;
+} & PerConversationState;
+
+/** State kept per conversation. For the current conversation, the live copy is in `UiState`. */
+type PerConversationState = Pick<
+	UiState,
+	'line' | 'historyCursor' | 'anchor' | 'firstUnread' | 'foundPosition' | 'isMuted'
+>;
+
+/** The UI state. Cluster state lives in the client and monitor stores. */
+export type UiState = {
+	readonly nick: string;
+	/** The user's current and previous nicks. */
+	readonly ownNicks: readonly string[];
+	/** The away message, which may be empty; null if the user is not away. */
+	readonly away: string | null;
+	/** The most recent presence list, against which joins and leaves are detected. */
+	readonly people: readonly Presence[] | null;
+	/** Name of the current conversation. */
+	readonly conversation: string;
+	readonly conversations: readonly Conversation[];
+	/** Position up to which missed messages have been counted as unread; null once counting has caught up. */
+	readonly countedPosition: number | null;
+	/** Position of the newest message at the time the TUI started. */
+	readonly missedThrough: number;
+	/** Whether the user has opened this chat here before; if so, messages missed in #main count as unread. */
+	readonly isReturningUser: boolean;
+	/**
+	 * Time of the user's last input, and the newest position at that time; null before any input or message.
+	 */
+	readonly lastActivity: {readonly at: number; readonly position: number} | null;
+	/** The read marks from the user's other devices that have already been applied. */
+	readonly readMarks: ClientSnapshot['readMarks'] | null;
+	readonly view: ScreenView;
+	/** The most recently used view that has an input line. */
+	readonly chatView: 'chat' | 'split';
+	readonly line: Line;
+	/** The completion popup and its selected entry; null while it is closed. */
+	readonly popup: (Completions & {readonly index: number}) | null;
+	/** Previously entered lines, oldest first. */
+	readonly inputHistory: readonly string[];
+	readonly historyCursor: {readonly index: number; readonly draft: Line} | null;
+	readonly overlay: Overlay | null;
+	readonly held: HeldInput | null;
+	readonly selectedReplica: ReplicaId;
+	/** Whether the selection tracks the leader, which it does until the user selects a replica. */
+	readonly followsLeader: boolean;
+	/** Whether mouse reporting is on: the wheel scrolls, and selecting text requires Shift. */
+	readonly isMouseOn: boolean;
+	readonly isMuted: boolean;
+	readonly showsDetail: boolean;
+	/** Scroll position of the chat; null while it follows new messages. */
+	readonly anchor: Anchor | null;
+	readonly firstUnread: number | null;
+	/** Position of the last message that the reducer has processed. */
+	readonly lastPosition: number;
+	/** The chat length reported by the replicas, and when it was recorded; null until the first catch-up. */
+	readonly logEnd: {readonly position: number; readonly sinceMs: number | null};
+	readonly notices: readonly Notice[];
+	/** Whether to show informational notices. Errors and command answers are always shown. */
+	readonly hasNotices: boolean;
+	readonly localEvents: readonly LocalEvent[];
+	/** The newest replica event that has been considered for a notice. */
+	readonly lastNotifiedEvent: ReplicaEvent | null;
+	readonly searchText: string;
+	/** The running search of messages that are not loaded, with the last position it has reached. */
+	readonly search:
+		| (HistorySearch & {
+				readonly reached: number | null;
+				/** The search is deferred until the first messages have loaded. */
+				readonly isWaiting?: true;
+		  })
+		| null;
+	readonly foundPosition: number | null;
+	/**
+	 * The position of the selected message. While a message is selected, keys act on it instead of the input
+	 * line.
+	 */
+	readonly selectedPosition: number | null;
+	/** Positions of the long messages that the user has unfolded. */
+	readonly expanded: ReadonlySet<number>;
+	readonly log: {
+		readonly slot: Slot | null;
+		/** Show only slots that are a hole or a no-op on some replica. */
+		readonly isIrregularOnly: boolean;
+	};
+	/** The slot last looked up in the chat log, and the result (see `ReadRequest`); null while in flight. */
+	readonly lookup: {readonly slot: Slot; readonly found: MessageRange | null} | null;
+	readonly events: {readonly filter: string; readonly offset: number};
+	readonly paused: {readonly monitor: MonitorSnapshot; readonly at: number} | null;
+	readonly load: LoadState | null;
+	readonly theme: ThemeName;
+	readonly nickTones: NickTones;
+	readonly toast: {readonly text: string; readonly isError: boolean; readonly expiresAt: number} | null;
+	/** A second Ctrl+C quits until this time, in Unix milliseconds. */
+	readonly quitArmedUntil: number;
+	readonly sawDivergence: boolean;
+	/** Last known state of each replica; null until its first status. */
+	readonly replicaStates: ReadonlyArray<ReplicaState | null>;
+	/** Whether the terminal has focus; null if it does not report focus. */
+	readonly hasTerminalFocus: boolean | null;
+	readonly lastConnectionDescription: string;
+};
+
+export type KeyboardEvent =
+	| {readonly type: 'key'; readonly key: Key}
+	| {readonly type: 'paste'; readonly text: string};
+
+export type UiEvent =
+	| KeyboardEvent
+	/** Input that may have been either typed or pasted. */
+	| {readonly type: 'hold'; readonly events: readonly KeyboardEvent[]}
+	/** The user switched screens with a button on the web page. */
+	| {readonly type: 'showView'; readonly view: ScreenView}
+	/** A store changed, or the clock ticked. */
+	| {readonly type: 'storeUpdate'}
+	| {readonly type: 'outcome'; readonly isOk: boolean; readonly text: SafeText}
+	/** A message shown in the bottom row for a few seconds. */
+	| {readonly type: 'toast'; readonly text: string}
+	/** The user's nick changed. `takenNick` is the requested nick if another user already owns it. */
+	| {readonly type: 'renamed'; readonly nick: string; readonly takenNick: string | null}
+	/** A page of messages missed while the TUI was closed, up to `position`. `isLast` marks the final page. */
+	| {
+			readonly type: 'missed';
+			readonly messages: readonly ChatMessage[];
+			readonly position: number;
+			readonly isLast: boolean;
+	  }
+	/** A notice to show in the chat pane. */
+	| {readonly type: 'notice'; readonly text: SafeText}
+	| {readonly type: 'batch'; readonly load: Partial<LoadState>}
+	| {readonly type: 'slotFound'; readonly found: MessageRange}
+	/** Search progress: the history has been searched as far as position `reached`. */
+	| {readonly type: 'searched'; readonly reached: number}
+	| {readonly type: 'found'; readonly position: number | null}
+	/** The terminal gained or lost focus. */
+	| {readonly type: 'focusChange'; readonly hasFocus: boolean}
+	/** The draft as saved by the external editor. */
+	| {readonly type: 'edited'; readonly text: string};
+
+/** Creates the event that reports the success or failure of a user action. */
+export const outcome = (isOk: boolean, text: string): UiEvent => ({
+	type: 'outcome',
+	isOk,
+	text: safeLine(text),
+});
+
+export type ConfirmedAction =
+	| {readonly type: 'fault'; readonly fault: Fault}
+	| {readonly type: 'machines'; readonly change: MachineChange}
+	/** Redact the message at `position`. */
+	| {readonly type: 'redact'; readonly position: number}
+	/** Sends a message, a reply or an amendment. */
+	| {readonly type: 'say'; readonly text: string; readonly target: Destination | undefined}
+	/** Quit. With `leavesReplicas`, the replicas started by this process keep running. */
+	| {readonly type: 'quit'; readonly leavesReplicas?: true};
+
+export type Effect =
+	/** Publish the user's nick, rooms and away status. */
+	| {readonly type: 'presence'}
+	/** Change the user's nick; results in a `renamed` or an `outcome` event. */
+	| {readonly type: 'rename'; readonly nick: string}
+	| ConfirmedAction
+	/** Dispatch input that was held. The screen controller runs this effect itself. */
+	| {readonly type: 'replay'; readonly events: readonly KeyboardEvent[]}
+	/** Load the messages before (-1) or after (1) a position. */
+	| {readonly type: 'loadHistory'; readonly position: number; readonly by: -1 | 1}
+	/** Read the messages in the range (`after`, `through`]; results in `missed` events. */
+	| {
+			readonly type: 'readMissed';
+			readonly after: number;
+			readonly through: number;
+			readonly withOlderMentions?: true;
+	  }
+	/** Look up a slot in the chat log; results in a `slotFound` event. */
+	| {readonly type: 'lookUp'; readonly slot: Slot}
+	/** Search the full history, cancelling any running search; results in `searched` and `found` events. */
+	| {readonly type: 'search'; readonly search: HistorySearch}
+	| {readonly type: 'stopSearch'}
+	/** The view is back at the newest message: cancel any search and release old history. */
+	| {readonly type: 'atEnd'}
+	| {readonly type: 'forget'; readonly key: number}
+	/** Withdraw a message that is still queued. */
+	| {readonly type: 'withdraw'; readonly key: number}
+	| {readonly type: 'saveInput'; readonly text: string}
+	| {readonly type: 'batch'; readonly messages: number; readonly clients: number; readonly nick: string}
+	| {readonly type: 'stopBatch'}
+	/** Copy text to the clipboard. `description`, such as `the message`, goes into the resulting toast. */
+	| {readonly type: 'copy'; readonly text: string; readonly description: string}
+	/** Print text on the terminal's normal screen and wait for a key. */
+	| {readonly type: 'plainView'; readonly text: string}
+	/** Open the external editor; results in an `edited` event. */
+	| {readonly type: 'edit'; readonly text: string}
+	/** Run a demo scenario (all cases if null) in this terminal; results in an `outcome` event. */
+	| {readonly type: 'demo'; readonly scenario: string | null}
+	/** Write a new file; results in an `outcome` event. */
+	| {readonly type: 'save'; readonly path: string; readonly text: string}
+	| {readonly type: 'connect'; readonly id: ReplicaId}
+	| {readonly type: 'mouse'; readonly isOn: boolean}
+	/** Ring the bell. Terminals that support it also show `mention` as a desktop notification. */
+	| {readonly type: 'bell'; readonly mention?: Mention}
+	| {readonly type: 'redraw'}
+	| {readonly type: 'suspend'};
+
+export type UpdateResult = {readonly state: UiState; readonly effects: readonly Effect[]};
+
+/** Returns the rooms in which the user is listed as present. */
+export const joinedRooms = ({conversations}: Pick<UiState, 'conversations'>): string[] =>
+	conversations.filter(({name, isJoined}) => isJoined && name.startsWith('#')).map(({name}) => name);
+
+export const newConversation = (name: string): Conversation => ({
+	name,
+	unreadCount: 0,
+	isMentioned: false,
+	isJoined: true,
+	line: emptyLine,
+	historyCursor: null,
+	anchor: null,
+	firstUnread: null,
+	foundPosition: null,
+	isMuted: false,
+});
+
+/** Extracts the per-conversation fields from a `UiState` or a `Conversation`. */
+export const perConversationStateOf = (from: PerConversationState): PerConversationState => ({
+	line: from.line,
+	historyCursor: from.historyCursor,
+	anchor: from.anchor,
+	firstUnread: from.firstUnread,
+	foundPosition: from.foundPosition,
+	isMuted: from.isMuted,
+});
+
+export const initialUiState = ({
+	conversations: [shown = newConversation(mainRoom), ...others] = [],
+	...given
+}: Pick<UiState, 'nick' | 'view' | 'theme' | 'inputHistory'> &
+	Partial<Pick<UiState, 'conversations' | 'countedPosition'>>): UiState => ({
+	countedPosition: null,
+	...given,
+	...perConversationStateOf(shown),
+	conversation: shown.name,
+	conversations: [{...shown, unreadCount: 0, isMentioned: false}, ...others],
+	missedThrough: 0,
+	isReturningUser: false,
+	lastActivity: null,
+	readMarks: null,
+	ownNicks: [given.nick],
+	nickTones: new Map(),
+	away: null,
+	people: null,
+	chatView: given.view === 'chat' ? 'chat' : 'split',
+	popup: null,
+	overlay: null,
+	held: null,
+	selectedPosition: null,
+	selectedReplica: 0,
+	followsLeader: true,
+	isMouseOn: false,
+	showsDetail: false,
+	lastPosition: 0,
+	logEnd: {position: 0, sinceMs: null},
+	notices: [],
+	hasNotices: true,
+	localEvents: [],
+	lastNotifiedEvent: null,
+	searchText: '',
+	search: null,
+	expanded: new Set(),
+	log: {slot: null, isIrregularOnly: false},
+	lookup: null,
+	events: {filter: '', offset: 0},
+	paused: null,
+	load: null,
+	toast: null,
+	quitArmedUntil: 0,
+	sawDivergence: false,
+	replicaStates: [],
+	hasTerminalFocus: null,
+	lastConnectionDescription: '',
+});
+
+/** The message that triggers a desktop notification. */
+export type Mention = {readonly nick: string; readonly text: string; readonly target?: Target};

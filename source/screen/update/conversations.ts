@@ -1,0 +1,213 @@
+import {isMentionOf} from '../../chat/state/addressing.ts';
+import {mainRoom} from '../../chat/state/rooms.ts';
+import type {ChatMessage} from '../../chat/state/types.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {conversationOf, isByUser} from '../conversations.ts';
+import {mentions} from '../message-search.ts';
+import {unreadCount} from '../panes/messages.ts';
+import {showsChat} from '../screen-size.ts';
+import {
+	type Conversation,
+	newConversation,
+	perConversationStateOf,
+	type UiEvent,
+	type UiState,
+	type UpdateResult,
+} from '../state.ts';
+import {showChat} from './display.ts';
+import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
+
+/**
+ * Returns the conversation list as it would be after leaving the current conversation, with its visible
+ * messages marked as read.
+ */
+export function conversationsAfterLeaving(state: UiState, input: ScreenInput): readonly Conversation[] {
+	const count = isReading(state, input) ? 0 : unreadCount(state, input);
+	return state.conversations.map(each =>
+		each.name === state.conversation
+			? {
+					...each,
+					...perConversationStateOf(state),
+					unreadCount: count,
+					firstUnread: count === 0 ? null : state.firstUnread,
+				}
+			: each,
+	);
+}
+
+/** After this long without input, the user is assumed to have stopped reading. */
+const maxIdleMs = 5 * 60_000;
+
+/** Whether the user is presumably seeing new messages in the current conversation. */
+export const isReading = (state: UiState, input: ScreenInput): boolean =>
+	state.anchor === null &&
+	state.hasTerminalFocus !== false &&
+	input.now - (state.lastActivity?.at ?? input.now) < maxIdleMs &&
+	showsChat(state.view);
+
+/** Switches to a conversation, restoring its draft and scroll position, or opens it if it is new. */
+export function showConversation(state: UiState, name: string, input: ScreenInput): UpdateResult {
+	const visible = showChat(state);
+	if (name === state.conversation) return withEffects(visible);
+	const conversations = conversationsAfterLeaving(state, input);
+	const known = conversations.find(each => each.name === name);
+	const next = known ?? newConversation(name);
+	const {state: stopped, effects} = stopSearch(visible);
+	const shown: UiState = {
+		...stopped,
+		...perConversationStateOf(next),
+		// All conversations share one kill ring.
+		line: {...next.line, killRing: state.line.killRing},
+		popup: null,
+		selectedPosition: null,
+		conversation: name,
+		conversations: (known ? conversations : [...conversations, next]).map(each =>
+			each === next ? {...each, unreadCount: 0, isMentioned: false, isJoined: true} : each,
+		),
+	};
+	if (known?.isJoined) return withEffects(shown, ...effects);
+	const isSecond = conversations.length === 1;
+	const told = isSecond ? withToast(shown, 'Alt+↓, Alt+↑ and Alt+1…9 switch conversations', input) : shown;
+	return withEffects(told, ...effects, {type: 'presence'});
+}
+
+/** Switches to the previous (-1) or next (1) conversation in the list, wrapping around. */
+export function showNextConversation(state: UiState, input: ScreenInput, by: -1 | 1): UpdateResult {
+	const names = state.conversations.map(({name}) => name);
+	const index = (names.indexOf(state.conversation) + by + names.length) % names.length;
+	return names.length === 1
+		? showError(state, 'only #main is open: /join #room or /msg nick opens another one', input)
+		: showConversation(state, names[index]!, input);
+}
+
+/** Returns why the current conversation cannot be closed, or null if it can. */
+export function refusalToLeave({conversation, ownNicks}: UiState, {client}: ScreenInput): string | null {
+	if (conversation === mainRoom) return '#main cannot be closed';
+	// Closing the conversation would hide the outcome of a pending message.
+	const open = client.pending.find(
+		each => each.state !== 'decided' && conversationOf(each, ownNicks) === conversation,
+	);
+	if (open === undefined) return null;
+	return open.state === 'failed'
+		? 'a message failed here: /resend or /cancel it first'
+		: 'one of your messages is not decided yet';
+}
+
+/** Closes the current conversation and switches to the previous one in the list. */
+export function leaveConversation(state: UiState, input: ScreenInput): UpdateResult {
+	const {conversation, conversations} = state;
+	const index = conversations.findIndex(({name}) => name === conversation);
+	return andThen(showConversation(state, conversations[index - 1]!.name, input), shown =>
+		withEffects(
+			{...shown, conversations: shown.conversations.filter(({name}) => name !== conversation)},
+			{type: 'presence'},
+		),
+	);
+}
+
+/** Beyond this limit the oldest private conversations are evicted, so a spammer cannot flood the list. */
+const maxConversations = 100;
+
+/**
+ * Updates the unread counts of background conversations. A private message or an explicit mention opens
+ * its conversation, and a message that the user sent from another client marks everything before it as read.
+ */
+export function withUnread(state: UiState, messages: readonly ChatMessage[], input: ScreenInput): UiState {
+	const open = new Map(state.conversations.map(each => [each.name, each]));
+	for (const message of messages) {
+		const name = conversationOf(message, state.ownNicks);
+		if (name === null || name === state.conversation) continue;
+		const isPrivate = name.startsWith('@');
+		const opens = isPrivate || (open.size < maxConversations && isMentionOf(message, state.nick));
+		const before = open.get(name) ?? (opens ? {...newConversation(name), isJoined: isPrivate} : undefined);
+		if (before === undefined || message.target?.isTopic) continue;
+		const {position} = message;
+		const firstUnread = before.firstUnread ?? position;
+		if (!isByUser(message, state, input))
+			open.set(name, {
+				...before,
+				unreadCount: before.unreadCount + 1,
+				isMentioned: before.isMentioned || isPrivate || mentions(message, state.nick),
+				firstUnread: Math.min(firstUnread, position),
+			});
+		else if (position >= firstUnread)
+			open.set(name, {...before, unreadCount: 0, isMentioned: false, firstUnread: null});
+	}
+
+	for (const name of open.keys())
+		if (open.size > maxConversations && name.startsWith('@') && name !== state.conversation)
+			open.delete(name);
+
+	return {...state, conversations: [...open.values()]};
+}
+
+/** On the first start, this many recent messages are scanned for unread private messages. */
+const firstStartLookback = 500;
+
+/** Starts counting the messages that arrived while the TUI was closed. */
+export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult {
+	const through = client.lastPosition;
+	const {countedPosition, conversations} = state;
+	// A saved position beyond the end of the log means that a different chat now runs at this address.
+	const isOther = countedPosition !== null && countedPosition > through;
+	const after =
+		isOther || countedPosition === null ? Math.max(0, through - firstStartLookback) : countedPosition;
+	const known = isOther
+		? conversations.map(({name, isMuted}) => ({...newConversation(name), isMuted}))
+		: conversations;
+	const next: UiState = {
+		...state,
+		line: isOther ? {...state.line, reference: null} : state.line,
+		conversations: known,
+		countedPosition: after,
+		missedThrough: through,
+		isReturningUser: countedPosition !== null && !isOther,
+	};
+	const withOlderMentions = !next.isReturningUser && after > 0;
+	return after === through
+		? withEffects({...next, countedPosition: null})
+		: withEffects(next, {type: 'readMissed', after, through, ...(withOlderMentions && {withOlderMentions})});
+}
+
+/**
+ * Counts a page of missed messages as unread. On the first run, #main messages count only from the first
+ * mention onward.
+ */
+export function onMissed(
+	state: UiState,
+	{messages, position, isLast}: Extract<UiEvent, {type: 'missed'}>,
+	input: ScreenInput,
+): UpdateResult {
+	const isInMain = ({target}: ChatMessage) => target?.room === undefined;
+	const read = new Map(input.client.readMarks).get(mainRoom) ?? 0;
+	const isUnread = (message: ChatMessage) =>
+		state.isReturningUser ? !isByUser(message, state, input) : isMentionOf(message, state.nick);
+	const first = messages.find(each => isInMain(each) && each.position > read && isUnread(each));
+	const isMarked = state.conversation === mainRoom && state.firstUnread === null;
+	const counted = withUnread(
+		state,
+		messages.filter(each => !isInMain(each)),
+		input,
+	);
+	return withEffects({
+		...counted,
+		countedPosition: isLast ? null : position,
+		...(isMarked && first && {firstUnread: first.position}),
+	});
+}
+
+/** Returns the first private message or mention that should ring the bell, skipping muted conversations. */
+export const findMention = (
+	state: UiState,
+	messages: readonly ChatMessage[],
+	input: ScreenInput,
+	isSeen: boolean,
+): ChatMessage | undefined =>
+	messages.find(message => {
+		const name = conversationOf(message, state.ownNicks);
+		const conversation = state.conversations.find(each => each.name === name);
+		if (!conversation || isByUser(message, state, input) || message.target?.isTopic) return false;
+		const isShown = name === state.conversation;
+		const {isMuted} = isShown ? state : conversation;
+		return !isMuted && !(isShown && isSeen) && (name!.startsWith('@') || mentions(message, state.nick));
+	});

@@ -1,0 +1,68 @@
+import {type MessageKind, targetOf} from '../../chat/state/rooms.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {type Line, withText} from '../line-editor.ts';
+import type {Effect, Notice, UiState, UpdateResult} from '../state.ts';
+
+const toastMs = 4000;
+
+export const maxNotices = 300;
+
+export const withEffects = (state: UiState, ...effects: readonly Effect[]): UpdateResult => ({
+	state,
+	effects,
+});
+
+/** Chains reducer steps: applies `step` to a result's state and concatenates the effects. */
+export function andThen(
+	{state, effects}: UpdateResult,
+	step: (state: UiState) => UpdateResult,
+): UpdateResult {
+	const next = step(state);
+	return {state: next.state, effects: [...effects, ...next.effects]};
+}
+
+/** Replaces the input line, and ends history browsing, completion and the selection of a message. */
+export const withLine = (state: UiState, line: Line): UiState => ({
+	...state,
+	line,
+	historyCursor: null,
+	popup: null,
+	selectedPosition: null,
+});
+
+/** Cancels a reply or an edit. The text of a reply remains as an ordinary draft. */
+export function withoutReference(state: UiState): UiState {
+	const line = state.line.reference?.kind === 'edit' ? withText(state.line, '') : state.line;
+	return withLine(state, {...line, reference: null});
+}
+
+export const stopSearch = (state: UiState): UpdateResult =>
+	state.search === null ? withEffects(state) : withEffects({...state, search: null}, {type: 'stopSearch'});
+
+/** Returns the effect that sends `text` to the current conversation. */
+export const say = ({conversation}: UiState, text: string, kind?: MessageKind): Effect & {type: 'say'} => ({
+	type: 'say',
+	text,
+	target: targetOf(conversation, kind),
+});
+
+type Clock = Pick<ScreenInput, 'now'>;
+
+/** Shows `text` in the bottom row for `toastMs`. */
+export const withToast = (state: UiState, text: string, {now}: Clock, isError = false): UiState => ({
+	...state,
+	toast: {text, isError, expiresAt: now + toastMs},
+});
+
+export const showError = (state: UiState, text: string, clock: Clock): UpdateResult =>
+	withEffects(withToast(state, text, clock, true));
+
+/** Adds a local notice below the newest message of the current conversation. */
+export function withNotice(state: UiState, text: string, {now}: Clock, more?: Partial<Notice>): UiState {
+	const {lastPosition: afterPosition, conversation} = state;
+	const notice = {afterPosition, conversation, at: now, text, isError: false, ...more};
+	return {...state, notices: [...state.notices, notice].slice(-maxNotices)};
+}
+
+export const showNotice = (state: UiState, text: string, clock: Clock): UpdateResult =>
+	withEffects(withNotice(state, text, clock, {kind: 'answer'}));

@@ -1,0 +1,203 @@
+import {indexOfPosition, isOmission, isUnloaded} from '../../chat/client/message-history.ts';
+import {searchable} from '../../common/searchable.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {conversationOf, entriesIn, searchedPart} from '../conversations.ts';
+import {messageArea} from '../layout.ts';
+import {type HistorySearch, matches, type SearchGoal} from '../message-search.ts';
+import {MessageList} from '../panes/messages.ts';
+import type {UiState, UpdateResult} from '../state.ts';
+import {showConversation} from './conversations.ts';
+import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
+
+/** Scrolls the chat by rows or pages, prefetching messages before they scroll into view. */
+export function scroll(state: UiState, input: ScreenInput, by: number, isPage: boolean): UpdateResult {
+	const size = messageArea(state, input);
+	if (size === null) return withEffects(state);
+	if (by === Number.POSITIVE_INFINITY) return scrollToEnd(state);
+	const list = new MessageList(state, input, size.width);
+	if (by === Number.NEGATIVE_INFINITY) {
+		if (isUnloaded(entriesIn(state, input)[0])) return find(state, input, {type: 'first'}, 1, 0);
+		return withEffects({...state, anchor: list.scroll({position: 0, hiddenRows: 0}, 0, size.height)});
+	}
+
+	const rows = by * (isPage ? Math.max(1, size.height - 1) : 1);
+	const anchor = list.scroll(state.anchor, rows, size.height);
+	if (anchor === null && by > 0) return scrollToEnd(state);
+	const direction = by < 0 ? -1 : 1;
+	const gap = list.unloadedNear(anchor, direction, size.height * (by < 0 ? 5 : 1));
+	if (gap === undefined) return withEffects({...state, anchor});
+	const position = by < 0 ? gap.position + 1 : gap.first - 1;
+	return withEffects({...state, anchor}, {type: 'loadHistory', position, by: direction});
+}
+
+/** Scrolls to the newest message and marks the conversation as read. */
+export const scrollToEnd = (state: UiState): UpdateResult =>
+	withEffects(
+		{...state, anchor: null, foundPosition: null, firstUnread: null, search: null},
+		{type: 'atEnd'},
+	);
+
+/** Scrolls to a message and highlights it, switching to its conversation if necessary. */
+function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateResult {
+	const {entries} = input.client;
+	const entry = entries[indexOfPosition(entries, position)];
+	const name = isOmission(entry) || !entry ? state.conversation : conversationOf(entry, state.ownNicks);
+	if (name === null) return showError(state, privateText(position), input);
+	const {state: shown, effects} = visitConversation(state, name, input);
+	const size = messageArea(shown, input)!;
+	const anchor = new MessageList(shown, input, size.width).anchorAt(position, size.height);
+	return withEffects({...shown, anchor, foundPosition: position}, ...effects);
+}
+
+/**
+ * Switches to the conversation that contains a search match. While the query is being typed, this is only a
+ * preview: no room is joined, and the previous conversation's scroll position is restored.
+ */
+function visitConversation(state: UiState, name: string, input: ScreenInput): UpdateResult {
+	const result = showConversation(state, name, input);
+	const {overlay, conversation: left} = state;
+	if (overlay?.type !== 'search' || name === left) return result;
+	const anchor = left === overlay.previousConversation ? overlay.previousAnchor : null;
+	const conversations = result.state.conversations.flatMap(each => {
+		if (each.name !== left) return [each];
+		return overlay.previouslyOpen.includes(left) ? [{...each, anchor, foundPosition: null}] : [];
+	});
+	return withEffects(
+		{...result.state, conversations, toast: state.toast},
+		...result.effects.filter(({type}) => type !== 'presence'),
+	);
+}
+
+/** Closes the search, and restores the previous conversation and scroll position. */
+export function closeSearch(state: UiState, input: ScreenInput): UpdateResult {
+	const {overlay} = state;
+	if (overlay?.type !== 'search') return withEffects(state);
+	return andThen(visitConversation(state, overlay.previousConversation, input), back =>
+		stopSearch({...back, overlay: null, searchText: '', foundPosition: null, anchor: overlay.previousAnchor}),
+	);
+}
+
+export const jumpToMention = (state: UiState, input: ScreenInput): UpdateResult =>
+	find(state, input, {type: 'mention', nick: state.nick, ownClient: input.info.client}, -1);
+
+/**
+ * Returns the position of the first unread message if it is off screen. Otherwise returns the name of another
+ * conversation with unread messages, preferring one that mentions the user.
+ */
+export function nextUnread(state: UiState, input: ScreenInput): number | string | undefined {
+	const {firstUnread, foundPosition, anchor} = state;
+	const size = messageArea(state, input);
+	const isVisible = (position: number) =>
+		size !== null &&
+		anchor === null &&
+		position >= new MessageList(state, input, size.width).visibleRows(null, size.height).from;
+	if (firstUnread !== null && foundPosition !== firstUnread && !isVisible(firstUnread)) return firstUnread;
+	const unread = state.conversations.filter(each => each.unreadCount > 0);
+	return (unread.find(({isMentioned}) => isMentioned) ?? unread[0])?.name;
+}
+
+/** Scrolls to the next match of `searchText`, starting from the current match or the end of the chat. */
+export const findNext = (state: UiState, input: ScreenInput, by: -1 | 1): UpdateResult =>
+	state.searchText === ''
+		? showError(state, 'nothing to find: Ctrl+S first', input)
+		: find(state, input, {type: 'text', text: state.searchText}, by);
+
+/**
+ * Scrolls to the next message that matches `goal`. If the scan reaches messages that are not loaded, it
+ * starts an asynchronous search of the full history, which ends with a `found` event.
+ */
+export function find(
+	state: UiState,
+	input: ScreenInput,
+	goal: SearchGoal,
+	by: -1 | 1,
+	from = state.foundPosition,
+): UpdateResult {
+	const {lastPosition} = input.client;
+	if (!isChatKnown(input.client))
+		return withEffects({...state, search: {goal, by, from: 0, reached: null, isWaiting: true}});
+	if (goal.type === 'position' && (goal.position < 1 || goal.position > lastPosition))
+		return showError(state, notFoundText({goal, from: 0, by}, lastPosition), input);
+	const isExact = goal.type === 'position' || goal.type === 'slot';
+	const start = isExact || from === null ? (by < 0 ? lastPosition + 1 : 0) : from;
+	const {room, includes} = searchedPart(state, goal);
+	const entries = isExact || room === undefined ? input.client.entries : entriesIn(state, input);
+	const ordered = by < 0 ? entries.toReversed() : entries;
+	let last = start;
+	for (const entry of ordered) {
+		if ((entry.position - start) * by <= 0) continue;
+		if (!isOmission(entry) && (isExact || includes(entry)) && matches(goal, entry))
+			return jumpTo(state, entry.position, input);
+		// A lookup by position or slot also searches ranges that the replica omitted.
+		if (isUnloaded(entry) || (isExact && isOmission(entry))) {
+			// Key repeat must not restart the search, or it would never finish.
+			if (isSearching(state, goal, by)) return withEffects(state);
+			const search = {goal, by, from: last};
+			return withEffects({...state, search: {...search, reached: null}}, {type: 'search', search});
+		}
+
+		last = by < 0 && isOmission(entry) ? entry.first : entry.position;
+	}
+
+	return showNotFound(state, {goal, from: start, by}, input);
+}
+
+const isSearching = ({search}: UiState, goal: SearchGoal, by: -1 | 1): boolean =>
+	search !== null &&
+	!search.isWaiting &&
+	search.by === by &&
+	JSON.stringify(search.goal) === JSON.stringify(goal);
+
+/** Reports a search without a match. This is not an error, so the command is cleared from the input line. */
+const showNotFound = (state: UiState, search: HistorySearch, input: ScreenInput): UpdateResult =>
+	withEffects(withToast(state, notFoundText(search, input.client.lastPosition), input));
+
+/** Whether the newest messages have loaded, or the chat is known to be empty. */
+const isChatKnown = ({entries, lastPosition, connection}: ScreenInput['client']): boolean =>
+	entries.length > 0 || (lastPosition === 0 && connection.state === 'online');
+
+/** Starts a search that was deferred until the first messages had loaded. */
+export const beginWaitingSearch = (state: UiState, input: ScreenInput): UpdateResult =>
+	state.search?.isWaiting && isChatKnown(input.client)
+		? find({...state, search: null}, input, state.search.goal, state.search.by)
+		: withEffects(state);
+
+/** Handles the result of a history search: jumps to `position`, or reports no match if it is null. */
+export function endSearch(state: UiState, position: number | null, input: ScreenInput): UpdateResult {
+	const {search} = state;
+	if (search === null) return withEffects(state);
+	const ended: UiState = {...state, search: null};
+	return position === null ? showNotFound(ended, search, input) : jumpTo(ended, position, input);
+}
+
+function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
+	const which = by < 0 ? 'earlier' : 'later';
+	switch (goal.type) {
+		case 'text':
+			return `no ${which} message contains "${goal.text}"`;
+		case 'mention':
+			return `no ${which} mention`;
+		case 'slot':
+			return `no message is in slot ${goal.slot}`;
+		case 'first':
+			return 'there are no messages here yet';
+		case 'position':
+			if (goal.position <= lastPosition) return privateText(goal.position);
+			return lastPosition === 0
+				? 'there are no messages yet'
+				: `there is no #${goal.position}: the last message is #${lastPosition}`;
+	}
+}
+
+const privateText = (position: number): string =>
+	`#${position} is not shown: it is an edit or a reaction, private, or from before this log`;
+
+/** Edits the query of the command menu or a search. A chat search reruns on every keystroke. */
+export function editQuery(state: UiState, edit: (query: string) => string, input: ScreenInput): UpdateResult {
+	if (state.overlay === null || state.overlay.type === 'dialog') return withEffects(state);
+	const overlay = {...state.overlay, query: edit(state.overlay.query), index: 0};
+	if (overlay.type === 'menu' || overlay.scope === 'history') return withEffects({...state, overlay});
+	const searchText = searchable(overlay.query);
+	const stopped = stopSearch({...state, overlay, searchText, foundPosition: null});
+	return searchText === '' ? stopped : andThen(stopped, next => findNext(next, input, -1));
+}

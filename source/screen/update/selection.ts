@@ -1,0 +1,172 @@
+import {indexOfPosition, isUnloaded, messageAt} from '../../chat/client/message-history.ts';
+import {emojiByName, repliedPosition} from '../../chat/state/amendments.ts';
+import {isLoad} from '../../chat/state/rooms.ts';
+import {type ChatMessage, emojiNames} from '../../chat/state/types.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {entriesIn, isByUser} from '../conversations.ts';
+import {messageArea} from '../layout.ts';
+import {MessageList} from '../panes/messages.ts';
+import type {ParsedValues} from '../slash-commands/command.ts';
+import {isOffered, type SlashName} from '../slash-commands.ts';
+import type {UiState, UpdateResult} from '../state.ts';
+import {toggleFold} from './folding.ts';
+import type {KeyHandler, KeyTable} from './key-table.ts';
+import {showError, withEffects} from './results.ts';
+import {find, scrollToEnd} from './scrolling.ts';
+import {runCommand} from './submit.ts';
+
+type Selection = {readonly message: ChatMessage; readonly state: UiState; readonly input: ScreenInput};
+
+const selectedMessage = ({selectedPosition}: UiState, {client}: ScreenInput) =>
+	selectedPosition === null ? undefined : messageAt(client.entries, selectedPosition);
+
+/** Selects the search match, or else the last visible message. */
+export function startSelection(state: UiState, input: ScreenInput): UpdateResult {
+	const lowest = state.foundPosition ?? state.anchor?.position ?? Number.POSITIVE_INFINITY;
+	const message = entriesIn(state, input).findLast(each => each.position <= lowest && !isUnloaded(each));
+	if (message === undefined) return showError(state, 'there is no message to select', input);
+	return select({...state, popup: null, foundPosition: null}, message.position, input);
+}
+
+/** Selects a message, scrolling it into view if necessary. */
+function select(state: UiState, position: number, input: ScreenInput): UpdateResult {
+	const selected = {...state, selectedPosition: position};
+	const {width, height} = messageArea(selected, input)!;
+	const list = new MessageList(selected, input, width);
+	const isAbove = position <= list.visibleRows(state.anchor, height).from;
+	const isBelow = state.anchor !== null && position >= state.anchor.position;
+	return withEffects(isAbove || isBelow ? {...selected, anchor: list.anchorAt(position, height)} : selected);
+}
+
+/**
+ * Selects the previous (-1) or next (1) message, loading it first if necessary. Moving past the last message
+ * clears the selection.
+ */
+const move =
+	(by: -1 | 1): KeyHandler =>
+	(state, input) => {
+		const entries = entriesIn(state, input);
+		const next = entries[indexOfPosition(entries, state.selectedPosition!) + by];
+		if (next === undefined) return by > 0 ? endSelection(state) : withEffects(state);
+		if (!isUnloaded(next)) return select(state, next.position, input);
+		const position = by < 0 ? next.position + 1 : next.first - 1;
+		return withEffects(state, {type: 'loadHistory', position, by});
+	};
+
+const endSelection = (state: UiState): UpdateResult => scrollToEnd({...state, selectedPosition: null});
+
+/**
+ * Creates a key handler that acts on the selected message, or clears the selection if the message is no
+ * longer in memory.
+ */
+const onSelected =
+	(act: (selection: Selection) => UpdateResult): KeyHandler =>
+	(state, input) => {
+		const message = selectedMessage(state, input);
+		return message ? act({message, state, input}) : endSelection(state);
+	};
+
+/** Returns a hint that is shown only if the action applies to the selected message. */
+const hintIf =
+	(label: (selection: Selection) => string | false) =>
+	(state: UiState, input: ScreenInput): string | undefined => {
+		const message = selectedMessage(state, input);
+		return (message && label({message, state, input})) || undefined;
+	};
+
+/** Runs a slash command on the selected message. It stays selected if the command is refused, or is a reaction. */
+function run(
+	{message, state, input}: Selection,
+	name: SlashName,
+	texts: ParsedValues['texts'] = {},
+): UpdateResult {
+	const values = {numbers: {number: message.position}, texts};
+	const result = runCommand(
+		name === 'react' ? state : {...state, selectedPosition: null},
+		name,
+		values,
+		input,
+	);
+	return result.state.toast?.isError ? withEffects({...state, toast: result.state.toast}) : result;
+}
+
+/** Like `run`, for a message under one of the user's nicks. For an earlier nick, the command has to be typed. */
+function runAsAuthor(selection: Selection, name: 'edit' | 'delete'): UpdateResult {
+	const {message, state, input} = selection;
+	if (isByUser(message, state, input)) return run(selection, name);
+	return showError(
+		state,
+		`only the author can do that; if that is you, type /${name} ${message.position}`,
+		input,
+	);
+}
+
+const canRefer = ({message, input}: Selection): boolean =>
+	message.text !== '' && !message.target?.isTopic && !isLoad(message) && !input.info.isReadOnly;
+const canAmend = (selection: Selection): boolean =>
+	canRefer(selection) && isByUser(selection.message, selection.state, selection.input);
+const canRedact = ({message, input: {info}}: Selection): boolean =>
+	message.text !== '' && isOffered('redact', info) && info.faultsDisabledReason === null;
+
+function showOriginal({message, state, input}: Selection): UpdateResult {
+	const position = repliedPosition(message);
+	if (position === undefined) return showError(state, 'this message is not a reply', input);
+	return messageAt(input.client.entries, position)
+		? select(state, position, input)
+		: find({...state, selectedPosition: null}, input, {type: 'position', position}, -1);
+}
+
+/** Key bindings for the selected message, in hint bar order. */
+export const selectionKeys: NonNullable<KeyTable['message']> = [
+	[
+		['r', 'enter'],
+		'reply',
+		onSelected(each => run(each, 'reply')),
+		hintIf(each => canRefer(each) && 'reply'),
+	],
+	[
+		['e'],
+		'edit your own message',
+		onSelected(each => runAsAuthor(each, 'edit')),
+		hintIf(each => canAmend(each) && 'edit'),
+	],
+	[
+		['d', 'delete'],
+		"delete your own message; with the cluster secret, redact another person's",
+		onSelected(each =>
+			!canAmend(each) && canRedact(each) ? run(each, 'redact') : runAsAuthor(each, 'delete'),
+		),
+		hintIf(each => (canAmend(each) ? 'delete' : canRedact(each) && 'redact')),
+	],
+	...emojiNames.map(
+		(emoji, index) =>
+			[
+				[`${index + 1}`],
+				`add or remove ${emojiByName[emoji]}`,
+				onSelected(each => run(each, 'react', {emoji})),
+				hintIf(each => canRefer(each) && (each.input.info.isAscii ? emoji : emojiByName[emoji])),
+			] as const,
+	),
+	[['escape', 'ctrl+c'], 'back to the input line', endSelection, 'back'],
+	[
+		['o'],
+		'select the original of a reply',
+		onSelected(showOriginal),
+		hintIf(({message}) => repliedPosition(message) !== undefined && 'original'),
+	],
+	[
+		['y'],
+		'copy the text',
+		onSelected(({message: {text}, state}) =>
+			withEffects(state, {type: 'copy', text, description: 'the message'}),
+		),
+		'copy',
+	],
+	[
+		[' ', 'alt+m'],
+		'unfold or fold a long message',
+		onSelected(({message: {position}, state, input}) => select(toggleFold(state, position), position, input)),
+	],
+	[['up', 'shift+up', 'ctrl+up'], 'previous message', move(-1), '↓ move'],
+	[['down', 'shift+down', 'ctrl+down'], 'next message', move(1)],
+];

@@ -1,0 +1,206 @@
+import {isUnloaded} from '../../chat/client/message-history.ts';
+import {describeEvent} from '../../chat/protocol/event-text.ts';
+import type {ReplicaEvent} from '../../chat/protocol/events.ts';
+import {safeLine} from '../../common/safe-text.ts';
+import {type ReplicaId, viewName} from '../../consensus/index.ts';
+import {
+	connectionText,
+	currentLeader,
+	describeProblem,
+	hasQuorum,
+	isShownInChat,
+	isUp,
+	type ReplicaState,
+	replicaNames,
+	type ScreenInput,
+	stateOf,
+} from '../cluster-view.ts';
+import {entriesIn, isByUser, messagesIn} from '../conversations.ts';
+import {showsChat} from '../screen-size.ts';
+import type {Effect, LocalEvent, UiState, UpdateResult} from '../state.ts';
+import {assignNickTones} from '../theme.ts';
+import {refreshDialog} from './confirmations.ts';
+import {findMention, isReading, withMissed, withUnread} from './conversations.ts';
+import {withPeople} from './people.ts';
+import {withReadElsewhere} from './read-marks.ts';
+import {andThen, maxNotices, withNotice} from './results.ts';
+import {beginWaitingSearch} from './scrolling.ts';
+
+/** The maximum number of messages, across all rooms, to scan when loading history to fill the screen. */
+const maxBackfill = 200_000;
+/** Maximum expected delay between a fault command and the replicas' events that report it. */
+const commandEventWindowMs = 5000;
+
+/** Reacts to store changes: new messages, mentions, replica events, divergence and connection state. */
+export function onStoreUpdate(state: UiState, input: ScreenInput): UpdateResult {
+	const effects: Effect[] = [];
+	let next = state;
+	const {entries, messages} = input.client;
+	const lastPosition = entries.at(-1)?.position ?? 0;
+	if (lastPosition > state.lastPosition && state.lastPosition === 0) {
+		const missed = withMissed({...state, lastPosition}, input);
+		next = {...missed.state, lastActivity: {at: input.now, position: lastPosition}};
+		effects.push(...missed.effects);
+	} else if (lastPosition > state.lastPosition) {
+		const isSeen = isReading(state, input);
+		const last = Math.max(state.lastPosition, state.missedThrough);
+		const seen = messages.findLastIndex(({position}) => position <= last);
+		const newMessages = messages.slice(seen + 1);
+		const firstUnread = isSeen
+			? state.firstUnread
+			: (state.firstUnread ?? firstSinceActivity(state, input, last));
+		next = withUnread({...next, lastPosition, firstUnread}, newMessages, input);
+		const mention = findMention(next, newMessages, input, state.hasTerminalFocus === true && isSeen);
+		if (mention) effects.push({type: 'bell', mention});
+	}
+
+	next = withNickTones(withReadElsewhere(next, input), input);
+	next = withReplicaStates(withReplicaEvents(withLogEnd(next, input), input), input);
+	if (input.monitor.agreement.state === 'diverged' && !state.sawDivergence) {
+		next = withNotice({...next, sawDivergence: true}, input.monitor.agreement.description, input, {
+			isError: true,
+		});
+		effects.push({type: 'bell'});
+	}
+
+	const gap = entriesIn(next, input).slice(-input.rows).findLast(isUnloaded);
+	if (
+		gap !== undefined &&
+		next.anchor === null &&
+		!input.client.isLoading &&
+		lastPosition - gap.position < maxBackfill
+	)
+		effects.push({type: 'loadHistory', position: gap.position + 1, by: -1});
+	if (next.followsLeader) next = {...next, selectedReplica: leaderOrOther(next.selectedReplica, input)};
+	next = withPeople(withConnection(refreshDialog(next, input), input), input);
+	return andThen({state: next, effects}, updated => beginWaitingSearch(updated, input));
+}
+
+/** Returns the leader's id. Without a leader, returns `id` if that replica is up, or else any that is. */
+function leaderOrOther(id: ReplicaId, {monitor}: ScreenInput): ReplicaId {
+	const up = monitor.replicas.filter(isUp).map(each => each.id);
+	return currentLeader(monitor).id ?? (up.includes(id) ? id : (up[0] ?? id));
+}
+
+/** Position of the first message from another user in this conversation since the user's last input. */
+function firstSinceActivity(state: UiState, input: ScreenInput, lastPosition: number): number | null {
+	const used = state.lastActivity?.position ?? lastPosition;
+	const first = messagesIn(state, input).find(
+		message => message.position > used && !isByUser(message, state, input),
+	);
+	return first?.position ?? null;
+}
+
+/** Tracks the longest chat log reported by any replica, so that the chat can show when it is behind. */
+function withLogEnd(state: UiState, {client, monitor, now}: ScreenInput): UiState {
+	const {lastPosition, logEnd} = state;
+	const reported = monitor.replicas.map(replica => replica.status?.messages ?? 0);
+	const position = Math.max(client.lastPosition, ...reported);
+	const hasAll = lastPosition >= position && hasQuorum(monitor) !== null;
+	if (logEnd.sinceMs === null && !hasAll) return {...state, logEnd: {position, sinceMs: null}};
+	return lastPosition < logEnd.position ? state : {...state, logEnd: {position, sinceMs: now}};
+}
+
+/**
+ * Records a focus change. Losing focus marks the visible chat as read, so later messages are unread; after
+ * focus returns, the unread marker stays until the user submits a line.
+ */
+export function onFocusChange(state: UiState, hasFocus: boolean): UiState {
+	const hasRead = !hasFocus && state.anchor === null && showsChat(state.view);
+	return {...state, hasTerminalFocus: hasFocus, firstUnread: hasRead ? null : state.firstUnread};
+}
+
+/** The authors of this many recent messages get distinct colours. */
+const recentMessages = 100;
+
+function withNickTones(state: UiState, {client}: ScreenInput): UiState {
+	const others = [...client.messages.slice(-recentMessages), ...(client.people ?? [])];
+	const nickTones = assignNickTones(state.nickTones, [state.nick, ...others.map(({nick}) => nick)]);
+	return nickTones === state.nickTones ? state : {...state, nickTones};
+}
+
+const isGone = (state: ReplicaState): state is 'down' | 'silent' | 'unseen' =>
+	['down', 'silent', 'unseen'].includes(state);
+
+/** Records local events for replicas that went down or came back, which no replica reports itself. */
+function withReplicaStates(state: UiState, {monitor, now}: ScreenInput): UiState {
+	const replicaStates = monitor.replicas.map(each => (each.lastSeenAt === null ? null : stateOf(each)));
+	if (replicaStates.every((replicaState, id) => replicaState === state.replicaStates[id])) return state;
+	const changes = monitor.replicas.flatMap((replica, index): LocalEvent[] => {
+		const [before, after] = [state.replicaStates[index] ?? null, replicaStates[index]!];
+		if (before === null || after === null || before === after) return [];
+		// A restarting replica reaches its peers before this monitor, so it briefly appears as `unseen`.
+		if (isGone(before) && isGone(after)) return [];
+		const {id, sinceMs} = replica;
+		const at = Math.min(now, sinceMs);
+		if (isGone(after))
+			return [{at, replica: id, kind: after, text: safeLine(describeProblem(replica)) || after}];
+		return isGone(before) ? [{at, replica: id, kind: 'back', text: 'answers again'}] : [];
+	});
+	return {...state, replicaStates, localEvents: [...state.localEvents, ...changes].slice(-maxNotices)};
+}
+
+/** Adds notices for important replica events (operators only), sorted by time because some arrive late. */
+function withReplicaEvents(state: UiState, {monitor, info, now}: ScreenInput): UiState {
+	const {events} = monitor;
+	const newest = events.at(-1);
+	if (info.isMember || newest === undefined || newest === state.lastNotifiedEvent) return state;
+	const from = state.lastNotifiedEvent === null ? 0 : events.lastIndexOf(state.lastNotifiedEvent) + 1;
+	const notices = [...state.notices];
+	for (const event of events.slice(from)) {
+		if (!isShownInChat(event) || isOwnCommand(state, event)) continue;
+		const {replica, view} = event;
+		const slotName = 'slot' in event ? `slot ${event.slot}` : undefined;
+		// Injected faults are not tied to a view.
+		const viewText = 'by' in event ? '' : `, view ${viewName(view)}`;
+		const key = `${viewText}: ${describeEvent(event, slotName)}`;
+		const at = Math.min(event.at, now);
+		const earlier = notices.findIndex(
+			({report, at: reportedAt}) =>
+				report?.key === key && !report.replicas.includes(replica) && at - reportedAt < commandEventWindowMs,
+		);
+		const replicas = [...(notices[earlier]?.report?.replicas ?? []), replica].sort(
+			(one, other) => one - other,
+		);
+		if (earlier !== -1) notices.splice(earlier, 1);
+		notices.push({
+			afterPosition: 0,
+			conversation: state.conversation,
+			at,
+			text: `${replicaNames(replicas)}${viewText}: ${describeEvent(event, slotName, replicas.length)}`,
+			report: {key, replicas},
+			isError: false,
+			kind: 'event',
+		});
+	}
+
+	notices.sort((one, other) => one.at - other.at);
+	return {...state, lastNotifiedEvent: newest, notices: notices.slice(-maxNotices)};
+}
+
+/** Whether an event reports a fault injected from this TUI, whose outcome has already been shown. */
+const isOwnCommand = ({localEvents, nick}: UiState, event: ReplicaEvent): boolean =>
+	'by' in event &&
+	event.by === nick &&
+	localEvents.some(
+		({kind, at: requestedAt}) =>
+			kind === 'command' && Math.abs(event.at - requestedAt) < commandEventWindowMs,
+	);
+
+function withConnection(state: UiState, input: ScreenInput): UiState {
+	const {client, info, now} = input;
+	const {state: connectionState, isDenied} = client.connection;
+	const description = connectionText(input);
+	const isOffline = connectionState === 'offline';
+	// The reason can differ between reconnect attempts, so leave it to the status line and notify once.
+	const changing = isOffline && !isDenied ? connectionState : description;
+	const reported = connectionState === 'connecting' ? state.lastConnectionDescription : changing;
+	if (reported === state.lastConnectionDescription) return state;
+	// Before the first successful connection, the status line is enough.
+	const isExpected = info.startupStatus !== null || !isOffline;
+	if (state.lastConnectionDescription === '' && connectionState !== 'online' && isExpected) return state;
+	const next = {...state, lastConnectionDescription: reported};
+	if (state.lastConnectionDescription === '' && !isOffline) return next;
+	const text = isOffline && !isDenied ? `${description}; ${info.startAdvice}` : description;
+	return withNotice(next, text, {now}, {isError: connectionState === 'no quorum' || isOffline});
+}

@@ -1,0 +1,153 @@
+import {isAmendment} from '../../chat/state/amendments.ts';
+import {idLimitOf, type ScreenInput} from '../cluster-view.ts';
+import {historyEntryOf, withLineInHistory} from '../input-history.ts';
+import {splitMessage} from '../message-text/outgoing.ts';
+import type {ParsedValues} from '../slash-commands/command.ts';
+import {
+	commandOf,
+	isIndentedCommand,
+	offeredCommands,
+	type ParsedInput,
+	parseInput,
+	refusalOfCommand,
+	type SlashName,
+} from '../slash-commands.ts';
+import type {Effect, UiState, UpdateResult} from '../state.ts';
+import {openDialog} from './confirmations.ts';
+import {completeInput} from './input.ts';
+import {say, showError, withEffects, withToast} from './results.ts';
+import {scrollToEnd} from './scrolling.ts';
+
+const parse = (line: string, {monitor, info}: ScreenInput) =>
+	parseInput(line, idLimitOf(monitor), offeredCommands(info));
+
+/**
+ * Whether Enter should insert the selected completion. An automatic suggestion is inserted only if the user
+ * has moved the selection.
+ */
+export const acceptsWord = ({popup}: UiState): boolean =>
+	popup?.kind === 'requested' || (popup?.kind === 'suggested' && popup.index > 0);
+
+/** Handles Enter in the popup: submits a complete command, or else accepts the selected completion. */
+export function enterPopup(state: UiState, input: ScreenInput): UpdateResult {
+	if (acceptsWord(state)) return completeInput(state, input);
+	const parsed = parse(state.line.text, input);
+	const isMoved = (state.popup?.index ?? 0) > 0;
+	// A lone slash must not run whichever command happens to be listed first.
+	const isChosenByText = parsed.type === 'command' || state.line.text.trim() === '/';
+	if (parsed.type === 'text' || (isChosenByText && !isMoved))
+		return submitInput({...state, popup: null}, input);
+	const completed = completeInput(state, input);
+	const command = parse(completed.state.line.text, input);
+	// Completing a command's name or its last argument also runs the command.
+	const isChosen = !/\s/.test(state.line.text) || completed.state.popup === null;
+	return command.type === 'command' && isChosen
+		? submitInput({...completed.state, popup: null}, input)
+		: completed;
+}
+
+/** Returns the text of the input line without blank lines at its start and blanks at its end. */
+const enteredText = ({line}: UiState): string => line.text.trimEnd().replace(/^(?:[^\S\n]*\n)+/, '');
+
+/**
+ * Sends the input line as a message or runs it as a command. Only a slash that was typed at the very start makes
+ * a command; after a blank or in pasted text it could be meant either way, so the user is asked.
+ */
+export function submitInput(state: UiState, input: ScreenInput): UpdateResult {
+	const text = enteredText(state);
+	const {isPasted, reference} = state.line;
+	if (text === '' && reference?.kind === 'edit')
+		return showError(
+			state,
+			`an edit cannot be empty: Esc cancels it, /delete ${reference.position} deletes`,
+			input,
+		);
+	if (text === '')
+		return state.anchor === null ? withEffects({...state, firstUnread: null}) : scrollToEnd(state);
+	if (isIndentedCommand(text) || (isPasted && /^\/[a-z]/i.test(text))) return askAboutSlash(state, input);
+	return isPasted ? submitAs('message', state, input) : submit(state, parse(text, input), input);
+}
+
+function askAboutSlash(state: UiState, input: ScreenInput): UpdateResult {
+	const parsed = parse(enteredText(state).trimStart(), input);
+	const asMessage = {label: 'send as text', onConfirm: {type: 'submit', as: 'message'}} as const;
+	const buttons =
+		parsed.type === 'command'
+			? ({
+					confirmLabel: `run /${parsed.name}`,
+					onConfirm: {type: 'submit', as: 'command'},
+					alternative: asMessage,
+				} as const)
+			: {confirmLabel: asMessage.label, onConfirm: asMessage.onConfirm};
+	const lines = [
+		state.line.isPasted ? 'The slash at the start was not typed.' : 'There is a blank before the slash.',
+		`Sent as text, it appears in ${state.conversation}. Typing // begins such a message without this question.`,
+	];
+	return openDialog(state, {title: 'Is this a command or a message?', lines, ...buttons});
+}
+
+/** Enters the input line as a message, unchanged, or as a command. */
+export function submitAs(as: 'message' | 'command', state: UiState, input: ScreenInput): UpdateResult {
+	const text = enteredText(state);
+	if (as === 'message') return submit(state, {type: 'text', text}, input);
+	return submit({...state, line: {...state.line, isPasted: false}}, parse(text.trimStart(), input), input);
+}
+
+/** Acts on the parsed input line, which ends a reply or an edit. Rejected input stays in the line. */
+function submit(state: UiState, parsed: ParsedInput, input: ScreenInput): UpdateResult {
+	const {state: next, effects} = submitLine(state, parsed, input);
+	const split = effects.flatMap(inParts);
+	const parts = split.filter(({type}) => type === 'say').length;
+	return withEffects(
+		split.length > effects.length
+			? withToast(next, `too long for one message: sending ${parts} parts`, input)
+			: next,
+		...split,
+	);
+}
+
+const inParts = (effect: Effect): readonly Effect[] =>
+	effect.type === 'say' && !isAmendment(effect)
+		? splitMessage(effect.text).map(text => ({...effect, text}))
+		: [effect];
+
+function submitLine(state: UiState, parsed: ParsedInput, input: ScreenInput): UpdateResult {
+	const {reference} = state.line;
+	const cleared = withLineInHistory(state);
+	const refused: UiState = {...cleared, line: {...state.line, lastEdit: 'refused'}, popup: state.popup};
+	if (parsed.type === 'wrong') return showError(refused, parsed.reason, input);
+	if (parsed.type === 'text' && !input.info.hasChat)
+		return showError(refused, 'no chat is shown with --batch: only commands can be entered', input);
+	if (parsed.type === 'text' && input.info.isReadOnly)
+		return showError(refused, 'read-only: restart without --read-only to send messages', input);
+	const storeInput: Effect = {type: 'saveInput', text: historyEntryOf(state.line)};
+	if (parsed.type === 'text' && reference?.kind === 'edit')
+		return withEffects(cleared, say(state, parsed.text, {reference}), storeInput);
+	if (parsed.type === 'text')
+		return withEffects(
+			{...cleared, anchor: null, firstUnread: null, foundPosition: null, search: null, away: null},
+			say(state, parsed.text, reference === null ? undefined : {reference}),
+			storeInput,
+			{type: 'atEnd'},
+		);
+	const result = runCommand(cleared, parsed.name, parsed.values, input);
+	const isRefused = result.state.toast !== cleared.toast && result.state.toast?.isError === true;
+	if (isRefused) return {state: {...result.state, line: refused.line}, effects: []};
+	const hasWritten = result.effects.some(effect => effect.type === 'say' && !isAmendment(effect));
+	return {
+		state: hasWritten ? {...result.state, anchor: null, away: null} : result.state,
+		effects: [storeInput, ...result.effects],
+	};
+}
+
+/** Runs a slash command, or shows why it is unavailable. */
+export function runCommand(
+	state: UiState,
+	name: SlashName,
+	values: ParsedValues,
+	input: ScreenInput,
+): UpdateResult {
+	const context = {...values, state, input};
+	const refusal = refusalOfCommand(name, context);
+	return refusal === null ? commandOf(name).run(context) : showError(state, refusal, input);
+}

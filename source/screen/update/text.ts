@@ -1,0 +1,91 @@
+import {safeLine} from '../../common/safe-text.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {keyScopesOf} from '../layout.ts';
+import {insert, type Line, maxDraftLength, sanitizeInput, withText} from '../line-editor.ts';
+import {loadEmoji} from '../message-text/packages.ts';
+import {showsChat} from '../screen-size.ts';
+import type {DialogState, UiState, UpdateResult} from '../state.ts';
+import {chooseReplicas} from './confirmations.ts';
+import {showChat} from './display.ts';
+import {withPopup} from './input.ts';
+import {bindingOf} from './overlay-keys.ts';
+import {andThen, showError, withEffects, withLine, withToast} from './results.ts';
+import {editQuery} from './scrolling.ts';
+
+/**
+ * Handles a run of printable characters, exactly as if they had arrived one by one. In views without an input
+ * line, each character is a shortcut.
+ */
+export function onText(state: UiState, text: string, input: ScreenInput): UpdateResult {
+	const characters = Array.from(text);
+	let result = withEffects(state);
+	for (const [index, character] of characters.entries()) {
+		// A character that is not a shortcut for the selected message is typed into the input line.
+		const {overlay, view} = result.state;
+		if (overlay === null && showsChat(view) && bindingOf(character, keyScopesOf(result.state)) === undefined)
+			return andThen(result, next => typeIntoLine(next, characters.slice(index).join(''), input));
+		result = andThen(result, next => onCharacter(next, character, input));
+	}
+
+	return result;
+}
+
+function onCharacter(state: UiState, character: string, input: ScreenInput): UpdateResult {
+	const {overlay} = state;
+	if (overlay?.type === 'dialog') return onDialogText(state, overlay, character, input);
+	if (overlay !== null) return editQuery(state, query => query + character, input);
+	return bindingOf(character, keyScopesOf(state))?.run(state, input) ?? withEffects(state);
+}
+
+function typeIntoLine(state: UiState, text: string, input: ScreenInput): UpdateResult {
+	// A colon may end a shortcode, and a blank starts a new step for undo.
+	const line = text
+		.split(/(?<=:)|(?=\s)/)
+		.reduce((before, part) => withEmoji(insert(before, part)), state.line);
+	const isCompletable = /^\/(?!\/)|(?:^|\s)@\S*$/.test(line.text.slice(0, line.cursor));
+	const next = withLine(state, line);
+	// A popup opened with Tab stays open until the user types whitespace.
+	const isRequested = state.popup?.kind === 'requested' && !/\s/.test(text);
+	return withEffects(isCompletable || isRequested ? withPopup(next, input, isRequested) : next);
+}
+
+/**
+ * Replaces a GitHub shortcode, such as `:tada:`, that has just been typed as a word of its own outside code. The
+ * user sees the change and can undo it. Pasted text is never changed.
+ */
+function withEmoji(line: Line): Line {
+	const {text, cursor} = line;
+	const before = text.slice(0, cursor);
+	const match = /(?<=^|\s|\p{Extended_Pictographic}\uFE0F?):([\w+-]+):$/u.exec(before);
+	const isInCode = before.replace(/[^`]/g, '').length % 2 === 1;
+	if (match === null || isInCode || !Object.hasOwn(loadEmoji(), match[1]!)) return line;
+	const start = before.slice(0, match.index) + loadEmoji()[match[1]!];
+	return withText(line, start + text.slice(cursor), start.length);
+}
+
+export function onPaste(state: UiState, text: string, input: ScreenInput): UpdateResult {
+	if (state.overlay?.type === 'menu' || state.overlay?.type === 'search')
+		return editQuery(state, query => query + safeLine(text.trim().split(/[\r\n]/)[0] ?? ''), input);
+	const lines = text.replace(/[\r\n]+$/, '');
+	// A multi-line paste keeps its trailing newline, so further typing starts on a new line.
+	const pasted = lines !== text && /[\r\n]/.test(lines) ? `${lines}\n` : lines;
+	// A paste dismisses an open dialog; it must never confirm one.
+	const shown = showChat({...state, overlay: null});
+	const isPasted = state.line.isPasted || state.line.text.slice(0, state.line.cursor).trim() === '';
+	const next = withLine(shown, {...insert({...state.line, lastEdit: 'other'}, pasted), isPasted});
+	return state.line.text.length + sanitizeInput(pasted).length > maxDraftLength
+		? showError(
+				next,
+				`the paste was truncated: a draft holds ${maxDraftLength} characters; paste the rest later`,
+				input,
+			)
+		: withEffects(next);
+}
+
+/** Handles text typed in a dialog. It never confirms, but in a fault dialog a digit selects a replica. */
+const onDialogText = (state: UiState, overlay: DialogState, text: string, input: ScreenInput): UpdateResult =>
+	chooseReplicas(state, overlay, text, input) ??
+	withEffects({
+		...withToast(state, 'to confirm, press → and then Enter', input),
+		overlay: {...overlay, selectedButton: 'cancel'},
+	});

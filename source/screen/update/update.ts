@@ -1,0 +1,115 @@
+import {safeLine} from '../../common/safe-text.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import type {Key} from '../key-names.ts';
+import {keyScopesOf} from '../layout.ts';
+import {sanitizeInput, withText} from '../line-editor.ts';
+import {showsChat} from '../screen-size.ts';
+import type {Effect, UiEvent, UiState, UpdateResult} from '../state.ts';
+import {graphemesOf} from '../text-rows.ts';
+import {refreshDialog} from './confirmations.ts';
+import {onMissed} from './conversations.ts';
+import {showView} from './display.ts';
+import {hold} from './held-input.ts';
+import {lookUpSlot} from './navigation.ts';
+import {bindingOf} from './overlay-keys.ts';
+import {andThen, withEffects, withLine, withNotice, withToast} from './results.ts';
+import {endSearch} from './scrolling.ts';
+import {onFocusChange, onStoreUpdate} from './store-updates.ts';
+import {onPaste, onText} from './text.ts';
+
+/** The TUI's pure reducer: returns the next state and the effects to run. */
+export function update(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
+	const isActivity = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
+	const used = isActivity ? {...state, lastActivity: {at: input.now, position: state.lastPosition}} : state;
+	return andThen(react(used, event, input), next => lookUpSlot(next, input));
+}
+
+function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
+	switch (event.type) {
+		case 'key':
+			return onKey(state, event.key, input);
+		case 'paste':
+			return state.held === null ? onPaste(state, event.text, input) : hold(state, [event]);
+		case 'hold':
+			return hold(state, event.events);
+		case 'storeUpdate':
+			return onStoreUpdate(state, input);
+		case 'outcome': {
+			const {text, isOk} = event;
+			return withEffects(withNotice(withToast(state, text, input, !isOk), text, input, {isError: !isOk}));
+		}
+		case 'showView':
+			return withEffects(showView(state, event.view));
+		case 'toast':
+			return withEffects(withToast(state, event.text, input));
+		case 'renamed': {
+			const {nick, takenNick} = event;
+			const ownNicks = [...state.ownNicks.filter(each => each !== takenNick), nick];
+			const renamed = {...state, nick, ownNicks};
+			const tell: Effect = {type: 'presence'};
+			if (takenNick === null) return withEffects(withToast(renamed, `you are now ${nick}`, input), tell);
+			const text = safeLine(`${takenNick} is taken, so you are ${nick}; /nick NAME changes it`);
+			return withEffects(withNotice(renamed, text, input), tell);
+		}
+		case 'missed':
+			return onMissed(state, event, input);
+		case 'notice': {
+			const next = withNotice(state, event.text, input);
+			// Also show the notice as a toast if the chat is not visible.
+			return withEffects(showsChat(state.view) ? next : withToast(next, event.text, input));
+		}
+		case 'edited': {
+			// Editors usually append a trailing newline.
+			const text = sanitizeInput(event.text).replace(/\n$/, '');
+			return withEffects(withLine(state, withText(state.line, text)));
+		}
+		case 'focusChange':
+			return withEffects(onFocusChange(state, event.hasFocus));
+		case 'searched':
+			return withEffects(
+				state.search === null ? state : {...state, search: {...state.search, reached: event.reached}},
+			);
+		case 'slotFound':
+			return withEffects({...state, lookup: state.lookup && {...state.lookup, found: event.found}});
+		case 'found':
+			return endSearch(state, event.position, input);
+		case 'batch':
+			return withEffects(state.load === null ? state : {...state, load: {...state.load, ...event.load}});
+	}
+}
+
+function onKey(before: UiState, key: Key, input: ScreenInput): UpdateResult {
+	if (before.held !== null) {
+		const binding = 'name' in key ? bindingOf(key.name, ['held']) : undefined;
+		return binding?.run(before, input) ?? hold(before, [{type: 'key', key}]);
+	}
+
+	// Only a second Ctrl+C in a row quits.
+	const isInterrupt = 'name' in key && key.name === 'ctrl+c';
+	const current: UiState = isInterrupt ? before : {...before, toast: null, quitArmedUntil: 0};
+	const state = refreshDialog(current, input);
+	// The dialog changed since it was drawn, so ignore the key rather than confirm something unseen.
+	if (buttonOf(state) !== buttonOf(current)) return withEffects(state);
+	return 'text' in key ? onText(state, key.text, input) : onNamedKey(state, key.name, input);
+}
+
+const buttonOf = ({overlay}: UiState) => (overlay?.type === 'dialog' ? overlay.selectedButton : undefined);
+
+function onNamedKey(state: UiState, name: string, input: ScreenInput): UpdateResult {
+	const binding = bindingOf(name, keyScopesOf(state));
+	if (binding !== undefined) return binding.run(state, input, name);
+	// tmux and some terminals report Esc followed quickly by a key as Alt plus that key.
+	if (name.startsWith('alt+')) {
+		const key = name.slice(4).replace('space', ' ');
+		const onRest = graphemesOf(key).length === 1 ? onText : onNamedKey;
+		return andThen(onNamedKey(state, 'escape', input), closed =>
+			onRest({...closed, toast: null}, key, input),
+		);
+	}
+
+	// In a dialog, any unbound key moves the selection back to Cancel.
+	const {overlay} = state;
+	return withEffects(
+		overlay?.type === 'dialog' ? {...state, overlay: {...overlay, selectedButton: 'cancel'}} : state,
+	);
+}

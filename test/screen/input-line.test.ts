@@ -1,0 +1,142 @@
+import {describe, expect, test} from '@jest/globals';
+import {runLine} from '../../cli/line-mode/line-commands.ts';
+import {ConversationFile} from '../../cli/tui/conversation-file.ts';
+import {readConfig} from '../../source/chat/config.ts';
+import {initialUiState, type UiState, type UpdateResult} from '../../source/screen/state.ts';
+import {conversationsAfterLeaving} from '../../source/screen/update/conversations.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {applyEvents, chatMessageOf, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+
+const inputWith = (ownText: string) =>
+	screenInputOf({
+		client: {
+			messages: [chatMessageOf(1, {text: 'lunch?'}), chatMessageOf(2, {nick: 'alice', text: ownText})],
+		},
+		columns: 80,
+		rows: 24,
+	});
+const input = inputWith('at nono');
+const start = uiStateOf({view: 'chat'});
+const sent = ({effects}: UpdateResult) =>
+	effects.flatMap(effect => (effect.type === 'say' ? [{text: effect.text, ...effect.target}] : []));
+const typed = (script: string, state = start) => sent(press(state, script, input));
+const pasted = (text: string): UiState => applyEvents(start, [{type: 'paste', text}], input).state;
+const edit = {reference: {kind: 'edit', position: 2}};
+const reply = {reference: {kind: 'reply', position: 1}};
+
+describe('replying and editing', () => {
+	test.each([
+		["'/edit' enter home 'FYI ' enter", {text: 'FYI at nono', ...edit}],
+		["'/edit' enter ctrl+u 'at noon' enter", {text: 'at noon', ...edit}],
+		["'/reply 1' enter 'good' home 'very ' enter", {text: 'very good', ...reply}],
+		["'/reply 1' enter 'no' ctrl+u 'yes' enter", {text: 'yes', ...reply}],
+	])('survive any editing of the text: %s', (script, expected) => {
+		expect(typed(script)).toEqual([expected]);
+	});
+
+	test.each(["'/reply 1' enter", "'/edit' enter ctrl+u"])('do not publish a command after %s', script => {
+		expect(typed(`${script} '/msg bob secret' enter alt+1 'hi' enter`)).toEqual([
+			{text: 'secret', room: '@bob'},
+			{text: 'hi'},
+		]);
+	});
+
+	test.each(['escape', 'ctrl+c', 'ctrl+u ctrl+c'])('end with %s', keys => {
+		expect(typed(`'/edit' enter ${keys} 'hi' enter`)).toEqual([{text: 'hi'}]);
+	});
+
+	test('belong to their conversation', () => {
+		const script = "'/join ops' enter alt+1 '/edit' enter alt+2 'hi' enter alt+1 '!' enter";
+		expect(typed(script)).toEqual([
+			{text: 'hi', room: '#ops'},
+			{text: 'at nono!', ...edit},
+		]);
+	});
+
+	test('are restored with the draft after a restart', async () => {
+		const file = new ConversationFile(readConfig('cluster.json'), 'alice', {
+			XDG_STATE_HOME: temporaryDirectory(),
+		});
+		await file.hasDirectory;
+		const {state} = press(start, "'/edit' enter", input);
+		file.write({...state, conversations: conversationsAfterLeaving(state, input)});
+		const restored = initialUiState({
+			...file.read(),
+			nick: 'alice',
+			view: 'chat',
+			theme: 'dark',
+			inputHistory: [],
+		});
+		expect(typed("'!' enter", restored)).toEqual([{text: 'at nono!', ...edit}]);
+	});
+
+	test('refuse an empty edit', () => {
+		const result = press(start, "'/edit' enter ctrl+u enter", input);
+		expect([sent(result), result.state.toast?.text]).toEqual([[], expect.stringContaining('/delete 2')]);
+	});
+
+	test.each(['    return s[ :-1:]', '12 monkeys', '// a comment'])('leave the rest of %j as it is', text => {
+		expect(sent(press(start, "'/edit' enter '!' enter", inputWith(text)))).toEqual([
+			{text: `${text}!`, ...edit},
+		]);
+	});
+});
+
+describe('a slash that may not mean a command', () => {
+	test.each([
+		['after a blank', press(start, "' /msg bob the password'", input).state, ' /msg bob the password'],
+		['in a paste', pasted('/msg bob the password'), '/msg bob the password'],
+	])('is a question %s', (_, state, text) => {
+		expect(pictureOf(press(state, 'enter', input).state, input)).toContain('Is this a command or a message?');
+		expect(typed('enter enter enter', state)).toEqual([]);
+		expect(typed('enter right enter', state)).toEqual([{text: 'the password', room: '@bob'}]);
+		expect(typed('enter right right enter', state)).toEqual([{text}]);
+	});
+
+	test('stays text when the message is recalled from the history', () => {
+		const script = 'enter right right enter up enter';
+		expect(typed(script, pasted('/quit'))).toEqual([{text: '/quit'}, {text: '/quit'}]);
+	});
+
+	test.each(['// a comment', '/* a comment */'])('is no question in the paste %j', text => {
+		expect(typed('enter', pasted(text))).toEqual([{text}]);
+	});
+
+	test('is not sent in line mode after a blank', () => {
+		const state = {nick: 'alice', room: '#main', rooms: ['#main'], away: null};
+		expect(runLine(' /msg bob the password', state, input.client, 3, '')).toEqual({
+			lines: [expect.stringMatching(/^not sent/)],
+		});
+	});
+});
+
+describe('the text of a message', () => {
+	test.each([
+		["':smile: :tada::white_check_mark:!'", '😄 🎉✅!'],
+		["'`a :smile:` :smile:'", '`a :smile:` 😄'],
+		["':smile:' ctrl+_", ':smile:'],
+		["'/me :wave:'", '* alice 👋'],
+	])('gets an emoji for a shortcode while %s is typed', (script, text) => {
+		expect(typed(`${script} enter`)).toEqual([{text}]);
+	});
+
+	test.each(['s[:-1:]', '1:100:2 std::x::y', 'https://a.example/?:smile:', ':no_such_name: :constructor:'])(
+		'stays %j if it is typed',
+		text => {
+			expect(typed(`'${text}' enter`)).toEqual([{text}]);
+		},
+	);
+
+	test('is never changed if it is pasted', () => {
+		expect(typed('enter', pasted('a :smile: b'))).toEqual([{text: 'a :smile: b'}]);
+	});
+
+	test('keeps its indentation after a command', () => {
+		expect(typed("'/msg bob' ctrl+j '    code' enter")).toEqual([{text: '    code', room: '@bob'}]);
+	});
+});
+
+test('a reaction leaves the message selected, so that the same key removes it', () => {
+	const reaction = {text: '', reference: {kind: 'react', position: 2, emoji: '+1'}};
+	expect(typed('shift+up 1 1')).toEqual([reaction, reaction]);
+});

@@ -1,0 +1,200 @@
+import {describe, expect, test} from '@jest/globals';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {joinedRooms, newConversation, type UpdateResult} from '../../source/screen/state.ts';
+import {
+	applyEvents,
+	chatMessageOf,
+	paneText,
+	pendingOf,
+	pictureOf,
+	press,
+	screenInputOf,
+	uiStateOf,
+} from './fixtures.ts';
+
+const messages = [
+	chatMessageOf(1, {text: 'lunch?'}),
+	chatMessageOf(2, {nick: 'alice', text: 'at nono'}),
+	chatMessageOf(3, {text: 'ok', target: {reference: {kind: 'reply', position: 1, nick: 'bob'}}}),
+];
+const inputWith = (list: readonly ChatMessage[] = messages, info = {}) =>
+	screenInputOf({client: {messages: list}, info, columns: 80, rows: 24});
+const input = inputWith();
+const start = uiStateOf({view: 'chat'});
+const sent = ({effects}: UpdateResult) => effects.filter(({type}) => type === 'say' || type === 'redact');
+const hintsAfter = (script: string, screen = input) =>
+	pictureOf(press(start, script, screen).state, screen)
+		.split('\n')
+		.at(-1)!
+		.trim();
+const sayOf = (text: string, reference: object) => [{type: 'say', text, target: {reference}}];
+
+describe('a selected message', () => {
+	test('shows only the actions that apply to it', () => {
+		const member = inputWith(messages, {isMember: true, isAscii: true});
+		expect(hintsAfter('shift+up up', member)).toMatch(/^r reply {2}e edit {2}d delete {2}1 \+1 {2}2 -1 /);
+		expect(hintsAfter('shift+up', member)).toMatch(/^r reply {2}1 \+1 /);
+		expect(hintsAfter('shift+up')).toMatch(/^r reply {2}d redact {2}1 👍 .* Esc back/);
+	});
+
+	test('gets a reply that starts with the draft', () => {
+		const result = press(start, "'sure' shift+up r '!' enter", input);
+		expect(sent(result)).toEqual(sayOf('sure!', {kind: 'reply', position: 3}));
+	});
+
+	test('is edited in the input line, and the draft is kept in the history', () => {
+		const {state} = press(start, "'draft' shift+up up e", input);
+		expect(state).toMatchObject({line: {text: 'at nono'}, inputHistory: ['draft']});
+		const result = press(state, "backspace backspace 'on' enter", input);
+		expect(sent(result)).toEqual(sayOf('at noon', {kind: 'edit', position: 2}));
+		expect(press(start, "'/edit' enter", input).state.line.text).toBe('at nono');
+	});
+
+	test('is named above the input line, and Esc cancels the edit or the reply', () => {
+		const editing = press(start, 'shift+up up e', input).state;
+		expect(pictureOf(editing, input)).toMatch(/editing alice: at nono[\s\S]*Esc cancel/);
+		expect(press(editing, 'escape', input).state.line.text).toBe('');
+		const replying = press(start, "shift+up r 'fine'", input).state;
+		expect(pictureOf(replying, input)).toContain('replying to bob: ok');
+		expect(press(replying, 'escape', input).state.line.text).toBe('fine');
+	});
+
+	test('is not needed to correct the last own message', () => {
+		expect(sent(press(start, "'/edit' enter ctrl+w 'noon' enter", input))).toEqual(
+			sayOf('at noon', {kind: 'edit', position: 2}),
+		);
+	});
+
+	test('is deleted only after a confirmation', () => {
+		expect(sent(press(start, 'shift+up up d enter', input))).toEqual([]);
+		expect(sent(press(start, 'shift+up up d right enter', input))).toEqual(
+			sayOf('', {kind: 'delete', position: 2}),
+		);
+	});
+
+	test('of another person can be redacted with the secret, and is otherwise left alone', () => {
+		expect(sent(press(start, 'shift+up d right enter', input))).toEqual([{type: 'redact', position: 3}]);
+		for (const key of ['d', 'e']) {
+			const {state} = press(start, `shift+up ${key}`, inputWith(messages, {isMember: true}));
+			expect(state).toMatchObject({
+				selectedPosition: 3,
+				toast: {text: expect.stringContaining('only the author')},
+			});
+		}
+	});
+
+	test('under another nick is left to the log if the command is typed, since it may be by the same person', () => {
+		expect(sent(press(start, "'/edit 1 dinner?' enter", input))).toEqual(
+			sayOf('dinner?', {kind: 'edit', position: 1}),
+		);
+		expect(sent(press(start, "'/delete 1 !' enter", input))).toEqual(
+			sayOf('', {kind: 'delete', position: 1}),
+		);
+	});
+
+	test('gets a reaction with a digit, and leads to the original of a reply', () => {
+		expect(sent(press(start, 'shift+up o 5', input))).toEqual(
+			sayOf('', {kind: 'react', position: 1, emoji: 'tada'}),
+		);
+	});
+
+	test.each(['escape', 'down', "'hi'"])('is deselected by %s', key => {
+		expect(press(start, `shift+up ${key}`, input).state.selectedPosition).toBeNull();
+	});
+
+	test('stays in the window while the selection moves through a long chat', () => {
+		const long = inputWith(Array.from({length: 60}, (_, index) => chatMessageOf(index + 1)));
+		let {state} = press(start, 'shift+up', long);
+		for (const key of [...Array(59).fill('up'), ...Array(59).fill('down')]) {
+			({state} = press(state, key, long));
+			expect(paneText('chat', state, long)).toContain(`▸ message ${state.selectedPosition}\n`);
+		}
+	});
+});
+
+describe('the chat pane', () => {
+	test('shows replies, edits, reactions, deletions and pending amendments', () => {
+		const reactions = ['ann', 'cyd'].map((nick, index) => ({
+			position: 5 + index,
+			nick,
+			emoji: '+1' as const,
+		}));
+		const list = [
+			chatMessageOf(1, {text: 'lunch at one?', lastEdit: 4, reactions}),
+			chatMessageOf(2, {text: '', isDeleted: true}),
+			messages[2]!,
+		];
+		const pending = [pendingOf({text: '', target: {reference: {kind: 'delete', position: 3}}})];
+		const screen = screenInputOf({client: {messages: list, pending}, columns: 80, rows: 24});
+		expect(paneText('chat', start, screen)).toMatch(
+			/lunch at one\? +edited\n +\[👍 ann, cyd\]\n.*bob deleted a message\n +↱ bob: lunch at one\?\n.* ok\n.*\(deleted #3\) +queued/,
+		);
+	});
+});
+
+describe('a mention', () => {
+	const inOps = (position: number, text: string) => chatMessageOf(position, {text, target: {room: '#ops'}});
+
+	test.each([
+		['@alice look', true],
+		['alice: look', true],
+		['alice is away', false],
+	])('like "%s" opens a room that was not joined: %s', (text, opens) => {
+		const screen = inputWith([messages[0]!, inOps(2, text)]);
+		const {state, effects} = applyEvents({...start, lastPosition: 1}, [{type: 'storeUpdate'}], screen);
+		expect(state.conversations.some(each => each.name === '#ops' && each.isMentioned)).toBe(opens);
+		expect(effects.some(({type}) => type === 'bell')).toBe(opens);
+	});
+
+	test('joins the room only when the user looks at it', () => {
+		const screen = inputWith([messages[0]!, inOps(2, '@alice look')]);
+		const {state} = applyEvents({...start, lastPosition: 1}, [{type: 'storeUpdate'}], screen);
+		expect(joinedRooms(state)).toEqual(['#main']);
+		const shown = press(state, 'alt+2', screen);
+		expect(joinedRooms(shown.state)).toEqual(['#main', '#ops']);
+		expect(shown.effects).toContainEqual({type: 'presence'});
+	});
+
+	test('from long before the first start is unread', () => {
+		const screen = inputWith([chatMessageOf(900)]);
+		const first = applyEvents(start, [{type: 'storeUpdate'}], screen);
+		expect(first.effects).toContainEqual({
+			type: 'readMissed',
+			after: 400,
+			through: 900,
+			withOlderMentions: true,
+		});
+		const missed = [inOps(7, '@alice look'), chatMessageOf(8, {text: '@alice hello'})];
+		const {state} = applyEvents(
+			first.state,
+			[{type: 'missed', messages: missed, position: 400, isLast: false}],
+			screen,
+		);
+		expect(state).toMatchObject({firstUnread: 8, conversations: [{}, {name: '#ops', isMentioned: true}]});
+	});
+});
+
+describe('the search', () => {
+	const screen = inputWith([
+		chatMessageOf(1, {text: 'release notes', target: {room: '#dev'}}),
+		chatMessageOf(2, {text: 'release party', target: {room: '#fun'}}),
+		chatMessageOf(3, {text: 'release load', target: {room: '#load'}}),
+		chatMessageOf(4),
+	]);
+
+	test('covers all rooms, and joins only the room of the accepted match', () => {
+		const {state, effects} = press(start, "ctrl+s 'release' up", screen);
+		expect(state).toMatchObject({conversation: '#dev', foundPosition: 1});
+		expect(effects).not.toContainEqual({type: 'presence'});
+		const accepted = press(state, 'enter', screen);
+		expect(accepted.state.conversations.map(({name}) => name)).toEqual(['#main', '#dev']);
+		expect(accepted.effects).toContainEqual({type: 'presence'});
+	});
+
+	test('returns to where it began if it is cancelled', () => {
+		const before = {...start, conversations: [newConversation('#main'), newConversation('#fun')]};
+		const {state} = press(before, "'draft' ctrl+s 'release' up escape", screen);
+		expect(state).toMatchObject({conversation: '#main', anchor: null, line: {text: 'draft'}});
+		expect(state.conversations.map(({name}) => name)).toEqual(['#main', '#fun']);
+	});
+});
