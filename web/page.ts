@@ -1,5 +1,5 @@
 import type {ClientSnapshot} from '../source/chat/client/client-store.ts';
-import type {MonitorSnapshot} from '../source/chat/client/monitor-store.ts';
+import type {MonitorSnapshot} from '../source/chat/monitor/monitor-store.ts';
 import type {SessionInfo} from '../source/screen/cluster-view.ts';
 import {ScreenController, type ScreenControllerOptions} from '../source/screen/screen-controller.ts';
 import type {ScreenView} from '../source/screen/screen-size.ts';

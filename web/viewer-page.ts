@@ -1,4 +1,4 @@
-import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/chat/client/recording.ts';
+import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/chat/monitor/recording.ts';
 import type {MessageRange} from '../source/chat/protocol/events.ts';
 import type {ChatMessage} from '../source/chat/state/types.ts';
 import type {Slot} from '../source/consensus/index.ts';

@@ -1,8 +1,8 @@
 import {hostAndPort, parseValue} from '../../source/chat/argument-types.ts';
-import type {Monitor} from '../../source/chat/client/monitor.ts';
 import {addressOf, type ClusterConfig, type MachineChange, withReplicas} from '../../source/chat/cluster.ts';
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
+import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
 import {cancelChange, isChangePending, withLeaving} from '../../source/chat/state/replica-list.ts';
 import type {ReplicaPlace} from '../../source/chat/state/types.ts';

@@ -1,6 +1,6 @@
 import type {Credentials} from '../../source/chat/client/credentials.ts';
-import {ClusterRecorder} from '../../source/chat/client/recorder.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {ClusterRecorder} from '../../source/chat/monitor/recorder.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log, serviceLog} from '../output.ts';

@@ -1,7 +1,7 @@
 import {type FoundChat, restoreBackup} from '../../source/chat/backup/restore.ts';
-import {confirmedLength, type MonitorReport} from '../../source/chat/client/monitor-report.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {readSecret} from '../../source/chat/directory/cluster-secret.ts';
+import {confirmedLength, type MonitorReport} from '../../source/chat/monitor/monitor-report.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {storageLostCode, UserError} from '../../source/common/errors.ts';

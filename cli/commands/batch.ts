@@ -1,6 +1,6 @@
-import type {MonitorReport} from '../../source/chat/client/monitor-report.ts';
-import {formatAgreement} from '../../source/chat/client/monitor-report.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import type {MonitorReport} from '../../source/chat/monitor/monitor-report.ts';
+import {formatAgreement} from '../../source/chat/monitor/monitor-report.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {viewName} from '../../source/consensus/index.ts';
 import {startLoad} from '../../source/load/load-generator.ts';

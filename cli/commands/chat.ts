@@ -1,5 +1,5 @@
 import {setTimeout as sleep} from 'node:timers/promises';
-import type {Monitor} from '../../source/chat/client/monitor.ts';
+import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';

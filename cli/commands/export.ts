@@ -1,6 +1,6 @@
 import {once} from 'node:events';
 import {type ReadPart, readParts} from '../../source/chat/client/log-reads.ts';
-import {confirmedLength} from '../../source/chat/client/monitor-report.ts';
+import {confirmedLength} from '../../source/chat/monitor/monitor-report.ts';
 import {roomPattern} from '../../source/chat/protocol/events.ts';
 import {annotatedText} from '../../source/chat/state/amendments.ts';
 import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';

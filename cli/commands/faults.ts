@@ -1,6 +1,6 @@
 import {parseValue, probability} from '../../source/chat/argument-types.ts';
-import {AdminClient, type AdminCommandResult} from '../../source/chat/client/admin-client.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {AdminClient, type AdminCommandResult} from '../../source/chat/monitor/admin-client.ts';
 import type {FaultCommand} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Command} from '../arguments/command.ts';

@@ -1,7 +1,7 @@
 import {setTimeout as sleep} from 'node:timers/promises';
 import {isDeepStrictEqual} from 'node:util';
-import type {Monitor} from '../../source/chat/client/monitor.ts';
-import type {MonitorReport, ReplicaReport} from '../../source/chat/client/monitor-report.ts';
+import type {Monitor} from '../../source/chat/monitor/monitor.ts';
+import type {MonitorReport, ReplicaReport} from '../../source/chat/monitor/monitor-report.ts';
 import {isCutOff} from '../../source/chat/protocol/events.ts';
 import type {ExitCode} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';

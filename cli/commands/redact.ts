@@ -1,8 +1,8 @@
 import {readdir} from 'node:fs/promises';
 import {join} from 'node:path';
 import {integer, parseValue} from '../../source/chat/argument-types.ts';
-import type {Monitor} from '../../source/chat/client/monitor.ts';
 import {addressOf} from '../../source/chat/cluster.ts';
+import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {changeMembers, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';

@@ -1,7 +1,7 @@
-import type {Monitor} from '../../source/chat/client/monitor.ts';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {localReplicaIds, refuseForeignData} from '../../source/chat/directory/local-storage.ts';
 import {replaceStorage} from '../../source/chat/directory/replica-directory.ts';
+import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';

@@ -1,6 +1,6 @@
-import type {AdminClient} from '../../source/chat/client/admin-client.ts';
-import type {Monitor} from '../../source/chat/client/monitor.ts';
 import {localReplicaIds} from '../../source/chat/directory/local-storage.ts';
+import type {AdminClient} from '../../source/chat/monitor/admin-client.ts';
+import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {LogVersion} from '../../source/replication/index.ts';

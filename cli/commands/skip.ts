@@ -1,5 +1,5 @@
 import {integer, parseValue} from '../../source/chat/argument-types.ts';
-import type {Monitor} from '../../source/chat/client/monitor.ts';
+import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';

@@ -1,14 +1,14 @@
 import {existsSync} from 'node:fs';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {AdminClient} from '../../source/chat/client/admin-client.ts';
 import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readParts} from '../../source/chat/client/log-reads.ts';
 import {readMentions} from '../../source/chat/client/mentions.ts';
-import {Monitor} from '../../source/chat/client/monitor.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {AdminClient} from '../../source/chat/monitor/admin-client.ts';
+import {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';

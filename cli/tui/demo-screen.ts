@@ -1,7 +1,7 @@
 import {ClientStore} from '../../source/chat/client/client-store.ts';
-import type {MonitorStore} from '../../source/chat/client/monitor-store.ts';
-import {Recorder} from '../../source/chat/client/recorder.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import type {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
+import {Recorder} from '../../source/chat/monitor/recorder.ts';
 import type {Caption, Presenter} from '../../source/demo/harness/presenter.ts';
 import {type DemoContent, drawDemo, type Paragraph} from '../../source/screen/demo-content.ts';
 import type {Key} from '../../source/screen/key-names.ts';

@@ -1,6 +1,6 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
-import type {MonitoredReplica, MonitorSnapshot} from '../chat/client/monitor-store.ts';
-import {neededVoters} from '../chat/client/needed-voters.ts';
+import type {MonitoredReplica, MonitorSnapshot} from '../chat/monitor/monitor-store.ts';
+import {neededVoters} from '../chat/monitor/needed-voters.ts';
 import {isCutOff, type ReplicaEvent} from '../chat/protocol/events.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 

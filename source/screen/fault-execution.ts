@@ -1,4 +1,4 @@
-import type {MonitorStore} from '../chat/client/monitor-store.ts';
+import type {MonitorStore} from '../chat/monitor/monitor-store.ts';
 import type {CommandResult, FaultCommand} from '../chat/protocol/events.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 import {currentLeader, replicaNames} from './cluster-view.ts';

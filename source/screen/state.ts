@@ -1,6 +1,6 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
-import type {MonitorSnapshot} from '../chat/client/monitor-store.ts';
 import type {MachineChange} from '../chat/cluster.ts';
+import type {MonitorSnapshot} from '../chat/monitor/monitor-store.ts';
 import type {MessageRange, Presence, ReplicaEvent} from '../chat/protocol/events.ts';
 import {mainRoom} from '../chat/state/rooms.ts';
 import type {ChatMessage, Destination, Target} from '../chat/state/types.ts';

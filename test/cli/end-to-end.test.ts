@@ -4,8 +4,8 @@ import {cpSync, existsSync, globSync, openSync, readFileSync, writeFileSync} fro
 import {createServer} from 'node:net';
 import {join, resolve} from 'node:path';
 import {beforeAll, describe, expect, jest, test} from '@jest/globals';
-import {Monitor} from '../../source/chat/client/monitor.ts';
 import {readConfig} from '../../source/chat/config.ts';
+import {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {describeEvent} from '../../source/chat/protocol/event-text.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {failure, success} from './results.ts';

@@ -1,8 +1,8 @@
 import {copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {beforeEach, expect, jest, test} from '@jest/globals';
-import {Monitor} from '../../source/chat/client/monitor.ts';
 import {readConfig} from '../../source/chat/config.ts';
+import {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {latestLogVersion} from '../../source/chat/state/log-version.ts';
 import {checkHistories} from '../../source/load/history-checker.ts';
 import {type Operation, readOperations} from '../../source/load/operation-log.ts';

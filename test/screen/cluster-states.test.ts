@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {MonitoredReplica} from '../../source/chat/client/monitor-store.ts';
+import type {MonitoredReplica} from '../../source/chat/monitor/monitor-store.ts';
 import {decodeStatus, maxCount} from '../../source/chat/protocol/client-codec.ts';
 import {hasQuorum} from '../../source/screen/cluster-view.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';

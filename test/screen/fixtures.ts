@@ -4,7 +4,7 @@ import {renderToString} from 'ink';
 import {createElement} from 'react';
 import {App} from '../../cli/tui/components/app.tsx';
 import type {ClientSnapshot, PendingMessage} from '../../source/chat/client/client-store.ts';
-import type {MonitoredReplica, MonitorSnapshot} from '../../source/chat/client/monitor-store.ts';
+import type {MonitoredReplica, MonitorSnapshot} from '../../source/chat/monitor/monitor-store.ts';
 import type {Status} from '../../source/chat/protocol/events.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';

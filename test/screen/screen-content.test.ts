@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {MonitorStore} from '../../source/chat/client/monitor-store.ts';
+import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import type {Status} from '../../source/chat/protocol/events.ts';
 import {firstViewOf} from '../../source/consensus/views.ts';
 import {beforeStart} from '../../source/screen/cluster-view.ts';

@@ -1,8 +1,8 @@
-import {compareLogs} from '../../source/chat/client/log-comparison.ts';
-import {MonitorStore} from '../../source/chat/client/monitor-store.ts';
 import {type ClusterConfig, defaults} from '../../source/chat/cluster.ts';
 import {createCluster} from '../../source/chat/directory/create-cluster.ts';
 import {replicaPath, replicaPaths} from '../../source/chat/directory/paths.ts';
+import {compareLogs} from '../../source/chat/monitor/log-comparison.ts';
+import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import type {CommandResult, FaultRequest} from '../../source/chat/protocol/events.ts';
 import type {RequestResult} from '../../source/chat/state/types.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';

@@ -1,7 +1,7 @@
-import type {MonitorStore} from '../../source/chat/client/monitor-store.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
 import {completeRequest} from '../../source/chat/gateway/request-completion.ts';
+import type {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import {createRejection} from '../../source/chat/protocol/client-codec.ts';
 import type {CommandResult, FaultRequest, Rejection} from '../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';

@@ -1,6 +1,6 @@
-import {Monitor} from '../../chat/client/monitor.ts';
-import type {MonitorStore} from '../../chat/client/monitor-store.ts';
 import type {ClusterConfig} from '../../chat/cluster.ts';
+import {Monitor} from '../../chat/monitor/monitor.ts';
+import type {MonitorStore} from '../../chat/monitor/monitor-store.ts';
 import type {Status} from '../../chat/protocol/events.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
 import {fullViewName, type ReplicaId, type View} from '../../consensus/index.ts';

@@ -1,8 +1,8 @@
 import {appendFileSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {AdminClient} from '../../chat/client/admin-client.ts';
 import type {ClusterConfig} from '../../chat/cluster.ts';
 import {testSettings} from '../../chat/config.ts';
+import {AdminClient} from '../../chat/monitor/admin-client.ts';
 import type {FaultCommand, ReplicaEvent, Status} from '../../chat/protocol/events.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
 import {type ReplicaId, type Slot, type View, viewName} from '../../consensus/index.ts';

@@ -1,4 +1,4 @@
-import type {MonitoredReplica} from '../../chat/client/monitor-store.ts';
+import type {MonitoredReplica} from '../../chat/monitor/monitor-store.ts';
 import type {SlotReport, Status} from '../../chat/protocol/events.ts';
 import {describeAmendment, isAmendment} from '../../chat/state/amendments.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';

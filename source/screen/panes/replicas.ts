@@ -1,5 +1,5 @@
-import type {MonitoredReplica} from '../../chat/client/monitor-store.ts';
-import {neededVoters} from '../../chat/client/needed-voters.ts';
+import type {MonitoredReplica} from '../../chat/monitor/monitor-store.ts';
+import {neededVoters} from '../../chat/monitor/needed-voters.ts';
 import {countOf} from '../../common/count-of.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {fullViewName, viewName} from '../../consensus/index.ts';

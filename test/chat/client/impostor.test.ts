@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {io} from 'socket.io-client';
-import {Monitor} from '../../../source/chat/client/monitor.ts';
+import {Monitor} from '../../../source/chat/monitor/monitor.ts';
 import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {type Challenge, paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
 import {newNonce} from '../../../source/chat/protocol/nonce.ts';

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import {Monitor} from '../../../source/chat/client/monitor.ts';
+import {Monitor} from '../../../source/chat/monitor/monitor.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {systemDisk} from '../../../source/replication/index.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';

@@ -5,12 +5,12 @@ import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import type {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import {readMentions} from '../../../source/chat/client/mentions.ts';
+import type {Session} from '../../../source/chat/client/session.ts';
 import {
 	decodeRecordedLine,
 	RecordedCluster,
 	RecordingEncoder,
-} from '../../../source/chat/client/recording.ts';
-import type {Session} from '../../../source/chat/client/session.ts';
+} from '../../../source/chat/monitor/recording.ts';
 import {annotatedText} from '../../../source/chat/state/amendments.ts';
 import {targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage, EmojiName} from '../../../source/chat/state/types.ts';

@@ -1,8 +1,8 @@
 import {readFileSync, writeFileSync} from 'node:fs';
 import {expect, test} from '@jest/globals';
-import {AdminClient} from '../../../source/chat/client/admin-client.ts';
 import type {Client} from '../../../source/chat/client/client.ts';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
+import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
 import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
 import {replyTo, targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';

@@ -1,9 +1,9 @@
 import {cp, rm} from 'node:fs/promises';
 import {setTimeout as pause} from 'node:timers/promises';
 import {expect, jest, test} from '@jest/globals';
-import {AdminClient} from '../../../source/chat/client/admin-client.ts';
 import {type ClusterConfig, withReplicas} from '../../../source/chat/cluster.ts';
 import {secretPath} from '../../../source/chat/directory/cluster-secret.ts';
+import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';

@@ -12,7 +12,7 @@ test.each([
 	expect(packagesOf(path).filter(name => !allowed.includes(name))).toEqual([]);
 });
 
-test.each(['source/chat/client/index.ts', 'cli/main.ts', 'cli/tui/application.ts'])(
+test.each(['source/chat/index.ts', 'cli/main.ts', 'cli/tui/application.ts'])(
 	'%s does not load the packages that format messages at startup',
 	path => {
 		expect(packagesOf(path).filter(name => ['gemoji', 'linkify-it', 'marked'].includes(name))).toEqual([]);

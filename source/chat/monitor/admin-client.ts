@@ -1,5 +1,7 @@
 import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
+import {connectTimeoutAfter, ReplicaConnection} from '../client/connection.ts';
+import {administratorHandshake} from '../client/credentials.ts';
 import {addressOf, type ClusterConfig} from '../cluster.ts';
 import {
 	type CommandResult,
@@ -7,8 +9,6 @@ import {
 	isOperatorCommand,
 	type OperatorCommand,
 } from '../protocol/events.ts';
-import {connectTimeoutAfter, ReplicaConnection} from './connection.ts';
-import {administratorHandshake} from './credentials.ts';
 
 /**
  * The result of an admin command. `isReached` is true if the mutual authentication with the replica

@@ -1,6 +1,6 @@
-import {Client} from './client.ts';
-import type {ClientOptions} from './client-options.ts';
-import type {ClientStore} from './client-store.ts';
+import {Client} from '../client/client.ts';
+import type {ClientOptions} from '../client/client-options.ts';
+import type {ClientStore} from '../client/client-store.ts';
 import {Monitor} from './monitor.ts';
 import type {MonitorStore} from './monitor-store.ts';
 import {type DemoText, earlierEntries, RecordingEncoder} from './recording.ts';

@@ -2,10 +2,10 @@ import {countOf} from '../../common/count-of.ts';
 import {formatAddress, noAnswer} from '../../common/sockets/address.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import {viewName} from '../../consensus/index.ts';
+import {RoundTrip} from '../client/round-trip.ts';
+import {Store} from '../client/store.ts';
 import type {ReplicaEvent, Status} from '../protocol/events.ts';
 import type {ReplicaPlace} from '../state/types.ts';
-import {RoundTrip} from './round-trip.ts';
-import {Store} from './store.ts';
 
 export type MonitoredReplica = {
 	readonly id: ReplicaId;

@@ -1,12 +1,12 @@
 import {once} from 'node:events';
 import {type AddressInfo, connect, createServer} from 'node:net';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
-import {Monitor, type MonitorOptions} from '../../../source/chat/client/monitor.ts';
-import {MonitorStore} from '../../../source/chat/client/monitor-store.ts';
+import {Monitor, type MonitorOptions} from '../../../source/chat/monitor/monitor.ts';
+import {MonitorStore} from '../../../source/chat/monitor/monitor-store.ts';
 import type {ServiceState, Status} from '../../../source/chat/protocol/events.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
-import {type FakeBehavior, startFakeCluster, statusOf, until} from './fake-replica.ts';
-import {placesOf, viewEntered} from './fixtures.ts';
+import {type FakeBehavior, startFakeCluster, statusOf, until} from '../client/fake-replica.ts';
+import {placesOf, viewEntered} from '../client/fixtures.ts';
 
 const createMonitor = (options: MonitorOptions) => closeAfterTest(new Monitor(options));
 

@@ -1,5 +1,7 @@
 import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
+import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from '../client/connection.ts';
+import {type Credentials, helloOf, newCredentials, unprovenSecret} from '../client/credentials.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress, withReplicas} from '../cluster.ts';
 import type {
 	Challenge,
@@ -10,8 +12,6 @@ import type {
 	Status,
 } from '../protocol/events.ts';
 import {assessHealth, findLeader, isVoting, type ObservedReplica} from './cluster-health.ts';
-import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from './connection.ts';
-import {type Credentials, helloOf, newCredentials, unprovenSecret} from './credentials.ts';
 import {compareLogs} from './log-comparison.ts';
 import {createReport, type MonitorReport} from './monitor-report.ts';
 import {type Agreement, type MonitoredReplica, MonitorStore} from './monitor-store.ts';

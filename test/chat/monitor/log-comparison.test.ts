@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import {type ComparableReplica, compareLogs} from '../../../source/chat/client/log-comparison.ts';
+import {type ComparableReplica, compareLogs} from '../../../source/chat/monitor/log-comparison.ts';
 import type {HashResponse} from '../../../source/chat/protocol/events.ts';
 
 /** A fake replica log with hashes for the slots `from` to `appliedSlot`, each starting with `letter`. */

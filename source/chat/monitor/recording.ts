@@ -1,4 +1,6 @@
 import * as v from 'valibot';
+import {type ClientSnapshot, ClientStore} from '../client/client-store.ts';
+import {indexOfPosition, isMessage, isOmission, isUnloaded} from '../client/message-history.ts';
 import {
 	count,
 	createDecoder,
@@ -18,8 +20,6 @@ import type {MessagePage, ReplicaEvent} from '../protocol/events.ts';
 import {decodePeople} from '../protocol/presence-codec.ts';
 import {isPrivate} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
-import {type ClientSnapshot, ClientStore} from './client-store.ts';
-import {indexOfPosition, isMessage, isOmission, isUnloaded} from './message-history.ts';
 import {keptEvents, type MonitorSnapshot, MonitorStore} from './monitor-store.ts';
 
 /**

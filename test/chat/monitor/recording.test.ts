@@ -1,17 +1,17 @@
 import {describe, expect, test} from '@jest/globals';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
-import {MonitorStore} from '../../../source/chat/client/monitor-store.ts';
-import {ClusterRecorder} from '../../../source/chat/client/recorder.ts';
+import {MonitorStore} from '../../../source/chat/monitor/monitor-store.ts';
+import {ClusterRecorder} from '../../../source/chat/monitor/recorder.ts';
 import {
 	decodeRecordedLine,
 	RecordedCluster,
 	RecordingEncoder,
-} from '../../../source/chat/client/recording.ts';
+} from '../../../source/chat/monitor/recording.ts';
 import type {Target} from '../../../source/chat/state/types.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {rangeOf} from '../../support/message-range.ts';
-import {startFakeCluster, statusOf, until} from './fake-replica.ts';
-import {messageAt, placesOf} from './fixtures.ts';
+import {startFakeCluster, statusOf, until} from '../client/fake-replica.ts';
+import {messageAt, placesOf} from '../client/fixtures.ts';
 
 const now = 1_790_000_000_000;
 const replicas = placesOf('a b c');

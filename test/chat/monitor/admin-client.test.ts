@@ -1,11 +1,11 @@
 import {describe, expect, test} from '@jest/globals';
-import {AdminClient} from '../../../source/chat/client/admin-client.ts';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
+import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
 import type {AdminRequest, CommandResult} from '../../../source/chat/protocol/events.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
+import {startFakeCluster} from '../client/fake-replica.ts';
+import {clusterAt} from '../client/fixtures.ts';
 import {secret, startGateway} from '../gateway/fixtures.ts';
-import {startFakeCluster} from './fake-replica.ts';
-import {clusterAt} from './fixtures.ts';
 
 /** Starts a real gateway that records fault commands. */
 async function startReplica(
