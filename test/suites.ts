@@ -43,7 +43,7 @@ export const nightlyPatterns: readonly string[] = [
 	'cli/commands/{export,interrupted-removal,join,redact,replace}.test.ts',
 	'cli/line-mode/json-mode.test.ts',
 	'cli/special-files.test.ts',
-	'chat/gateway/client-gateway-fuzz.test.ts',
+	'chat/endpoint/client-endpoint-fuzz.test.ts',
 	'tools/**',
 	// Last, because it keeps two cores busy, which would disturb tests that run in real time.
 	'mutation/mutants.test.ts',

@@ -1066,59 +1066,59 @@ const networkMutants: readonly Mutant[] = [
 		],
 	),
 	...mutantsOf(
-		'source/chat/gateway/subscriptions.ts',
+		'source/chat/endpoint/subscriptions.ts',
 		[
 			'a page contains messages that will be published again',
-			'test chat/gateway/subscriptions Subscriptions sends every message once',
+			'test chat/endpoint/subscriptions Subscriptions sends every message once',
 			' || position > published',
 		],
 		[
 			'a page continues after a gap in the log',
-			'test chat/gateway/subscriptions Subscriptions sends nothing beyond a gap',
+			'test chat/endpoint/subscriptions Subscriptions sends nothing beyond a gap',
 			'position !== messages[0]!.position + index || ',
 		],
 	),
-	...mutantsOf('source/chat/gateway/log-reader.ts', [
+	...mutantsOf('source/chat/endpoint/log-reader.ts', [
 		'a search returns private messages of other users',
 		'test chat/server/reading finds old messages by room and text',
 		'connection.mayRead(message) && ',
 	]),
-	...mutantsOf('source/chat/gateway/session-router.ts', [
+	...mutantsOf('source/chat/endpoint/session-router.ts', [
 		'a retried request is counted twice',
-		'test chat/gateway/client-gateway pending requests, counting retries once',
+		'test chat/endpoint/client-endpoint pending requests, counting retries once',
 		'if (pendingRequests.some(each => isSameRequest(each, id))) return true;',
 	]),
-	...mutantsOf('source/chat/gateway/client-gateway.ts', [
+	...mutantsOf('source/chat/endpoint/client-endpoint.ts', [
 		'clients may send fault commands',
-		'test chat/gateway/client-gateway refuses fault commands from clients',
+		'test chat/endpoint/client-endpoint refuses fault commands from clients',
 		"if (connection.role !== 'administrator') {",
 		'if (connection.role === null) {',
 	]),
 	...mutantsOf(
-		'source/chat/gateway/admission.ts',
+		'source/chat/endpoint/admission.ts',
 		[
 			'an administrator need not prove that it knows the secret',
-			'test chat/gateway/client-gateway refuses a wrong secret',
+			'test chat/endpoint/client-endpoint refuses a wrong secret',
 			"!isValidProof(hello.proof, secret, 'dialer', handshake)",
 			'false',
 		],
 		[
 			'a signature from another connection is accepted',
-			'test chat/gateway/admission signature or an invalid proof of the secret',
+			'test chat/endpoint/admission signature or an invalid proof of the secret',
 			'isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined',
 			'visitorOf(signed)',
 		],
 	),
 	...mutantsOf(
-		'source/chat/gateway/presence-table.ts',
+		'source/chat/endpoint/presence-table.ts',
 		[
 			'a person appears under a name that another person owns',
-			'test chat/gateway/presence hides a nick as soon as',
+			'test chat/endpoint/presence hides a nick as soon as',
 			'if (owner !== undefined && !connection.hasPerson(owner)) continue;',
 		],
 		[
 			'users disappear as soon as their replica disconnects',
-			'test chat/gateway/presence people for 10 s, even if it returns',
+			'test chat/endpoint/presence people for 10 s, even if it returns',
 			'this.#lose([...people.lost, ...people.connected], now, false);',
 			'',
 		],

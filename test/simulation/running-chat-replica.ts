@@ -1,5 +1,5 @@
 import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
-import {completeRequest} from '../../source/chat/gateway/request-completion.ts';
+import {completeRequest} from '../../source/chat/endpoint/request-completion.ts';
 import type {ChatListener} from '../../source/chat/log/chat-machine.ts';
 import {readStateCache} from '../../source/chat/log/state-cache.ts';
 import {createRejection} from '../../source/chat/protocol/client-codec.ts';
@@ -40,7 +40,7 @@ export function decodePacket(packet: unknown): readonly ChatPeerMessage[] {
 
 /**
  * One process lifetime of a replica, from start to crash. It runs the production code, replaces the client
- * gateway, and reports everything that the replica sends, syncs, decides and applies to the checker.
+ * endpoint, and reports everything that the replica sends, syncs, decides and applies to the checker.
  */
 export class RunningChatReplica {
 	readonly number: number;
@@ -118,7 +118,7 @@ export class RunningChatReplica {
 			.catch(error => this.#simulation.fail(error));
 	}
 
-	/** Runs an operation on the replica inside its process, as the gateway would. */
+	/** Runs an operation on the replica inside its process, as the endpoint would. */
 	handle(order: (replica: RunningChat) => void): void {
 		if (this.isStarted) this.#process.dispatch(this.replica.guard(() => order(this.replica)));
 	}

@@ -1,6 +1,6 @@
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
-import {completeRequest} from '../../source/chat/gateway/request-completion.ts';
+import {completeRequest} from '../../source/chat/endpoint/request-completion.ts';
 import type {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import {createRejection} from '../../source/chat/protocol/client-codec.ts';
 import type {CommandResult, FaultRequest, Rejection} from '../../source/chat/protocol/events.ts';

@@ -39,7 +39,7 @@ export type ChatStorage = {
 	close(): Promise<void>;
 };
 
-/** Notifications about the chat's state, for the gateway and for monitors. */
+/** Notifications about the chat's state, for the endpoint and for monitors. */
 export type ChatListener = {
 	/** Called after a decided slot is applied, with the resulting state. */
 	onApplied?(slot: Slot, value: ChatValue, result: ApplyResult, state: ReplicatedState): void;

@@ -404,9 +404,9 @@ export const createDecoder =
 		return result.success ? result.output : undefined;
 	};
 
-export type GatewayHello = Exclude<Hello, {readonly role: 'replica'}>;
+export type EndpointHello = Exclude<Hello, {readonly role: 'replica'}>;
 
-export const decodeHello: (value: unknown) => GatewayHello | undefined = createDecoder(
+export const decodeHello: (value: unknown) => EndpointHello | undefined = createDecoder(
 	v.variant('role', [
 		v.object({
 			role: v.picklist(['client', 'monitor']),
@@ -419,7 +419,7 @@ export const decodeHello: (value: unknown) => GatewayHello | undefined = createD
 );
 
 /**
- * A hello that the gateway cannot accept: from another protocol version, or from a replica that dialed it by
+ * A hello that the endpoint cannot accept: from another protocol version, or from a replica that dialed it by
  * mistake.
  */
 export type OtherHello = {

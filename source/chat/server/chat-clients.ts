@@ -4,9 +4,9 @@ import type {ConnectionQuota} from '../../common/connection-quota.ts';
 import {addressOf, foundedWith, rulesHash} from '../cluster.ts';
 import {saveReadMarks} from '../directory/read-marks-file.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
-import {ClientGateway} from '../gateway/client-gateway.ts';
-import type {PlainAnswer} from '../gateway/http-server.ts';
-import {RequestIntake} from '../gateway/request-intake.ts';
+import {ClientEndpoint} from '../endpoint/client-endpoint.ts';
+import type {PlainAnswer} from '../endpoint/http-server.ts';
+import {RequestIntake} from '../endpoint/request-intake.ts';
 import {readCurrentMessages} from '../log/current-messages.ts';
 import {clientLimitReasons} from '../protocol/event-text.ts';
 import type {AdminRequest, CommandResult, PeopleReadMarks} from '../protocol/events.ts';
@@ -38,7 +38,7 @@ export class ChatClients {
 	readonly #parts: ServerParts;
 	readonly #status: StatusReporter;
 	readonly #intake: RequestIntake;
-	readonly #gateway: ClientGateway;
+	readonly #endpoint: ClientEndpoint;
 	/** The reason given for refusing new requests once the replica is about to stop. */
 	#shutdownReason: string | undefined;
 
@@ -52,15 +52,15 @@ export class ChatClients {
 			cluster,
 			hasFaultInjection,
 			log,
-			clients: () => this.#gateway.clients,
-			hasMonitors: () => this.#gateway.publisher.hasMonitors,
-			sendEvents: events => this.#gateway.publisher.sendEvents(events),
-			sendStatus: status => this.#gateway.publisher.sendStatus(status),
+			clients: () => this.#endpoint.clients,
+			hasMonitors: () => this.#endpoint.publisher.hasMonitors,
+			sendEvents: events => this.#endpoint.publisher.sendEvents(events),
+			sendStatus: status => this.#endpoint.publisher.sendStatus(status),
 		});
 		this.#intake = this.#createIntake();
-		this.#gateway = this.#createGateway();
-		this.#gateway.readMarks.add(parts.readMarks);
-		chat.replica.peers.sideChannel = this.#gateway.peerEvents;
+		this.#endpoint = this.#createEndpoint();
+		this.#endpoint.readMarks.add(parts.readMarks);
+		chat.replica.peers.sideChannel = this.#endpoint.peerEvents;
 		this.#publishReplicas();
 		this.#subscribe();
 		this.#status.start();
@@ -86,8 +86,8 @@ export class ChatClients {
 		replica.machine.listeners.push({
 			onApplied: () => this.#intake.submitSoon(),
 			onResults: (messages, results) => {
-				if (messages.length > 0) this.#gateway.publishMessages(messages);
-				if (results.length > 0) this.#gateway.sendResults(results);
+				if (messages.length > 0) this.#endpoint.publishMessages(messages);
+				if (results.length > 0) this.#endpoint.sendResults(results);
 			},
 		});
 		replica.observe({
@@ -96,9 +96,9 @@ export class ChatClients {
 			wakeInMs: () => (this.#intake.isWaiting ? 0 : Number.POSITIVE_INFINITY),
 			onWake: () => {
 				this.#intake.submitSoon();
-				this.#gateway.publisher.setServiceState(this.#status.serviceState());
+				this.#endpoint.publisher.setServiceState(this.#status.serviceState());
 			},
-			close: () => this.#gateway.close(),
+			close: () => this.#endpoint.close(),
 		});
 	}
 
@@ -109,7 +109,7 @@ export class ChatClients {
 		// cluster, whose clients may remember the old replicas.
 		if (replicas.slot === 0 && !cluster.listed && replicas.restoredAt === undefined) return;
 		const known = replicas.slot > 0 ? replicas : foundedWith(cluster);
-		this.#gateway.publisher.sendReplicas({...known, cluster: directory.clusterId});
+		this.#endpoint.publisher.sendReplicas({...known, cluster: directory.clusterId});
 	}
 
 	#createIntake(): RequestIntake {
@@ -126,9 +126,9 @@ export class ChatClients {
 				this.#status.counts.retriesAnswered += results.length;
 				// Queue the results behind pending log writes, so that they do not overtake the messages they refer
 				// to.
-				replica.machine.storage.append('', state.end, () => this.#gateway.sendResults(results));
+				replica.machine.storage.append('', state.end, () => this.#endpoint.sendResults(results));
 			},
-			onRejected: rejections => this.#gateway.sendResults(rejections),
+			onRejected: rejections => this.#endpoint.sendResults(rejections),
 			onLimited: (address, nick, reason) => {
 				if (accessLog.add(address, `${nick} ${clientLimitReasons[reason]}`))
 					this.#status.report([{type: 'clientLimited', view: replica.core.view, nick, reason}]);
@@ -137,12 +137,12 @@ export class ChatClients {
 		});
 	}
 
-	#createGateway(): ClientGateway {
+	#createEndpoint(): ClientEndpoint {
 		const {cluster, hasFaultInjection, id} = this.#options;
 		const {accessLog, chat, directory, httpServer, quota} = this.#parts;
 		const {clusterClock, replica, state} = chat;
 		const files = replica.machine.storage;
-		return new ClientGateway({
+		return new ClientEndpoint({
 			id,
 			hasFaultInjection,
 			accessLog,

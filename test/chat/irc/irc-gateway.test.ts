@@ -13,7 +13,7 @@ import type {Access, ChatMessage} from '../../../source/chat/state/types.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {type FakeChat, startFakeCluster, until} from '../client/fake-replica.ts';
-import {TestClient} from '../gateway/fixtures.ts';
+import {TestClient} from '../endpoint/fixtures.ts';
 import {startCluster} from '../server/test-cluster.ts';
 import {createDevicesFile} from './devices-file.ts';
 

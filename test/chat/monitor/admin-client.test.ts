@@ -5,9 +5,9 @@ import type {AdminRequest, CommandResult} from '../../../source/chat/protocol/ev
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {startFakeCluster} from '../client/fake-replica.ts';
 import {clusterAt} from '../client/fixtures.ts';
-import {secret, startGateway} from '../gateway/fixtures.ts';
+import {secret, startEndpoint} from '../endpoint/fixtures.ts';
 
-/** Starts a real gateway that records fault commands. */
+/** Starts a real client endpoint that records fault commands. */
 async function startReplica(
 	options: {hasFaultInjection?: boolean; execute?: (command: AdminRequest) => Promise<CommandResult>} = {},
 ) {
@@ -17,7 +17,7 @@ async function startReplica(
 		return options.execute?.(command) ?? Promise.resolve({ok: true});
 	};
 	const {hasFaultInjection = true} = options;
-	const {port, close} = await startGateway({id: 0, hasFaultInjection, handlers: {executeCommand}});
+	const {port, close} = await startEndpoint({id: 0, hasFaultInjection, handlers: {executeCommand}});
 	return {cluster: clusterAt(port), commands, close};
 }
 
@@ -57,8 +57,8 @@ describe('AdminClient', () => {
 			expect.objectContaining({ok: false, reason: expect.stringContaining('connection lost')}),
 		],
 	] as const)('treats a lost connection as %s', async (_what, kind, result) => {
-		const gateway = await startReplica({execute: () => new Promise(() => void gateway.close())});
-		expect(await createAdminClient(gateway.cluster).execute(0, {kind})).toEqual(result);
+		const endpoint = await startReplica({execute: () => new Promise(() => void endpoint.close())});
+		expect(await createAdminClient(endpoint.cluster).execute(0, {kind})).toEqual(result);
 	});
 
 	test('is rejected with the wrong secret, and executes nothing', async () => {

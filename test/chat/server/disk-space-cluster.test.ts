@@ -3,7 +3,7 @@ import {Monitor} from '../../../source/chat/monitor/monitor.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {systemDisk} from '../../../source/replication/index.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
-import {connectClient, createOpenRequest, createRequest, type TestClient} from '../gateway/fixtures.ts';
+import {connectClient, createOpenRequest, createRequest, type TestClient} from '../endpoint/fixtures.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 
 /** Starts three replicas whose free disk space is controlled through `freeBytes`. */

@@ -3,7 +3,7 @@ import {emptyRange} from '../../../source/chat/client/log-reads.ts';
 import {Session} from '../../../source/chat/client/session.ts';
 import {addressOf, type ClusterConfig, defaults, withReplicas} from '../../../source/chat/cluster.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
-import {completeRequest} from '../../../source/chat/gateway/request-completion.ts';
+import {completeRequest} from '../../../source/chat/endpoint/request-completion.ts';
 import {type ChatReplica, startChatReplica} from '../../../source/chat/server/chat-replica.ts';
 import {
 	cancelChange,

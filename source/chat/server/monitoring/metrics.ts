@@ -2,7 +2,7 @@ import {X509Certificate} from 'node:crypto';
 import type {IncomingMessage} from 'node:http';
 import {isLoopback} from '../../../common/local-address.ts';
 import type {ReplicaId, Slot} from '../../../consensus/index.ts';
-import type {PlainAnswer} from '../../gateway/http-server.ts';
+import type {PlainAnswer} from '../../endpoint/http-server.ts';
 import {isMetricsToken} from '../../protocol/authentication.ts';
 import type {ServiceState, Status} from '../../protocol/events.ts';
 

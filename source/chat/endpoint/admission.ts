@@ -2,7 +2,7 @@ import {pinOf} from '../../common/sockets/key-pin.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {ClusterIdentity, Handshake} from '../../replication/index.ts';
 import {isValidProof, proofOf} from '../../replication/index.ts';
-import type {GatewayHello, OtherHello} from '../protocol/client-codec.ts';
+import type {EndpointHello, OtherHello} from '../protocol/client-codec.ts';
 import type {SignedPerson} from '../protocol/events.ts';
 import {paths} from '../protocol/events.ts';
 import {invitationHashOf, isValidSignature, personIdOf} from '../protocol/identity.ts';
@@ -12,7 +12,7 @@ import {completeRequest} from './request-completion.ts';
 
 /** The authenticated user or program behind a connection. */
 export type Visitor = {
-	readonly role: GatewayHello['role'];
+	readonly role: EndpointHello['role'];
 	/** The person's id (see `personIdOf`); empty for administrators. */
 	readonly person: string;
 	/** Whether the visitor has proved knowledge of the cluster secret. */
@@ -82,7 +82,7 @@ export class Admission {
 	}
 
 	/** Authenticates the hello that answers `challenge`. Returns the visitor, or the reason for refusing it. */
-	identify(hello: GatewayHello | OtherHello, challenge: SentChallenge): Visitor | string {
+	identify(hello: EndpointHello | OtherHello, challenge: SentChallenge): Visitor | string {
 		const {id, identity, secret} = this.#options;
 		const {nonce: serverNonce, version} = challenge;
 		if (hello.version !== version)

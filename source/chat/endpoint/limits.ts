@@ -2,7 +2,7 @@ import type {QueueLimits} from './client-connection.ts';
 import type {SubscriptionLimits} from './subscriptions.ts';
 
 /** Limits on the resources that client connections may consume. */
-export type GatewayLimits = QueueLimits &
+export type EndpointLimits = QueueLimits &
 	SubscriptionLimits & {
 		/** Maximum size of a received packet. */
 		readonly packetBytes: number;
@@ -20,7 +20,7 @@ export type GatewayLimits = QueueLimits &
 		readonly sweepIntervalMs: number;
 	};
 
-export const defaultGatewayLimits: GatewayLimits = {
+export const defaultEndpointLimits: EndpointLimits = {
 	packetBytes: 1_048_576,
 	helloTimeoutMs: 5000,
 	protocolErrors: 10,

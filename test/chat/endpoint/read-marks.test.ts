@@ -1,12 +1,12 @@
 import {setImmediate} from 'node:timers/promises';
 import {expect, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
-import {ReadMarkExchange} from '../../../source/chat/gateway/read-mark-exchange.ts';
+import {ReadMarkExchange} from '../../../source/chat/endpoint/read-mark-exchange.ts';
 import type {PeopleReadMarks, ReadMarks} from '../../../source/chat/protocol/events.ts';
 import {personIdOf} from '../../../source/chat/protocol/identity.ts';
 import {maxReaders} from '../../../source/chat/protocol/read-marks-codec.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import {connectClient, startGateway} from './fixtures.ts';
+import {connectClient, startEndpoint} from './fixtures.ts';
 
 const createExchange = (
 	chat = new ReplicatedState({sessions: 1}),
@@ -108,7 +108,7 @@ test('replicas with more readers than they can keep stop exchanging marks', asyn
 
 test('accepts any number of updates on one connection, and sends them only to the same person', async () => {
 	const sent: PeopleReadMarks[] = [];
-	const fixture = await startGateway({
+	const fixture = await startEndpoint({
 		handlers: {
 			sendToPeers(event, marks) {
 				if (event === 'readMarks') sent.push(marks as PeopleReadMarks);
@@ -131,7 +131,7 @@ test('accepts any number of updates on one connection, and sends them only to th
 });
 
 test('sends all read marks to a peer that connects', async () => {
-	const {peerEvents} = (await startGateway()).gateway;
+	const {peerEvents} = (await startEndpoint()).endpoint;
 	const marks = [['0a'.repeat(16), marksOf('#main 5')]];
 	expect(peerEvents.receive(0, 'readMarks', [['ann']])).toBe(false);
 	expect(peerEvents.receive(0, 'readMarks', marks)).toBe(true);

@@ -4,11 +4,11 @@ import {io} from 'socket.io-client';
 import {WebSocket} from 'ws';
 import {type Credentials, helloOf, newCredentials} from '../../../source/chat/client/credentials.ts';
 import {
-	ClientGateway,
-	type GatewayHandlers,
-	type GatewayOptions,
-} from '../../../source/chat/gateway/client-gateway.ts';
-import {createReplicaHttpServer} from '../../../source/chat/gateway/http-server.ts';
+	ClientEndpoint,
+	type EndpointHandlers,
+	type EndpointOptions,
+} from '../../../source/chat/endpoint/client-endpoint.ts';
+import {createReplicaHttpServer} from '../../../source/chat/endpoint/http-server.ts';
 import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {decodeMessagePage, decodeResults} from '../../../source/chat/protocol/client-codec.ts';
 import type {
@@ -37,7 +37,7 @@ import {readNoSlot, sectionOf} from '../../support/message-reader.ts';
 import {healthyState, statusOf} from '../client/fake-replica.ts';
 import {messageAt} from '../client/fixtures.ts';
 
-/** The cluster secret of the gateways that `startGateway` creates. */
+/** The cluster secret of the endpoints that `startEndpoint` creates. */
 
 export const secret = Buffer.alloc(32, 7);
 export const identity: ClusterIdentity = {
@@ -83,20 +83,20 @@ class SlowLog {
 	}
 }
 
-export type GatewayFixture = Awaited<ReturnType<typeof startGateway>>;
+export type EndpointFixture = Awaited<ReturnType<typeof startEndpoint>>;
 
-type GatewayFixtureOptions = Partial<Omit<GatewayOptions, 'handlers'>> & {
-	readonly handlers?: Partial<GatewayHandlers>;
+type EndpointFixtureOptions = Partial<Omit<EndpointOptions, 'handlers'>> & {
+	readonly handlers?: Partial<EndpointHandlers>;
 	readonly connections?: number;
 };
 
-export async function startGateway({connections = 1000, handlers, ...options}: GatewayFixtureOptions = {}) {
+export async function startEndpoint({connections = 1000, handlers, ...options}: EndpointFixtureOptions = {}) {
 	const {httpServer, quota} = createReplicaHttpServer({untrusted: connections, total: 2000});
 	const log = new SlowLog();
 	const received: SubmittedRequest[] = [];
-	/** Errors reported by the gateway. The test fails unless it clears them. */
+	/** Errors reported by the endpoint. The test fails unless it clears them. */
 	const errors: unknown[] = [];
-	const gateway = new ClientGateway({
+	const endpoint = new ClientEndpoint({
 		id: 1,
 		identity,
 		secret,
@@ -130,7 +130,7 @@ export async function startGateway({connections = 1000, handlers, ...options}: G
 	httpServer.listen(0, '127.0.0.1');
 	await once(httpServer, 'listening');
 	const close = async () => {
-		await gateway.close();
+		await endpoint.close();
 		httpServer.close();
 		httpServer.closeAllConnections();
 		await once(httpServer, 'close');
@@ -140,12 +140,12 @@ export async function startGateway({connections = 1000, handlers, ...options}: G
 		if (errors.length > 0) throw errors[0];
 	});
 	const {port} = httpServer.address() as AddressInfo;
-	return {gateway, log, requests: received, errors, httpServer, port, close};
+	return {endpoint, log, requests: received, errors, httpServer, port, close};
 }
 
-/** Starts a gateway and connects an authenticated client to it. */
-export async function startWithClient(options?: GatewayFixtureOptions) {
-	const fixture = await startGateway(options);
+/** Starts an endpoint and connects an authenticated client to it. */
+export async function startWithClient(options?: EndpointFixtureOptions) {
+	const fixture = await startEndpoint(options);
 	return {...fixture, client: await connectClient(fixture.port)};
 }
 

@@ -1,12 +1,12 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
-import {connectClient, type GatewayFixture, startGateway, type TestClient} from './fixtures.ts';
+import {connectClient, type EndpointFixture, startEndpoint, type TestClient} from './fixtures.ts';
 
-let fixture: GatewayFixture;
+let fixture: EndpointFixture;
 let client: TestClient;
 
-async function start(options: Parameters<typeof startGateway>[0] = {}): Promise<void> {
-	fixture = await startGateway(options);
+async function start(options: Parameters<typeof startEndpoint>[0] = {}): Promise<void> {
+	fixture = await startEndpoint(options);
 	client = await connectClient(fixture.port);
 }
 

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {FairQueue} from '../../../source/chat/gateway/fair-queue.ts';
+import {FairQueue} from '../../../source/chat/endpoint/fair-queue.ts';
 
 type Item = {readonly path: readonly string[]; readonly name: string};
 

@@ -1,7 +1,7 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {defaults} from '../../../source/chat/cluster.ts';
-import type {ClientConnection} from '../../../source/chat/gateway/client-connection.ts';
-import {RequestIntake, type RequestIntakeOptions} from '../../../source/chat/gateway/request-intake.ts';
+import type {ClientConnection} from '../../../source/chat/endpoint/client-connection.ts';
+import {RequestIntake, type RequestIntakeOptions} from '../../../source/chat/endpoint/request-intake.ts';
 import type {Rejection} from '../../../source/chat/protocol/events.ts';
 import type {SubmittedRequest, Target} from '../../../source/chat/state/types.ts';
 

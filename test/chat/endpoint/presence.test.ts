@@ -1,13 +1,13 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
-import {PresenceTable} from '../../../source/chat/gateway/presence-table.ts';
+import {PresenceTable} from '../../../source/chat/endpoint/presence-table.ts';
 import type {PeerPeople, Presence} from '../../../source/chat/protocol/events.ts';
 import {personIdOf} from '../../../source/chat/protocol/identity.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
 import {decodePeerPeople, decodePeople} from '../../../source/chat/protocol/presence-codec.ts';
 import {Members} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import {connectClient, connectMonitor, secret, startGateway} from './fixtures.ts';
+import {connectClient, connectMonitor, secret, startEndpoint} from './fixtures.ts';
 
 const here = (nick: string, rooms = ['#main'], away: string | null = null): Presence => ({nick, rooms, away});
 const nicksOf = (people: readonly Presence[]) => people.map(({nick}) => nick).join(' ');
@@ -184,7 +184,7 @@ describe('PresenceTable', () => {
 describe('PresenceExchange', () => {
 	test('sends presence lists to subscribers and peers', async () => {
 		const sent: PeerPeople[] = [];
-		const {port, gateway} = await startGateway({
+		const {port, endpoint} = await startEndpoint({
 			handlers: {sendToPeers: (_event, people) => sent.push(people as PeerPeople)},
 		});
 		const [reader, silent] = [await connectClient(port), await connectClient(port)];
@@ -193,7 +193,7 @@ describe('PresenceExchange', () => {
 		silent.socket.emit('presence', [here('alice')]);
 		expect(await reader.next('people')).toEqual({people: [here('alice')], isComplete: false});
 		expect(sent.at(-1)).toEqual({connected: [here('alice')], lost: []});
-		const {peerEvents} = gateway;
+		const {peerEvents} = endpoint;
 		expect(peerEvents.greeting()).toContainEqual(['people', sent.at(-1)]);
 		expect(peerEvents.receive(0, 'people', {connected: 'bob'})).toBe(false);
 		expect(peerEvents.receive(0, 'people', {connected: [here('bob')], lost: []})).toBe(true);
@@ -209,7 +209,7 @@ describe('PresenceExchange', () => {
 		const chat = new ReplicatedState({sessions: 1});
 		const opener = {person: ownerId, nameKey: nameKeyOf('alice'), claimsName: true};
 		chat.members.open({...opener, isTrusted: true, invitation: null}, 0);
-		const {port} = await startGateway({handlers: {chat: () => chat}});
+		const {port} = await startEndpoint({handlers: {chat: () => chat}});
 		const [reader, other] = [await connectClient(port, owner), await connectClient(port)];
 		const monitor = await connectMonitor(port);
 		monitor.socket.emit('presence', [here('monitor')]);
@@ -232,8 +232,8 @@ describe('PresenceExchange', () => {
 		const crowd = Array.from({length: 1000}, (_, index) => here(`u${index}`));
 		other.socket.emit('presence', crowd);
 		await other.waitForServer();
-		const gateway = await connectClient(port, {...newCredentials(), secret});
-		gateway.socket.emit('presence', crowd);
+		const endpoint = await connectClient(port, {...newCredentials(), secret});
+		endpoint.socket.emit('presence', crowd);
 		expect((await reader.next('people')).people).toHaveLength(1002);
 	});
 });

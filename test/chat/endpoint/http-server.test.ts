@@ -1,8 +1,8 @@
 import {once} from 'node:events';
 import {type AddressInfo, connect, type Socket} from 'node:net';
 import {expect, test} from '@jest/globals';
-import {createReplicaHttpServer, scheduleHandshakes} from '../../../source/chat/gateway/http-server.ts';
-import {WorkScheduler} from '../../../source/chat/gateway/work-scheduler.ts';
+import {createReplicaHttpServer, scheduleHandshakes} from '../../../source/chat/endpoint/http-server.ts';
+import {WorkScheduler} from '../../../source/chat/endpoint/work-scheduler.ts';
 import {networksOf} from '../../../source/common/local-address.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 

@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {WriteRateLimiter} from '../../../source/chat/gateway/write-rate-limiter.ts';
+import {WriteRateLimiter} from '../../../source/chat/endpoint/write-rate-limiter.ts';
 
 const mebibyte = 1_048_576;
 

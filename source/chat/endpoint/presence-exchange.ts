@@ -3,7 +3,7 @@ import type {PeerPeople, PeopleList, Presence} from '../protocol/events.ts';
 import type {Members} from '../state/members.ts';
 import {mayMultiplex} from './admission.ts';
 import type {ClientConnection, ClientServer} from './client-connection.ts';
-import {type GatewayLimits, maxListCharactersPerMs} from './limits.ts';
+import {type EndpointLimits, maxListCharactersPerMs} from './limits.ts';
 import {charactersOf, PresenceTable} from './presence-table.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
@@ -13,7 +13,7 @@ type PresenceExchangeOptions = {
 	readonly chat: () => {readonly members: Members};
 	readonly server: ClientServer;
 	readonly scheduler: Pick<WorkScheduler, 'addBroadcast'>;
-	readonly limits: Pick<GatewayLimits, 'connectionsPerTurn'>;
+	readonly limits: Pick<EndpointLimits, 'connectionsPerTurn'>;
 	/** Returns the connections that are subscribed to the chat. */
 	readonly subscribers: () => Iterable<ClientConnection>;
 };

@@ -4,11 +4,11 @@ import type {MessageRange, ReadRequest, SlotReport} from '../protocol/events.ts'
 import {createPattern, createTest, hasMatch} from '../state/message-filter.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
-import type {GatewayLimits} from './limits.ts';
+import type {EndpointLimits} from './limits.ts';
 import {estimateBytes, type ReadMessages} from './subscriptions.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
-/** The gateway's interface to the chat log. */
+/** The endpoint's interface to the chat log. */
 export type LogHandlers = {
 	readonly readMessages: ReadMessages;
 	/** See `References.hasEdits`. */
@@ -31,7 +31,7 @@ export type LogHandlers = {
 
 export type LogReaderOptions = LogHandlers & {
 	readonly scheduler: WorkScheduler;
-	readonly limits: Pick<GatewayLimits, 'pageBytes' | 'searchedBytes'>;
+	readonly limits: Pick<EndpointLimits, 'pageBytes' | 'searchedBytes'>;
 };
 
 /**

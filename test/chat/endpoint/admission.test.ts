@@ -20,13 +20,13 @@ import {
 	refusalOf,
 	secret,
 	secretOf,
-	startGateway,
+	startEndpoint,
 	TestClient,
 } from './fixtures.ts';
 
 describe('the client handshake', () => {
 	test("is refused with another connection's signature or an invalid proof of the secret", async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const first = new TestClient(port);
 		const hello = helloOf('client', newCredentials(), await first.next('challenge'));
 		expect(await refusalOf(port, () => hello)).toBe('invalid signature');
@@ -42,7 +42,7 @@ describe('the client handshake', () => {
 	test('cannot be relayed by a server with a different certificate', async () => {
 		const createCertificate = async () => (await generate([], {keyType: 'ec'})).cert;
 		const [own, other] = [await createCertificate(), await createCertificate()];
-		const {port} = await startGateway({certificate: own});
+		const {port} = await startEndpoint({certificate: own});
 		const refusalFor = (certificate: string, credentials: Credentials) =>
 			refusalOf(port, challenge => helloOf('client', credentials, challenge, certificate));
 		expect(await refusalFor(other, newCredentials())).toBe('invalid signature');
@@ -54,7 +54,7 @@ describe('the client handshake', () => {
 		[true, 'invitationUnknown'],
 		[false, 'replica 1 is catching up, and cannot check invitations yet'],
 	])('denies an unknown invitation only if the replica is up to date (%s)', async (isUpToDate, reason) => {
-		const {port} = await startGateway({
+		const {port} = await startEndpoint({
 			isOpen: false,
 			handlers: {readDenial: () => 'invitationUnknown', isUpToDate: () => isUpToDate},
 		});
@@ -63,12 +63,12 @@ describe('the client handshake', () => {
 	});
 
 	test("treats a client with another cluster's secret as an ordinary client", async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		await connectClient(port, {...newCredentials(), secret: Buffer.alloc(32, 1)});
 	});
 
 	test('determines the opener that is recorded for a session', async () => {
-		const {port, requests} = await startGateway({isOpen: false, handlers: {readDenial: () => undefined}});
+		const {port, requests} = await startEndpoint({isOpen: false, handlers: {readDenial: () => undefined}});
 		const [member, operator] = [newCredentials(), {...newCredentials(), secret}];
 		const word = newWord();
 		for (const credentials of [{...member, invitation: word}, operator]) {
@@ -96,7 +96,7 @@ describe('the client handshake', () => {
 
 test('an invitation-only chat refuses strangers and former members', async () => {
 	const members = new Set<string>();
-	const {port} = await startGateway({
+	const {port} = await startEndpoint({
 		isOpen: false,
 		handlers: {readDenial: person => (members.has(person) ? undefined : 'notMember')},
 	});
@@ -113,7 +113,7 @@ test('an invitation-only chat refuses strangers and former members', async () =>
 });
 
 test('only holders of the cluster secret may change the members', async () => {
-	const {port, requests} = await startGateway();
+	const {port, requests} = await startEndpoint();
 	for (const credentials of [newCredentials(), {...newCredentials(), secret}]) {
 		const client = await connectClient(port, credentials);
 		client.attachSessions('a');
@@ -129,7 +129,7 @@ test('only holders of the cluster secret may change the members', async () => {
 });
 
 test("detaching a person's sessions makes room for another person", async () => {
-	const {gateway, port, requests} = await startGateway();
+	const {endpoint, port, requests} = await startEndpoint();
 	const client = new TestClient(port);
 	const challenge = await client.next('challenge');
 	client.socket.emit('hello', helloOf('client', newCredentials(), challenge));
@@ -151,11 +151,11 @@ test("detaching a person's sessions makes room for another person", async () => 
 	client.socket.emit('submit', [opening]);
 	await client.waitForServer();
 	expect(requests).toHaveLength(1);
-	expect(gateway.clients).toBe(1);
+	expect(endpoint.clients).toBe(1);
 });
 
 test('limits the signatures verified for a connection that is not a gateway', async () => {
-	const {port} = await startGateway();
+	const {port} = await startEndpoint();
 	const client = new TestClient(port);
 	const challenge = await client.next('challenge');
 	client.socket.emit('hello', helloOf('client', newCredentials(), challenge));
@@ -170,7 +170,7 @@ test('limits the signatures verified for a connection that is not a gateway', as
 });
 
 test('a client can neither raise the log version nor claim its own privileges', async () => {
-	const {port, requests} = await startGateway();
+	const {port, requests} = await startEndpoint();
 	const credentials = newCredentials();
 	const client = await connectClient(port, credentials);
 	client.attachSessions('a');

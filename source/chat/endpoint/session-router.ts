@@ -5,7 +5,7 @@ import {resultIdOf} from '../state/requests.ts';
 import type {ClientRequest, RequestResult} from '../state/types.ts';
 import type {Admission} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
-import type {GatewayLimits} from './limits.ts';
+import type {EndpointLimits} from './limits.ts';
 
 /**
  * Identifies a pending request. The message text is omitted to save memory, since an entry can live as long
@@ -30,10 +30,10 @@ const maxPendingRequests = 16;
  */
 export class SessionRouter {
 	readonly #routes = new Map<string, SessionRoute>();
-	readonly #limits: GatewayLimits;
+	readonly #limits: EndpointLimits;
 	readonly #admission: Admission;
 
-	constructor(limits: GatewayLimits, admission: Admission) {
+	constructor(limits: EndpointLimits, admission: Admission) {
 		this.#limits = limits;
 		this.#admission = admission;
 	}

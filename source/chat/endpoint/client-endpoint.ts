@@ -18,8 +18,8 @@ import {
 	decodeOtherHello,
 	decodeRequests,
 	decodeSubscribe,
+	type EndpointHello,
 	encodeResult,
-	type GatewayHello,
 	type OtherHello,
 	validateRequest,
 } from '../protocol/client-codec.ts';
@@ -50,7 +50,7 @@ import {
 } from './client-connection.ts';
 import {shareOf} from './fair-share.ts';
 import {refuseUpgrade, scheduleHandshakes} from './http-server.ts';
-import {defaultGatewayLimits, type GatewayLimits} from './limits.ts';
+import {defaultEndpointLimits, type EndpointLimits} from './limits.ts';
 import {type LogHandlers, LogReader} from './log-reader.ts';
 import {limitPackets, scheduleReads, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
 import {PresenceExchange} from './presence-exchange.ts';
@@ -60,8 +60,8 @@ import {SessionRouter} from './session-router.ts';
 import {SubscriberGroups} from './subscriber-groups.ts';
 import {WorkScheduler} from './work-scheduler.ts';
 
-/** The gateway's interface to its replica. Handlers must not throw on client input; doing so is a bug. */
-export type GatewayHandlers = LogHandlers & {
+/** The endpoint's interface to its replica. Handlers must not throw on client input; doing so is a bug. */
+export type EndpointHandlers = LogHandlers & {
 	/** Submits validated requests from authenticated clients. */
 	readonly submit: (requests: readonly SubmittedRequest[], connection: ClientConnection) => void;
 	readonly hash: (slot: Slot) => HashResponse;
@@ -72,17 +72,17 @@ export type GatewayHandlers = LogHandlers & {
 	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
 	/** See `AdmissionOptions.isUpToDate`. */
 	readonly isUpToDate: () => boolean;
-	/** Returns the parts of the replicated state that the gateway reads. */
+	/** Returns the parts of the replicated state that the endpoint reads. */
 	readonly chat: () => Pick<ReplicatedState, 'members' | 'redacted' | 'rooms'>;
 	readonly serviceState: () => ServiceState;
 	/** Returns the initial status for a new monitor. Updates are sent with `Publisher.sendStatus`. */
 	readonly status: () => Status;
-	/** Broadcasts an event to the other replicas, which handle it in their gateway's `peerEvents`. */
+	/** Broadcasts an event to the other replicas, which handle it in their endpoint's `peerEvents`. */
 	readonly sendToPeers: (event: string, data: unknown) => void;
 	readonly saveReadMarks: (marks: PeopleReadMarks) => Promise<void>;
 };
 
-export type GatewayOptions = {
+export type EndpointOptions = {
 	readonly id: ReplicaId;
 	readonly identity: Pick<Challenge, keyof ClusterIdentity | 'directory'>;
 	/** The cluster secret, which administrators must prove they know. */
@@ -92,12 +92,12 @@ export type GatewayOptions = {
 	readonly certificate?: string | undefined;
 	/** Whether fault commands are accepted. */
 	readonly hasFaultInjection: boolean;
-	/** The HTTP server to attach to. The gateway handles only its own path, so the server can be shared. */
+	/** The HTTP server to attach to. The endpoint handles only its own path, so the server can be shared. */
 	readonly httpServer: HttpServer;
 	/** The connection quota of `httpServer`. */
 	readonly quota: ConnectionQuota;
-	readonly handlers: GatewayHandlers;
-	readonly limits?: Partial<GatewayLimits>;
+	readonly handlers: EndpointHandlers;
+	readonly limits?: Partial<EndpointLimits>;
 	readonly accessLog?: AccessLog;
 };
 
@@ -126,10 +126,10 @@ function createEventHandler<Event>(
  * The socket.io server for clients, monitors and administrators. All input is untrusted: events are validated
  * by `../protocol/client-codec.ts`, invalid input never throws, and all per-connection state is bounded.
  */
-export class ClientGateway {
-	readonly #options: GatewayOptions;
-	readonly #handlers: GatewayHandlers;
-	readonly #limits: GatewayLimits;
+export class ClientEndpoint {
+	readonly #options: EndpointOptions;
+	readonly #handlers: EndpointHandlers;
+	readonly #limits: EndpointLimits;
 	readonly #admission: Admission;
 	readonly #server: ClientServer;
 	readonly #scheduler = new WorkScheduler();
@@ -210,10 +210,10 @@ export class ClientGateway {
 	#clients = 0;
 	#isClosed = false;
 
-	constructor(options: GatewayOptions) {
+	constructor(options: EndpointOptions) {
 		this.#options = options;
 		this.#handlers = options.handlers;
-		this.#limits = {...defaultGatewayLimits, ...options.limits};
+		this.#limits = {...defaultEndpointLimits, ...options.limits};
 		this.#admission = new Admission({...options, ...this.#handlers});
 		this.#server = createSocketServer(options.httpServer, {
 			path: paths.clients,
@@ -349,7 +349,7 @@ export class ClientGateway {
 		}
 	}
 
-	#onHello(connection: ClientConnection, hello: GatewayHello | OtherHello): void {
+	#onHello(connection: ClientConnection, hello: EndpointHello | OtherHello): void {
 		const visitor = this.#admission.identify(hello, connection);
 		if (typeof visitor === 'string') {
 			connection.refuse(visitor);

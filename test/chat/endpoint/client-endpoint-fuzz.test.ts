@@ -6,6 +6,7 @@ import {afterAll, beforeAll, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
 import {createIdentity} from '../../../source/chat/protocol/identity.ts';
+import type {ProcessReport, Task} from './endpoint-process.ts';
 import {
 	connectClient,
 	createRequest,
@@ -16,30 +17,29 @@ import {
 	tcpOf,
 	waitForClose,
 } from './fixtures.ts';
-import type {ProcessReport, Task} from './gateway-process.ts';
 
-/** The gateway runs in a child process, so that uncaught exceptions caused by hostile input are detected. */
+/** The endpoint runs in a child process, so that uncaught exceptions caused by hostile input are detected. */
 
-let gatewayProcess: ChildProcess;
+let endpointProcess: ChildProcess;
 let port: number;
 
 beforeAll(async () => {
-	gatewayProcess = fork(fileURLToPath(new URL('gateway-process.ts', import.meta.url)), {
+	endpointProcess = fork(fileURLToPath(new URL('endpoint-process.ts', import.meta.url)), {
 		execArgv: ['--expose-gc'],
 		env: {...process.env, NODE_OPTIONS: ''},
 	});
-	[{port}] = (await once(gatewayProcess, 'message')) as [ProcessReport];
+	[{port}] = (await once(endpointProcess, 'message')) as [ProcessReport];
 });
 
 afterAll(async () => {
-	const exit = once(gatewayProcess, 'exit');
-	gatewayProcess.disconnect();
+	const exit = once(endpointProcess, 'exit');
+	endpointProcess.disconnect();
 	await exit;
 });
 
 async function report(task: Task = {}): Promise<ProcessReport> {
-	const answer = once(gatewayProcess, 'message');
-	gatewayProcess.send(task);
+	const answer = once(endpointProcess, 'message');
+	endpointProcess.send(task);
 	return ((await answer) as [ProcessReport])[0];
 }
 
@@ -60,7 +60,7 @@ async function connectActiveClient() {
 		expect(await client.next('results')).toMatchObject([{status: 'ok', sequence}]);
 	};
 	/**
-	 * Expects that the gateway still serves this client, has no clients once it disconnects, and has not
+	 * Expects that the endpoint still serves this client, has no clients once it disconnects, and has not
 	 * thrown.
 	 */
 	const expectSurvival = async () => {
@@ -213,7 +213,7 @@ const frameCount = Number(process.env.FRAMES ?? 2500);
 const timeoutMs = Math.max(60_000, 24 * frameCount);
 
 test(
-	'ClientGateway survives thousands of malformed frames while serving other clients',
+	'ClientEndpoint survives thousands of malformed frames while serving other clients',
 	async () => {
 		const activeClient = await connectActiveClient();
 		const frames = fc.sample(frame, {numRuns: frameCount, seed: 7});
@@ -258,7 +258,7 @@ test.each([
 	['the largest packet', `42["submit",["${'x'.repeat(1_040_000)}"]]`],
 	['a million invalid requests', `42["submit",[${'0,'.repeat(500_000)}0]]`],
 	['many invalid secrets', `42["attachSessions",{"secrets":[${'"",'.repeat(300_000)}""]}]`],
-])('ClientGateway survives %s', async (_what, text) => {
+])('ClientEndpoint survives %s', async (_what, text) => {
 	const activeClient = await connectActiveClient();
 	for (const open of [openRawSocket, openRawClient]) {
 		const socket = await open(port);
@@ -272,7 +272,7 @@ test.each([
 	await activeClient.expectSurvival();
 });
 
-test('ClientGateway closes a connection that sends an oversized packet', async () => {
+test('ClientEndpoint closes a connection that sends an oversized packet', async () => {
 	const activeClient = await connectActiveClient();
 	const socket = await openRawClient(port);
 	socket.send(`42["submit",["${'x'.repeat(1_100_000)}"]]`);
@@ -283,7 +283,7 @@ test('ClientGateway closes a connection that sends an oversized packet', async (
 const upgradeOf = (path: string, more = '') =>
 	`GET ${path} HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n${more}\r\n`;
 
-test('ClientGateway refuses requests that are not WebSocket connections', async () => {
+test('ClientEndpoint refuses requests that are not WebSocket connections', async () => {
 	const openings = [
 		upgradeOf(enginePath),
 		upgradeOf(enginePath, 'Sec-WebSocket-Version: 99\r\nSec-WebSocket-Key: x\r\n'),
@@ -307,9 +307,9 @@ test('ClientGateway refuses requests that are not WebSocket connections', async 
 	expect((await report()).uncaught).toEqual([]);
 });
 
-test('ClientGateway survives connections that are reset before it accepts them', async () => {
+test('ClientEndpoint survives connections that are reset before it accepts them', async () => {
 	const key = 'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n';
-	gatewayProcess.kill('SIGSTOP');
+	endpointProcess.kill('SIGSTOP');
 	for (let count = 0; count < 20; count++) {
 		const socket = connect(port, '127.0.0.1');
 		await once(socket, 'connect');
@@ -318,12 +318,12 @@ test('ClientGateway survives connections that are reset before it accepts them',
 		await once(socket, 'close');
 	}
 
-	gatewayProcess.kill('SIGCONT');
+	endpointProcess.kill('SIGCONT');
 	const activeClient = await connectActiveClient();
 	await activeClient.expectSurvival();
 });
 
-test('ClientGateway releases the memory of closed connections', async () => {
+test('ClientEndpoint releases the memory of closed connections', async () => {
 	const connectAndClose = async () => {
 		const clients = await Promise.all(Array.from({length: 50}, () => openRawClient(port)));
 		expect((await report()).clients).toBe(50);
@@ -347,7 +347,7 @@ test('ClientGateway releases the memory of closed connections', async () => {
 	expect(after - before).toBeLessThan(5_000_000);
 }, 60_000);
 
-test('ClientGateway closes the connection of a subscriber that never reads', async () => {
+test('ClientEndpoint closes the connection of a subscriber that never reads', async () => {
 	const activeClient = await connectActiveClient();
 	const {connections, memoryBytes: before} = await report({collect: true});
 	const silent = await openRawClient(port);
@@ -373,7 +373,7 @@ test('ClientGateway closes the connection of a subscriber that never reads', asy
 
 	clearInterval(ponging);
 	// A slow machine publishes less than 20 MB before the connection is closed. Part of that sits in kernel
-	// buffers, and the gateway holds little more than a megabyte.
+	// buffers, and the endpoint holds little more than a megabyte.
 	expect(published).toBeGreaterThan(5000);
 	expect(maxBytes - before).toBeLessThan(12_000_000);
 	await activeClient.expectSurvival();

@@ -1,9 +1,9 @@
 import {setImmediate as nextTurn} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {ClientConnection, ClientServer} from '../../../source/chat/gateway/client-connection.ts';
-import {SubscriberGroups} from '../../../source/chat/gateway/subscriber-groups.ts';
-import {Subscriptions} from '../../../source/chat/gateway/subscriptions.ts';
+import type {ClientConnection, ClientServer} from '../../../source/chat/endpoint/client-connection.ts';
+import {SubscriberGroups} from '../../../source/chat/endpoint/subscriber-groups.ts';
+import {Subscriptions} from '../../../source/chat/endpoint/subscriptions.ts';
 import {decodeMessagePage} from '../../../source/chat/protocol/client-codec.ts';
 import type {EncodedMessagePage, MessagePage, MessageRange} from '../../../source/chat/protocol/events.ts';
 import {isLoad, isPrivate, loadRoom} from '../../../source/chat/state/rooms.ts';
@@ -13,7 +13,7 @@ import {messageAt as plainMessageAt} from '../client/fixtures.ts';
 import {
 	connectClient,
 	openRawClient,
-	startGateway,
+	startEndpoint,
 	startWithClient,
 	type TestClient,
 	tcpOf,
@@ -393,7 +393,7 @@ describe('Subscriptions with real connections', () => {
 		expect(await client.next('messages')).toMatchObject({isLive: false});
 		client.socket.emit('subscribe', {after: 420});
 		expect(await client.next('messages')).toMatchObject({isLive: true, messages: {length: 30}});
-		fixture.gateway.publishMessages(fixture.log.write(2));
+		fixture.endpoint.publishMessages(fixture.log.write(2));
 		expect(await client.next('messages')).toEqual({
 			after: 450,
 			end: 452,
@@ -417,14 +417,14 @@ describe('Subscriptions with real connections', () => {
 		fixture.log.write(3);
 		client.socket.emit('subscribe', {after: 5});
 		expect(await client.next('messages')).toEqual({after: 5, end: 5, messages: [], isLive: true});
-		fixture.gateway.publishMessages(fixture.log.write(3));
+		fixture.endpoint.publishMessages(fixture.log.write(3));
 		const {messages} = await client.next('messages');
 		expect(messages.at(-1)!.position).toBe(6);
 		expect(fixture.log.reads).toBe(0);
 	});
 
 	test('moves a slow subscriber out of the live room, and sends it pages from the log', async () => {
-		const fixture = await startGateway({limits: {softBytes: 300_000}});
+		const fixture = await startEndpoint({limits: {softBytes: 300_000}});
 		const slow = await openRawClient(fixture.port);
 		const quick = await connectClient(fixture.port);
 		const received: number[] = [];
@@ -446,7 +446,7 @@ describe('Subscriptions with real connections', () => {
 		while (!isLive) await nextTurn();
 		tcpOf(slow).pause();
 		const publish = async (count: number) => {
-			fixture.gateway.publishMessages(fixture.log.write(count, 'x'.repeat(1000)));
+			fixture.endpoint.publishMessages(fixture.log.write(count, 'x'.repeat(1000)));
 			expect((await quick.next('messages')).isLive).toBe(true);
 		};
 
@@ -464,7 +464,7 @@ describe('Subscriptions with real connections', () => {
 	});
 
 	test('sends messages once and in order when they are published at random times', async () => {
-		const fixture = await startGateway();
+		const fixture = await startEndpoint();
 		const total = 9000;
 		const pause = async () => {
 			for (let left = Math.floor(Math.random() * 4); left > 0; left--) await nextTurn();
@@ -478,7 +478,7 @@ describe('Subscriptions with real connections', () => {
 				const messages = fixture.log.write(1 + Math.floor(Math.random() * 40));
 				// During this pause, the messages are in the log but not yet published.
 				await pause();
-				fixture.gateway.publishMessages(messages);
+				fixture.endpoint.publishMessages(messages);
 				await pause();
 			}
 		})();

@@ -1,15 +1,15 @@
 import {expect, test} from '@jest/globals';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import {startGateway} from '../gateway/fixtures.ts';
+import {startEndpoint} from '../endpoint/fixtures.ts';
 import {clusterAt, createClient} from './fixtures.ts';
 
 test('a client can use any number of sessions in sequence', async () => {
 	const chat = new ReplicatedState({sessions: 100});
-	const {gateway, port} = await startGateway({
+	const {endpoint, port} = await startEndpoint({
 		id: 0,
 		limits: {clientsPerConnection: 3},
 		handlers: {
-			submit: requests => gateway.sendResults(chat.apply(chat.appliedSlot + 1, {at: 1, requests}).results),
+			submit: requests => endpoint.sendResults(chat.apply(chat.appliedSlot + 1, {at: 1, requests}).results),
 		},
 	});
 	const states: string[] = [];

@@ -1,6 +1,6 @@
 import {setImmediate as nextTurn} from 'node:timers/promises';
 import {afterEach, expect, jest, test} from '@jest/globals';
-import {WorkScheduler} from '../../../source/chat/gateway/work-scheduler.ts';
+import {WorkScheduler} from '../../../source/chat/endpoint/work-scheduler.ts';
 
 const spin = (ms: number) => {
 	for (const end = performance.now() + ms; performance.now() < end; );

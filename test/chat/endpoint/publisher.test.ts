@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
-import type {ClientServer} from '../../../source/chat/gateway/client-connection.ts';
-import {Publisher} from '../../../source/chat/gateway/publisher.ts';
+import type {ClientServer} from '../../../source/chat/endpoint/client-connection.ts';
+import {Publisher} from '../../../source/chat/endpoint/publisher.ts';
 import {type Room, Rooms} from '../../../source/chat/state/rooms.ts';
 import {statusOf} from '../client/fake-replica.ts';
 

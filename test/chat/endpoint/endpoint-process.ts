@@ -1,8 +1,8 @@
 import {okOf} from '../client/fake-replica.ts';
-import {startGateway} from './fixtures.ts';
+import {startEndpoint} from './fixtures.ts';
 
 /**
- * The state reported by this child process, which runs a gateway for tests that could crash it. It answers
+ * The state reported by this child process, which runs an endpoint for tests that could crash it. It answers
  * all requests immediately and publishes messages when its parent asks.
  */
 export type ProcessReport = {
@@ -19,27 +19,27 @@ const uncaught: string[] = [];
 for (const event of ['uncaughtException', 'unhandledRejection', 'warning'] as const)
 	process.on(event, (error: unknown) => uncaught.push(`${event}: ${String(error)}`));
 
-const {gateway, httpServer, log, port} = await startGateway({
+const {endpoint, httpServer, log, port} = await startEndpoint({
 	id: 0,
 	limits: {helloTimeoutMs: 1000, stallMs: 1500, sweepIntervalMs: 100},
 	handlers: {
 		submit(requests) {
 			const results = requests.filter(request => request.type === 'message').map(request => okOf(request));
-			setImmediate(() => gateway.sendResults(results));
+			setImmediate(() => endpoint.sendResults(results));
 		},
 		onError: error => uncaught.push(`failed: ${String(error)}`),
 	},
 });
 
 process.on('message', ({publish = 0, text, collect}: Task) => {
-	if (publish > 0) gateway.publishMessages(log.write(publish, text));
+	if (publish > 0) endpoint.publishMessages(log.write(publish, text));
 	httpServer.getConnections((_error, connections) => {
 		if (collect) gc?.();
 		const {arrayBuffers, external, heapUsed} = process.memoryUsage();
 		const memoryBytes = arrayBuffers + external + heapUsed;
 		process.send!({
 			port,
-			clients: gateway.clients,
+			clients: endpoint.clients,
 			uncaught,
 			memoryBytes,
 			connections,

@@ -33,7 +33,7 @@ import {
 	refusalOf,
 	secret,
 	secretOf,
-	startGateway,
+	startEndpoint,
 	startWithClient,
 	TestClient,
 	tcpOf,
@@ -46,20 +46,20 @@ async function until(condition: () => boolean): Promise<void> {
 
 const chatOf = (members: Members) => Object.assign(new ReplicatedState({sessions: 1}), {members});
 
-/** Expects the gateway to reject a web page's WebSocket request with status 400. */
+/** Expects the endpoint to reject a web page's WebSocket request with status 400. */
 async function expectBadRequest(port: number, query = ''): Promise<void> {
 	const page = new WebSocket(`ws://127.0.0.1:${port}${enginePath}${query}`, {origin: 'http://evil.example'});
 	const [error] = (await once(page, 'error')) as [Error];
 	expect(error.message).toContain('400');
 }
 
-describe('ClientGateway: handshake', () => {
+describe('ClientEndpoint: handshake', () => {
 	test("sends the server's identity in the challenge and the service state in the welcome", async () => {
-		const {port, gateway} = await startGateway();
+		const {port, endpoint} = await startEndpoint();
 		const client = new TestClient(port);
 		const challenge = await client.next('challenge');
 		expect(challenge).toEqual({...identity, version: protocolVersion, id: 1, nonce: expect.any(String)});
-		expect(gateway.clients).toBe(0);
+		expect(endpoint.clients).toBe(0);
 		client.socket.emit('hello', helloOf('client', newCredentials(), challenge));
 		expect(await client.next('welcome')).toEqual({
 			id: 1,
@@ -67,20 +67,20 @@ describe('ClientGateway: handshake', () => {
 			serviceState: healthyState,
 			hasFaultInjection: true,
 		});
-		expect(gateway.clients).toBe(1);
+		expect(endpoint.clients).toBe(1);
 		client.close();
-		await until(() => gateway.clients === 0);
+		await until(() => endpoint.clients === 0);
 	});
 
 	test('counts only clients', async () => {
-		const {port, gateway} = await startGateway();
+		const {port, endpoint} = await startEndpoint();
 		for (const connect of [connectClient, connectMonitor, connectClient, connectAdministrator])
 			await connect(port);
-		expect(gateway.clients).toBe(2);
+		expect(endpoint.clients).toBe(2);
 	});
 
 	test('sends a new nonce to each connection', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const nonces = await Promise.all(
 			Array.from({length: 10}, async () => (await new TestClient(port).next('challenge')).nonce),
 		);
@@ -88,7 +88,7 @@ describe('ClientGateway: handshake', () => {
 	});
 
 	test('uses the previous protocol version for a client that does not send one', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const client = new TestClient(port, {query: {}});
 		const challenge = await client.next('challenge');
 		expect(challenge.version).toBe(protocolVersion - 1);
@@ -101,35 +101,35 @@ describe('ClientGateway: handshake', () => {
 	});
 
 	test('refuses another protocol version', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const reason = await refusalOf(port, () => ({role: 'client', version: protocolVersion + 1}));
 		const versions = `uses protocol ${protocolVersion}, not ${protocolVersion + 1}`;
 		expect(reason).toBe(`replica 1 ${versions}: update the older one`);
 	});
 
 	test('refuses replicas and points them to the peer path', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const hello = {...identity, role: 'replica', version: protocolVersion, id: 2, proof: '0'.repeat(64)};
 		expect(await refusalOf(port, ({nonce}) => ({...hello, nonce}))).toBe('replicas connect to /peers/');
 	});
 
 	test('closes connections that send no hello', async () => {
-		const {port, gateway} = await startGateway({limits: {helloTimeoutMs: 500}});
+		const {port, endpoint} = await startEndpoint({limits: {helloTimeoutMs: 500}});
 		const silent = new TestClient(port);
 		expect(await silent.next('refused')).toBe('no hello within 0.5 s');
 		await silent.closed;
 		// The timeout also applies to a connection that never joins a namespace.
 		const silentSocket = await openRawSocket(port);
 		await waitForClose(silentSocket);
-		expect(gateway.clients).toBe(0);
+		expect(endpoint.clients).toBe(0);
 	});
 
 	test('accepts only one hello per connection', async () => {
-		const {client, gateway} = await startWithClient({limits: {protocolErrors: 2}});
+		const {client, endpoint} = await startWithClient({limits: {protocolErrors: 2}});
 		client.socket.emit('hello', {role: 'replica', version: protocolVersion});
 		await client.waitForServer();
 		expect(client.unreadCount('welcome')).toBe(0);
-		gateway.publisher.sendStatus({} as Status);
+		endpoint.publisher.sendStatus({} as Status);
 		await client.waitForServer();
 		expect(client.unreadCount('status')).toBe(0);
 		client.socket.emit('hello', {role: 'replica', version: protocolVersion});
@@ -137,7 +137,7 @@ describe('ClientGateway: handshake', () => {
 	});
 
 	test('refuses other events before the hello', async () => {
-		const {port, requests} = await startGateway({limits: {protocolErrors: 3}});
+		const {port, requests} = await startEndpoint({limits: {protocolErrors: 3}});
 		const client = new TestClient(port);
 		await client.next('challenge');
 		client.attachSessions('a');
@@ -149,9 +149,9 @@ describe('ClientGateway: handshake', () => {
 	});
 });
 
-describe('ClientGateway: administrators', () => {
+describe('ClientEndpoint: administrators', () => {
 	test('authenticates mutually with an administrator, and refuses a replayed proof', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const client = new TestClient(port);
 		const {answer, hello} = administratorHello(await client.next('challenge'));
 		client.socket.emit('hello', hello);
@@ -160,7 +160,7 @@ describe('ClientGateway: administrators', () => {
 	});
 
 	test('refuses a wrong secret', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const reason = await refusalOf(port, challenge => administratorHello(challenge, Buffer.alloc(32)).hello);
 		expect(reason).toBe('invalid proof: the secret differs from that of replica 1');
 	});
@@ -168,7 +168,7 @@ describe('ClientGateway: administrators', () => {
 	test('executes fault commands', async () => {
 		const result = {ok: false, reason: 'slot 3 is proposed already', slot: 9} as const;
 		const executeCommand = jest.fn(async (_command: unknown) => result);
-		const {port} = await startGateway({handlers: {executeCommand}});
+		const {port} = await startEndpoint({handlers: {executeCommand}});
 		const client = await connectAdministrator(port);
 		client.socket.emit('faultCommand', {by: 'ta', kind: 'skip', slot: 3, extra: 1});
 		expect(await client.next('commandResult')).toEqual(result);
@@ -179,7 +179,7 @@ describe('ClientGateway: administrators', () => {
 
 	test('executes one fault command at a time', async () => {
 		const {promise, resolve: finish} = Promise.withResolvers<CommandResult>();
-		const {port} = await startGateway({handlers: {executeCommand: () => promise}});
+		const {port} = await startEndpoint({handlers: {executeCommand: () => promise}});
 		const client = await connectAdministrator(port);
 		client.socket.emit('faultCommand', {by: 'ta', kind: 'isolate'});
 		client.socket.emit('faultCommand', {by: 'ta', kind: 'heal'});
@@ -194,7 +194,7 @@ describe('ClientGateway: administrators', () => {
 	test('refuses fault commands without --faults', async () => {
 		const logged: string[] = [];
 		const accessLog = new AccessLog(line => logged.push(line));
-		const {port} = await startGateway({hasFaultInjection: false, accessLog});
+		const {port} = await startEndpoint({hasFaultInjection: false, accessLog});
 		const client = await connectAdministrator(port);
 		client.socket.emit('faultCommand', {by: 'ta', kind: 'kill'});
 		const reason = 'replica 1 does not accept fault commands: start it with --faults';
@@ -205,7 +205,7 @@ describe('ClientGateway: administrators', () => {
 	test('refuses fault commands from clients and monitors, and logs the sender', async () => {
 		const commands: unknown[] = [];
 		const logged: string[] = [];
-		const {port} = await startGateway({
+		const {port} = await startEndpoint({
 			handlers: {executeCommand: command => Promise.resolve({ok: true, slot: commands.push(command)})},
 			limits: {protocolErrors: 3},
 			accessLog: new AccessLog(line => logged.push(line)),
@@ -229,16 +229,16 @@ describe('ClientGateway: administrators', () => {
 	});
 });
 
-describe('ClientGateway: connections', () => {
+describe('ClientEndpoint: connections', () => {
 	test('refuses web pages', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		await expectBadRequest(port);
 		const client = new TestClient(port, {extraHeaders: {origin: `http://127.0.0.1:${port}`}});
 		expect(await client.failed).toBeInstanceOf(Error);
 	});
 
 	test('refuses long polling, old protocol versions and other namespaces', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const ask = httpRequest({port, path: `${paths.clients}?EIO=4&transport=polling`}).end();
 		const [response] = await once(ask, 'response');
 		expect(response.statusCode).toBe(400);
@@ -251,14 +251,14 @@ describe('ClientGateway: connections', () => {
 	});
 
 	test('refuses to replace an open connection', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const first = closeAfterTest(new WebSocket(`ws://127.0.0.1:${port}${enginePath}`));
 		const {sid} = JSON.parse(String((await once(first, 'message'))[0]).slice(1));
 		for (const name of ['sid', 's%69d']) await expectBadRequest(port, `&${name}=${sid}`);
 	});
 
 	test('evicts the oldest connection of the network that has the most', async () => {
-		const {port} = await startGateway({connections: 3});
+		const {port} = await startEndpoint({connections: 3});
 		const agent = new Agent({localAddress: '127.0.0.2'}) as unknown as string;
 		const other = await new TestClient(port, {agent}).hello('client');
 		const greedy = [await connectClient(port), await connectMonitor(port)];
@@ -274,14 +274,14 @@ describe('ClientGateway: connections', () => {
 		const credentials = newCredentials();
 		const person = personIdOf(credentials.identity.publicKey);
 		const members = new Members({...noMembers, strangers: [[person, 8, 'regular']]});
-		const {port} = await startGateway({connections: 4, handlers: {chat: () => chatOf(members)}});
+		const {port} = await startEndpoint({connections: 4, handlers: {chat: () => chatOf(members)}});
 		const regular = await connectClient(port, credentials);
 		for (let count = 0; count < 10; count++) await connectClient(port);
 		await regular.waitForServer();
 	});
 
 	test('does not let connections without a hello crowd out others', async () => {
-		const {port} = await startGateway({connections: 3});
+		const {port} = await startEndpoint({connections: 3});
 		// Some of these sockets are evicted before they finish opening.
 		await Promise.allSettled(Array.from({length: 30}, () => openRawSocket(port)));
 		for (const connect of [connectAdministrator, connectClient, connectMonitor, connectClient])
@@ -289,7 +289,7 @@ describe('ClientGateway: connections', () => {
 	});
 
 	test('shares its port with the peer server, and closes connections to other paths', async () => {
-		const {httpServer, port} = await startGateway();
+		const {httpServer, port} = await startEndpoint();
 		const peers = createSocketServer(httpServer, {path: paths.peers});
 		const met = new Promise(resolve => peers.on('connection', resolve));
 		const peer = new TestClient(port, {path: paths.peers});
@@ -303,19 +303,19 @@ describe('ClientGateway: connections', () => {
 	});
 
 	test('lets a connection join the namespace only once', async () => {
-		const {port, gateway} = await startGateway();
+		const {port, endpoint} = await startEndpoint();
 		const many = await openRawSocket(port);
 		for (let again = 0; again < 100; again++) many.send('40');
 		await waitForClose(many);
 		const back = await openRawClient(port);
-		expect(gateway.clients).toBe(1);
+		expect(endpoint.clients).toBe(1);
 		for (const frame of ['41', '40', '41', '40']) back.send(frame);
 		await waitForClose(back);
-		await until(() => gateway.clients === 0);
+		await until(() => endpoint.clients === 0);
 	});
 });
 
-describe('ClientGateway: requests', () => {
+describe('ClientEndpoint: requests', () => {
 	test('forwards valid requests of attached clients, and refuses the rest with a reason', async () => {
 		const {client, requests} = await startWithClient();
 		client.attachSessions('a', 'b');
@@ -335,7 +335,7 @@ describe('ClientGateway: requests', () => {
 	});
 
 	test("limits a connection's pending requests, counting retries once", async () => {
-		const {client, gateway, requests} = await startWithClient({limits: {requestsPerConnection: 3}});
+		const {client, endpoint, requests} = await startWithClient({limits: {requestsPerConnection: 3}});
 		client.attachSessions('a', 'b', 'c', 'd');
 		const opening = createOpenRequest('c');
 		const first = [createRequest('a', 1), createRequest('b', 1), opening];
@@ -347,12 +347,12 @@ describe('ClientGateway: requests', () => {
 		expect(requests).toMatchObject([...first, ...first].map(({type, client}) => ({type, client})));
 		// Every result makes room for another request, including the result of opening a session.
 		const {client: c} = opening;
-		gateway.sendResults([{status: 'opened', client: c, nonce: opening.nonce, session: 77, sequence: 0}]);
+		endpoint.sendResults([{status: 'opened', client: c, nonce: opening.nonce, session: 77, sequence: 0}]);
 		client.submit(createRequest('d', 1), createRequest('d', 2));
 		expect((await client.next('results'))[0]).toMatchObject({status: 'opened', session: 77});
 		expect(await client.next('results')).toMatchObject([{status: 'busy', sequence: 2}]);
 		expect(requests.at(-1)).toEqual(createRequest('d', 1));
-		gateway.sendResults([
+		endpoint.sendResults([
 			{...refusedOf(createRequest('a', 1), 'full'), status: 'busy'},
 			okOf(createRequest('b', 1)),
 		]);
@@ -362,12 +362,12 @@ describe('ClientGateway: requests', () => {
 	});
 
 	test('does not count retries that a later result has superseded', async () => {
-		const {client, gateway, requests} = await startWithClient({limits: {requestsPerConnection: 2}});
+		const {client, endpoint, requests} = await startWithClient({limits: {requestsPerConnection: 2}});
 		client.attachSessions('a');
 		for (let sequence = 2; sequence < 10; sequence++) {
 			client.submit(createRequest('a', sequence - 1), createRequest('a', sequence));
 			await client.waitForServer();
-			gateway.sendResults([okOf(createRequest('a', sequence), sequence)]);
+			endpoint.sendResults([okOf(createRequest('a', sequence), sequence)]);
 			expect(await client.next('results')).toMatchObject([{status: 'ok', sequence}]);
 		}
 
@@ -375,7 +375,7 @@ describe('ClientGateway: requests', () => {
 	});
 
 	test('does not delay other clients behind a connection that floods it with packets', async () => {
-		const {port, requests} = await startGateway();
+		const {port, requests} = await startEndpoint();
 		const [flood, other] = [await connectClient(port), await connectClient(port)];
 		flood.attachSessions('flood');
 		other.attachSessions('other');
@@ -387,7 +387,7 @@ describe('ClientGateway: requests', () => {
 	});
 
 	test('sends all results for a connection in one event', async () => {
-		const {gateway, port} = await startGateway();
+		const {endpoint, port} = await startEndpoint();
 		const [alice, bob] = [await connectClient(port), await connectClient(port)];
 		alice.attachSessions('a1', 'a2');
 		bob.attachSessions('b');
@@ -395,8 +395,8 @@ describe('ClientGateway: requests', () => {
 		const results = ['a1', 'b', 'elsewhere', 'a2'].map((name, index) =>
 			okOf(createRequest(name, 1), index + 1),
 		);
-		gateway.sendResults(results);
-		gateway.sendResults([results[1]!]);
+		endpoint.sendResults(results);
+		endpoint.sendResults([results[1]!]);
 		expect(await alice.next('results')).toEqual([results[0], results[3]]);
 		expect(await bob.next('results')).toEqual([results[1]]);
 		expect(await bob.next('results')).toEqual([results[1]]);
@@ -405,7 +405,7 @@ describe('ClientGateway: requests', () => {
 	});
 
 	test('sends results to the connection that last used the client', async () => {
-		const {gateway, port} = await startGateway({limits: {requestsPerConnection: 1}});
+		const {endpoint, port} = await startEndpoint({limits: {requestsPerConnection: 1}});
 		const [old, fresh] = [await connectClient(port), await connectClient(port)];
 		const result = okOf(createRequest('a', 1));
 		old.attachSessions('a', 'b');
@@ -413,21 +413,21 @@ describe('ClientGateway: requests', () => {
 		await old.waitForServer();
 		fresh.attachSessions('a');
 		await fresh.waitForServer();
-		gateway.sendResults([result]);
+		endpoint.sendResults([result]);
 		expect(await fresh.next('results')).toEqual([result]);
 		// The request no longer counts toward the old connection's limit on pending requests.
 		old.submit(createRequest('b', 1));
 		await old.waitForServer();
 		expect(old.unreadCount('results')).toBe(0);
-		gateway.sendResults([{...result, client: clientIdOf(secretOf('b'))}]);
+		endpoint.sendResults([{...result, client: clientIdOf(secretOf('b'))}]);
 		await old.next('results');
 		old.submit(createRequest('a', 1));
 		await old.waitForServer();
-		gateway.sendResults([result]);
+		endpoint.sendResults([result]);
 		expect(await old.next('results')).toEqual([result]);
 		fresh.close();
 		await fresh.closed;
-		gateway.sendResults([result]);
+		endpoint.sendResults([result]);
 		expect(await old.next('results')).toEqual([result]);
 	});
 
@@ -449,18 +449,18 @@ describe('ClientGateway: requests', () => {
 	});
 
 	test('does not charge broadcasts to the quota of the clients that read them', async () => {
-		const {port, gateway, log} = await startGateway({connections: 12, limits: {sweepIntervalMs: 1000}});
+		const {port, endpoint, log} = await startEndpoint({connections: 12, limits: {sweepIntervalMs: 1000}});
 		const readers = await Promise.all(Array.from({length: 10}, () => connectClient(port)));
 		for (const reader of readers) reader.socket.emit('subscribe', {after: 0});
 		for (const reader of readers) expect(await reader.next('messages')).toMatchObject({isLive: true});
-		gateway.publishMessages(log.write(50, 'x'.repeat(2000)));
+		endpoint.publishMessages(log.write(50, 'x'.repeat(2000)));
 		for (const reader of readers) expect(await reader.next('messages')).toMatchObject({end: 50});
 		for (const reader of readers) await reader.waitForServer();
 	});
 
 	test('stops counting detached clients, and drops their results', async () => {
 		const limits = {clientsPerConnection: 2, requestsPerConnection: 2};
-		const {client, gateway, requests} = await startWithClient({limits});
+		const {client, endpoint, requests} = await startWithClient({limits});
 		client.attachSessions('a', 'b');
 		client.submit(createRequest('a', 1), createRequest('b', 1));
 		client.socket.emit('detachSessions', [0, 0, 7]);
@@ -471,7 +471,7 @@ describe('ClientGateway: requests', () => {
 			['a', 'b', 'c'].map(name => clientIdOf(secretOf(name))),
 		);
 		const results = requests.filter(request => request.type === 'message').map(request => okOf(request));
-		gateway.sendResults(results);
+		endpoint.sendResults(results);
 		expect(await client.next('results')).toEqual(results.slice(1));
 		// A detached client's index is never reused.
 		client.submit(createRequest('a', 2));
@@ -482,7 +482,7 @@ describe('ClientGateway: requests', () => {
 	});
 });
 
-describe('ClientGateway: protocol errors', () => {
+describe('ClientEndpoint: protocol errors', () => {
 	test.each([
 		['an unknown event', 'shout', {}],
 		['an unknown event', 'welcome', {}],
@@ -501,7 +501,7 @@ describe('ClientGateway: protocol errors', () => {
 	});
 
 	test('refuses requests and subscriptions from monitors and administrators', async () => {
-		const {port, requests} = await startGateway({limits: {protocolErrors: 4}});
+		const {port, requests} = await startEndpoint({limits: {protocolErrors: 4}});
 		for (const connect of [connectMonitor, connectAdministrator]) {
 			const client = await connect(port);
 			client.attachSessions('a');
@@ -516,7 +516,7 @@ describe('ClientGateway: protocol errors', () => {
 	});
 
 	test('refuses deeply nested packets, and oversized untrusted packets before they arrive in full', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const nested = await connectClient(port);
 		nested.socket.emit('presence', JSON.parse('['.repeat(1000) + ']'.repeat(1000)));
 		expect(await nested.closed).toBeTruthy();
@@ -537,16 +537,16 @@ describe('ClientGateway: protocol errors', () => {
 
 	test('accepts large packets as soon as a visitor becomes a gateway', async () => {
 		let members = new Members();
-		const {gateway, port} = await startGateway({handlers: {chat: () => chatOf(members)}});
+		const {endpoint, port} = await startEndpoint({handlers: {chat: () => chatOf(members)}});
 		const credentials = newCredentials();
 		const team = await connectClient(port, credentials);
 		const monitor = await connectMonitor(port);
 		const person = personIdOf(credentials.identity.publicKey);
 		members = new Members({...noMembers, members: [[person, 0, 'team']], gateways: [person]});
-		// Wait for two updates: the second is sent by the gateway's periodic sweep, which also updates the packet
+		// Wait for two updates: the second is sent by the endpoint's periodic sweep, which also updates the packet
 		// limit.
 		for (const position of [1, 2]) {
-			gateway.publisher.setServiceState({...healthyState, position});
+			endpoint.publisher.setServiceState({...healthyState, position});
 			await monitor.next('serviceState');
 		}
 
@@ -555,7 +555,7 @@ describe('ClientGateway: protocol errors', () => {
 	});
 
 	test('closes connections that send a message in many fragments', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		for (const connect of [openRawSocket, openRawClient]) {
 			const client = await connect(port);
 			for (let part = 0; part < 20; part++) client.send('4', {fin: false});
@@ -564,7 +564,7 @@ describe('ClientGateway: protocol errors', () => {
 	});
 
 	test('closes connections that send the hello byte by byte', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const client = await openRawSocket(port);
 		const tcp = tcpOf(client).setNoDelay();
 		// The header of a 16,000-byte text frame.
@@ -579,7 +579,7 @@ describe('ClientGateway: protocol errors', () => {
 	});
 
 	test('closes connections that send binary data', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const client = await openRawClient(port);
 		client.send('459-["submit",{"_placeholder":true,"num":0}]');
 		client.send(Buffer.alloc(1000));
@@ -587,7 +587,7 @@ describe('ClientGateway: protocol errors', () => {
 	});
 
 	test('ignores the payload of the connect packet', async () => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const client = await openRawSocket(port);
 		client.send(
 			`40{"__proto__":{"role":"administrator"},"role":["administrator"],"x":"${'x'.repeat(1000)}"}`,
@@ -602,14 +602,14 @@ describe('ClientGateway: protocol errors', () => {
 	});
 });
 
-describe('ClientGateway: failing handlers', () => {
+describe('ClientEndpoint: failing handlers', () => {
 	test.each([
 		['submit', {submit: fail}],
 		['hash', {hash: fail}],
 		['faultCommand', {executeCommand: () => Promise.reject(new Error('broken'))}],
 		['faultCommand', {executeCommand: fail}],
 	])('reports an error in %s, and closes the connection', async (event, handlers) => {
-		const fixture = await startGateway({handlers});
+		const fixture = await startEndpoint({handlers});
 		const client = await (event === 'faultCommand' ? connectAdministrator : connectClient)(fixture.port);
 		client.attachSessions('a');
 		const payloads: Record<string, unknown> = {
@@ -637,27 +637,27 @@ describe('ClientGateway: failing handlers', () => {
 	}
 });
 
-describe('ClientGateway: broadcasts', () => {
+describe('ClientEndpoint: broadcasts', () => {
 	const status = () => ({id: 0, appliedSlot: 7}) as Status;
 	test('sends service state changes immediately, and mere log growth later and only to monitors', async () => {
-		const {client, gateway, port} = await startWithClient({limits: {sweepIntervalMs: 1_000_000}});
+		const {client, endpoint, port} = await startWithClient({limits: {sweepIntervalMs: 1_000_000}});
 		const monitor = await connectMonitor(port);
 		const nextStates = () => Promise.all([client, monitor].map(each => each.next('serviceState')));
-		gateway.publisher.setServiceState(healthyState);
+		endpoint.publisher.setServiceState(healthyState);
 		expect(await nextStates()).toEqual([healthyState, healthyState]);
 		for (let position = 1; position < 100; position++)
-			gateway.publisher.setServiceState({...healthyState, position});
+			endpoint.publisher.setServiceState({...healthyState, position});
 		const noQuorum = {...healthyState, position: 100, hasQuorum: false};
-		gateway.publisher.setServiceState(noQuorum);
+		endpoint.publisher.setServiceState(noQuorum);
 		expect(await nextStates()).toEqual([noQuorum, noQuorum]);
 		await Promise.all([client.waitForServer(), monitor.waitForServer()]);
 		expect(client.unreadCount('serviceState') + monitor.unreadCount('serviceState')).toBe(0);
 
-		const swept = await startGateway();
+		const swept = await startEndpoint();
 		const other = await connectClient(swept.port);
 		const otherMonitor = await connectMonitor(swept.port);
-		swept.gateway.publisher.setServiceState(healthyState);
-		swept.gateway.publisher.setServiceState({...healthyState, position: 5});
+		swept.endpoint.publisher.setServiceState(healthyState);
+		swept.endpoint.publisher.setServiceState({...healthyState, position: 5});
 		expect(await otherMonitor.next('serviceState')).toEqual(healthyState);
 		expect(await otherMonitor.next('serviceState')).toEqual({...healthyState, position: 5});
 		await other.waitForServer();
@@ -665,15 +665,15 @@ describe('ClientGateway: broadcasts', () => {
 	});
 
 	test('sends status and events to monitors only', async () => {
-		const {gateway, port} = await startGateway({handlers: {status}});
+		const {endpoint, port} = await startEndpoint({handlers: {status}});
 		const monitor = await connectMonitor(port);
 		expect(await monitor.next('status')).toEqual({id: 0, appliedSlot: 7});
 		const client = await connectClient(port);
 		const event = viewEntered(1, 1, 1);
-		gateway.publisher.sendStatus({id: 1} as Status);
-		gateway.publisher.sendEvents([event]);
-		gateway.publisher.sendEvents([]);
-		gateway.publisher.sendEvents([event, event]);
+		endpoint.publisher.sendStatus({id: 1} as Status);
+		endpoint.publisher.sendEvents([event]);
+		endpoint.publisher.sendEvents([]);
+		endpoint.publisher.sendEvents([event, event]);
 		expect(await monitor.next('status')).toEqual({id: 1});
 		expect(await monitor.next('events')).toEqual([event]);
 		expect(await monitor.next('events')).toEqual([event, event]);
@@ -682,18 +682,18 @@ describe('ClientGateway: broadcasts', () => {
 	});
 
 	test('sends the last hundred events to a new monitor', async () => {
-		const {gateway, port} = await startGateway({handlers: {status}});
+		const {endpoint, port} = await startEndpoint({handlers: {status}});
 		const event = (at: number) => viewEntered(at, 0, at);
-		for (let at = 1; at <= 130; at++) gateway.publisher.sendEvents([event(at)]);
+		for (let at = 1; at <= 130; at++) endpoint.publisher.sendEvents([event(at)]);
 		const late = await connectMonitor(port);
 		expect(await late.next('status')).toEqual({id: 0, appliedSlot: 7});
 		expect(await late.next('events')).toEqual(Array.from({length: 100}, (_, index) => event(31 + index)));
-		gateway.publisher.sendEvents([event(131)]);
+		endpoint.publisher.sendEvents([event(131)]);
 		expect(await late.next('events')).toEqual([event(131)]);
 	});
 
 	test('answers requests for a hash', async () => {
-		const {port} = await startGateway({
+		const {port} = await startEndpoint({
 			handlers: {hash: slot => ({slot, hash: 'f'.repeat(64), appliedSlot: 9, position: 0})},
 		});
 		for (const connect of [connectClient, connectMonitor, connectAdministrator]) {
@@ -714,7 +714,7 @@ describe('ClientGateway: broadcasts', () => {
 			reads.add(done);
 			return () => void reads.delete(done);
 		};
-		const {port} = await startGateway({handlers: {confirm}});
+		const {port} = await startEndpoint({handlers: {confirm}});
 		const monitor = await connectMonitor(port);
 		for (const round of [1, 2]) monitor.socket.emit('confirm', {round});
 		monitor.socket.emit('hash', {slot: 0});
@@ -727,7 +727,7 @@ describe('ClientGateway: broadcasts', () => {
 	});
 });
 
-describe('ClientGateway: connections that do not read', () => {
+describe('ClientEndpoint: connections that do not read', () => {
 	/** Sends a frame repeatedly until the connection closes, and returns the number sent. */
 	async function repeat(socket: WebSocket, send: (onSent: () => void) => void): Promise<number> {
 		let frames = 0;
@@ -742,7 +742,7 @@ describe('ClientGateway: connections that do not read', () => {
 	}
 
 	test('closes a connection whose send queue exceeds the hard limit', async () => {
-		const {gateway, port} = await startGateway({
+		const {endpoint, port} = await startEndpoint({
 			handlers: {hash: slot => ({slot, hash: 'f'.repeat(50_000), appliedSlot: 1, position: 0})},
 		});
 		const silentSocket = await openRawClient(port);
@@ -750,14 +750,14 @@ describe('ClientGateway: connections that do not read', () => {
 		// Kernel buffers absorb some responses, and the send queue another four megabytes.
 		const ask = (onSent: () => void) => silentSocket.send('42["hash",{"slot":1}]', onSent);
 		expect(await repeat(silentSocket, ask)).toBeLessThan(2000);
-		await until(() => gateway.clients === 0);
+		await until(() => endpoint.clients === 0);
 	});
 
 	test.each([
 		['before', openRawSocket],
 		['after', openRawClient],
 	])('closes a connection that floods pings %s the hello', async (_when, connect) => {
-		const {port} = await startGateway();
+		const {port} = await startEndpoint();
 		const silentSocket = await connect(port);
 		tcpOf(silentSocket).pause();
 		// Kernel buffers absorb the first pongs.
@@ -766,7 +766,7 @@ describe('ClientGateway: connections that do not read', () => {
 	});
 
 	test('closes a connection whose send queue stalls, even if it is small', async () => {
-		const {gateway, port} = await startGateway({limits: {stallMs: 200}});
+		const {endpoint, port} = await startEndpoint({limits: {stallMs: 200}});
 		const silentSocket = await openRawClient(port);
 		silentSocket.send(`42["attachSessions",{"secrets":["${secretOf('a')}"]}]`);
 		silentSocket.send('42["hash",{"slot":1}]');
@@ -775,16 +775,16 @@ describe('ClientGateway: connections that do not read', () => {
 		const refused = refusedOf(createRequest('a', 1), 'x'.repeat(100_000));
 		// Send enough to fill the kernel buffers, but stay below the hard limits.
 		for (let answer = 0; answer < 100; answer++) {
-			gateway.sendResults([refused]);
+			endpoint.sendResults([refused]);
 			await new Promise(resolve => setImmediate(resolve));
-			if (answer === 60) expect(gateway.clients).toBe(1);
+			if (answer === 60) expect(endpoint.clients).toBe(1);
 		}
 
-		await until(() => gateway.clients === 0);
+		await until(() => endpoint.clients === 0);
 	});
 
 	test('skips status updates for a monitor until it has read the queued ones', async () => {
-		const {gateway, port} = await startGateway({
+		const {endpoint, port} = await startEndpoint({
 			limits: {softPackets: 20},
 			handlers: {status: () => ({now: 0}) as Status},
 		});
@@ -797,7 +797,7 @@ describe('ClientGateway: connections that do not read', () => {
 		const monitor = await connectMonitor(port);
 		const hash = 'f'.repeat(100_000);
 		const show = async (now: number) => {
-			gateway.publisher.sendStatus({now, hash} as Status);
+			endpoint.publisher.sendStatus({now, hash} as Status);
 			expect((await monitor.next('status')).now).toBe(now);
 		};
 
@@ -813,27 +813,27 @@ describe('ClientGateway: connections that do not read', () => {
 	});
 });
 
-describe('ClientGateway: close', () => {
+describe('ClientEndpoint: close', () => {
 	test('closes all connections, sends nothing more and refuses new ones', async () => {
-		const {gateway, log, port} = await startGateway();
+		const {endpoint, log, port} = await startEndpoint();
 		const connected = [await connectClient(port), await connectMonitor(port)];
 		const silentSocket = await openRawSocket(port);
 		const isClosed = waitForClose(silentSocket);
 		connected[0]!.socket.emit('subscribe', {after: 0});
 		await connected[0]!.next('messages');
-		const closing = gateway.close();
-		gateway.publishMessages(log.write(1));
-		gateway.publisher.setServiceState({...healthyState, view: 3});
-		gateway.publisher.sendStatus({} as Status);
+		const closing = endpoint.close();
+		endpoint.publishMessages(log.write(1));
+		endpoint.publisher.setServiceState({...healthyState, view: 3});
+		endpoint.publisher.sendStatus({} as Status);
 		await closing;
 		await Promise.all([...connected.map(each => each.closed), isClosed]);
 		expect(connected[0]!.unreadCount('messages') + connected[0]!.unreadCount('serviceState')).toBe(0);
 		expect(await new TestClient(port).failed).toBeInstanceOf(Error);
-		await gateway.close();
+		await endpoint.close();
 	});
 
 	test('does not wait for connections that do not read', async () => {
-		const {gateway, port} = await startGateway();
+		const {endpoint, port} = await startEndpoint();
 		const socket = connect(port, '127.0.0.1');
 		socket.write(
 			`GET ${paths.clients}?EIO=4&transport=websocket HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n`,
@@ -841,7 +841,7 @@ describe('ClientGateway: close', () => {
 		await once(socket, 'data');
 		socket.pause();
 		const before = performance.now();
-		await gateway.close();
+		await endpoint.close();
 		expect(performance.now() - before).toBeLessThan(1900);
 		socket.destroy();
 	});
