@@ -1,4 +1,4 @@
-import {beforeAll, expect, test} from '@jest/globals';
+import {beforeEach, expect, test} from '@jest/globals';
 import {Client} from '../../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../../source/chat/client/client-options.ts';
 import {readSecret} from '../../../../source/chat/directory/cluster-secret.ts';
@@ -10,7 +10,8 @@ import {InProcessCluster, until} from '../test-cluster.ts';
 let cluster: InProcessCluster;
 let client: Client;
 let administrator: AdminClient;
-beforeAll(async () => {
+// Each test has its own cluster, because r0 may lose its leadership when its followers are isolated.
+beforeEach(async () => {
 	// Disable the timeouts, so that only `heal` fills the hole.
 	cluster = await InProcessCluster.create(1, {holeTimeoutMs: 0, skipHoldMs: 0});
 	// Start the replicas in order, so that r0 becomes the leader.
@@ -61,7 +62,11 @@ test('heal fails while no majority can fill the hole', async () => {
 });
 
 test('clients that wait for skips time out only once the leader has lost its majority', async () => {
-	await administrator.execute(0, {kind: 'skip', slot: null});
+	const session = client.session('alice');
+	await session.open();
+	expect(await administrator.execute(0, {kind: 'skip', slot: null})).toMatchObject({ok: true});
+	session.submitUntracked('held', () => {});
+	await until(() => client.store.getSnapshot().connection.isHeldBySkip === true, 'the hole');
 	const timedOut: string[] = [];
 	const options = {cluster: cluster.config, credentials: await cluster.operator(), timeoutMs: 3000};
 	const send = (name: string, more: Partial<ClientOptions>) => {
