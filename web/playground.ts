@@ -160,7 +160,7 @@ export class Playground {
 		this.#options.page.openScreen({
 			client: client.store.getSnapshot,
 			monitor: cluster.monitor.getSnapshot,
-			info: {client: session.client, isReadOnly: false, faultsDisabledReason: null, startAdvice},
+			info: {client: session.id, isReadOnly: false, faultsDisabledReason: null, startAdvice},
 			nick: 'you',
 			// A scenario's clients write to another room, so show the monitor instead of an empty chat.
 			view: this.#options.script.scenario === null ? 'split' : 'monitor',

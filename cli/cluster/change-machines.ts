@@ -12,7 +12,7 @@ import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {changeMembers, pollUntilClear, requireAnswer, withMonitor} from './cluster-access.ts';
+import {administer, pollUntilClear, requireAnswer, withMonitor} from './cluster-access.ts';
 import {clusterFlags, loadCluster, monitorAdvice, nickOf, parseReplicaId} from './cluster-flags.ts';
 import {requireSecret} from './credentials.ts';
 import {LocalReplicas} from './local-replicas.ts';
@@ -97,7 +97,7 @@ const placesOf = ({known, cluster}: Monitor): readonly ReplicaPlace[] =>
 	known.places.length > 0 ? known.places : cluster.replicas.map(place => withLeaving(place, false));
 
 function decide({cluster, known}: Monitor, places: readonly ReplicaPlace[], flags: Flags): Promise<void> {
-	return changeMembers(cluster, flags, nickOf(flags, cluster), {
+	return administer(cluster, flags, nickOf(flags, cluster), {
 		type: 'changeReplicas',
 		places,
 		after: known.slot,

@@ -5,7 +5,7 @@ import type {Credentials} from '../../source/chat/client/credentials.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
-import type {MemberChange} from '../../source/chat/state/types.ts';
+import type {AdminChange} from '../../source/chat/state/types.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {adviseWhenOffline, clusterError, timeoutMsOf} from './cluster-flags.ts';
@@ -72,17 +72,17 @@ export async function withClient<Result>(
 }
 
 /** Submits an administrative change to the log. Rejects with a UserError if it is refused or times out. */
-export async function changeMembers(
+export async function administer(
 	cluster: ClusterConfig,
 	flags: Flags,
 	nick: string,
-	change: MemberChange,
+	change: AdminChange,
 ): Promise<void> {
 	const failure = await withClient(
 		cluster,
 		await credentialsOf(cluster, flags),
 		flags,
-		(client, withTimeout) => withTimeout(client.changeMembers(change, nick)),
+		(client, withTimeout) => withTimeout(client.administer(change, nick)),
 	);
 	if (failure !== undefined) throw new UserError(failure.reason);
 }

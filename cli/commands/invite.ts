@@ -9,7 +9,7 @@ import {countOf} from '../../source/common/count-of.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {changeMembers} from '../cluster/cluster-access.ts';
+import {administer} from '../cluster/cluster-access.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
@@ -48,7 +48,7 @@ export async function newInvitation(
 	const word = newWord();
 	const validForMs = (flags.expires ?? defaultDays) * dayMs;
 	const invitation = invitationHashOf(word);
-	await changeMembers(cluster, flags, nick, {type: 'invite', invitation, access, validForMs});
+	await administer(cluster, flags, nick, {type: 'invite', invitation, access, validForMs});
 	return word;
 }
 
@@ -57,7 +57,7 @@ export async function revoke([name = '']: readonly string[], flags: Flags): Prom
 	const nick = parseValue('NAME', nickType, name);
 	const cluster = loadCluster(flags);
 	await requireSecret(flags, 'revoke');
-	await changeMembers(cluster, flags, nick, {type: 'revoke'});
+	await administer(cluster, flags, nick, {type: 'revoke'});
 	printLine(`${nick} is no longer a member, and the name is free`);
 	return 0;
 }

@@ -4,7 +4,7 @@ import {integer, parseValue} from '../../source/chat/argument-types.ts';
 import {addressOf} from '../../source/chat/cluster.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {changeMembers, withMonitor} from '../cluster/cluster-access.ts';
+import {administer, withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
@@ -15,7 +15,7 @@ export async function redact([text = '']: readonly string[], flags: Flags): Prom
 	const cluster = loadCluster(flags);
 	await requireSecret(flags, 'redact');
 	const leftovers = await withMonitor(cluster, flags, async monitor => {
-		await changeMembers(cluster, flags, nickOf(flags, cluster), {type: 'redact', position});
+		await administer(cluster, flags, nickOf(flags, cluster), {type: 'redact', position});
 		await monitor.once();
 		return findLeftovers(monitor, flags.data);
 	});

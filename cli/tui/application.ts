@@ -168,7 +168,7 @@ export class Application {
 			monitor: this.#monitor.store,
 			info: {
 				replicaCount: cluster.replicas.length,
-				client: this.#session.client,
+				client: this.#session.id,
 				isMember,
 				hasChat: initialView !== 'batch',
 				isMonitor: initialView === 'monitor',
@@ -344,7 +344,7 @@ export class Application {
 				return this.#notify(await changeMachines(effect.change, replicas.flags, this.#notify));
 			}
 			case 'redact': {
-				const failure = await this.#client.changeMembers(effect, this.#session.nick);
+				const failure = await this.#client.administer(effect, this.#session.nick);
 				if (failure) throw new Error(failure.reason);
 				return screen.dispatch({
 					type: 'toast',

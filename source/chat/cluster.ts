@@ -1,7 +1,7 @@
 import {hash} from 'node:crypto';
 import type {ReplicaId} from '../consensus/index.ts';
 import {defaultSettings} from '../replication/index.ts';
-import {clientIdPattern, type KnownReplicas, maxTextBytes, nickPattern} from './protocol/events.ts';
+import {type KnownReplicas, maxTextBytes, nickPattern, sessionIdPattern} from './protocol/events.ts';
 
 /** A replica's address. Clients and peers connect to `host`; the replica listens on `bind`. */
 export type ReplicaAddress = {
@@ -142,7 +142,7 @@ export function rulesHash(cluster: ClusterConfig): string {
 		sessions: cluster.sessions,
 		textBytes: maxTextBytes,
 		nick: nickPattern.source,
-		client: clientIdPattern.source,
+		client: sessionIdPattern.source,
 	};
 	return hash('sha256', JSON.stringify(rules)).slice(0, 32);
 }

@@ -40,12 +40,12 @@ export type {MessageKind, Room} from './state/rooms.ts';
 export {replyTo, targetOf} from './state/rooms.ts';
 export type {
 	Access,
+	AdminChange,
 	ChatMessage,
 	ClientRequest,
 	Denial,
 	Destination,
 	EmojiName,
-	MemberChange,
 	Reaction,
 	Reference,
 	ReplicaPlace,

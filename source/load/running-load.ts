@@ -194,12 +194,12 @@ export class RunningLoad {
 		const {messages, messageBytes} = this.#options;
 		if (this.#isStopping || this.#submitted + this.#unopened >= messages) return;
 		// Make each text unique, so that the history checker can match it against the log.
-		const text = `${(this.#submitted++).toString(36)} ${session.client} `
+		const text = `${(this.#submitted++).toString(36)} ${session.id} `
 			.padEnd(messageBytes, 'x')
 			.slice(0, messageBytes);
 		const start = monotonicMs();
 		const onResult = (result: SubmitResult) => {
-			this.#onResult({client: session.client, text, start}, result);
+			this.#onResult({client: session.id, text, start}, result);
 			// After an error the next sequence number is uncertain, so continue with a new session.
 			if (result.status !== 'ok') client.remove(session);
 			if (this.#connecting.delete(client) && this.#unopened > 0 && !this.#isStopping) this.#openConnection();

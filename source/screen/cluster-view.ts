@@ -6,7 +6,7 @@ import type {ReplicaId, Slot} from '../consensus/index.ts';
 
 export type SessionInfo = {
 	readonly replicaCount: number;
-	/** Client id of this TUI's session, used to recognise the user's own messages. */
+	/** Session id of this TUI's session, used to recognise the user's own messages. */
 	readonly client: string;
 	/** The user is an invited member rather than an operator, so the TUI hides operational detail. */
 	readonly isMember: boolean;

@@ -54,7 +54,10 @@ export type DialogState = Confirmation & {
 	readonly onConfirm: DialogAction;
 };
 
-/** What a button does. `submit` enters the input line as a message or as a command, whatever it starts with. */
+/**
+ * The action of a dialog button. `submit` enters the input line as a message or as a command, whatever it
+ * starts with.
+ */
 type DialogAction = ConfirmedAction | {readonly type: 'submit'; readonly as: 'message' | 'command'};
 
 /** Input that waits until the user says how it was entered; see `update/held-input.ts`. */

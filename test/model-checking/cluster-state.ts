@@ -117,7 +117,7 @@ export class Transitions {
 		if (session === undefined) return openingOf(client);
 		return {
 			type: 'message',
-			client: clientIdOf(client),
+			client: sessionIdOf(client),
 			session,
 			sequence: 1,
 			nick: client,
@@ -280,10 +280,10 @@ export class Transitions {
 const indexOf = (kind: BoundedEvent): number =>
 	typeof kind === 'number' ? boundedEvents.length + kind : boundedEvents.indexOf(kind);
 
-const clientIdOf = (client: string) => Buffer.from(client).toString('hex').padEnd(32, '0');
+const sessionIdOf = (client: string) => Buffer.from(client).toString('hex').padEnd(32, '0');
 export const openingOf = (client: string): SubmittedRequest => ({
 	type: 'openSession',
-	client: clientIdOf(client),
+	client: sessionIdOf(client),
 	nonce: `${client} is here`,
 	nick: client,
 });

@@ -1198,7 +1198,7 @@ const clientMutants: readonly Mutant[] = [
 			'this.#requestAttempts++;\n',
 		],
 		[
-			'the client id is kept after an expiry',
+			'the session id is kept after an expiry',
 			'simulation lossy fewSessions',
 			'this.#secret = this.#sessionClient.newNonce();',
 		],

@@ -99,7 +99,7 @@ export class InvariantChecker {
 	 */
 	readonly #submissions = new Map<string, Submission[]>();
 	readonly #openings = new Set<string>();
-	/** The user behind each client id. A user gets a new client id whenever a session expires. */
+	/** The user behind each session id. A user gets a new session id whenever a session expires. */
 	readonly #people = new Map<string, string | undefined>();
 	readonly #positions = new Map<string, number>();
 	/** The ids of the clients that have restarted, and so may not know which sequence numbers they have used. */
@@ -318,7 +318,7 @@ export class InvariantChecker {
 		this.logsAreIdentical(id, slot, after);
 	}
 
-	/** Returns the submission of a message under this client id. Each resend has a new one. */
+	/** Returns the submission of a message under this session id. Each resend has a new one. */
 	#submissionOf({client, text}: Pick<ChatMessage, 'client' | 'text'>): Submission {
 		return this.#submissions.get(text)!.findLast(({request}) => request.client === client)!;
 	}

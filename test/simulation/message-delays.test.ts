@@ -17,8 +17,8 @@ const sync = 2;
 /** The longest round trip between a client and the replica at its site; see `Simulation.submit`. */
 const localRoundTrip = 6;
 /**
- * What a write may take besides its trips between sites: two syncs, and two ticks of batching. It is less
- * than `oneWay`, so it cannot hide another message delay.
+ * The time that a write may take besides its trips between sites: two syncs, and two ticks of batching.
+ * It is less than `oneWay`, so it cannot hide another message delay.
  */
 const allowance = localRoundTrip + 2 * sync + 2 * unitsPerTick;
 const leader = 0;

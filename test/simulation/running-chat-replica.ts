@@ -50,7 +50,7 @@ export class RunningChatReplica {
 	#chat: ChatReplica | undefined;
 	/** Supplies the service state for clients. It is never started, because there are no monitors. */
 	#status: StatusReporter | undefined;
-	/** The clients that have sent requests to this run, and receive its results, by client id. */
+	/** The clients that have sent requests to this run, and receive its results, by session id. */
 	readonly #clients = new Map<string, SimulatedClient>();
 	/** How far each journal segment has been read for the checker. */
 	readonly #segmentOffsets = new Map<string, number>();

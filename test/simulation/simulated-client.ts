@@ -2,7 +2,7 @@ import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {emptyRange} from '../../source/chat/client/log-reads.ts';
 import {Session, type SessionClient, type SubmitResult} from '../../source/chat/client/session.ts';
 import type {Rejection, ServiceState} from '../../source/chat/protocol/events.ts';
-import {clientIdOf} from '../../source/chat/protocol/nonce.ts';
+import {sessionIdOf} from '../../source/chat/protocol/nonce.ts';
 import {isAmendment} from '../../source/chat/state/amendments.ts';
 import type {ClientRequest, Destination, Reference, RequestResult} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
@@ -36,7 +36,7 @@ export class SimulatedClient implements SessionClient {
 	/** The longest wait for a result so far, in units of simulated time. */
 	longestAnsweredWait = 0;
 	#session: Session;
-	/** The session of the latest revocation. Like `Client.changeMembers`, each revocation has its own. */
+	/** The session of the latest revocation. Like `Client.administer`, each revocation has its own. */
 	#adminSession: Session | undefined;
 	/** The text of the current message, until its result is known. */
 	#text: string | undefined;
@@ -52,7 +52,7 @@ export class SimulatedClient implements SessionClient {
 	constructor(simulation: Simulation, name: string, chooseReplica: () => ReplicaId) {
 		this.#simulation = simulation;
 		this.name = name;
-		this.person = clientIdOf(name);
+		this.person = sessionIdOf(name);
 		this.chooseReplica = chooseReplica;
 		this.#session = this.#createSession(this.newNonce());
 		simulation.clients.push(this);
@@ -115,7 +115,7 @@ export class SimulatedClient implements SessionClient {
 	/** Closes the session, whatever it has in flight, and resumes it from nothing but its secret. */
 	restart(): void {
 		this.#simulation.cover('a client restarted with its secret');
-		this.#simulation.checker.onResumed(this.#session.client);
+		this.#simulation.checker.onResumed(this.#session.id);
 		this.#session.close('the client restarted');
 		this.#session = this.#createSession(this.#session.secret);
 	}
@@ -124,11 +124,11 @@ export class SimulatedClient implements SessionClient {
 	onAnswer(result: RequestResult | Rejection, serviceState: ServiceState): void {
 		if (!this.#isConnected) return;
 		this.store.setServiceState(serviceState);
-		const session = [this.#session, this.#adminSession].find(each => each?.client === result.client);
+		const session = [this.#session, this.#adminSession].find(each => each?.id === result.client);
 		if (!session?.request) return;
 		const {request} = session;
 		const sent = this.#withText(request);
-		session.onResult({...result, clientIndex: 0});
+		session.onResult({...result, sessionIndex: 0});
 		if (session.request === request) return;
 		this.#simulation.cover(`a client received the status ${result.status}`);
 		if (sent.type !== 'message') return;
@@ -140,11 +140,11 @@ export class SimulatedClient implements SessionClient {
 
 	/** Draws no random numbers, so that the number of nonces does not affect the rest of the run. */
 	newNonce(): string {
-		return clientIdOf(`${this.name} ${++this.#nonceCount}`);
+		return sessionIdOf(`${this.name} ${++this.#nonceCount}`);
 	}
 
-	/** Nothing to do: results are always matched against the current client id. */
-	onClientIdChanged(): void {}
+	/** Nothing to do: results are always matched against the current session id. */
+	onSessionIdChanged(): void {}
 
 	sendRequest(session: Session): void {
 		const simulation = this.#simulation;

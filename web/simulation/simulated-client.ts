@@ -2,7 +2,7 @@ import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {describeConnection} from '../../source/chat/client/connection-state.ts';
 import {Session, type SessionClient, type SessionOptions} from '../../source/chat/client/session.ts';
 import type {MessageRange, ReadRequest, Rejection} from '../../source/chat/protocol/events.ts';
-import {clientIdOf, newNonce} from '../../source/chat/protocol/nonce.ts';
+import {newNonce, sessionIdOf} from '../../source/chat/protocol/nonce.ts';
 import {decodeLogLines, kindOf} from '../../source/chat/state/log-lines.ts';
 import {isLoad} from '../../source/chat/state/rooms.ts';
 import type {RequestResult} from '../../source/chat/state/types.ts';
@@ -31,7 +31,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 
 	constructor(cluster: SimulatedCluster, via: ReplicaId, person: string) {
 		this.#cluster = cluster;
-		this.#person = clientIdOf(person);
+		this.#person = sessionIdOf(person);
 		this.replica = via;
 		cluster.clients.add(this);
 	}
@@ -65,8 +65,8 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 
 	// Implementation of `SessionClient`
 
-	/** Nothing to do: results are always matched against the current client id. */
-	onClientIdChanged(): void {}
+	/** Nothing to do: results are always matched against the current session id. */
+	onSessionIdChanged(): void {}
 
 	sendRequest(session: Session): void {
 		const {replica: to} = this;
@@ -85,7 +85,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 	// Implementation of `ClusterClient`
 
 	onApplied(id: ReplicaId, results: readonly RequestResult[]): void {
-		const own = new Set(Array.from(this.#sessions, ({client}) => client));
+		const own = new Set(Array.from(this.#sessions, ({id}) => id));
 		this.#answer(
 			id,
 			results.filter(({client}) => own.has(client)),
@@ -140,7 +140,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 			this.#readNewMessages();
 			for (const session of this.#sessions)
 				for (const result of results)
-					if (result.client === session.client) session.onResult({...result, clientIndex: 0});
+					if (result.client === session.id) session.onResult({...result, sessionIndex: 0});
 		});
 	}
 

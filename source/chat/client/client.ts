@@ -11,7 +11,7 @@ import type {
 import {newNonce} from '../protocol/nonce.ts';
 import {isAmendment} from '../state/amendments.ts';
 import {type EncodedRequest, encodeRequest} from '../state/requests.ts';
-import type {MemberChange} from '../state/types.ts';
+import type {AdminChange} from '../state/types.ts';
 import {announcePresence, announceReadMarks} from './announcement.ts';
 import {AttachedSessions} from './attached-sessions.ts';
 import type {ClientOptions} from './client-options.ts';
@@ -132,10 +132,10 @@ export class Client implements SessionClient {
 	 */
 	session(nick: string, options: SessionOptions = {}): Session {
 		const session = new Session(this, nick, options);
-		const existing = this.#sessions.get(session.client);
+		const existing = this.#sessions.get(session.id);
 		if (existing !== undefined) return existing;
 		if (this.#closeReason !== null) session.close(this.#closeReason);
-		this.#sessions.set(session.client, session);
+		this.#sessions.set(session.id, session);
 		return session;
 	}
 
@@ -143,7 +143,7 @@ export class Client implements SessionClient {
 	 * Submits an administrative change, such as inviting or revoking `nick`. Requires the cluster secret in the
 	 * credentials. Resolves with undefined once the change is applied, or with the reason it failed.
 	 */
-	changeMembers(change: MemberChange, nick: string): Promise<OpenFailure | undefined> {
+	administer(change: AdminChange, nick: string): Promise<OpenFailure | undefined> {
 		const session = this.session(nick);
 		return session.change(change).finally(() => this.remove(session));
 	}
@@ -195,15 +195,15 @@ export class Client implements SessionClient {
 	/** Closes a session permanently, and completes its pending messages as `failed` or `unknown`. */
 	remove(session: Session): void {
 		session.close('the session was closed');
-		this.#sessions.delete(session.client);
+		this.#sessions.delete(session.id);
 		this.#outbox.delete(session);
 		this.#attachedSessions.detach(session);
 		this.#flushSoon();
 	}
 
-	onClientIdChanged(session: Session, oldClientId: string): void {
-		this.#sessions.delete(oldClientId);
-		this.#sessions.set(session.client, session);
+	onSessionIdChanged(session: Session, oldSessionId: string): void {
+		this.#sessions.delete(oldSessionId);
+		this.#sessions.set(session.id, session);
 		this.#attachedSessions.detach(session);
 		// Reattach immediately, because private messages are only delivered to users with an attached session.
 		this.#queueRequest(session);
@@ -287,7 +287,7 @@ export class Client implements SessionClient {
 
 	#onResults(results: IndexedResults): void {
 		for (const result of results) {
-			const session = this.#attachedSessions.get(result.clientIndex);
+			const session = this.#attachedSessions.get(result.sessionIndex);
 			if (!session) continue;
 			const {request} = session;
 			session.onResult(result);
@@ -363,8 +363,8 @@ export class Client implements SessionClient {
 		this.#attachedSessions.update(connection, sessions);
 		const rows: Array<EncodedRequest<number>> = [];
 		// Skip sessions whose result arrived after they were queued.
-		for (const {clientIndex, request} of sessions)
-			if (request !== null && clientIndex !== null) rows.push(encodeRequest(clientIndex, request));
+		for (const {sessionIndex, request} of sessions)
+			if (request !== null && sessionIndex !== null) rows.push(encodeRequest(sessionIndex, request));
 		connection.submit(rows);
 		for (const session of sessions) {
 			if (session.request === null) continue;

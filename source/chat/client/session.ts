@@ -2,9 +2,9 @@ import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import {validateRequest} from '../protocol/client-codec.ts';
 import {describeDenial, isDenial} from '../protocol/event-text.ts';
 import type {IndexedResult} from '../protocol/events.ts';
-import {clientIdOf} from '../protocol/nonce.ts';
+import {sessionIdOf} from '../protocol/nonce.ts';
 import {resultIdOf} from '../state/requests.ts';
-import type {ClientRequest, Denial, Destination, EmojiName, MemberChange} from '../state/types.ts';
+import type {AdminChange, ClientRequest, Denial, Destination, EmojiName} from '../state/types.ts';
 import type {ClientStore} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
 
@@ -39,20 +39,20 @@ export type SessionOptions = {
 	readonly onRenamed?: (nick: string, takenNick: string | null) => void;
 };
 
-/** What a session needs from its client. A session itself has no clock, socket or source of randomness. */
+/** The services that a session needs from its client. A session itself has no clock, socket or source of randomness. */
 export type SessionClient = {
 	/** Returns 32 hex digits that never repeat and cannot be guessed, for use as a secret or a nonce. */
 	newNonce(): string;
 	/** Sends the session's request, batched with the others of this event loop turn. */
 	sendRequest(session: Session): void;
-	onClientIdChanged(session: Session, oldClientId: string): void;
+	onSessionIdChanged(session: Session, oldSessionId: string): void;
 	readonly store: ClientStore;
 };
 
 type QueuedMessage = {
 	/** The message text, or null if this entry only opens the session as `nick` or makes a `change`. */
 	readonly text: string | null;
-	readonly change?: MemberChange;
+	readonly change?: AdminChange;
 	readonly nick?: string;
 	readonly target?: Destination | undefined;
 	readonly onResult: (result: SubmitResult) => void;
@@ -71,7 +71,7 @@ type QueuedMessage = {
  */
 export class Session {
 	/** The session's index on the current connection, or null if it is not attached. Set by the client. */
-	clientIndex: number | null = null;
+	sessionIndex: number | null = null;
 	/** When the request was first sent to the current replica, on the client's clock. Set by the client. */
 	sentAt: number | null = null;
 	/** When to retry the request after a `busy` result, on the client's clock. Set by the client. */
@@ -81,7 +81,7 @@ export class Session {
 	/** The nick originally requested, while `#nick` is a fallback being tried in its place. */
 	#takenNick: string | null = null;
 	#secret: string;
-	#client: string;
+	#id: string;
 	readonly #claimsName: boolean;
 	readonly #onRenamed: SessionOptions['onRenamed'];
 	readonly #sessionClient: SessionClient;
@@ -117,7 +117,7 @@ export class Session {
 		this.#nick = nick;
 		this.#claimsName = claimsName;
 		this.#secret = secret;
-		this.#client = clientIdOf(secret);
+		this.#id = sessionIdOf(secret);
 	}
 
 	/** The nick under which future messages are sent. */
@@ -129,9 +129,9 @@ export class Session {
 		return this.#secret;
 	}
 
-	/** The client id used in the log: a hash of the secret. */
-	get client(): string {
-		return this.#client;
+	/** The session id, a hash of the secret. The wire and the log call it `client`. */
+	get id(): string {
+		return this.#id;
 	}
 
 	/**
@@ -143,8 +143,8 @@ export class Session {
 		return this.#enqueueSessionless(nick === undefined ? {} : {nick});
 	}
 
-	/** Makes an administrative change; see `Client.changeMembers`. */
-	change(change: MemberChange): Promise<OpenFailure | undefined> {
+	/** Makes an administrative change; see `Client.administer`. */
+	change(change: AdminChange): Promise<OpenFailure | undefined> {
 		return this.#enqueueSessionless({change});
 	}
 
@@ -161,7 +161,7 @@ export class Session {
 	 */
 	submit(text: string, target?: Destination): Promise<SubmitResult> {
 		return new Promise(onResult => {
-			const key = this.#sessionClient.store.addPending(this.client, this.nick, text, target);
+			const key = this.#sessionClient.store.addPending(this.id, this.nick, text, target);
 			this.#enqueue({text, onResult, key, target});
 		});
 	}
@@ -290,7 +290,7 @@ export class Session {
 				break;
 			case 'expired': {
 				const facts = this.#attemptInfo();
-				this.#replaceClientId();
+				this.#replaceSessionId();
 				if (result.unknownThrough <= this.#requestedAfter) {
 					// The request was not applied and never will be, so it is safe to resend.
 					this.#startRequest();
@@ -344,7 +344,7 @@ export class Session {
 			this.#endReason ??
 			validateRequest({
 				type: 'message',
-				client: this.client,
+				client: this.id,
 				session: 1,
 				sequence: 1,
 				nick,
@@ -371,7 +371,7 @@ export class Session {
 	/** Sends the current message, opening the session first if necessary. */
 	#startRequest(): void {
 		const {nick = this.nick, text, target, change} = this.#current!;
-		const {client} = this;
+		const client = this.id;
 		this.#requestAttempts = 0;
 		this.#messageAttempts = 0;
 		this.#busyCount = 0;
@@ -406,22 +406,22 @@ export class Session {
 	}
 
 	/**
-	 * Switches to a new client id. Sequence numbers restart at 1 after an expiry, so keeping the old id would
-	 * give two messages the same client id and sequence number.
+	 * Switches to a new session id. Sequence numbers restart at 1 after an expiry, so keeping the old id would
+	 * give two messages the same session id and sequence number.
 	 */
-	#replaceClientId(): void {
-		const oldClientId = this.#client;
+	#replaceSessionId(): void {
+		const oldSessionId = this.#id;
 		this.#secret = this.#sessionClient.newNonce();
-		this.#client = clientIdOf(this.#secret);
+		this.#id = sessionIdOf(this.#secret);
 		this.#session = 0;
 		this.#sequence = 0;
-		this.#sessionClient.onClientIdChanged(this, oldClientId);
+		this.#sessionClient.onSessionIdChanged(this, oldSessionId);
 	}
 
 	#onOpened(nick: string, session: Slot, sequence: number): void {
 		if (sequence < this.#sequence) {
 			// The previous session was evicted or had a gap, so sequence numbers would be used again.
-			this.#replaceClientId();
+			this.#replaceSessionId();
 			this.#startRequest();
 			return;
 		}

@@ -49,7 +49,7 @@ export class ClientConnection {
 	readonly networks: readonly string[];
 	/** Additional people on this connection who may read the chat, keyed by person id. */
 	readonly others = new Map<string, Visitor>();
-	/** Owners of the sessions that do not belong to the visitor, keyed by client id. */
+	/** Owners of the sessions that do not belong to the visitor, keyed by session id. */
 	readonly #owners = new Map<string, Visitor>();
 	/** Age of the connection, as accumulated by `advanceTime`. */
 	ageMs = 0;
@@ -61,9 +61,9 @@ export class ClientConnection {
 	/** Cancels this monitor's pending linearizable read, if any. */
 	cancelConfirm = () => {};
 	/** Two-way mapping between the ids of attached clients and their indexes on the wire. */
-	readonly clientIds = new Map<number, string>();
-	readonly clientIndexes = new Map<string, number>();
-	/** Total number of attachments so far, and thus the next client index. Indexes are never reused. */
+	readonly sessionIds = new Map<number, string>();
+	readonly sessionIndexes = new Map<string, number>();
+	/** Total number of attachments so far, and thus the next session index. Indexes are never reused. */
 	attachmentCount = 0;
 	/** Number of requests that are still waiting for a result. */
 	pendingRequestCount = 0;
@@ -223,7 +223,7 @@ export class ClientConnection {
 	#resize(): void {
 		const {recent, earlier} = this.#broadcastBytes;
 		const unreadBytes = Math.max(0, this.#queuedBytes + this.#inFlightBytes - recent - earlier);
-		const bytes = unreadBytes + this.#partialBytes + this.presenceBytes + clientBytes * this.clientIds.size;
+		const bytes = unreadBytes + this.#partialBytes + this.presenceBytes + clientBytes * this.sessionIds.size;
 		const weight = 1 + Math.floor(bytes / bytesPerWeight);
 		if (weight === this.#weight || this.isClosed) return;
 		this.#weight = weight;

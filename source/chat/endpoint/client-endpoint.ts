@@ -158,7 +158,7 @@ export class ClientEndpoint {
 			),
 			submit: createEventHandler(
 				['client'],
-				(rows, {clientIds}) => decodeRequests(rows, clientIds),
+				(rows, {sessionIds}) => decodeRequests(rows, sessionIds),
 				(connection, requests) => this.#onSubmit(connection, requests),
 			),
 			subscribe: createEventHandler(['client'], decodeSubscribe, (connection, {after, hasLoads}) =>
@@ -402,10 +402,10 @@ export class ClientEndpoint {
 
 		if (accepted.length > 0) this.#handlers.submit(accepted, connection);
 		if (rejected.length === 0) return;
-		const {clientIndexes, socket} = connection;
+		const {sessionIndexes, socket} = connection;
 		socket.emit(
 			'results',
-			rejected.map(rejection => encodeResult(clientIndexes.get(rejection.client)!, rejection)),
+			rejected.map(rejection => encodeResult(sessionIndexes.get(rejection.client)!, rejection)),
 		);
 	}
 

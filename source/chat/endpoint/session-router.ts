@@ -1,6 +1,6 @@
 import {encodeResult} from '../protocol/client-codec.ts';
 import type {AttachSessions, Rejection} from '../protocol/events.ts';
-import {clientIdOf} from '../protocol/nonce.ts';
+import {sessionIdOf} from '../protocol/nonce.ts';
 import {resultIdOf} from '../state/requests.ts';
 import type {ClientRequest, RequestResult} from '../state/types.ts';
 import type {Admission} from './admission.ts';
@@ -16,7 +16,7 @@ type PendingRequest = ReturnType<typeof resultIdOf>;
 /** A client's most recent connection and its pending requests, oldest first. */
 type SessionRoute = {
 	readonly connection: ClientConnection;
-	readonly clientIndex: number;
+	readonly sessionIndex: number;
 	pendingRequests: PendingRequest[];
 };
 
@@ -41,7 +41,7 @@ export class SessionRouter {
 	/** Attaches the clients whose secrets the connection has sent, or refuses the connection. */
 	attach(connection: ClientConnection, {secrets, person}: AttachSessions): void {
 		const limit = this.#limits.clientsPerConnection;
-		if (connection.clientIds.size + secrets.length > limit) {
+		if (connection.sessionIds.size + secrets.length > limit) {
 			connection.refuse(`a connection can attach at most ${limit} clients`);
 			return;
 		}
@@ -55,12 +55,12 @@ export class SessionRouter {
 		}
 
 		for (const secret of secrets) {
-			const client = clientIdOf(secret);
+			const client = sessionIdOf(secret);
 			const index = connection.attachmentCount++;
 			// Attaching the same secret again invalidates its previous index.
-			connection.clientIds.delete(connection.clientIndexes.get(client) ?? index);
-			connection.clientIds.set(index, client);
-			connection.clientIndexes.set(client, index);
+			connection.sessionIds.delete(connection.sessionIndexes.get(client) ?? index);
+			connection.sessionIds.set(index, client);
+			connection.sessionIndexes.set(client, index);
 			connection.setOwner(client, owner);
 			this.#setRoute(connection, client);
 		}
@@ -87,10 +87,10 @@ export class SessionRouter {
 		for (const result of results) {
 			const route = this.#routes.get(result.client);
 			if (!route) continue;
-			const {connection, clientIndex} = route;
+			const {connection, sessionIndex} = route;
 			resolveRequests(route, result);
 			if (connection.queuedResults.length === 0) connections.push(connection);
-			connection.queuedResults.push(encodeResult(clientIndex, result));
+			connection.queuedResults.push(encodeResult(sessionIndex, result));
 		}
 
 		for (const connection of connections) {
@@ -100,12 +100,15 @@ export class SessionRouter {
 	}
 
 	/** Detaches the given clients (by default all) from a connection. Their outstanding results are dropped. */
-	detach(connection: ClientConnection, clientIndexes: Iterable<number> = connection.clientIds.keys()): void {
-		for (const index of clientIndexes) {
-			const client = connection.clientIds.get(index);
+	detach(
+		connection: ClientConnection,
+		sessionIndexes: Iterable<number> = connection.sessionIds.keys(),
+	): void {
+		for (const index of sessionIndexes) {
+			const client = connection.sessionIds.get(index);
 			if (client === undefined) continue;
-			connection.clientIds.delete(index);
-			connection.clientIndexes.delete(client);
+			connection.sessionIds.delete(index);
+			connection.sessionIndexes.delete(client);
 			connection.setOwner(client, null);
 			const route = this.#routes.get(client);
 			if (route?.connection !== connection) continue;
@@ -120,7 +123,7 @@ export class SessionRouter {
 		const pendingRequests = previous?.connection === connection ? previous.pendingRequests : [];
 		if (previous && previous.connection !== connection)
 			previous.connection.pendingRequestCount -= previous.pendingRequests.length;
-		const route = {connection, clientIndex: connection.clientIndexes.get(client)!, pendingRequests};
+		const route = {connection, sessionIndex: connection.sessionIndexes.get(client)!, pendingRequests};
 		this.#routes.set(client, route);
 		return route;
 	}

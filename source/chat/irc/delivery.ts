@@ -95,10 +95,10 @@ export class Delivery {
 		return room === privately ? this.#hasBegun : this.#connection.rooms.has(room);
 	}
 
-	/** The client ids under which this device has written. IRC clients display their own messages locally. */
+	/** The session ids under which this device has written. IRC clients display their own messages locally. */
 	get clients(): readonly string[] {
-		// The client id changes when a session expires, so record the current one.
-		addClient(this.device, this.speaker.session.client);
+		// The session id changes when a session expires, so record the current one.
+		addClient(this.device, this.speaker.session.id);
 		return this.device.clients;
 	}
 
@@ -148,7 +148,7 @@ export class Delivery {
 		this.#hasBegun = true;
 		if (this.device.note !== '') this.#connection.notify(this.device.note);
 		this.device.note = afterKill;
-		addClient(this.device, this.speaker.session.client);
+		addClient(this.device, this.speaker.session.id);
 		void this.#sendMissedMentions();
 		void this.begin(privately);
 	}

@@ -20,7 +20,7 @@ export type Device = {
 	readonly key: string;
 	/** Progress per room, including rooms the device has left. Private messages use the key `privately`. */
 	readonly rooms: Map<string, Progress>;
-	/** The client ids that the device used recently, for recognizing its own messages; see `ChatMessage`. */
+	/** The session ids that the device used recently, for recognizing its own messages; see `ChatMessage`. */
 	readonly clients: string[];
 	/** A notice to show at the next login; empty if there is none. */
 	note: string;
@@ -200,7 +200,7 @@ export function setRoom<Value>(rooms: Map<string, Value>, room: string, value: V
 	for (const key of rooms.keys()) if (rooms.size > keptRooms) rooms.delete(key);
 }
 
-/** Records a client id under which the device writes, keeping only the most recent ones. */
+/** Records a session id under which the device writes, keeping only the most recent ones. */
 export function addClient({clients}: Device, client: string): void {
 	if (!clients.includes(client)) clients.push(client);
 	if (clients.length > keptClients) clients.shift();

@@ -6,7 +6,7 @@ import type {ChatMessage} from '../state/types.ts';
  */
 export class SharedLines {
 	readonly all: Buffer;
-	/** The byte ranges of the messages in `all`, keyed by the sender's client id. */
+	/** The byte ranges of the messages in `all`, keyed by the sender's session id. */
 	readonly #ranges = new Map<string, Array<readonly [begin: number, end: number]>>();
 
 	constructor(messages: readonly ChatMessage[], toLines: (message: ChatMessage) => string) {

@@ -21,7 +21,6 @@ import {
 	type ConfirmRequest,
 	type ConfirmResponse,
 	checkedNamePattern,
-	clientIdPattern,
 	type EncodedMessagePage,
 	type HashRequest,
 	type HashResponse,
@@ -39,6 +38,7 @@ import {
 	type ServiceState,
 	type Status,
 	type Subscribe,
+	sessionIdPattern,
 	type Welcome,
 } from './events.ts';
 import {validateNick} from './nick-validation.ts';
@@ -72,25 +72,25 @@ export function decodeRequests(
 	return requests;
 }
 
-/** Encodes a result as a row. `clientIndex` identifies the recipient on its connection. */
-export function encodeResult(clientIndex: number, result: RequestResult | Rejection): ResultRow {
+/** Encodes a result as a row. `sessionIndex` identifies the recipient on its connection. */
+export function encodeResult(sessionIndex: number, result: RequestResult | Rejection): ResultRow {
 	const {status, session, sequence} = result;
 	switch (status) {
 		case 'ok':
-			return [clientIndex, session, sequence, result.position, result.slot];
+			return [sessionIndex, session, sequence, result.position, result.slot];
 		case 'opened':
-			return [clientIndex, session, sequence, status, result.nonce];
+			return [sessionIndex, session, sequence, status, result.nonce];
 		case 'denied':
-			return [clientIndex, session, sequence, status, result.nonce, result.denial];
+			return [sessionIndex, session, sequence, status, result.nonce, result.denial];
 		case 'expired':
-			return [clientIndex, session, sequence, status, result.unknownThrough];
+			return [sessionIndex, session, sequence, status, result.unknownThrough];
 		case 'declined':
-			return [clientIndex, session, sequence, status, result.denial];
+			return [sessionIndex, session, sequence, status, result.denial];
 		case 'gap':
-			return [clientIndex, session, sequence, status];
+			return [sessionIndex, session, sequence, status];
 		case 'busy':
 		case 'refused':
-			return [clientIndex, session, sequence, status, result.reason];
+			return [sessionIndex, session, sequence, status, result.reason];
 	}
 }
 
@@ -156,33 +156,33 @@ export function validateRequest(request: ClientRequest, isTrusted = false): stri
 }
 
 function decodeResult(row: readonly unknown[]): IndexedResult | undefined {
-	const [clientIndex, session, sequence, outcome, detail, denial] = row;
-	if (!isCount(clientIndex) || !isCount(session) || !isCount(sequence)) return undefined;
+	const [sessionIndex, session, sequence, outcome, detail, denial] = row;
+	if (!isCount(sessionIndex) || !isCount(session) || !isCount(sequence)) return undefined;
 	if (isPositiveInteger(outcome)) {
 		if (row.length !== 5 || !isPositiveInteger(detail)) return undefined;
-		return {status: 'ok', clientIndex, session, sequence, position: outcome, slot: detail};
+		return {status: 'ok', sessionIndex, session, sequence, position: outcome, slot: detail};
 	}
 
 	switch (outcome) {
 		case 'opened':
 			if (row.length !== 5 || !isRandomId(detail)) return undefined;
-			return {status: outcome, clientIndex, nonce: detail, session, sequence};
+			return {status: outcome, sessionIndex, nonce: detail, session, sequence};
 		case 'denied':
 			if (row.length !== 6 || session !== 0 || sequence !== 0 || !isRandomId(detail)) return undefined;
 			if (!denials.includes(denial as Denial)) return undefined;
-			return {status: outcome, clientIndex, nonce: detail, session, sequence, denial: denial as Denial};
+			return {status: outcome, sessionIndex, nonce: detail, session, sequence, denial: denial as Denial};
 		case 'expired':
 			if (row.length !== 5 || !isCount(detail)) return undefined;
-			return {status: outcome, clientIndex, session, sequence, unknownThrough: detail};
+			return {status: outcome, sessionIndex, session, sequence, unknownThrough: detail};
 		case 'declined':
 			if (row.length !== 5 || !denials.includes(detail as Denial)) return undefined;
-			return {status: outcome, clientIndex, session, sequence, denial: detail as Denial};
+			return {status: outcome, sessionIndex, session, sequence, denial: detail as Denial};
 		case 'gap':
-			return row.length === 4 ? {status: outcome, clientIndex, session, sequence} : undefined;
+			return row.length === 4 ? {status: outcome, sessionIndex, session, sequence} : undefined;
 		case 'busy':
 		case 'refused':
 			if (row.length !== 5 || typeof detail !== 'string' || detail.length > maxReasonLength) return undefined;
-			return {status: outcome, clientIndex, session, sequence, reason: safeLine(detail)};
+			return {status: outcome, sessionIndex, session, sequence, reason: safeLine(detail)};
 		default:
 			return undefined;
 	}
@@ -190,7 +190,7 @@ function decodeResult(row: readonly unknown[]): IndexedResult | undefined {
 
 function decodeMessage(row: readonly unknown[]): ChatMessage | undefined {
 	const message = decodeMessageRow(row);
-	if (message === undefined || !clientIdPattern.test(message.client)) return undefined;
+	if (message === undefined || !sessionIdPattern.test(message.client)) return undefined;
 	const {position, slot, sequence, at, text, target} = message;
 	if (text.length > maxTextBytes || (target?.room !== undefined && !checkedNamePattern.test(target.room)))
 		return undefined;

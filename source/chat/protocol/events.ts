@@ -101,14 +101,14 @@ export type AttachSessions = {
 };
 /** The wire form of a result: the message's position and slot, or a status with its details. */
 export type ResultRow =
-	| readonly [clientIndex: number, session: Slot, sequence: number, position: number, slot: Slot]
-	| readonly [clientIndex: number, session: Slot, sequence: number, status: 'opened', nonce: string]
-	| readonly [clientIndex: number, session: 0, sequence: 0, status: 'denied', nonce: string, denial: Denial]
-	| readonly [clientIndex: number, session: Slot, sequence: number, status: 'expired', unknownThrough: Slot]
-	| readonly [clientIndex: number, session: Slot, sequence: number, status: 'declined', denial: Denial]
-	| readonly [clientIndex: number, session: Slot, sequence: number, status: 'gap']
+	| readonly [sessionIndex: number, session: Slot, sequence: number, position: number, slot: Slot]
+	| readonly [sessionIndex: number, session: Slot, sequence: number, status: 'opened', nonce: string]
+	| readonly [sessionIndex: number, session: 0, sequence: 0, status: 'denied', nonce: string, denial: Denial]
+	| readonly [sessionIndex: number, session: Slot, sequence: number, status: 'expired', unknownThrough: Slot]
+	| readonly [sessionIndex: number, session: Slot, sequence: number, status: 'declined', denial: Denial]
+	| readonly [sessionIndex: number, session: Slot, sequence: number, status: 'gap']
 	| readonly [
-			clientIndex: number,
+			sessionIndex: number,
 			session: Slot,
 			sequence: number,
 			status: 'busy' | 'refused',
@@ -127,8 +127,8 @@ export type Rejection = {
 	readonly reason: string;
 };
 /** A decoded `ResultRow`, which identifies the client by its index on the connection. */
-export type IndexedResult = WithClientIndex<RequestResult | Rejection>;
-type WithClientIndex<T> = T extends unknown ? Omit<T, 'client'> & {readonly clientIndex: number} : never;
+export type IndexedResult = WithSessionIndex<RequestResult | Rejection>;
+type WithSessionIndex<T> = T extends unknown ? Omit<T, 'client'> & {readonly sessionIndex: number} : never;
 export type IndexedResults = readonly IndexedResult[];
 /** Subscribes to all messages after a position. Load-test messages are included only if `hasLoads` is set. */
 export type Subscribe = {readonly after: number; readonly hasLoads?: true};
@@ -382,7 +382,7 @@ export type ClientToServer = {
 	hello: (hello: Hello) => void;
 	attachSessions: (sessions: AttachSessions) => void;
 	/** Detaches sessions that are no longer used, so that they do not count toward the connection's limit. */
-	detachSessions: (clientIndexes: readonly number[]) => void;
+	detachSessions: (sessionIndexes: readonly number[]) => void;
 	/** Submits the batch of requests from one event loop turn. */
 	submit: (requests: ReadonlyArray<EncodedRequest<number>>) => void;
 	subscribe: (subscription: Subscribe) => void;
@@ -442,5 +442,5 @@ export const roomPattern = /^#(?:(?!\p{Default_Ignorable_Code_Point})[\p{L}\p{N}
  * patterns would be unsafe here, because Node versions disagree on which characters are letters.
  */
 export const checkedNamePattern = /^[#@]?[\w\u00a1-\ud7ff\ue000-\u{10ffff}-]{1,31}$/u;
-/** The format of a client id; see `clientIdOf`. */
-export const clientIdPattern = /^[0-9a-f]{32}$/;
+/** The format of a session id; see `sessionIdOf`. */
+export const sessionIdPattern = /^[0-9a-f]{32}$/;

@@ -384,7 +384,7 @@ function classify({session, sequence, nick}: MessageRequest, known: SessionEntry
 
 /**
  * Creates a session entry, which replaces the client's previous one so that late requests cannot consume the
- * new session's sequence numbers. Sequence numbers carry over, so a pair of client id and sequence number is
+ * new session's sequence numbers. Sequence numbers carry over, so a pair of session id and sequence number is
  * never reused.
  *
  * An administrative change also gets an entry, but only to deduplicate its retries. That entry cannot be used

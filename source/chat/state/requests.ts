@@ -54,7 +54,7 @@ export const resultIdOf = (request: ClientRequest | Request): Pick<MessageReques
 
 /**
  * The JSON form of a request: a compact row for a message, and an object for all other types. In values,
- * `client` is the client id; on a client connection, it is the index of the session's secret.
+ * `client` is the session id; on a client connection, it is the index of the session's secret.
  */
 export type EncodedRequest<Client> =
 	| readonly [client: Client, session: Slot, sequence: number, nick: string, text: string, target?: Target]

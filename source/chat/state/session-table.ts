@@ -42,7 +42,7 @@ type Entry = {
 type Group = {readonly name: string; size: number; oldest: Entry | undefined; newest: Entry | undefined};
 
 /**
- * The sessions by client id. When the table is full, the largest group's least recently used session is
+ * The sessions by session id. When the table is full, the largest group's least recently used session is
  * evicted, so a user who opens thousands of sessions only evicts their own.
  *
  * This is part of the replicated state: evictions depend only on the log.
@@ -97,7 +97,7 @@ export class SessionTable {
 		this.#resize(group, group.size + 1);
 	}
 
-	/** Evicts sessions until the table is within its limit. Returns their client ids. */
+	/** Evicts sessions until the table is within its limit. Returns their session ids. */
 	evict(): readonly string[] {
 		const evicted: string[] = [];
 		while (this.#entries.size > this.#limit) {

@@ -20,7 +20,7 @@ export type SessionlessRequest = OpenSessionRequest | ChangeRequest;
 /** Posts a message. (client, session, sequence) identifies it across retries. */
 export type MessageRequest = {
 	readonly type: 'message';
-	/** The client id: the hash of a secret that only the client knows. */
+	/** The session id: the hash of a secret that only the session knows. */
 	readonly client: string;
 	/** The slot that opened the session. */
 	readonly session: Slot;
@@ -126,7 +126,7 @@ export type Destination = Omit<Target, 'readers' | 'salt'> & {readonly readers?:
 export type Access = 'write' | 'read' | 'gateway';
 
 /** An administrative change, which requires the cluster secret. */
-export type MemberChange = Invite | Revoke | Redact | ChangeReplicas;
+export type AdminChange = Invite | Revoke | Redact | ChangeReplicas;
 
 /**
  * Creates an invitation for the request's `nick`; `invitation` is the hash of its secret word. A read-only
@@ -158,7 +158,7 @@ export type ChangeReplicas = {
 export type ClientRequest =
 	| ClientMessage
 	| (Sessionless & {readonly type: 'openSession'} & Pick<Opener, 'claimsName'>)
-	| (Sessionless & MemberChange);
+	| (Sessionless & AdminChange);
 export type ClientMessage = Omit<MessageRequest, 'target'> & {
 	readonly target?: Omit<Target, 'readers' | 'salt'> | undefined;
 };

@@ -26,9 +26,9 @@ import {openReplicaDirectory} from '../../../source/chat/directory/replica-direc
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
 import {normalizeRequest} from '../../../source/chat/state/requests.ts';
 import type {
+	AdminChange,
 	ChatJournalEntry,
 	ChatValue,
-	MemberChange,
 	Request,
 	Target,
 } from '../../../source/chat/state/types.ts';
@@ -114,7 +114,7 @@ const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0')
 /**
  * Creates an invited user's request to open a session or, given `change`, an operator's membership request.
  */
-function opening(nameKey: string, change?: MemberChange): Request {
+function opening(nameKey: string, change?: AdminChange): Request {
 	const head = {nonce: `nonce for ${nameKey}`, nick: nameKey};
 	const operator = {client: 'operator', person: hash('operator'), nameKey};
 	if (change) return normalizeRequest({...head, ...operator, ...change});

@@ -51,7 +51,7 @@ describe('Session', () => {
 		]);
 		expect(r0.submissions[0]).toEqual([
 			{
-				client: session.client,
+				client: session.id,
 				type: 'openSession',
 				nick: 'alice',
 				nonce: expect.stringMatching(/^[0-9a-f]{32}$/),
@@ -174,7 +174,7 @@ describe('Session', () => {
 		await session.submit('two');
 		first.close();
 		const again = createClient({cluster}).session('alice', {secret: session.secret});
-		expect(again.client).toBe(session.client);
+		expect(again.id).toBe(session.id);
 		expect(await again.submit('three')).toMatchObject({status: 'ok', sequence: 3, position: 3});
 	});
 });
@@ -335,17 +335,17 @@ describe('Session, results', () => {
 	test('resends a message after its session expired, if it cannot have been applied', async () => {
 		const {r0, chat, client, session} = await startClient(1);
 		await session.submit('one');
-		chat.expire(session.client);
+		chat.expire(session.id);
 		chat.unknownThrough = chat.slot;
 		await session.submit('two');
-		chat.expire(session.client);
+		chat.expire(session.id);
 		chat.unknownThrough = 500;
 		r0.setServiceState({appliedSlot: 500});
 		await until('the client knows the slot', () => client.store.appliedSlot === 500);
 		await session.submit('three');
 		expect(chat.messages.map(({text}) => text)).toEqual(['one', 'two', 'three']);
-		// Sequence numbers also restart if the session expired before a rename, so the client id must change.
-		chat.expire(session.client);
+		// Sequence numbers also restart if the session expired before a rename, so the session id must change.
+		chat.expire(session.id);
 		expect(await session.open('bob')).toBeUndefined();
 		await session.submit('four');
 		expect(new Set(chat.messages.map(({client}) => client)).size).toBe(4);
@@ -355,7 +355,7 @@ describe('Session, results', () => {
 		const {r0, chat, session} = await startClient(1);
 		chat.unknownThrough = 1000;
 		await session.submit('one');
-		const {client} = session;
+		const client = session.id;
 		chat.expire(client);
 		const [two, three] = await Promise.all([session.submit('two'), session.submit('three')]);
 		expect(two).toMatchObject({status: 'unknown', sequence: 2});
@@ -363,16 +363,16 @@ describe('Session, results', () => {
 		expect(r0.messageRequests.map(({text}) => text)).toEqual(['one', 'two', 'three']);
 		expect(r0.messageRequests[2]!.session).toBeGreaterThan(r0.messageRequests[1]!.session);
 		expect(chat.messages.map(({text}) => text)).toEqual(['one', 'three']);
-		// Sequence numbers restart at 1, so the client id must change.
+		// Sequence numbers restart at 1, so the session id must change.
 		expect(chat.messages.map(({sequence}) => sequence)).toEqual([1, 1]);
 		expect(chat.messages[0]!.client).toBe(client);
-		expect(chat.messages[1]!.client).toBe(session.client);
-		expect(session.client).not.toBe(client);
+		expect(chat.messages[1]!.client).toBe(session.id);
+		expect(session.id).not.toBe(client);
 		// The new id must be attached before the next write, because private messages require an attached
 		// session.
-		chat.expire(session.client);
+		chat.expire(session.id);
 		expect(await session.submit('four')).toMatchObject({status: 'unknown'});
-		await until('the new id is attached', () => r0.hasClient(session.client));
+		await until('the new id is attached', () => r0.hasClient(session.id));
 	});
 
 	test('does not resend after an expiry if an earlier attempt may have been applied', async () => {
@@ -399,8 +399,8 @@ describe('Session, results', () => {
 		chat.unknownThrough = 1000;
 		await session.submit('one');
 		const old = r0.messageRequests[0]!.session;
-		chat.expire(session.client);
-		const {client} = session;
+		chat.expire(session.id);
+		const client = session.id;
 		r0.behavior.submit = (requests, socket) => {
 			if (requests[0]!.type === 'openSession')
 				r0.sendResults(socket, [
@@ -412,11 +412,11 @@ describe('Session, results', () => {
 		expect(await session.submit('three')).toMatchObject({status: 'ok', sequence: 1});
 	});
 
-	test('returns unknown after a gap, and does not reuse a sequence number under its client id', async () => {
+	test('returns unknown after a gap, and does not reuse a sequence number under its session id', async () => {
 		const {chat, session} = await startClient(1);
 		await session.submit('one');
 		await session.submit('two');
-		chat.setSequence(session.client, 1);
+		chat.setSequence(session.id, 1);
 		expect(await session.submit('three')).toMatchObject({
 			status: 'unknown',
 			reason: expect.stringContaining('out of order'),
@@ -708,7 +708,7 @@ describe('Client', () => {
 		expect(seen).toEqual(['queued', 'sent', 'retried', 'decided']);
 		const [pending] = client.store.getSnapshot().pending;
 		expect(pending).toMatchObject({
-			client: session.client,
+			client: session.id,
 			sequence: 1,
 			text: 'hello',
 			replicas: [0, 1],

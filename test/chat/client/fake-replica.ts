@@ -15,7 +15,7 @@ import {
 	type Status,
 	type Subscribe,
 } from '../../../source/chat/protocol/events.ts';
-import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {newNonce, sessionIdOf} from '../../../source/chat/protocol/nonce.ts';
 import type {
 	ChatMessage,
 	ClientMessage,
@@ -82,7 +82,7 @@ export class FakeChat {
 	}
 
 	/** Adds a message; returns its position. */
-	add(nick: string, text: string, client = clientIdOf(nick), sequence = this.messages.length + 1): number {
+	add(nick: string, text: string, client = sessionIdOf(nick), sequence = this.messages.length + 1): number {
 		const position = this.messages.length + 1;
 		this.messages.push(messageAt(position, {slot: Math.max(1, this.slot), client, sequence, nick, text}));
 		return position;
@@ -133,7 +133,7 @@ export class FakeReplica {
 	readonly submissions: Array<readonly ClientRequest[]> = [];
 	readonly subscriptions: number[] = [];
 	readonly sockets = new Set<FakeSocket>();
-	/** Client ids of each connection, by client index. */
+	/** Session ids of each connection, by session index. */
 	readonly #clients = new Map<FakeSocket, string[]>();
 	pageMessages = 10;
 	port = 0;
@@ -251,7 +251,7 @@ export class FakeReplica {
 		});
 		const clients: string[] = [];
 		this.#clients.set(socket, clients);
-		socket.on('attachSessions', ({secrets}) => void clients.push(...secrets.map(clientIdOf)));
+		socket.on('attachSessions', ({secrets}) => void clients.push(...secrets.map(sessionIdOf)));
 		socket.on('submit', rows => {
 			const requests = decodeRequests(rows, new Map(clients.entries())) as readonly ClientRequest[];
 			this.submissions.push(requests);

@@ -11,7 +11,7 @@ import {
 	type Status,
 } from '../../../source/chat/protocol/events.ts';
 import {personIdOf} from '../../../source/chat/protocol/identity.ts';
-import {clientIdOf} from '../../../source/chat/protocol/nonce.ts';
+import {sessionIdOf} from '../../../source/chat/protocol/nonce.ts';
 import {Members, noMembers} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {AccessLog} from '../../../source/common/access-log.ts';
@@ -342,7 +342,7 @@ describe('ClientEndpoint: requests', () => {
 		client.submit(...first, createRequest('d', 1));
 		client.submit(...first);
 		expect(await client.next('results')).toEqual([
-			expect.objectContaining({status: 'busy', client: clientIdOf(secretOf('d')), sequence: 1}),
+			expect.objectContaining({status: 'busy', client: sessionIdOf(secretOf('d')), sequence: 1}),
 		]);
 		expect(requests).toMatchObject([...first, ...first].map(({type, client}) => ({type, client})));
 		// Every result makes room for another request, including the result of opening a session.
@@ -419,7 +419,7 @@ describe('ClientEndpoint: requests', () => {
 		old.submit(createRequest('b', 1));
 		await old.waitForServer();
 		expect(old.unreadCount('results')).toBe(0);
-		endpoint.sendResults([{...result, client: clientIdOf(secretOf('b'))}]);
+		endpoint.sendResults([{...result, client: sessionIdOf(secretOf('b'))}]);
 		await old.next('results');
 		old.submit(createRequest('a', 1));
 		await old.waitForServer();
@@ -468,7 +468,7 @@ describe('ClientEndpoint: requests', () => {
 		client.submit(createRequest('c', 1));
 		await client.waitForServer();
 		expect(requests.map(each => each.client)).toEqual(
-			['a', 'b', 'c'].map(name => clientIdOf(secretOf(name))),
+			['a', 'b', 'c'].map(name => sessionIdOf(secretOf(name))),
 		);
 		const results = requests.filter(request => request.type === 'message').map(request => okOf(request));
 		endpoint.sendResults(results);

@@ -19,7 +19,7 @@ import type {
 	ServerToClient,
 } from '../../../source/chat/protocol/events.ts';
 import {paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
-import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {newNonce, sessionIdOf} from '../../../source/chat/protocol/nonce.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {encodeRequest} from '../../../source/chat/state/requests.ts';
 import type {
@@ -191,7 +191,7 @@ export class TestClient {
 
 	attachSessions(...names: readonly string[]): void {
 		const secrets = names.map(secretOf);
-		this.#clients.push(...secrets.map(clientIdOf));
+		this.#clients.push(...secrets.map(sessionIdOf));
 		this.socket.emit('attachSessions', {secrets});
 	}
 
@@ -206,9 +206,9 @@ export class TestClient {
 	#decode(event: string, data: unknown): unknown {
 		if (event === 'messages' || event === 'read') return decodeMessagePage(data);
 		if (event !== 'results') return data;
-		return decodeResults(data)?.map(({clientIndex, ...result}) => ({
+		return decodeResults(data)?.map(({sessionIndex, ...result}) => ({
 			...result,
-			client: this.#clients[clientIndex],
+			client: this.#clients[sessionIndex],
 		}));
 	}
 
@@ -330,7 +330,7 @@ export const tcpOf = (socket: WebSocket): Socket => (socket as unknown as {_sock
 export const secretOf = (name: string): string => name.padEnd(32, '.');
 export const createRequest = (name: string, sequence: number, text = 'hi'): MessageRequest => ({
 	type: 'message',
-	client: clientIdOf(secretOf(name)),
+	client: sessionIdOf(secretOf(name)),
 	session: 1,
 	sequence,
 	nick: 'alice',
@@ -339,7 +339,7 @@ export const createRequest = (name: string, sequence: number, text = 'hi'): Mess
 export const createOpenRequest = (name: string, nick = 'alice') =>
 	({
 		type: 'openSession',
-		client: clientIdOf(secretOf(name)),
+		client: sessionIdOf(secretOf(name)),
 		nonce: 'ab'.repeat(16),
 		nick,
 		claimsName: true,

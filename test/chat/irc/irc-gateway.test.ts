@@ -1136,7 +1136,7 @@ describe('the IRC gateway of a cluster', () => {
 				access,
 				validForMs: 60_000,
 			} as const;
-			expect(await operator.changeMembers(change, nick)).toBeUndefined();
+			expect(await operator.administer(change, nick)).toBeUndefined();
 			return encodeInvitation(cluster.config, {cluster: '0'.repeat(32), word, nick});
 		};
 		const login = async (password: string) => {
@@ -1167,7 +1167,7 @@ describe('the IRC gateway of a cluster', () => {
 		await again.waitFor(/ 001 bob |ERROR/);
 		expect(again.text).toContain(' 001 bob ');
 		expect((await login(`invitation-${word}`)).text).toContain(' 001 bob ');
-		expect(await operator.changeMembers({type: 'revoke'}, 'bob')).toBeUndefined();
+		expect(await operator.administer({type: 'revoke'}, 'bob')).toBeUndefined();
 		await again.waitFor(/ERROR :you no longer have access to this chat/);
 		// If the gateway has the cluster secret, its owner can log in without being a member.
 		expect((await login(credentials.identity.word)).text).toContain(' 001 bob ');

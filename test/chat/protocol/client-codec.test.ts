@@ -41,7 +41,7 @@ const serviceState = fc.record({
 /** The ids of the clients that share a connection, by index. */
 const clients = ['a', 'b', 'c'].map(digit => digit.repeat(32));
 const attached = new Map(clients.entries());
-const clientIndex = fc.nat({max: clients.length - 1});
+const sessionIndex = fc.nat({max: clients.length - 1});
 const sessionNonce = fc.constant('0f'.repeat(16));
 
 const readMarks = fc.array(fc.tuple(fc.constantFrom('#ops', '@bob'), count), {maxLength: 5});
@@ -108,8 +108,8 @@ const target = fc.constantFrom(
 const encodeRequests = (requests: unknown) =>
 	(requests as SubmittedRequest[]).map(request => encodeRequest(clients.indexOf(request.client), request));
 const encodeResults = (results: unknown) =>
-	(results as IndexedResult[]).map(({clientIndex, ...result}) =>
-		wire.encodeResult(clientIndex, {client: '', ...result}),
+	(results as IndexedResult[]).map(({sessionIndex, ...result}) =>
+		wire.encodeResult(sessionIndex, {client: '', ...result}),
 	);
 const encodeMessages = (page: unknown) => wire.encodeMessagePage(page as MessagePage);
 const identityEncoder = (decoded: unknown) => decoded;
@@ -141,15 +141,15 @@ const events: Record<
 		value => wire.decodeRequests(value, attached),
 		fc.array(
 			fc.oneof(
-				fc.tuple(clientIndex, count, count, text, text),
+				fc.tuple(sessionIndex, count, count, text, text),
 				fc.record({
 					type: fc.constant('openSession'),
-					client: clientIndex,
+					client: sessionIndex,
 					nonce,
 					nick,
 					claimsName: fc.boolean(),
 				}),
-				fc.record({type: fc.constant('redact'), client: clientIndex, nonce, nick, position: count}),
+				fc.record({type: fc.constant('redact'), client: sessionIndex, nonce, nick, position: count}),
 			),
 			{maxLength: 5},
 		),
@@ -393,8 +393,8 @@ test('rejects rows of the wrong length, and rows of clients that are not attache
 	]);
 	for (const other of [[], row.slice(0, 4), [...row, 0], {...row, length: 5}, new Array(5)])
 		expect(wire.decodeRequests([row, other], attached)).toBeUndefined();
-	for (const clientIndex of [3, -1, 0.5, '0', null, 'length', '__proto__', 2 ** 53])
-		expect(wire.decodeRequests([row, [clientIndex, ...row.slice(1)]], attached)).toBeUndefined();
+	for (const sessionIndex of [3, -1, 0.5, '0', null, 'length', '__proto__', 2 ** 53])
+		expect(wire.decodeRequests([row, [sessionIndex, ...row.slice(1)]], attached)).toBeUndefined();
 	expect(wire.decodeRequests([row], new Map())).toBeUndefined();
 	const nonce = '0f'.repeat(16);
 	const results = [

@@ -54,7 +54,7 @@ test('a redacted text disappears from every file and client while others keep wr
 	const operator = connect(cluster, {credentials: await cluster.operator(), via: 1});
 	const verified = verifyStorage(cluster.dataDirectory(0));
 	for (const position of positions)
-		expect(await operator.changeMembers({type: 'redact', position}, 'root')).toBeUndefined();
+		expect(await operator.administer({type: 'redact', position}, 'root')).toBeUndefined();
 	expect(await verified).toMatchObject({ok: true});
 	await until(() => textsOf(ann).every(text => text === ''), 'the texts to disappear');
 	expect(ann.store.getSnapshot().redacted).toEqual(new Map(positions.map(position => [position, 'root'])));
@@ -69,10 +69,10 @@ test('a redacted text disappears from every file and client while others keep wr
 		'the topic to disappear',
 	);
 
-	const denialOf = (position: number) => operator.changeMembers({type: 'redact', position}, 'root');
+	const denialOf = (position: number) => operator.administer({type: 'redact', position}, 'root');
 	expect(await denialOf(positions[0]!)).toMatchObject({denial: 'messageRedacted'});
 	expect(await denialOf(9_999_999)).toMatchObject({denial: 'messageUnknown'});
-	expect(await ann.changeMembers({type: 'redact', position: 1}, 'ann')).toMatchObject({
+	expect(await ann.administer({type: 'redact', position: 1}, 'ann')).toMatchObject({
 		reason: 'this requires the cluster secret: see --data',
 	});
 });
@@ -109,7 +109,7 @@ test('replicas that were down or are new end up with the same redacted log', asy
 	await until(() => cluster.chatLog(2).includes(stored), 'the text at r2');
 	await cluster.stop(2);
 	const operator = connect(cluster, {credentials: await cluster.operator()});
-	expect(await operator.changeMembers({type: 'redact', position}, 'root')).toBeUndefined();
+	expect(await operator.administer({type: 'redact', position}, 'root')).toBeUndefined();
 	await until(
 		() => filesWithPassword(cluster).every(path => path.includes('replica-2')),
 		'the other replicas',

@@ -70,12 +70,12 @@ test.concurrent('a client whose idle session was evicted reopens it transparentl
 	const server = await cluster.start(0);
 	const [ann, eve] = [cluster.connect(), cluster.connect()];
 	const session = ann.session('ann');
-	const {client} = session;
+	const client = session.id;
 	expect(await session.submit('first')).toMatchObject({status: 'ok', position: 1});
 	for (let index = 0; index < 5; index++) expect(await eve.session('eve').open()).toBeUndefined();
 	await until(() => ann.store.appliedSlot === server.appliedSlot, 'the state of the replica');
 	expect(await session.submit('second')).toMatchObject({status: 'ok', position: 2});
-	expect(session.client).not.toBe(client);
+	expect(session.id).not.toBe(client);
 });
 
 test('a revoked member cannot write, even through a replica that is cut off from its peers', async () => {
@@ -85,7 +85,7 @@ test('a revoked member cannot write, even through a replica that is cut off from
 	const operator = cluster.connect({credentials: operatorCredentials});
 	const word = newWord();
 	const invitation = {invitation: invitationHashOf(word), access: 'write', validForMs: 60_000} as const;
-	expect(await operator.changeMembers({type: 'invite', ...invitation}, 'eve')).toBeUndefined();
+	expect(await operator.administer({type: 'invite', ...invitation}, 'eve')).toBeUndefined();
 	// If r2 had not applied the invitation yet, eve's client would move to another replica.
 	await cluster.untilCaughtUp();
 	const credentials = {...newCredentials(), invitation: word};
@@ -100,7 +100,7 @@ test('a revoked member cannot write, even through a replica that is cut off from
 	expect(await eve.submit('as a member')).toMatchObject({status: 'ok'});
 
 	expect(await administrator.execute(2, {kind: 'loss', probability: 1})).toMatchObject({ok: true});
-	expect(await operator.changeMembers({type: 'revoke'}, 'eve')).toBeUndefined();
+	expect(await operator.administer({type: 'revoke'}, 'eve')).toBeUndefined();
 	const revokedAt = cluster.server(0).appliedSlot;
 	const result = eve.submit('as a stranger');
 	await until(() => cluster.server(0).appliedSlot > revokedAt, 'the slot with her message');

@@ -20,7 +20,7 @@ async function replaceTwo(cluster: InProcessCluster): Promise<ClusterConfig> {
 		...added,
 	];
 	const client = cluster.connect({credentials: await cluster.operator()});
-	expect(await client.changeMembers({type: 'changeReplicas', places, after: 0}, 'admin')).toBeUndefined();
+	expect(await client.administer({type: 'changeReplicas', places, after: 0}, 'admin')).toBeUndefined();
 	const moved = withReplicas(cluster.config, {places: [old[0]!, ...added]});
 	for (const {id} of added) {
 		await cluster.shareSecret(id);

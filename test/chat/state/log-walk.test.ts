@@ -6,7 +6,7 @@ import type {RedactedSlot, RedactedSlots} from '../../../source/chat/state/redac
 import {ReplicatedState, type StateSnapshot} from '../../../source/chat/state/replicated-state.ts';
 import {normalizeRequest} from '../../../source/chat/state/requests.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
-import type {ChatValue, MemberChange, Opener, Request, Target} from '../../../source/chat/state/types.ts';
+import type {AdminChange, ChatValue, Opener, Request, Target} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 import type {LogPoint} from '../../../source/replication/journal/log-point.ts';
 import {logStart} from '../../../source/replication/journal/log-point.ts';
@@ -23,7 +23,7 @@ const opener: fc.Arbitrary<Opener> = fc.record({
 	isTrusted: fc.boolean(),
 	invitation: fc.option(word),
 });
-const change: fc.Arbitrary<MemberChange> = fc.oneof(
+const change: fc.Arbitrary<AdminChange> = fc.oneof(
 	fc.constant({type: 'revoke' as const}),
 	fc.record({
 		type: fc.constant('invite' as const),

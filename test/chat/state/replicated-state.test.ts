@@ -264,7 +264,7 @@ describe('sessions', () => {
 			),
 		).toEqual(['expired', 'ok']);
 		expect(chat.resultOf(messageRequest('a', 2, 2))).toMatchObject({status: 'ok', position: 2});
-		// Sequence numbers continue across sessions, so that client id and sequence number identify one message.
+		// Sequence numbers continue across sessions, so that session id and sequence number identify one message.
 		expect(chat.state().sessions).toMatchObject([{client: 'a', session: 2, sequence: 2}]);
 	});
 

@@ -1,7 +1,7 @@
 import {createHmac} from 'node:crypto';
 import {describe, expect, test} from '@jest/globals';
-import {clientIdPattern} from '../../../source/chat/protocol/events.ts';
-import {clientIdOf, newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {sessionIdPattern} from '../../../source/chat/protocol/events.ts';
+import {newNonce, sessionIdOf} from '../../../source/chat/protocol/nonce.ts';
 import {isRandomId} from '../../../source/common/checks.ts';
 import {type Handshake, isValidProof, proofOf} from '../../../source/replication/wire/authentication.ts';
 
@@ -88,7 +88,7 @@ test('newNonce returns 32 hex digits that do not repeat', () => {
 		expect(isRandomId(other)).toBe(false);
 });
 
-test('clientIdOf returns the first 32 hex digits of the SHA-256 of the secret', () => {
-	expect(clientIdOf('abc')).toBe('ba7816bf8f01cfea414140de5dae2223');
-	expect(clientIdOf(newNonce())).toMatch(clientIdPattern);
+test('sessionIdOf returns the first 32 hex digits of the SHA-256 of the secret', () => {
+	expect(sessionIdOf('abc')).toBe('ba7816bf8f01cfea414140de5dae2223');
+	expect(sessionIdOf(newNonce())).toMatch(sessionIdPattern);
 });

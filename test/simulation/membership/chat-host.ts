@@ -174,14 +174,14 @@ export class ChatHost extends MemberHost {
 		const {environment} = this.process!;
 		const sendRequest = (session: Session) => {
 			const request = session.request!;
-			const visitor = {person: session.client, isTrusted: true, invitation: null};
+			const visitor = {person: session.id, isTrusted: true, invitation: null};
 			const completed = completeRequest(request, visitor, chat.state, true);
 			if (typeof completed === 'string') throw new Error(`a request was refused: ${completed}`);
 			const poll = chat.replica.guard(() => {
 				session.onSent(this.id);
 				const [result] = chat.submit([completed], chat.voters.refusalReason).results;
 				// Like a real connection, deliver the result outside the replica's step.
-				if (result) queueMicrotask(() => session.onResult({...result, clientIndex: 0}));
+				if (result) queueMicrotask(() => session.onResult({...result, sessionIndex: 0}));
 				else environment.clock.schedule(poll, pollMs);
 			});
 			poll();
@@ -190,7 +190,7 @@ export class ChatHost extends MemberHost {
 			store: new ClientStore(() => Promise.resolve(emptyRange(0))),
 			newNonce: () => randomId(environment),
 			sendRequest,
-			onClientIdChanged() {},
+			onSessionIdChanged() {},
 		};
 		return new Session(client, 'ada', {claimsName: false});
 	}
