@@ -81,7 +81,7 @@ const runs: fc.Arbitrary<Run> = fc
 			const position = lines.length + 1;
 			const slot = 3 + Math.ceil(position / batch);
 			if (isApplied) {
-				lines.push({position, slot, ...request, nick: 'n', at: moment});
+				lines.push({position, slot, ...request, author: '', nick: 'n', at: moment});
 				moments.push(moment);
 			}
 
@@ -119,7 +119,7 @@ const example: Run = (() => {
 		const slot = 2 + Math.ceil(position / 2);
 		const request = {client: `client${client}`, sequence, text: `text ${index}`};
 		histories[client]!.push({...request, start, end, position, slot, status: 'ok'});
-		lines.push({position, slot, ...request, nick: 'n', at: 1000 + start});
+		lines.push({position, slot, ...request, author: '', nick: 'n', at: 1000 + start});
 	}
 
 	return {histories, lines, logLengths: [30, 12], reads: []};
@@ -185,7 +185,7 @@ describe('checkHistories', () => {
 				status: 'ok',
 			});
 			rows.push(
-				`{"position":${position},"slot":${slot},"client":"${client}","sequence":${sequence},"nick":"n","text":"${text}","at":${index}}\n`,
+				`{"position":${position},"slot":${slot},"client":"${client}","sequence":${sequence},"author":"","nick":"n","text":"${text}","at":${index}}\n`,
 			);
 		}
 

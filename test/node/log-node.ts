@@ -17,7 +17,7 @@ const node = await startNode<Command, {position: number; slot: number}, State>({
 	...JSON.parse(process.argv[2]!),
 	apply(command, {slot, time}) {
 		const position = state.length + 1;
-		const line = encodeLogLine({position, slot, ...command, nick: 'a', at: time});
+		const line = encodeLogLine({position, slot, ...command, author: '', nick: 'a', at: time});
 		state = {length: position, lines: state.lines + line};
 		return {position, slot};
 	},

@@ -17,6 +17,7 @@ import {filler, type Row, textOf, widthOf} from '../../source/screen/text-rows.t
 import {update} from '../../source/screen/update/update.ts';
 import {statusOf as firstStatusOf} from '../chat/client/fake-replica.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
+import {personOf} from '../support/person-of.ts';
 
 export const news = {type: 'storeUpdate'} as const;
 export const noon = new Date(2026, 10, 23, 12, 0, 0).getTime();
@@ -28,6 +29,7 @@ export const chatMessageOf = (position: number, change: Partial<ChatMessage> = {
 	slot: position + 1,
 	client: otherClient,
 	sequence: position,
+	author: personOf(change.nick ?? 'bob'),
 	nick: 'bob',
 	text: `message ${position}`,
 	at: noon - 100_000 + position * 1000,

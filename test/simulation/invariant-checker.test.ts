@@ -10,6 +10,7 @@ const chatMessage = (position: number, text: string, at = 1) => ({
 	slot: position,
 	client: 'ada',
 	sequence: position,
+	author: '',
 	nick: 'ada',
 	text,
 	at,

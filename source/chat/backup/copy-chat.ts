@@ -22,13 +22,14 @@ import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
 import {addMark} from '../log/chat-log.ts';
 import {logProgress, walkFile, walkPath} from '../log/log-file.ts';
 import {readStateCache, type StateCache} from '../log/state-cache.ts';
+import {chatValues} from '../protocol/value-codec.ts';
 import {decodeLogLines} from '../state/log-lines.ts';
 import type {LogSlot} from '../state/log-walk.ts';
 import {LogWalk} from '../state/log-walk.ts';
 import {findText, withoutTexts} from '../state/redaction.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
 import type {ChatValue} from '../state/types.ts';
-import {backupValues, JournalValues} from './journal-values.ts';
+import {JournalValues} from './journal-values.ts';
 
 export type CopyOptions = {
 	/**
@@ -185,7 +186,7 @@ async function readReplicas(
 			else {
 				identity = await readReplicaIdentity(directory, systemDisk);
 				const known = lengths[index]!.own;
-				const {start, lastRecord} = await readRunningJournal(reader, backupValues, path, values.add, known);
+				const {start, lastRecord} = await readRunningJournal(reader, chatValues, path, values.add, known);
 				const claim = {...identity, durableRecords: lastRecord.number};
 				const isOlderCopy = !lengths.every(each => each.isCurrent(claim));
 				replicas.push({chatLog, identity, start, isOlderCopy});

@@ -1,19 +1,7 @@
 import {noView, type Slot} from '../../consensus/index.ts';
-import {createValueCodec, decodeEntry} from '../../replication/index.ts';
-import {requestCodec} from '../protocol/value-codec.ts';
-import {createVersionRequest} from '../state/log-version.ts';
+import {decodeEntry} from '../../replication/index.ts';
+import {chatValues} from '../protocol/value-codec.ts';
 import type {ChatJournalEntry, ChatValue} from '../state/types.ts';
-
-/** The only request in the journal of a backup written by version 0.2.0. */
-const oldVersionRequest = '["",0,0,"","",{"logVersion":17}]';
-
-/** The codec for restoring journals: like `chatValues`, but it also reads backups from version 0.2.0. */
-export const backupValues = createValueCodec({
-	...requestCodec,
-	decode: data =>
-		requestCodec.decode(data) ??
-		(JSON.stringify(data) === oldVersionRequest ? createVersionRequest(17) : undefined),
-});
 
 /**
  * Merges journal entries to determine each slot's value. It stores the encoded lines and decodes them on
@@ -71,7 +59,7 @@ export class JournalValues {
 	#entry(latest: number | undefined): ChatJournalEntry | undefined {
 		return latest === undefined
 			? undefined
-			: decodeEntry(backupValues, this.#lines.get(Math.floor(latest / 2)));
+			: decodeEntry(chatValues, this.#lines.get(Math.floor(latest / 2)));
 	}
 }
 

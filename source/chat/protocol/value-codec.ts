@@ -4,7 +4,7 @@ import {decodeRequest, encodeRequest} from '../state/requests.ts';
 import type {Request} from '../state/types.ts';
 
 /** The codec for requests in values; see `EncodedRequest`. */
-export const requestCodec: CommandCodec<Request> = {
+const requestCodec: CommandCodec<Request> = {
 	encode: request => (request.type === 'message' ? encodeRequest(request.client, request) : request),
 	decode: decodeRequest,
 	// The slot that sets a new log's first voters also raises its version.

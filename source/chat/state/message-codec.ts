@@ -12,13 +12,14 @@ import {type ChatMessage, emojiNames, type Reference, type Revisions, type Targe
  * properties. This is also faster than JSON.stringify.
  */
 export const encodeChatMessage = (message: ChatMessage): string => {
-	const {position, slot, client, sequence, nick, text, at, target} = message;
-	return `{"position":${position}${slotPart(slot)}${escapeText(client)}","sequence":${sequence}${nickPart(nick)}${targetPart(target)}${escapeText(text)}${timePart(at)}`;
+	const {position, slot, client, sequence, author, nick, text, at, target} = message;
+	return `{"position":${position}${slotPart(slot)}${escapeText(client)}","sequence":${sequence}${authorPart(author)}${nickPart(nick)}${targetPart(target)}${escapeText(text)}${timePart(at)}`;
 };
 
 // Consecutive messages share these parts, so cache them. `join` returns a flat string, whereas V8 would have
 // to flatten the result of `+` again for each line.
 const slotPart = rememberLast((slot: Slot) => [',"slot":', slot, ',"client":"'].join(''));
+const authorPart = rememberLast((author: string) => [',"author":"', escapeText(author), '"'].join(''));
 const nickPart = rememberLast((nick: string) => [',"nick":"', escapeText(nick), '"'].join(''));
 const targetPart = rememberLast((target?: Target) => [target && encodeTarget(target), ',"text":"'].join(''));
 const timePart = rememberLast((at: number) => ['","at":', at, '}\n'].join(''));
@@ -37,12 +38,12 @@ function encodeTarget({room, readers, salt, isTopic, isNotice, reference}: Targe
 const encodeReference = (reference: Reference): string =>
 	JSON.stringify(reference, ['kind', 'position', 'nick', 'emoji', 'undoes']);
 
-const messageKeys = new Set(['position', 'slot', 'client', 'sequence', 'nick', 'text', 'at']);
+const messageKeys = new Set(['position', 'slot', 'client', 'sequence', 'author', 'nick', 'text', 'at']);
 
 /** Validates a parsed message line of chat.log. Returns undefined if it is invalid. */
 export function decodeChatMessage(line: Readonly<Record<string, unknown>>): ChatMessage | undefined {
-	const {position, slot, client, sequence, nick, text, at} = line;
-	const row = [position, slot, client, sequence, nick, text, at];
+	const {position, slot, client, sequence, author, nick, text, at} = line;
+	const row = [position, slot, client, sequence, author, nick, text, at];
 	const keys = Object.keys(line);
 	if (keys.length === row.length) return decodeMessageRow(row);
 	const {room} = line;
@@ -58,6 +59,7 @@ export type MessageRow = readonly [
 	slot: Slot,
 	client: string,
 	sequence: number,
+	author: string,
 	nick: string,
 	text: string,
 	at: number,
@@ -66,37 +68,39 @@ export type MessageRow = readonly [
 ];
 
 export function encodeMessageRow(message: ChatMessage): MessageRow {
-	const {position, slot, client, sequence, nick, text, at, target, lastEdit, reactions, isDeleted} = message;
+	const {position, slot, client, sequence, author, nick, text, at, target, lastEdit, reactions, isDeleted} =
+		message;
 	if (lastEdit || reactions || isDeleted) {
 		const revisions = {
 			...(lastEdit && {lastEdit}),
 			...(reactions && {reactions}),
 			...(isDeleted && {isDeleted}),
 		};
-		return [position, slot, client, sequence, nick, text, at, target ?? null, revisions];
+		return [position, slot, client, sequence, author, nick, text, at, target ?? null, revisions];
 	}
 
 	return target
-		? [position, slot, client, sequence, nick, text, at, target]
-		: [position, slot, client, sequence, nick, text, at];
+		? [position, slot, client, sequence, author, nick, text, at, target]
+		: [position, slot, client, sequence, author, nick, text, at];
 }
 
 /** Validates an untrusted `MessageRow`. Returns undefined if it is invalid. */
 export function decodeMessageRow(row: readonly unknown[]): ChatMessage | undefined {
-	if (row.length === 9) return decodeRevisedRow(row);
-	const [position, slot, client, sequence, nick, text, at] = row;
+	if (row.length === 10) return decodeRevisedRow(row);
+	const [position, slot, client, sequence, author, nick, text, at] = row;
 	if (
-		(row.length !== 7 && row.length !== 8) ||
+		(row.length !== 8 && row.length !== 9) ||
 		!isCount(position) ||
 		!isCount(slot) ||
 		!isCount(sequence) ||
 		!isCount(at)
 	)
 		return undefined;
-	if (typeof client !== 'string' || typeof nick !== 'string' || typeof text !== 'string') return undefined;
-	const message = {position, slot, client, sequence, nick, text, at};
-	if (row.length === 7) return message;
-	const target = decodeTarget(row[7]);
+	if (typeof client !== 'string' || typeof author !== 'string') return undefined;
+	if (typeof nick !== 'string' || typeof text !== 'string') return undefined;
+	const message = {position, slot, client, sequence, author, nick, text, at};
+	if (row.length === 8) return message;
+	const target = decodeTarget(row[8]);
 	return target && {...message, target};
 }
 
@@ -113,8 +117,8 @@ const revisionsSchema = v.object({
 });
 
 function decodeRevisedRow(row: readonly unknown[]): ChatMessage | undefined {
-	const message = decodeMessageRow(row.slice(0, row[7] === null ? 7 : 8));
-	const revisions = v.safeParse(revisionsSchema, row[8], {abortEarly: true});
+	const message = decodeMessageRow(row.slice(0, row[8] === null ? 8 : 9));
+	const revisions = v.safeParse(revisionsSchema, row[9], {abortEarly: true});
 	return message && revisions.success ? {...message, ...revisions.output} : undefined;
 }
 

@@ -239,11 +239,11 @@ export class ReplicatedState {
 	#lineFor(request: MessageRequest, person: string, slot: Slot, at: number): LogLine {
 		const position = this.#position;
 		const {client, sequence, target: requested} = request;
-		if (!requested?.reference) return messageOf(request, position + 1, slot, at);
+		if (!requested?.reference) return messageOf(request, person, position + 1, slot, at);
 		const target = this.references.resolve(requested, requested.reference, person);
 		return typeof target === 'string'
 			? {position, slot, declined: {client, sequence, denial: target}}
-			: messageOf({...request, target}, position + 1, slot, at);
+			: messageOf({...request, target}, person, position + 1, slot, at);
 	}
 
 	/**
@@ -273,7 +273,7 @@ export class ReplicatedState {
 	}
 
 	#addMessage(message: ChatMessage): void {
-		const {position, slot, client, sequence, target} = message;
+		const {position, slot, client, sequence, author, target} = message;
 		// In a restored log, messages before the state line may belong to sessions whose opening is missing.
 		const known = this.#sessions.get(client);
 		const session = known ?? endedSession();
@@ -282,8 +282,8 @@ export class ReplicatedState {
 		session.position = position;
 		session.slot = slot;
 		session.denial = null;
-		this.references.add(message, session.person);
-		this.members.countMessage(session.person);
+		this.references.add(message, author);
+		this.members.countMessage(author);
 		this.#sessions.use(client, session, this.members.isRegular(session.person));
 		if (!known) this.#sessions.evict();
 		if (target) this.rooms.apply(message);
@@ -426,12 +426,18 @@ export const endedSession = (sequence = 0): SessionEntry => ({
 	denial: null,
 });
 
-function messageOf(request: MessageRequest, position: number, slot: Slot, at: number): ChatMessage {
+function messageOf(
+	request: MessageRequest,
+	author: string,
+	position: number,
+	slot: Slot,
+	at: number,
+): ChatMessage {
 	const {client, sequence, nick, text, target} = request;
 	// Avoid object spread, which is slower on this hot path.
 	return target
-		? {position, slot, client, sequence, nick, text, at, target}
-		: {position, slot, client, sequence, nick, text, at};
+		? {position, slot, client, sequence, author, nick, text, at, target}
+		: {position, slot, client, sequence, author, nick, text, at};
 }
 
 const openedResult = (client: string, {session, nonce, sequence}: SessionEntry): RequestResult => ({

@@ -5,7 +5,7 @@ import type {LogVersion} from '../../replication/index.ts';
 import {decodeConfiguration} from '../../replication/index.ts';
 import type {MembersState} from './members.ts';
 import {reactionSchema} from './message-codec.ts';
-import {noReferences, type ReferencesState} from './references.ts';
+import type {ReferencesState} from './references.ts';
 import type {ReplicaListState} from './replica-list.ts';
 import {isLogVersion, placesSchema} from './requests.ts';
 import type {Room} from './rooms.ts';
@@ -52,10 +52,7 @@ export function decodeState(data: unknown): StateContent | undefined {
 	const result = v.safeParse(stateSchema, data);
 	const configuration = result.success ? decodeConfiguration(result.output.configuration) : undefined;
 	if (!result.success || !configuration) return undefined;
-	// Backups of release 0.2.0 have no references.
-	const {redacted, references = {...noReferences, erased: redacted.map(([position]) => position)}} =
-		result.output;
-	return {...result.output, configuration, references};
+	return {...result.output, configuration};
 }
 
 const text = v.string();
@@ -133,5 +130,5 @@ const stateSchema = v.object({
 	replicas: replicasSchema,
 	logVersion: v.object({version: v.custom<number>(isLogVersion), slot: count}),
 	redacted: v.array(v.tuple([count, text])),
-	references: v.exactOptional(referencesSchema),
+	references: referencesSchema,
 });

@@ -227,6 +227,9 @@ export type ChatMessage = Revisions & {
 	readonly slot: Slot;
 	readonly client: string;
 	readonly sequence: number;
+	/** The id of the person who wrote the message, or '' if its session was opened without an `Opener`. */
+	readonly author: string;
+	/** The name under which the message was posted. The author may have changed it since. */
 	readonly nick: string;
 	readonly text: string;
 	/** The time in Unix milliseconds, by the leader's clock. It may be earlier than the previous message's. */

@@ -13,6 +13,8 @@ export function createClient(options: ClientOptions): Client {
 export const placesOf = (hosts: string): readonly ReplicaPlace[] =>
 	hosts.split(' ').map((host, id) => ({id, host, port: id + 1}));
 
+import {personOf} from '../../support/person-of.ts';
+
 /** The configuration of an open chat whose replicas listen on these ports. */
 export function clusterAt(...ports: readonly number[]): ClusterConfig {
 	const replicas = ports.map((port, id) => ({id, host: '127.0.0.1', bind: '127.0.0.1', port}));
@@ -20,7 +22,12 @@ export function clusterAt(...ports: readonly number[]): ClusterConfig {
 }
 
 export function messageAt(position: number, change: Partial<ChatMessage> = {}): ChatMessage {
-	const sender = {client: 'a'.repeat(32), sequence: position, nick: 'alice'};
+	const sender = {
+		client: 'a'.repeat(32),
+		sequence: position,
+		author: personOf(change.nick ?? 'alice'),
+		nick: 'alice',
+	};
 	return {position, slot: position, ...sender, text: `m${position}`, at: 1_790_000_000_000, ...change};
 }
 

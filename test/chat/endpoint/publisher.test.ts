@@ -17,7 +17,7 @@ test('throttles a long room list for many clients, but eventually sends the late
 		chat: () => ({rooms, redacted: new Map()}),
 		status: () => statusOf(0),
 	});
-	const message = {position: 1, slot: 1, client: 'c', sequence: 1, nick: 'eve', at: 1};
+	const message = {position: 1, slot: 1, client: 'c', sequence: 1, author: '', nick: 'eve', at: 1};
 	for (let second = 0; second < 60; second++) {
 		rooms.apply({...message, text: `topic ${second}`, target: {room: '#r0', isTopic: true}});
 		publisher.sendChanges(1000, second * 1000);

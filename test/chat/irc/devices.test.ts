@@ -2,7 +2,16 @@ import {describe, expect, test} from '@jest/globals';
 import {Devices, type DevicesFile, setRoom} from '../../../source/chat/irc/devices.ts';
 import {createDevicesFile} from './devices-file.ts';
 
-const message = {position: 7, slot: 9, client: 'zoe', sequence: 1, nick: 'zoe', text: 'hi', at: 1000};
+const message = {
+	position: 7,
+	slot: 9,
+	client: 'zoe',
+	sequence: 1,
+	author: '',
+	nick: 'zoe',
+	text: 'hi',
+	at: 1000,
+};
 
 async function createDevices(file: DevicesFile, isSameChat = true) {
 	const devices = new Devices(file);

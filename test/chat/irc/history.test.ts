@@ -6,7 +6,7 @@ import {toHistoryLines} from '../../../source/chat/irc/messages.ts';
 test('a redacted text is not sent to IRC clients that connect later', () => {
 	const store = new ClientStore();
 	const history = new History(store);
-	const message = {slot: 1, client: 'c', sequence: 1, nick: 'ann', at: 1};
+	const message = {slot: 1, client: 'c', sequence: 1, author: '', nick: 'ann', at: 1};
 	const messages = [
 		{...message, position: 1, text: 'hello'},
 		{...message, position: 2, text: 'hunter2'},

@@ -40,6 +40,7 @@ const messageOf = (text: string) => ({
 	slot: 1,
 	client: 'c',
 	sequence: 1,
+	author: '',
 	nick: 'alice',
 	text,
 	at: Date.UTC(2026, 0, 2),

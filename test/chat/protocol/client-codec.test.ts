@@ -200,8 +200,8 @@ const events: Record<
 				from: fc.integer({min: 1, max: 1e12}),
 				rows: fc.array(
 					fc.oneof(
-						fc.tuple(number, client, number, text, text, count),
-						fc.tuple(number, client, number, text, text, count, target),
+						fc.tuple(number, client, number, client, text, text, count),
+						fc.tuple(number, client, number, client, text, text, count, target),
 					),
 					{maxLength: 5},
 				),
@@ -409,7 +409,7 @@ test('rejects rows of the wrong length, and rows of clients that are not attache
 		expect(wire.decodeResults([result.slice(0, -1)])).toBeUndefined();
 	}
 
-	const line = [1, 1, '0'.repeat(32), 1, 'alice', 'hi', 1];
+	const line = [1, 1, '0'.repeat(32), 1, '1'.repeat(32), 'alice', 'hi', 1];
 	expect(wire.decodeMessagePage({after: 0, end: 1, messages: [line], isLive: true})).toBeDefined();
 	expect(wire.decodeMessagePage({after: 0, end: 1, messages: [[...line, 0]], isLive: true})).toBeUndefined();
 	expect(
@@ -429,6 +429,7 @@ test('rejects messages that are out of order or outside the range of the page', 
 		1,
 		'0'.repeat(32),
 		1,
+		'1'.repeat(32),
 		'alice',
 		'hi',
 		1,
@@ -529,13 +530,15 @@ test('a malicious replica cannot inject terminal escapes or out-of-range numbers
 	const client = '0'.repeat(32);
 	const decodeRow = (...row: readonly unknown[]) =>
 		wire.decodeMessagePage({after: 0, end: 1, isLive: true, messages: [row]})?.messages.length;
-	expect(decodeRow(1, 1, client, 1, 'bob', 'x'.repeat(maxTextBytes), wire.maxCount, {room: '#ops'})).toBe(1);
+	expect(
+		decodeRow(1, 1, client, 1, client, 'bob', 'x'.repeat(maxTextBytes), wire.maxCount, {room: '#ops'}),
+	).toBe(1);
 	const lies = [
-		[1, 1, client, 1, 'bob', 'in a room', 1, {room: '#\u001b]0;owned\u0007'}],
-		[1, 1, client, 1, 'bob', 'x'.repeat(maxTextBytes + 1), 1],
+		[1, 1, client, 1, client, 'bob', 'in a room', 1, {room: '#\u001b]0;owned\u0007'}],
+		[1, 1, client, 1, client, 'bob', 'x'.repeat(maxTextBytes + 1), 1],
 		// A timestamp beyond the range of Date.
-		[1, 1, client, 1, 'bob', 'in the far future', 9e15],
-		[1, 9e15, client, 1, 'bob', 'in a far slot', 1],
+		[1, 1, client, 1, client, 'bob', 'in the far future', 9e15],
+		[1, 9e15, client, 1, client, 'bob', 'in a far slot', 1],
 	];
 	for (const row of lies) expect([row, decodeRow(...row)]).toEqual([row, undefined]);
 	const long = 'x'.repeat(1001);

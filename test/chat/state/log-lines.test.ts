@@ -50,7 +50,16 @@ const state: StateContent = {
 test('each kind of line round-trips, as one line of printable characters', () => {
 	const lines: LogLine[] = [
 		{...head, declined: {client: 'c', sequence: 2, denial: 'messageTooOld'}},
-		{...head, client: 'c', sequence: 1, nick: 'n', text: 'a\nb', at: 5, target: {room: '#ops'}},
+		{
+			...head,
+			client: 'c',
+			sequence: 1,
+			author: person,
+			nick: 'n',
+			text: 'a\nb',
+			at: 5,
+			target: {room: '#ops'},
+		},
 		{...head, at: 5, request: {...sender, type: 'openSession', opener}},
 		{
 			...head,

@@ -10,6 +10,7 @@ const anyMessage = (text: fc.Arbitrary<string>): fc.Arbitrary<ChatMessage> =>
 		slot: count,
 		client: text,
 		sequence: count,
+		author: text,
 		nick: text,
 		text,
 		at: count,
@@ -19,6 +20,7 @@ const messageOf = (text: string): ChatMessage => ({
 	slot: 2,
 	client: 'c',
 	sequence: 3,
+	author: 'p',
 	nick: 'n',
 	text,
 	at: 4,
@@ -69,18 +71,19 @@ test('escapes exactly the characters that are not printable', () => {
 				.join('');
 		});
 		expect(encodeChatMessage(messageOf(characters.join(' ')))).toBe(
-			`{"position":1,"slot":2,"client":"c","sequence":3,"nick":"n","text":"${expected.join(' ')}","at":4}\n`,
+			`{"position":1,"slot":2,"client":"c","sequence":3,"author":"p","nick":"n","text":"${expected.join(' ')}","at":4}\n`,
 		);
 	}
 });
 
-const valid = {position: 1, slot: 2, client: 'c', sequence: 3, nick: 'n', text: 't', at: 4};
+const valid = {position: 1, slot: 2, client: 'c', sequence: 3, author: 'p', nick: 'n', text: 't', at: 4};
 test.each([
 	{},
 	{position: 1},
 	{...valid, position: -1},
 	{...valid, slot: 2.5},
 	{...valid, client: 7},
+	{...valid, author: null},
 	{...valid, sequence: '3'},
 	{...valid, at: Number.POSITIVE_INFINITY},
 	{...valid, unknown: 1},

@@ -17,6 +17,7 @@ const messageOf = (text: string, target?: Target): ChatMessage => ({
 	slot: 9,
 	client,
 	sequence: 3,
+	author: readers[0]!,
 	nick: 'bob',
 	text,
 	at: 1_790_000_000_000,

@@ -82,7 +82,7 @@ export class ReferenceModel {
 		if (sequence <= row.last) return undefined;
 		if (sequence !== row.last + 1) return {status: 'gap', client, session, sequence};
 		const position = this.messages.length + 1;
-		const message = {position, slot: this.slot, client, sequence, nick, text, at};
+		const message = {position, slot: this.slot, client, sequence, author: row.person, nick, text, at};
 		this.messages.push(message);
 		this.#add(message);
 		row.last = sequence;

@@ -529,13 +529,13 @@ describe('determinism', () => {
 			String.raw`{"position":0,"slot":1,"at":1790000000000,"openSession":{"client":"a","nick":"a","nonce":"first"}}
 {"position":0,"slot":1,"at":1790000000000,"openSession":{"client":"İstanbul","nick":"İstanbul","nonce":"first"}}
 {"position":0,"slot":2,"noOp":true}
-{"position":1,"slot":3,"client":"a","sequence":1,"nick":"a","text":"tab\u0009newline\u000a\"quoted\" \\ ❤\ufe0f ß İ ı \udbff\udfff\ud800","at":1790000000500}
-{"position":2,"slot":3,"client":"a","sequence":2,"nick":"a","text":"","at":1790000000500}
-{"position":3,"slot":4,"client":"İstanbul","sequence":1,"nick":"İstanbul","text":"Straße, naïve, 世界, 𝄞","at":1790000000500}
+{"position":1,"slot":3,"client":"a","sequence":1,"author":"","nick":"a","text":"tab\u0009newline\u000a\"quoted\" \\ ❤\ufe0f ß İ ı \udbff\udfff\ud800","at":1790000000500}
+{"position":2,"slot":3,"client":"a","sequence":2,"author":"","nick":"a","text":"","at":1790000000500}
+{"position":3,"slot":4,"client":"İstanbul","sequence":1,"author":"","nick":"İstanbul","text":"Straße, naïve, 世界, 𝄞","at":1790000000500}
 `,
 		);
 		// Computed by sha256sum.
-		expect(chat.hash).toBe('7c4da0c74feb5f46de543ac4c657c57eba2710c418af5fd1964aaf21b2748dd0');
+		expect(chat.hash).toBe('99482601f9ca9c27f6ab6c89f243529c0a75044cf61961e2b8ec40849a60a021');
 	});
 
 	test('gives the same state in another time zone and locale', () => {
