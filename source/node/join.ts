@@ -7,6 +7,7 @@ import {isSameDigest, randomId} from '../replication/index.ts';
 import {unlessAborted} from './abort.ts';
 import type {Join, Member} from './requests.ts';
 import {decodeJoin} from './requests.ts';
+import {assertImplemented, type VersionOptions, versionsOf} from './versions.ts';
 
 /** A member's description of its cluster. */
 export type ClusterDescription = {
@@ -14,12 +15,14 @@ export type ClusterDescription = {
 	/** The id that the next member will get. A join request includes it, and so cannot be replayed. */
 	readonly nextId: ReplicaId;
 	readonly members: readonly Member[];
+	/** The version of the state machine that is in effect; 0 until the member has received the state. */
+	readonly version: number;
 };
 
 /** The response to a successful join request. */
 export type JoinWelcome = ClusterDescription & {readonly id: ReplicaId};
 
-type NewMember = Pick<Member, 'address' | 'storageId'>;
+type NewMember = Pick<Member, 'address' | 'storageId'> & VersionOptions;
 
 /** An HTTP status and a JSON body. */
 export type JoinResponse = {readonly status: number; readonly body: string};
@@ -116,8 +119,8 @@ export class JoinClient {
 	}
 
 	/**
-	 * Tries the addresses in turn until a node adds this member. Rejects if a node has a different secret, or
-	 * if `signal` aborts.
+	 * Tries the addresses in turn until a node adds this member. Rejects if a node has a different secret, if
+	 * the member does not implement the cluster's version, or if `signal` aborts.
 	 */
 	async join(addresses: readonly string[], member: NewMember, signal?: AbortSignal): Promise<JoinWelcome> {
 		const logged = new Set<string>();
@@ -146,8 +149,14 @@ export class JoinClient {
 	}
 
 	async #askToJoin(address: string, member: NewMember, signal?: AbortSignal): Promise<JoinWelcome> {
-		const {cluster, nextId} = await unlessAborted(this.#request(address, joinTimeoutMs), signal);
-		const join = {address: member.address, storageId: member.storageId, nextId};
+		const {cluster, nextId, version} = await unlessAborted(this.#request(address, joinTimeoutMs), signal);
+		if (version > 0) assertImplemented(member, version, `the cluster at ${address}`);
+		const join = {
+			address: member.address,
+			storageId: member.storageId,
+			nextId,
+			version: versionsOf(member).latest,
+		};
 		return (await unlessAborted(this.#request(address, joinTimeoutMs, cluster, join), signal)) as JoinWelcome;
 	}
 

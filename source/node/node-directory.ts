@@ -7,6 +7,7 @@ import {NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import {nodeCodecs} from './requests.ts';
 import {SnapshotFiles} from './snapshot-files.ts';
+import {versionsOf} from './versions.ts';
 
 /** Returns the subdirectory of the application's directory that holds the journal and the snapshots. */
 export const storagePath = (directory: string): string => join(directory, 'node');
@@ -51,7 +52,8 @@ export async function foundCluster(
 ): Promise<ReplicaIdentity> {
 	const identity = {cluster: randomId(host), id: 0, storageId: randomId(host)};
 	const {id, storageId} = identity;
-	const change = {join: {address: application.address, storageId, nextId: id}};
+	const {latest: version} = versionsOf(application);
+	const change = {join: {address: application.address, storageId, nextId: id, version}};
 	const founder = {node: id, run: 0, sequence: 1, answered: 0, change};
 	const state = new NodeState(application);
 	state.apply(1, {at: 0, requests: [founder], next: {epoch: 0, voters: [{id, storageId}]}});

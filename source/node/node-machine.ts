@@ -30,9 +30,6 @@ const defaultSnapshotBytes = 16_777_216;
  */
 const snapshotRetryMs = 10_000;
 
-/** The node protocol has only one version so far. */
-export const nodeLogVersion: LogVersion = {version: 1, slot: 0};
-
 type NodeMachineOptions = {
 	readonly application: NodeOptions<unknown, unknown, unknown>;
 	readonly identity: ReplicaIdentity;
@@ -49,7 +46,6 @@ type NodeMachineOptions = {
 /** The application's state as a replicated state machine, with snapshots as checkpoints and for transfers. */
 export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> {
 	readonly state: NodeState;
-	readonly logVersion = nodeLogVersion;
 	/** A number that grows with every start of this node. */
 	readonly run: number;
 	readonly #options: NodeMachineOptions;
@@ -104,6 +100,10 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		return this.state.configuration;
 	}
 
+	get logVersion(): LogVersion {
+		return this.state.logVersion;
+	}
+
 	get membership(): Membership {
 		const {members} = this.state;
 		if (members !== this.#membership?.members) this.#membership = {...this.#membershipOf(members), members};
@@ -133,6 +133,8 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 
 	isCheckpointDue(journalBytes: number): boolean {
 		const {snapshotBytes = defaultSnapshotBytes} = this.#options.application;
+		// Once there is a snapshot of the new version, the next release can drop the code for the earlier ones.
+		if (this.logVersion.slot > this.#snapshots.latest.slot) return true;
 		// Raise the threshold for a large state, so it is not rewritten after every few commands.
 		return (
 			journalBytes > Math.max(snapshotBytes, Math.min(this.#snapshots.latest.bytes, 2 * defaultSnapshotBytes))

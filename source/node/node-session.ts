@@ -1,5 +1,5 @@
 import type {Outcome} from './outcome.ts';
-import type {Change, NodeRequest} from './requests.ts';
+import type {Change, SessionRequest} from './requests.ts';
 
 /**
  * The limit on the total size of the results that a session keeps, because they are part of every snapshot.
@@ -46,7 +46,7 @@ export class NodeSession {
 	}
 
 	/** Adds a new request, and calls `apply` for every request that no longer waits for an earlier one. */
-	add(request: NodeRequest, apply: (sequence: number, change: Change) => Outcome): void {
+	add(request: SessionRequest, apply: (sequence: number, change: Change) => Outcome): void {
 		for (const [sequence, outcome] of this.outcomes) {
 			if (sequence > request.answered) break;
 			this.outcomes.delete(sequence);

@@ -1,14 +1,18 @@
 import {type Configuration, noVoters, type ReplicaId, type Slot, type Value} from '../consensus/index.ts';
-import {chainStart, nextHash, RecentHashes, releases} from '../replication/index.ts';
+import {chainStart, type LogVersion, nextHash, RecentHashes, releases} from '../replication/index.ts';
 import {NodeSession, type SessionContent} from './node-session.ts';
 import {type ApplyContext, assertSynchronous, type NodeOptions} from './options.ts';
 import {type Outcome, outcomeOf} from './outcome.ts';
-import type {Change, Join, Member, NodeRequest} from './requests.ts';
+import type {Change, Join, Member, NodeRequest, SessionRequest, VersionRequest} from './requests.ts';
 import {type RetryEntry, RetryWindow} from './retry-window.ts';
 import {deserialize, serialize} from './serialization.ts';
+import {assertImplemented, upgradeFailed, versionsOf} from './versions.ts';
 
 /** The application's state machine. */
-type Application = Pick<NodeOptions<unknown, unknown, unknown>, 'apply' | 'snapshot' | 'restore'>;
+type Application = Pick<
+	NodeOptions<unknown, unknown, unknown>,
+	'apply' | 'snapshot' | 'restore' | 'upgrade' | 'version' | 'oldestVersion'
+>;
 
 /** The first line of a snapshot, as JSON. The serialized state of the application follows it. */
 type SnapshotHeader = {
@@ -16,6 +20,7 @@ type SnapshotHeader = {
 	readonly hash: string;
 	readonly time: number;
 	readonly generation: number;
+	readonly logVersion: LogVersion;
 	readonly configuration: Configuration;
 	readonly members: readonly Member[];
 	readonly nextId: ReplicaId;
@@ -41,6 +46,8 @@ export class NodeState {
 	time = 0;
 	/** See `ApplyContext.generation`. */
 	generation = 0;
+	/** The version in effect, and the slot that raised it. A new cluster starts at its founder's latest one. */
+	logVersion: LogVersion;
 	/** The voters that decide the next slot (rule R12). */
 	configuration = noVoters;
 	members: readonly Member[] = [];
@@ -51,6 +58,7 @@ export class NodeState {
 
 	constructor(application: Application) {
 		this.#application = application;
+		this.logVersion = {version: versionsOf(application).latest, slot: 0};
 	}
 
 	get appliedSlot(): Slot {
@@ -62,19 +70,26 @@ export class NodeState {
 		return this.#hashes.at(slot);
 	}
 
-	/** Applies the next slot, and calls `onOutcome` for each request that takes effect in it. */
+	/**
+	 * Applies the next slot, and calls `onOutcome` for each request that takes effect in it. Throws if the slot
+	 * raises the version and the application cannot follow; the state must then be discarded.
+	 */
 	apply(
 		slot: Slot,
 		{at, requests, next}: Value<NodeRequest>,
-		onOutcome?: (request: Pick<NodeRequest, 'node' | 'run' | 'sequence'>, outcome: Outcome) => void,
+		onOutcome?: (request: Pick<SessionRequest, 'node' | 'run' | 'sequence'>, outcome: Outcome) => void,
 	): void {
 		if (slot !== this.#slot + 1) throw new Error(`cannot apply slot ${slot} after slot ${this.#slot}`);
+		// Raise the version first, so that all commands of a slot have the same one.
+		for (const request of requests)
+			if ('version' in request && !this.isObsolete(request)) this.#raiseVersion(request, slot);
+		const {version} = this.logVersion;
 		const results: string[] = [];
 		for (const request of requests) {
-			if (this.isObsolete(request)) continue;
+			if ('version' in request || this.isObsolete(request)) continue;
 			const {node, run} = request;
 			this.#sessionOf(request).add(request, (sequence, change) => {
-				const outcome = this.#applyChange(change, {slot, time: at, generation: this.generation});
+				const outcome = this.#applyChange(change, {slot, time: at, generation: this.generation, version});
 				// Error messages are not hashed, because they may differ, for example between versions of Node.
 				results.push('result' in outcome ? outcome.digest : outcome.code);
 				onOutcome?.({node, run, sequence}, outcome);
@@ -93,7 +108,10 @@ export class NodeState {
 	 * Returns true if the request has already been decided, or can never take effect. An unknown sender whose
 	 * id is `nextId` or higher is not rejected, because a lagging node may not have seen it join yet.
 	 */
-	isObsolete({node, run, sequence}: NodeRequest): boolean {
+	isObsolete(request: NodeRequest): boolean {
+		if ('version' in request)
+			return request.version <= this.logVersion.version || request.nextId < this.nextId;
+		const {node, run, sequence} = request;
 		if (!this.members.some(({id}) => id === node)) return node < this.nextId;
 		const session = this.#sessions.get(node);
 		if (!session || session.run < run) return false;
@@ -128,6 +146,7 @@ export class NodeState {
 			hash: this.#hash,
 			time: this.time,
 			generation: this.generation,
+			logVersion: this.logVersion,
 			configuration: this.configuration,
 			members: this.members,
 			nextId: this.nextId,
@@ -142,17 +161,23 @@ export class NodeState {
 		return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), state]);
 	}
 
-	/** Replaces the state with the result of `encode`, which may come from another node. */
+	/**
+	 * Replaces the state with the result of `encode`, which may come from another node. Throws, and changes
+	 * nothing, if the application does not implement its version.
+	 */
 	restore(snapshot: Buffer): void {
 		const headerEnd = snapshot.indexOf('\n');
 		const header: SnapshotHeader = JSON.parse(snapshot.toString('utf8', 0, headerEnd));
+		const {version} = header.logVersion;
+		assertImplemented(this.#application, version, `the snapshot of slot ${header.slot}`);
 		const state = deserialize(snapshot.toString('utf8', headerEnd + 1));
-		assertSynchronous('restore', this.#application.restore(state));
+		assertSynchronous('restore', this.#application.restore(state, {version}));
 		this.#slot = header.slot;
 		this.#hash = header.hash;
 		this.#hashes.add(header.slot, header.hash);
 		this.time = header.time;
 		this.generation = header.generation;
+		this.logVersion = header.logVersion;
 		this.configuration = header.configuration;
 		this.members = header.members;
 		this.nextId = header.nextId;
@@ -160,7 +185,19 @@ export class NodeState {
 		this.#retries = new RetryWindow(header.retries);
 	}
 
-	#sessionOf({node, run}: NodeRequest): NodeSession {
+	#raiseVersion({version}: VersionRequest, slot: Slot): void {
+		const from = this.logVersion.version;
+		assertImplemented(this.#application, version, `the log from slot ${slot} on`);
+		try {
+			assertSynchronous('upgrade', this.#application.upgrade?.(from, version));
+		} catch (error) {
+			throw upgradeFailed(from, version, slot, error);
+		}
+
+		this.logVersion = {version, slot};
+	}
+
+	#sessionOf({node, run}: SessionRequest): NodeSession {
 		const known = this.#sessions.get(node);
 		if (known?.run === run) return known;
 		const session = new NodeSession({run});
@@ -182,13 +219,14 @@ export class NodeState {
 	}
 
 	/**
-	 * Adds a member and returns its id; undefined if another node has joined since the request was made. A
-	 * stale request may have outlived its sender, and would otherwise evict a newer member at the same address.
+	 * Adds a member and returns its id; undefined if, since the request was made, another node has joined or
+	 * the version has been raised beyond the sender's. A stale request may have outlived its sender, and would
+	 * otherwise evict a newer member at the same address.
 	 */
-	#join({address, storageId, nextId}: Join): ReplicaId | undefined {
+	#join({address, storageId, nextId, version}: Join): ReplicaId | undefined {
 		const known = this.members.find(member => member.storageId === storageId);
 		if (known) return known.id;
-		if (nextId !== this.nextId) return undefined;
+		if (nextId !== this.nextId || version < this.logVersion.version) return undefined;
 		const id = this.nextId++;
 		// If an existing member has the same address, it must have lost its storage.
 		this.#markLeaving(address);

@@ -81,13 +81,10 @@ async function loadOrCreateIdentity(
 	return {identity, seeds: members};
 }
 
-function joinCluster(
-	{address, directory, join = [], signal}: Application,
-	client: JoinClient,
-	storageId: string,
-): Promise<JoinWelcome> {
+function joinCluster(application: Application, client: JoinClient, storageId: string): Promise<JoinWelcome> {
+	const {address, directory, join = [], signal} = application;
 	const others = join.filter(other => other !== address);
-	if (others.length > 0) return client.join(others, {address, storageId}, signal);
+	if (others.length > 0) return client.join(others, {...application, storageId}, signal);
 	throw new TypeError(
 		`${directory} holds no log yet: start the first node of a new cluster with \`found: true\`, and all others with \`join: ['HOST:PORT']\` of another node`,
 	);

@@ -1,6 +1,8 @@
 import {isAsyncFunction} from 'node:util/types';
+import {isCount} from '../common/checks.ts';
 import {isLoopback} from '../common/local-address.ts';
 import {serialize} from './serialization.ts';
+import {versionsOf} from './versions.ts';
 
 /** The second argument of `apply`. It is the same on all nodes. */
 export type ApplyContext = {
@@ -10,6 +12,8 @@ export type ApplyContext = {
 	readonly time: number;
 	/** 0 in a new cluster. `recoverCluster` raises it to the time of the recovery, in Unix milliseconds. */
 	readonly generation: number;
+	/** The version of the state machine in this slot. A replayed command gets the version that it had then. */
+	readonly version: number;
 };
 
 /**
@@ -63,9 +67,28 @@ export type NodeOptions<Command, Result, State> = {
 	snapshot(): State;
 	/**
 	 * Replaces the whole state with a result of `snapshot`, which may come from another node. After every start
-	 * it is called before `apply`.
+	 * it is called before `apply`. `version` was in effect when the snapshot was taken.
 	 */
-	restore(state: State): void;
+	restore(state: State, context: {readonly version: number}): void;
+	/**
+	 * The latest version of the state machine that this code implements. Increase it whenever a command gets a
+	 * different effect or result, or the state a different shape, and keep the earlier behavior for earlier
+	 * values of `ApplyContext.version`. A new cluster starts at this version. An existing one moves to it once
+	 * every member implements it, and can never move back.
+	 * @default 1
+	 */
+	readonly version?: number;
+	/**
+	 * The oldest version whose behavior this code still has. The node refuses an older snapshot or cluster.
+	 * @default 1
+	 */
+	readonly oldestVersion?: number;
+	/**
+	 * Converts the state when the version is raised, possibly by several versions at once. Like `apply`, it
+	 * runs on every node at the same point in the log, is replayed, and must be synchronous and deterministic.
+	 * If it throws, the node stops.
+	 */
+	upgrade?(from: number, to: number): void;
 	/**
 	 * The number of journal bytes after which a snapshot is taken. A large state raises it, up to 32 MiB.
 	 * @default 16 MiB
@@ -107,6 +130,7 @@ export function checkOptions(options: NodeOptions<never, unknown, unknown>): voi
 		if (isAsyncFunction(options[name])) throw asyncError(name);
 	}
 
+	checkVersions(options);
 	// Check `snapshot` now, because the first real call comes only after megabytes of commands.
 	serialize(options.snapshot(), 'the result of `snapshot`');
 	for (const name of ['snapshotBytes', 'queueBytes'] as const) {
@@ -124,11 +148,21 @@ export function checkOptions(options: NodeOptions<never, unknown, unknown>): voi
 		);
 }
 
+function checkVersions(options: NodeOptions<never, unknown, unknown>): void {
+	const {oldest, latest} = versionsOf(options);
+	if (!isCount(latest) || latest < 1) throw new TypeError('`version` must be a positive integer');
+	if (!isCount(oldest) || oldest < 1 || oldest > latest)
+		throw new TypeError(`\`oldestVersion\` must be an integer from 1 to \`version\`, which is ${latest}`);
+	if (options.upgrade !== undefined && typeof options.upgrade !== 'function')
+		throw new TypeError('`upgrade` must be a function');
+	if (isAsyncFunction(options.upgrade)) throw asyncError('upgrade');
+}
+
 /**
  * Returns `result`, or throws a TypeError if it is a promise. Catches functions that are not declared
  * `async`.
  */
-export function assertSynchronous<Result>(name: 'apply' | 'restore', result: Result): Result {
+export function assertSynchronous<Result>(name: 'apply' | 'restore' | 'upgrade', result: Result): Result {
 	if (typeof (result as Partial<PromiseLike<unknown>> | null)?.then === 'function') throw asyncError(name);
 	return result;
 }

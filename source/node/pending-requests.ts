@@ -3,7 +3,7 @@ import {onAbort} from './abort.ts';
 import {abortedError} from './node-errors.ts';
 import type {Outcome} from './outcome.ts';
 import {resultOf} from './outcome.ts';
-import type {Change, NodeRequest} from './requests.ts';
+import type {Change, SessionRequest} from './requests.ts';
 import {sizeOfChange} from './requests.ts';
 import type {CommandOutcome} from './types.ts';
 import {NodeError} from './types.ts';
@@ -23,7 +23,7 @@ type Call = {
 	readonly cancelAbort: Cancel;
 };
 
-type NumberedRequest = Omit<NodeRequest, 'node' | 'run'>;
+type NumberedRequest = Omit<SessionRequest, 'node' | 'run'>;
 
 /** Holds this node's requests until their outcomes are known, and applies backpressure. */
 export class PendingRequests {

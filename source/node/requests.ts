@@ -18,8 +18,14 @@ export type Member = {
 	readonly isLeaving?: true;
 };
 
-/** A node's request to become a member. It is valid only if `nextId` is still the next unused member id. */
-export type Join = Pick<Member, 'address' | 'storageId'> & {readonly nextId: ReplicaId};
+/**
+ * A node's request to become a member. It is valid only if `nextId` is still the next unused member id, and
+ * the cluster is not beyond `version`, the latest one that the node implements.
+ */
+export type Join = Pick<Member, 'address' | 'storageId'> & {
+	readonly nextId: ReplicaId;
+	readonly version: number;
+};
 
 /** A serialized application command, with the id that is used to deduplicate its retries. */
 export type IdentifiedCommand = {readonly command: string; readonly id: string};
@@ -34,8 +40,17 @@ export function sizeOfChange(change: Change): number {
 	return change && 'command' in change ? change.command.length + change.id.length + otherFields : otherFields;
 }
 
-/** A request in the log. The triple (node, run, sequence) identifies it across retransmissions. */
-export type NodeRequest = {
+/** A request in the log. */
+export type NodeRequest = SessionRequest | VersionRequest;
+
+/**
+ * The leader's request to raise the version. It is valid only if `nextId` is still the next unused member id,
+ * because the leader has not checked a member that joined later.
+ */
+export type VersionRequest = {readonly version: number; readonly nextId: ReplicaId};
+
+/** A node's request. The triple (node, run, sequence) identifies it across retransmissions. */
+export type SessionRequest = {
 	readonly node: ReplicaId;
 	/** A number that increases with every start of the node. */
 	readonly run: number;
@@ -47,14 +62,22 @@ export type NodeRequest = {
 };
 
 const commands: CommandFunctions<NodeRequest> = {
-	keyOf: ({node, run, sequence}) => `${node}/${run}/${sequence}`,
-	sizeOf: ({change}) => sizeOfChange(change),
+	keyOf: request =>
+		'version' in request
+			? `version ${request.version}/${request.nextId}`
+			: `${request.node}/${request.run}/${request.sequence}`,
+	sizeOf: request => sizeOfChange('version' in request ? null : request.change),
 };
 
 const values = createValueCodec<NodeRequest>({
-	encode: ({node, run, sequence, answered, change}) => [node, run, sequence, answered, change],
+	encode(request) {
+		if ('version' in request) return {version: request.version, nextId: request.nextId};
+		const {node, run, sequence, answered, change} = request;
+		return [node, run, sequence, answered, change];
+	},
 	decode(row) {
-		if (!Array.isArray(row) || row.length !== 5) return undefined;
+		if (!Array.isArray(row)) return decodeVersionRequest(row);
+		if (row.length !== 5) return undefined;
 		const [node, run, sequence, answered, data] = row as unknown[];
 		if (![node, run, sequence, answered].every(isCount)) return undefined;
 		const change = decodeChange(data);
@@ -63,6 +86,11 @@ const values = createValueCodec<NodeRequest>({
 	// In older journals, the first slot holds both the first node's join request and the initial voters.
 	mayAccompanyVoterChange: () => true,
 });
+
+function decodeVersionRequest(data: unknown): VersionRequest | undefined {
+	const {version, nextId} = (data ?? {}) as Record<string, unknown>;
+	return isCount(version) && isCount(nextId) ? {version, nextId} : undefined;
+}
 
 function decodeChange(data: unknown): Change | undefined {
 	if (data === null || typeof data === 'string') return data;
@@ -75,9 +103,9 @@ function decodeChange(data: unknown): Change | undefined {
 
 /** Decodes an untrusted request to join; undefined if it is malformed. */
 export function decodeJoin(data: unknown): Join | undefined {
-	const {address, storageId, nextId} = (data ?? {}) as Record<string, unknown>;
-	return isAddress(address) && isRandomId(storageId) && isCount(nextId)
-		? {address, storageId, nextId}
+	const {address, storageId, nextId, version} = (data ?? {}) as Record<string, unknown>;
+	return isAddress(address) && isRandomId(storageId) && isCount(nextId) && isCount(version)
+		? {address, storageId, nextId, version}
 		: undefined;
 }
 

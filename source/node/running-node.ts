@@ -14,7 +14,7 @@ import {onAbort} from './abort.ts';
 import type {ClusterDescription} from './join.ts';
 import type {NodeEnvironment} from './node-environment.ts';
 import {abortedError, describePeerProblem, diverged, stoppedError, toNodeError} from './node-errors.ts';
-import {NodeMachine, nodeLogVersion, peerAddressOf} from './node-machine.ts';
+import {NodeMachine, peerAddressOf} from './node-machine.ts';
 import type {NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import {parseAddress} from './options.ts';
@@ -25,6 +25,7 @@ import {deserialize, serialize} from './serialization.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 import type {CallOptions, Node, NodeStatus, SubmitOptions} from './types.ts';
 import {NodeError} from './types.ts';
+import {versionsOf} from './versions.ts';
 
 /** If a quorum read takes longer than this, the node falls back to submitting a no-op through the log. */
 const readFallbackMs = 500;
@@ -36,7 +37,8 @@ const defaultQueueBytes = 268_435_456;
 
 const protocol: Protocol<NodeRequest, SnapshotTransfer> = {
 	...nodeCodecs,
-	version: nodeLogVersion.version,
+	// The version of the wire protocol, which is independent of the application's `version`.
+	version: 1,
 	rules: 'node',
 };
 
@@ -85,13 +87,21 @@ export class RunningNode implements Node<unknown, unknown> {
 			),
 			secret: createHmac('sha256', key).update(identity.cluster).digest(),
 			protocol,
+			versioning: {
+				supportedVersion: versionsOf(application).latest,
+				waitsFor: 'members',
+				isProtocolVersion: false,
+				createRequest: version => ({version, nextId: replica.machine.state.nextId}),
+				describeRaise: version =>
+					`all members implement version ${version}: the log now requires it, and older code can no longer start`,
+			},
 			log,
 			onPeerProblem: (peer, problem) => log(`${peer} ${describePeerProblem(problem)}`),
 			diverged: (slot, against) => diverged(slot, against.length),
 		};
 		// Undefined during journal replay, when no caller can be waiting for an outcome yet.
 		let node: RunningNode | undefined;
-		const replica = await startReplica(setup, context =>
+		const replica: NodeReplica = await startReplica(setup, context =>
 			NodeMachine.open(
 				{
 					application,
@@ -120,7 +130,8 @@ export class RunningNode implements Node<unknown, unknown> {
 		this.#state = replica.machine.state;
 		this.#pending = new PendingRequests(application.queueBytes ?? defaultQueueBytes);
 		replica.observe({
-			onRejected: requests => this.#pending.requeue(requests),
+			// A request to raise the version needs no retry here, because the leader repeats it.
+			onRejected: requests => this.#pending.requeue(requests.filter(request => 'change' in request)),
 			onWake: () => this.#flushSoon(),
 		});
 		void replica.failure.then(error => this.#rejectCalls(toNodeError(error)));
@@ -129,7 +140,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	/** The cluster according to this node's log. It has no members until a joining node has the first slot. */
 	get description(): ClusterDescription {
 		const {members, nextId} = this.#state;
-		return {cluster: this.#parts.identity.cluster, nextId, members};
+		return {cluster: this.#parts.identity.cluster, nextId, members, version: this.#version};
 	}
 
 	/** Connects to members reported by another node, in case the local log does not list them yet. */
@@ -196,6 +207,9 @@ export class RunningNode implements Node<unknown, unknown> {
 			cancelAbort();
 			this.#pendingReads.delete(reject);
 		});
+		// A failed `upgrade` may have left the state half converted.
+		if (replica.isStopped)
+			throw stoppedError(this.#stopReason ?? toNodeError(await replica.failure), 'not applied');
 		return query();
 	}
 
@@ -219,8 +233,9 @@ export class RunningNode implements Node<unknown, unknown> {
 
 	status(): NodeStatus {
 		const {members, configuration, appliedSlot} = this.#state;
-		const {isStopped, voters} = this.#replica;
+		const {isStopped, versions, voters} = this.#replica;
 		const leader = isStopped ? null : voters.leader;
+		const {holdingBack} = versions;
 		return {
 			address: this.#application.address,
 			leader: members.find(({id}) => id === leader)?.address,
@@ -229,7 +244,10 @@ export class RunningNode implements Node<unknown, unknown> {
 				address,
 				isLeaving,
 				isVoting: configuration.voters.some(voter => voter.id === id),
+				version: versions.supportedBy(id),
 			})),
+			version: this.#version,
+			upgradeWaitsFor: members.flatMap(({id, address}) => (holdingBack.includes(id) ? [address] : [])),
 			slot: appliedSlot,
 		};
 	}
@@ -237,6 +255,11 @@ export class RunningNode implements Node<unknown, unknown> {
 	stop(): Promise<void> {
 		this.#rejectCalls(new Error('the node was stopped'));
 		return this.#replica.stop();
+	}
+
+	/** See `NodeStatus.version`. */
+	get #version(): number {
+		return this.#state.appliedSlot === 0 ? 0 : this.#state.logVersion.version;
 	}
 
 	get #isLeaving(): boolean {

@@ -54,7 +54,16 @@ export type NodeStatus = {
 		readonly address: string;
 		readonly isVoting: boolean;
 		readonly isLeaving: boolean;
+		/** The latest version that the member's code implements; undefined while this node does not hear from it. */
+		readonly version: number | undefined;
 	}>;
+	/** The version of the state machine that is in effect; 0 until a joining node has received the state. */
+	readonly version: number;
+	/**
+	 * The addresses of the members that hold an upgrade back, because they run older code or are down. Empty
+	 * unless another member implements a later version than the one in effect.
+	 */
+	readonly upgradeWaitsFor: readonly string[];
 	/** The last slot that this node has applied. */
 	readonly slot: number;
 };

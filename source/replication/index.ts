@@ -39,6 +39,7 @@ export {RecentHashes} from './replica/recent-hashes.ts';
 export type {LockedDirectory, Protocol, ReplicaSetup} from './replica/replica-setup.ts';
 export {RunningReplica} from './replica/running-replica.ts';
 export {startReplica} from './replica/start-replica.ts';
+export type {Versioning} from './replica/version-policy.ts';
 export {defaultSettings, type Settings} from './settings.ts';
 export type {
 	Checkpoint,

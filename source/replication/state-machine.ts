@@ -19,7 +19,7 @@ export type StateMachine<Command, Transfer> = {
 	readonly configuration: Configuration;
 	/** The members as of `appliedSlot`. Return the same object until they change. */
 	readonly membership: Membership;
-	/** The protocol version that a peer must speak to read the log. Older peers are refused. */
+	/** The version of the state machine that is in effect. The leader raises it; see `Versioning`. */
 	readonly logVersion: LogVersion;
 	/**
 	 * Tells apart clusters that were founded with the same id and secret; their replicas refuse each other.

@@ -709,7 +709,7 @@ const replicaMutants: readonly Mutant[] = [
 		name: 'a request to join stays valid after other nodes have joined',
 		caughtBy: ['simulation node'],
 		edits: [
-			['source/node/node-state.ts', 'if (nextId !== this.nextId) return undefined;', ''],
+			['source/node/node-state.ts', 'nextId !== this.nextId || version', 'version'],
 			['source/node/running-node.ts', 'known || join.nextId < nextId', 'known'],
 		],
 	},
@@ -749,18 +749,23 @@ const replicaMutants: readonly Mutant[] = [
 		],
 	),
 	...mutantsOf(
-		'source/chat/server/chat-voters.ts',
+		'source/replication/replica/version-policy.ts',
 		[
 			'the log requires a version that one voter does not support',
-			'test chat/server/chat-voters raises the log version',
-			'Math.min(latestLogVersion, ...versions)',
-			'latestLogVersion',
+			'test replication/replica/version-policy',
+			'Math.min(versioning.supportedVersion, ...this.#requiredVersions.values())',
+			'versioning.supportedVersion',
 		],
 		[
-			'the log version is raised while a voter is down',
-			'test chat/server/chat-voters raises the log version',
-			' || active.length < core.voters.ids.length) return;',
-			') return;',
+			'the log version is raised while a voter runs with other storage',
+			'test replication/replica/version-policy',
+			'if (voters.active.length < core.voters.ids.length) return;',
+		],
+		[
+			'the log version is raised while a member is silent',
+			'test replication/replica/version-policy',
+			'voters.livePeers.has(id) ? reportedBy(id) : undefined',
+			'reportedBy(id)',
 		],
 	),
 	...mutantsOf('source/replication/replica/divergence-detector.ts', [

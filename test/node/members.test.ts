@@ -28,7 +28,9 @@ describe('removing a node', () => {
 		await expect(start(one, {})).rejects.toEqual(removed);
 		const {node} = await start(two, {});
 		expect(await node.submit({key: 'a', value: 8})).toBe(7);
-		expect(node.status().members).toEqual([{address: addressOf(two), isVoting: true, isLeaving: false}]);
+		expect(node.status().members).toEqual([
+			{address: addressOf(two), isVoting: true, isLeaving: false, version: 1},
+		]);
 	});
 
 	test('a node that was removed while it was down learns that when it returns', async () => {

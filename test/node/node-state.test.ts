@@ -36,8 +36,8 @@ function request(
 	return {node, run, sequence, answered, change};
 }
 
-const join = (address: string, storage: number, nextId: number): Change => ({
-	join: {address, storageId: storageIds[storage]!, nextId},
+const join = (address: string, storage: number, nextId: number, version = 1): Change => ({
+	join: {address, storageId: storageIds[storage]!, nextId, version},
 });
 
 /** Applies the requests in the next slot. Returns the result or the error code of each that took effect. */
@@ -289,5 +289,57 @@ describe('commands with an id', () => {
 		for (let id = 0; id < 40; id++) submit(`${id}`, commandOf(1_000_000));
 		expect(state.encode().length).toBeLessThan(18_000_000);
 		expect([submit('0'), submit('39')]).toEqual([42, 'ID_CONFLICT']);
+	});
+});
+
+describe('versions', () => {
+	/** Returns the state of a cluster that was founded at version 1, as code for version 3 has restored it. */
+	function upgraded(upgrade?: (from: number, to: number) => void) {
+		const restored: number[] = [];
+		const state = new NodeState({
+			version: 3,
+			apply: (_, {version}) => version,
+			snapshot: () => 0,
+			restore: (_, {version}) => void restored.push(version),
+			...(upgrade && {upgrade}),
+		});
+		state.restore(found().encode());
+		return {state, restored};
+	}
+
+	test('a version applies from the start of the slot that raises it, and is raised only once', () => {
+		const upgrades: number[][] = [];
+		const {state, restored} = upgraded((from, to) => void upgrades.push([from, to]));
+		expect(applyTo(state, request(1))).toEqual([1]);
+		expect(applyTo(state, request(2), {version: 3, nextId: 1}, request(3))).toEqual([3, 3]);
+		expect(applyTo(state, {version: 3, nextId: 1}, {version: 2, nextId: 1}, request(4))).toEqual([3]);
+		state.restore(state.encode());
+		expect([upgrades, restored, state.logVersion]).toEqual([[[1, 3]], [1, 3], {version: 3, slot: 3}]);
+	});
+
+	test('a request to raise the version has no effect if a node has joined since it was made', () => {
+		const {state} = upgraded();
+		applyTo(state, request(1, join('b:1', 1, 1)));
+		expect(applyTo(state, {version: 3, nextId: 1}, request(2))).toEqual([1]);
+	});
+
+	test('a request to join has no effect if the version has been raised beyond that of its sender', () => {
+		const {state} = upgraded();
+		applyTo(state, {version: 3, nextId: 1});
+		expect(applyTo(state, request(1, join('b:1', 1, 1, 2)))).toEqual([undefined]);
+		expect(applyTo(state, request(2, join('b:1', 1, 1, 3)))).toEqual([1]);
+	});
+
+	test('code that is too old applies nothing of the slot that raises the version', () => {
+		const state = found();
+		expect(() => applyTo(state, request(1), {version: 2, nextId: 1})).toThrow(
+			'the log from slot 2 on has version 2, but this code implements only version 1: ',
+		);
+		expect(applyTo(state, request(1))).toEqual([1]);
+	});
+
+	test('an `upgrade` that returns a promise fails', () => {
+		const {state} = upgraded(() => Promise.resolve());
+		expect(() => applyTo(state, {version: 2, nextId: 1})).toThrow('`upgrade` cannot be async');
 	});
 });

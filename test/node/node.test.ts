@@ -183,7 +183,7 @@ describe('startNode', () => {
 		const url = `http://${addressOf(port!)}`;
 		const body = JSON.stringify({
 			nonce: '1',
-			join: {address: 'a:1', storageId: '0'.repeat(32), nextId: 1},
+			join: {address: 'a:1', storageId: '0'.repeat(32), nextId: 1, version: 1},
 			proof: 'guessed',
 		});
 		const answers = [

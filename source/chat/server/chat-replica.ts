@@ -15,6 +15,7 @@ import type {ReportedEvent} from '../protocol/events.ts';
 import {protocolVersion} from '../protocol/events.ts';
 import type {LogTransfer} from '../protocol/messages.ts';
 import {chatCodecs} from '../protocol/peer-codec.ts';
+import {chatVersioning} from '../state/log-version.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {Request, RequestResult} from '../state/types.ts';
 import {ChatVoters} from './chat-voters.ts';
@@ -64,6 +65,7 @@ export async function startChatReplica(
 		peers: cluster.replicas,
 		secret: directory.secret,
 		protocol: {...chatCodecs, version: protocolVersion, rules: rulesHash(cluster)},
+		versioning: chatVersioning,
 		skipSlots: options.skipSlots,
 		time: () => clusterClock.now(),
 		traceCore: options.traceCore,

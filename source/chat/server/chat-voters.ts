@@ -6,27 +6,21 @@ import {addressOf} from '../cluster.ts';
 import type {ChatMachine} from '../log/chat-machine.ts';
 import {describeFounding} from '../protocol/event-text.ts';
 import type {LogTransfer} from '../protocol/messages.ts';
-import {createVersionRequest, latestLogVersion} from '../state/log-version.ts';
 import type {Request} from '../state/types.ts';
 
 /** The parts of a replica that `ChatVoters` uses. */
-type VotingReplica = Pick<
-	RunningReplica<Request, LogTransfer, ChatMachine>,
-	'core' | 'voters' | 'propose'
-> & {
-	readonly machine: Pick<ChatMachine, 'membership' | 'logVersion'>;
-	readonly peers: {senderOf(peer: ReplicaId): {readonly version: number} | undefined};
+type VotingReplica = Pick<RunningReplica<Request, LogTransfer, ChatMachine>, 'core' | 'voters'> & {
+	readonly machine: Pick<ChatMachine, 'membership'>;
 };
 
 /**
- * Decides whether a new cluster has enough voters to accept messages, advises the operator, and raises the
- * log version when possible. Changing the voters is left to the library's `VoterPolicy`.
+ * Decides whether a new cluster has enough voters to accept messages, and advises the operator.
+ * Changing the voters is left to the library's `VoterPolicy`.
  */
 export class ChatVoters {
 	readonly #replica: VotingReplica;
 	readonly #log: Logger;
 	#lastNotice: string | undefined;
-	#isQuiescing = false;
 
 	constructor(replica: VotingReplica, log: Logger) {
 		this.#replica = replica;
@@ -78,16 +72,14 @@ export class ChatVoters {
 
 	/** Stops changing the voters and the log version, so that all logs are identical when the cluster stops. */
 	quiesce(): void {
-		this.#isQuiescing = true;
 		this.#replica.voters.pause();
 	}
 
-	/** Logs advice for the operator, and raises the log version if possible. Call periodically. */
+	/** Logs advice for the operator. Call periodically. */
 	check(): void {
 		const notice = this.#notice;
 		if (notice !== undefined && notice !== this.#lastNotice) this.#log(notice, 'warn');
 		this.#lastNotice = notice;
-		if (!this.#isQuiescing) this.#raiseLogVersion();
 	}
 
 	get #cluster(): ClusterConfig {
@@ -103,20 +95,6 @@ export class ChatVoters {
 		const {ids, majority} = core.voters;
 		const {slot, restoredAt = 0} = machine.membership.replicas;
 		return ids.length > 0 && (slot > restoredAt || majority > this.#cluster.f);
-	}
-
-	/** On the leader, raises the log version once all voters are up and support a newer one. */
-	#raiseLogVersion(): void {
-		const {core, machine, peers, voters} = this.#replica;
-		const {active} = voters;
-		if (core.proposer.phase !== 'leading' || active.length < core.voters.ids.length) return;
-		const versions = active.flatMap(id => (id === core.options.id ? [] : (peers.senderOf(id)?.version ?? 0)));
-		const version = Math.min(latestLogVersion, ...versions);
-		if (version <= machine.logVersion.version) return;
-		this.#log(
-			`all voters speak protocol ${version}: the log now requires it, and older releases can no longer participate`,
-		);
-		this.#replica.propose([createVersionRequest(version)]);
 	}
 
 	/** Clients see this text too, so its hints do not use `programName`, which may be a path on this machine. */

@@ -1,4 +1,4 @@
-import type {LogVersion} from '../../replication/index.ts';
+import type {LogVersion, Versioning} from '../../replication/index.ts';
 import type {Request} from './types.ts';
 
 /** The version of an empty log. Its first slot raises it to the founding replica's version. */
@@ -15,3 +15,13 @@ export const createVersionRequest = (version = latestLogVersion): Request => ({
 	type: 'raiseLogVersion',
 	version,
 });
+
+/** The leader raises the log version once all voters speak a newer protocol. */
+export const chatVersioning: Versioning<Request> = {
+	supportedVersion: latestLogVersion,
+	waitsFor: 'voters',
+	isProtocolVersion: true,
+	createRequest: createVersionRequest,
+	describeRaise: version =>
+		`all voters speak protocol ${version}: the log now requires it, and older releases can no longer participate`,
+};

@@ -66,6 +66,7 @@ export const decodePeerReport = (data: unknown): PeerReport | undefined =>
 		durableRecords: isCount,
 		freeReserves: isCount,
 		time: isCount,
+		supportedVersion: isCount,
 		founding: isFounding,
 	});
 

@@ -88,6 +88,8 @@ export class PeerConnection<Message> {
 	problem = noAnswer;
 	/** The peer's storage and protocol version; undefined until the peer is authenticated. */
 	sender: Sender | undefined;
+	/** The state machine version that the peer has reported on this connection; undefined until it has. */
+	supportedVersion: number | undefined;
 
 	readonly #options: ConnectionOptions<Message>;
 	readonly #link: Link;
@@ -213,6 +215,7 @@ export class PeerConnection<Message> {
 		if (event !== 'peerReport') return this.#link.onOtherEvent(event, data);
 		if (!report) return false;
 		journalLengths.update({storageId: sender.storageId, durableRecords: report.durableRecords});
+		this.supportedVersion = report.supportedVersion;
 		onReport(id, report);
 		return true;
 	}
@@ -332,6 +335,7 @@ export class PeerConnection<Message> {
 		this.#cancelTimer?.();
 		this.#connection = undefined;
 		this.sender = undefined;
+		this.supportedVersion = undefined;
 		connection?.close();
 	}
 }

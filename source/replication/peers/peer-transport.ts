@@ -72,6 +72,8 @@ type PeerTransportOptions<Message> = ConnectionOptions<Message> & {
 	readonly storageId: string;
 	/** The initial replica addresses, including this replica's own. */
 	readonly peers: readonly PeerAddress[];
+	/** See `Versioning.supportedVersion`. */
+	readonly supportedVersion: number;
 	/** See `Network.listen`. */
 	readonly maxBurstBytes: number;
 	/** Returns the number of durable records in this replica's journal. */
@@ -130,6 +132,11 @@ export class PeerTransport<Message> implements Transport<Message> {
 	/** Returns the storage and the protocol version of a peer; undefined while it is not connected. */
 	senderOf(peer: ReplicaId): Sender | undefined {
 		return this.#peers.get(peer)?.connection.sender;
+	}
+
+	/** Returns the state machine version that a peer has reported on its current connection, if any. */
+	supportedVersionOf(peer: ReplicaId): number | undefined {
+		return this.#peers.get(peer)?.connection.supportedVersion;
 	}
 
 	/** Starts accepting connections from peers. */
@@ -222,11 +229,12 @@ export class PeerTransport<Message> implements Transport<Message> {
 	}
 
 	get #report(): PeerReport {
-		const {durableRecords, environment, founding} = this.#options;
+		const {durableRecords, environment, founding, supportedVersion} = this.#options;
 		return {
 			durableRecords: durableRecords(),
 			freeReserves: this.#freeReserves,
 			time: environment.clock.time(),
+			supportedVersion,
 			founding: founding(),
 		};
 	}

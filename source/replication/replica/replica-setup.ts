@@ -15,6 +15,7 @@ import type {PeerAddress} from '../wire/network.ts';
 import type {TransferCodec} from '../wire/packet-codec.ts';
 import type {ValueCodec} from '../wire/value-codec.ts';
 import type {StepObserver} from './driver.ts';
+import type {Versioning} from './version-policy.ts';
 
 /** The arguments of `startReplica`, apart from the state machine. */
 export type ReplicaSetup<Command, Transfer> = {
@@ -31,6 +32,7 @@ export type ReplicaSetup<Command, Transfer> = {
 	/** The key with which the replicas of the cluster authenticate each other. */
 	readonly secret: Buffer;
 	readonly protocol: Protocol<Command, Transfer>;
+	readonly versioning: Versioning<Command>;
 	/** Fault injection: slots to skip if this replica leads when they come up. */
 	readonly skipSlots?: readonly Slot[] | undefined;
 	/** Returns the timestamp for a leader's proposals, in Unix milliseconds. Default: the wall clock. */

@@ -34,6 +34,7 @@ import {LinearizableReads} from './linearizable-reads.ts';
 import type {ReplicaSetup} from './replica-setup.ts';
 import {ReportTimer} from './report-timer.ts';
 import {TickTimer} from './tick-timer.ts';
+import {VersionPolicy} from './version-policy.ts';
 import {VoterPolicy} from './voter-policy.ts';
 
 /** Hooks through which an application observes its replica. An exception in a hook stops the replica. */
@@ -82,6 +83,7 @@ export class RunningReplica<
 	readonly core: Replica<Command>;
 	readonly peers: PeerTransport<PeerMessage<Command, Transfer>>;
 	readonly voters: VoterPolicy<Command>;
+	readonly versions: VersionPolicy<Command>;
 	/** Injected message loss and isolation; see also `isolate`, `skip` and `heal`. */
 	readonly faults: NetworkFaults<PeerMessage<Command, Transfer>>;
 	/** The state machine's side of state transfers. */
@@ -151,6 +153,15 @@ export class RunningReplica<
 			membership: () => machine.membership,
 			storageIdOf: peer => this.peers.senderOf(peer)?.storageId,
 			changeVoters: next => this.changeVoters(next),
+		});
+		this.versions = new VersionPolicy({
+			versioning: setup.versioning,
+			core,
+			machine,
+			voters: this.voters,
+			reportedBy: peer => this.peers.supportedVersionOf(peer),
+			propose: request => this.propose([request]),
+			log: setup.log,
 		});
 		this.#reads = new LinearizableReads({
 			core,
@@ -312,7 +323,7 @@ export class RunningReplica<
 	}
 
 	#createTransport(journalLengths: JournalLengths): PeerTransport<PeerMessage<Command, Transfer>> {
-		const {directory, environment, identity, protocol, settings} = this.#setup;
+		const {directory, environment, identity, protocol, settings, versioning} = this.#setup;
 		return new PeerTransport({
 			environment,
 			id: identity.id,
@@ -321,7 +332,8 @@ export class RunningReplica<
 			cluster: {cluster: identity.cluster, rules: protocol.rules},
 			secret: this.#setup.secret,
 			version: protocol.version,
-			logVersion: () => this.machine.logVersion,
+			logVersion: () => (versioning.isProtocolVersion ? this.machine.logVersion : {version: 0, slot: 0}),
+			supportedVersion: versioning.supportedVersion,
 			founding: () => this.machine.founding ?? null,
 			packets: createPacketCodec(protocol),
 			// A new leader proposes a whole window in one step. That burst must not be mistaken for a slow
@@ -479,6 +491,7 @@ export class RunningReplica<
 	#report(): void {
 		this.#batching.broadcast(this.#divergence.report());
 		for (const observer of this.#observers) observer.onReport?.();
+		this.versions.raiseIfSupported();
 		this.peers.sendReport();
 	}
 

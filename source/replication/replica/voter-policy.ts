@@ -50,6 +50,11 @@ export class VoterPolicy<Command> {
 		this.#options = options;
 	}
 
+	/** True after `pause`. */
+	get isPaused(): boolean {
+		return this.#isPaused;
+	}
+
 	/** The connected peers that have recently sent a heartbeat and whose storage has not changed since. */
 	get livePeers(): LivePeers {
 		const {storageIdOf} = this.#options;
@@ -121,7 +126,7 @@ export class VoterPolicy<Command> {
 		this.#heartbeats.clear();
 	}
 
-	/** Stops changing the voters automatically, for example so that all logs are equal before a shutdown. */
+	/** Stops changing the voters and the version, for example so that all logs are equal before a shutdown. */
 	pause(): void {
 		this.#isPaused = true;
 	}

@@ -63,6 +63,8 @@ export type PeerReport = {
 	readonly freeReserves: number;
 	/** The sender's wall clock, in Unix milliseconds. */
 	readonly time: number;
+	/** See `Versioning.supportedVersion`. */
+	readonly supportedVersion: number;
 	/** Repeated here, because a replica may get its first slot while it is connected. */
 	readonly founding: Founding;
 };

@@ -1,6 +1,6 @@
 import type {Slot} from '../../consensus/index.ts';
 
-/** Readers of the log after `slot` must speak at least this version of the application's protocol. */
+/** Readers of the log after `slot` must implement at least this version of the state machine. */
 export type LogVersion = {readonly version: number; readonly slot: Slot};
 
 /**

@@ -2,17 +2,11 @@ import {beforeEach, describe, expect, test} from '@jest/globals';
 import {defaults} from '../../../source/chat/cluster.ts';
 import {membersOf} from '../../../source/chat/log/chat-members.ts';
 import {ChatVoters} from '../../../source/chat/server/chat-voters.ts';
-import {
-	createVersionRequest,
-	firstLogVersion,
-	latestLogVersion,
-} from '../../../source/chat/state/log-version.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import type {Request} from '../../../source/chat/state/types.ts';
 import type {Configuration, Replica, ReplicaId} from '../../../source/consensus/index.ts';
 import type {LivePeers} from '../../../source/replication/replica/voter-policy.ts';
 import {nextVoters, VoterPolicy} from '../../../source/replication/replica/voter-policy.ts';
-import type {LogVersion} from '../../../source/replication/wire/versions.ts';
 
 const storageOf = (id: ReplicaId, storage = 'a') => `${id}${storage}`;
 const voter = (name: string) => ({id: Number(name[0]), storageId: name});
@@ -116,9 +110,6 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 	let storages: Record<ReplicaId, string>;
 	let now: number;
 	let proposed: Configuration[];
-	let versions: Record<ReplicaId, number>;
-	let logVersion: LogVersion;
-	let raised: unknown[];
 	let logged: string[];
 	let create: (f: number) => ChatVoters;
 	let policy: VoterPolicy<Request>;
@@ -128,14 +119,9 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		storages = {1: storageOf(1), 2: storageOf(2)};
 		now = 0;
 		proposed = [];
-		versions = {1: latestLogVersion, 2: latestLogVersion};
-		logVersion = {version: latestLogVersion, slot: 1};
-		raised = [];
 		logged = [];
 		// A proxy, so that tests can replace `core` after the policy has been created.
 		const current = new Proxy({}, {get: (_, key) => core[key as keyof Core]}) as Replica<Request>;
-		const senderOf = (peer: ReplicaId) =>
-			storages[peer] === undefined ? undefined : {storageId: storages[peer], version: versions[peer]!};
 		create = f => {
 			const replicas = Array.from({length: 2 * f + 1}, (_, id) => ({id, host: 'h', port: 1, bind: 'h'}));
 			const membership = membersOf(
@@ -147,20 +133,10 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 				clock: {now: () => now},
 				electionTimeoutMs: 1000,
 				membership: () => membership,
-				storageIdOf: peer => senderOf(peer)?.storageId,
+				storageIdOf: peer => storages[peer],
 				changeVoters: next => proposed.push(next),
 			});
-			const machine = {
-				membership,
-				get logVersion() {
-					return logVersion;
-				},
-			};
-			const propose = (requests: readonly Request[]) => {
-				raised.push(...requests);
-				return [];
-			};
-			return new ChatVoters({core: current, voters: policy, machine, peers: {senderOf}, propose}, line =>
+			return new ChatVoters({core: current, voters: policy, machine: {membership}}, line =>
 				logged.push(line),
 			);
 		};
@@ -241,27 +217,6 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		expect(policy.replace([2])).toEqual({ok: false, reason: 'no quorum: only r0 of r0 r1 r2 can vote'});
 		core.proposer.phase = 'idle';
 		expect(policy.replace([2])).toEqual({ok: false, reason: 'r0 is no longer the leader'});
-	});
-
-	test('raises the log version once all voters are up and support it', () => {
-		core = coreOf('0a 1a 2a');
-		logVersion = firstLogVersion;
-		policy.onHeartbeat(1, 1000);
-		changes.check();
-		policy.onHeartbeat(2, 1000);
-		versions[2] = 16;
-		changes.check();
-		core.proposer.phase = 'idle';
-		versions[2] = latestLogVersion;
-		changes.check();
-		expect(raised).toEqual([]);
-		core.proposer.phase = 'leading';
-		changes.check();
-		expect(raised).toEqual([createVersionRequest()]);
-		// The log version is not raised during shutdown, or some logs would end up one slot longer than others.
-		changes.quiesce();
-		changes.check();
-		expect(raised).toHaveLength(1);
 	});
 
 	test('reports absent replicas as replaceable only when it has a majority', () => {

@@ -47,6 +47,7 @@ export class TestPeer {
 	/** The last side-channel event from each peer; null once the peer has disconnected. */
 	readonly notes = new Map<ReplicaId, unknown>();
 	logVersion = firstLogVersion;
+	supportedVersion = 1;
 	founding: Founding = null;
 	readonly logLines: string[] = [];
 	readonly accessLog = new AccessLog(line => this.logLines.push(line));
@@ -107,6 +108,7 @@ export class TestPeer {
 			version: protocolVersion,
 			cluster: {...identity, ...otherIdentity},
 			logVersion: () => this.logVersion,
+			supportedVersion: this.supportedVersion,
 			founding: () => this.founding,
 			storageId: storage.storageId,
 			durableRecords: () => storage.durableRecords,

@@ -199,6 +199,17 @@ describe('PeerTransport: connections', () => {
 		await until(() => again.freeReservesByReplica.get(0) === 1 && again.notes.get(0) === 'hello');
 	});
 
+	test("knows a peer's supported version only from its current connection", async () => {
+		const [zero, one] = await connectPeers(2);
+		await until(() => zero.transport.supportedVersionOf(1) === 1, 'the first report');
+		await one.close();
+		await until(() => zero.transport.supportedVersionOf(1) === undefined, 'the loss of replica 1');
+		const upgraded = await listen(1, one.port);
+		upgraded.supportedVersion = 2;
+		upgraded.open(addressesOf([zero, one]));
+		await until(() => zero.transport.supportedVersionOf(1) === 2, 'the report of the new process');
+	});
+
 	test('does not report a peer whose connection broke while its process runs', async () => {
 		const [zero, one] = await connectPeers(2);
 		for (let round = 0; round < 5; round++) {
