@@ -235,7 +235,7 @@ export type DiskSpaceEvent = {readonly view: View} & (
  * The replica's clock differs from the majority's, whose time is used instead. A difference of 0 clears the
  * warning.
  */
-export type ClockEvent = {readonly view: View; readonly type: 'clockDiffers'; readonly differenceMs: number};
+type ClockEvent = {readonly view: View; readonly type: 'clockDiffers'; readonly differenceMs: number};
 
 /**
  * A client is being throttled: it has too many open requests, or its user or network exceeds the write rate.

@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {ClusterClock} from '../../../source/chat/server/cluster-clock.ts';
+import {ClusterClock} from '../../../source/replication/replica/cluster-clock.ts';
 
 const day = 86_400_000;
 

@@ -1,5 +1,4 @@
 import type {ReplicaId} from '../../consensus/index.ts';
-import type {ClockEvent} from '../protocol/events.ts';
 
 /** Maximum tolerated clock skew. It must exceed the time that a peer's report spends in transit. */
 const toleranceMs = 10_000;
@@ -50,7 +49,7 @@ export class ClusterClock {
 	}
 
 	/** Returns an event if this replica's clock has left or reentered the tolerance since the last call. */
-	check(): Omit<ClockEvent, 'view'> | undefined {
+	check(): {readonly type: 'clockDiffers'; readonly differenceMs: number} | undefined {
 		const {differenceMs} = this;
 		if ((differenceMs === 0) === this.#isWithinTolerance) return undefined;
 		this.#isWithinTolerance = differenceMs === 0;
