@@ -1,7 +1,6 @@
 import type {StorageErrorKind} from '../common/errors.ts';
 import {messageOf, StorageError, toError} from '../common/errors.ts';
-import type {Slot} from '../consensus/index.ts';
-import type {HandshakeError} from '../replication/index.ts';
+import type {Divergence, HandshakeError} from '../replication/index.ts';
 import type {CommandOutcome} from './types.ts';
 import {NodeError} from './types.ts';
 
@@ -43,10 +42,10 @@ export function stoppedError(reason: Error, outcome: CommandOutcome): NodeError 
 	return new NodeError(code, outcome, reason.message, {cause: reason});
 }
 
-/** Creates the error with which a node stops when a majority has computed different results. */
-export const diverged = (slot: Slot, others: number): Error =>
+/** Creates the error with which a node stops when a majority of the voters has computed different results. */
+export const diverged = ({slot, against}: Divergence): Error =>
 	new Error(
-		`this node has computed different results from ${others} other nodes up to slot ${slot}: \`apply\` depends on something besides the commands and the state, or the directory is damaged; this node stops, and the others continue without it`,
+		`this node has computed different results from ${against.length === 1 ? 'the only voter' : `${against.length} voters`} up to slot ${slot}: \`apply\` depends on something besides the commands and the state, or the directory is damaged; this node stops, and the others continue without it`,
 	);
 
 const problems: Partial<Record<HandshakeError['kind'], string>> = {

@@ -97,7 +97,7 @@ export class RunningNode implements Node<unknown, unknown> {
 			},
 			log,
 			onPeerProblem: (peer, problem) => log(`${peer} ${describePeerProblem(problem)}`),
-			diverged: (slot, against) => diverged(slot, against.length),
+			diverged,
 		};
 		// Undefined during journal replay, when no caller can be waiting for an outcome yet.
 		let node: RunningNode | undefined;

@@ -33,6 +33,7 @@ export {type RecoveredJournal, readJournal, readRunningJournal} from './journal/
 export type {HandshakeError} from './peers/handshake.ts';
 export {TransferSource} from './peers/transfer-source.ts';
 export {ClusterClock} from './replica/cluster-clock.ts';
+export type {Divergence} from './replica/divergence-detector.ts';
 export type {StepObserver} from './replica/driver.ts';
 export {releases} from './replica/hand-over.ts';
 export {chainStart, nextHash} from './replica/hash-chain.ts';

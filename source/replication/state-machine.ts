@@ -132,8 +132,8 @@ export type TransferChannel<Transfer> = {
 	 */
 	onComplete(): void;
 	/**
-	 * Reports that a peer's state is not an extension of this replica's. If a majority differs, the replica
-	 * stops.
+	 * Reports that a peer's state is not an extension of this replica's. If too many voters differ, the
+	 * replica stops.
 	 */
 	onMismatch(peer: ReplicaId): void;
 };

@@ -771,7 +771,7 @@ const replicaMutants: readonly Mutant[] = [
 	...mutantsOf('source/replication/replica/divergence-detector.ts', [
 		'a replica keeps running although its log differs from the majority',
 		'test replication/replica/divergence-detector',
-		'this.#differing.add(from);',
+		'this.#differing.set(from, storageIdOf(from));',
 	]),
 ];
 

@@ -71,7 +71,7 @@ export async function startChatReplica(
 		log,
 		onPeerProblem: (peer, problem) => log(`${peer} ${explainPeerProblem(problem)}`, 'warn'),
 		onRefused: (address, problem) => options.onRefused?.(address, explainPeerProblem(problem)),
-		diverged: (slot, against) => stateDiverged(directory, id, slot, against),
+		diverged: divergence => stateDiverged(directory, id, divergence),
 	};
 	let initialFreeBytes = Number.POSITIVE_INFINITY;
 	const replica: RunningChat = await startReplica(setup, async ({start, transfers, guard, fail}) => {

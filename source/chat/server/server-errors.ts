@@ -1,16 +1,19 @@
 import {storageLostCode, UserError} from '../../common/errors.ts';
 import {joinWithAnd} from '../../common/join-with-and.ts';
-import type {ReplicaId, Slot} from '../../consensus/index.ts';
+import {programName} from '../../common/program-name.ts';
+import type {ReplicaId} from '../../consensus/index.ts';
+import type {Divergence} from '../../replication/index.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
 
-/** The fatal error of a replica whose state after `slot` differs from that of a majority. */
-export const stateDiverged = (
-	{path}: ReplicaDirectory,
-	id: ReplicaId,
-	slot: Slot,
-	against: readonly ReplicaId[],
-) =>
-	new UserError(
-		`replica ${id} diverged after slot ${slot} from ${joinWithAnd(against.map(peer => `r${peer}`))}, which agree: ${path} is damaged; it is stopping, and the others continue without it`,
+/** The fatal error of a replica with whose state no majority of the voters can agree. */
+export function stateDiverged({path}: ReplicaDirectory, id: ReplicaId, {slot, against, isTie}: Divergence) {
+	const problem = `replica ${id} diverged after slot ${slot} from ${joinWithAnd(against.map(peer => `r${peer}`))}`;
+	if (isTie)
+		return new UserError(
+			`${problem}, half of the voters: either side may be damaged; it is stopping; delete nothing, and run \`${programName} verify\` on each machine`,
+		);
+	return new UserError(
+		`${problem}, which agree: ${path} is damaged; it is stopping, and the others continue without it`,
 		storageLostCode,
 	);
+}

@@ -1,24 +1,35 @@
 import type {Logger} from '../../common/logger.ts';
-import {majorityOf, type ReplicaId, type Slot} from '../../consensus/index.ts';
+import {majorityOf, type ReplicaId, type Slot, type Voter} from '../../consensus/index.ts';
 import type {StateMachine} from '../state-machine.ts';
 import type {LogHash} from '../wire/messages.ts';
 
+/** Describes a log with which no majority of the voters can agree. */
+export type Divergence = {
+	readonly slot: Slot;
+	/** The voters whose logs differ. */
+	readonly against: readonly ReplicaId[];
+	/** True if they are exactly half of the voters, so that nothing tells which half is right. */
+	readonly isTie: boolean;
+};
+
 type DivergenceDetectorOptions = {
-	readonly replicas: () => number;
+	voters(): readonly Voter[];
+	/** Returns the storage id of a connected peer; undefined if the peer is not connected. */
+	storageIdOf(peer: ReplicaId): string | undefined;
 	readonly machine: Pick<StateMachine<never, never>, 'appliedSlot' | 'hashAt'>;
-	/** Called when this replica's log differs from that of a majority, whose ids are in `against`. */
-	readonly onDivergence: (slot: Slot, against: readonly ReplicaId[]) => void;
+	onDivergence(divergence: Divergence): void;
 	readonly log: Logger;
 };
 
 /**
  * Detects diverging replicas by comparing hash chains. The log determines the state, so equal hashes imply
- * equal states.
+ * equal states. A replica has diverged once so many voters contradict it that no majority of the voters can
+ * agree with it. Silent voters, and members without a vote, never count against it.
  */
 export class DivergenceDetector {
 	readonly #options: DivergenceDetectorOptions;
-	/** The peers whose log differed at the last comparison. */
-	readonly #differing = new Set<ReplicaId>();
+	/** The peers whose log differed at the last comparison, each with the storage that held that log. */
+	readonly #differing = new Map<ReplicaId, string | undefined>();
 	#lastSlot: Slot = 0;
 	#reportedSlot: Slot = 0;
 
@@ -51,7 +62,7 @@ export class DivergenceDetector {
 
 	/** Records the result of comparing a peer's log with this replica's. */
 	record(from: ReplicaId, slot: Slot, isSame: boolean): void {
-		const {replicas, onDivergence, log} = this.#options;
+		const {log, onDivergence, storageIdOf} = this.#options;
 		if (isSame) {
 			this.#differing.delete(from);
 			return;
@@ -63,7 +74,11 @@ export class DivergenceDetector {
 			this.#reportedSlot = 0;
 		}
 
-		this.#differing.add(from);
-		if (this.#differing.size >= majorityOf(replicas())) onDivergence(slot, [...this.#differing].sort());
+		this.#differing.set(from, storageIdOf(from));
+		const voters = this.#options.voters();
+		const against = voters.flatMap(({id, storageId}) => (this.#differing.get(id) === storageId ? [id] : []));
+		const majority = majorityOf(voters.length);
+		if (against.length > 0 && voters.length - against.length < majority)
+			onDivergence({slot, against: against.sort((a, b) => a - b), isTie: against.length < majority});
 	}
 }

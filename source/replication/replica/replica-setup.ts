@@ -14,6 +14,7 @@ import type {Settings} from '../settings.ts';
 import type {PeerAddress} from '../wire/network.ts';
 import type {TransferCodec} from '../wire/packet-codec.ts';
 import type {ValueCodec} from '../wire/value-codec.ts';
+import type {Divergence} from './divergence-detector.ts';
 import type {StepObserver} from './driver.ts';
 import type {Versioning} from './version-policy.ts';
 
@@ -44,11 +45,8 @@ export type ReplicaSetup<Command, Transfer> = {
 	onPeerProblem(peer: string, problem: HandshakeError): void;
 	/** Called when an incoming connection is refused. */
 	onRefused?(address: string, problem: HandshakeError): void;
-	/**
-	 * Creates the error with which this replica stops when its state differs from that of the majority
-	 * `against`.
-	 */
-	diverged(slot: Slot, against: readonly ReplicaId[]): Error;
+	/** Creates the error with which this replica stops when no majority of the voters can agree with its state. */
+	diverged(divergence: Divergence): Error;
 };
 
 /** The wire protocol of an application: its version, and the codecs for its commands and transfers. */

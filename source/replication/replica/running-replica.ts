@@ -172,8 +172,9 @@ export class RunningReplica<
 		});
 		this.#divergence = new DivergenceDetector({
 			machine,
-			replicas: () => machine.membership.peers.length,
-			onDivergence: (slot, against) => this.fail(setup.diverged(slot, against)),
+			voters: () => core.voters.configuration.voters,
+			storageIdOf: peer => this.peers.senderOf(peer)?.storageId,
+			onDivergence: divergence => this.fail(setup.diverged(divergence)),
 			log: setup.log,
 		});
 		this.#checkpoints = new Checkpoints({

@@ -160,6 +160,10 @@ test('the core compacts slots only after the chat log is durable', async () => {
 test('a replica that detects its own divergence does not apply the rest of the packet', async () => {
 	const {lone} = await TestReplica.start();
 	const {replica, state} = lone.chat;
+	// Only the hashes of voters count, so the peers must appear to be connected with the voters' storage.
+	const {voters} = firstVoters(3);
+	const sender = {durableRecords: 0, run: '', version: 1};
+	jest.spyOn(replica.peers, 'senderOf').mockImplementation(peer => ({...sender, ...voters[peer]!}));
 	const [one, other] = [0, 1, 2].filter(id => id !== replica.core.options.id);
 	lone.receive(one!, {type: 'logEntries', fromSlot: 1, values: log, deliveredSlot: 2});
 	const wrongHash = {type: 'logHash', slot: 2, hash: 'f'.repeat(64)} as const;

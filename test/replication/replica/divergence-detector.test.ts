@@ -1,21 +1,22 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ReplicaId, Slot} from '../../../source/consensus/index.ts';
-import {DivergenceDetector} from '../../../source/replication/replica/divergence-detector.ts';
+import {type Divergence, DivergenceDetector} from '../../../source/replication/replica/divergence-detector.ts';
 
 const hash = (letter: string) => letter.repeat(64);
 
 /** Creates a detector whose own log has the hash `a` at slots 10 to 20. */
-function createDetector(replicas: number) {
-	const divergences: Array<readonly [slot: Slot, against: readonly ReplicaId[]]> = [];
+function createDetector(voters: number, storageIdOf = (peer: ReplicaId) => `storage ${peer}`) {
+	const divergences: Divergence[] = [];
 	const logged: string[] = [];
 	const machine = {
 		appliedSlot: 20,
 		hashAt: (slot: Slot) => (slot >= 10 && slot <= 20 ? hash('a') : undefined),
 	};
 	const detector = new DivergenceDetector({
-		replicas: () => replicas,
+		voters: () => Array.from({length: voters}, (_, id) => ({id, storageId: `storage ${id}`})),
+		storageIdOf,
 		machine,
-		onDivergence: (slot, against) => divergences.push([slot, against]),
+		onDivergence: divergence => divergences.push(divergence),
 		log: text => logged.push(text),
 	});
 	const receive = (from: ReplicaId, slot: Slot, letter: string) =>
@@ -31,7 +32,22 @@ describe('DivergenceDetector', () => {
 		expect(logged).toEqual(['the log up to slot 10 differs from that of r1: one of the two is damaged']);
 		expect(divergences).toEqual([]);
 		receive(2, 12, 'c');
-		expect(divergences).toEqual([[12, [1, 2]]]);
+		expect(divergences).toEqual([{slot: 12, against: [1, 2], isTie: false}]);
+	});
+
+	test('reports a tie if half of the voters differ', () => {
+		const {receive, divergences} = createDetector(4);
+		for (const peer of [1, 2]) receive(peer, 10, 'b');
+		expect(divergences).toEqual([{slot: 10, against: [1, 2], isTie: true}]);
+	});
+
+	test.each([
+		['members without a vote', createDetector(3), [1, 3, 4, 5]],
+		["a voter's new storage", createDetector(3, peer => (peer === 2 ? 'new' : `storage ${peer}`)), [1, 2]],
+		['anyone before the log names its voters', createDetector(0), [1, 2]],
+	])('does not count %s', (_name, {receive, divergences}, peers) => {
+		for (const peer of peers) receive(peer, 10, 'b');
+		expect(divergences).toEqual([]);
 	});
 
 	test('ignores slots whose hash it lacks, and replicas whose logs have since matched', () => {
