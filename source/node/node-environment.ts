@@ -8,4 +8,6 @@ import type {JoinChannel} from './join.ts';
 export type NodeEnvironment = Environment & {
 	readonly settings: Settings;
 	readonly joinChannel: JoinChannel;
+	/** See `ReplicaSetup.sleptMs`. */
+	readonly sleptMs?: () => number;
 };

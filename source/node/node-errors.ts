@@ -48,6 +48,13 @@ export const diverged = ({slot, against}: Divergence): Error =>
 		`this node has computed different results from ${against.length === 1 ? 'the only voter' : `${against.length} voters`} up to slot ${slot}: \`apply\` depends on something besides the commands and the state, or the directory is damaged; this node stops, and the others continue without it`,
 	);
 
+/** Describes how far this node's clock is ahead of the cluster's; 0 means that they agree again. */
+export function describeClockDifference(differenceMs: number): string {
+	if (differenceMs === 0) return "this node's clock agrees with the cluster's again";
+	const seconds = Math.round(Math.abs(differenceMs) / 1000);
+	return `this node's clock is ${seconds} s ${differenceMs > 0 ? 'ahead of' : 'behind'} the median of the members' clocks, which is used instead: synchronize the clocks`;
+}
+
 const problems: Partial<Record<HandshakeError['kind'], string>> = {
 	proof: 'has a different `secret`',
 	certificate: 'presents no valid certificate: check `tls` on both nodes, and their clocks',

@@ -1,5 +1,5 @@
 import {escapeLine} from '../common/safe-text.ts';
-import {createSystemEnvironment, defaultSettings, systemHost} from '../replication/index.ts';
+import {createSystemEnvironment, defaultSettings, systemHost, systemSleptMs} from '../replication/index.ts';
 import {HttpJoinChannel} from './http-join-channel.ts';
 import {toNodeError} from './node-errors.ts';
 import {openNode} from './open-node.ts';
@@ -24,7 +24,7 @@ export async function startNode<Command, Result, State>(
 	const environment = await createSystemEnvironment({httpServer: joinChannel.httpServer});
 	const node = await openNode(
 		options as NodeOptions<unknown, unknown, unknown>,
-		{...environment, settings: defaultSettings, joinChannel},
+		{...environment, settings: defaultSettings, joinChannel, sleptMs: systemSleptMs},
 		line => log(line),
 	);
 	return node as Node<Command, Result>;

@@ -8,7 +8,10 @@ import {versionsOf} from './versions.ts';
 export type ApplyContext = {
 	/** The position in the log. It never decreases within a generation, but several commands may share it. */
 	readonly slot: number;
-	/** The leader's clock, in Unix milliseconds. It may go back a little when the leader changes. */
+	/**
+	 * The leader's clock in Unix milliseconds, or the median of the members' clocks if the leader's is more than
+	 * ten seconds off. It may go back, for example when the leader changes.
+	 */
 	readonly time: number;
 	/** 0 in a new cluster. `recoverCluster` raises it to the time of the recovery, in Unix milliseconds. */
 	readonly generation: number;

@@ -13,7 +13,14 @@ import {startReplica} from '../replication/index.ts';
 import {onAbort} from './abort.ts';
 import type {ClusterDescription} from './join.ts';
 import type {NodeEnvironment} from './node-environment.ts';
-import {abortedError, describePeerProblem, diverged, stoppedError, toNodeError} from './node-errors.ts';
+import {
+	abortedError,
+	describeClockDifference,
+	describePeerProblem,
+	diverged,
+	stoppedError,
+	toNodeError,
+} from './node-errors.ts';
 import {NodeMachine, peerAddressOf} from './node-machine.ts';
 import type {NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
@@ -95,6 +102,7 @@ export class RunningNode implements Node<unknown, unknown> {
 				describeRaise: version =>
 					`all members implement version ${version}: the log now requires it, and older code can no longer start`,
 			},
+			sleptMs: environment.sleptMs,
 			log,
 			onPeerProblem: (peer, problem) => log(`${peer} ${describePeerProblem(problem)}`),
 			diverged,
@@ -132,6 +140,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		replica.observe({
 			// A request to raise the version needs no retry here, because the leader repeats it.
 			onRejected: requests => this.#pending.requeue(requests.filter(request => 'change' in request)),
+			onClockDifference: differenceMs => parts.log(describeClockDifference(differenceMs)),
 			onWake: () => this.#flushSoon(),
 		});
 		void replica.failure.then(error => this.#rejectCalls(toNodeError(error)));

@@ -32,7 +32,6 @@ export {type RecoveredJournal, readJournal, readRunningJournal} from './journal/
 
 export type {HandshakeError} from './peers/handshake.ts';
 export {TransferSource} from './peers/transfer-source.ts';
-export {ClusterClock} from './replica/cluster-clock.ts';
 export type {Divergence} from './replica/divergence-detector.ts';
 export type {StepObserver} from './replica/driver.ts';
 export {releases} from './replica/hand-over.ts';
@@ -50,7 +49,7 @@ export type {
 	StateMachine,
 	TransferChannel,
 } from './state-machine.ts';
-export {createSystemEnvironment, systemHost} from './system-environment.ts';
+export {createSystemEnvironment, systemHost, systemSleptMs} from './system-environment.ts';
 export {type Handshake, isSameDigest, isValidProof, proofOf} from './wire/authentication.ts';
 export {decodeConfiguration} from './wire/configuration-codec.ts';
 export type {PeerMessage} from './wire/messages.ts';

@@ -1,4 +1,5 @@
 import {randomBytes} from 'node:crypto';
+import {uptime} from 'node:os';
 import {systemDisk} from './disk/system-disk.ts';
 import type {Clock, Environment, Host} from './environment.ts';
 import type {SocketNetworkOptions} from './wire/socket-network.ts';
@@ -15,6 +16,9 @@ const clock: Clock = {
 
 /** The real clock, randomness and disk. */
 export const systemHost: Host = {clock, random: Math.random, randomBytes, disk: systemDisk};
+
+/** The real `ReplicaSetup.sleptMs`. The system's uptime includes suspensions, and the monotonic clock does not. */
+export const systemSleptMs = (): number => 1000 * uptime() - performance.now();
 
 /** The socket module, loaded lazily because clients also import this library and need no socket.io server. */
 let socketNetworkModule: Promise<typeof import('./wire/socket-network.ts')> | undefined;

@@ -140,7 +140,7 @@ export class ChatClients {
 	#createEndpoint(): ClientEndpoint {
 		const {cluster, hasFaultInjection, id} = this.#options;
 		const {accessLog, chat, directory, httpServer, quota} = this.#parts;
-		const {clusterClock, replica, state} = chat;
+		const {replica, state} = chat;
 		const files = replica.machine.storage;
 		return new ClientEndpoint({
 			id,
@@ -164,7 +164,8 @@ export class ChatClients {
 				hash: slot => this.#status.hashAt(slot),
 				confirm: done => replica.read(() => done(state.appliedSlot)),
 				executeCommand: command => this.#execute(command),
-				readDenial: (person, invitation) => state.members.readDenial(person, invitation, clusterClock.now()),
+				readDenial: (person, invitation) =>
+					state.members.readDenial(person, invitation, replica.clusterClock.now()),
 				isUpToDate: () => chat.voters.isUpToDate,
 				sendToPeers: (event, data) => replica.peers.sendEvent(event, data),
 				saveReadMarks: marks => saveReadMarks(directory.readMarks, marks),
@@ -184,7 +185,7 @@ export class ChatClients {
 
 	#health(): HealthSnapshot {
 		const {cluster, id} = this.#options;
-		const {clusterClock, replica} = this.#parts.chat;
+		const {replica} = this.#parts.chat;
 		const {active, livePeers} = replica.voters;
 		return {
 			status: this.#status.status(),
@@ -193,7 +194,7 @@ export class ChatClients {
 			activeVoters: active,
 			deliveredSlots: Array.from(livePeers.values(), ({deliveredSlot}) => deliveredSlot),
 			windowSlots: cluster.windowSlots,
-			clockDifferenceMs: clusterClock.differenceMs,
+			clockDifferenceMs: replica.clusterClock.differenceMs,
 			certificate: addressOf(cluster, id)!.certificate,
 		};
 	}

@@ -2,7 +2,7 @@ import type {Logger} from '../../common/logger.ts';
 import {toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Disk, Environment, ReplicaSetup, RunningReplica} from '../../replication/index.ts';
-import {ClusterClock, startReplica} from '../../replication/index.ts';
+import {startReplica} from '../../replication/index.ts';
 import {explainPeerProblem} from '../advice.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {rulesHash} from '../cluster.ts';
@@ -26,7 +26,7 @@ import {stateDiverged} from './server-errors.ts';
 /** Options for `startChatReplica`. */
 export type ChatReplicaOptions = Pick<
 	ReplicaSetup<Request, LogTransfer>,
-	'skipSlots' | 'traceCore' | 'log'
+	'skipSlots' | 'sleptMs' | 'traceCore' | 'log'
 > & {
 	readonly cluster: ClusterConfig;
 	readonly id: ReplicaId;
@@ -34,8 +34,6 @@ export type ChatReplicaOptions = Pick<
 	readonly listener?: ChatListener;
 	/** Called when a connection that claims to be a peer is refused. */
 	onRefused?(address: string, reason: string): void;
-	/** Returns the total time in milliseconds for which the machine has been suspended. Default: 0. */
-	sleptMs?(): number;
 };
 
 /**
@@ -51,11 +49,6 @@ export async function startChatReplica(
 	options: ChatReplicaOptions,
 ): Promise<ChatReplica> {
 	const {cluster, id, log} = options;
-	const clusterClock = new ClusterClock({
-		wallClock: environment.clock.time,
-		steadyClock: environment.clock.now,
-		sleptMs: options.sleptMs ?? (() => 0),
-	});
 	const setup: ReplicaSetup<Request, LogTransfer> = {
 		environment,
 		settings: cluster,
@@ -66,7 +59,7 @@ export async function startChatReplica(
 		protocol: {...chatCodecs, version: protocolVersion, rules: rulesHash(cluster)},
 		versioning: chatVersioning,
 		skipSlots: options.skipSlots,
-		time: () => clusterClock.now(),
+		sleptMs: options.sleptMs,
 		traceCore: options.traceCore,
 		log,
 		onPeerProblem: (peer, problem) => log(`${peer} ${explainPeerProblem(problem)}`, 'warn'),
@@ -105,7 +98,7 @@ export async function startChatReplica(
 		if (options.listener) machine.listeners.push(options.listener);
 		return machine;
 	});
-	return new ChatReplica({environment, directory, cluster, replica, clusterClock, initialFreeBytes, log});
+	return new ChatReplica({environment, directory, cluster, replica, initialFreeBytes, log});
 }
 
 const freeBytesIn = (disk: Disk, {path}: ReplicaDirectory): Promise<number> =>
@@ -120,7 +113,6 @@ type ChatReplicaParts = {
 	readonly directory: ReplicaDirectory;
 	readonly cluster: ClusterConfig;
 	readonly replica: RunningChat;
-	readonly clusterClock: ClusterClock;
 	readonly initialFreeBytes: number;
 	readonly log: Logger;
 };
@@ -133,26 +125,16 @@ export class ChatReplica {
 	readonly state: ReplicatedState;
 	readonly voters: ChatVoters;
 	readonly commands: OperatorCommands;
-	readonly clusterClock: ClusterClock;
 	readonly diskSpace: DiskSpace;
 	/** Receives protocol, clock and disk space events. */
 	onEvents: (events: readonly ReportedEvent[]) => void = () => {};
 
-	constructor({
-		environment,
-		directory,
-		cluster,
-		replica,
-		clusterClock,
-		initialFreeBytes,
-		log,
-	}: ChatReplicaParts) {
+	constructor({environment, directory, cluster, replica, initialFreeBytes, log}: ChatReplicaParts) {
 		const {core} = replica;
 		this.replica = replica;
 		this.state = replica.machine.state;
 		this.voters = new ChatVoters(replica, log);
 		this.commands = new OperatorCommands(replica, environment.clock);
-		this.clusterClock = clusterClock;
 		const diskSpace = new DiskSpace({
 			id: core.options.id,
 			reserveBytes: cluster.reserveBytes,
@@ -167,15 +149,10 @@ export class ChatReplica {
 		replica.peers.setFreeReserves(diskSpace.freeReserves);
 		replica.observe({
 			onEvents: events => this.onEvents(events),
-			onPeerReport(peer, {freeReserves, time}) {
-				diskSpace.updatePeer(peer, freeReserves);
-				clusterClock.updatePeer(peer, time);
-			},
-			onReport: () => {
-				const change = clusterClock.check();
-				if (change) this.onEvents([{...change, view: core.view}]);
-				this.voters.check();
-			},
+			onPeerReport: (peer, {freeReserves}) => diskSpace.updatePeer(peer, freeReserves),
+			onClockDifference: differenceMs =>
+				this.onEvents([{type: 'clockDiffers', differenceMs, view: core.view}]),
+			onReport: () => this.voters.check(),
 			onWake() {
 				diskSpace.measureWhenDue(core.nextDueTick === 1).catch(error => replica.fail(error));
 				diskSpace.evaluate(replica.voters.active);

@@ -1,10 +1,9 @@
 import type {AddressInfo} from 'node:net';
-import {uptime} from 'node:os';
 import {AccessLog} from '../../common/access-log.ts';
 import {UserError} from '../../common/errors.ts';
 import {isSystemError, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import {createSystemEnvironment, ensureDataDirectory} from '../../replication/index.ts';
+import {createSystemEnvironment, ensureDataDirectory, systemSleptMs} from '../../replication/index.ts';
 import {addressOf} from '../cluster.ts';
 import {serverCertificate} from '../directory/certificate.ts';
 import {ensureFounded} from '../directory/founding.ts';
@@ -83,7 +82,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 		skipSlots: options.skipSlots,
 		traceCore: recorder && ((...start) => recorder.startRun(...start)),
 		onRefused: (from, reason) => accessLog.refuse(from, `as a replica, it ${reason}`),
-		sleptMs: () => 1000 * uptime() - performance.now(),
+		sleptMs: systemSleptMs,
 	});
 	const {replica} = chat;
 	// A change of voters behind a hole would keep the cluster from starting.

@@ -3,7 +3,7 @@ import type {ReplicaId} from '../../consensus/index.ts';
 /** Maximum tolerated clock skew. It must exceed the time that a peer's report spends in transit. */
 const toleranceMs = 10_000;
 
-export type ClusterClockOptions = {
+type ClusterClockOptions = {
 	/** Returns this replica's wall clock time in Unix milliseconds. It may be wrong and may jump. */
 	wallClock(): number;
 	/** Returns milliseconds on a monotonic clock, which may stop while the machine is suspended. */
@@ -13,7 +13,7 @@ export type ClusterClockOptions = {
 };
 
 /**
- * The clock with which a leader timestamps messages: its own, or the cluster's median if its own is an
+ * The clock with which a leader timestamps its proposals: its own, or the cluster's median if its own is an
  * outlier.
  */
 export class ClusterClock {
@@ -48,12 +48,17 @@ export class ClusterClock {
 		this.#peerOffsets.set(peer, time - this.#steadyMs(this.#options.wallClock()));
 	}
 
-	/** Returns an event if this replica's clock has left or reentered the tolerance since the last call. */
-	check(): {readonly type: 'clockDiffers'; readonly differenceMs: number} | undefined {
+	/** Forgets the clocks of all peers but these, so that former members do not outvote the current ones. */
+	retainPeers(peers: readonly ReplicaId[]): void {
+		for (const peer of this.#peerOffsets.keys()) if (!peers.includes(peer)) this.#peerOffsets.delete(peer);
+	}
+
+	/** Returns `differenceMs` if this replica's clock has left or reentered the tolerance since the last call. */
+	check(): number | undefined {
 		const {differenceMs} = this;
 		if ((differenceMs === 0) === this.#isWithinTolerance) return undefined;
 		this.#isWithinTolerance = differenceMs === 0;
-		return {type: 'clockDiffers', differenceMs};
+		return differenceMs;
 	}
 
 	/**

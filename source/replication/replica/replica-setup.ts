@@ -3,7 +3,6 @@ import type {
 	CommandFunctions,
 	Configuration,
 	JournalEntry,
-	ReplicaId,
 	ReplicaOptions,
 	Slot,
 } from '../../consensus/index.ts';
@@ -36,8 +35,11 @@ export type ReplicaSetup<Command, Transfer> = {
 	readonly versioning: Versioning<Command>;
 	/** Fault injection: slots to skip if this replica leads when they come up. */
 	readonly skipSlots?: readonly Slot[] | undefined;
-	/** Returns the timestamp for a leader's proposals, in Unix milliseconds. Default: the wall clock. */
-	readonly time?: () => number;
+	/**
+	 * Returns a number of milliseconds that grows while the machine is suspended, so that a suspension is not
+	 * mistaken for a jump of the wall clock. Default: 0.
+	 */
+	readonly sleptMs?: (() => number) | undefined;
 	/** Called with the arguments of the consensus core. The observer that it returns sees every step. */
 	readonly traceCore?: CoreTracer<Command> | undefined;
 	readonly log: Logger;

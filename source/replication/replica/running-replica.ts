@@ -25,6 +25,7 @@ import {isLibraryMessage} from '../wire/messages.ts';
 import {createPacketCodec} from '../wire/packet-codec.ts';
 import type {PeerReport} from '../wire/peer-events.ts';
 import {Checkpoints} from './checkpoints.ts';
+import {ClusterClock} from './cluster-clock.ts';
 import {DivergenceDetector} from './divergence-detector.ts';
 import type {DriverCallbacks} from './driver.ts';
 import {ReplicaDriver} from './driver.ts';
@@ -46,6 +47,11 @@ export type ReplicaObserver<Command> = {
 	/** Called when a peer's heartbeat arrives, before the core handles it. */
 	onHeartbeat?(from: ReplicaId, heartbeat: Heartbeat): void;
 	onPeerReport?(peer: ReplicaId, report: PeerReport): void;
+	/**
+	 * Called with the milliseconds by which this replica's clock is ahead of the cluster's when it becomes an
+	 * outlier, and with 0 when it agrees again.
+	 */
+	onClockDifference?(differenceMs: number): void;
 	/** Called when the state machine's membership has changed. */
 	onMembership?(): void;
 	/** Called about once a second, when the replica reports to its peers; less often while it is idle. */
@@ -84,6 +90,7 @@ export class RunningReplica<
 	readonly peers: PeerTransport<PeerMessage<Command, Transfer>>;
 	readonly voters: VoterPolicy<Command>;
 	readonly versions: VersionPolicy<Command>;
+	readonly clusterClock: ClusterClock;
 	/** Injected message loss and isolation; see also `isolate`, `skip` and `heal`. */
 	readonly faults: NetworkFaults<PeerMessage<Command, Transfer>>;
 	/** The state machine's side of state transfers. */
@@ -121,6 +128,11 @@ export class RunningReplica<
 		this.#lifecycle = lifecycle;
 		this.#journal = journal;
 		this.machine = machine;
+		this.clusterClock = new ClusterClock({
+			wallClock: clock.time,
+			steadyClock: clock.now,
+			sleptMs: setup.sleptMs ?? (() => 0),
+		});
 
 		const coreOptions = {...toCoreOptions(settings), id, storageId, skipSlots};
 		const start = {slot: machine.appliedSlot, configuration: machine.configuration};
@@ -208,7 +220,7 @@ export class RunningReplica<
 			},
 			this.#flowControl,
 			this.#createDriverCallbacks(),
-			setup.time ?? clock.time,
+			() => this.clusterClock.now(),
 			setup.traceCore?.(coreOptions, entries, start),
 		);
 	}
@@ -344,6 +356,7 @@ export class RunningReplica<
 			durableRecords: () => this.#journal.durableRecords,
 			onMessages: this.guard((from, messages) => this.faults.receive(from, messages)),
 			onReport: this.guard((peer, report) => {
+				this.clusterClock.updatePeer(peer, report.time);
 				for (const observer of this.#observers) observer.onPeerReport?.(peer, report);
 			}),
 			onDisconnected: this.guard(peer => this.faults.disconnected(peer)),
@@ -445,6 +458,7 @@ export class RunningReplica<
 		if (membership === this.#membership) return;
 		this.#membership = membership;
 		this.peers.setMembers(membership);
+		this.clusterClock.retainPeers(membership.peers.map(({id}) => id));
 		for (const observer of this.#observers) observer.onMembership?.();
 		if (this.peers.isReleased(this.core.options.id)) this.#release();
 	}
@@ -491,6 +505,9 @@ export class RunningReplica<
 
 	#report(): void {
 		this.#batching.broadcast(this.#divergence.report());
+		const differenceMs = this.clusterClock.check();
+		if (differenceMs !== undefined)
+			for (const observer of this.#observers) observer.onClockDifference?.(differenceMs);
 		for (const observer of this.#observers) observer.onReport?.();
 		this.versions.raiseIfSupported();
 		this.peers.sendReport();

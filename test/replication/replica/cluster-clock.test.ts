@@ -14,8 +14,8 @@ function createClock() {
 		sleptMs: () => machine.sleptMs,
 	});
 	const check = () => {
-		const event = clock.check();
-		if (event) reported.push(event.differenceMs);
+		const differenceMs = clock.check();
+		if (differenceMs !== undefined) reported.push(differenceMs);
 	};
 	return {machine, reported, trueTime, clock, check};
 }

@@ -1,6 +1,9 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ReplicaId, Slot} from '../../../source/consensus/index.ts';
-import {type Divergence, DivergenceDetector} from '../../../source/replication/replica/divergence-detector.ts';
+import {
+	type Divergence,
+	DivergenceDetector,
+} from '../../../source/replication/replica/divergence-detector.ts';
 
 const hash = (letter: string) => letter.repeat(64);
 
