@@ -10,6 +10,7 @@ import {createServer as createEncryptedServer, request as requestEncrypted} from
 import {formatAddress} from '../common/sockets/address.ts';
 import {certificateProblem} from '../common/sockets/dial.ts';
 import {codeOf} from '../common/system-errors.ts';
+import {peersPath} from '../replication/index.ts';
 import type {JoinChannel, JoinResponse} from './join.ts';
 import type {NodeOptions} from './options.ts';
 import {parseAddress} from './options.ts';
@@ -58,10 +59,12 @@ export class HttpJoinChannel implements JoinChannel {
 	}
 
 	async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+		// A request for `peersPath` arrives here only until the replica has started and attached socket.io.
+		const otherStatus = request.url?.startsWith(peersPath) ? 503 : 404;
 		const {status, body} =
 			request.url === path && request.method === 'POST'
 				? await readBody(request).then(this.#answer, () => ({status: 400, body: '{}'}))
-				: {status: 404, body: '{}'};
+				: {status: otherStatus, body: '{}'};
 		response.writeHead(status, {connection: 'close'}).end(body);
 	}
 

@@ -73,8 +73,10 @@ function verifyServer(socket: TLSSocket, expected: string): void {
 /**
  * Returns the system error behind a `connect_error`, which socket.io wraps in an event inside another error.
  */
-export const causeOf = (error: unknown): {readonly code?: unknown; readonly errors?: unknown} | undefined =>
-	(error as {description?: {error?: {code?: unknown; errors?: unknown}}}).description?.error;
+export const causeOf = (error: unknown): DialCause | undefined =>
+	(error as {description?: {error?: DialCause}}).description?.error;
+
+type DialCause = {readonly code?: unknown; readonly errors?: unknown; readonly message?: unknown};
 
 const dialErrors: Readonly<Record<string, string>> = {
 	ECONNREFUSED: 'refused',
@@ -90,6 +92,8 @@ const dialErrors: Readonly<Record<string, string>> = {
 export function describeDialError(error: unknown): string {
 	const code = causeOf(error)?.code;
 	const message = error instanceof Error ? error.message : 'failed';
+	// `ws` reports the status of a refused upgrade only in its message.
+	if (causeOf(error)?.message === 'Unexpected server response: 503') return 'is not ready yet';
 	// The response was not HTTP, or not a WebSocket upgrade.
 	if (String(code).startsWith('HPE_') || (code === undefined && message === 'websocket error'))
 		return 'is a different program';

@@ -234,6 +234,21 @@ describe('ChatLog.read', () => {
 	});
 });
 
+test.each([
+	['truncated', (intact: Buffer) => intact.subarray(0, 50_000)],
+	['overwritten', (intact: Buffer) => Buffer.from(intact).fill('y', 50_000, 50_001)],
+])('a log that was %s fails the reads for a peer', async (_name, damage) => {
+	const log = await logOf(slotsOf(Array.from({length: 100}, () => 'z'.repeat(1000))));
+	const intact = readFileSync(path);
+	writeFileSync(path, damage(intact));
+	const readAll = async () => {
+		for (let from = 0, parts = 0; from < intact.length && parts < 20; parts++)
+			from += (await log.readPart(from, 20_000)).bytes.length;
+	};
+	await expect(readAll()).rejects.toThrow('chat.log is damaged');
+	await log.close();
+});
+
 test('a flipped bit fails reads of that part and the full scrub, but not other reads', async () => {
 	const all = slotsOf(Array.from({length: 300}, (_, index) => 'z'.repeat(1000 + index)));
 	const log = await logOf(all);
