@@ -59,7 +59,7 @@ export async function withClient<Result>(
 		onConnectionStatus: adviseWhenOffline(cluster, flags),
 	});
 	const timeoutMs = timeoutMsOf(flags);
-	const withTimeout: WithTimeout = (request, problem = 'nothing was decided') =>
+	const withTimeout: WithTimeout = (request, problem = 'the outcome is unknown: no answer arrived') =>
 		new Promise((resolve, reject) => {
 			const timer = setTimeout(() => {
 				const {description} = client.store.getSnapshot().connection;

@@ -108,6 +108,8 @@ class RetryLater extends Error {
 
 /** Sends the requests that `handleJoinRequest` answers. */
 export class JoinClient {
+	/** True once a request to join has been sent. The cluster may decide it even if no response arrives. */
+	hasAskedToJoin = false;
 	readonly #environment: Host & {readonly joinChannel: JoinChannel};
 	readonly #key: Buffer;
 	readonly #log: Logger;
@@ -157,6 +159,7 @@ export class JoinClient {
 			nextId,
 			version: versionsOf(member).latest,
 		};
+		this.hasAskedToJoin = true;
 		return (await unlessAborted(this.#request(address, joinTimeoutMs, cluster, join), signal)) as JoinWelcome;
 	}
 

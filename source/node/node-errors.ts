@@ -36,6 +36,22 @@ export function toSourceError(error: unknown): Error {
 export const abortedError = ({reason}: AbortSignal, outcome: CommandOutcome): NodeError =>
 	new NodeError('ABORTED', outcome, `the call was aborted: ${messageOf(reason)}`, {cause: reason});
 
+/** Creates the error for a start whose signal was aborted. `outcome` says whether it has added a member. */
+export function abortedStartError(
+	{reason}: AbortSignal,
+	outcome: CommandOutcome,
+	address: string,
+): NodeError {
+	const advice = 'start it again, or call `remove` on another node';
+	const consequence = {
+		'not applied': '',
+		unknown: `; ${address} may have become a member: ${advice}`,
+		applied: `; ${address} has become a member: ${advice}`,
+	}[outcome];
+	const message = `the start was aborted: ${messageOf(reason)}${consequence}`;
+	return new NodeError('ABORTED', outcome, message, {cause: reason});
+}
+
 /** Creates the error for a call to a stopped node, given the reason why it stopped. */
 export function stoppedError(reason: Error, outcome: CommandOutcome): NodeError {
 	const code = reason instanceof NodeError ? reason.code : 'STOPPED';

@@ -9,7 +9,7 @@ import type {ClusterDescription, JoinWelcome} from './join.ts';
 import {handleJoinRequest, JoinClient} from './join.ts';
 import {foundCluster, lockNodeDirectory} from './node-directory.ts';
 import type {NodeEnvironment} from './node-environment.ts';
-import {abortedError, toNodeError} from './node-errors.ts';
+import {abortedStartError, toNodeError} from './node-errors.ts';
 import type {NodeOptions} from './options.ts';
 import type {Member} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
@@ -39,10 +39,17 @@ export async function openNode(
 	let node: RunningNode | undefined;
 	// Set only once the node has started. Until then, join requests are answered with "not ready".
 	let member: RunningNode | undefined;
+	let isNewMember = false;
 	try {
 		signal?.throwIfAborted();
 		await environment.joinChannel.listen(body => handleJoinRequest(body, key, member));
-		const {identity, seeds} = await loadOrCreateIdentity(application, environment, directory.path, client);
+		const {identity, isNew, seeds} = await loadOrCreateIdentity(
+			application,
+			environment,
+			directory.path,
+			client,
+		);
+		isNewMember = isNew;
 		node = await RunningNode.start(application, {environment, directory, identity, seeds, key, log});
 		checkAddress(application, identity, node.description);
 		if (seeds.length === 0)
@@ -55,7 +62,9 @@ export async function openNode(
 		await (node ? node.stop() : Promise.all([environment.network.close(), directory.unlock()])).catch(
 			() => {},
 		);
-		throw signal?.aborted ? abortedError(signal, 'not applied') : toNodeError(error);
+		if (!signal?.aborted) throw toNodeError(error);
+		const joinOutcome = client.hasAskedToJoin ? 'unknown' : 'not applied';
+		throw abortedStartError(signal, isNewMember ? 'applied' : joinOutcome, application.address);
 	}
 }
 
@@ -65,20 +74,21 @@ async function loadOrCreateIdentity(
 	environment: NodeEnvironment,
 	path: string,
 	client: JoinClient,
-): Promise<{readonly identity: ReplicaIdentity; readonly seeds: readonly Member[]}> {
+): Promise<{readonly identity: ReplicaIdentity; readonly isNew: boolean; readonly seeds: readonly Member[]}> {
 	const {disk} = environment;
 	if (await disk.exists(path)) {
 		// The process that created the storage may have died before syncing the directory entry.
 		await disk.syncDirectory(application.directory);
-		return {identity: await readReplicaIdentity(path, disk), seeds: []};
+		return {identity: await readReplicaIdentity(path, disk), isNew: false, seeds: []};
 	}
 
-	if (application.found) return {identity: await foundCluster(environment, path, application), seeds: []};
+	if (application.found)
+		return {identity: await foundCluster(environment, path, application), isNew: true, seeds: []};
 	const storageId = randomId(environment);
 	const {cluster, id, members} = await joinCluster(application, client, storageId);
 	const identity = {cluster, id, storageId};
 	await createStorage(disk, nodeCodecs.values, path, identity);
-	return {identity, seeds: members};
+	return {identity, isNew: true, seeds: members};
 }
 
 function joinCluster(application: Application, client: JoinClient, storageId: string): Promise<JoinWelcome> {

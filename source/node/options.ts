@@ -105,7 +105,7 @@ export type NodeOptions<Command, Result, State> = {
 	readonly queueBytes?: number;
 	/**
 	 * Aborts startup, which may otherwise keep waiting for a member to respond. Has no effect once the node has
-	 * started.
+	 * started. The error's `outcome` says whether this start has made the node a member.
 	 */
 	readonly signal?: AbortSignal;
 	/**

@@ -48,7 +48,7 @@ test('erases a password from every file, even if all replicas are killed right a
 
 	expect(await directory.run(['backup', 'copy'])).toMatchObject({code: 0});
 	for (const id of [1, 2]) await replicas[id]!.stop('SIGTERM');
-	expect(await redact('1', '--timeout', '1')).toEqual(failure(4, /^[^\n]*nothing was decided[^\n]*\n$/));
+	expect(await redact('1', '--timeout', '1')).toEqual(failure(4, /^[^\n]*the outcome is unknown[^\n]*\n$/));
 	await replicas[0]!.stop('SIGTERM');
 	expect(await verify()).toMatchObject({code: 0});
 	expect(chatLog(1).equals(chatLog(2))).toBe(true);
