@@ -1,5 +1,6 @@
 import {createHmac} from 'node:crypto';
 import {messageOf} from '../common/errors.ts';
+import {joinWithAnd} from '../common/join-with-and.ts';
 import type {Logger} from '../common/logger.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import type {Host} from '../replication/index.ts';
@@ -106,6 +107,18 @@ class RetryLater extends Error {
 	}
 }
 
+type ClustersByAddress = Map<string, string>;
+
+/** Throws if the addresses belong to several clusters, as when the old one has come back after a recovery. */
+function assertOneCluster(clusters: ClustersByAddress): void {
+	const groups = Map.groupBy(clusters.keys(), address => clusters.get(address));
+	if (groups.size <= 1) return;
+	const list = Array.from(groups.values(), joinWithAnd).join('; ');
+	throw new Error(
+		`the addresses in \`join\` belong to ${groups.size} clusters (${list}), as after \`recoverCluster\` or a second \`found\`: stop the nodes of the wrong cluster, or remove them from \`join\``,
+	);
+}
+
 /** Sends the requests that `handleJoinRequest` answers. */
 export class JoinClient {
 	/** True once a request to join has been sent. The cluster may decide it even if no response arrives. */
@@ -122,14 +135,17 @@ export class JoinClient {
 
 	/**
 	 * Tries the addresses in turn until a node adds this member. Rejects if a node has a different secret, if
-	 * the member does not implement the cluster's version, or if `signal` aborts.
+	 * the addresses belong to several clusters, if the member does not implement the cluster's version, or if
+	 * `signal` aborts.
 	 */
 	async join(addresses: readonly string[], member: NewMember, signal?: AbortSignal): Promise<JoinWelcome> {
 		const logged = new Set<string>();
 		for (;;) {
+			const clusters = await unlessAborted(this.#clustersAt(addresses), signal);
+			assertOneCluster(clusters);
 			for (const address of addresses) {
 				try {
-					return await this.#askToJoin(address, member, signal);
+					return await this.#askToJoin(address, member, clusters, signal);
 				} catch (error) {
 					if (!(error instanceof RetryLater)) throw error;
 					// Concurrent joins invalidate each other's requests. That is expected, so retry without logging.
@@ -150,8 +166,22 @@ export class JoinClient {
 		return this.#request(address, queryTimeoutMs).catch(() => undefined);
 	}
 
-	async #askToJoin(address: string, member: NewMember, signal?: AbortSignal): Promise<JoinWelcome> {
+	/** Asks several addresses at once for their cluster. A single address cannot disagree, and is not asked. */
+	async #clustersAt(addresses: readonly string[]): Promise<ClustersByAddress> {
+		const asked = addresses.length > 1 ? addresses : [];
+		const answers = await Promise.all(asked.map(address => this.describe(address)));
+		return new Map(answers.flatMap((answer, index) => (answer ? [[asked[index]!, answer.cluster]] : [])));
+	}
+
+	async #askToJoin(
+		address: string,
+		member: NewMember,
+		clusters: ClustersByAddress,
+		signal?: AbortSignal,
+	): Promise<JoinWelcome> {
 		const {cluster, nextId, version} = await unlessAborted(this.#request(address, joinTimeoutMs), signal);
+		// Check again, because this node may have been too slow for `#clustersAt`.
+		assertOneCluster(clusters.set(address, cluster));
 		if (version > 0) assertImplemented(member, version, `the cluster at ${address}`);
 		const join = {
 			address: member.address,
