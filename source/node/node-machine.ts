@@ -135,6 +135,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		const {snapshotBytes = defaultSnapshotBytes} = this.#options.application;
 		// Once there is a snapshot of the new version, the next release can drop the code for the earlier ones.
 		if (this.logVersion.slot > this.#snapshots.latest.slot) return true;
+		if (this.#snapshots.isLatestDamaged) return true;
 		// Raise the threshold for a large state, so it is not rewritten after every few commands.
 		return (
 			journalBytes > Math.max(snapshotBytes, Math.min(this.#snapshots.latest.bytes, 2 * defaultSnapshotBytes))
@@ -148,7 +149,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		// Retain the log written during a peer's download, or the peer would need another snapshot. That log is
 		// smaller than the snapshot as long as the link is at least twice as fast as the command rate.
 		const extraRetainBytes = snapshots.isBeingDownloaded ? 2 * snapshots.latest.bytes : 0;
-		if (appliedSlot === snapshots.latest.slot)
+		if (appliedSlot === snapshots.latest.slot && !snapshots.isLatestDamaged)
 			return {persist: async () => snapshots.latest, release, extraRetainBytes};
 		const content = this.#fetched?.slot === appliedSlot ? this.#fetched.content : this.#tryToEncode();
 		this.#fetched = undefined;
@@ -222,7 +223,9 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 			const {data, fromByte: offset} = part;
 			transfers.sendPage(to, part, {offset, bytes: data.length, hasMore: offset + data.length < part.bytes});
 		};
-		this.#snapshots.readPart(position, maxBytes).then(guard(send), fail);
+		const onDamage = (problem: string) =>
+			this.#options.log(`${problem}: a new snapshot replaces it; check this node's disk`);
+		this.#snapshots.readPart(position, maxBytes, onDamage).then(guard(send), fail);
 	}
 
 	#install(content: Buffer): void {

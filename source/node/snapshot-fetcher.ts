@@ -35,8 +35,8 @@ export const hashOf = (content: Buffer): string => hash('sha256', content);
  * snapshot.
  */
 const sourceTimeoutMs = 3000;
-/** How long a peer is avoided after it has sent a damaged snapshot. */
-const avoidMs = 30_000;
+/** How long a peer is avoided after it has sent a damaged snapshot. It may be the only source. */
+const avoidMs = 5000;
 /** Interval between the log lines of a long download. */
 const progressMs = 3000;
 
@@ -116,6 +116,8 @@ export class SnapshotFetcher {
 		const {appliedSlot, now} = this.#options;
 		const known = this.#downloads.get(from);
 		if (known?.hash === hash) return fromByte === known.length ? known : undefined;
+		// The peer has replaced a damaged snapshot with another one of the same slot, so start over.
+		if (known?.slot === slot) this.#downloads.delete(from);
 		if (fromByte > 0 || slot <= appliedSlot() || slot < (known?.slot ?? 0)) return undefined;
 		const download = {slot, bytes, hash, parts: [], length: 0, logAtMs: now() + progressMs, isLogged: false};
 		this.#downloads.set(from, download);

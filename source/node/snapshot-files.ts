@@ -1,3 +1,4 @@
+import {createHash, type Hash} from 'node:crypto';
 import {join} from 'node:path';
 import {storageLostError} from '../common/errors.ts';
 import {unlessMissing} from '../common/system-errors.ts';
@@ -16,7 +17,8 @@ type SnapshotOffset = {readonly snapshot: LogPoint; readonly offset: number};
 /**
  * The snapshot files of a node. The journal identifies its starting snapshot by slot, length and hash, so a
  * new snapshot is written first, then a journal that starts from it, and only then is the older one removed.
- * A snapshot that a peer is downloading is pinned; otherwise a slow download would restart forever.
+ * A snapshot that a peer is downloading is pinned; otherwise a slow download would restart forever. It is
+ * verified as it is sent, and never sent again once it has turned out to be damaged.
  */
 export class SnapshotFiles {
 	readonly #host: Pick<Host, 'clock' | 'disk'>;
@@ -24,6 +26,9 @@ export class SnapshotFiles {
 	#latest: LogPoint;
 	/** The snapshots that peers are downloading, by slot. */
 	readonly #pinned = new Map<Slot, {readonly snapshot: LogPoint; readonly untilMs: number}>();
+	/** The running hash of the first `bytes` of each snapshot that is being sent. */
+	readonly #sent = new WeakMap<LogPoint, {readonly hash: Hash; readonly bytes: number}>();
+	readonly #damaged = new WeakSet<LogPoint>();
 
 	constructor(host: Pick<Host, 'clock' | 'disk'>, directory: string, latest = logStart) {
 		this.#host = host;
@@ -34,6 +39,11 @@ export class SnapshotFiles {
 	/** The snapshot at which the journal starts; `logStart` if none was ever taken. */
 	get latest(): LogPoint {
 		return this.#latest;
+	}
+
+	/** True if `readPart` has found the latest snapshot damaged, so that it has to be replaced. */
+	get isLatestDamaged(): boolean {
+		return this.#damaged.has(this.#latest);
 	}
 
 	/** True if a peer has recently asked for a part of a snapshot. */
@@ -73,23 +83,53 @@ export class SnapshotFiles {
 
 	/**
 	 * Returns the position at which a peer's download continues, and pins that snapshot. Falls back to the
-	 * start of the latest snapshot if the requested one is gone; undefined if there is no snapshot.
+	 * start of the latest snapshot if the requested one is gone; undefined if there is no intact snapshot.
 	 */
 	locate({slot, fromByte}: SnapshotRequest): SnapshotOffset | undefined {
 		const snapshot = this.#pinned.get(slot)?.snapshot ?? this.#latest;
-		if (snapshot.slot === logStart.slot) return undefined;
+		if (snapshot.slot === logStart.slot || this.#damaged.has(snapshot)) return undefined;
 		this.#pinned.set(snapshot.slot, {snapshot, untilMs: this.#host.clock.now() + pinMs});
 		return {snapshot, offset: slot === snapshot.slot && fromByte < snapshot.bytes ? fromByte : 0};
 	}
 
-	/** Reads a part of a snapshot. Resolves with undefined if its file is gone. */
-	async readPart({snapshot, offset}: SnapshotOffset, maxBytes: number): Promise<SnapshotPart | undefined> {
+	/**
+	 * Reads a part of a snapshot. Resolves with undefined if the file is missing or damaged, and calls
+	 * `onDamage` with a description the first time.
+	 */
+	async readPart(
+		{snapshot, offset}: SnapshotOffset,
+		maxBytes: number,
+		onDamage: (problem: string) => void,
+	): Promise<SnapshotPart | undefined> {
 		const {slot, bytes, hash} = snapshot;
-		const part = await unlessMissing(
-			this.#host.disk.readRange(this.#pathOf(slot), offset, Math.min(maxBytes, bytes - offset)),
-		);
-		if (!part?.length) return undefined;
-		return {type: 'snapshotPart', slot, fromByte: offset, bytes, hash, data: part.toString('latin1')};
+		const path = this.#pathOf(slot);
+		const length = Math.min(maxBytes, bytes - offset);
+		const part = await unlessMissing(this.#host.disk.readRange(path, offset, length));
+		if (this.#damaged.has(snapshot)) return undefined;
+		if (part?.length === length && this.#verify({snapshot, offset}, part))
+			return {type: 'snapshotPart', slot, fromByte: offset, bytes, hash, data: part.toString('latin1')};
+		this.#damaged.add(snapshot);
+		this.#pinned.delete(slot);
+		onDamage(`${path} is ${part ? 'damaged' : 'missing'}`);
+		return undefined;
+	}
+
+	/**
+	 * Adds the new bytes of a part to the running hash, which saves reading the file twice. Returns false if
+	 * they complete the snapshot, and its hash is wrong.
+	 */
+	#verify({snapshot, offset}: SnapshotOffset, part: Buffer): boolean {
+		const {hash, bytes} = this.#sent.get(snapshot) ?? {hash: createHash('sha256'), bytes: 0};
+		const end = offset + part.length;
+		if (bytes < offset || bytes >= end) return true;
+		hash.update(part.subarray(bytes - offset));
+		if (end < snapshot.bytes) {
+			this.#sent.set(snapshot, {hash, bytes: end});
+			return true;
+		}
+
+		this.#sent.delete(snapshot);
+		return hash.digest('hex') === snapshot.hash;
 	}
 
 	#pathOf(slot: Slot): string {

@@ -1,4 +1,5 @@
-import {readdirSync} from 'node:fs';
+import {readdirSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import type {SnapshotRequest} from '../../source/node/snapshot-fetcher.ts';
 import {SnapshotFetcher} from '../../source/node/snapshot-fetcher.ts';
@@ -31,11 +32,13 @@ function createTransfer() {
 	/** Answers the oldest request after a second. */
 	const answer = async (damage = (data: string) => data) => {
 		const [peer, request] = requests.shift()!;
-		const part = (await peers[peer]!.readPart(peers[peer]!.locate(request)!, partBytes))!;
+		const part = await peers[peer]!.readPart(peers[peer]!.locate(request)!, partBytes, line =>
+			lines.push(line),
+		);
 		clock.advance(1000);
-		fetcher.onPart(peer, {...part, data: damage(part.data)});
+		if (part) fetcher.onPart(peer, {...part, data: damage(part.data)});
 	};
-	return {answer, clock, directories, fetcher, installed, lines, requests, takeSnapshot};
+	return {answer, clock, directories, fetcher, installed, lines, peers, requests, takeSnapshot};
 }
 
 describe('a snapshot transfer', () => {
@@ -71,6 +74,26 @@ describe('a snapshot transfer', () => {
 		await answer();
 		clock.advance(30_001);
 		expect(askedAfterHeartbeats(0)).toEqual([[0, partBytes]]);
+	});
+
+	test('starts over if the sender has replaced its snapshot with another one of the same slot', async () => {
+		const {answer, clock, directories, fetcher, installed, peers, requests, takeSnapshot} = createTransfer();
+		const owner = peers[0]!;
+		await takeSnapshot(0, 1);
+		writeFileSync(join(directories[0], 'snapshot-1'), `7${'1'.repeat(5 * partBytes - 1)}`);
+		fetcher.requestFrom(0);
+		while (requests.length > 0) await answer();
+		expect([owner.isLatestDamaged, installed]).toEqual([true, []]);
+
+		const rewritten = 'r'.repeat(5 * partBytes);
+		await owner.setLatest(await owner.write(1, Buffer.from(rewritten)));
+		for (let heartbeat = 0; heartbeat < 2; heartbeat++) {
+			clock.advance(4000);
+			fetcher.requestFrom(0);
+			while (requests.length > 0) await answer();
+		}
+
+		expect([owner.isLatestDamaged, installed]).toEqual([false, [rewritten]]);
 	});
 
 	test('switches to another peer if a snapshot is damaged', async () => {

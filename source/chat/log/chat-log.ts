@@ -203,6 +203,7 @@ export class ChatLog {
 
 	/**
 	 * Reads up to `maxBytes` from byte `from` for a peer, ending at a mark or the end of the log if possible.
+	 * Rejects with a UserError if the file is too short, or if the section that the part completes is damaged.
 	 */
 	async readPart(from: number, maxBytes: number): Promise<LogPart> {
 		const end = this.#end;
@@ -210,6 +211,11 @@ export class ChatLog {
 		const known = isNear(end) ? end : this.#marks.findLast(mark => isNear(mark) && mark.bytes > from);
 		const length = (known?.bytes ?? Math.min(from + maxBytes, end.bytes)) - from;
 		const bytes = await readAt(this.#file, from, Math.max(0, length));
+		if (length > 0 && (known || bytes.length < length)) {
+			const start = this.#marks[this.#lastMark(mark => mark.bytes <= from)]!;
+			for await (const _ of readSlots(this.#path, this.#file, start, known ?? end, this.#redacted));
+		}
+
 		// Look up redactions after the read, since texts may have been redacted while it was in progress.
 		const redacted = [...this.#redacted.values()].filter(({texts}) =>
 			texts.some(([start, to]) => to > from && start < from + length),

@@ -1,0 +1,99 @@
+import {openNode} from '../../source/node/open-node.ts';
+import type {NodeOptions} from '../../source/node/options.ts';
+import type {RunningNode} from '../../source/node/running-node.ts';
+import {noFaults} from '../simulation/fault-kinds.ts';
+import {hostOf} from '../simulation/faulty-links.ts';
+import {JoinNetwork} from '../simulation/membership/join-channel.ts';
+import {SimulatedMachine} from '../simulation/simulated-machine.ts';
+import {defaultSettings, toLibrarySettings} from '../simulation/simulation.ts';
+import {msPerUnit, World} from '../simulation/world.ts';
+
+type Options = Partial<NodeOptions<unknown, unknown, unknown>>;
+
+/** The simulated time within which an awaited condition must hold. */
+const patienceMs = 30_000;
+
+export const addressOf = (machine: number): string => `${hostOf(machine)}:1`;
+
+/**
+ * Nodes on simulated machines, without faults other than those that a test injects. By default, their state
+ * is the number of commands that they have applied.
+ */
+export class SimulatedNodes extends World {
+	readonly joinNetwork = new JoinNetwork();
+	readonly machines = this.ids.map(id => new SimulatedMachine(this, id));
+	/** The lines that each machine has logged. */
+	readonly lines = this.ids.map((): string[] => []);
+	/** The errors that were passed to `onStop`, by machine. */
+	readonly stops = new Map<number, Error>();
+
+	constructor(machines: number) {
+		super(1, machines, noFaults);
+	}
+
+	/** Starts a node in a new process. With an empty directory, it joins machine 0 unless told otherwise. */
+	start(id: number, options: Options = {}): Promise<RunningNode> {
+		const machine = this.machines[id]!;
+		machine.crash();
+		const process = machine.spawn();
+		const environment = {
+			...process.environment,
+			settings: toLibrarySettings(defaultSettings),
+			joinChannel: this.joinNetwork.channelOf(process),
+		};
+		let count = 0;
+		const application = {
+			directory: '/node',
+			address: addressOf(id),
+			join: [addressOf(0)],
+			apply: () => ++count,
+			snapshot: () => count,
+			restore(state: unknown) {
+				count = state as number;
+			},
+			onStop: (error: Error) => this.stops.set(id, error),
+			...options,
+		};
+		return this.result(openNode(application, environment, line => this.lines[id]!.push(line)));
+	}
+
+	/** Founds a cluster on the first `size` machines. Of an even number, the last one has no vote. */
+	async startCluster(size: number, optionsOf: (id: number) => Options = () => ({})): Promise<RunningNode[]> {
+		const nodes: RunningNode[] = [];
+		for (let id = 0; id < size; id++) {
+			nodes.push(await this.start(id, {found: id === 0, ...optionsOf(id)}));
+			const voters = id + 1 - (id % 2);
+			await this.until(() =>
+				nodes.every(node => {
+					const {leader, members} = node.status();
+					const votes = members.filter(({isVoting}) => isVoting).length;
+					return leader !== undefined && members.length === id + 1 && votes === voters;
+				}),
+			);
+		}
+
+		return nodes;
+	}
+
+	/** Runs the simulation for this many simulated milliseconds. */
+	runFor(ms: number): Promise<void> {
+		return this.advance(ms / msPerUnit);
+	}
+
+	/** Runs the simulation until the condition holds. Rejects if that takes too long. */
+	async until(condition: () => boolean): Promise<void> {
+		const end = this.eventQueue.now + patienceMs / msPerUnit;
+		while (!condition()) {
+			if (this.eventQueue.now > end) throw new Error(`still waiting for ${condition}`);
+			await this.advance(2);
+		}
+	}
+
+	/** Runs the simulation until the promise settles, and settles like it. */
+	async result<Value>(promise: Promise<Value>): Promise<Value> {
+		let isSettled = false;
+		void Promise.allSettled([promise]).then(() => (isSettled = true));
+		await this.until(() => isSettled);
+		return promise;
+	}
+}
