@@ -724,10 +724,10 @@ const replicaMutants: readonly Mutant[] = [
 		'test chat/log/power-cuts',
 		'await chatLog.sync();',
 	]),
-	...mutantsOf('source/chat/log/recover-chat.ts', [
+	...mutantsOf('source/chat/log/redactions.ts', [
 		'recovery erases texts whose redaction records are not durable',
 		'test chat/log/power-cuts erases no text',
-		'if (redacted.size > 0) await disk.syncDirectory(dirname(paths.redactions));',
+		'await writeAtomically(path, lines, disk);',
 	]),
 	...mutantsOf(
 		'source/chat/log/log-fetcher.ts',
@@ -904,21 +904,18 @@ const storageMutants: readonly Mutant[] = [
 			'await file.truncate(end.bytes);',
 		],
 	),
-	...mutantsOf(
-		'source/chat/log/log-file.ts',
-		[
-			'the chat log ignores a short write',
-			'test chat/log/power-cuts',
-			'from += count;',
-			'from = bytes.length;',
-		],
-		[
-			'the hash of the chat log is not verified',
-			'test chat/log/chat-log a flipped bit fails reads',
-			'if (end.hash !== to.hash)',
-			"if (end.hash === '')",
-		],
-	),
+	...mutantsOf('source/chat/log/write-at.ts', [
+		'the chat log ignores a short write',
+		'test chat/log/power-cuts',
+		'from += count;',
+		'from = bytes.length;',
+	]),
+	...mutantsOf('source/chat/log/log-file.ts', [
+		'the hash of the chat log is not verified',
+		'test chat/log/chat-log a flipped bit fails reads',
+		'if (end.hash !== to.hash)',
+		"if (end.hash === '')",
+	]),
 	...mutantsOf('source/chat/backup/verify.ts', [
 		'the end of the chat log is not compared with the journal',
 		'test chat/backup/verify reports the offset from which',

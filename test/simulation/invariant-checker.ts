@@ -164,7 +164,7 @@ export class InvariantChecker {
 
 	/** Records the first submission of a client request. */
 	onSubmitted(request: Request | ClientRequest) {
-		if (request.type === 'raiseLogVersion') return;
+		if (!('client' in request)) return;
 		if (request.type !== 'message') {
 			this.#openings.add(request.client);
 			return;
@@ -555,6 +555,7 @@ export class InvariantChecker {
 
 	validity(slot: Slot, value: ChatValue) {
 		for (const request of value.requests) {
+			if (request.type === 'fillSlot') continue;
 			const isMessage = request.type === 'message';
 			const isOpening = !isMessage && 'client' in request && this.#openings.has(request.client);
 			const isSaid =

@@ -75,18 +75,26 @@ export class SimulatedClient implements SessionClient {
 		void this.#session.open();
 	}
 
-	/** Submits a message. Returns false if the previous message has no result yet. */
-	submit(text = `${this.name} says ${this.submittedCount + 1}`): boolean {
+	/**
+	 * Submits a message, by default to a varying target. Returns false if the previous message has no result
+	 * yet.
+	 */
+	submit(text = `${this.name} says ${this.submittedCount + 1}`, destination?: Destination): boolean {
 		if (this.isWaiting) return false;
 		this.submittedCount++;
 		this.#text = text;
 		this.#submittedAt = this.#simulation.eventQueue.now;
 		if (this.competesForName) this.#competeForName();
-		const target = this.#target();
+		const target = destination ?? this.#target();
 		const kind = target?.reference?.kind;
 		const onResult = (result: SubmitResult) => this.#onCompleted(text, target, result);
 		this.#session.submitUntracked(kind === 'react' || kind === 'delete' ? '' : text, onResult, target);
 		return true;
+	}
+
+	/** Deletes the last message that was acknowledged. */
+	deleteLastMessage(): void {
+		this.submit(undefined, {reference: {kind: 'delete', position: this.#lastPosition}});
 	}
 
 	/** Submits `count` messages, with random pauses below `pause`. */

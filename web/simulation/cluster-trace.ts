@@ -27,6 +27,7 @@ function nameOf({next, requests}: Value<Request>): string {
 	const [request] = requests;
 	if (!request) return next ? 'voters' : noOpName;
 	if (requests.length > 1) return `${requests.length} requests`;
+	if (request.type === 'fillSlot') return noOpName;
 	if (request.type !== 'message') return request.type === 'openSession' ? 'session' : 'setup';
 	// Load test messages have random text, which is not worth showing.
 	if (isLoad(request)) return '1 request';

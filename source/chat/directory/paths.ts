@@ -34,7 +34,7 @@ export type ReplicaPaths = {
 	/** A cache of the replicated state; see `writeStateCache`. May not exist. */
 	readonly snapshot: string;
 	readonly chatLog: string;
-	/** The redactions applied to the chat log; see `writeRedactions`. May not exist. */
+	/** The redactions applied to the chat log; see `appendRedactions`. May not exist. */
 	readonly redactions: string;
 	readonly journalLengths: string;
 	/** The saved read marks; see `saveReadMarks`. May not exist. */

@@ -71,7 +71,7 @@ const maxQueuedUntrusted = 2000;
  */
 const sessionBytes = 8192;
 /**
- * Extra write budget charged per kind of reference: amendments stay in memory, and a deletion forces two
+ * Extra write budget charged per kind of reference: amendments stay in memory, and a deletion causes
  * checkpoints.
  */
 const referenceBytes = {reply: 0, react: 1024, edit: 4096, delete: 32_768};
@@ -152,7 +152,7 @@ export class RequestIntake {
 	}
 
 	reject(requests: readonly Request[], reason: string): void {
-		const submitted = requests.filter(request => request.type !== 'raiseLogVersion');
+		const submitted = requests.filter(request => 'client' in request);
 		if (submitted.length === 0) return;
 		this.#options.onRejected(submitted.map(request => createRejection(request, 'busy', reason)));
 	}

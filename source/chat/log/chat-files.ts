@@ -5,7 +5,7 @@ import type {RedactedSlot} from '../state/redaction.ts';
 import type {StateSnapshot} from '../state/replicated-state.ts';
 import type {ChatLog, LogPart} from './chat-log.ts';
 import type {ChatStorage} from './chat-machine.ts';
-import {writeRedactions} from './redactions.ts';
+import {appendRedactions} from './redactions.ts';
 import {writeStateCache} from './state-cache.ts';
 
 type ChatFilesOptions = Pick<MachineContext<never>, 'guard' | 'fail'> & {
@@ -35,20 +35,18 @@ export class ChatFiles implements ChatStorage {
 
 	checkpoint(state: StateSnapshot): Checkpoint {
 		const {chatLog, host, paths} = this.#options;
-		let hasRedactions = false;
 		let marks: readonly LogPoint[] = [];
 		return {
 			async persist() {
 				await chatLog.sync();
-				const redacted = await chatLog.redact(state.references.erased);
-				hasRedactions = redacted.size > 0;
-				if (hasRedactions) await writeRedactions(paths.redactions, redacted, host.disk);
+				const records = await chatLog.redact(state.references.erased);
+				if (records.length > 0) await appendRedactions(paths.redactions, records, host.disk);
 				marks = chatLog.marks.filter(({bytes}) => bytes <= state.end.bytes);
 				return state.end;
 			},
 			async release({bytes}) {
 				// Erase the texts only now, because recovery would rewrite them from the old journal.
-				if (hasRedactions) await chatLog.overwriteTexts(bytes);
+				await chatLog.overwriteTexts(bytes);
 				// Write the cache last, so that the journal already has the hash that the cache is checked against.
 				await writeStateCache(paths.snapshot, {state, marks}, host.disk);
 			},

@@ -8,7 +8,8 @@ import {kindOf} from '../state/log-lines.ts';
 import type {LogSlot} from '../state/log-walk.ts';
 import {findText, type RedactedSlot, type RedactedSlots, withoutTexts} from '../state/redaction.ts';
 import type {ChatMessage} from '../state/types.ts';
-import {chatLogDamaged, linesOf, overwriteTexts, readAt, readSlots, writeAt} from './log-file.ts';
+import {chatLogDamaged, linesOf, overwriteTexts, readAt, readSlots} from './log-file.ts';
+import {writeAt} from './write-at.ts';
 
 /**
  * The distance between marks, the log's sparse index. Reads and checks always cover whole mark-to-mark
@@ -57,8 +58,10 @@ export class ChatLog {
 	#end: LogPoint;
 	/** The positions whose texts are in `#redacted`, or were blank already. */
 	readonly #redactedPositions = new Set<number>();
+	/** The slots in `#redacted` whose latest record `redact` has not returned yet. */
+	readonly #unrecorded = new Set<Slot>();
 	/** The slots in `#redacted` that may still have texts in the file. */
-	readonly #pendingOverwrites: Set<Slot>;
+	readonly #pendingOverwrites = new Set<Slot>();
 	/** The index of the mark at which the next scrub step starts. */
 	#checked = 0;
 	#finalError: Error | undefined;
@@ -101,7 +104,8 @@ export class ChatLog {
 		this.#file = file;
 		this.#marks = marks;
 		this.#redacted = redacted;
-		this.#pendingOverwrites = new Set(redacted.keys());
+		// Recovery has overwritten the texts up to `end`, and the journal is going to rewrite the later slots.
+		for (const slot of redacted.keys()) if (slot > end.slot) this.#pendingOverwrites.add(slot);
 		this.#end = end;
 		this.#onError = onError;
 	}
@@ -115,7 +119,7 @@ export class ChatLog {
 	 * never after an error. `redacted` lists the slots that arrived with texts already erased.
 	 */
 	append(text: string, end: LogPoint, done: () => void, redacted: readonly RedactedSlot[] = []): void {
-		for (const slot of redacted) this.#redacted.set(slot.slot, slot);
+		for (const slot of redacted) this.#addRecord(slot);
 		this.#enqueue(Buffer.from(text), end, error => {
 			if (!error) done();
 		});
@@ -217,12 +221,30 @@ export class ChatLog {
 		}
 
 		// Look up redactions after the read, since texts may have been redacted while it was in progress.
-		const redacted = [...this.#redacted.values()].filter(({texts}) =>
-			texts.some(([start, to]) => to > from && start < from + length),
-		);
+		const redacted = this.#recordsBetween(from, from + length);
 		const part = {hash: known?.hash, logBytes: end.bytes};
 		if (redacted.length === 0) return {...part, bytes};
 		return {...part, redacted, bytes: redacted.reduce((rest, slot) => withoutTexts(rest, from, slot), bytes)};
+	}
+
+	/** Returns the records with a text in this range of bytes. */
+	#recordsBetween(from: number, to: number): readonly RedactedSlot[] {
+		const first = this.#marks[this.#lastMark(({bytes}) => bytes <= from)]!;
+		const last = this.#marks[this.#lastMark(({bytes}) => bytes < to) + 1] ?? this.#end;
+		// Search the shorter of the two lists: a trimmed log may skip millions of slots.
+		const length = last.slot - first.slot;
+		const slots =
+			length < this.#redacted.size
+				? Array.from({length}, (_, index) => first.slot + 1 + index)
+				: [...this.#redacted.keys()];
+		return slots
+			.flatMap(slot => this.#redacted.get(slot) ?? [])
+			.filter(({texts}) => texts.some(([start, end]) => end > from && start < to));
+	}
+
+	#addRecord(record: RedactedSlot): void {
+		this.#redacted.set(record.slot, record);
+		this.#unrecorded.add(record.slot);
 	}
 
 	/** Verifies the next part of the file. Rejects with a UserError if it is damaged. */
@@ -255,9 +277,10 @@ export class ChatLog {
 
 	/**
 	 * Hides the texts of the given messages from all future reads. The messages must already be in the file.
-	 * Resolves with the redaction records, which must be made durable before `overwriteTexts`.
+	 * Resolves with the records that are new since the last call, which must be made durable before
+	 * `overwriteTexts`.
 	 */
-	async redact(positions: readonly number[]): Promise<RedactedSlots> {
+	async redact(positions: readonly number[]): Promise<readonly RedactedSlot[]> {
 		const added = positions.filter(position => !this.#redactedPositions.has(position));
 		let mark = 0;
 		let slots: readonly LogSlot[] = [];
@@ -277,11 +300,13 @@ export class ChatLog {
 			const {slot, hash} = end;
 			const texts = [...(this.#redacted.get(slot)?.texts ?? []), found];
 			const redactedHash = nextHash(before.hash, withoutTexts(lines, before.bytes, {texts}));
-			this.#redacted.set(slot, {slot, texts, hash, redactedHash});
+			this.#addRecord({slot, texts, hash, redactedHash});
 			this.#pendingOverwrites.add(slot);
 		}
 
-		return this.#redacted;
+		const records = Array.from(this.#unrecorded, slot => this.#redacted.get(slot)!);
+		this.#unrecorded.clear();
+		return records;
 	}
 
 	/**

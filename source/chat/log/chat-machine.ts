@@ -15,6 +15,7 @@ import type {ChatDecision, ChatMessage, ChatValue, Request, RequestResult} from 
 import type {LogPart} from './chat-log.ts';
 import type {ChatMembers} from './chat-members.ts';
 import {membersOf} from './chat-members.ts';
+import {ErasureSchedule} from './erasure-schedule.ts';
 import type {FetchedSlot} from './log-fetcher.ts';
 import {LogFetcher} from './log-fetcher.ts';
 
@@ -22,6 +23,11 @@ import {LogFetcher} from './log-fetcher.ts';
 type AppliedSlot = {readonly text: string; readonly end: LogPoint};
 /** The maximum length of one append, unless a single slot is longer. */
 const maxAppended = 65_536;
+
+/** Whether a slot holds a message request that was not posted in it, such as a duplicate. */
+const hasUnloggedMessage = ({requests}: ChatValue, {messages}: ApplyResult): boolean =>
+	messages.length < requests.length &&
+	messages.length < requests.filter(({type}) => type === 'message').length;
 
 /**
  * The storage for a replica's chat log. Callbacks run in call order, and never after the replica has stopped.
@@ -83,8 +89,9 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	#restoredAt: Slot = 0;
 	/** The length of the chat log at the last checkpoint. */
 	#checkpointBytes: number;
-	/** The number of redacted messages at the second-to-last and at the last checkpoint. */
-	#checkpointRedactions: readonly [number, number];
+	readonly #erasure: ErasureSchedule;
+	/** The number of erased texts that `#erasure` knows of. */
+	#erasedCount = 0;
 
 	constructor(options: ChatMachineOptions<Storage>) {
 		const {state, storage, cluster, transfers, clock} = options;
@@ -94,7 +101,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		this.#options = options;
 		this.#members = membersOf(cluster, state.replicas.state);
 		this.#checkpointBytes = state.end.bytes;
-		this.#checkpointRedactions = [0, state.references.erased.size];
+		this.#erasure = new ErasureSchedule(clock.now);
 		this.#fetcher = new LogFetcher({
 			transfers,
 			clock,
@@ -138,6 +145,8 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		for (const {slot, value} of decisions) {
 			const result = this.state.apply(slot, value);
 			slots.push({text: result.logText, end: this.state.end});
+			// An election can decide a request again after its message has been deleted.
+			if (hasUnloggedMessage(value, result)) this.clearJournal();
 			// There are no listeners during journal replay, and collecting its results would waste memory.
 			if (this.listeners.length === 0) continue;
 			messages.push(...result.messages);
@@ -156,10 +165,19 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		return this.state.hashAt(slot);
 	}
 
+	/**
+	 * Schedules the checkpoints that remove the votes and decisions up to the applied slot from the journal,
+	 * because they may hold an erased text. Does nothing in a chat that has never erased one.
+	 */
+	clearJournal(): void {
+		if (this.state.references.erased.size > 0) this.#erasure.request();
+	}
+
 	isCheckpointDue(journalBytes: number): boolean {
-		// A redaction needs two checkpoints: the journal started by the first may still hold a late vote that
-		// contains the text.
-		if (this.state.references.erased.size > this.#checkpointRedactions[0]) return true;
+		const {size} = this.state.references.erased;
+		if (size !== this.#erasedCount) this.clearJournal();
+		this.#erasedCount = size;
+		if (this.#erasure.isDue) return true;
 		// Check both sizes: elections grow only the journal, and a state transfer grows only the chat log.
 		const logBytes = this.state.end.bytes - this.#checkpointBytes;
 		return Math.max(journalBytes, logBytes) > this.#options.cluster.checkpointBytes;
@@ -169,7 +187,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		if (this.#isBeforeRestore) return undefined;
 		const state = this.state.state();
 		this.#checkpointBytes = state.end.bytes;
-		this.#checkpointRedactions = [this.#checkpointRedactions[1], state.references.erased.length];
+		this.#erasure.onCheckpoint();
 		return this.storage.checkpoint(state);
 	}
 

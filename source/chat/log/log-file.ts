@@ -12,6 +12,7 @@ import type {LogSlot} from '../state/log-walk.ts';
 import {LogWalk} from '../state/log-walk.ts';
 import type {RedactedSlot, RedactedSlots} from '../state/redaction.ts';
 import {readRedactions} from './redactions.ts';
+import {writeAt} from './write-at.ts';
 
 /** The size of one read, small enough to verify in a few milliseconds. */
 const chunkBytes = 65_536;
@@ -29,18 +30,6 @@ export async function readAt(
 	const buffer = spare && spare.length >= length ? spare : Buffer.allocUnsafe(length);
 	const {bytesRead} = await file.read(buffer, 0, length, offset);
 	return buffer.subarray(0, bytesRead);
-}
-
-/**
- * Writes synchronously to the page cache, resuming after short writes (as on a nearly full disk). Throws on
- * error.
- */
-export function writeAt(file: LogFile, bytes: Buffer, position: number): void {
-	for (let from = 0; from < bytes.length; ) {
-		const count = file.write(bytes, from, bytes.length - from, position + from);
-		if (count === 0) throw new Error('no bytes were written');
-		from += count;
-	}
 }
 
 /** Overwrites the redacted texts in a chat.log with spaces, up to `toByte`, and syncs the file. */
@@ -87,7 +76,7 @@ export function withRedactions(
 		redacted,
 		async read(...range) {
 			const result = await file.read(...range);
-			// Every redaction makes the record longer.
+			// Every redaction makes the file longer.
 			const bytes = (await unlessMissing(stat(redactions)))?.size ?? 0;
 			if (bytes !== knownBytes)
 				for (const [slot, each] of await readRedactions(redactions, systemDisk)) redacted.set(slot, each);

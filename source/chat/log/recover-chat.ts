@@ -1,4 +1,3 @@
-import {dirname} from 'node:path';
 import type {Logger} from '../../common/logger.ts';
 import type {Disk, LogPoint, ReadableFile} from '../../replication/index.ts';
 import {logStart} from '../../replication/index.ts';
@@ -7,7 +6,7 @@ import type {RedactedSlots} from '../state/redaction.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
 import {addMark, ChatLog} from './chat-log.ts';
 import {linesOf, logProgress, overwriteTexts, readSlots} from './log-file.ts';
-import {readRedactions} from './redactions.ts';
+import {recoverRedactions} from './redactions.ts';
 import {readStateCache, type StateCache, writeStateCache} from './state-cache.ts';
 
 type RecoverOptions = {
@@ -32,10 +31,7 @@ export async function recoverChat(options: RecoverOptions): Promise<{
 	readonly chatLog: ChatLog;
 }> {
 	const {disk, paths, start, onError} = options;
-	const redacted = await readRedactions(paths.redactions, disk);
-	// After a kill, the rename of the redactions file may exist only in the page cache. Make it durable before
-	// recovery erases the texts that it lists, or a power cut would leave a log that cannot be verified.
-	if (redacted.size > 0) await disk.syncDirectory(dirname(paths.redactions));
+	const redacted = await recoverRedactions(paths.redactions, disk);
 	const {chat, marks, founding} = await recoverState(options, start, redacted);
 	const {erased} = chat.references;
 	// Opening truncates the chat log, which is safe because the journal has everything after that point.

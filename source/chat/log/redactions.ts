@@ -1,25 +1,67 @@
+/**
+ * The `redactions` file, which holds the records needed to verify chat.log's hash chain across erased texts.
+ * Each checkpoint appends one checksummed line with its new records. A later record of a slot replaces an
+ * earlier one.
+ */
+import {dirname} from 'node:path';
+import {unlessMissing} from '../../common/system-errors.ts';
+import type {Slot} from '../../consensus/index.ts';
 import type {Disk} from '../../replication/index.ts';
 import {decodeChecksummed, encodeChecksummed, writeAtomically} from '../../replication/index.ts';
-import {decodeRedactedSlot, type RedactedSlots} from '../state/redaction.ts';
+import {decodeRedactedSlot, type RedactedSlot, type RedactedSlots} from '../state/redaction.ts';
+import {writeAt} from './write-at.ts';
+
+const newline = 10;
 
 /**
- * Stores the records needed to verify chat.log's hash chain across redacted texts. They must be durable
- * before the texts are overwritten, and before the journal is compacted past redacted lines fetched from a
- * peer.
+ * Appends records durably. That must happen before their texts are overwritten, and before the journal is
+ * compacted past redacted lines fetched from a peer. Call `recoverRedactions` first.
  */
-export const writeRedactions = (path: string, slots: RedactedSlots, disk: Disk): Promise<void> =>
-	writeAtomically(path, encodeChecksummed({slots: [...slots.values()]}), disk);
+export async function appendRedactions(
+	path: string,
+	slots: readonly RedactedSlot[],
+	disk: Disk,
+): Promise<void> {
+	const file = await disk.openLog(path);
+	try {
+		writeAt(file, Buffer.from(encodeChecksummed({slots})), await file.size());
+		await file.datasync();
+	} finally {
+		await file.close();
+	}
+
+	await disk.syncDirectory(dirname(path));
+}
 
 /**
- * Reads the redaction records. Returns none if the file is missing (the usual case) or damaged; a chat.log
- * with erased texts then fails verification.
+ * Reads the records. Returns none if the file is missing (the usual case), and skips a torn or damaged line;
+ * if its texts have been erased, chat.log then fails verification.
  */
-export async function readRedactions(path: string, disk: Disk): Promise<RedactedSlots> {
-	const {slots = []} = decodeChecksummed((await disk.readPrivateFile(path))?.text ?? '') ?? {};
-	return new Map(
-		(slots as readonly unknown[]).flatMap(data => {
-			const slot = decodeRedactedSlot(data);
-			return slot ? [[slot.slot, slot] as const] : [];
-		}),
-	);
+export const readRedactions = async (path: string, disk: Disk): Promise<RedactedSlots> =>
+	decodeRedactions((await unlessMissing(disk.read(path))) ?? Buffer.alloc(0));
+
+/**
+ * Like `readRedactions`, for the replica that owns the file. Removes a torn line, and makes the records
+ * durable, so that their texts may be erased.
+ */
+export async function recoverRedactions(path: string, disk: Disk): Promise<RedactedSlots> {
+	const content = await unlessMissing(disk.read(path));
+	if (!content) return new Map();
+	const lines = content.subarray(0, content.lastIndexOf(newline) + 1);
+	// Write a new file: after a failed sync, the last line may be readable although no later sync would write it.
+	await writeAtomically(path, lines, disk);
+	return decodeRedactions(lines);
+}
+
+function decodeRedactions(content: Buffer): RedactedSlots {
+	const redacted = new Map<Slot, RedactedSlot>();
+	let start = 0;
+	for (let end = content.indexOf(newline) + 1; end > 0; end = content.indexOf(newline, start) + 1) {
+		const {slots = []} = decodeChecksummed(content.toString('utf8', start, end)) ?? {};
+		for (const slot of (slots as readonly unknown[]).map(decodeRedactedSlot))
+			if (slot) redacted.set(slot.slot, slot);
+		start = end;
+	}
+
+	return redacted;
 }

@@ -22,6 +22,7 @@ import {ChatVoters} from './chat-voters.ts';
 import {DiskSpace} from './disk-space.ts';
 import {OperatorCommands} from './operator-commands.ts';
 import {stateDiverged} from './server-errors.ts';
+import {StaleVotes} from './stale-votes.ts';
 
 /** Options for `startChatReplica`. */
 export type ChatReplicaOptions = Pick<
@@ -147,6 +148,7 @@ export class ChatReplica {
 		});
 		this.diskSpace = diskSpace;
 		replica.peers.setFreeReserves(diskSpace.freeReserves);
+		const staleVotes = new StaleVotes(replica, () => this.voters.isUpToDate && !replica.voters.isPaused);
 		replica.observe({
 			onEvents: events => this.onEvents(events),
 			onPeerReport: (peer, {freeReserves}) => diskSpace.updatePeer(peer, freeReserves),
@@ -156,6 +158,7 @@ export class ChatReplica {
 			onWake() {
 				diskSpace.measureWhenDue(core.nextDueTick === 1).catch(error => replica.fail(error));
 				diskSpace.evaluate(replica.voters.active);
+				staleVotes.check();
 			},
 		});
 	}

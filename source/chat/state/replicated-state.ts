@@ -125,6 +125,7 @@ export class ReplicatedState {
 		};
 
 		for (const request of requests) {
+			if (request.type === 'fillSlot') continue;
 			if (request.type === 'raiseLogVersion') {
 				if (!this.isObsolete(request)) add({position: this.#position, slot, logVersion: request.version});
 				continue;
@@ -202,6 +203,7 @@ export class ReplicatedState {
 	 */
 	isObsolete(request: Request): boolean {
 		if (request.type === 'raiseLogVersion') return request.version <= this.logVersion.version;
+		if (request.type === 'fillSlot') return request.slot <= this.appliedSlot;
 		if (request.type !== 'message') return this.#sessionlessResult(request) !== undefined;
 		const kind = classify(request, this.#sessions.get(request.client));
 		return kind === 'retry' || kind === 'superseded' || this.#isExpired(request, kind);
@@ -209,7 +211,7 @@ export class ReplicatedState {
 
 	/** Returns the result of an obsolete request, if its client may still be waiting for it. */
 	resultOf(request: Request): RequestResult | undefined {
-		if (request.type === 'raiseLogVersion') return undefined;
+		if (request.type === 'raiseLogVersion' || request.type === 'fillSlot') return undefined;
 		if (request.type !== 'message') return this.#sessionlessResult(request);
 		const known = this.#sessions.get(request.client);
 		const kind = classify(request, known);

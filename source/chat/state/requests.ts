@@ -24,6 +24,7 @@ const maxLatestKeys = 4096;
 
 function keyOf(request: Request): string {
 	if (request.type === 'raiseLogVersion') return `version ${request.version}`;
+	if (request.type === 'fillSlot') return `slot ${request.slot}`;
 	// Key by nonce, so that a retry of an earlier request cannot suppress the client's next one.
 	if (request.type !== 'message') return `${request.client}/${request.nonce}`;
 	const {client, session, sequence} = request;
@@ -212,6 +213,7 @@ const sessionlessSchema = v.variant('type', [
 const requestSchema = v.variant('type', [
 	sessionlessSchema,
 	v.object({type: v.literal('raiseLogVersion'), version: v.custom<number>(isLogVersion)}),
+	v.object({type: v.literal('fillSlot'), slot: count}),
 ]);
 
 const original = {position: count, nick: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRoomLength)))};

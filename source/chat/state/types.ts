@@ -11,7 +11,7 @@ export type ReplicaPlace = {
 };
 
 /** A command in the replicated log. */
-export type Request = SubmittedRequest | RaiseLogVersionRequest;
+export type Request = SubmittedRequest | RaiseLogVersionRequest | FillSlotRequest;
 
 /** A client's request, with the fields that the receiving replica adds. */
 export type SubmittedRequest = MessageRequest | SessionlessRequest;
@@ -54,6 +54,9 @@ type ChangeRequest = Sessionless & {readonly person: string} & (
 
 /** Proposed by the leader when all voters speak a newer protocol; see `LogVersion`. */
 type RaiseLogVersionRequest = {readonly type: 'raiseLogVersion'; readonly version: number};
+
+/** Takes up a slot and changes nothing. It is obsolete once `slot` has been applied; see `StaleVotes`. */
+type FillSlotRequest = {readonly type: 'fillSlot'; readonly slot: Slot};
 
 /** The destination and kind of a message. */
 export type Target = {

@@ -154,7 +154,8 @@ describe('references on a cluster', () => {
 
 /** Starts a lone replica on which a trusted person has written `count` messages, `text 1.` and so on. */
 async function startWithMessages(count: number) {
-	const cluster = await startCluster(0);
+	// Every slot makes a checkpoint due, so that a deletion does not wait for others to share one with.
+	const cluster = await startCluster(0, {checkpointBytes: 100, segmentBytes: 4096});
 	const client = cluster.connect({credentials: await cluster.operator()});
 	const session = client.session('ann');
 	for (let position = 1; position <= count; position++) await session.submit(`text ${position}.`);
@@ -173,6 +174,7 @@ async function restartWithSpies(cluster: InProcessCluster) {
 	const spies = {read: jest.fn<LogFile['read']>(), write: jest.fn<LogFile['write']>()};
 	jest.spyOn(systemDisk, 'openLog').mockImplementation(async path => {
 		const file = await openLog(path);
+		if (!path.endsWith('chat.log')) return file;
 		spies.read.mockImplementation(file.read);
 		spies.write.mockImplementation(file.write);
 		return {...file, ...spies};
@@ -197,10 +199,10 @@ describe('a deletion', () => {
 		const {cluster, session} = await startWithMessages(20);
 		await deleteFromDisk(cluster, session, 1);
 		let position = 2;
-		const {readPrivateFile} = systemDisk;
+		const {read} = systemDisk;
 		// Whenever the record of redactions has been read, it is out of date.
-		jest.spyOn(systemDisk, 'readPrivateFile').mockImplementation(async (path, ...rest) => {
-			const file = await readPrivateFile(path, ...rest);
+		jest.spyOn(systemDisk, 'read').mockImplementation(async (path, ...rest) => {
+			const file = await read(path, ...rest);
 			if (path === cluster.filePath(0, 'redactions')) await deleteFromDisk(cluster, session, position++);
 			return file;
 		});
