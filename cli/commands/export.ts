@@ -58,10 +58,17 @@ export async function exportRoom([name = mainRoom]: readonly string[], flags: Fl
 	});
 }
 
-/** Formats a message as one line, with its timestamp in the local time zone. */
+/** Formats a message as one line, with its local time and that time's offset from UTC. */
 function lineOf(message: ChatMessage): string {
 	const {at, nick, target} = message;
-	const date = new Date(at - 60_000 * new Date(at).getTimezoneOffset()).toISOString();
 	const what = target?.isTopic ? ' sets the topic:' : ':';
-	return `${date.slice(0, 10)} ${date.slice(11, 16)} ${safeNick(nick)}${what} ${safeLine(annotatedText(message))}`;
+	return `${timeOf(at)} ${safeNick(nick)}${what} ${safeLine(annotatedText(message))}`;
+}
+
+/** Formats Unix milliseconds as `2026-12-24 18:00 +09:00`. */
+function timeOf(at: number): string {
+	const offsetMs = -60_000 * new Date(at).getTimezoneOffset();
+	const local = new Date(at + offsetMs).toISOString();
+	const offset = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
+	return `${local.slice(0, 10)} ${local.slice(11, 16)} ${offsetMs < 0 ? '-' : '+'}${offset}`;
 }
