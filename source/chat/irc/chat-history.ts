@@ -7,8 +7,10 @@ import type {Delivery} from './delivery.ts';
 import type {IrcConnection} from './irc-connection.ts';
 import {compareLineIds, type LineId, lineIdOf, parseMsgid} from './line-id.ts';
 
-/** Maximum number of IRC messages (lines) in an answer. */
+/** Maximum number of IRC messages (lines) that a client may request. */
 export const maxHistory = 100;
+/** Maximum number of messages by which a page is extended so that it ends between two timestamps. */
+const maxSimultaneous = 1000;
 /** Number of recent private messages that CHATHISTORY TARGETS scans for conversations. */
 const maxPrivate = 5000;
 
@@ -16,6 +18,8 @@ const maxPrivate = 5000;
 type Span = {readonly from: LineId; readonly to: LineId};
 /** The first `limit` lines of a span if `by` is 1, or the last if it is -1. */
 type Page = Span & {readonly by: -1 | 1; readonly limit: number};
+/** An IRC line, and the time of its message in Unix milliseconds. */
+type HistoryLine = {readonly text: string; readonly at: number};
 /** Read access to the chat log. `last` is the position of its last message. */
 type Log = {readonly read: ReadPart; readonly last: number};
 
@@ -80,8 +84,10 @@ export async function answerChatHistory(
 		const {linesOf, send} = delivery.beginHistory(isRoom ? room : target);
 		const isWanted = (message: ChatMessage) => isRoom || delivery.isWith(target, message);
 		const pages = subcommand.pages(limit, spans[0]!, spans[1]!);
-		const lines = await Promise.all(pages.map(page => readLines(log, page, room, isWanted, linesOf)));
-		send(lines.flat());
+		const isByTime = connection.tags.hasTime && !parameters.some(each => each.startsWith('msgid='));
+		const read = (page: Page) => readLines(log, page, room, isWanted, linesOf);
+		const lines = await Promise.all(pages.map(page => (isByTime ? readWholeTimes(read, page) : read(page))));
+		send(lines.flat().map(({text}) => text));
 	} catch (error) {
 		if (!(error instanceof UserError)) throw error;
 		fail('MESSAGE_ERROR', `${target} :${error.message}`);
@@ -110,6 +116,29 @@ async function findReference({read, last}: Log, text: string): Promise<Span | un
 	return {from: {position: first, line: 0}, to: {position: next, line: 0}};
 }
 
+/**
+ * Reads a page, and the further lines that share the timestamp at which it ends. A client that asks for the
+ * next page by that timestamp would otherwise never get them.
+ */
+async function readWholeTimes(
+	read: (page: Page) => Promise<readonly HistoryLine[]>,
+	page: Page,
+): Promise<readonly HistoryLine[]> {
+	const {by, limit} = page;
+	if (limit === 0) return [];
+	/** Reads `extra` lines more than the limit. Returns them in the direction of the page. */
+	const readWith = async (extra: number) => {
+		const lines = await read({...page, limit: limit + extra});
+		return by < 0 ? lines.toReversed() : lines;
+	};
+	let lines = await readWith(1);
+	const at = lines[limit - 1]?.at;
+	if (lines.length > limit && lines[limit]!.at === at) lines = await readWith(maxSimultaneous);
+	const count = lines.findIndex((line, index) => index >= limit && line.at !== at);
+	const whole = count === -1 ? lines : lines.slice(0, count);
+	return by < 0 ? whole.toReversed() : whole;
+}
+
 /** Reads the lines of a page, oldest first. A page may begin and end in the middle of a message. */
 async function readLines(
 	{read, last}: Log,
@@ -117,14 +146,16 @@ async function readLines(
 	room: string,
 	isWanted: (message: ChatMessage) => boolean,
 	linesOf: (message: ChatMessage) => readonly string[],
-): Promise<readonly string[]> {
-	// A read past the end of the log would hold up the shared queue until it times out.
+): Promise<readonly HistoryLine[]> {
+	// A read past the end of the log would wait until it times out.
 	const range = {after: Math.max(0, from.position - 1), before: Math.min(to.position, last) + 1};
 	// Read one extra message, since all lines of the first one may fall outside the page.
 	const messages = await readMatching(read, {...range, by, limit: limit + 1, room, text: ''}, isWanted);
 	const isInPage = (id: LineId) => compareLineIds(from, id) <= 0 && compareLineIds(id, to) < 0;
 	const lines = messages.flatMap(message =>
-		linesOf(message).filter((_, index, all) => isInPage(lineIdOf(message.position, index, all.length))),
+		linesOf(message)
+			.filter((_, index, all) => isInPage(lineIdOf(message.position, index, all.length)))
+			.map(text => ({text, at: message.at})),
 	);
 	return take(lines, by, limit);
 }
