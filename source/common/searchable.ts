@@ -1,12 +1,19 @@
-/** Fast path: matches single-spaced ASCII, Latin-1 and Cyrillic text, which only needs lowercasing. */
-const simple = /^[!-~À-ÖØ-Þà-öø-ÿЀ-ҁҊ-ӿ]*(?: [!-~À-ÖØ-Þà-öø-ÿЀ-ҁҊ-ӿ]+)* ?$/;
+/**
+ * The characters that `searchable` only lowercases, and that never combine with each other, as the content of
+ * a character class: printable ASCII, the usual letters of Latin-1, Cyrillic, Hebrew, Arabic, Chinese,
+ * Japanese and Korean, and common punctuation.
+ */
+export const simpleCharacters =
+	'!-~«»À-Þà-ÿЀ-ҁҊ-ӿ\\u05d0-\\u05ea\\u0621-\\u064a–—‘’“”、。ぁ-ゖァ-ー一-鿿가-힣';
+
+const simpleText = new RegExp(`^[${simpleCharacters}]*(?: [${simpleCharacters}]+)* ?$`);
 
 /**
  * Normalizes text for searching, ignoring case, Unicode composition, invisible characters and differences in
- * whitespace.
+ * whitespace. The Turkish İ and ı both become i.
  */
 export function searchable(text: string): string {
-	if (simple.test(text)) return text.toLowerCase();
+	if (simpleText.test(text)) return text.toLowerCase();
 	return text
 		.normalize('NFKC')
 		.replace(/\p{Default_Ignorable_Code_Point}/gu, '')
@@ -15,5 +22,11 @@ export function searchable(text: string): string {
 		.toUpperCase()
 		.toLowerCase()
 		.replaceAll('ς', 'σ')
+		.replaceAll('i\u0307', 'i')
 		.normalize('NFC');
 }
+
+/** Returns the distinct words of a query in their `searchable` form. */
+export const searchWords = (query: string): readonly string[] => [
+	...new Set(searchable(query).match(/[^ ]+/g)),
+];

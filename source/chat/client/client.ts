@@ -257,7 +257,7 @@ export class Client implements SessionClient {
 				this.#subscription?.onMessages(event.data);
 				break;
 			case 'read':
-				this.#reads.onAnswer(event.data);
+				this.#reads.onAnswer(event.data.id, event.data.page);
 				break;
 			case 'serviceState':
 				this.#onServiceState(event.data);

@@ -1,6 +1,11 @@
 import {UserError} from '../../common/errors.ts';
-import type {MessageRange, ReadRequest} from '../protocol/events.ts';
-import {decodeReadRequest} from '../protocol/reading-codec.ts';
+import {
+	type MessageRange,
+	maxConcurrentReads,
+	type NumberedRead,
+	type ReadRequest,
+} from '../protocol/events.ts';
+import {decodeNumberedRead} from '../protocol/reading-codec.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ReplicaConnection} from './connection.ts';
 
@@ -21,29 +26,32 @@ export type LogReadsOptions = {
 	readonly onReadFailed?: (error: Error) => void;
 };
 
-/** A read fails after it has been sent on this many connections without an answer. */
+/** A read fails after it has been the oldest one on this many connections without an answer. */
 const maxAttempts = 3;
 
 type PendingRead = {
-	readonly request: ReadRequest;
+	readonly request: NumberedRead;
 	readonly result: PromiseWithResolvers<MessageRange>;
-	/** The number of connections on which the read has been sent. */
-	attempts: number;
+	/** `behind`: the replica did not have the messages yet, so the next `check` asks again. */
+	state: 'unsent' | 'sent' | 'behind';
 };
 
 /**
- * The queue of a client's read requests. They are sent one at a time, so each needs a timeout: an unanswered
- * read is retried on a new connection, and fails after `maxAttempts`. Time spent offline does not count.
+ * A client's read requests. Up to `maxConcurrentReads` are outstanding, so that a long search does not hold
+ * up other reads. If the oldest gets no answer, all are retried on a new connection, and it fails after
+ * `maxAttempts`. Time spent offline does not count.
  */
 export class LogReads {
 	readonly #timeoutMs: number;
 	readonly #onFailed: LogReadsOptions['onReadFailed'];
 	#connection: ReplicaConnection | null = null;
-	/** The queued reads. Only the first is in flight. */
+	/** The unanswered reads, oldest first. */
 	readonly #waiting: PendingRead[] = [];
-	/** When the current attempt times out, on the client's clock; null until the next `check`. */
+	#nextId = 0;
+	/** The number of connections on which the oldest read has waited for its answer. */
+	#attempts = 0;
+	/** When the oldest read times out, on the client's clock; null until the next `check`. */
 	#deadline: number | null = null;
-	#isBehind = false;
 	#isClosed = false;
 
 	constructor({readTimeoutMs = 10_000, onReadFailed}: LogReadsOptions) {
@@ -55,12 +63,12 @@ export class LogReads {
 		const {after, before = Number.POSITIVE_INFINITY} = request;
 		if (this.#isClosed || before <= after + 1) return Promise.resolve(emptyRange(after));
 		// Replicas drop invalid requests without an answer, so validate the request as they will receive it.
-		const json = JSON.stringify(request);
-		if (!decodeReadRequest(JSON.parse(json)))
-			return Promise.reject(new TypeError(`invalid read request: ${json}`));
+		const numbered = {...request, id: this.#nextId++};
+		if (!decodeNumberedRead(JSON.parse(JSON.stringify(numbered))))
+			return Promise.reject(new TypeError(`invalid read request: ${JSON.stringify(request)}`));
 		const result = Promise.withResolvers<MessageRange>();
-		this.#waiting.push({request, result, attempts: 0});
-		if (this.#waiting.length === 1) this.#attempt();
+		this.#waiting.push({request: numbered, result, state: 'unsent'});
+		this.#send();
 		return result.promise;
 	};
 
@@ -73,38 +81,42 @@ export class LogReads {
 
 	onConnected(connection: ReplicaConnection): void {
 		this.#connection = connection;
-		if (this.#waiting[0]?.attempts === maxAttempts) {
+		if (this.#attempts === maxAttempts) {
 			const error = new UserError(
 				`cannot read the chat log: no answer in ${maxAttempts} attempts; check the replicas, then try again`,
 				4,
 			);
 			this.#waiting.shift()!.result.reject(error);
+			this.#attempts = 0;
 			this.#onFailed?.(error);
 		}
 
-		this.#attempt();
-	}
-
-	#attempt(): void {
+		for (const read of this.#waiting) read.state = 'unsent';
 		this.#deadline = null;
-		if (this.#send()) this.#waiting[0]!.attempts++;
+		if (this.#attempts > 0) this.#attempts++;
+		this.#send();
 	}
 
-	/** Sends the first queued read, and returns whether it could be sent. */
-	#send(): boolean {
-		this.#isBehind = false;
-		const [first] = this.#waiting;
-		return first !== undefined && this.#connection?.emit('read', first.request) === true;
+	/** Sends the unsent reads for which the connection has room. */
+	#send(): void {
+		for (const read of this.#waiting.slice(0, maxConcurrentReads))
+			if (read.state === 'unsent' && this.#connection?.emit('read', read.request)) read.state = 'sent';
+		if (this.#attempts === 0 && (this.#waiting[0]?.state ?? 'unsent') !== 'unsent') this.#attempts = 1;
 	}
 
-	onAnswer(part: MessageRange): void {
-		const [first] = this.#waiting;
-		if (!first) return;
-		this.#isBehind = part.end === part.after && first.request.before !== undefined;
-		if (this.#isBehind) return;
-		this.#waiting.shift();
-		first.result.resolve(part);
-		this.#attempt();
+	onAnswer(id: number, part: MessageRange): void {
+		const index = this.#waiting.findIndex(({request}) => request.id === id);
+		const read = this.#waiting[index];
+		if (!read) return;
+		if (part.end === part.after && read.request.before !== undefined) {
+			read.state = 'behind';
+			return;
+		}
+
+		this.#waiting.splice(index, 1);
+		if (index === 0) [this.#attempts, this.#deadline] = [0, null];
+		read.result.resolve(part);
+		this.#send();
 	}
 
 	/**
@@ -114,13 +126,18 @@ export class LogReads {
 	check(now: number): void {
 		if (this.#waiting.length === 0 || this.#connection === null) return;
 		this.#deadline ??= now + this.#timeoutMs;
-		// Responses carry no request id, so drop the connection: a late one would be matched to the next request.
-		if (now >= this.#deadline) this.#connection.fail('did not answer a read request');
-		else if (this.#isBehind) this.#send();
+		if (now >= this.#deadline) {
+			this.#connection.fail('did not answer a read request');
+			return;
+		}
+
+		for (const read of this.#waiting) if (read.state === 'behind') read.state = 'unsent';
+		this.#send();
 	}
 
 	close(): void {
 		this.#isClosed = true;
+		this.#attempts = 0;
 		for (const {request, result} of this.#waiting.splice(0)) result.resolve(emptyRange(request.after));
 	}
 }

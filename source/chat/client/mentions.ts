@@ -1,4 +1,3 @@
-import {searchable} from '../../common/searchable.ts';
 import {isMentionOf} from '../state/addressing.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {type ReadPart, readMatching} from './log-reads.ts';
@@ -22,9 +21,7 @@ export async function readMentions(
 	// A search for the bare nick would also fetch every message with a word that contains it.
 	const found = await Promise.all(
 		[`@${nick}`, `${nick}:`].map(text =>
-			readMatching(read, {...range, by: -1, limit: maxMentions, text: searchable(text)}, message =>
-				isMentionOf(message, nick),
-			),
+			readMatching(read, {...range, by: -1, limit: maxMentions, text}, message => isMentionOf(message, nick)),
 		),
 	);
 	const unique = new Map(found.flat().map(message => [message.position, message]));

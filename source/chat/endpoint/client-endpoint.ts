@@ -34,10 +34,11 @@ import type {
 	Status,
 } from '../protocol/events.ts';
 import {isOperatorCommand, paths} from '../protocol/events.ts';
+import {nameKeyOf} from '../protocol/names.ts';
 import {newNonce} from '../protocol/nonce.ts';
 import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
 import {decodePeopleReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
-import {decodeReadRequest} from '../protocol/reading-codec.ts';
+import {decodeNumberedRead} from '../protocol/reading-codec.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {ChatMessage, ClientRequest, Denial, RequestResult, SubmittedRequest} from '../state/types.ts';
 import {Admission, mayMultiplex} from './admission.ts';
@@ -164,7 +165,7 @@ export class ClientEndpoint {
 			subscribe: createEventHandler(['client'], decodeSubscribe, (connection, {after, hasLoads}) =>
 				this.#subscriptions.subscribe(connection, after, hasLoads),
 			),
-			read: createEventHandler(['client'], decodeReadRequest, (connection, request) => {
+			read: createEventHandler(['client'], decodeNumberedRead, (connection, request) => {
 				void this.#logReader.answer(connection, request);
 			}),
 			presence: createEventHandler(['client'], decodePresence, (connection, people) =>
@@ -230,7 +231,12 @@ export class ClientEndpoint {
 			scheduler: this.#scheduler,
 			limits: this.#limits,
 		});
-		this.#logReader = new LogReader({...this.#handlers, scheduler: this.#scheduler, limits: this.#limits});
+		this.#logReader = new LogReader({
+			...this.#handlers,
+			scheduler: this.#scheduler,
+			limits: this.#limits,
+			ownerOf: nick => this.#handlers.chat().members.ownerOf(nameKeyOf(nick)),
+		});
 		this.#presence = new PresenceExchange({
 			...options.handlers,
 			server: this.#server,

@@ -1,28 +1,33 @@
 import type {Slot} from '../../consensus/index.ts';
 import {encodeMessagePage} from '../protocol/client-codec.ts';
-import type {MessageRange, ReadRequest, SlotReport} from '../protocol/events.ts';
-import {createPattern, createTest, hasMatch} from '../state/message-filter.ts';
+import {
+	type MessageRange,
+	maxConcurrentReads,
+	type NumberedRead,
+	type ReadRequest,
+	type SlotReport,
+} from '../protocol/events.ts';
+import {decodeLogLines} from '../state/log-lines.ts';
+import {createEditTest, createPattern, createTest, findMatches} from '../state/message-filter.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
+import {isNewcomerShare} from './fair-share.ts';
 import type {EndpointLimits} from './limits.ts';
 import {estimateBytes, type ReadMessages} from './subscriptions.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
+/** The raw lines of the messages at the positions in (`after`, `end`]. */
+type Section = {readonly after: number; readonly end: number; readonly bytes: Buffer};
+
 /** The endpoint's interface to the chat log. */
 export type LogHandlers = {
 	readonly readMessages: ReadMessages;
-	/** See `References.hasEdits`. */
-	readonly hasEdits: (after: number, end: number) => boolean;
+	/** See `References.lastEditOf`. */
+	readonly lastEditOf: (position: number) => number | undefined;
 	/** See `ChatLog.readSlot`. */
 	readonly readSlot: (slot: Slot) => Promise<SlotReport & {readonly after: number; readonly end: number}>;
-	/**
-	 * Reads the raw lines of the log section that contains `position`, or of the last section. The section
-	 * covers the positions in (`after`, `end`]. `spare` is a buffer that may be reused for the result.
-	 */
-	readonly readSection: (
-		position: number,
-		spare?: Buffer,
-	) => Promise<{readonly after: number; readonly end: number; readonly bytes: Buffer}>;
+	/** See `ChatLog.readSection`. */
+	readonly readSection: (position: number, spare?: Buffer) => Promise<Section>;
 	/** Returns the position of the last message in the log. Called when the first client subscribes. */
 	readonly lastPosition: () => number;
 	/** Reports that a handler failed because of a bug or a disk error. */
@@ -30,43 +35,60 @@ export type LogHandlers = {
 };
 
 export type LogReaderOptions = LogHandlers & {
-	readonly scheduler: WorkScheduler;
+	readonly scheduler: Pick<WorkScheduler, 'add'>;
 	readonly limits: Pick<EndpointLimits, 'pageBytes' | 'searchedBytes'>;
+	/** Returns the id of the person who owns a nick. */
+	readonly ownerOf: (nick: string) => string | undefined;
 };
 
 /**
- * Answers clients' `read` requests by scanning the log one section at a time, yielding to other clients
- * between sections. Sections that cannot contain a match are not decoded.
+ * Answers clients' `read` requests by scanning the log one section at a time. Only the messages that may
+ * match are verified and decoded. Every step is a turn of the scheduler, so the reads of one connection
+ * advance side by side, and yield to other clients.
  */
 export class LogReader {
 	readonly #options: LogReaderOptions;
-	/** Connections with a read in progress. Further read requests from them are ignored until it completes. */
-	readonly #reading = new Set<ClientConnection>();
+	/** The unanswered reads of each connection, oldest first. */
+	readonly #reads = new WeakMap<ClientConnection, Set<Promise<void>>>();
 
 	constructor(options: LogReaderOptions) {
 		this.#options = options;
 	}
 
-	async answer(connection: ClientConnection, request: ReadRequest): Promise<void> {
-		if (this.#reading.has(connection)) return;
-		this.#reading.add(connection);
+	/** Answers a request, unless the connection already has `maxConcurrentReads` in progress. */
+	async answer(connection: ClientConnection, request: NumberedRead): Promise<void> {
+		const reads = this.#reads.get(connection) ?? new Set();
+		if (reads.size >= maxConcurrentReads) return;
+		// Each running read holds up to a page in memory, so a newcomer's reads run one after another.
+		const previous = isNewcomerShare(connection.sharePath[0] ?? '') ? [...reads].at(-1) : undefined;
+		const read = Promise.resolve(previous).then(() => this.#answer(connection, request));
+		this.#reads.set(connection, reads.add(read));
+		await read;
+		reads.delete(read);
+	}
+
+	async #answer(connection: ClientConnection, {id, ...request}: NumberedRead): Promise<void> {
 		try {
 			const {limit, slot} = request;
 			const range = await (slot === undefined
 				? this.#read(connection, request)
-				: this.#readSlot(connection, slot, limit));
-			this.#reading.delete(connection);
-			connection.socket.emit('read', encodeMessagePage({...range, isLive: false}));
+				: this.#inTurn(connection, () => this.#readSlot(connection, slot, limit)));
+			connection.socket.emit('read', {...encodeMessagePage({...range, isLive: false}), id});
 		} catch (error) {
-			this.#reading.delete(connection);
 			connection.refuse('this replica cannot read its chat log: try another');
 			this.#options.onError(error);
 		}
 	}
 
+	/** Runs `work` as one turn of the scheduler. */
+	#inTurn<Result>({sharePath}: ClientConnection, work: () => Result | Promise<Result>): Promise<Result> {
+		return new Promise((resolve, reject) => {
+			this.#options.scheduler.add(sharePath, () => Promise.resolve().then(work).then(resolve, reject));
+		});
+	}
+
 	async #readSlot(connection: ClientConnection, slot: Slot, limit: number): Promise<MessageRange> {
-		const {limits, readMessages, readSlot, scheduler} = this.#options;
-		await new Promise<void>(resolve => scheduler.add(connection.sharePath, resolve));
+		const {limits, readMessages, readSlot} = this.#options;
 		const {after, end, ...report} = await readSlot(slot);
 		const {messages} = await readMessages(after, Math.min(limit, end - after), limits.pageBytes);
 		return {after, end, messages: messages.filter(message => connection.mayRead(message)), slot: report};
@@ -74,40 +96,67 @@ export class LogReader {
 
 	async #read(
 		connection: ClientConnection,
-		{after, before, by, limit, ...filter}: ReadRequest,
+		{after, before, by, limit, ...wanted}: ReadRequest,
 	): Promise<MessageRange> {
-		const {hasEdits, limits, readMessages, readSection, scheduler} = this.#options;
-		const pattern = createPattern(filter);
-		const passes = createTest(filter);
+		const {lastEditOf, limits, ownerOf, readMessages, readSection} = this.#options;
+		const filter = {...wanted, author: wanted.from === undefined ? undefined : ownerOf(wanted.from)};
+		const [pattern, passes, editPasses] = [createPattern(filter), createTest(filter), createEditTest(filter)];
 		const test = (message: ChatMessage) => connection.mayRead(message) && passes(message);
 		const messages: ChatMessage[] = [];
 		let [messageBytes, searchedBytes] = [0, 0];
 		const isFull = () => messages.length >= limit || messageBytes >= limits.pageBytes;
 		const end = before === undefined ? (await readSection(Number.POSITIVE_INFINITY)).end : before - 1;
-		let spare: Buffer = Buffer.alloc(0);
+		const [scanned, edits] = [new SectionBuffer(readSection), new SectionBuffer(readSection)];
+
+		/** Whether an edit may make its message match. Also true if its line is damaged or not written yet. */
+		const mayEditMatch = (section: Section, position: number): boolean => {
+			const edit = messageIn(section, position);
+			return !edit || (connection.mayRead(edit) && editPasses(edit));
+		};
+
+		/** Returns the positions in (`from`, `to`] that may match, or the first and last if any may. */
+		const findCandidates = async (section: Section, from: number, to: number): Promise<readonly number[]> => {
+			const distant: Array<{position: number; edit: number}> = [];
+			const candidates = await this.#inTurn(connection, () => {
+				const matches = pattern && findMatches(section.bytes.toString(), pattern, test);
+				if (!matches) return [from + 1, to];
+				for (let position = from + 1; filter.text && position <= to; position++) {
+					const edit = lastEditOf(position);
+					if (edit === undefined) continue;
+					if (edit > section.end) distant.push({position, edit});
+					else if (mayEditMatch(section, edit)) matches.push(position);
+				}
+
+				return matches.filter(position => position > from && position <= to);
+			});
+			for (const {position, edit} of distant.sort((one, other) => one.edit - other.edit)) {
+				const later = await edits.read(edit);
+				if (await this.#inTurn(connection, () => mayEditMatch(later, edit))) candidates.push(position);
+			}
+
+			return candidates;
+		};
+
 		/** The range of positions that remains to be searched. */
 		let rest = {after, end};
 		while (rest.after < rest.end && searchedBytes < limits.searchedBytes && !isFull()) {
-			const section = await readSection(by < 0 ? rest.end : rest.after + 1, spare);
+			const next = by < 0 ? rest.end : rest.after + 1;
+			const section = await scanned.read(next);
 			// Stop if this replica has not applied that part of the log yet, or if the client has disconnected.
-			if (section.end < (by < 0 ? rest.end : rest.after + 1) || connection.isClosed) break;
-			const {bytes} = section;
-			if (bytes.length > spare.length) spare = bytes;
-			searchedBytes += bytes.length;
-			const hasHit = await new Promise<boolean>(resolve =>
-				scheduler.add(connection.sharePath, () =>
-					resolve(!pattern || hasMatch(bytes.toString('latin1'), pattern, test)),
-				),
-			);
+			if (section.end < next || connection.isClosed) break;
 			const from = Math.max(rest.after, section.after);
 			const to = Math.min(rest.end, section.end);
+			const candidates = await findCandidates(section, from, to);
+			searchedBytes = scanned.bytesRead + edits.bytesRead;
 			rest = by < 0 ? {after, end: from} : {after: to, end};
-			// Don't skip a section with edited messages: their current text is in later lines, and may match.
-			if (!hasHit && !(filter.text && hasEdits(from, to))) continue;
-			// Read the range again with checksums verified, which `ChatLog.readSection` skips.
-			const range = await readMessages(from, to - from, Number.POSITIVE_INFINITY);
-			// If the log starts after `from`, the result can extend past `to`.
-			const found = range.messages.filter(message => message.position <= to && test(message));
+			if (candidates.length === 0) continue;
+			const [first, last] = [Math.min(...candidates), Math.max(...candidates)];
+			const found = await this.#inTurn(connection, async () => {
+				// Read the candidates again, this time verified and with their current texts.
+				const range = await readMessages(first - 1, last - first + 1, Number.POSITIVE_INFINITY);
+				// If the log starts after `first`, the result can extend past `last`.
+				return range.messages.filter(message => message.position <= last && test(message));
+			});
 			for (const message of by < 0 ? found.reverse() : found) {
 				messageBytes += estimateBytes(message);
 				messages.push(message);
@@ -120,4 +169,36 @@ export class LogReader {
 
 		return by < 0 ? {after: rest.end, end, messages: messages.reverse()} : {after, end: rest.after, messages};
 	}
+}
+
+/** Holds one section of the log at a time, and reuses its memory, since a search reads thousands. */
+class SectionBuffer {
+	readonly #readSection: LogHandlers['readSection'];
+	#memory: Buffer = Buffer.alloc(0);
+	#section: Section | undefined;
+	bytesRead = 0;
+
+	constructor(readSection: LogHandlers['readSection']) {
+		this.#readSection = readSection;
+	}
+
+	/** Returns the section that contains `position`, or the last one. It is valid until the next call. */
+	async read(position: number): Promise<Section> {
+		const held = this.#section;
+		if (held && held.after < position && position <= held.end) return held;
+		this.#section = await this.#readSection(position, this.#memory);
+		const {bytes} = this.#section;
+		if (bytes.length > this.#memory.length) this.#memory = bytes;
+		this.bytesRead += bytes.length;
+		return this.#section;
+	}
+}
+
+/** Decodes the message at `position` without verifying it. Returns undefined if it is missing or damaged. */
+function messageIn({bytes}: Section, position: number): ChatMessage | undefined {
+	// A message is the first line with its position. No text can imitate this, because quotes are escaped.
+	const start = bytes.indexOf(`{"position":${position},"slot":`);
+	if (start === -1) return undefined;
+	const [line] = decodeLogLines(bytes.toString('utf8', start, bytes.indexOf('\n', start) + 1)) ?? [];
+	return line && 'text' in line ? line : undefined;
 }

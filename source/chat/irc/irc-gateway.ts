@@ -102,6 +102,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	/** Passwordless connections with a pending nick request, keyed by nick and device name. */
 	readonly #opening = new Map<string, IrcConnection>();
 	readonly history: History;
+	/** Resolves when a connection's latest CHATHISTORY command has been answered. */
+	readonly #historyAnswers = new WeakMap<IrcConnection, Promise<void>>();
 	readonly #devices: Devices;
 	/** The last log position known when the connection to the cluster last changed state. */
 	#reportedPosition = 0;
@@ -441,7 +443,11 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		const delivery = this.#deliveries.get(connection)!;
 		connection.beginMessage();
 		const log = {read: this.#client.store.read, last: this.position};
-		void answerChatHistory(log, connection, delivery, parameters).then(() => connection.endMessage());
+		// A connection's commands run one at a time, which leaves the gateway's other reads to other people.
+		const answered = Promise.resolve(this.#historyAnswers.get(connection))
+			.then(() => answerChatHistory(log, connection, delivery, parameters))
+			.then(() => connection.endMessage());
+		this.#historyAnswers.set(connection, answered);
 	}
 
 	onParted(connection: IrcConnection, room: string): void {

@@ -167,7 +167,6 @@ export type EncodedMessagePage = Omit<MessagePage, 'messages'> & {readonly messa
  * Requests the messages visible to the user between the positions `after` and `before` (by default, the end
  * of the log), searching backward (`by` is -1) or forward (1). The response covers the part of the range
  * searched so far, and is empty if the replica's log does not reach it yet; the client requests the rest.
- * Only one request may be outstanding.
  */
 export type ReadRequest = MessageFilter & {
 	readonly after: number;
@@ -178,6 +177,10 @@ export type ReadRequest = MessageFilter & {
 	/** If set, requests the first messages of this slot and a `SlotReport` instead of a range. */
 	readonly slot?: Slot;
 };
+/** A read request as it is sent. The answer carries the same `id`. */
+export type NumberedRead = ReadRequest & {readonly id: number};
+/** The number of reads that a connection may have outstanding. A replica ignores further ones. */
+export const maxConcurrentReads = 8;
 
 /**
  * A replica's status report, sent to monitors five times per second, or half as often while nothing changes.
@@ -386,7 +389,7 @@ export type ClientToServer = {
 	/** Submits the batch of requests from one event loop turn. */
 	submit: (requests: ReadonlyArray<EncodedRequest<number>>) => void;
 	subscribe: (subscription: Subscribe) => void;
-	read: (request: ReadRequest) => void;
+	read: (request: NumberedRead) => void;
 	/** Replaces the list of users on this connection. Only a gateway has more than one. */
 	presence: (people: readonly Presence[]) => void;
 	/** Publishes the user's read positions. */
@@ -405,7 +408,7 @@ export type ServerToClient = {
 	/** The batch of results from one step of the replica. */
 	results: (results: readonly ResultRow[]) => void;
 	messages: (page: EncodedMessagePage) => void;
-	read: (page: EncodedMessagePage) => void;
+	read: (page: EncodedMessagePage & {readonly id: number}) => void;
 	/** The presence list, sent to subscribers whenever it changes. */
 	people: (list: PeopleList) => void;
 	serviceState: (state: ServiceState) => void;

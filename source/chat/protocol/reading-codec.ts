@@ -6,6 +6,7 @@ import {
 	checkedNamePattern,
 	type MessagePage,
 	maxSearchLength,
+	type NumberedRead,
 	type ReadRequest,
 	type SlotReport,
 	slotsAround,
@@ -19,15 +20,16 @@ const range = v.object({
 	by: v.picklist([-1, 1]),
 	limit: v.pipe(count, v.minValue(1)),
 	room: v.exactOptional(v.union([v.pipe(v.string(), v.regex(checkedNamePattern)), v.literal(privately)])),
+	from: v.exactOptional(v.pipe(v.string(), v.maxLength(maxSearchLength))),
 	text: v.exactOptional(v.pipe(v.string(), v.maxLength(maxSearchLength))),
 });
 
 /** Decodes a client's read request. Returns undefined if it is invalid. */
-export const decodeReadRequest: (value: unknown) => ReadRequest | undefined = createDecoder(
-	v.object({...range.entries, slot: v.exactOptional(count)}),
+export const decodeNumberedRead: (value: unknown) => NumberedRead | undefined = createDecoder(
+	v.object({...range.entries, id: count, slot: v.exactOptional(count)}),
 );
 
-/** Like `decodeReadRequest`, but without `slot`. Used for the requests of JSON mode. */
+/** Like `decodeNumberedRead`, but without `id` and `slot`. Used for the requests of JSON mode. */
 export const decodeRangeRequest: (value: unknown) => Omit<ReadRequest, 'slot'> | undefined =
 	createDecoder(range);
 
@@ -41,10 +43,14 @@ const decodeSlotReport: (value: unknown) => SlotReport | undefined = createDecod
 	}),
 );
 
-export function decodeReadAnswer(value: unknown): MessagePage | undefined {
+/** Decodes a replica's answer to the read request `id`. Returns undefined if it is invalid. */
+export function decodeReadAnswer(
+	value: unknown,
+): {readonly id: number; readonly page: MessagePage} | undefined {
 	const page = decodeMessagePage(value);
-	const {slot} = {...(value as {readonly slot?: unknown} | null)};
-	if (!page || slot === undefined) return page;
+	const {id, slot} = {...(value as {readonly id?: unknown; readonly slot?: unknown} | null)};
+	if (!page || !v.is(count, id)) return undefined;
+	if (slot === undefined) return {id, page};
 	const report = decodeSlotReport(slot);
-	return report && {...page, slot: report};
+	return report && {id, page: {...page, slot: report}};
 }

@@ -158,7 +158,7 @@ export class ChatClients {
 				readMessages: (...page) =>
 					replica.isStopped ? new Promise(() => {}) : readCurrentMessages(files.chatLog, state, ...page),
 				readSection: (...section) => files.chatLog.readSection(...section),
-				hasEdits: (after, end) => state.references.hasEdits(after, end),
+				lastEditOf: position => state.references.lastEditOf(position),
 				readSlot: slot => files.chatLog.readSlot(slot),
 				lastPosition: () => state.position,
 				hash: slot => this.#status.hashAt(slot),

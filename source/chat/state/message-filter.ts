@@ -1,4 +1,4 @@
-import {searchable} from '../../common/searchable.ts';
+import {searchable, searchWords, simpleCharacters} from '../../common/searchable.ts';
 import {isAmendment} from './amendments.ts';
 import {decodeLogLines} from './log-lines.ts';
 import {isLoad, isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
@@ -9,69 +9,86 @@ export type MessageFilter = {
 	/** The room to read, such as `#ops`, or `privately` for private messages. */
 	readonly room?: string;
 	/**
-	 * A text that messages must contain (see `searchable`). Load-test messages match only if their room is
-	 * selected.
+	 * Words that a message's current text must all contain, in any order (see `searchable`). If this is set,
+	 * load-test messages match only if their room is selected.
 	 */
 	readonly text?: string;
+	/**
+	 * A nick. Selects everything that its owner has written under any nick or, if nobody owns it, the messages
+	 * that were posted under it.
+	 */
+	readonly from?: string;
 };
+
+/** A filter with the id of the person who owns the nick `from`, if anybody does. */
+export type ResolvedFilter = MessageFilter & {readonly author?: string | undefined};
 
 export type MessageTest = (message: ChatMessage) => boolean;
 
-export function createTest({room, text}: MessageFilter): MessageTest {
-	const wanted = text === undefined ? undefined : searchable(text);
+/** Returns the test of a filter, which no amendment passes. */
+export function createTest(filter: ResolvedFilter): MessageTest {
+	const passes = createEditTest(filter);
+	const nick = filter.author === undefined && filter.from !== undefined ? searchable(filter.from) : undefined;
 	return message =>
-		!isAmendment(message) &&
-		(room === undefined || room === (isPrivate(message) ? privately : roomOf(message))) &&
-		(wanted === undefined ||
-			((room !== undefined || !isLoad(message)) && searchable(message.text).includes(wanted)));
+		!isAmendment(message) && (nick === undefined || searchable(message.nick) === nick) && passes(message);
 }
 
 /**
- * Builds a prefilter for chat.log bytes read as Latin-1: it matches every line that may pass the filter.
- * Returns undefined if all lines pass. Decoding every line instead would be ten times slower.
+ * Returns a test that the latest edit of a message passes if the edited message passes the filter. An edit
+ * has the room and the author of its message, but may have been posted under another nick.
  */
-export function createPattern({room, text}: MessageFilter): RegExp | undefined {
-	if (room === undefined && text === undefined) return undefined;
-	const wanted = text === undefined ? '' : textPattern(searchable(text));
-	return new RegExp(
-		`${placePattern(room)}(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"${wanted}`,
-		'gi',
-	);
+export function createEditTest({author, room, text}: ResolvedFilter): MessageTest {
+	const words = searchWords(text ?? '');
+	return message => {
+		if (author !== undefined && message.author !== author) return false;
+		if (room === undefined && text !== undefined && isLoad(message)) return false;
+		if (room !== undefined && room !== (isPrivate(message) ? privately : roomOf(message))) return false;
+		const searched = words.length === 0 ? '' : searchable(message.text);
+		return words.every(word => searched.includes(word));
+	};
+}
+
+/**
+ * Builds a prefilter for lines of chat.log: it matches every line that may pass the filter. Returns undefined
+ * if all lines pass. Decoding every line instead would be ten times slower.
+ */
+export function createPattern({author, from, room, text}: ResolvedFilter): RegExp | undefined {
+	if (room === undefined && text === undefined && from === undefined) return undefined;
+	const head = author === undefined ? '' : `"author":"${escapePattern(author)}",[^\\n]*?`;
+	const place = room === undefined && text === undefined ? '' : placePattern(room);
+	// The longest word is likely to be the rarest, and so to rule out a line first.
+	const words = searchWords(text ?? '').toSorted((one, other) => other.length - one.length);
+	const wanted = words.map(word => `(?=[^"]*?(?:${escapePattern(word)}|${anything}))`).join('');
+	return new RegExp(`${head}${place}(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"${wanted}`, 'gi');
 }
 
 function placePattern(room: string | undefined): string {
 	if (room === undefined)
 		return `"nick":"[^"]*",(?!"room":"${loadRoom}")(?:"(?:room|readers|salt)":(?:"[^"]*"|\\[[^\\]]*\\]),)*`;
 	if (room === privately) return '"readers":[^\\n]*?';
-	return room === mainRoom
-		? '"nick":"[^"]*",'
-		: `"room":"${escapePattern(Buffer.from(room).toString('latin1'))}",`;
+	return room === mainRoom ? '"nick":"[^"]*",' : `"room":"${escapePattern(room)}",`;
 }
 
-/**
- * Matches escapes and non-ASCII bytes, which may decode to anything and so must count as possible matches.
- */
-const anything = '[\\\\\\x80-\\xff]';
-const textPattern = (text: string): string =>
-	/^[ !#-[\]-~]*$/.test(text)
-		? `[^"]*?(?:${escapePattern(text).replaceAll(' ', ' +')}|${anything})`
-		: `[^"]*?${anything}`;
+/** Matches escapes and unusual characters, which `searchable` may turn into anything. */
+const anything = `\\\\|[^ ${simpleCharacters}]`;
 
 const escapePattern = (text: string): string => text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
 
 /**
- * Whether any of the lines, read as Latin-1, passes `test`. Also true if a candidate line is damaged, so that
- * the following read reports the damage.
+ * Returns the positions of the messages in `lines` that match `pattern` and pass `test`, in log order.
+ * Returns undefined if a candidate line is damaged.
  */
-export function hasMatch(lines: string, pattern: RegExp, test: MessageTest): boolean {
+export function findMatches(lines: string, pattern: RegExp, test: MessageTest): number[] | undefined {
+	const positions: number[] = [];
 	pattern.lastIndex = 0;
 	while (pattern.test(lines)) {
-		const start = lines.lastIndexOf('\n', pattern.lastIndex) + 1;
+		const start = lines.lastIndexOf('\n', pattern.lastIndex - 1) + 1;
 		const end = lines.indexOf('\n', pattern.lastIndex) + 1;
-		const [line] = decodeLogLines(Buffer.from(lines.slice(start, end), 'latin1').toString()) ?? [];
-		if (!line || ('text' in line && test(line))) return true;
+		const [line] = decodeLogLines(lines.slice(start, end)) ?? [];
+		if (!line) return undefined;
+		if ('text' in line && test(line)) positions.push(line.position);
 		pattern.lastIndex = end;
 	}
 
-	return false;
+	return positions;
 }

@@ -82,13 +82,6 @@ export class References {
 		return this.#reactions.get(position)?.map(({person: _, ...reaction}) => reaction);
 	}
 
-	/** Whether any message in the position range (`after`, `end`] has been edited. */
-	hasEdits(after: number, end: number): boolean {
-		if (this.#edits.size === 0) return false;
-		for (let position = after + 1; position <= end; position++) if (this.#edits.has(position)) return true;
-		return false;
-	}
-
 	/**
 	 * Returns the message that the edit at `position` belongs to, or `position` itself if that is not an edit.
 	 */

@@ -6,9 +6,9 @@ import {
 	type Challenge,
 	type ClientToServer,
 	type Hello,
+	type NumberedRead,
 	paths,
 	protocolVersion,
-	type ReadRequest,
 	type Rejection,
 	type ServerToClient,
 	type ServiceState,
@@ -103,7 +103,7 @@ export type FakeBehavior = {
 	/** Handles submitted requests. By default, the shared chat applies them. */
 	submit?: (requests: readonly ClientRequest[], socket: FakeSocket) => void;
 	subscribe?: (request: Subscribe, socket: FakeSocket) => void;
-	read?: (request: ReadRequest, socket: FakeSocket) => void;
+	read?: (request: NumberedRead, socket: FakeSocket) => void;
 	/** The replica has a port, but refuses connections until it is started. */
 	isDown?: true;
 	/** If false, the replica accepts connections but sends nothing, like a suspended process. */
@@ -309,9 +309,9 @@ export class FakeReplica {
 		);
 	}
 
-	answerRead(request: ReadRequest, socket: FakeSocket): void {
+	answerRead({id, ...request}: NumberedRead, socket: FakeSocket): void {
 		const range = readFrom(this.chat.messages.slice(0, this.lastPosition), request);
-		socket.emit('read', encodeMessagePage({...range, isLive: false}));
+		socket.emit('read', {...encodeMessagePage({...range, isLive: false}), id});
 	}
 
 	sendPage({after}: Subscribe, socket: FakeSocket): void {

@@ -51,11 +51,15 @@ class SlowLog {
 	/** Called before each read returns. Tests replace it to delay or fail reads. */
 	beforeRead: () => Promise<void> = () => new Promise(resolve => setImmediate(resolve));
 	reads = 0;
+	/** The texts of edited messages by position. Sections hold the original texts. */
+	readonly currentTexts = new Map<number, string>();
 
 	read = async (after: number, limit: number, bytes: number): Promise<MessageRange> => {
 		this.reads++;
 		await this.beforeRead();
-		const page = this.messages.slice(after, after + limit);
+		const page = this.messages
+			.slice(after, after + limit)
+			.map(each => ({...each, text: this.currentTexts.get(each.position) ?? each.text}));
 		let size = 0;
 		const last = page.findIndex(({text}) => {
 			size += text.length;
@@ -110,7 +114,7 @@ export async function startEndpoint({connections = 1000, handlers, ...options}: 
 			submit: requests => received.push(...requests),
 			readMessages: log.read,
 			readSection: log.readSection,
-			hasEdits: () => false,
+			lastEditOf: () => undefined,
 			readSlot: readNoSlot,
 			lastPosition: () => log.messages.length,
 			hash: slot => ({slot, hash: null, appliedSlot: log.messages.length, position: 0}),

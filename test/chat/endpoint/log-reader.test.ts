@@ -1,5 +1,8 @@
-import {describe, expect, test} from '@jest/globals';
-import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
+import {describe, expect, jest, test} from '@jest/globals';
+import {maxConcurrentReads, type ReadRequest} from '../../../source/chat/protocol/events.ts';
+import {encodeChatMessage} from '../../../source/chat/state/message-codec.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {messageAt} from '../client/fixtures.ts';
 import {connectClient, type EndpointFixture, startEndpoint, type TestClient} from './fixtures.ts';
 
 let fixture: EndpointFixture;
@@ -11,7 +14,7 @@ async function start(options: Parameters<typeof startEndpoint>[0] = {}): Promise
 }
 
 async function read(request: Partial<ReadRequest>) {
-	client.socket.emit('read', {after: 0, by: -1, limit: 1000, ...request});
+	client.socket.emit('read', {id: 0, after: 0, by: -1, limit: 1000, ...request});
 	const {after, end, messages} = await client.next('read');
 	return {after, end, positions: messages.map(({position}) => position)};
 }
@@ -33,7 +36,8 @@ describe('LogReader', () => {
 	});
 
 	test('decodes only sections that may match, and reports how far it searched', async () => {
-		await start({limits: {searchedBytes: 40_000}});
+		const sectionBytes = 100 * encodeChatMessage(messageAt(500, {text: 'hi', at: 500})).length;
+		await start({limits: {searchedBytes: 3.5 * sectionBytes}});
 		fixture.log.write(250);
 		fixture.log.write(1, 'a Needle');
 		fixture.log.write(749);
@@ -51,22 +55,77 @@ describe('LogReader', () => {
 		expect(await read({by: 1, after: 10, before: 12})).toEqual({after: 10, end: 10, positions: []});
 	});
 
-	test('limits the response size, and serves one request per connection at a time', async () => {
+	test('limits the response size', async () => {
 		await start();
 		fixture.log.write(200, 'x'.repeat(4096));
-		for (let count = 0; count < 5; count++) client.socket.emit('read', {after: 0, by: -1, limit: 1000});
+		client.socket.emit('read', {id: 0, after: 0, by: -1, limit: 1000});
 		const {messages} = await client.next('read');
 		expect(messages.at(-1)!.position).toBe(200);
 		expect(messages.length).toBeGreaterThan(50);
 		expect(JSON.stringify(messages).length).toBeLessThan(270_000);
+	});
+
+	test('ignores the requests of a connection that has too many in progress', async () => {
+		await start();
+		fixture.log.write(10);
+		const disk = Promise.withResolvers<void>();
+		fixture.log.beforeRead = () => disk.promise;
+		for (let id = 0; id < maxConcurrentReads + 3; id++)
+			client.socket.emit('read', {id, after: 0, by: -1, limit: 1});
 		await client.waitForServer();
-		expect(client.unreadCount('read')).toBe(0);
+		disk.resolve();
+		for (let count = 0; count < maxConcurrentReads; count++) await client.next('read');
+		expect(await read({limit: 2})).toMatchObject({positions: [9, 10]});
+	});
+
+	test('answers a short read while a search on the same connection is in progress', async () => {
+		const chat = new ReplicatedState({sessions: 1});
+		jest.spyOn(chat.members, 'isMember').mockReturnValue(true);
+		await start({handlers: {chat: () => chat}});
+		fixture.log.write(1000);
+		const disk = Promise.withResolvers<void>();
+		const reached = Promise.withResolvers<void>();
+		const {beforeRead} = fixture.log;
+		fixture.log.beforeRead = () => {
+			fixture.log.beforeRead = beforeRead;
+			reached.resolve();
+			return disk.promise;
+		};
+		client.socket.emit('read', {id: 1, after: 0, before: 1001, by: -1, limit: 1, text: 'zebra'});
+		await reached.promise;
+		expect(await read({limit: 1})).toMatchObject({positions: [1000]});
+		disk.resolve();
+		expect(await client.next('read')).toMatchObject({after: 0, end: 1000, messages: []});
+	});
+
+	test('decodes an edited message only if its latest edit matches, however far away that is', async () => {
+		const edits = new Map([
+			[5, 50],
+			[150, 950],
+		]);
+		await start({handlers: {lastEditOf: position => edits.get(position)}});
+		const {log} = fixture;
+		log.write(1000);
+		for (const [position, edit] of edits) {
+			const text = `needle ${edit === 50 ? 'near' : 'far'}`;
+			const target = {reference: {kind: 'edit', position}} as const;
+			log.messages[edit - 1] = {...log.messages[edit - 1]!, text, target};
+			log.currentTexts.set(position, text);
+		}
+
+		expect(await read({text: 'zebra'})).toMatchObject({positions: []});
+		expect(log.reads).toBe(0);
+		for (const by of [-1, 1] as const) {
+			expect(await read({text: 'needle', by})).toMatchObject({positions: [5, 150]});
+			expect(await read({text: 'far', by, before: 200})).toMatchObject({positions: [150]});
+			expect(await read({text: 'hi', by, after: 3, before: 7})).toMatchObject({positions: [4, 6]});
+		}
 	});
 
 	test('refuses malformed requests', async () => {
 		await start({limits: {protocolErrors: 3}});
 		for (const wrong of [{by: 0}, {text: 'x'.repeat(101)}, {limit: 0}])
-			client.socket.emit('read', {after: 0, by: -1, limit: 1, ...wrong});
+			client.socket.emit('read', {id: 0, after: 0, by: -1, limit: 1, ...wrong});
 		expect(await client.next('refused')).toContain('malformed');
 	});
 });

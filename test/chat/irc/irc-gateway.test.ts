@@ -297,6 +297,54 @@ describe('an IRC client', () => {
 			expect(await ask(wrong)).toEqual(['INVALID_PARAMS']);
 	});
 
+	test('misses no message when it pages by time, although messages share a timestamp', async () => {
+		const {chat, connect: open} = await startIrc();
+		const start = Date.UTC(2026, 11, 24, 12);
+		const texts = Array.from({length: 250}, (_, index) => `m${index}`);
+		for (const [index, text] of texts.entries()) say(chat, text, {at: start + Math.floor(index / 17)});
+		const alice = open();
+		alice.send('CAP REQ :batch server-time draft/chathistory', 'CAP END');
+		await alice.join('alice');
+		const ask = async (request: string) => {
+			alice.text = '';
+			alice.send(`CHATHISTORY ${request} 50`);
+			await alice.waitFor(/BATCH -\S+\r\n/);
+			const lines = alice.text.matchAll(/time=(\S+) \S+ PRIVMSG #main :(.*)/g);
+			return Array.from(lines, ([, time, text]) => ({time, text}));
+		};
+		const backward = [];
+		for (let page = await ask('LATEST #main *'); page.length > 0; ) {
+			backward.unshift(...page);
+			page = await ask(`BEFORE #main timestamp=${page[0]!.time}`);
+		}
+
+		const forward = [];
+		for (let page = await ask('AFTER #main timestamp=2026-01-01T00:00:00Z'); page.length > 0; ) {
+			forward.push(...page);
+			page = await ask(`AFTER #main timestamp=${page.at(-1)!.time}`);
+		}
+
+		expect(backward.map(({text}) => text)).toEqual(texts);
+		expect(forward).toEqual(backward);
+	});
+
+	test('gets its history while the reads of another client are unanswered', async () => {
+		const {chat, replica, connect: open} = await startIrc();
+		const [alice, bob] = [await open().join('alice'), await open().join('bob')];
+		chat.add('carol', 'hello');
+		replica.publish(chat.messages);
+		await bob.waitFor(/hello/);
+		const held = Promise.withResolvers<void>();
+		replica.behavior.read = (request, socket) =>
+			request.room === '#slow' ? held.resolve() : replica.answerRead(request, socket);
+		alice.send(...Array.from({length: 10}, () => 'CHATHISTORY LATEST #slow * 5'));
+		await held.promise;
+		bob.text = '';
+		bob.send('CHATHISTORY LATEST #main * 5');
+		await bob.waitFor(/hello/);
+		expect(alice.text).not.toContain('FAIL');
+	});
+
 	test('gets a unique msgid for each line of a message, and pages through history by lines', async () => {
 		const {chat, replica, connect: open} = await startIrc();
 		const carol = await open().join('carol');

@@ -1,4 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
+import type {MessageFilter} from '../../../source/chat/state/message-filter.ts';
 import {targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {SearchGoal} from '../../../source/screen/message-search.ts';
@@ -39,6 +40,23 @@ describe('reading from real replicas', () => {
 		const about = {after: 2, end: 3, slot: {slot, kinds: ['message'], from: 1}};
 		expect(await eve.store.read(wanted)).toMatchObject({...about, messages: []});
 		expect(await bob.store.read(wanted)).toMatchObject({...about, messages: [{text: 'a secret Schlüssel'}]});
+	});
+
+	test('finds what a person wrote under an earlier nick, by its current text', async () => {
+		const cluster = await startCluster(1);
+		const [bob, eve] = [cluster.connect({via: 0}), cluster.connect({via: 1})];
+		await bob.session('bob').submit('the PR is up');
+		await eve.session('eve').submit('please review my PR');
+		await cluster.runLoad(400);
+		const robert = bob.session('robert');
+		await robert.submit('the PR is up, please review', {reference: {kind: 'edit', position: 1}});
+		await robert.submit('lunch', targetOf('#ops'));
+		await cluster.untilCaughtUp();
+		const find = async (filter: MessageFilter) => textsOf(await eve.read({...filter, limit: 9}));
+		expect(await find({text: 'review pr'})).toEqual(['the PR is up, please review', 'please review my PR']);
+		expect(await find({text: 'review pr', from: 'Robert'})).toEqual(['the PR is up, please review']);
+		expect(await find({from: 'bob', room: '#ops'})).toEqual(['lunch']);
+		expect(await find({from: 'nobody'})).toEqual([]);
 	});
 
 	test('a TUI search fails over to the next replica, and loads the match', async () => {

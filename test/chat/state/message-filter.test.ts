@@ -5,10 +5,11 @@ import {encodeChatMessage} from '../../../source/chat/state/message-codec.ts';
 import {
 	createPattern,
 	createTest,
-	hasMatch,
-	type MessageFilter,
+	findMatches,
+	type ResolvedFilter,
 } from '../../../source/chat/state/message-filter.ts';
 import type {ChatMessage, Target} from '../../../source/chat/state/types.ts';
+import {searchable, simpleCharacters} from '../../../source/common/searchable.ts';
 
 const client = 'abcdef0123456789'.repeat(2);
 const readers = ['1'.repeat(32), '2'.repeat(32)];
@@ -25,17 +26,14 @@ const messageOf = (text: string, target?: Target): ChatMessage => ({
 });
 
 /** Returns whether the filter matches the encoded lines, and whether it matches the decoded messages. */
-function find(filter: MessageFilter, ...messages: readonly ChatMessage[]) {
+function find(filter: ResolvedFilter, ...messages: readonly ChatMessage[]) {
 	const lines = [
 		encodeLogLine({position: 6, slot: 8, noOp: true}),
 		...messages.map(encodeChatMessage),
 		encodeLogLine({position: 7, slot: 10, endSession: client}),
 	];
 	const passes = createTest(filter);
-	return [
-		hasMatch(Buffer.from(lines.join('')).toString('latin1'), createPattern(filter)!, passes),
-		messages.some(passes),
-	];
+	return [findMatches(lines.join(''), createPattern(filter)!, passes)!.length > 0, messages.some(passes)];
 }
 
 test('searching the raw bytes agrees with searching decoded messages', () => {
@@ -59,6 +57,16 @@ test('searching the raw bytes agrees with searching decoded messages', () => {
 		'*',
 		'👍',
 		'Ж',
+		'ж',
+		'И',
+		'\u0306',
+		'й',
+		'İ',
+		'ı',
+		'i',
+		'か',
+		'\u3099',
+		'が',
 		'ﬁ',
 		'fi',
 		'١',
@@ -96,8 +104,51 @@ test.each([
 	[{text: 'HELLO  wor'}, 'say hello world', true],
 	[{text: 'hello world'}, 'hello\n\tworld', true],
 	[{text: 'x.z'}, 'xyz', false],
+	[{text: 'review PR'}, 'the PR is up, please review', true],
+	[{text: 'review PR'}, 'please review', false],
+	[{text: 'istanbul'}, 'İstanbul is big', true],
+	[{text: 'İSTANBUL'}, 'istanbul is big', true],
+	[{text: 'ОБЕД иду'}, 'Иду обедать', true],
 ] as const)('%j in %j: %j', (filter, text, isFound) => {
 	expect(find(filter, messageOf(text))).toEqual([isFound, isFound]);
+});
+
+test('the prefilter finds every character by its searchable form', () => {
+	const missed = [];
+	for (let code = 0x21; code < 0x3400; code++) {
+		const character = String.fromCharCode(code);
+		const line = encodeChatMessage(messageOf(character));
+		// Only simple characters are compared with the query; the others always make a candidate.
+		if (createPattern({text: 'no such words'})!.test(line)) continue;
+		if (!createPattern({text: character})!.test(line)) missed.push(character);
+	}
+
+	expect(missed).toEqual([]);
+});
+
+test('simple characters are normalized as all others are', () => {
+	const all = Array.from({length: 0xd800}, (_, code) => String.fromCharCode(code)).join('');
+	const simple = all.match(new RegExp(`[${simpleCharacters}]`, 'g'))!.join('');
+	// The invisible character keeps the second text off the fast path.
+	expect(searchable(simple) === searchable(`${simple}\u200b`)).toBe(true);
+});
+
+test('a line in a common script is decoded only if it contains the words', () => {
+	const texts = ['Иду обедать — скоро', 'déjà vu', '昼ご飯に行きます。', '점심 먹으러 가요', 'שלום', 'مرحبا'];
+	const lines = texts.map(text => encodeChatMessage(messageOf(text))).join('');
+	expect(findMatches(lines, createPattern({text: 'зебра'})!, () => true)).toEqual([]);
+	expect(findMatches(lines, createPattern({text: 'СКОРО иду'})!, () => true)).toEqual([7]);
+});
+
+test.each([
+	[{from: 'robert', author: readers[0]}, true],
+	[{from: 'robert', author: readers[0], room: '#ops', text: 'hello'}, true],
+	[{from: 'bob', author: readers[1]}, false],
+	[{from: 'BOB'}, true],
+	[{from: 'robert'}, false],
+])('%j selects by the owner of the nick, or else by the nick: %j', (filter, isFound) => {
+	const message = {...messageOf('hello', {room: '#ops'}), author: readers[0]!};
+	expect(find(filter, message)).toEqual([isFound, isFound]);
 });
 
 test('load-test messages are found only in their own room', () => {
@@ -106,9 +157,9 @@ test('load-test messages are found only in their own room', () => {
 	expect(find({text: 'hello', room: '#load'}, load)).toEqual([true, true]);
 });
 
-test('a damaged or truncated line counts as a match, so that reading it reveals the damage', () => {
+test('a damaged or truncated line is reported, so that a verified read reveals the damage', () => {
 	const line = encodeChatMessage(messageOf('hello'));
 	for (const lines of [line.slice(0, -1), line.replace('"at":', '"at"-')])
-		expect(hasMatch(lines, createPattern({text: 'hello'})!, () => false)).toBe(true);
-	expect(hasMatch(line, createPattern({text: 'hello'})!, () => false)).toBe(false);
+		expect(findMatches(lines, createPattern({text: 'hello'})!, () => false)).toBeUndefined();
+	expect(findMatches(line, createPattern({text: 'hello'})!, () => false)).toEqual([]);
 });
