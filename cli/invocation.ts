@@ -1,6 +1,6 @@
 import {existsSync, realpathSync} from 'node:fs';
 import {basename, delimiter, dirname, join} from 'node:path';
-import {shellQuote} from '../source/common/shell-quote.ts';
+import {shellQuote} from '../source/common/platform.ts';
 
 /**
  * Returns the shell command with which the user can start this program again from the same directory.

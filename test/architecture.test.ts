@@ -4,7 +4,7 @@ import {codeOf, filesIn, importsOf, textOf} from './source-files.ts';
 const sources = filesIn('source', 'cli', 'web', 'bench', 'test').filter(path => /\.tsx?$/.test(path));
 const within = (...folders: readonly string[]) =>
 	sources.filter(path => folders.some(folder => path === folder || path.startsWith(`${folder}/`)));
-const program = within('source', 'cli');
+const program = within('source', 'cli').filter(path => path !== 'cli/executable/build.ts');
 
 /** The layers of `source`, from the bottom up, each with the layers that it may import. */
 const allowedImports: Readonly<Record<string, readonly string[]>> = {
@@ -247,8 +247,8 @@ describe('processes', () => {
 });
 
 describe('the screen', () => {
-	/** These files carry out actions through a client, and load packages. */
-	const outer = ['source/screen/message-text/packages.ts', 'source/screen/user-actions.ts'];
+	/** This file carries out actions through a client. */
+	const outer = ['source/screen/user-actions.ts'];
 	const inner = within('source/screen').filter(path => !outer.includes(path));
 	/** The other files that the screen may import: data types, formatters and the program name. */
 	const shown = [
@@ -298,6 +298,12 @@ describe('the screen', () => {
 		);
 		expect(found).toEqual([]);
 	});
+});
+
+test('one module knows the operating system, and one knows how the program is installed', () => {
+	const users = (pattern: RegExp) => program.filter(path => pattern.test(textOf(path)));
+	expect(users(/process\.platform|['`]\/proc\//)).toEqual(['source/common/platform.ts']);
+	expect(users(/import\.meta\.|process\.execPath|'node:sea'/)).toEqual(['source/common/installation.ts']);
 });
 
 test('every source file has a doc comment', () => {

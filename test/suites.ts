@@ -22,6 +22,7 @@ export const slowFiles: readonly string[] = [
 	'replication/peers/peer-transport.test.ts',
 	'cli/signals.test.ts',
 	'cli/installed.test.ts',
+	'cli/executable.test.ts',
 	'web/lesson.test.ts',
 	'simulation/directed-runs.test.ts',
 	'model-checking/model-checker.test.ts',

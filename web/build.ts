@@ -16,7 +16,6 @@ const withoutSystem: Plugin = {
 	name: 'without-system',
 	setup({onResolve}) {
 		onResolve({filter: /\/system-(?:disk|environment)\.ts$/}, () => ({path: pathOf('no-system.ts')}));
-		onResolve({filter: /\/packages\.ts$/}, () => ({path: pathOf('text-packages.ts')}));
 		onResolve({filter: /^node:/}, ({path}) =>
 			path in alias ? undefined : {path, external: true, sideEffects: false},
 		);

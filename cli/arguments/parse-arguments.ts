@@ -1,5 +1,6 @@
 import meow from 'meow';
 import {UserError} from '../../source/common/errors.ts';
+import {readBundledFile} from '../../source/common/installation.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {suggestion} from '../../source/common/suggestion.ts';
 import {argumentsOf, type Command} from './command.ts';
@@ -36,6 +37,7 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 	checkSpelling(argv);
 	const {input, flags, pkg} = meow({
 		importMeta: import.meta,
+		pkg: JSON.parse(readBundledFile('package.json')),
 		argv,
 		flags: switches,
 		booleanDefault: undefined,

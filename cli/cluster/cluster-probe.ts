@@ -5,7 +5,7 @@ import type {ClusterSecret} from '../../source/chat/directory/cluster-secret.ts'
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import type {Challenge} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {shellQuote} from '../../source/common/shell-quote.ts';
+import {shellQuote} from '../../source/common/platform.ts';
 
 /**
  * Timeout for each step of a probe. A busy replica can take seconds to respond; a closed port fails at once.

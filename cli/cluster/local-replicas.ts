@@ -8,9 +8,9 @@ import {isAlive, ownerOf, runningReplicas} from '../../source/chat/directory/pro
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
+import {shellQuote} from '../../source/common/platform.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {openRegularSync} from '../../source/common/regular-file.ts';
-import {shellQuote} from '../../source/common/shell-quote.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {ensureDataDirectory} from '../../source/replication/index.ts';
 import {Supervisor} from '../../source/supervisor/supervisor.ts';
@@ -90,9 +90,9 @@ export class LocalReplicas {
 			return running.size > 0;
 		};
 		if ((await isAnyRunning()) || readOnly) return [];
+		await ensureDataDirectory(data);
 		const names = ids.map(id => `r${id}`).join(' ');
 		logLine(`no replica is responding: starting ${names}; their output goes to ${this.#logPath}`);
-		await ensureDataDirectory(data);
 		closeSync(openRegularSync(this.#logPath, 'overwrite'));
 		// If the cluster cannot be bootstrapped, the replicas report the reason when they start.
 		this.newSecret = await ensureFounded(this.#flags, this.#cluster).catch(() => undefined);

@@ -1,4 +1,5 @@
 import {UserError} from '../../source/common/errors.ts';
+import {requireDurableStorage} from '../../source/common/platform.ts';
 import {suggestion} from '../../source/common/suggestion.ts';
 import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner.ts';
 import {scenarios} from '../../source/demo/index.ts';
@@ -17,6 +18,7 @@ const sigintCode = 130;
  * assignment's four cases plus recovery. `--watch` presents them in the TUI.
  */
 export async function demo(args: readonly string[], flags: Flags): Promise<number> {
+	requireDurableStorage();
 	if (flags.watch && !isTerminal())
 		throw new UserError('--watch needs a terminal: omit it to log the progress instead', 2);
 	// Scenarios create their own clusters, so their processes must not inherit variables that select another

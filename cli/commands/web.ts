@@ -1,10 +1,10 @@
-import {readFileSync} from 'node:fs';
 import {networkInterfaces} from 'node:os';
 import {renderUnicodeCompact} from 'uqr';
 import {type Credentials, newCredentials} from '../../source/chat/client/credentials.ts';
 import {deriveWord} from '../../source/chat/client/invitation.ts';
 import {type ClusterConfig, wildcardAddresses} from '../../source/chat/cluster.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
+import {readBundledFile} from '../../source/common/installation.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
@@ -16,7 +16,6 @@ import {isTerminal, log, printLines} from '../output.ts';
 import {toListenError} from './helpers/listen-error.ts';
 import {WebServer} from './helpers/web-server.ts';
 import {newInvitation} from './invite.ts';
-import {pagePath} from './playground.ts';
 
 /** The nick used for the invitation that lets web viewers read a closed chat. */
 const viewersName = 'web';
@@ -28,7 +27,7 @@ export async function web(flags: Flags): Promise<number> {
 	const {credentials, key} = await guestOf(cluster, flags);
 	const {recorder, ended} = followCluster(cluster, credentials, flags, line => server.send(line));
 	const server: WebServer = new WebServer({
-		page: readFileSync(pagePath, 'utf8'),
+		page: readBundledFile('dist/playground.html'),
 		key,
 		begin: () => recorder.begin(),
 	});

@@ -1,9 +1,11 @@
-import {spawn} from 'node:child_process';
+import {type ChildProcess, spawn} from 'node:child_process';
 import {mkdtemp, readFile, rm, writeFile} from 'node:fs/promises';
 import {homedir, tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {countOf} from '../../source/common/count-of.ts';
 import {messageOf} from '../../source/common/errors.ts';
+import {ownCommand} from '../../source/common/installation.ts';
+import {defaultEditor, shellQuote} from '../../source/common/platform.ts';
 import {outcome, type UiEvent} from '../../source/screen/state.ts';
 
 /** Writes a new file that only its owner can read. Fails if the file exists. */
@@ -23,14 +25,14 @@ export async function openInEditor(
 	text: string,
 	{VISUAL, EDITOR}: Readonly<NodeJS.ProcessEnv> = process.env,
 ): Promise<UiEvent> {
-	const editor = VISUAL || EDITOR || 'vi';
+	const editor = VISUAL || EDITOR || defaultEditor;
 	let directory: string | undefined;
 	try {
 		directory = await mkdtemp(join(tmpdir(), 'paxos-chat-draft-'));
 		const path = join(directory, 'draft.txt');
 		await writeFile(path, text, {mode: 0o600});
 		// Run through a shell, because the variable may contain arguments: EDITOR='code --wait'.
-		const code = await runInTerminal('/bin/sh', ['-c', `${editor} "$1"`, 'sh', path]);
+		const code = await exitOf(spawn(`${editor} ${shellQuote(path)}`, {shell: true, stdio: 'inherit'}));
 		if (code !== 0) throw new Error(`exit code ${code}`);
 		return {type: 'edited', text: await readFile(path, 'utf8')};
 	} catch (error) {
@@ -46,19 +48,16 @@ export async function presentDemo(
 	{isAscii, hasColor}: {readonly isAscii: boolean; readonly hasColor: boolean},
 ): Promise<UiEvent> {
 	const args = ['demo', '--watch', ...(isAscii ? ['--ascii'] : []), ...(hasColor ? [] : ['--no-color'])];
-	const code = await runInTerminal(process.execPath, [
-		process.argv[1]!,
-		...args,
-		...(scenario === null ? [] : [scenario]),
-	]);
+	if (scenario !== null) args.push(scenario);
+	const code = await exitOf(spawn(...ownCommand(args), {stdio: 'inherit'}));
 	// The demo exits with 1 for both the FAIL and the NOT SHOWN verdict.
 	const notPassed = 'did not pass; the verdicts are in the terminal when you quit';
 	const result = code === 0 ? 'PASS' : code === 1 ? notPassed : 'ended early';
 	return outcome(code !== 1, `demo ${scenario ?? 'of all cases'}: ${result}`);
 }
 
-/** Runs a program on this terminal. Resolves with its exit code, or null if a signal killed it. */
-const runInTerminal = (program: string, args: readonly string[]): Promise<number | null> =>
+/** Resolves with the exit code of a process, or null if a signal killed it. */
+const exitOf = (child: ChildProcess): Promise<number | null> =>
 	new Promise((resolve, reject) => {
-		spawn(program, args, {stdio: 'inherit'}).once('error', reject).once('exit', resolve);
+		child.once('error', reject).once('exit', resolve);
 	});

@@ -1,15 +1,7 @@
 import {existsSync} from 'node:fs';
 import {join} from 'node:path';
-import {fileURLToPath} from 'node:url';
+import {unpack} from './installation.ts';
 import {userDirectory} from './user-directory.ts';
-
-/**
- * The path of the cluster.json bundled with the program. Its relative location differs between source and
- * dist.
- */
-export const builtInConfig = fileURLToPath(
-	new URL(`${import.meta.url.endsWith('.ts') ? '../..' : '../../..'}/cluster.json`, import.meta.url),
-);
 
 /** Returns the path of the configuration that `paxos-chat join` writes. */
 export const joinedConfig = (): string => join(userDirectory('CONFIG'), 'cluster.json');
@@ -19,4 +11,4 @@ export const joinedConfig = (): string => join(userDirectory('CONFIG'), 'cluster
  * built-in one.
  */
 export const defaultConfigPath = (): string =>
-	['cluster.json', joinedConfig()].find(existsSync) ?? builtInConfig;
+	['cluster.json', joinedConfig()].find(existsSync) ?? unpack('cluster.json');

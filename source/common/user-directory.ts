@@ -1,7 +1,12 @@
 import {homedir} from 'node:os';
 import {join} from 'node:path';
 
-const defaultPaths = {CONFIG: '.config', DATA: '.local/share', STATE: '.local/state'} as const;
+const defaultPaths = {
+	CACHE: '.cache',
+	CONFIG: '.config',
+	DATA: '.local/share',
+	STATE: '.local/state',
+} as const;
 
 /** Returns the program's per-user directory of this kind, following the XDG Base Directory Specification. */
 export const userDirectory = (

@@ -17,7 +17,6 @@ export {
 	withReusedBuffer,
 	writeAtomically,
 } from './disk/disk.ts';
-export {bootId} from './disk/lease.ts';
 export {createPrivateDirectory, ensureDataDirectory, lostAndFound} from './disk/private-files.ts';
 export {isReleasedError, releaseMarkerPath} from './disk/release-marker.ts';
 export {checkReplicaIdentity, type ReplicaIdentity, readReplicaIdentity} from './disk/replica-identity.ts';

@@ -2,9 +2,8 @@ import {type ChildProcess, type SpawnOptions, spawn} from 'node:child_process';
 import {closeSync} from 'node:fs';
 import {resolve} from 'node:path';
 import {createInterface} from 'node:readline';
-import {fileURLToPath} from 'node:url';
 import {ownerVariable} from '../chat/directory/process-file.ts';
-import {heapFlags} from '../common/node-flags.ts';
+import {ownCommand} from '../common/installation.ts';
 import {openRegularSync} from '../common/regular-file.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 
@@ -58,11 +57,11 @@ export class ReplicaProcess {
 		environment,
 		output,
 		owner,
-		script = cliScript,
+		script,
 	}: ReplicaProcessOptions) {
 		const paths = ['--config', resolve(configPath), '--data', resolve(dataDirectory)];
 		if (secretFile !== undefined) paths.push('--secret-file', resolve(secretFile));
-		const args = [...heapFlags, script, 'replica', String(id), ...paths, ...extraArguments];
+		const args = ['replica', String(id), ...paths, ...extraArguments];
 		const file = typeof output === 'object' ? openRegularSync(output.path, 'append') : undefined;
 		const target = file ?? (output === 'inherit' ? 'inherit' : 'pipe');
 		const ownership = owner === undefined ? {} : {[ownerVariable]: String(owner ?? '')};
@@ -71,7 +70,7 @@ export class ReplicaProcess {
 			detached: true,
 			env: {...process.env, NODE_ENV: 'production', ...environment, ...ownership},
 		};
-		const child = spawn(process.execPath, args, options);
+		const child = spawn(...ownCommand(args, {limitsHeap: true, script}), options);
 		if (file !== undefined) closeSync(file);
 		this.#process = child;
 		this.exited = new Promise(resolveExited => {
@@ -101,8 +100,3 @@ export class ReplicaProcess {
 		clearTimeout(timer);
 	}
 }
-
-/** The path of the CLI entry point in the same tree as this module: source or dist. */
-export const cliScript = fileURLToPath(
-	new URL(`../../cli/main${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url),
-);

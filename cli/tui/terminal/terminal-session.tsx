@@ -1,6 +1,7 @@
 import {execFile} from 'node:child_process';
 import {setTimeout as sleep} from 'node:timers/promises';
 import type {Instance, SuspendTerminal} from 'ink';
+import {hasJobControl} from '../../../source/common/platform.ts';
 import type {Screen} from '../../../source/screen/screen-controller.ts';
 import type {Effect, Mention} from '../../../source/screen/state.ts';
 import {exitWithoutReader} from '../../output.ts';
@@ -108,7 +109,8 @@ export class TerminalSession {
 				// Ink redraws the whole frame when it resumes.
 				return this.suspendWhile(async () => {});
 			case 'suspend':
-				this.#onStop();
+				if (hasJobControl) this.#onStop();
+				else this.#screen.dispatch({type: 'toast', text: 'this system cannot suspend a program'});
 				return;
 		}
 	}
@@ -125,7 +127,7 @@ export class TerminalSession {
 				);
 			});
 			// Node updates the window size only on SIGWINCH, which background jobs do not receive.
-			if (process.platform !== 'win32') process.kill(process.pid, 'SIGWINCH');
+			if (hasJobControl) process.kill(process.pid, 'SIGWINCH');
 		} finally {
 			this.#isSuspended = false;
 		}

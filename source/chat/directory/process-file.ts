@@ -1,11 +1,11 @@
-import {existsSync, readFileSync} from 'node:fs';
-import {readFile, readlink} from 'node:fs/promises';
+import {existsSync} from 'node:fs';
 import {join} from 'node:path';
 import * as v from 'valibot';
+import {bootId, commandLineOf, isZombie, pidNamespace} from '../../common/platform.ts';
 import {ignoreUnlessSpecial, withRegularFile} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {bootId, isLocked, systemDisk, withLock} from '../../replication/index.ts';
+import {isLocked, systemDisk, withLock} from '../../replication/index.ts';
 import {replicaIds, replicaPath} from './paths.ts';
 
 /** Describes the process that is using a replica directory, or that last used it. */
@@ -45,7 +45,7 @@ export const firstOwner: number | null =
 export async function writeProcessFile(directory: string): Promise<void> {
 	const file: ReplicaProcessFile = {
 		pid: process.pid,
-		place: await ownPlace(),
+		place: ownPlace(),
 		isOurs: process.send !== undefined && process.env.NOTIFY_SOCKET === undefined,
 		owner: firstOwner,
 		acceptsFaults: process.argv.includes('--faults'),
@@ -83,9 +83,9 @@ export async function ownerOf(data: string): Promise<number | null | undefined> 
 	if (running.length > 0) return running.find(({owner}) => owner !== null)?.owner ?? null;
 	for (const id of await replicaIds(systemDisk, data)) {
 		const file = await readProcessFile(data, id);
-		if (file?.place !== (await ownPlace()) || file.owner === null || !isAlive(file.owner)) continue;
+		if (file?.place !== ownPlace() || file.owner === null || !isAlive(file.owner)) continue;
 		// Check the command line, since the PID may have been reused.
-		const command = await readFile(`/proc/${file.owner}/cmdline`, 'utf8').catch(() => 'node');
+		const command = commandLineOf(file.owner) ?? 'node';
 		if (/node|paxos-chat/.test(command)) return file.owner;
 	}
 
@@ -99,12 +99,7 @@ export function isAlive(pid: number): boolean {
 		return codeOf(error) === 'EPERM';
 	}
 
-	// An exited process remains a zombie until its parent reaps it, which never happens in many containers.
-	try {
-		return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
-	} catch {
-		return true;
-	}
+	return !isZombie(pid);
 }
 
 /** Lists the replicas running from a data directory in this PID namespace, ordered by id. */
@@ -119,8 +114,8 @@ export async function runningReplicas(data: string): Promise<readonly LocalRepli
 async function runningReplica(data: string, id: ReplicaId): Promise<LocalReplica | undefined> {
 	if (!(await isLocked(replicaPath(data, id)))) return undefined;
 	const file = await readProcessFile(data, id);
-	return file?.place === (await ownPlace()) ? {...file, id} : undefined;
+	return file?.place === ownPlace() ? {...file, id} : undefined;
 }
 
-const ownPlace = async (): Promise<string> =>
-	`${(await bootId()).trim()} ${await readlink('/proc/self/ns/pid').catch(() => '')}`;
+/** Names the place where a process id has its meaning. */
+const ownPlace = (): string => `${bootId() ?? ''} ${pidNamespace()}`;

@@ -1,5 +1,5 @@
-import {readFileSync} from 'node:fs';
 import type {Socket} from 'node:net';
+import {tcpTables} from '../../common/platform.ts';
 
 type Connection = {
 	readonly socket: Socket;
@@ -49,14 +49,10 @@ const keyOf = (localPort = 0, remotePort = 0): string => `${localPort} ${remoteP
  */
 function readSendQueues(): ReadonlyMap<string, number> {
 	const queues = new Map<string, number>();
-	for (const path of ['/proc/self/net/tcp', '/proc/self/net/tcp6']) {
-		try {
-			const line = /^ *\d+: \w+:(\w{4}) \w+:(\w{4}) \w\w (\w{8}):/gm;
-			for (const [, local, remote, queue] of readFileSync(path, 'latin1').matchAll(line)) {
-				const key = keyOf(Number.parseInt(local!, 16), Number.parseInt(remote!, 16));
-				queues.set(key, Math.max(queues.get(key) ?? 0, Number.parseInt(queue!, 16)));
-			}
-		} catch {}
+	const line = /^ *\d+: \w+:(\w{4}) \w+:(\w{4}) \w\w (\w{8}):/gm;
+	for (const [, local, remote, queue] of tcpTables().matchAll(line)) {
+		const key = keyOf(Number.parseInt(local!, 16), Number.parseInt(remote!, 16));
+		queues.set(key, Math.max(queues.get(key) ?? 0, Number.parseInt(queue!, 16)));
 	}
 
 	return queues;

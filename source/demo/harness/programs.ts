@@ -2,7 +2,7 @@ import {type ChildProcess, spawn} from 'node:child_process';
 import {once} from 'node:events';
 import {createInterface} from 'node:readline';
 import {testSettings} from '../../chat/config.ts';
-import {cliScript} from '../../supervisor/replica-process.ts';
+import {ownCommand} from '../../common/installation.ts';
 import type {ClusterFiles} from './cluster-files.ts';
 
 type ProgramOptions = {
@@ -31,7 +31,7 @@ export class Programs {
 	/** Runs `paxos-chat ARGS` against this cluster. */
 	startCommand(args: readonly string[], options?: ProgramOptions): Program {
 		const paths = ['--config', this.#files.configPath, '--data', this.#files.dataDirectory];
-		return this.start(args[0]!, [process.execPath, cliScript, ...args, ...paths], options);
+		return this.start(args[0]!, ownCommand([...args, ...paths]).flat(), options);
 	}
 
 	/** Spawns a program. `name` identifies it in error messages. */

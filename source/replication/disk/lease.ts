@@ -1,9 +1,10 @@
-import {lutimes, readFile, rm} from 'node:fs/promises';
+import {lutimes, rm} from 'node:fs/promises';
 import {hostname} from 'node:os';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {UserError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
+import {bootId} from '../../common/platform.ts';
 import {
 	ignoreUnlessSpecial,
 	openRegularDescriptor,
@@ -30,7 +31,8 @@ const pollMs = 250;
  */
 export async function takeLease(directory: string, log: Logger): Promise<Lease | undefined> {
 	const path = join(directory, 'lease');
-	const machine = await bootId();
+	// A host name may change, but then the next start merely waits for the lease to expire.
+	const machine = bootId() ?? hostname();
 	const holder = await readLease(path);
 	if (holder && holder.machine !== machine) {
 		log(
@@ -86,10 +88,3 @@ const readLease = (path: string): Promise<LeaseFile | undefined> =>
 		machine: await file.readFile('utf8'),
 		renewedAt: (await file.stat()).mtimeMs,
 	})).catch(() => undefined);
-
-/**
- * Returns an id that is unique to this machine and boot, and shared by its containers. Falls back to the host
- * name.
- */
-export const bootId = (): Promise<string> =>
-	readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => `${hostname()}\n`);

@@ -2,6 +2,7 @@ import {existsSync} from 'node:fs';
 import {chmod, lstat, mkdir, readdir, realpath} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {StorageError, UserError} from '../../common/errors.ts';
+import {hasFileModes, requireDurableStorage} from '../../common/platform.ts';
 import {withRegularFile} from '../../common/regular-file.ts';
 import {codeOf, unlessMissing} from '../../common/system-errors.ts';
 
@@ -19,7 +20,7 @@ export const readPrivateFile = (path: string): Promise<{text: string; isPrivate:
 	unlessMissing(
 		withRegularFile(path, 'read', async file => {
 			const {mode} = await file.stat();
-			return {text: await file.readFile('utf8'), isPrivate: (mode & worldMask) === 0};
+			return {text: await file.readFile('utf8'), isPrivate: !hasFileModes || (mode & worldMask) === 0};
 		}),
 	);
 
@@ -32,7 +33,7 @@ export async function isPrivateDirectory(path: string): Promise<boolean> {
 	if (!status) return false;
 	if (status.isSymbolicLink()) throw new UserError(`${path} is a symbolic link: use its target instead`, 2);
 	if (!status.isDirectory()) throw new UserError(`${path} is not a directory`, 2);
-	if ((status.mode & otherUsersMask) !== 0) await restrictAccess(path);
+	if (hasFileModes && (status.mode & otherUsersMask) !== 0) await restrictAccess(path);
 	return true;
 }
 
@@ -49,9 +50,11 @@ export async function createPrivateDirectory(path: string): Promise<void> {
 }
 
 /**
- * Creates a private data directory if it does not exist. Rejects with a StorageError if that is not allowed.
+ * Creates a private data directory if it does not exist. Rejects with a StorageError if that is not allowed,
+ * and with a UserError on a system that cannot run replicas.
  */
 export async function ensureDataDirectory(data: string): Promise<void> {
+	requireDurableStorage();
 	try {
 		// The user chose this path, so follow symbolic links, such as the one that systemd creates for
 		// DynamicUser.

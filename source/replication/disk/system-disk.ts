@@ -4,6 +4,7 @@ import {link, mkdir, open, readdir, readFile, rename, rm, statfs, unlink} from '
 import {dirname} from 'node:path';
 import {promisify} from 'node:util';
 import {UserError} from '../../common/errors.ts';
+import {canSyncDirectories} from '../../common/platform.ts';
 import {openRegular, openRegularDescriptor, withRegularFile} from '../../common/regular-file.ts';
 import {codeOf, retryWhenOutOfFiles, unlessMissing} from '../../common/system-errors.ts';
 import {lockDirectory, withLock} from './directory-lock.ts';
@@ -101,6 +102,8 @@ export const systemDisk: Disk = {
 
 /** Makes the creation, renaming and removal of a directory's entries durable. */
 async function syncDirectory(path: string): Promise<void> {
+	// Only clients run on such a system; see `requireDurableStorage`.
+	if (!canSyncDirectories) return;
 	const handle = await retryWhenOutOfFiles(() => open(path, constants.O_RDONLY | constants.O_DIRECTORY));
 	try {
 		await files.fsync(handle.fd);

@@ -1,6 +1,6 @@
 import type {LinkifyIt} from 'linkify-it';
 import type {Hyperlink, Row} from '../text-rows.ts';
-import {loadLinkify} from './packages.ts';
+import {loadLinkify} from './packages.cjs';
 
 /** A link and its range within a line, in UTF-16 code units. `end` is exclusive. */
 type LinkRange = {readonly start: number; readonly end: number; readonly link: Hyperlink};

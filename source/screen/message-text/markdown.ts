@@ -1,6 +1,6 @@
 import type {Token} from 'marked';
 import {findLinks} from './links.ts';
-import {loadLexer} from './packages.ts';
+import {loadLexer} from './packages.cjs';
 
 /** A part of a line. `markup` is a delimiter, such as `**`. */
 export type InlineSegment = {

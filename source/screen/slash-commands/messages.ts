@@ -7,7 +7,7 @@ import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {conversationOf, isByUser, messagesIn} from '../conversations.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
-import {loadEmoji} from '../message-text/packages.ts';
+import {loadEmoji} from '../message-text/packages.cjs';
 import type {UiState, UpdateResult} from '../state.ts';
 import {ask} from '../update/confirmations.ts';
 import {say, showError, withEffects, withLine, withoutReference} from '../update/results.ts';

@@ -2,7 +2,7 @@ import {safeLine} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {keyScopesOf} from '../layout.ts';
 import {insert, type Line, maxDraftLength, sanitizeInput, withText} from '../line-editor.ts';
-import {loadEmoji} from '../message-text/packages.ts';
+import {loadEmoji} from '../message-text/packages.cjs';
 import {showsChat} from '../screen-size.ts';
 import type {DialogState, UiState, UpdateResult} from '../state.ts';
 import {chooseReplicas} from './confirmations.ts';

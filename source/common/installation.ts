@@ -1,0 +1,63 @@
+/**
+ * Finds the program's own files, and starts its own processes. The program runs from its TypeScript sources,
+ * from the compiled package, or as a single executable; only this module knows the difference.
+ */
+import {existsSync, mkdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
+import {dirname, join} from 'node:path';
+import {fileURLToPath} from 'node:url';
+import {heapFlags} from './node-flags.ts';
+import {toUserError} from './system-errors.ts';
+import {userDirectory} from './user-directory.ts';
+
+/** The files that the program reads at run time, relative to the root of the package. */
+export const bundledFiles = ['cluster.json', 'dist/playground.html', 'package.json'] as const;
+type BundledFile = (typeof bundledFiles)[number];
+
+/** Undefined in versions of Node that are too old for the command line, but can use the client library. */
+const sea = process.getBuiltinModule?.('node:sea');
+const isExecutable = sea?.isSea() === true;
+const isCompiled = !import.meta.url.endsWith('.ts');
+
+const inPackage = (name: string): string =>
+	fileURLToPath(new URL(`${isCompiled ? '../../..' : '../..'}/${name}`, import.meta.url));
+
+/** Returns the text of one of the program's files. */
+export const readBundledFile = (name: BundledFile): string =>
+	isExecutable ? sea.getAsset(name, 'utf8') : readFileSync(inPackage(name), 'utf8');
+
+/** Returns the path of one of the program's files. In the executable, it exists only after `unpack`. */
+export const bundledPath = (name: BundledFile): string =>
+	isExecutable ? join(userDirectory('CACHE'), name.replace('dist/', '')) : inPackage(name);
+
+/**
+ * Returns a path from which another process can read one of the program's files. The executable writes the
+ * file to the user's cache directory, and throws a UserError if it cannot.
+ */
+export function unpack(name: BundledFile): string {
+	const path = bundledPath(name);
+	if (!isExecutable) return path;
+	const text = readBundledFile(name);
+	try {
+		if (existsSync(path) && readFileSync(path, 'utf8') === text) return path;
+		mkdirSync(dirname(path), {recursive: true, mode: 0o700});
+		// Rename the file into place, because another process may be reading it.
+		writeFileSync(`${path}.${process.pid}`, text);
+		renameSync(`${path}.${process.pid}`, path);
+		return path;
+	} catch (error) {
+		throw toUserError(path, error);
+	}
+}
+
+/**
+ * Returns the program and the arguments that run `paxos-chat ARGS` in a new process. `script` replaces the
+ * command line's entry point, for tests. The executable has the heap flags built in.
+ */
+export function ownCommand(
+	args: readonly string[],
+	{limitsHeap = false, script}: {readonly limitsHeap?: boolean; readonly script?: string | undefined} = {},
+): readonly [program: string, args: readonly string[]] {
+	if (isExecutable) return [process.execPath, args];
+	const entryPoint = script ?? inPackage(isCompiled ? 'dist/cli/main.js' : 'cli/main.ts');
+	return [process.execPath, [...(limitsHeap ? heapFlags : []), entryPoint, ...args]];
+}

@@ -1,0 +1,77 @@
+/**
+ * Everything that differs between operating systems. Linux and macOS run the whole program; Windows runs
+ * only its clients. See docs/installing.md.
+ */
+import {execFileSync} from 'node:child_process';
+import {readFileSync, readlinkSync} from 'node:fs';
+import {UserError} from './errors.ts';
+
+const isWindows = process.platform === 'win32';
+
+/** Whether a file's mode says who can read it. On Windows, the user's profile is private as a whole. */
+export const hasFileModes = !isWindows;
+
+/** Whether a directory can be synced, which makes the creation and renaming of its files durable. */
+export const canSyncDirectories = !isWindows;
+
+/** Whether a process can be suspended with Ctrl+Z, and can signal itself. */
+export const hasJobControl = !isWindows;
+
+/** Throws a UserError with exit code 2 on a system where a replica could lose its votes in a crash. */
+export function requireDurableStorage(): void {
+	if (!canSyncDirectories)
+		throw new UserError(
+			'replicas cannot run on Windows, where their files might not survive a crash: run them in WSL (`wsl --install`), or join a cluster that runs elsewhere',
+			2,
+		);
+}
+
+/** Quotes a word for the system's shell, unless it needs no quotes. */
+export function shellQuote(text: string): string {
+	if (isWindows) return /^[\w.:/\\-]+$/.test(text) ? text : `"${text}"`;
+	return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+/** The editor for users who have set neither VISUAL nor EDITOR. */
+export const defaultEditor = isWindows ? 'notepad' : 'vi';
+
+/** The program that opens a file in its default application. */
+export const fileOpener = isWindows ? 'explorer.exe' : process.platform === 'darwin' ? 'open' : 'xdg-open';
+
+/**
+ * Returns an id that is the same for all processes and containers on this machine, and does not change until
+ * it restarts, unlike its host name. Returns undefined if the system has none.
+ */
+export function bootId(): string | undefined {
+	const id =
+		process.platform === 'darwin'
+			? attempt(() => execFileSync('/usr/sbin/sysctl', ['-n', 'kern.bootsessionuuid'], {encoding: 'utf8'}))
+			: readProc('sys/kernel/random/boot_id');
+	return id?.trim();
+}
+
+/** Returns the name of this process's PID namespace. Only Linux has them; elsewhere the name is empty. */
+export const pidNamespace = (): string => attempt(() => readlinkSync('/proc/self/ns/pid')) ?? '';
+
+/** Returns the command line of a process. Returns undefined on systems other than Linux. */
+export const commandLineOf = (pid: number): string | undefined => readProc(`${pid}/cmdline`);
+
+/**
+ * Whether a process has exited but has not been reaped, which is a lasting state only in Linux containers
+ * without an init process.
+ */
+export const isZombie = (pid: number): boolean => /\) Z /.test(readProc(`${pid}/stat`) ?? '');
+
+/** Returns the kernel's tables of TCP connections, described in proc(5). Empty except on Linux. */
+export const tcpTables = (): string => (readProc('self/net/tcp') ?? '') + (readProc('self/net/tcp6') ?? '');
+
+const readProc = (name: string): string | undefined =>
+	process.platform === 'linux' ? attempt(() => readFileSync(`/proc/${name}`, 'latin1')) : undefined;
+
+function attempt(read: () => string): string | undefined {
+	try {
+		return read();
+	} catch {
+		return undefined;
+	}
+}

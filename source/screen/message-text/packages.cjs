@@ -1,0 +1,13 @@
+/**
+ * Lazily loads the message formatting packages, which saves 40 ms at startup. Rendering is synchronous, so
+ * `import()` cannot be used. This file is CommonJS because bundlers follow only a real `require`.
+ */
+
+/** @returns {typeof import('marked').Lexer} */
+exports.loadLexer = () => require('marked').Lexer;
+
+/** @returns {typeof import('linkify-it').LinkifyIt} */
+exports.loadLinkify = () => require('linkify-it').LinkifyIt;
+
+/** @returns {Readonly<Record<string, string>>} The emoji by their shortcode names, without colons. */
+exports.loadEmoji = () => require('gemoji').nameToEmoji;

@@ -1,0 +1,77 @@
+import {execFile} from 'node:child_process';
+import {readFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {fileURLToPath} from 'node:url';
+import {promisify} from 'node:util';
+import {beforeAll, describe, expect, test} from '@jest/globals';
+import {root, textOf} from '../source-files.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {TestTerminal} from '../support/terminal.ts';
+import {TestDirectory} from './test-process.ts';
+
+const execute = promisify(execFile);
+const manifest = JSON.parse(textOf('package.json'));
+
+describe('the single executable, without Node on the PATH', () => {
+	const release = temporaryDirectory();
+	const executable = join(release, 'paxos-chat');
+	const environmentIn = (home: string) => ({HOME: home, PATH: release, PAXOS_CHAT_COMMAND: ''});
+
+	/** Runs the executable in a directory that is also the user's home. Rejects unless it exits with 0. */
+	function run(home: string, args: readonly string[], input = '') {
+		const running = execute('paxos-chat', args, {cwd: home, env: environmentIn(home)});
+		running.child.stdin!.end(input);
+		return running;
+	}
+
+	beforeAll(() => execute(process.execPath, [join(root, 'cli/executable/build.ts'), release]), 180_000);
+
+	test('knows its version, and comes with the licences of Node and of every dependency', async () => {
+		expect((await run(temporaryDirectory(), ['--version'])).stdout).toBe(`${manifest.version}\n`);
+		const licenses = readFileSync(join(release, 'LICENSES.txt'), 'utf8');
+		expect(licenses).toContain(`Node.js ${process.versions.node}\n`);
+		// Only the node uses devalue.
+		const {devalue: _, ...dependencies} = manifest.dependencies;
+		for (const [name, version] of Object.entries(dependencies))
+			expect(licenses).toContain(`\n${name} ${version}\n`);
+	});
+
+	test('unpacks the playground and the built-in configuration', async () => {
+		const home = temporaryDirectory();
+		const {stdout} = await run(home, ['playground']);
+		expect(readFileSync(fileURLToPath(stdout.trim()), 'utf8')).toBe(textOf('dist/playground.html'));
+		expect(readFileSync(join(home, '.cache/paxos-chat/cluster.json'), 'utf8')).toBe(textOf('cluster.json'));
+	});
+
+	test('starts replicas from the TUI, formats a message, and survives the loss of the leader', async () => {
+		const {path} = await TestDirectory.create(1);
+		const terminal = new TestTerminal(['--nick', 'ann'], {
+			cwd: path,
+			program: [executable],
+			environment: environmentIn(path),
+		});
+		await terminal.waitUntil(/up 3\/3/, 60_000);
+		// The emoji, the link and the emphasis each need a package that is loaded lazily.
+		await terminal.type('*hello* :smile: https://example.org\r');
+		await terminal.waitUntil(/✓ \*hello\* 😄 https:\/\/example\.org/);
+		await run(path, ['kill', '0']);
+		await terminal.type('still here\r');
+		await terminal.waitUntil(/✓ still here/, 60_000);
+	}, 180_000);
+
+	test('invites a member over TLS, and names itself in hints', async () => {
+		const {path} = await TestDirectory.create(1, {open: false, tls: true});
+		await run(path, ['secret']);
+		expect(readFileSync(join(path, 'cluster.json'), 'utf8')).toContain('"certificate"');
+		await run(path, ['--nick', 'ann', '--leave-running'], 'welcome\n');
+		const bob = temporaryDirectory();
+		const joined = await run(bob, ['join'], (await run(path, ['invite', 'bob'])).stdout);
+		expect(joined.stdout).toMatch(/run: paxos-chat\n$/);
+		expect((await run(bob, [], 'thanks\n')).stdout).toContain('bob: thanks\n');
+	}, 180_000);
+
+	test('runs a scenario of the demo, whose replicas and clients are copies of itself', async () => {
+		const {stdout} = await run(temporaryDirectory(), ['demo', 'normal-operation']);
+		expect(stdout).toContain('PASS');
+	}, 180_000);
+});
