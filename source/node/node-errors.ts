@@ -1,5 +1,6 @@
 import type {StorageErrorKind} from '../common/errors.ts';
 import {messageOf, StorageError, toError} from '../common/errors.ts';
+import type {Slot} from '../consensus/index.ts';
 import type {Divergence, HandshakeError} from '../replication/index.ts';
 import type {CommandOutcome} from './types.ts';
 import {NodeError} from './types.ts';
@@ -62,6 +63,12 @@ export function stoppedError(reason: Error, outcome: CommandOutcome): NodeError 
 export const diverged = ({slot, against}: Divergence): Error =>
 	new Error(
 		`this node has computed different results from ${against.length === 1 ? 'the only voter' : `${against.length} voters`} up to slot ${slot}: \`apply\` depends on something besides the commands and the state, or the directory is damaged; this node stops, and the others continue without it`,
+	);
+
+/** Creates the error for a replay whose results differ from those that the node had recorded. */
+export const replayDiffers = (slot: Slot): Error =>
+	new Error(
+		`replaying the log up to slot ${slot} gives different results than before: \`apply\` has changed without a new \`version\`, or is not deterministic; no file was changed: start this node with the code that it ran before, or with an empty directory and \`join\``,
 	);
 
 /** Describes how far this node's clock is ahead of the cluster's; 0 means that they agree again. */

@@ -13,7 +13,7 @@ import type {Node} from './types.ts';
  * Starts a node of a replicated state machine. Resolves once the node has applied the log in its directory;
  * `submit` and `read` wait for it to catch up with the cluster. Rejects with a TypeError for invalid options,
  * with a NodeError if the node was removed or `signal` aborts, and with an Error if the directory or the
- * address cannot be used.
+ * address cannot be used, or if the code does not fit the log; see "Upgrading" in docs/node.md.
  */
 export async function startNode<Command, Result, State>(
 	options: NodeOptions<Command, Result, State>,
@@ -36,7 +36,8 @@ export async function startNode<Command, Result, State>(
  * with `startNode`, and let the others join with empty directories.
  *
  * Acknowledged commands are lost if the survivor did not have them. The new cluster has an id of its own, so
- * old members that return cannot connect to it. Rejects, and creates nothing, if `from` is in use or damaged.
+ * old members that return cannot connect to it. Rejects, and creates nothing, if `from` is in use or damaged,
+ * or if the code does not fit its log.
  */
 export async function recoverCluster<Command, Result, State>(
 	options: RecoveryOptions<Command, Result, State>,

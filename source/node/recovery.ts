@@ -1,10 +1,16 @@
 import type {Logger} from '../common/logger.ts';
-import type {JournalEntry, Slot} from '../consensus/index.ts';
+import type {Decision, JournalEntry, Slot} from '../consensus/index.ts';
 import {defaultOptions, epochOf, Replica} from '../consensus/index.ts';
 import type {Host} from '../replication/index.ts';
-import {journalPaths, randomId, readJournal, readReplicaIdentity} from '../replication/index.ts';
+import {
+	journalPaths,
+	randomId,
+	readJournal,
+	readReplicaIdentity,
+	replayAndCompare,
+} from '../replication/index.ts';
 import {createFounderStorage, lockNodeDirectory, storagePath} from './node-directory.ts';
-import {toSourceError} from './node-errors.ts';
+import {replayDiffers, toSourceError} from './node-errors.ts';
 import {NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import type {NodeRequest} from './requests.ts';
@@ -51,7 +57,7 @@ export async function recoverDirectory(application: Application, host: Host, log
 	const source = await lockNodeDirectory(disk, from, log).catch((error: unknown) => {
 		throw toSourceError(error);
 	});
-	const {state, ...found} = await replay(application, host, source.path).finally(source.unlock);
+	const {state, ...found} = await replay(application, host, source.path, log).finally(source.unlock);
 
 	// Use the clock to order independent recoveries, such as two from the same directory.
 	const generation = Math.max(host.clock.time(), state.generation + 1);
@@ -69,7 +75,7 @@ export async function recoverDirectory(application: Application, host: Host, log
  * Replays everything in a storage directory, including undecided votes, whose commands may have been
  * acknowledged.
  */
-async function replay(application: Application, host: Host, path: string) {
+async function replay(application: Application, host: Host, path: string, log: Logger) {
 	const {id, storageId} = await readReplicaIdentity(path, host.disk);
 	const entries: JournalEntry<NodeRequest>[] = [];
 	const {start} = await readJournal(host.disk, nodeCodecs.values, journalPaths(path).journal, entry =>
@@ -82,7 +88,14 @@ async function replay(application: Application, host: Host, path: string) {
 		slot: state.appliedSlot,
 		configuration: state.configuration,
 	});
-	for (const {slot, value} of core.step({type: 'tick', now: 0}).decisions) state.apply(slot, value);
+	const machine = {
+		apply(decisions: readonly Decision<NodeRequest>[]) {
+			for (const {slot, value} of decisions) state.apply(slot, value);
+		},
+		hashAt: (slot: Slot) => state.hashAt(slot),
+	};
+	const {decisions} = core.step({type: 'tick', now: 0});
+	await replayAndCompare({disk: host.disk, directory: path, machine, decisions, replayDiffers, log});
 	const {appliedSlot: slot, time} = state;
 	if (slot === 0)
 		throw new Error(`${application.from} has not received any of the log: recover from another directory`);

@@ -18,6 +18,7 @@ import {
 	describeClockDifference,
 	describePeerProblem,
 	diverged,
+	replayDiffers,
 	stoppedError,
 	toNodeError,
 } from './node-errors.ts';
@@ -104,6 +105,7 @@ export class RunningNode implements Node<unknown, unknown> {
 			},
 			sleptMs: environment.sleptMs,
 			log,
+			replayDiffers,
 			onPeerProblem: (peer, problem) => log(`${peer} ${describePeerProblem(problem)}`),
 			diverged,
 		};

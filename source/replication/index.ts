@@ -36,6 +36,7 @@ export type {StepObserver} from './replica/driver.ts';
 export {releases} from './replica/hand-over.ts';
 export {chainStart, nextHash} from './replica/hash-chain.ts';
 export {RecentHashes} from './replica/recent-hashes.ts';
+export {replayAndCompare} from './replica/replay-check.ts';
 export type {LockedDirectory, Protocol, ReplicaSetup} from './replica/replica-setup.ts';
 export {RunningReplica} from './replica/running-replica.ts';
 export {startReplica} from './replica/start-replica.ts';

@@ -28,7 +28,12 @@ export type JournalOptions<Command> = {
 	readonly onError: (error: UserError) => void;
 	/** Detects the loss of the last records, which otherwise goes unnoticed. */
 	readonly lengths?: JournalLengths;
+	/** Called once the journal has been read. If it rejects, so does `open`, and no file has been changed. */
+	readonly beforeWriting?: ((content: JournalContent<Command>) => Promise<void>) | undefined;
 };
+
+/** What a journal holds when it is opened, and the `run` that it will have. */
+export type JournalContent<Command> = JournalStart<Command> & {readonly run: number};
 
 export type OpenJournal<Command> = Pick<RecoveredJournal, 'start' | 'tornAt'> & {
 	readonly entries: readonly JournalEntry<Command>[];
@@ -114,26 +119,21 @@ export class Journal<Command> implements DurableLog<Command> {
 	static async open<Command>(options: JournalOptions<Command>): Promise<OpenJournal<Command>> {
 		const {values, directory, segmentBytes, lengths} = options;
 		const {disk} = options.host;
-		try {
-			const recovered = await recoverJournal(disk, values, directory, lengths?.own);
-			const {start, entries, tornAt, lastRecord, highestSegment, obsoleteSegments} = recovered;
-			const segment = await createSegment(
-				disk,
-				directory,
-				highestSegment + 1,
-				segmentBytes,
-				lastRecord.bytes,
-			);
-			await removeSegments(disk, directory, obsoleteSegments);
-			return {
-				journal: new Journal(options, segment, lastRecord, recovered.bytesSinceRotation),
-				start,
-				entries,
-				tornAt,
-			};
-		} catch (error) {
+		const fail = (error: unknown): never => {
 			throw toUserError(directory, error);
-		}
+		};
+		const recovered = await recoverJournal(disk, values, directory, lengths?.own).catch(fail);
+		const {start, entries, tornAt, lastRecord, highestSegment, obsoleteSegments} = recovered;
+		const run = highestSegment + 1;
+		await options.beforeWriting?.({start, entries, run});
+		const segment = await createSegment(disk, directory, run, segmentBytes, lastRecord.bytes).catch(fail);
+		await removeSegments(disk, directory, obsoleteSegments).catch(fail);
+		return {
+			journal: new Journal(options, segment, lastRecord, recovered.bytesSinceRotation),
+			start,
+			entries,
+			tornAt,
+		};
 	}
 
 	get durableRecords(): number {

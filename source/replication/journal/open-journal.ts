@@ -2,11 +2,11 @@ import {join} from 'node:path';
 import type {Logger} from '../../common/logger.ts';
 import type {Host} from '../environment.ts';
 import type {ValueCodec} from '../wire/value-codec.ts';
-import type {OpenJournal} from './journal.ts';
+import type {JournalOptions, OpenJournal} from './journal.ts';
 import {Journal} from './journal.ts';
 import {JournalLengths} from './journal-lengths.ts';
 
-type OpenJournalOptions<Command> = {
+type OpenJournalOptions<Command> = Pick<JournalOptions<Command>, 'beforeWriting'> & {
 	readonly host: Pick<Host, 'clock' | 'disk'>;
 	/** The storage directory, created by `createStorage`. */
 	readonly directory: string;
@@ -29,10 +29,10 @@ export const journalPaths = (directory: string) => ({
 export async function openJournal<Command>(
 	options: OpenJournalOptions<Command>,
 ): Promise<OpenJournal<Command> & {readonly lengths: JournalLengths}> {
-	const {host, directory, values, segmentBytes, onError, log} = options;
+	const {host, directory, onError, log} = options;
 	const paths = journalPaths(directory);
 	const lengths = await JournalLengths.open({host, path: paths.journalLengths, onError, log});
-	const opened = await Journal.open({host, directory: paths.journal, values, segmentBytes, lengths, onError});
+	const opened = await Journal.open({...options, directory: paths.journal, lengths});
 	if (opened.tornAt) log(`discarded a torn write in ${opened.tornAt.path}`, 'warn');
 	return {...opened, lengths};
 }

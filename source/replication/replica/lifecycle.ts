@@ -6,6 +6,8 @@ import type {Guard} from '../state-machine.ts';
  */
 export class Lifecycle {
 	isStopped = false;
+	/** True if an error has stopped the replica. */
+	hasFailed = false;
 	/** Resolves with the error that has stopped the replica. Stays pending after a normal stop. */
 	readonly failure: Promise<Error>;
 	readonly #onFailure: (error: Error) => void;
@@ -19,6 +21,7 @@ export class Lifecycle {
 	readonly fail = (error: unknown): void => {
 		if (this.isStopped) return;
 		this.isStopped = true;
+		this.hasFailed = true;
 		this.#onFailure(toError(error));
 	};
 

@@ -49,6 +49,12 @@ export type ReplicaSetup<Command, Transfer> = {
 	onRefused?(address: string, problem: HandshakeError): void;
 	/** Creates the error with which this replica stops when no majority of the voters can agree with its state. */
 	diverged(divergence: Divergence): Error;
+	/**
+	 * Creates the error for a start whose replay up to `slot` gives another hash than the replica had recorded.
+	 * Hashes are recorded only if this is set. The state machine is then opened and replayed before the journal
+	 * is written to, so if it writes nothing itself, a start that it refuses leaves the storage untouched.
+	 */
+	readonly replayDiffers?: (slot: Slot) => Error;
 };
 
 /** The wire protocol of an application: its version, and the codecs for its commands and transfers. */

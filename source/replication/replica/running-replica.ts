@@ -32,6 +32,7 @@ import {ReplicaDriver} from './driver.ts';
 import {HandOver} from './hand-over.ts';
 import type {Lifecycle} from './lifecycle.ts';
 import {LinearizableReads} from './linearizable-reads.ts';
+import {ResultRecorder} from './replay-check.ts';
 import type {ReplicaSetup} from './replica-setup.ts';
 import {ReportTimer} from './report-timer.ts';
 import {TickTimer} from './tick-timer.ts';
@@ -66,13 +67,18 @@ export type ReplicaObserver<Command> = {
 	close?(): Promise<void>;
 };
 
+/** A state machine, and the checkpoint at which it was opened. It may have replayed later slots since. */
+export type OpenMachine<Machine> = {
+	readonly machine: Machine;
+	readonly checkpoint: {readonly slot: Slot; readonly configuration: Configuration};
+};
+
 /** The state that `startReplica` has recovered from disk. */
-type Recovered<Command, Machine> = {
+type Recovered<Command, Machine> = OpenMachine<Machine> & {
 	readonly lifecycle: Lifecycle;
 	readonly journal: Journal<Command>;
 	readonly lengths: JournalLengths;
 	readonly entries: readonly JournalEntry<Command>[];
-	readonly machine: Machine;
 };
 
 /**
@@ -106,6 +112,7 @@ export class RunningReplica<
 	readonly #checkpoints: Checkpoints<Command>;
 	readonly #reads: LinearizableReads<Command>;
 	readonly #divergence: DivergenceDetector;
+	readonly #results: ResultRecorder | undefined;
 	readonly #reportTimer: ReportTimer;
 	readonly #tickTimer: TickTimer;
 	readonly #observers: ReplicaObserver<Command>[] = [];
@@ -121,7 +128,7 @@ export class RunningReplica<
 	/** Creates the replica and synchronously applies the decisions in the journal. */
 	constructor(setup: ReplicaSetup<Command, Transfer>, recovered: Recovered<Command, Machine>) {
 		const {environment, identity, protocol, settings, skipSlots = []} = setup;
-		const {entries, journal, lengths, lifecycle, machine} = recovered;
+		const {checkpoint, entries, journal, lengths, lifecycle, machine} = recovered;
 		const {clock} = environment;
 		const {id, storageId} = identity;
 		this.#setup = setup;
@@ -135,8 +142,7 @@ export class RunningReplica<
 		});
 
 		const coreOptions = {...toCoreOptions(settings), id, storageId, skipSlots};
-		const start = {slot: machine.appliedSlot, configuration: machine.configuration};
-		const core = new Replica(coreOptions, protocol.commands, entries, start);
+		const core = new Replica(coreOptions, protocol.commands, entries, checkpoint);
 		this.core = core;
 
 		// Outgoing messages pass through flow control, batching, the hand-over filter, fault injection and the
@@ -195,6 +201,15 @@ export class RunningReplica<
 			lifecycle,
 			compact: (...point) => this.#input(() => this.#driver.compact(...point)),
 		});
+		this.#results =
+			setup.replayDiffers &&
+			new ResultRecorder({
+				disk: environment.disk,
+				directory: setup.directory.path,
+				journal,
+				machine,
+				lifecycle,
+			});
 		this.#reportTimer = new ReportTimer({
 			now: clock.now,
 			electionTimeoutMs: settings.electionTimeoutMs,
@@ -215,13 +230,19 @@ export class RunningReplica<
 		this.#driver = new ReplicaDriver(
 			core,
 			{
-				append: (written, done) => journal.append(written, this.guard(done)),
-				defer: written => journal.defer(written),
+				append: (written, done) => {
+					journal.append(written, this.guard(done));
+					this.#results?.onJournaled(core.learner.deliveredSlot);
+				},
+				defer: written => {
+					journal.defer(written);
+					this.#results?.onJournaled(core.learner.deliveredSlot);
+				},
 			},
 			this.#flowControl,
 			this.#createDriverCallbacks(),
 			() => this.clusterClock.now(),
-			setup.traceCore?.(coreOptions, entries, start),
+			setup.traceCore?.(coreOptions, entries, checkpoint),
 		);
 	}
 
@@ -322,6 +343,7 @@ export class RunningReplica<
 
 	/** Listens for peers, and starts the loop on the next turn. Only `startReplica` calls this. */
 	async connect(): Promise<void> {
+		this.#results?.onJournaled(this.core.learner.deliveredSlot);
 		this.#updateMembership();
 		await this.peers.listen();
 		this.#setup.environment.clock.defer(
@@ -510,6 +532,7 @@ export class RunningReplica<
 			for (const observer of this.#observers) observer.onClockDifference?.(differenceMs);
 		for (const observer of this.#observers) observer.onReport?.();
 		this.versions.raiseIfSupported();
+		this.#results?.record();
 		this.peers.sendReport();
 	}
 
@@ -519,6 +542,7 @@ export class RunningReplica<
 		await Promise.all([this.#checkpoints.close(), this.#releasing]);
 		const results = await Promise.allSettled([this.machine.close()]);
 		results.push(...(await Promise.allSettled([this.#journal.close()])));
+		results.push(...(await Promise.allSettled([this.#results?.close()])));
 		await this.#setup.directory.unlock();
 		for (const result of results) if (result.status === 'rejected') throw result.reason;
 	}

@@ -1,18 +1,22 @@
+import {Replica} from '../../consensus/index.ts';
 import {releasedError, releaseMarkerPath} from '../disk/release-marker.ts';
+import type {JournalContent} from '../journal/journal.ts';
 import {openJournal} from '../journal/open-journal.ts';
+import {toCoreOptions} from '../settings.ts';
 import type {MachineContext, StateMachine, TransferChannel} from '../state-machine.ts';
 import type {Tagged} from '../wire/messages.ts';
 import {Lifecycle} from './lifecycle.ts';
+import {replayAndCompare} from './replay-check.ts';
 import type {ReplicaSetup} from './replica-setup.ts';
-import {RunningReplica} from './running-replica.ts';
+import {type OpenMachine, RunningReplica} from './running-replica.ts';
 
 /**
  * Starts a replica: recovers the journal, lets `openMachine` recover the checkpoint at which it starts,
  * applies the decisions since then, and listens for peers. The replica begins to take part on the next turn
  * of the event loop, so observers that are added as soon as the promise resolves miss nothing.
  *
- * Rejects, after closing and unlocking everything, if the storage is damaged or released, or if listening
- * fails.
+ * Rejects, after closing and unlocking everything, if the storage is damaged or released, if the replay
+ * differs from the recorded one, or if listening fails.
  */
 export async function startReplica<
 	Command,
@@ -22,32 +26,59 @@ export async function startReplica<
 	setup: ReplicaSetup<Command, Transfer>,
 	openMachine: (context: MachineContext<Transfer>) => Promise<Machine>,
 ): Promise<RunningReplica<Command, Transfer, Machine>> {
-	const {directory, environment, log, protocol, settings} = setup;
+	const {directory, environment, identity, log, protocol, replayDiffers, settings} = setup;
 	const lifecycle = new Lifecycle();
 	const {fail, guard} = lifecycle;
 	directory.lost.catch(fail);
 	let cleanups: Array<() => Promise<void>> = [directory.unlock];
 	try {
-		if (await environment.disk.exists(releaseMarkerPath(directory.path)))
-			throw releasedError(setup.identity.id);
+		if (await environment.disk.exists(releaseMarkerPath(directory.path))) throw releasedError(identity.id);
+		const transfers = deferredChannel(() => replica.transfers);
+		const open = async ({start, run}: JournalContent<Command>): Promise<OpenMachine<Machine>> => {
+			const machine = await openMachine({start, run, transfers, guard, fail});
+			cleanups.unshift(() => machine.close());
+			return {machine, checkpoint: {slot: machine.appliedSlot, configuration: machine.configuration}};
+		};
+		let replayed: OpenMachine<Machine> | undefined;
+		const replay = async (content: JournalContent<Command>) => {
+			if (!replayDiffers) return;
+			replayed = await open(content);
+			const {machine, checkpoint} = replayed;
+			// This core only yields the decisions. The one that runs skips those that have been applied.
+			const options = {
+				...toCoreOptions(settings),
+				id: identity.id,
+				storageId: identity.storageId,
+				skipSlots: [],
+			};
+			const core = new Replica(options, protocol.commands, content.entries, checkpoint);
+			const {decisions} = core.step({type: 'tick', now: 0});
+			await replayAndCompare({
+				disk: environment.disk,
+				directory: directory.path,
+				machine,
+				decisions,
+				replayDiffers,
+				log,
+			});
+		};
 		const {journal, lengths, start, entries} = await openJournal({
 			host: environment,
 			directory: directory.path,
 			values: protocol.values,
 			segmentBytes: settings.segmentBytes,
 			onError: fail,
+			beforeWriting: replay,
 			log,
 		});
 		cleanups.unshift(() => journal.close());
-		const transfers = deferredChannel(() => replica.transfers);
-		const machine = await openMachine({start, run: journal.run, transfers, guard, fail});
-		cleanups.unshift(() => machine.close());
+		const opened = replayed ?? (await open({start, entries, run: journal.run}));
 		const replica: RunningReplica<Command, Transfer, Machine> = new RunningReplica(setup, {
 			lifecycle,
 			journal,
 			lengths,
 			entries,
-			machine,
+			...opened,
 		});
 		cleanups = [() => replica.stop()];
 		// The disk may have failed in the meantime, while the journal prepared its next segment.
