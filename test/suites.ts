@@ -17,6 +17,7 @@ export const slowFiles: readonly string[] = [
 	'cli/commands/machines.test.ts',
 	'chat/irc/real-clients.test.ts',
 	'node/linearizability.test.ts',
+	'node/upgrading.test.ts',
 	'web/viewer.test.ts',
 	'demo/separate-machines.test.ts',
 	'replication/peers/peer-transport.test.ts',

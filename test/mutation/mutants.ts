@@ -713,6 +713,17 @@ const replicaMutants: readonly Mutant[] = [
 			['source/node/running-node.ts', 'known || join.nextId < nextId', 'known'],
 		],
 	},
+	...mutantsOf('source/node/node-state.ts', [
+		'a replayed command gets the latest version instead of that of its slot',
+		'simulation node',
+		'const {version} = this.logVersion;',
+		'const version = versionsOf(this.#application).latest;',
+	]),
+	...mutantsOf('source/replication/replica/replay-check.ts', [
+		'a replay that differs from the recorded results is accepted',
+		'test node/upgrading is refused if it',
+		'if (machine.hashAt(record.slot) !== record.hash) throw replayDiffers(record.slot);',
+	]),
 	...mutantsOf('source/node/node-session.ts', [
 		'the commands of a node are applied in log order instead of call order',
 		'simulation node',
@@ -816,8 +827,8 @@ const storageMutants: readonly Mutant[] = [
 		[
 			'recovery does not rewrite the last record',
 			'test chat/log/power-cuts',
-			'\t\t\t\tlastRecord.bytes,',
-			'\t\t\t\tBuffer.alloc(0),',
+			'segmentBytes, lastRecord.bytes)',
+			'segmentBytes, Buffer.alloc(0))',
 		],
 		[
 			'segments are removed before the new journal is durable',

@@ -26,7 +26,10 @@ class LogNode {
 	readonly address: string;
 	/** The code or message of the error with which the node stopped itself. */
 	stopped: string | undefined;
-	readonly #command: readonly string[];
+	/** The version of the code that the next start runs. */
+	version = 1;
+	readonly #options: object;
+	readonly #prefix: readonly string[];
 	#child: ChildProcess | undefined;
 	#isStarted = false;
 	#lastId = 0;
@@ -34,15 +37,16 @@ class LogNode {
 
 	/** `prefix` is a command that runs the process in another network namespace. */
 	constructor(address: string, options: object, prefix: readonly string[] = []) {
-		const all = {directory: join(directory, address), address, secret: 'of the test', ...options};
 		this.address = address;
-		this.#command = [...prefix, process.execPath, program, JSON.stringify(all)];
+		this.#options = {directory: join(directory, address), address, secret: 'of the test', ...options};
+		this.#prefix = prefix;
 		onCleanup(() => this.kill());
 	}
 
 	/** Resolves when the node has started, or its process has ended. */
 	start(): Promise<void> {
-		const [file, ...args] = this.#command;
+		const options = JSON.stringify({...this.#options, version: this.version});
+		const [file, ...args] = [...this.#prefix, process.execPath, program, options];
 		const child = spawn(file!, args, {stdio: ['ignore', 'inherit', 'inherit', 'ipc']});
 		this.#child = child;
 		return new Promise(resolve => {
@@ -214,6 +218,50 @@ test('reads and writes are linearizable while leaders are killed and frozen', as
 
 	await Promise.all([load.untilMoreReads(), load.untilMoreWrites()]);
 	await load.check(nodes);
+}, 300_000);
+
+test('an upgrade under load, with a kill and a rollback on the way, is linearizable and keeps a payment', async () => {
+	const addresses = (await freePorts(3)).map(port => `127.0.0.1:${port}`);
+	// No snapshot is due, so every start before the upgrade replays the payment.
+	const nodes = addresses.map(
+		(address, index) =>
+			new LogNode(address, {snapshotBytes: 1e9, ...(index === 0 ? {found: true} : {join: addresses})}),
+	);
+	const [first, second, third] = nodes as [LogNode, LogNode, LogNode];
+	await Promise.all(nodes.map(node => node.start()));
+	await untilMembers(nodes);
+	expect(await first.ask({pay: 500})).toEqual({paid: 500});
+	const load = new Load(nodes, 0);
+	const deploy = async (node: LogNode, version: number) => {
+		await node.kill();
+		node.version = version;
+		await node.start();
+		expect(node.stopped).toBeUndefined();
+		await until(() => node.ask({read: 'fresh'}));
+		await load.untilMoreWrites();
+	};
+	await deploy(first, 2);
+	await deploy(second, 2);
+	const leader = await leaderOf(nodes);
+	await deploy(leader, leader.version);
+	await deploy(first, 1);
+	expect(await second.ask({pay: 200})).toEqual({paid: 700});
+	await deploy(third, 2);
+	await until(async () => (await third.status())?.upgradeWaitsFor.join() === first.address);
+	expect((await third.status())?.version).toBe(1);
+
+	await deploy(first, 2);
+	for (const node of nodes) await until(async () => (await node.status())?.version === 2);
+	await deploy(await leaderOf(nodes), 2);
+	await second.kill();
+	second.version = 1;
+	await second.start();
+	expect(await until(() => second.stopped)).toMatch(/has version 2, but this code implements only version 1/);
+	second.stopped = undefined;
+	await deploy(second, 2);
+	await load.check(nodes);
+	expect(await first.ask({pay: 500})).toEqual({isRefused: true});
+	for (const node of nodes) expect(await node.ask({pay: 0})).toEqual({cents: 70_000});
 }, 300_000);
 
 const machines = createNamespaces(['n0', 'n1', 'n2', 'n3', 'n4', 'n5']);

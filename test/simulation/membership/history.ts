@@ -9,6 +9,8 @@ export class History {
 	readonly commands: string[] = [];
 	/** The length up to which the list has been acknowledged or read. */
 	observedLength = 0;
+	/** The length of the list when the version was raised to 2; undefined until then. */
+	upgradedAt: number | undefined;
 	readonly #submitted = new Set<string>();
 	readonly #notApplied = new Set<string>();
 
@@ -27,6 +29,26 @@ export class History {
 			throw new InvariantViolation('exactly once', `${found}, which is a duplicate`);
 		this.commands.push(command);
 		this.#checkNotApplied(command);
+	}
+
+	/** Records that a node has called `upgrade` on a list of this length. */
+	onUpgraded(machine: number, length: number): void {
+		this.upgradedAt ??= this.commands.length;
+		if (length !== this.upgradedAt)
+			throw new InvariantViolation(
+				'all nodes upgrade at the same point',
+				`n${machine} upgrades after ${length} commands, not ${this.upgradedAt}`,
+			);
+	}
+
+	/** Checks the version that `apply` gets for the command at this index, and that of the node's state. */
+	onVersion(machine: number, index: number, version: number, stateVersion: number): void {
+		const expected = index < (this.upgradedAt ?? Number.POSITIVE_INFINITY) ? 1 : 2;
+		if (version !== expected || stateVersion !== expected)
+			throw new InvariantViolation(
+				'a command has the version of its slot',
+				`n${machine} applies command ${index} with version ${version} to a state of version ${stateVersion}`,
+			);
 	}
 
 	/** Records that the only call with this command has failed with the outcome `not applied`. */

@@ -143,6 +143,7 @@ export class MembershipSimulation extends World {
 		this.#heal();
 		if (laggard) this.narrowLinksTo(laggard, backlogBandwidth);
 		await this.#requireProgress();
+		await this.#requireUpgrade();
 	}
 
 	/**
@@ -430,6 +431,17 @@ export class MembershipSimulation extends World {
 			members.find(({status}) => status?.length !== history.commands.length),
 		);
 		if (this.#traffic.check(hosts.length - 1) > 50_000) this.cover('a member caught up with a large backlog');
+	}
+
+	/** Deploys version 2 on the nodes that still lack it, one at a time, and waits until it is in effect. */
+	async #requireUpgrade(): Promise<void> {
+		const nodes = this.members.filter(host => host instanceof NodeHost);
+		for (const host of nodes) {
+			host.upgrade();
+			await this.#waitUntilNone('does not start', () => (host.status ? undefined : host));
+		}
+
+		await this.#waitUntilNone('does not reach version 2', () => nodes.find(({isUpgraded}) => !isUpgraded));
 	}
 
 	async #waitUntilNone(problem: string, find: () => MemberHost | undefined): Promise<void> {

@@ -8,11 +8,16 @@ import type {Crash} from '../simulated-machine.ts';
 import {titleOf} from './history.ts';
 import {type HostStatus, MemberHost, type Move} from './member-host.ts';
 
+/** The probability that a start deploys version 2, and that a later one rolls back to version 1. */
+const upgradeChance = 0.5;
+const rollbackChance = 0.2;
+
 const addressOfMachine = (machine: number): string => `${hostOf(machine)}:1`;
 
 /**
  * A machine that runs a node through `openNode`, the full startup path of `startNode`. Machine 0 founds the
- * cluster.
+ * cluster at version 1. Any later start may deploy version 2, whose snapshots have another shape, or roll
+ * back.
  */
 export class NodeHost extends MemberHost {
 	/** Large enough to trigger the limit on retransmissions. */
@@ -23,6 +28,11 @@ export class NodeHost extends MemberHost {
 	#node: RunningNode | undefined;
 	/** The state of the application. */
 	#list: string[] = [];
+	/** The version of the deployed code. */
+	#release: 1 | 2 = 1;
+	#hasRunVersionTwo = false;
+	/** True if the next start has to deploy version 2. */
+	#needsUpgrade = false;
 	#hasJoined = false;
 	/** True once the current process has seen itself as a voter. */
 	#hasVoted = false;
@@ -52,6 +62,18 @@ export class NodeHost extends MemberHost {
 		return true;
 	}
 
+	get isUpgraded(): boolean {
+		return this.#node?.status().version === 2;
+	}
+
+	/** Restarts the node with version 2, unless it is already running that. */
+	upgrade(): void {
+		if (this.#release === 2) return;
+		this.#needsUpgrade = true;
+		this.crash();
+		this.start();
+	}
+
 	override crash(crash?: Crash): void {
 		this.#node = undefined;
 		super.crash(crash);
@@ -63,13 +85,58 @@ export class NodeHost extends MemberHost {
 		const environment = {...process.environment, settings, joinChannel: joinNetwork.channelOf(process)};
 		this.#list = [];
 		this.#hasVoted = false;
-		const node = await openNode({...this.#application(), onStop}, environment, log);
+		this.#deploy();
+		log(`runs version ${this.#release}`);
+		// A rollback or a join may come too late. The operator then deploys version 2, as the error advises.
+		const upgradeOrStop = (error: Error) => {
+			if (!error.message.includes('has version 2, but this code implements only version 1'))
+				return onStop(error);
+			log(`stops: ${error.message}`);
+			this.simulation.cover('code that was too old was refused');
+			process.dispatch(() => this.upgrade());
+		};
+		const node = await openNode({...this.#application(), onStop: upgradeOrStop}, environment, log).catch(
+			upgradeOrStop,
+		);
+		if (!node) return;
 		this.#hasJoined = true;
 		if (process.isAlive) this.#node = node;
 	}
 
 	protected isRelease(error: Error): boolean {
 		return error instanceof NodeError && error.code === 'REMOVED';
+	}
+
+	#deploy(): void {
+		const {simulation} = this;
+		const {history, isHealed, random} = simulation;
+		if (this.#needsUpgrade) this.#release = 2;
+		else if (isHealed || (this.id === 0 && !this.#hasJoined)) return;
+		else if (this.#release === 1) this.#release = random.chance(upgradeChance) ? 2 : 1;
+		else if (random.chance(rollbackChance)) {
+			this.#release = 1;
+			if (history.upgradedAt === undefined) simulation.cover('a node was rolled back before the upgrade');
+		}
+
+		this.#needsUpgrade = false;
+		this.#hasRunVersionTwo ||= this.#release === 2;
+	}
+
+	#onUpgrade(): void {
+		const {simulation} = this;
+		if (!simulation.isHealed) simulation.cover('the version was raised amid faults');
+		simulation.history.onUpgraded(this.id, this.#list.length);
+		const members = this.#node?.status().members ?? [];
+		const isTooOld = (host: MemberHost) =>
+			#hasRunVersionTwo in host &&
+			!host.#hasRunVersionTwo &&
+			members.some(({address}) => address === addressOfMachine(host.id));
+		const tooOld = simulation.hosts.find(isTooOld);
+		if (tooOld)
+			throw new InvariantViolation(
+				'the version is raised only if every member supports it',
+				`n${tooOld.id} has never run version 2`,
+			);
 	}
 
 	#application(): NodeOptions<unknown, unknown, unknown> {
@@ -80,6 +147,8 @@ export class NodeHost extends MemberHost {
 			simulation.check(() => history.onStored(this.id, this.#list.length, command));
 			return this.#list.push(command) - 1;
 		};
+		// The version of the state, according to `restore` and `upgrade`.
+		let stateVersion = 1;
 		return {
 			directory: '/node',
 			address: addressOfMachine(this.id),
@@ -87,18 +156,26 @@ export class NodeHost extends MemberHost {
 			// members.
 			...(this.id === 0 && !this.#hasJoined ? {found: true} : {join: ids.map(addressOfMachine)}),
 			snapshotBytes: checkpointBytes,
-			apply: (command, {slot}) => {
+			version: this.#release,
+			upgrade: (_, to) => {
+				stateVersion = to;
+				simulation.check(() => this.#onUpgrade());
+			},
+			apply: (command, {slot, version}) => {
+				simulation.check(() => history.onVersion(this.id, this.#list.length, version, stateVersion));
 				trace.add('applied', () => `n${this.id} applies slot ${slot}: ${titleOf(command as string)}`);
 				this.#checkEpoch(slot);
 				return store(command as string);
 			},
-			snapshot: () => this.#list,
-			restore: state => {
+			snapshot: () => (stateVersion === 1 ? this.#list : {list: this.#list}),
+			restore: (snapshot, {version}) => {
+				const state = version === 1 ? (snapshot as string[]) : (snapshot as {list: string[]}).list;
+				stateVersion = version;
 				// Every node restores the founder's empty state, which is not worth counting.
-				if ((state as string[]).length > 0)
+				if (state.length > 0)
 					simulation.cover(this.#node ? 'a node fetched a snapshot' : 'a node started from a snapshot');
 				this.#list = [];
-				for (const command of state as string[]) store(command);
+				for (const command of state) store(command);
 			},
 		};
 	}
