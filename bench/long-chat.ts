@@ -4,7 +4,7 @@ import {defaults} from '../source/chat/cluster.ts';
 import {nameKeyOf} from '../source/chat/protocol/names.ts';
 import {ReplicatedState} from '../source/chat/state/replicated-state.ts';
 import {targetOf} from '../source/chat/state/rooms.ts';
-import type {Reference, SubmittedRequest, Target} from '../source/chat/state/types.ts';
+import type {Original, Reference, SubmittedRequest, Target} from '../source/chat/state/types.ts';
 import {runLoad} from '../source/load/load-generator.ts';
 import {BenchCluster} from './cluster.ts';
 import {readCredentials} from './credentials.ts';
@@ -73,6 +73,10 @@ function writeLog(path: string): void {
 		apply({type: 'openSession', client, nick, nonce: client, opener});
 	}
 
+	const originalAt = (position: number): Original => {
+		const {client, nick} = sessions[position % people]!;
+		return {author: client, nick, room: rooms[position % rooms.length]!, readers: null};
+	};
 	for (let position = 1; position <= messages; position++) {
 		const part = parts[Math.floor((position - 1) / partMessages)]!;
 		const words = part.vocabularies[Math.floor(position / 7) % part.vocabularies.length]!;
@@ -87,6 +91,7 @@ function writeLog(path: string): void {
 			sequence: ++sequences[index]!,
 			text: position === 1 ? firstText : reference?.kind === 'react' ? '' : text,
 			...(target && {target}),
+			...(reference && {original: originalAt(reference.position)}),
 		});
 		if (chat.position !== position) throw new Error(`message ${position} was declined`);
 		if (lines.length < 1_000_000 && position < messages) continue;

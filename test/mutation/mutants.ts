@@ -580,6 +580,12 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 		'{sequence, slot: line.slot, denial}',
 		'{slot: line.slot, denial}',
 	],
+	[
+		'a reference is declined because its replica was behind',
+		'test chat/state/references asks for a retry',
+		'this.#lacksOriginal(request)',
+		'false',
+	],
 	['a snapshot omits the sessions', 'test chat/state/replicated-state', 'this.#sessions.state()', '[]'],
 	[
 		'loading a state does not restore the voters',
@@ -605,12 +611,27 @@ const referenceMutants: readonly Mutant[] = mutantsOf(
 	[
 		'anyone can edit and delete a message',
 		'test chat/state/references only the author',
-		"if (person === '' || person !== original.person) return 'notAuthor';",
+		"if (person === '' || person !== original.author) return 'notAuthor';",
 	],
 	[
 		'anyone can refer to a private message',
 		'test chat/state/references unreadable messages alike',
 		'!readers.includes(person) || ',
+	],
+);
+
+const lookupMutants: readonly Mutant[] = mutantsOf(
+	'source/chat/server/reference-lookups.ts',
+	[
+		'a lagging replica stamps a message that it lacks as unknown',
+		'test chat/server/reference-lookups beyond the log',
+		'position > state.position || ',
+	],
+	[
+		'a reference to a dropped position is stamped with another message',
+		'test chat/server/reference-lookups was dropped',
+		'message?.position === position',
+		'message',
 	],
 );
 
@@ -1330,6 +1351,7 @@ export const mutants: readonly Mutant[] = [
 	...clientMutants,
 	...delayMutants,
 	...referenceMutants,
+	...lookupMutants,
 	...logWalkMutants,
 	...replicaMutants,
 	...storageMutants,

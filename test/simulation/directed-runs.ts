@@ -180,6 +180,17 @@ function returningReplicas(n: number): DirectedRun[] {
 			await expectSameLogsWhenQuiet(simulation);
 			expectView(simulation, 1);
 		}),
+		directedRun('a lagging follower receives a reply', n, {at: [0, n - 1], views: 0}, async simulation => {
+			const {clients, ids, links} = simulation;
+			links.cut(ids, [n - 1]);
+			clients[0]!.submit('lunch?', {room: '#ops'});
+			await simulation.advance(unitsPerSecond);
+			clients[1]!.submit('yes', {reference: {kind: 'reply', position: 1}});
+			await simulation.advance(unitsPerSecond);
+			links.restoreAll();
+			await expectSameLogsWhenQuiet(simulation);
+			expectThat(clients[1]!.answeredCount === 1, 'the reply was not accepted');
+		}),
 	];
 }
 

@@ -11,6 +11,7 @@ import type {
 	ChatValue,
 	ClientMessage,
 	ClientRequest,
+	Denial,
 	Request,
 	RequestResult,
 } from '../../source/chat/state/types.ts';
@@ -215,6 +216,7 @@ export class InvariantChecker {
 			this.notAppliedMeansNever(request.text);
 		}
 
+		if (answer.status === 'declined') this.declinedForAReason(submission, answer.denial);
 		if (answer.status !== 'ok') return;
 		this.acknowledgedCount++;
 		this.acknowledgedIsInLog(request, answer.position, answer.slot);
@@ -373,6 +375,26 @@ export class InvariantChecker {
 			throw new InvariantViolation(
 				'references are valid',
 				`the ${kind} at ${position} must not refer to ${referred}`,
+			);
+	}
+
+	/**
+	 * Checks that a reference is declined as unknown or as another person's only if that is true. A message that
+	 * was acknowledged before the reference was submitted is known, whichever replica receives the reference.
+	 */
+	declinedForAReason({request: {client, target}, acknowledgedBefore}: Submission, denial: Denial) {
+		const {position} = target!.reference!;
+		const original = this.#messages.get(position);
+		if (!original || position > acknowledgedBefore) return;
+		const person = this.#people.get(client) ?? client;
+		const {isTopic, readers, reference} = original.target ?? {};
+		const isKnown =
+			!isTopic && (reference?.kind ?? 'reply') === 'reply' && (readers?.includes(person) ?? true);
+		const isAuthor = this.#people.get(original.client) === person;
+		if ((denial === 'messageUnknown' && isKnown) || (denial === 'notAuthor' && isAuthor))
+			throw new InvariantViolation(
+				'valid references are accepted',
+				`a reference to ${position} was declined with ${denial}`,
 			);
 	}
 

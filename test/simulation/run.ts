@@ -332,6 +332,7 @@ class SimulationRun {
 		);
 		for (const client of this.#clients) {
 			client.competesForName = true;
+			client.plainCount = 0;
 			client.deletesMessages = config.seed % 3 === 0;
 		}
 	}

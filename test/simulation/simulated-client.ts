@@ -26,6 +26,8 @@ export class SimulatedClient implements SessionClient {
 	submittedCount = 0;
 	answeredCount = 0;
 	unknownCount = 0;
+	/** The number of this client's first messages that have no references. */
+	plainCount = 8;
 	/** Whether this client also deletes messages. Each deletion forces checkpoints, which keep the journal short. */
 	deletesMessages = false;
 	/**
@@ -45,8 +47,8 @@ export class SimulatedClient implements SessionClient {
 	#isChatting = false;
 	#isConnected = true;
 	#nonceCount = 0;
-	/** The position of this client's last acknowledged message that is not an amendment. */
-	#lastPosition = 0;
+	/** The positions of this client's acknowledged messages that are not amendments. */
+	readonly #positions: number[] = [];
 	readonly #simulation: Simulation;
 
 	constructor(simulation: Simulation, name: string, chooseReplica: () => ReplicaId) {
@@ -94,7 +96,7 @@ export class SimulatedClient implements SessionClient {
 
 	/** Deletes the last message that was acknowledged. */
 	deleteLastMessage(): void {
-		this.submit(undefined, {reference: {kind: 'delete', position: this.#lastPosition}});
+		this.submit(undefined, {reference: {kind: 'delete', position: this.#positions.at(-1)!}});
 	}
 
 	/** Submits `count` messages, with random pauses below `pause`. */
@@ -184,7 +186,7 @@ export class SimulatedClient implements SessionClient {
 		const simulation = this.#simulation;
 		simulation.trace.add('client', () => `${this.name} gets result: ${describeResult(result)}`);
 		if (result.status === 'ok') {
-			if (!isAmendment({target})) this.#lastPosition = result.position;
+			if (!isAmendment({target})) this.#positions.push(result.position);
 			this.answeredCount++;
 		} else if (result.status === 'unknown') {
 			simulation.cover('the outcome of a message was unknown');
@@ -215,13 +217,14 @@ export class SimulatedClient implements SessionClient {
 	}
 
 	/**
-	 * Returns a target that refers to the client's last message or a nearby one, which may be private, someone
-	 * else's or not written yet. A client's first eight messages have no references.
+	 * Returns a target that refers to the client's last message, to one of its first, or to one near those, which
+	 * may be private, someone else's or not written yet.
 	 */
 	#referringTarget(): Destination | undefined {
 		const count = this.submittedCount;
-		if (count < 8 || count % 8 === 4) return undefined;
-		const position = this.#lastPosition + [0, -1, 0, -2, 0, 3, 0][count % 7]!;
+		if (count < this.plainCount || count % 8 === 4) return undefined;
+		const own = this.#positions.at(count % 3 === 0 ? count % 4 : -1) ?? 0;
+		const position = own + [0, -1, 0, -2, 0, 3, 0][count % 7]!;
 		const references: readonly Reference[] = [
 			{kind: 'edit', position},
 			{kind: 'react', position, emoji: 'tada'},

@@ -171,17 +171,17 @@ export class Session {
 		return this.submit(text, {reference: {kind: 'reply', position}});
 	}
 
-	/** Replaces the text of one of this user's recent messages. */
+	/** Replaces the text of one of this user's messages. */
 	edit(position: number, text: string): Promise<SubmitResult> {
 		return this.submit(text, {reference: {kind: 'edit', position}});
 	}
 
-	/** Deletes one of this user's recent messages, including its edits, from all replicas' logs. */
+	/** Deletes one of this user's messages, including its edits, from all replicas' logs. */
 	delete(position: number): Promise<SubmitResult> {
 		return this.submit('', {reference: {kind: 'delete', position}});
 	}
 
-	/** Adds a reaction to a recent message, or removes it if this user has already added it. */
+	/** Adds a reaction to a message, or removes it if this user has already added it. */
 	react(position: number, emoji: EmojiName): Promise<SubmitResult> {
 		return this.submit('', {reference: {kind: 'react', position, emoji}});
 	}

@@ -19,6 +19,8 @@ export type RequestIntakeOptions = {
 	): {readonly results: readonly RequestResult[]; readonly refused: readonly Request[]};
 	/** The consensus core's queue of pending requests. */
 	readonly queue: Pick<RequestQueue<Request>, 'clientBytes' | 'size'>;
+	/** The requests that have been submitted but are not in `queue` yet; see `ReferenceLookups`. */
+	readonly lookups: {readonly size: number};
 	/**
 	 * Returns why new requests from strangers (or from anyone) are being refused, or undefined if they are not.
 	 */
@@ -75,8 +77,20 @@ const sessionBytes = 8192;
  * checkpoints.
  */
 const referenceBytes = {reply: 0, react: 1024, edit: 4096, delete: 32_768};
+/**
+ * What reading the original of a reply or an amendment costs, both in write budget and in room among the
+ * submitted requests. By default, untrusted senders together have eight reads pending at most.
+ */
+const lookupBytes = 2048;
 /** The fair-queue share for everyone who holds the cluster secret. Its write budget is unlimited. */
 const trustedShare = 'trusted';
+
+const lookupBytesOf = (request: SubmittedRequest): number =>
+	request.type === 'message' && request.target?.reference ? lookupBytes : 0;
+
+/** Returns the room that a request takes when it is submitted. */
+const submittedBytes = (request: SubmittedRequest): number =>
+	requestFunctions.sizeOf(request) + lookupBytesOf(request);
 
 /** Returns the write budget that a request costs: for a message, its approximate size in the log. */
 const loggedBytes = (request: SubmittedRequest): number =>
@@ -159,8 +173,8 @@ export class RequestIntake {
 
 	/** Takes as many requests as the core has room for, which is usually all of them. */
 	#nextRequests(): readonly SubmittedRequest[] {
-		const {cluster, queue} = this.#options;
-		const room = maxHeldBatches * cluster.batchBytes - queue.clientBytes;
+		const {cluster, lookups, queue} = this.#options;
+		const room = maxHeldBatches * cluster.batchBytes - queue.clientBytes - lookupBytes * lookups.size;
 		const received = this.#received;
 		this.#received = [];
 		this.#wereAllTrusted = this.#waiting.size === 0;
@@ -168,8 +182,7 @@ export class RequestIntake {
 			// Nested loops, because `flatMap` is too slow for this hot path.
 			const requests: SubmittedRequest[] = [];
 			for (const submission of received) for (const request of submission.requests) requests.push(request);
-			if (requests.reduce((bytes, request) => bytes + requestFunctions.sizeOf(request), 0) <= room)
-				return requests;
+			if (requests.reduce((bytes, request) => bytes + submittedBytes(request), 0) <= room) return requests;
 		}
 
 		for (const submission of received) this.#enqueue(submission);
@@ -241,7 +254,7 @@ export class RequestIntake {
 			}
 
 			requests.push(request);
-			const size = requestFunctions.sizeOf(request);
+			const size = submittedBytes(request);
 			bytes += size;
 			if (payer === trustedShare) continue;
 			if (isNewcomerShare(payer)) {
@@ -250,7 +263,7 @@ export class RequestIntake {
 					Math.max(now, this.#newcomersPausedUntil) + newcomerPauseMs * (1 + Math.floor(size / 1024));
 			}
 
-			this.#writeRate.add(payer, loggedBytes(request));
+			this.#writeRate.add(payer, loggedBytes(request) + lookupBytesOf(request));
 			if (this.#mayWrite(payer)) continue;
 			this.#options.onLimited(connection.address, request.nick, isNetwork(payer) ? 'network' : 'person');
 		}

@@ -161,6 +161,12 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		return this.state.isObsolete(request);
 	}
 
+	/** Gives the listeners the stored results of obsolete requests, after the pending appends. */
+	publishResults(requests: readonly Request[]): void {
+		const results = requests.flatMap(request => this.state.resultOf(request) ?? []);
+		if (results.length > 0) this.storage.append('', this.state.end, () => this.#publish([], results));
+	}
+
 	hashAt(slot: Slot): string | undefined {
 		return this.state.hashAt(slot);
 	}

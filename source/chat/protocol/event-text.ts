@@ -3,7 +3,7 @@ import {joinWithAnd} from '../../common/join-with-and.ts';
 import type {LogLevel} from '../../common/logger.ts';
 import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} from '../../consensus/index.ts';
 import {fullViewName, viewName} from '../../consensus/index.ts';
-import {maxEditsPerMessage, maxReactionsPerMessage, referenceWindow} from '../state/references.ts';
+import {maxEditsPerMessage, maxReactionsPerMessage} from '../state/references.ts';
 import type {Denial} from '../state/types.ts';
 import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
 
@@ -244,7 +244,6 @@ const denialTexts: Readonly<Record<Denial, string>> = {
 		'the number of replicas would be even, which tolerates no more failures than one fewer: add or remove two',
 	messageUnknown: 'there is no message with this number',
 	messageRedacted: 'this message has already been removed',
-	messageTooOld: `this message is too old: only the last ${referenceWindow} can be replied to, edited, deleted or reacted to`,
 	notAuthor: 'only the author can edit or delete a message',
 	tooManyEdits: `this message has been edited ${maxEditsPerMessage} times, which is the limit: send a new one`,
 	tooManyReactions: `this message has ${maxReactionsPerMessage} reactions, which is the limit`,

@@ -119,6 +119,7 @@ export class ChatClients {
 			cluster: this.#options.cluster,
 			submit: (requests, refusal) => chat.submit(requests, refusal),
 			queue: replica.core.requests,
+			lookups: chat.lookups,
 			members: () => state.members,
 			refusalReason: isStranger => this.#refusalReason(isStranger),
 			schedule: work => setImmediate(replica.guard(work)),

@@ -21,6 +21,7 @@ import type {Request, RequestResult} from '../state/types.ts';
 import {ChatVoters} from './chat-voters.ts';
 import {DiskSpace} from './disk-space.ts';
 import {OperatorCommands} from './operator-commands.ts';
+import {ReferenceLookups} from './reference-lookups.ts';
 import {stateDiverged} from './server-errors.ts';
 import {StaleVotes} from './stale-votes.ts';
 
@@ -127,6 +128,7 @@ export class ChatReplica {
 	readonly voters: ChatVoters;
 	readonly commands: OperatorCommands;
 	readonly diskSpace: DiskSpace;
+	readonly lookups: ReferenceLookups;
 	/** Receives protocol, clock and disk space events. */
 	onEvents: (events: readonly ReportedEvent[]) => void = () => {};
 
@@ -136,6 +138,13 @@ export class ChatReplica {
 		this.state = replica.machine.state;
 		this.voters = new ChatVoters(replica, log);
 		this.commands = new OperatorCommands(replica, environment.clock);
+		this.lookups = new ReferenceLookups({
+			state: this.state,
+			log: replica.machine.storage.chatLog,
+			// Another copy of the request may have been decided during the lookup.
+			onStamped: replica.guard(request => replica.machine.publishResults(replica.propose([request]))),
+			onError: replica.guard(error => replica.fail(error)),
+		});
 		const diskSpace = new DiskSpace({
 			id: core.options.id,
 			reserveBytes: cluster.reserveBytes,
@@ -165,13 +174,17 @@ export class ChatReplica {
 
 	/**
 	 * Proposes client requests, and returns the stored results of duplicates. If `refusal` is given, nothing is
-	 * proposed, and the requests without a stored result are returned as `refused`.
+	 * proposed, and the requests without a stored result are returned as `refused`. Replies and amendments are
+	 * proposed after their lookups.
 	 */
 	submit(
 		requests: readonly Request[],
 		refusal?: string,
 	): {readonly results: readonly RequestResult[]; readonly refused: readonly Request[]} {
-		const obsolete = refusal === undefined ? this.replica.propose(requests) : requests;
+		const obsolete =
+			refusal === undefined
+				? this.replica.propose(requests.filter(each => !this.lookups.add(each)))
+				: requests;
 		const results: RequestResult[] = [];
 		const refused: Request[] = [];
 		for (const request of obsolete) {

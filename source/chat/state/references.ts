@@ -1,47 +1,39 @@
 import {isAmendment} from './amendments.ts';
-import {isLoad, mainRoom} from './rooms.ts';
-import type {ChatMessage, Denial, Reaction, Reference, Target} from './types.ts';
+import {isLoad, mainRoom, roomOf} from './rooms.ts';
+import type {ChatMessage, Denial, Original, Reaction, Reference, Target} from './types.ts';
 
-/** The number of recent messages that can be referred to. */
-export const referenceWindow = 2000;
 export const maxEditsPerMessage = 50;
 export const maxReactionsPerMessage = 100;
 /** Maximum total number of reactions. Beyond it, the messages least recently reacted to lose theirs. */
 const maxReactions = 100_000;
-
-/** The metadata of a recent message, as needed to validate a reference to it. */
-export type RecentMessage = {
-	readonly position: number;
-	/** The author's person id; empty if the session had none. */
-	readonly person: string;
-	readonly nick: string;
-	readonly room: string;
-	/** The people who may read the message, or null if it is public. Empty for a private amendment. */
-	readonly readers: readonly string[] | null;
-};
 
 /** A reaction and the id of the person who added it, who alone may remove it. */
 export type OwnedReaction = Reaction & {readonly person: string};
 
 /** The state of `References` as plain data. */
 export type ReferencesState = {
-	readonly recent: readonly RecentMessage[];
 	readonly edits: ReadonlyArray<readonly [position: number, edits: readonly number[]]>;
 	readonly reactions: ReadonlyArray<readonly [position: number, reactions: readonly OwnedReaction[]]>;
 	readonly erased: readonly number[];
 };
 
-export const noReferences: ReferencesState = {recent: [], edits: [], reactions: [], erased: []};
+export const noReferences: ReferencesState = {edits: [], reactions: [], erased: []};
+
+/**
+ * Returns the facts that a reference to this message is checked against, or null if it cannot be referred
+ * to, because it is an amendment, a topic or part of a load test.
+ */
+export function toOriginal(message: ChatMessage): Original | null {
+	const {author, nick, target} = message;
+	if (isAmendment(message) || isLoad(message) || target?.isTopic) return null;
+	return {author, nick, room: roomOf(message), readers: target?.readers ?? null};
+}
 
 /**
  * Part of the replicated state: decides which replies and amendments are allowed, and records their effects.
  * It stores positions, never texts. See "References between messages" in docs/protocol.md.
  */
 export class References {
-	/**
-	 * Recent messages by position. Only the last `referenceWindow` count; older ones are trimmed in batches.
-	 */
-	#recent: RecentMessage[];
 	/** The positions of each message's edits, oldest first. */
 	readonly #edits: Map<number, readonly number[]>;
 	/** Reactions by message, ordered by latest change. */
@@ -49,8 +41,7 @@ export class References {
 	#reactionCount = 0;
 	readonly #erased: Set<number>;
 
-	constructor({recent, edits, reactions, erased}: ReferencesState = noReferences) {
-		this.#recent = [...recent];
+	constructor({edits, reactions, erased}: ReferencesState = noReferences) {
 		this.#edits = new Map(edits);
 		this.#erased = new Set(erased);
 		for (const [position, list] of reactions) this.#setReactions(position, list);
@@ -58,7 +49,6 @@ export class References {
 
 	state(): ReferencesState {
 		return {
-			recent: this.#recent.slice(-referenceWindow),
 			edits: [...this.#edits],
 			reactions: [...this.#reactions],
 			erased: [...this.#erased],
@@ -92,16 +82,17 @@ export class References {
 
 	/**
 	 * Validates a reply or amendment by `person`. Returns the target to log it with, which has the original
-	 * message's room and readers, or the reason for declining it.
+	 * message's room and readers, or the reason for declining it. `original` is the request's stamp.
 	 */
-	resolve(requested: Target, reference: Reference, person: string): Target | Denial {
-		const {position} = reference;
-		const first = this.#recent.at(-referenceWindow);
-		if (first && position < first.position) return 'messageTooOld';
-		const original = this.#recent.findLast(each => each.position <= position);
-		const place = original?.position === position ? placeOf(original, requested, person) : undefined;
+	resolve(
+		requested: Target,
+		reference: Reference,
+		original: Original | null,
+		person: string,
+	): Target | Denial {
+		const place = original && placeOf(original, requested, person);
 		if (!original || !place) return 'messageUnknown';
-		if (this.#erased.has(position)) return 'messageRedacted';
+		if (this.#erased.has(reference.position)) return 'messageRedacted';
 		const checked = this.#check(reference, original, person);
 		if (typeof checked === 'string') return checked;
 		return {
@@ -111,16 +102,9 @@ export class References {
 		};
 	}
 
-	/** Applies a logged message written by `person`. */
-	add(message: ChatMessage, person: string): void {
-		const {position, nick, target} = message;
-		const room = target?.room ?? mainRoom;
-		if (target?.reference && isAmendment(message)) {
-			this.#amend(target.reference, message, person);
-			// Anyone can probe where the window starts, so it must move as it does for a private message.
-			if (target.readers) this.#remember({position, person, nick, room, readers: []});
-		} else if (!isLoad(message) && !target?.isTopic)
-			this.#remember({position, person, nick, room, readers: target?.readers ?? null});
+	/** Records the effect of a logged message, if it is an amendment. */
+	add(message: ChatMessage): void {
+		if (isAmendment(message)) this.#amend(message.target!.reference!, message);
 	}
 
 	/** Marks a message and all its edits for removal, and drops its reactions. */
@@ -130,12 +114,7 @@ export class References {
 		this.#setReactions(position, []);
 	}
 
-	#remember(message: RecentMessage): void {
-		this.#recent.push(message);
-		if (this.#recent.length >= 2 * referenceWindow) this.#recent = this.#recent.slice(-referenceWindow);
-	}
-
-	#check(reference: Reference, original: RecentMessage, person: string): Reference | Denial {
+	#check(reference: Reference, original: Original, person: string): Reference | Denial {
 		const {position} = reference;
 		if (reference.kind === 'reply') return reference;
 		if (reference.kind === 'react') {
@@ -146,12 +125,12 @@ export class References {
 			return reactions.length < maxReactionsPerMessage ? {kind, position, emoji} : 'tooManyReactions';
 		}
 
-		if (person === '' || person !== original.person) return 'notAuthor';
+		if (person === '' || person !== original.author) return 'notAuthor';
 		const editCount = this.#edits.get(position)?.length ?? 0;
 		return reference.kind === 'edit' && editCount >= maxEditsPerMessage ? 'tooManyEdits' : reference;
 	}
 
-	#amend(reference: Reference, {nick, position}: ChatMessage, person: string): void {
+	#amend(reference: Reference, {author: person, nick, position}: ChatMessage): void {
 		const original = reference.position;
 		if (reference.kind === 'react') {
 			const {emoji, undoes} = reference;
@@ -177,7 +156,7 @@ export class References {
  * Returns the room and readers for a reply or amendment to `original`. Returns undefined if `person` may not
  * read the original or addressed a different conversation, so a private reply can never become public.
  */
-function placeOf(original: RecentMessage, {room, salt}: Target, person: string): Target | undefined {
+function placeOf(original: Original, {room, salt}: Target, person: string): Target | undefined {
 	const {readers} = original;
 	if (readers === null) {
 		if (room !== undefined && room !== original.room) return undefined;

@@ -142,6 +142,12 @@ export class ReplicatedState {
 			const kind = classify(request, known);
 			switch (kind) {
 				case 'next': {
+					if (this.#lacksOriginal(request)) {
+						const {session, sequence} = request;
+						results.push({status: 'busy', client, session, sequence, reason: 'replicaBehind'});
+						break;
+					}
+
 					if (this.members.mayWrite(known!)) {
 						const line = this.#lineFor(request, known!.person, slot, at);
 						add(line);
@@ -235,6 +241,13 @@ export class ReplicatedState {
 		};
 	}
 
+	/** Whether a request refers to a position that exists, but was beyond the log of the replica that received it. */
+	#lacksOriginal({target, original}: MessageRequest): boolean {
+		return (
+			target?.reference !== undefined && original === undefined && target.reference.position <= this.#position
+		);
+	}
+
 	/**
 	 * Returns the log line for the next request of a session: its message, or the record that it was declined.
 	 */
@@ -242,7 +255,7 @@ export class ReplicatedState {
 		const position = this.#position;
 		const {client, sequence, target: requested} = request;
 		if (!requested?.reference) return messageOf(request, person, position + 1, slot, at);
-		const target = this.references.resolve(requested, requested.reference, person);
+		const target = this.references.resolve(requested, requested.reference, request.original ?? null, person);
 		return typeof target === 'string'
 			? {position, slot, declined: {client, sequence, denial: target}}
 			: messageOf({...request, target}, person, position + 1, slot, at);
@@ -284,7 +297,7 @@ export class ReplicatedState {
 		session.position = position;
 		session.slot = slot;
 		session.denial = null;
-		this.references.add(message, author);
+		this.references.add(message);
 		this.members.countMessage(author);
 		this.#sessions.use(client, session, this.members.isRegular(session.person));
 		if (!known) this.#sessions.evict();

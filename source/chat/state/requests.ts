@@ -7,6 +7,7 @@ import {
 	type ClientRequest,
 	emojiNames,
 	type MessageRequest,
+	type Original,
 	type Request,
 	type SessionlessRequest,
 	type Target,
@@ -58,7 +59,15 @@ export const resultIdOf = (request: ClientRequest | Request): Pick<MessageReques
  * `client` is the session id; on a client connection, it is the index of the session's secret.
  */
 export type EncodedRequest<Client> =
-	| readonly [client: Client, session: Slot, sequence: number, nick: string, text: string, target?: Target]
+	| readonly [
+			client: Client,
+			session: Slot,
+			sequence: number,
+			nick: string,
+			text: string,
+			target?: Target,
+			original?: Original | null,
+	  ]
 	| {readonly type: string; readonly client: Client};
 
 export function encodeRequest<Client>(
@@ -67,7 +76,9 @@ export function encodeRequest<Client>(
 ): EncodedRequest<Client> {
 	if (request.type !== 'message') return {...request, client};
 	const {session, sequence, nick, text, target} = request;
-	return target ? [client, session, sequence, nick, text, target] : [client, session, sequence, nick, text];
+	if (!target) return [client, session, sequence, nick, text];
+	const row = [client, session, sequence, nick, text, target] as const;
+	return 'original' in request ? [...row, request.original] : row;
 }
 
 /** Returns the request exactly as other replicas will decode it. Throws if it is invalid. */
@@ -107,8 +118,12 @@ const isRoomOnly = (target: unknown): target is {readonly room: string} =>
 
 /** Decodes a request in a value, checking only its shape. Returns undefined if it is invalid. */
 export function decodeRequest(data: unknown): Request | undefined {
-	if (Array.isArray(data)) return decodeMessageRequest(data[0], data, targetSchema);
-	return decodeWith(requestSchema, data);
+	if (!Array.isArray(data)) return decodeWith(requestSchema, data);
+	if (data.length !== 7) return decodeMessageRequest(data[0], data, targetSchema);
+	// Only values carry an original. A client's row with one is invalid.
+	const request = decodeMessageRequest(data[0], data.slice(0, 6), targetSchema);
+	const original = decodeWith(originalSchema, data[6]);
+	return request && original !== undefined ? {...request, original} : undefined;
 }
 
 /** Decodes a session-opening or administrative request. Returns undefined if its shape is invalid. */
@@ -216,12 +231,12 @@ const requestSchema = v.variant('type', [
 	v.object({type: v.literal('fillSlot'), slot: count}),
 ]);
 
-const original = {position: count, nick: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRoomLength)))};
+const referenced = {position: count, nick: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRoomLength)))};
 const referenceSchema = v.variant('kind', [
-	v.object({kind: v.picklist(['reply', 'edit', 'delete']), ...original}),
+	v.object({kind: v.picklist(['reply', 'edit', 'delete']), ...referenced}),
 	v.object({
 		kind: v.literal('react'),
-		...original,
+		...referenced,
 		emoji: v.picklist(emojiNames),
 		undoes: v.exactOptional(count),
 	}),
@@ -235,6 +250,15 @@ const targetSchema = v.object({
 	isNotice: v.exactOptional(v.literal(true)),
 	reference: v.exactOptional(referenceSchema),
 });
+
+const originalSchema = v.nullable(
+	v.object({
+		author: v.string(),
+		nick: v.string(),
+		room: v.string(),
+		readers: v.nullable(v.array(v.string())),
+	}),
+);
 
 /** A target as clients may send it. Only the replica may set `readers` and `salt`. */
 const clientTargetSchema = v.omit(targetSchema, ['readers', 'salt']);

@@ -105,9 +105,6 @@ export const replicasSchema = v.object({
 });
 
 const referencesSchema = v.object({
-	recent: v.array(
-		v.object({position: count, person: text, nick: text, room: text, readers: v.nullable(v.array(text))}),
-	),
 	edits: v.array(v.tuple([count, v.array(count)])),
 	reactions: v.array(v.tuple([count, v.array(v.object({...reactionSchema.entries, person: text}))])),
 	erased: v.array(count),

@@ -30,6 +30,18 @@ export type MessageRequest = {
 	readonly text: string;
 	/** The message's destination. Absent for an ordinary message in #main. */
 	readonly target?: Target;
+	/**
+	 * The message that `target.reference` names, as the receiving replica found it in its log. Null if it found
+	 * none that can be referred to, and absent if its log did not reach that position.
+	 */
+	readonly original?: Original | null;
+};
+
+/** The facts about a message that decide who may refer to it. They never change. */
+export type Original = Pick<ChatMessage, 'author' | 'nick'> & {
+	readonly room: string;
+	/** The people who may read the message, or null if it is public. */
+	readonly readers: readonly string[] | null;
 };
 
 /**
@@ -162,7 +174,7 @@ export type ClientRequest =
 	| ClientMessage
 	| (Sessionless & {readonly type: 'openSession'} & Pick<Opener, 'claimsName'>)
 	| (Sessionless & AdminChange);
-export type ClientMessage = Omit<MessageRequest, 'target'> & {
+export type ClientMessage = Omit<MessageRequest, 'target' | 'original'> & {
 	readonly target?: Omit<Target, 'readers' | 'salt'> | undefined;
 };
 
@@ -203,8 +215,6 @@ export const denials = [
 	/** There is no message at the given position. */
 	'messageUnknown',
 	'messageRedacted',
-	/** The message is older than the window in which references are checked. */
-	'messageTooOld',
 	'notAuthor',
 	'tooManyEdits',
 	'tooManyReactions',
@@ -287,6 +297,17 @@ export type RequestResult =
 			readonly session: Slot;
 			readonly sequence: number;
 			readonly unknownThrough: Slot;
+	  }
+	/**
+	 * The request refers to a message that its replica did not have yet. It was not applied, and can be sent
+	 * again under the same sequence number.
+	 */
+	| {
+			readonly status: 'busy';
+			readonly client: string;
+			readonly session: Slot;
+			readonly sequence: number;
+			readonly reason: 'replicaBehind';
 	  }
 	/** An earlier sequence number of the session is missing, so the request was not applied. */
 	| {readonly status: 'gap'; readonly client: string; readonly session: Slot; readonly sequence: number};

@@ -54,6 +54,7 @@ beforeEach(() => {
 		},
 		submit,
 		queue: requests,
+		lookups: {size: 0},
 		members: () => ({
 			isMember: person => person.startsWith('member'),
 			isRegular: person => /^(?:member|regular)/.test(person),
@@ -110,15 +111,29 @@ const submit = (connection: ClientConnection, count: number, text = '', target?:
 
 describe('RequestIntake', () => {
 	test.each([
-		[{kind: 'reply', position: 1}, 300],
-		[{kind: 'react', position: 1, emoji: '+1'}, 168],
-		[{kind: 'edit', position: 1}, 48],
-		[{kind: 'delete', position: 1}, 7],
+		[{kind: 'reply', position: 1}, 92],
+		[{kind: 'react', position: 1, emoji: '+1'}, 63],
+		[{kind: 'edit', position: 1}, 33],
+		[{kind: 'delete', position: 1}, 6],
 	] as const)('admits a burst of references like %j up to %i', (reference, admitted) => {
 		batchBytes = 1_000_000;
 		queueRequests = 1000;
 		submit(connect('member'), 300, '', {reference});
 		expect(held).toHaveLength(admitted);
+	});
+
+	test('admits eight lookups of a flood at a time, and gives another sender the next turn', () => {
+		const lookups = {
+			get size() {
+				return held.length;
+			},
+		};
+		intake = new RequestIntake({...options, cluster: defaults, lookups});
+		submit(connect('member'), 100, '', {reference: {kind: 'reply', position: 1}});
+		expect(held).toHaveLength(8);
+		submit(connect('member-b'), 1);
+		decide(8);
+		expect(decide(1)).toEqual(['member-b1']);
 	});
 
 	test('submits requests immediately while the core has room', () => {

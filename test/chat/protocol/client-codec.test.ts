@@ -386,6 +386,25 @@ test('ignores inherited keys', () => {
 	).toBeUndefined();
 });
 
+test('a client can supply neither the original of a reference nor its readers', () => {
+	const reference = {kind: 'delete', position: 1};
+	const original = {author: '0f'.repeat(16), nick: 'alice', room: '#main', readers: null};
+	const row = [2, 7, 1, 'alice', ''];
+	expect(wire.decodeRequests([[...row, {reference}, original]], attached)).toBeUndefined();
+	const target = {reference: {...reference, original}, original, readers: [original.author]};
+	expect(wire.decodeRequests([[...row, target]], attached)).toEqual([
+		{
+			type: 'message',
+			client: clients[2],
+			session: 7,
+			sequence: 1,
+			nick: 'alice',
+			text: '',
+			target: {reference},
+		},
+	]);
+});
+
 test('rejects rows of the wrong length, and rows of clients that are not attached', () => {
 	const row = [2, 7, 1, 'alice', 'hi'];
 	expect(wire.decodeRequests([row], attached)).toEqual([

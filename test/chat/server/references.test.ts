@@ -113,6 +113,48 @@ describe('references on a cluster', () => {
 		for (const id of [0, 1, 2]) await cluster.stop(id);
 		for (const id of [0, 1, 2]) await cluster.start(id, {dataDirectory: restored});
 		await expectStored(cluster, 1, expected);
+		const dan = cluster.connect({via: 1}).session('dan');
+		expect(await dan.react(1, 'eyes')).toMatchObject({denial: 'messageUnknown'});
+		expect(await dan.react(2, 'eyes')).toMatchObject({status: 'ok'});
+	});
+
+	test('reach a message of any age, whose readers then see the effects', async () => {
+		const cluster = await startCluster(1);
+		const {ann, bob, cyd} = await joinThree(cluster);
+		await ann.session.submit('release on fridya');
+		await ann.session.submit('hunter2');
+		await ann.session.submit('psst', targetOf('@bob'));
+		const bot = cluster.connect({credentials: await cluster.operator()});
+		const sessions = Array.from({length: 100}, () => bot.session('bot'));
+		await Promise.all(
+			sessions.map(async session => {
+				for (let count = 0; count < 21; count++) await session.submit('build passed', targetOf('#ci'));
+			}),
+		);
+		const results = [
+			await ann.session.edit(1, 'release on Friday'),
+			await bob.session.react(1, '+1'),
+			await ann.session.delete(2),
+			await bob.session.reply(1, 'which one?'),
+			await bob.session.react(3, 'joy'),
+			await bob.session.delete(1),
+			await cyd.session.reply(3, 'I saw that'),
+			await cyd.session.reply(1_000_000, 'too early'),
+		];
+		expect(results.map(each => (each.status === 'ok' ? 'ok' : each.denial))).toEqual([
+			...Array(5).fill('ok'),
+			'notAuthor',
+			'messageUnknown',
+			'messageUnknown',
+		]);
+		await cluster.untilCaughtUp();
+		const reader = cluster.connect({via: 2});
+		expect(linesOf(await reader.read({room: '#main', limit: 50}))).toEqual([
+			'ann: release on Friday (edited) [👍 bob]',
+			'ann: (deleted)',
+			"bob: (reply to ann's #1) which one?",
+		]);
+		expect((await reader.read({text: 'friday', limit: 50})).map(({position}) => position)).toEqual([1]);
 	});
 
 	test('that a replica could not decode fail at once, and do not block the session', async () => {

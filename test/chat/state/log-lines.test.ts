@@ -40,7 +40,6 @@ const state: StateContent = {
 	rooms: [{name: '#ops', topic: 'release', topicBy: 'ann', topicAt: 900, position: 2}],
 	redacted: [[3, 'ann']],
 	references: {
-		recent: [{position: 1, person: 'a11', nick: 'ann', room: '@bob', readers: ['a11', 'b0b']}],
 		edits: [[1, [2]]],
 		reactions: [[1, [{position: 4, nick: 'bob', emoji: 'tada', person: 'b0b'}]]],
 		erased: [3],
@@ -49,7 +48,7 @@ const state: StateContent = {
 
 test('each kind of line round-trips, as one line of printable characters', () => {
 	const lines: LogLine[] = [
-		{...head, declined: {client: 'c', sequence: 2, denial: 'messageTooOld'}},
+		{...head, declined: {client: 'c', sequence: 2, denial: 'notAuthor'}},
 		{
 			...head,
 			client: 'c',

@@ -5,7 +5,7 @@ import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
 import {
 	maxEditsPerMessage,
 	maxReactionsPerMessage,
-	referenceWindow,
+	toOriginal,
 } from '../../../source/chat/state/references.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
@@ -50,7 +50,10 @@ class Chat {
 		if (!this.#sessions.has(name)) this.open(name);
 		const session = this.#sessions.get(name)!;
 		session.sequence++;
-		this.lastRequest = {type: 'message', client: idOf(name), ...session, text, ...(target && {target})};
+		const referred = this.messages.find(({position}) => position === target?.reference?.position);
+		const original = target?.reference?.position === 0 ? null : referred && toOriginal(referred);
+		const request = {type: 'message', client: idOf(name), ...session, text} as const;
+		this.lastRequest = {...request, ...(target && {target}), ...(original !== undefined && {original})};
 		const result = this.apply(this.lastRequest);
 		if (result.status === 'declined') return result.denial;
 		return result.status === 'ok' ? result.position : result.status;
@@ -128,31 +131,34 @@ describe('References', () => {
 		const duplicate = chat.lastRequest!;
 		chat.say('ann', 'hi');
 		expect(chat.state.isObsolete(duplicate)).toBe(true);
-		expect(chat.apply(duplicate)).toMatchObject({status: 'declined', denial: 'messageUnknown'});
+		const original = toOriginal(chat.messages[0]!);
+		expect(chat.apply({...duplicate, original})).toMatchObject({
+			status: 'declined',
+			denial: 'messageUnknown',
+		});
 		expect(chat.say('bob', 'next')).toBe(2);
 	});
 
-	test('keeps a window of recent messages that public amendments and loads do not push out', () => {
+	test('asks for a retry if the receiving replica did not have the message yet, and keeps the sequence number', () => {
 		const chat = new Chat();
-		for (let count = 0; count < 2 * referenceWindow + 5; count++) chat.say('ann', 'hi');
-		const first = referenceWindow + 6;
-		chat.say('ann', 'load', {room: '#load'});
-		expect(chat.refer('ann', {kind: 'edit', position: first - 1})).toBe('messageTooOld');
-		for (const _ of [1, 2])
-			expect(chat.refer('ann', {kind: 'edit', position: first})).toEqual(expect.any(Number));
-		expect(chat.state.state().references.recent).toHaveLength(referenceWindow);
+		chat.say('ann', 'hi');
+		const target = {reference: {kind: 'reply', position: 1}} as const;
+		const request = {...chat.lastRequest!, sequence: 2, target};
+		expect(chat.apply(request)).toMatchObject({status: 'busy', sequence: 2});
+		const original = toOriginal(chat.messages[0]!);
+		expect(chat.apply({...request, original})).toMatchObject({status: 'ok', position: 2});
+		expect(chat.apply(request)).toMatchObject({status: 'ok', position: 2});
+		expect(chat.follower.state()).toEqual(chat.state.state());
 	});
 
-	test('moves the window alike for private amendments and private messages, so that others cannot tell them apart', () => {
-		const answers = [true, false].map(isAmendment => {
-			const chat = new Chat();
-			for (let count = 1; count < referenceWindow; count++) chat.say('ann', 'hi');
-			chat.whisper('ann', 'bob');
-			if (isAmendment) chat.refer('ann', {kind: 'delete', position: referenceWindow});
-			else chat.whisper('ann', 'bob');
-			return [1, referenceWindow + 1].map(position => chat.refer('eve', {kind: 'edit', position}));
-		});
-		expect(answers).toEqual(Array(2).fill(['messageTooOld', 'messageUnknown']));
+	test('declines references to amendments, topics and load-test messages', () => {
+		const chat = new Chat();
+		chat.say('ann', 'hi');
+		chat.refer('ann', {kind: 'edit', position: 1});
+		chat.say('ann', 'plans', {room: '#ops', isTopic: true});
+		chat.say('ann', 'load', {room: '#load'});
+		for (const position of [2, 3, 4])
+			expect(kinds(position).map(each => chat.refer('ann', each))).toEqual(Array(4).fill('messageUnknown'));
 	});
 
 	test('limits the edits and reactions of a message, and still lets people take a reaction back', () => {

@@ -1,0 +1,73 @@
+import {describe, expect, jest, test} from '@jest/globals';
+import {ReferenceLookups} from '../../../source/chat/server/reference-lookups.ts';
+import type {ChatMessage, MessageRequest} from '../../../source/chat/state/types.ts';
+
+const sender = {client: 'c', sequence: 1, nick: 'ann', text: 'hi'};
+const messageAt = (position: number): ChatMessage => ({...sender, position, slot: 1, author: 'a11', at: 1});
+const replyTo = (position: number, sequence = 1): MessageRequest => ({
+	...sender,
+	type: 'message',
+	session: 1,
+	sequence,
+	target: {reference: {kind: 'reply', position}},
+});
+const original = {author: 'a11', nick: 'ann', room: '#main', readers: null};
+/** The fake log uses only promises, so all its work is done before the next turn of the event loop. */
+const untilIdle = () => new Promise(setImmediate);
+
+/** Creates lookups in a log whose applied messages become readable only when `written` is awaited. */
+function createLookups(applied: readonly ChatMessage[], isDecided = false) {
+	let readable: readonly ChatMessage[] = [];
+	const stamped: MessageRequest[] = [];
+	const onError = jest.fn();
+	const read = jest.fn(async (after: number, limit: number) => ({
+		after,
+		end: after,
+		messages: readable.filter(({position}) => position > after).slice(0, limit),
+	}));
+	const lookups = new ReferenceLookups({
+		state: {position: applied.at(-1)!.position, isObsolete: () => isDecided},
+		log: {
+			read,
+			async written() {
+				readable = applied;
+			},
+		},
+		onStamped: request => stamped.push(request),
+		onError,
+	});
+	return {lookups, stamped, read, onError};
+}
+
+describe('ReferenceLookups', () => {
+	test('stamps a request once, however often it is retried during the lookup', async () => {
+		const {lookups, stamped} = createLookups([messageAt(1)]);
+		for (const _ of [1, 2, 3]) expect(lookups.add(replyTo(1))).toBe(true);
+		expect(lookups.size).toBe(1);
+		await untilIdle();
+		expect(stamped).toEqual([{...replyTo(1), original}]);
+		expect(lookups.size).toBe(0);
+	});
+
+	test('looks up neither a position beyond the log nor a decided request', () => {
+		expect(createLookups([messageAt(1)]).lookups.add(replyTo(2))).toBe(false);
+		expect(createLookups([messageAt(1)], true).lookups.add(replyTo(1))).toBe(false);
+	});
+
+	test('finds no original at a position that was dropped', async () => {
+		const {lookups, stamped} = createLookups([messageAt(5)]);
+		lookups.add(replyTo(4));
+		await untilIdle();
+		expect(stamped).toEqual([{...replyTo(4), original: null}]);
+	});
+
+	test('reports a damaged log instead of calling the message unknown', async () => {
+		const {lookups, stamped, read, onError} = createLookups([messageAt(1)]);
+		const error = new Error('damaged');
+		read.mockRejectedValue(error);
+		lookups.add(replyTo(1));
+		await untilIdle();
+		expect(onError.mock.calls).toEqual([[error]]);
+		expect(stamped).toEqual([]);
+	});
+});
