@@ -1,7 +1,8 @@
 /** The public API for running a replicated state machine; see docs/node.md. */
 
+export {byType, type CommandOf} from './by-type.ts';
 export {recoverCluster, startNode} from './node.ts';
-export type {ApplyContext, NodeOptions} from './options.ts';
+export type {AppliedEvent, ApplyContext, NodeOptions} from './options.ts';
 export type {Recovery, RecoveryOptions} from './recovery.ts';
 export {
 	type CallOptions,
@@ -11,5 +12,6 @@ export {
 	NodeError,
 	type NodeErrorCode,
 	type NodeStatus,
+	type ResultOf,
 	type SubmitOptions,
 } from './types.ts';

@@ -12,7 +12,7 @@ import type {
 	ReplicaIdentity,
 	StateMachine,
 } from '../replication/index.ts';
-import {maxStateBytes, NodeState} from './node-state.ts';
+import {type CommandListener, maxStateBytes, NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import {parseAddress} from './options.ts';
 import type {Outcome} from './outcome.ts';
@@ -39,6 +39,9 @@ type NodeMachineOptions = {
 	readonly log: Logger;
 	/** Called with the outcome of each request that this run of the node has submitted. */
 	onOutcome(sequence: number, outcome: Outcome): void;
+	readonly onCommand: CommandListener;
+	/** Called after a snapshot has replaced the state. */
+	onRestore(slot: Slot): void;
 	/** Called after the state has changed. */
 	onChange(): void;
 };
@@ -68,7 +71,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		const snapshots = new SnapshotFiles(options.host, options.path, context.start);
 		const machine = new NodeMachine(options, context, snapshots);
 		const content = await snapshots.readLatest();
-		if (content !== undefined) machine.state.restore(content);
+		if (content !== undefined) machine.#restore(content);
 		return machine;
 	}
 
@@ -77,7 +80,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		context: MachineContext<SnapshotTransfer>,
 		snapshots: SnapshotFiles,
 	) {
-		this.state = new NodeState(options.application);
+		this.state = new NodeState(options.application, options.onCommand);
 		this.run = context.run;
 		this.#options = options;
 		this.#context = context;
@@ -228,9 +231,14 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		this.#snapshots.readPart(position, maxBytes, onDamage).then(guard(send), fail);
 	}
 
+	#restore(content: Buffer): void {
+		this.state.restore(content);
+		this.#options.onRestore(this.state.appliedSlot);
+	}
+
 	#install(content: Buffer): void {
 		const {identity, onChange, onOutcome} = this.#options;
-		this.state.restore(content);
+		this.#restore(content);
 		this.#fetched = {slot: this.state.appliedSlot, content};
 		this.#fetcher.dropObsolete();
 		for (const [sequence, outcome] of this.state.outcomesFor(identity.id, this.run))

@@ -14,6 +14,9 @@ type Application = Pick<
 	'apply' | 'snapshot' | 'restore' | 'upgrade' | 'version' | 'oldestVersion'
 >;
 
+/** Called after the application's `apply` has run for a serialized command. */
+export type CommandListener = (command: string, outcome: Outcome, context: ApplyContext) => void;
+
 /** The first line of a snapshot, as JSON. The serialized state of the application follows it. */
 type SnapshotHeader = {
 	readonly slot: Slot;
@@ -39,6 +42,7 @@ export const maxStateBytes = 500_000_000;
  */
 export class NodeState {
 	readonly #application: Application;
+	readonly #onCommand: CommandListener | undefined;
 	#slot: Slot = 0;
 	#hash = chainStart;
 	readonly #hashes = new RecentHashes(retainedHashes);
@@ -56,7 +60,8 @@ export class NodeState {
 	#sessions = new Map<ReplicaId, NodeSession>();
 	#retries = new RetryWindow();
 
-	constructor(application: Application) {
+	constructor(application: Application, onCommand?: CommandListener) {
+		this.#onCommand = onCommand;
 		this.#application = application;
 		this.logVersion = {version: versionsOf(application).latest, slot: 0};
 	}
@@ -210,7 +215,9 @@ export class NodeState {
 			// A decoding failure stops this node instead of failing the command, because other nodes may have
 			// applied it.
 			const command = deserialize(text);
-			return outcomeOf(() => assertSynchronous('apply', this.#application.apply(command, context)));
+			const outcome = outcomeOf(() => assertSynchronous('apply', this.#application.apply(command, context)));
+			this.#onCommand?.(text, outcome, context);
+			return outcome;
 		};
 		if (change === null) return outcomeOf(() => undefined);
 		if (typeof change === 'string') return applyCommand(change);

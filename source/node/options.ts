@@ -2,6 +2,7 @@ import {isAsyncFunction} from 'node:util/types';
 import {isCount} from '../common/checks.ts';
 import {isLoopback} from '../common/local-address.ts';
 import {serialize} from './serialization.ts';
+import type {NodeError, NodeStatus} from './types.ts';
 import {versionsOf} from './versions.ts';
 
 /** The second argument of `apply`. It is the same on all nodes. */
@@ -18,6 +19,20 @@ export type ApplyContext = {
 	/** The version of the state machine in this slot. A replayed command gets the version that it had then. */
 	readonly version: number;
 };
+
+/** The argument of `onApplied`. */
+export type AppliedEvent<Command, Result> =
+	| (ApplyContext & {
+			readonly type: 'command';
+			readonly command: Command;
+			/** True if the command comes from this node's own log at its start, so an earlier run may have seen it. */
+			readonly isReplayed: boolean;
+	  } & (
+				| {readonly result: Result; readonly error?: undefined}
+				| {readonly result?: undefined; readonly error: NodeError}
+			))
+	/** A snapshot has replaced the state. The commands up to `slot` that were not reported yet never will be. */
+	| {readonly type: 'snapshot'; readonly slot: number};
 
 /**
  * The options of `startNode`. Commands, results and the state may hold plain objects, arrays, Maps, Sets,
@@ -114,6 +129,17 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	readonly log?: (line: string) => void;
 	/**
+	 * Called, in log order, after `apply` or `restore` has run on this node. It is the place for side effects:
+	 * it runs in a later turn of the event loop and only once `startNode` has resolved, gets copies, and may
+	 * call the node. The state may already be further ahead. An exception or a rejection is only logged.
+	 */
+	onApplied?(event: NoInfer<AppliedEvent<Command, Result>>): unknown;
+	/**
+	 * Called with the result of `status` after the start, and whenever the leader, the quorum or the members
+	 * have changed, including by a stop. An exception or a rejection is only logged.
+	 */
+	onStatus?(status: NodeStatus): unknown;
+	/**
 	 * Called when the node has stopped permanently, for example because its disk failed or it was removed.
 	 * @default throws the error, which ends the process
 	 */
@@ -124,7 +150,7 @@ export type NodeOptions<Command, Result, State> = {
  * Throws a TypeError for options with which a node would lose data, be exposed without a secret, or wait
  * forever.
  */
-export function checkOptions(options: NodeOptions<never, unknown, unknown>): void {
+export function checkOptions<Command, Result, State>(options: NodeOptions<Command, Result, State>): void {
 	const {address, bind, found, join, secret} = options;
 	if (found && join)
 		throw new TypeError('`found` and `join` cannot be combined: a node either founds a cluster or joins one');
@@ -134,6 +160,9 @@ export function checkOptions(options: NodeOptions<never, unknown, unknown>): voi
 	}
 
 	checkVersions(options);
+	for (const name of ['onApplied', 'onStatus'] as const)
+		if (options[name] !== undefined && typeof options[name] !== 'function')
+			throw new TypeError(`\`${name}\` must be a function`);
 	// Check `snapshot` now, because the first real call comes only after megabytes of commands.
 	serialize(options.snapshot(), 'the result of `snapshot`');
 	for (const name of ['snapshotBytes', 'queueBytes'] as const) {
@@ -151,7 +180,7 @@ export function checkOptions(options: NodeOptions<never, unknown, unknown>): voi
 		);
 }
 
-function checkVersions(options: NodeOptions<never, unknown, unknown>): void {
+function checkVersions<Command, Result, State>(options: NodeOptions<Command, Result, State>): void {
 	const {oldest, latest} = versionsOf(options);
 	if (!isCount(latest) || latest < 1) throw new TypeError('`version` must be a positive integer');
 	if (!isCount(oldest) || oldest < 1 || oldest > latest)

@@ -5,14 +5,19 @@ import {CommandError, NodeError} from './types.ts';
 
 /**
  * The outcome of a request: its serialized result, or why there is none. The fingerprint and the code are
- * identical on all nodes. The texts may differ, so nothing in the replicated state may depend on them.
+ * identical on all nodes. The texts and `applyCode` may differ, so nothing in the replicated state may depend on them.
  */
 export type Outcome =
 	| ({readonly result: string} & Fingerprint)
-	| {readonly code: 'COMMAND_FAILED' | 'RESULT_LOST' | 'ID_CONFLICT'; readonly message: string};
+	| {
+			readonly code: 'COMMAND_FAILED' | 'RESULT_LOST' | 'ID_CONFLICT';
+			readonly message: string;
+			readonly applyCode?: string | number;
+	  };
 
 /** Longer error messages are truncated, because outcomes are part of the replicated state. */
 export const maxMessageLength = 1000;
+const maxCodeLength = 100;
 
 /** The shared fingerprint of all results that contain a cycle. Such results are neither compared nor kept. */
 const cyclic: Fingerprint = {digest: 'cyclic', size: Number.MAX_SAFE_INTEGER};
@@ -27,7 +32,10 @@ export function outcomeOf(run: () => unknown): Outcome {
 		const {digest, size} = fingerprintOf(result) ?? cyclic;
 		return {result, digest, size};
 	} catch (error) {
-		return {code: hasReturned ? 'RESULT_LOST' : 'COMMAND_FAILED', message: describeThrown(error)};
+		const message = describeThrown(error);
+		if (hasReturned) return {code: 'RESULT_LOST', message};
+		const applyCode = codeOfThrown(error);
+		return {code: 'COMMAND_FAILED', message, ...(applyCode !== undefined && {applyCode})};
 	}
 }
 
@@ -43,10 +51,21 @@ function describeThrown(error: unknown): string {
 	}
 }
 
+/** Returns the `code` of a thrown value, if a snapshot can hold it. Like `describeThrown`, it never throws. */
+function codeOfThrown(error: unknown): string | number | undefined {
+	try {
+		const {code} = error as {readonly code?: unknown};
+		if (typeof code === 'string') return code.slice(0, maxCodeLength);
+		return Number.isFinite(code) ? (code as number) : undefined;
+	} catch {
+		return undefined;
+	}
+}
+
 /** Returns the result of an outcome, or throws its error. */
 export function resultOf(outcome: Outcome): unknown {
 	if ('result' in outcome) return deserialize(outcome.result);
-	const {code, message} = outcome;
-	if (code === 'COMMAND_FAILED') throw new CommandError(message);
+	const {applyCode, code, message} = outcome;
+	if (code === 'COMMAND_FAILED') throw new CommandError(message, applyCode);
 	throw new NodeError(code, code === 'RESULT_LOST' ? 'applied' : 'not applied', message);
 }

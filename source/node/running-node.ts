@@ -24,6 +24,7 @@ import {
 } from './node-errors.ts';
 import {NodeMachine, peerAddressOf} from './node-machine.ts';
 import type {NodeState} from './node-state.ts';
+import {Notifier} from './notifier.ts';
 import type {NodeOptions} from './options.ts';
 import {parseAddress} from './options.ts';
 import {PendingRequests} from './pending-requests.ts';
@@ -75,6 +76,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	readonly #replica: NodeReplica;
 	readonly #state: NodeState;
 	readonly #pending: PendingRequests;
+	readonly #notifier: Notifier;
 	/** The `reject` functions of the reads in progress. */
 	readonly #pendingReads = new Set<(error: Error) => void>();
 	/** Why the node has stopped; undefined while it runs. */
@@ -109,6 +111,7 @@ export class RunningNode implements Node<unknown, unknown> {
 			onPeerProblem: (peer, problem) => log(`${peer} ${describePeerProblem(problem)}`),
 			diverged,
 		};
+		const notifier = new Notifier(application, environment.clock, log);
 		// Undefined during journal replay, when no caller can be waiting for an outcome yet.
 		let node: RunningNode | undefined;
 		const replica: NodeReplica = await startReplica(setup, context =>
@@ -122,28 +125,37 @@ export class RunningNode implements Node<unknown, unknown> {
 					onOutcome: (sequence, outcome) => {
 						if (node) node.#pending.answer(sequence, outcome);
 					},
+					onCommand: (...applied) => notifier.commandApplied(...applied, node === undefined),
+					onRestore: slot => notifier.snapshotRestored(slot),
 					onChange: () => {
+						notifier.checkStatus();
 						if (node) node.#flushSoon();
 					},
 				},
 				context,
 			),
 		);
-		node = new RunningNode(application, parts, replica);
+		node = new RunningNode(application, parts, replica, notifier);
 		return node;
 	}
 
-	private constructor(application: Application, parts: NodeParts, replica: NodeReplica) {
+	private constructor(application: Application, parts: NodeParts, replica: NodeReplica, notifier: Notifier) {
 		this.#application = application;
 		this.#parts = parts;
 		this.#replica = replica;
+		this.#notifier = notifier;
 		this.#state = replica.machine.state;
 		this.#pending = new PendingRequests(application.queueBytes ?? defaultQueueBytes);
 		replica.observe({
 			// A request to raise the version needs no retry here, because the leader repeats it.
 			onRejected: requests => this.#pending.requeue(requests.filter(request => 'change' in request)),
 			onClockDifference: differenceMs => parts.log(describeClockDifference(differenceMs)),
-			onWake: () => this.#flushSoon(),
+			onEvents: () => notifier.checkStatus(),
+			onWake: () => {
+				// A quorum is lost through silence, which no event reports.
+				notifier.checkStatus();
+				this.#flushSoon();
+			},
 		});
 		void replica.failure.then(error => this.#rejectCalls(toNodeError(error)));
 	}
@@ -166,6 +178,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	async activate(): Promise<void> {
 		if (this.#replica.isStopped) throw await this.#replica.failure;
 		void this.#replica.failure.then(error => this.#onFailure(error));
+		this.#notifier.start(() => this.status());
 	}
 
 	async submit(command: unknown, {id, signal}: SubmitOptions = {}): Promise<unknown> {
@@ -323,6 +336,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	#rejectCalls(reason: Error): void {
 		if (this.#stopReason) return;
 		this.#stopReason = reason;
+		this.#notifier.checkStatus();
 		this.#pending.rejectAll(outcome => stoppedError(reason, outcome));
 		for (const reject of this.#pendingReads) reject(stoppedError(reason, 'not applied'));
 	}

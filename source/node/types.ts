@@ -33,12 +33,15 @@ export class NodeError extends Error {
 	}
 }
 
-/** The error of a command for which `apply` threw. It carries the original message. */
+/** The error of a command for which `apply` threw. It carries the original message and code. */
 export class CommandError extends NodeError {
 	override readonly name = 'CommandError';
+	/** The `code` of the error that `apply` threw, if that was a string or a finite number. */
+	readonly applyCode: string | number | undefined;
 
-	constructor(message: string) {
+	constructor(message: string, applyCode?: string | number) {
 		super('COMMAND_FAILED', 'applied', message);
+		this.applyCode = applyCode;
 	}
 }
 
@@ -81,6 +84,26 @@ export type SubmitOptions = CallOptions & {
 	readonly id?: string | undefined;
 };
 
+/** The key under which the type of a command records the type of its result. No value ever has it. */
+declare const resultKey: unique symbol;
+
+/** Marks a command with the type of its result; see `byType`. */
+export type Returning<Result> = {readonly [resultKey]?: [Result]};
+
+/** The result of `Given`, one of the commands in `Command`: that of its handler, or else `Result`. */
+export type ResultOf<Given, Command, Result> = typeof resultKey extends keyof Command
+	? HandlerResult<Given, Command>
+	: Result;
+
+type HandlerResult<Given, Command> = Command extends {
+	readonly type: infer Type;
+	readonly [resultKey]?: [infer Result];
+}
+	? Given extends {readonly type: Type}
+		? Result
+		: never
+	: never;
+
 /** A running node. Its methods reject with a `NodeError`, or with a TypeError for invalid arguments. */
 export type Node<Command, Result> = {
 	/**
@@ -88,7 +111,10 @@ export type Node<Command, Result> = {
 	 * one node are applied in the order of the calls, each exactly once, despite failures of other nodes.
 	 * Without a quorum it waits until `signal` aborts.
 	 */
-	submit(command: Command, options?: SubmitOptions): Promise<Result>;
+	submit<Given extends Command>(
+		command: Given,
+		options?: SubmitOptions,
+	): Promise<ResultOf<Given, Command, Result>>;
 	/**
 	 * Linearizable read: calls `query` once the state includes every command that any node acknowledged before
 	 * this call, and resolves with its result. Waits until `signal` aborts. Without a signal it rejects after

@@ -343,3 +343,41 @@ describe('versions', () => {
 		expect(() => applyTo(state, {version: 2, nextId: 1})).toThrow('`upgrade` cannot be async');
 	});
 });
+
+describe('the code of an error that `apply` throws', () => {
+	const throwingGetter = {
+		get code() {
+			throw new Error('no code');
+		},
+	};
+
+	test.each([
+		['a string', Object.assign(new Error('full'), {code: 'FULL'}), 'FULL'],
+		['a number', {code: 404}, 404],
+		['a long string', {code: 'x'.repeat(200)}, 'x'.repeat(100)],
+		['a bigint', {code: 1n}, undefined],
+		['a getter that throws', throwingGetter, undefined],
+		['null instead of an error', null, undefined],
+	])('reaches the caller, and a retry after a snapshot: %s', (_name, thrown, applyCode) => {
+		const apply = () => {
+			throw thrown;
+		};
+		const state = new NodeState({apply, snapshot: () => 0, restore() {}});
+		const restored = createCounter();
+		const errorOf = (target: NodeState, sequence: number) => {
+			let error: unknown;
+			const requests = [request(sequence, {command: add, id: 'once'})];
+			target.apply(sequence, {at: 0, requests}, (_, outcome) => {
+				try {
+					resultOf(outcome);
+				} catch (caught) {
+					error = caught;
+				}
+			});
+			return error;
+		};
+		expect(errorOf(state, 1)).toMatchObject({code: 'COMMAND_FAILED', applyCode});
+		restored.restore(state.encode());
+		expect(errorOf(restored, 2)).toMatchObject({code: 'COMMAND_FAILED', applyCode});
+	});
+});
