@@ -9,6 +9,9 @@ const [port, entry] = process.argv.slice(2);
 const addressOf = httpPort => `127.0.0.1:${Number(httpPort) + 1000}`;
 
 let entries = new Map();
+/** The open watches. Each has a key, a response, and the slot as of which it has read the key's value. */
+const watches = new Set();
+
 const node = await startNode({
 	directory: `data/${port}`,
 	address: addressOf(port),
@@ -22,20 +25,50 @@ const node = await startNode({
 	restore(state) {
 		entries = state;
 	},
+	onApplied({type, command, slot}) {
+		for (const watch of watches) {
+			if (slot <= watch.slot) continue;
+			// A snapshot may have skipped changes of any key.
+			if (type === 'snapshot') sendCurrentValue(watch);
+			else if (command.key === watch.key) send(watch, command.value);
+		}
+	},
 });
+
+/** Sends a value as a line of JSON, and drops a client that has fallen a megabyte behind. */
+function send({response}, value) {
+	if (response.writableLength > 1_000_000) response.destroy();
+	else response.write(`${JSON.stringify(value)}\n`);
+}
+
+function sendCurrentValue(watch) {
+	watch.slot = node.status().slot;
+	send(watch, entries.get(watch.key) ?? null);
+}
+
+function startWatch(key, response) {
+	if (response.destroyed) return;
+	const watch = {key, response};
+	watches.add(watch);
+	response.on('close', () => watches.delete(watch));
+	sendCurrentValue(watch);
+}
 
 const server = createServer(async (request, response) => {
 	const answer = (status, body = '') => {
 		response.writeHead(status, {'content-length': Buffer.byteLength(body) + 1}).end(`${body}\n`);
 	};
 	try {
-		const key = decodeURIComponent(request.url.slice(1));
+		const [path, query] = request.url.split('?');
+		const key = decodeURIComponent(path.slice(1));
 		if (key === '') answer(200, JSON.stringify(node.status(), null, 2));
 		else if (request.method === 'PUT') {
 			await node.submit({key, value: await text(request)});
 			answer(200);
 		} else if (request.method === 'DELETE') {
 			answer((await node.submit({key, value: null})) ? 200 : 404);
+		} else if (query === 'watch') {
+			await node.read(() => startWatch(key, response));
 		} else {
 			const value = await node.read(() => entries.get(key));
 			answer(value === undefined ? 404 : 200, value);

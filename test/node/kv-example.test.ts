@@ -10,7 +10,7 @@ import {testWithTools} from '../support/tools.ts';
 const example = join(import.meta.dirname, '../../examples/kv');
 
 testWithTools(['bash', 'curl'])(
-	'examples/kv works as its README says: a value survives kill -9 of the leader',
+	'examples/kv works as its README says: a value and a watch survive kill -9 of the leader',
 	async () => {
 		const directory = temporaryDirectory();
 		mkdirSync(join(directory, 'node_modules'));
@@ -26,7 +26,13 @@ testWithTools(['bash', 'curl'])(
 			cwd: directory,
 			env: {...process.env, NODE_OPTIONS: '', PATH: `${join(process.execPath, '..')}:${process.env.PATH}`},
 		});
-		expect(stdout.split('\n').filter(line => line !== '')).toEqual(['red', 'blue', 'blue']);
+		expect(stdout.split('\n').filter(line => line !== '')).toEqual([
+			'red',
+			'blue',
+			'blue',
+			'"red"',
+			'"blue"',
+		]);
 	},
 	120_000,
 );
