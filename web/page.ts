@@ -2,8 +2,9 @@ import type {ClientSnapshot} from '../source/chat/client/client-store.ts';
 import type {MonitorSnapshot} from '../source/chat/monitor/monitor-store.ts';
 import type {SessionInfo} from '../source/screen/cluster-view.ts';
 import {ScreenController, type ScreenControllerOptions} from '../source/screen/screen-controller.ts';
-import type {ScreenView} from '../source/screen/screen-size.ts';
+import {type ScreenView, showsChat} from '../source/screen/screen-size.ts';
 import {type Effect, initialUiState, type UiEvent} from '../source/screen/state.ts';
+import {span} from '../source/screen/text-rows.ts';
 import {createElement, find} from './element.ts';
 import {Terminal} from './terminal.ts';
 
@@ -37,6 +38,7 @@ export class Page {
 	readonly terminal: Terminal;
 	screen: ScreenController | undefined;
 	readonly #player: Player;
+	readonly #tabs = document.querySelectorAll<HTMLButtonElement>('#screens button');
 
 	constructor(player: Player) {
 		this.#player = player;
@@ -48,8 +50,8 @@ export class Page {
 		resize();
 		new ResizeObserver(resize).observe(find('#terminal'));
 		this.#listenForKeys();
-		for (const button of document.querySelectorAll<HTMLButtonElement>('#screens button'))
-			button.onclick = () => this.screen?.dispatch({type: 'showView', view: button.value as ScreenView});
+		for (const tab of this.#tabs)
+			tab.onclick = () => this.screen?.dispatch({type: 'showView', view: tab.value as ScreenView});
 		this.terminal.focus();
 		const speed = find<HTMLSelectElement>('#speed');
 		for (const name of Object.keys(player.speeds)) speed.add(new Option(name));
@@ -88,8 +90,17 @@ export class Page {
 			size: () => this.terminal.size,
 		});
 		this.screen = screen;
-		screen.subscribe(() => this.terminal.draw(screen.getContent()));
-		this.terminal.draw(screen.getContent());
+		screen.subscribe(() => this.#draw(screen));
+		this.#draw(screen);
+	}
+
+	/** Draws the TUI. The page's tabs replace those in its header, which cannot be clicked. */
+	#draw(screen: ScreenController): void {
+		const content = screen.getContent();
+		const {view} = screen.state;
+		for (const tab of this.#tabs) tab.ariaPressed = `${tab.value === (showsChat(view) ? 'split' : view)}`;
+		const status = content.header && {left: [span(' '), ...content.header.right], right: []};
+		this.terminal.draw(find('#screens').hidden ? content : {...content, header: status});
 	}
 
 	/** Runs the browser's equivalent of a TUI effect. */
@@ -151,6 +162,17 @@ export class Page {
 		// and a tap must not open the on-screen keyboard.
 		addEventListener('click', event => {
 			if (event.pointerType === 'mouse' && (event.target as Element).closest('button')) this.terminal.focus();
+		});
+		// The same holds for a menu, where typing would select another entry. Its `change` event has no pointer.
+		let isByMouse = false;
+		addEventListener('pointerdown', ({pointerType}) => {
+			isByMouse = pointerType === 'mouse';
+		});
+		addEventListener('keydown', () => {
+			isByMouse = false;
+		});
+		find('#toolbar').addEventListener('change', ({target}) => {
+			if (isByMouse && target instanceof HTMLSelectElement) this.terminal.focus();
 		});
 	}
 }

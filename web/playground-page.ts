@@ -6,8 +6,8 @@ import {decodeLink, encodeLink, type Link, type Script} from './link.ts';
 import {explain, Page, showTime} from './page.ts';
 import {Playground} from './playground.ts';
 
-/** The ratio of simulated to real time. `auto` slows down when there is something to see. */
-const speeds = {auto: 0, '1×': 1, '1/10': 0.1, '1/80': 0.0125, '1/200': 0.005} as const;
+/** The ratio of simulated to real time. The first slows down when there is something to see. */
+const speeds = {'Auto speed': 0, '1×': 1, '1/10': 0.1, '1/80': 0.0125, '1/200': 0.005} as const;
 const slow = speeds['1/80'];
 /** How long slow motion lasts after an interesting event, in simulated milliseconds. */
 const focusMs = 60;
@@ -38,40 +38,54 @@ let replayTargetMs: number | undefined;
 /** Whether the chat has had no input yet, apart from Page Up and Page Down, which a remote sends. */
 let isUntouched = true;
 
-const showCases = () => introduce('');
-const startCase = (scenario: number) => open({...newScript(), scenario});
+/** The entries of the menu of runs. */
+const runs: ReadonlyArray<Pick<Script, 'replicas' | 'scenario'> & {readonly title: string}> = [
+	{title: 'Chat on 3 replicas', replicas: 3, scenario: null},
+	{title: 'Chat on 5 replicas', replicas: 5, scenario: null},
+	// A scenario chooses its own number of replicas.
+	...tour.map(({title}, scenario) => ({title, replicas: 3 as const, scenario})),
+];
+const menu = find<HTMLSelectElement>('#run');
+
+const startCase = (scenario: number) => open(newScript({replicas: 3, scenario}));
 const toggle = () => playground.toggle();
-const page = new Page({speeds, frameMs: 30, onFrame, toggle, step, onTextClosed: showCases});
+const page = new Page({speeds, frameMs: 30, onFrame, toggle, step, onTextClosed: () => introduce('')});
 
 /** Starts a new run without a scenario. `note` tells the user why, if they had asked for something else. */
 function startOver(note = ''): void {
-	open(newScript());
+	open(newScript(runs[0]!));
 	introduce(note);
 }
 
 function introduce(note: string): void {
-	explain(
-		'The real chat',
-		[
-			...(note ? [['NOTE ', `${note} A new run has started instead.`] as const] : []),
-			'This is the whole program on a simulated network. Slots 1 and 2 set up the chat and your session. Votes go to everyone, so followers decide too. Type a message below, kill the leader, or watch a case:',
-		],
-		Object.fromEntries(tour.map(({title}, index) => [title, () => startCase(index)])),
-	);
+	explain('The real chat', [
+		...(note ? [['NOTE ', `${note} A new run has started instead.`] as const] : []),
+		'This is the whole program on a simulated network. Type a message, kill the leader, or pick a case from the menu. Slots 1 and 2 set up the chat and your session. Votes go to everyone, and “decided” means learned.',
+	]);
 }
 
-const newScript = (): Script => ({
+const newScript = ({replicas, scenario}: Pick<Script, 'replicas' | 'scenario'>): Script => ({
 	seed: crypto.getRandomValues(new Uint32Array(1))[0]!,
-	replicas: find<HTMLSelectElement>('#replicas').value === '5' ? 5 : 3,
-	scenario: null,
+	replicas,
+	scenario,
 	actions: [],
 });
+
+function openSelectedRun(): void {
+	const run = runs[menu.selectedIndex]!;
+	open(newScript(run));
+	if (run.scenario === null) introduce('');
+}
 
 function open(script: Script): void {
 	playground?.close();
 	shownMs = 0;
 	replayTargetMs = undefined;
-	playground = new Playground({page, script, startCase, showCases});
+	menu.selectedIndex = runs.findIndex(
+		({replicas, scenario}) =>
+			scenario === script.scenario && (scenario !== null || replicas === script.replicas),
+	);
+	playground = new Playground({page, script, startCase});
 }
 
 /** Replays a shared run as fast as possible, showing its progress, and pauses at its end. */
@@ -89,7 +103,7 @@ async function replay({script, atMs, log}: Link): Promise<void> {
 		logHash() === log ? '' : ' The log differs, because the link was made by another version of this page.';
 	explain('A shared run', [`This is the state after ${(atMs / 1000).toFixed(1)} s.${note}`], {
 		'Play from the start': () => open(script),
-		'All cases': showCases,
+		'New chat': () => startOver(),
 	});
 }
 
@@ -178,8 +192,8 @@ function onUse(event: Event): void {
 
 document.title = 'The real chat · Break Paxos';
 find('#share').onclick = share;
-find('#replicas').onchange = () => startOver();
-find('#cases').onclick = showCases;
+menu.append(...runs.map(({title}) => new Option(title)));
+menu.onchange = openSelectedRun;
 addEventListener('error', ({error}) => error && onError(error));
 addEventListener('unhandledrejection', ({reason}) => onError(reason));
 for (const type of ['click', 'keydown']) addEventListener(type, onUse, {capture: true});

@@ -20,7 +20,6 @@ type PlaygroundOptions = {
 	readonly script: Script;
 	/** Replaces this playground with one that runs the given scenario of `tour`. */
 	readonly startCase: (index: number) => void;
-	readonly showCases: () => void;
 };
 
 /** A step ends after this much simulated time even if no message was sent or delivered. */
@@ -136,7 +135,6 @@ export class Playground {
 		const client = new SimulatedClient(cluster, 0, 'you');
 		this.cluster = cluster;
 		this.client = client;
-		find<HTMLSelectElement>('#replicas').value = `${cluster.ids.length}`;
 		const session = client.session('you', {
 			onRenamed: (nick, takenNick) => this.#dispatch({type: 'renamed', nick, takenNick}),
 		});
@@ -172,9 +170,12 @@ export class Playground {
 
 	async #runScenario(index: number): Promise<void> {
 		const {title, scenario, repetitions} = tour[index]!;
-		const {startCase, showCases} = this.#options;
+		const {startCase} = this.#options;
 		const next = tour[index + 1];
-		const buttons = {...(next && {[next.title]: () => startCase(index + 1)}), 'All cases': showCases};
+		const buttons = {
+			...(next && {[next.title]: () => startCase(index + 1)}),
+			'Run again': () => startCase(index),
+		};
 		const log = (line: string) => this.#dispatch({type: 'notice', text: safeLine(line)});
 		let acknowledged = 0;
 		this.#explain(title, [['NOW ', 'Setting up the case. It will pause at the first explanation.']]);

@@ -16,13 +16,14 @@ export type TourStop<Cluster extends ScenarioCluster = TestCluster> = {
 };
 
 /**
- * The four cases of the assignment and its bonus, with few repetitions: together they take under two minutes.
+ * The four cases of the assignment, message loss, and the assignment's bonus. They have few repetitions, so
+ * together they take under two minutes.
  */
 export const tour: readonly TourStop<ScenarioCluster>[] = [
 	{title: 'Case 1: many clients, identical logs', scenario: normalOperation, repetitions: 20},
 	{title: 'Case 2: the leader crashes', scenario: leaderCrash, repetitions: 4},
 	{title: 'Case 3: the next leader crashes too', scenario: successiveLeaderCrashes, repetitions: 2},
 	{title: 'Case 4: a skipped slot', scenario: skipSlot, repetitions: 1},
-	{title: 'Case 4: lost messages', scenario: messageLoss, repetitions: 20},
+	{title: 'Extra: lost messages', scenario: messageLoss, repetitions: 20},
 	{title: 'Bonus: any number of crashes', scenario: killLoop, repetitions: 8},
 ];

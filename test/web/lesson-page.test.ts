@@ -3,6 +3,7 @@ import type {Page} from 'playwright-core';
 import {Random} from '../../source/simulation/random.ts';
 import {challenges} from '../../web/lesson/challenges.ts';
 import type {Move} from '../../web/lesson/moves.ts';
+import {encodeRun} from '../../web/lesson/run-address.ts';
 import {chapters} from '../../web/lesson/story.ts';
 import {
 	accessibilityFindings,
@@ -18,8 +19,22 @@ import {
 const open = startBrowser();
 const press = (page: Page, name: string | RegExp) => page.getByRole('button', {name}).first().click();
 const captionOf = (page: Page) => page.locator('#caption').textContent();
-const decidedValues = async (page: Page) =>
-	[...new Set(await page.locator('.decided .value').allTextContents())].sort();
+const chosenValues = async (page: Page) =>
+	[...new Set(await page.locator('.chosen .value').allTextContents())].sort();
+
+/** Whether the last event of the diagram is in view, below the replicas' cards. */
+const showsLastEvent = (page: Page) =>
+	page.evaluate(`{
+		const {top, bottom} = [...document.querySelectorAll('#history li:not(.in-flight)')].at(-1).getBoundingClientRect();
+		const cards = document.querySelector('#replica-cards').getBoundingClientRect();
+		top >= cards.bottom - 2 && bottom <= diagram.getBoundingClientRect().bottom + 2;
+	}`);
+
+/** The terms of the story. A step explains a term by printing it in bold. */
+const terms =
+	'value consensus replica leader follower propos accept vote majorit chosen learn view candidate prepare promise report slot log hole timeout'.split(
+		' ',
+	);
 
 /** Returns the accessible name of the button that plays a move of a solution. */
 function buttonOf(move: Move): RegExp {
@@ -41,10 +56,40 @@ describe('the story in a browser', () => {
 					await page.getByText(`Chapter ${chapter + 1} · step ${step + 1} `).waitFor({state: 'attached'});
 					expect([page.url(), await layoutFaults(page)]).toEqual([page.url(), []]);
 					expect(await page.evaluate('document.documentElement.scrollHeight')).toBe(uprightPhone.height);
+					expect([page.url(), await page.evaluate('caption.scrollHeight - caption.clientHeight')]).toEqual([
+						page.url(),
+						0,
+					]);
 				}
 
 			await press(page, 'The real chat');
 			await waitForScreen(page, 'leader r0');
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'starts with an empty diagram, and uses no term before it is explained',
+		async () => {
+			const page = await open(pageAddress);
+			const paper = page.getByRole('link', {name: 'Paxos Made Simple'});
+			expect(await paper.getAttribute('href')).toMatch(/paxos-simple\.pdf$/);
+			expect(await page.locator('#history li').count()).toBe(0);
+			const unexplained = new Set(terms);
+			const termsIn = async (selector: string) => {
+				const text = (await page.locator(selector).allInnerTexts()).join(' ');
+				return [...unexplained].filter(term => new RegExp(`\\b${term}`, 'i').test(text));
+			};
+			expect(await termsIn('#caption, #diagram')).toEqual([]);
+			for (const [chapter, {steps}] of chapters.entries())
+				for (const step of steps.keys()) {
+					await page.keyboard.press('ArrowRight');
+					await page.getByText(`Chapter ${chapter + 1} · step ${step + 1} `).waitFor();
+					for (const term of await termsIn('#caption strong')) unexplained.delete(term);
+					expect([page.url(), await termsIn('#caption p, #diagram')]).toEqual([page.url(), []]);
+				}
+
+			expect([...unexplained]).toEqual([]);
 		},
 		slowMs,
 	);
@@ -88,42 +133,117 @@ describe('the story in a browser', () => {
 
 describe('the challenges in a browser', () => {
 	testInBrowser(
-		'each solution decides two values, and one with the rule on',
+		'each solution wins on a phone with its last move in view, and its replay chooses one value',
 		async () => {
 			const page = await open(`${pageAddress}#challenge/1`, uprightPhone);
-			for (const {title, solution} of challenges.slice(0, 5)) {
+			for (const {title, solution, goal} of challenges) {
 				await page.getByRole('heading', {name: title}).waitFor();
 				for (const move of solution) {
 					await press(page, buttonOf(move));
-					expect(await layoutFaults(page)).toEqual([]);
+					expect([page.url(), await layoutFaults(page), await showsLastEvent(page)]).toEqual([
+						page.url(),
+						[],
+						true,
+					]);
 				}
 
-				expect(await captionOf(page)).toContain('You broke it');
-				expect(await decidedValues(page)).toEqual(['A', 'B']);
-				await press(page, 'Compare logs');
-				expect(await captionOf(page)).toContain('invariant violated: agreement');
-				await press(page, 'Replay, rule on');
-				expect(await decidedValues(page)).toHaveLength(1);
-				await press(page, 'Next challenge');
+				expect(await captionOf(page)).toContain(goal === 'stall' ? 'You stalled it' : 'You broke it');
+				if (goal === 'stall') expect(await chosenValues(page)).toEqual([]);
+				const moral = await page.locator('.lead').textContent();
+				await press(page, goal === 'stall' ? 'Leave it alone' : 'Replay, rule on');
+				expect(await chosenValues(page)).toHaveLength(1);
+				expect(await captionOf(page)).not.toContain(moral);
+				await press(page, /Next challenge|The real chat/);
 			}
 
-			await press(page, 'Hint');
-			await press(page, 'Solution');
-			expect(await captionOf(page)).toContain('There is no solution');
+			await waitForScreen(page, 'leader r0');
 		},
 		slowMs,
 	);
 
 	testInBrowser(
-		'steps through a solution, and undoes a move',
+		'is won when two values are chosen, and says who knows what',
+		async () => {
+			const page = await open(`${pageAddress}#challenge/2`);
+			for (const move of [
+				/Propose A/,
+				/Deliver accept A.*to r2/,
+				/Drop accepted A/,
+				/Start view 1/,
+				/Deliver prepare.*to r2/,
+				/Deliver promise/,
+				/Propose B/,
+				/Deliver accept B.*to r2/,
+			]) {
+				expect(await captionOf(page)).not.toContain('You broke it');
+				await press(page, move);
+			}
+
+			expect(await chosenValues(page)).toEqual(['A', 'B']);
+			expect(await captionOf(page)).toContain('B was chosen in view 1, but no replica knows.');
+			await press(page, /Deliver accepted B/);
+			expect(await page.locator('.outcome').textContent()).toBe(
+				'You broke it.\nA was chosen in view 0, but no replica knows.\nB was chosen in view 1, and r1 learned it.',
+			);
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'steps through a solution, lets the core notice the disagreement, and undoes moves',
 		async () => {
 			const page = await open(`${pageAddress}#challenge/1`);
 			await press(page, 'Hint');
 			await press(page, 'Solution');
 			for (const _ of challenges[0]!.solution.slice(1)) await press(page, 'Next move');
-			expect(await decidedValues(page)).toEqual(['A', 'B']);
+			await press(page, 'Compare logs');
+			expect(await captionOf(page)).toContain('invariant violated: agreement');
+			await press(page, 'Undo');
+			expect(await page.locator('.learned .value').allTextContents()).toEqual(['A', 'B']);
 			await page.keyboard.press('ArrowLeft');
-			expect(await decidedValues(page)).toEqual(['A']);
+			expect(await page.locator('.learned .value').allTextContents()).toEqual(['A']);
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'says how many messages in flight are out of view, and scrolls to them',
+		async () => {
+			const run = encodeRun(challenges[4]!.solution.slice(0, -1));
+			const page = await open(`${pageAddress}#challenge/5/${run}`, uprightPhone);
+			await press(page, /^\d more in flight/);
+			await page.getByText('more in flight').waitFor({state: 'hidden'});
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'replays a run from its address, and rejects a forged or overlong one in one line',
+		async () => {
+			const {solution} = challenges[3]!;
+			const student = await open(`${pageAddress}#challenge/4`);
+			for (const move of solution) await press(student, buttonOf(move));
+			await student.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+			await press(student, 'Copy link');
+			await student.getByText('Link copied').waitFor();
+			const address = await student.evaluate<string>('navigator.clipboard.readText()');
+			const lecturer = await open(address);
+			await press(lecturer, 'Watch again');
+			for (const _ of solution.slice(1)) await press(lecturer, 'Next move');
+			expect(await captionOf(lecturer)).toContain('You broke it');
+			expect(await lecturer.locator('#history').textContent()).toBe(
+				await student.locator('#history').textContent(),
+			);
+
+			for (const [rejected, reason] of [
+				// With every rule on, r2 sends no vote for A, so there is none to deliver.
+				[`${address.replace('/4/', '/6/')}-d2b20v0`, 'its move 9 is not possible'],
+				[address + '-r1'.repeat(100_000), 'too long'],
+			] as const) {
+				await lecturer.goto(rejected);
+				await lecturer.locator('.outcome').filter({hasText: reason}).waitFor();
+				expect(await lecturer.locator('#history li').count()).toBe(0);
+			}
 		},
 		slowMs,
 	);
@@ -157,6 +277,17 @@ testInBrowser(
 		const challenge = await open(`${pageAddress}#challenge/4`, uprightPhone);
 		for (const move of challenges[3]!.solution.slice(0, 5)) await press(challenge, buttonOf(move));
 		expect(await accessibilityFindings(challenge)).toEqual([]);
+		const {solution} = challenges[4]!;
+		for (const fragment of [
+			'story',
+			'progress/7',
+			`challenge/5/${encodeRun(solution.slice(0, -1))}`,
+			`challenge/5/${encodeRun(solution)}`,
+		]) {
+			const page = await open(`${pageAddress}#${fragment}`, uprightPhone);
+			await page.locator('#caption h2').waitFor();
+			expect([fragment, await accessibilityFindings(page)]).toEqual([fragment, []]);
+		}
 	},
 	slowMs,
 );

@@ -69,8 +69,7 @@ describe('the playground in a browser', () => {
 			expect(await hasWholeCaption(page)).toBe(true);
 			await page.locator('#speed').selectOption('1×');
 			for (const {title} of tour) {
-				await page.getByText('Cases', {exact: true}).click();
-				await page.getByRole('button', {name: title}).click();
+				await page.locator('#run').selectOption(title);
 				const proceed = page.getByText('Continue →');
 				const result = page.locator('#caption b').filter({hasText: /PASS|FAIL/});
 				for (;;) {
@@ -191,13 +190,31 @@ describe('the playground in a browser', () => {
 	);
 
 	testInBrowser(
+		'marks a message as chosen before any replica learns it',
+		async () => {
+			const page = await openAtFullSpeed();
+			await pauseInMidRound(page);
+			await page.getByLabel(/^Hold accept slow.*to r2$/).click();
+			await page.getByLabel(/^Drop accept slow.*to r2$/).click();
+			const chosen = page.locator('.chosen').filter({hasText: 'slow'});
+			while ((await chosen.count()) === 0) await step(page);
+			expect(await chosen.textContent()).toMatch(/r0 and r1 accepted it in.view.0/);
+			expect(await page.locator('.learned').filter({hasText: 'slow'}).count()).toBe(0);
+		},
+		slowMs,
+	);
+
+	testInBrowser(
 		'abandons a case when the number of replicas changes',
 		async () => {
 			const page = await openAtFullSpeed();
-			await page.getByText('Case 2').click();
+			await page.locator('#run').selectOption('Case 2: the leader crashes');
 			await page.getByText('Continue →').waitFor();
-			await page.locator('#replicas').selectOption('5');
+			await page.locator('#run').focus();
+			await page.locator('#run').dispatchEvent('pointerdown', {pointerType: 'mouse'});
+			await page.locator('#run').selectOption('Chat on 5 replicas');
 			await waitForScreen(page, 'up 5/5');
+			expect(await page.evaluate('document.activeElement.ariaLabel')).toBe('Terminal input');
 			expect(await page.locator('#caption h2').textContent()).toBe('The real chat');
 			expect(await page.getByText('Continue →').count()).toBe(0);
 		},
@@ -208,7 +225,7 @@ describe('the playground in a browser', () => {
 		'explains the election while the hole is open, then shows the promise without that slot',
 		async () => {
 			const page = await openAtFullSpeed();
-			await page.getByRole('button', {name: 'a skipped slot'}).click();
+			await page.locator('#run').selectOption('Case 4: a skipped slot');
 			for (let caption = 0; caption < 3; caption++) await page.getByText('Continue →').click();
 			await page.getByText('will answer with a promise').waitFor();
 			// The leader must still be up at this caption: real replicas do not pause, and would fill the hole
@@ -235,11 +252,11 @@ describe('the playground in a browser', () => {
 	);
 
 	testInBrowser(
-		'fits an upright phone, where buttons reach the cases and every screen',
+		'fits an upright phone, where one set of tabs reaches every screen',
 		async () => {
 			const page = await openAtFullSpeed(uprightPhone);
-			const bonus = (await page.getByRole('button', {name: 'Bonus'}).boundingBox())!;
-			expect(bonus.y + bonus.height).toBeLessThan(uprightPhone.height);
+			expect(await page.evaluate('document.documentElement.scrollHeight')).toBe(uprightPhone.height);
+			expect(await hasWholeCaption(page)).toBe(true);
 			for (const [name, text] of Object.entries({
 				Log: 'latest slot',
 				Monitor: 'LOG HASH',
@@ -247,12 +264,14 @@ describe('the playground in a browser', () => {
 			})) {
 				await page.getByRole('button', {name, exact: true}).click();
 				await waitForScreen(page, text);
+				expect(await page.getByRole('button', {pressed: true}).textContent()).toBe(name);
+				expect(await page.locator('.screen .spread').textContent()).not.toContain(name);
 			}
 
 			expect(await accessibilityFindings(page)).toEqual([]);
-			await page.locator('#replicas').selectOption('5');
+			await page.locator('#run').selectOption('Chat on 5 replicas');
 			await page
-				.getByText(/decided.*3.of.5/)
+				.getByText(/learned.*3.of.5/)
 				.first()
 				.waitFor();
 			expect(await layoutFaults(page)).toEqual([]);

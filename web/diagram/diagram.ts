@@ -29,6 +29,9 @@ export type DiagramContent = {
 /** The number of `colour-N` classes in the style sheet. */
 const colourCount = 6;
 
+/** How many of the latest highlighted rows stay in view, however many messages are in flight. */
+const maxPinnedRows = 4;
+
 /** Returns the CSS class that colours a value. Consecutive letters get different colours. */
 function colourOf(value: string): string {
 	if (value === noOpName) return 'colour-none';
@@ -63,16 +66,19 @@ export class Diagram {
 	readonly #element = find('#diagram');
 	readonly #list = find('#diagram ol');
 	readonly #svg = find('#diagram svg');
+	readonly #more = find('#more button');
 	#content: DiagramContent = {lanes: [], rows: [], inFlight: []};
 	/** The content that each part of the diagram was last rendered from, as JSON. */
 	readonly #rendered = new Map<HTMLElement, string>();
 
 	constructor() {
 		new ResizeObserver(() => this.#drawLines()).observe(this.#element);
+		this.#element.onscroll = () => this.#countHiddenMessages();
+		this.#more.onclick = () => this.#element.scrollTo({top: this.#element.scrollHeight});
 	}
 
 	/**
-	 * Shows `content` and scrolls to its end. Unchanged parts keep their elements, so clicks and focus survive.
+	 * Shows `content` and scrolls to the latest event. Unchanged parts keep their elements, so clicks and focus survive.
 	 */
 	show(content: DiagramContent): void {
 		const {lanes, rows, inFlight, highlightAfter} = content;
@@ -126,9 +132,7 @@ export class Diagram {
 			item.style.setProperty('--order', `${position - highlightAfter - 1}`);
 			return item;
 		};
-		const history = rows.map(row =>
-			highlight(row.type === 'note' ? renderNote(row) : renderArrow(row, row.type), row.id),
-		);
+		const history = rows.map(row => highlight(renderRow(row), row.id));
 		const pending = inFlight.map((arrow, index) => {
 			const item = renderArrow(arrow, 'in-flight');
 			const name = `${arrow.label.map(plainTextOf).join(', ')}, r${arrow.from} to r${arrow.to}`;
@@ -169,8 +173,10 @@ export class Diagram {
 
 		const arrows = [...rows, ...inFlight.map(arrow => ({...arrow, type: 'in-flight' as const}))];
 		const shapes = arrows.flatMap((arrow, index) => {
-			if (arrow.type === 'note') return [];
-			const origin = arrow.sentAfter - (rows[0]?.id ?? 1);
+			if (arrow.type === 'note' || arrow.type === 'chosen') return [];
+			const previous = arrow.sentAfter - (rows[0]?.id ?? 1);
+			// A vote leaves from the note of its replica, not from the choice that it completes.
+			const origin = rows[previous]?.type === 'chosen' ? previous - 1 : previous;
 			const start = {x: xOf(arrow.from), y: (rows[origin]?.type === 'note' ? middles : bottoms)[origin] ?? 0};
 			const end = {x: xOf(arrow.to), y: bottoms[index]! - 0.45 * em};
 			const item = items[index]!;
@@ -183,7 +189,27 @@ export class Diagram {
 			return group;
 		});
 		this.#svg.replaceChildren(...lifelines, ...shapes);
-		this.#element.scrollTop = this.#element.scrollHeight;
+		this.#scrollToLatest();
+	}
+
+	/** Scrolls as far down as possible without letting the messages in flight push the latest event out. */
+	#scrollToLatest(): void {
+		const history = [...this.#list.children].slice(0, this.#content.rows.length) as HTMLElement[];
+		const last = history.at(-1);
+		const first = history.slice(-maxPinnedRows).find(item => item.classList.contains('new')) ?? last;
+		const height = this.#element.clientHeight - find('#replica-cards').offsetHeight;
+		const lastBottom = last ? last.offsetTop + last.offsetHeight : 0;
+		this.#element.scrollTop = Math.max(first?.offsetTop ?? 0, lastBottom - height);
+		this.#countHiddenMessages();
+	}
+
+	/** Tells the reader how many messages in flight are below the visible part of the diagram. */
+	#countHiddenMessages(): void {
+		const {bottom} = this.#element.getBoundingClientRect();
+		const labels = [...this.#list.querySelectorAll('.in-flight .label')];
+		const count = labels.filter(label => label.getBoundingClientRect().bottom > bottom).length;
+		this.#more.hidden = count === 0;
+		this.#more.textContent = `${count} more in flight ↓`;
 	}
 }
 
@@ -225,6 +251,17 @@ function renderLane({role, facts}: Lane, id: number): HTMLElement {
 	return card;
 }
 
+function renderRow(row: TraceRow): HTMLElement {
+	if (row.type === 'note') return renderNote(row);
+	if (row.type !== 'chosen') return renderArrow(row, row.type);
+	const className = `chosen ${colourOfFirstValue([row.text])}`;
+	return createElement(
+		'li',
+		{className},
+		createElement('div', {}, createElement('span', {}, ...renderPhrase(row.text))),
+	);
+}
+
 function renderNote({replica, text, tone}: Extract<TraceRow, {type: 'note'}>): HTMLElement {
 	const className = `${tone} ${colourOfFirstValue([text])}`;
 	const note = createElement('div', {className}, forScreenReaders(`r${replica}: `), ...renderPhrase(text));
@@ -256,7 +293,7 @@ function renderButtons(
 		createElement(
 			'button',
 			{ariaLabel: nameOf(label), title: symbol ? label : '', onclick: () => actions()[index]!.run()},
-			createElement('span', {className: 'word'}, label),
+			createElement('span', {className: symbol ? 'word' : ''}, label),
 			createElement('span', {className: 'symbol'}, symbol ?? ''),
 		),
 	);

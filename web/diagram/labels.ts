@@ -1,4 +1,12 @@
-import {type Message, type Slot, type Value, type View, viewName} from '../../source/consensus/index.ts';
+import {
+	type Message,
+	type ReplicaId,
+	type Slot,
+	type Value,
+	type View,
+	viewName,
+} from '../../source/consensus/index.ts';
+import type {Choice} from './choices.ts';
 import type {Phrase} from './trace.ts';
 
 /** How a diagram refers to values and slots. */
@@ -6,6 +14,8 @@ export type Naming<Command> = {
 	readonly nameOf: (value: Value<Command>) => string;
 	/** Whether labels include slot numbers. False if there is only one slot. */
 	readonly showsSlots: boolean;
+	/** Whether labels include views. False until the story has explained them. */
+	readonly showsViews: boolean;
 };
 
 /** A promise that reports more proposals than this is summarized as ranges of slots. */
@@ -21,6 +31,20 @@ export const describeValue = <Command>(
 	slot: Slot,
 ): Phrase => [{value: naming.nameOf(value)}, naming.showsSlots ? ` in\u00a0slot\u00a0${slot}` : ''];
 
+/** Formats replicas like `r0 and r2`. */
+export const describeReplicas = (ids: readonly ReplicaId[]): string =>
+	new Intl.ListFormat('en-GB').format(ids.map(id => `r${id}`));
+
+/** Formats a choice like `A is chosen: r0 and r2 accepted it in view 0`. */
+export function describeChoice<Command>(
+	{showsSlots, showsViews}: Naming<Command>,
+	{value, slot, view, acceptors}: Choice,
+): Phrase {
+	const where = showsSlots ? ` for\u00a0slot\u00a0${slot}` : '';
+	const when = showsViews ? ` in\u00a0view\u00a0${viewName(view)}` : '';
+	return [{value}, ` is chosen${where}: ${describeReplicas(acceptors)} accepted it${when}`];
+}
+
 /**
  * Returns the lines that label a message's arrow. A vote does not carry its value, so the caller passes it as
  * `votedFor` if it is known.
@@ -30,7 +54,7 @@ export function describeMessage<Command>(
 	message: Message<Command>,
 	votedFor?: Value<Command>,
 ): readonly Phrase[] {
-	const view = 'view' in message ? ` · view ${viewName(message.view)}` : '';
+	const view = naming.showsViews && 'view' in message ? ` · view ${viewName(message.view)}` : '';
 	switch (message.type) {
 		case 'prepare':
 			return [[`prepare${view}`]];
@@ -48,6 +72,7 @@ export function describeMessage<Command>(
 			return [[`send the log from slot ${message.fromSlot}`]];
 		case 'logEntries': {
 			const {values, fromSlot} = message;
+			if (!naming.showsSlots) return values.map(value => ['I learned ', {value: naming.nameOf(value)}]);
 			if (values.length > maxListedProposals)
 				return [[`log: slots ${fromSlot}–${fromSlot + values.length - 1}`]];
 			return values.map((value, index) => ['log: ', ...describeValue(naming, value, fromSlot + index)]);

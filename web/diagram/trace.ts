@@ -16,10 +16,12 @@ export type Arrow = {
 };
 
 /** The style of a note. `down` and `up` also end and resume the replica's lifeline. */
-export type NoteTone = 'plain' | 'decided' | 'bad' | 'down' | 'up';
+export type NoteTone = 'plain' | 'learned' | 'bad' | 'down' | 'up';
 
 type RowContent =
 	| {readonly type: 'note'; readonly replica: ReplicaId; readonly text: Phrase; readonly tone: NoteTone}
+	/** The moment at which a value is chosen. It belongs to no replica, so it spans the diagram. */
+	| {readonly type: 'chosen'; readonly text: Phrase}
 	| ({readonly type: 'arrived' | 'lost'} & Arrow);
 
 /** One event. Every event has a row to itself, so labels never overlap. Ids count from 1. */
@@ -38,6 +40,10 @@ export class Trace {
 
 	addNote(replica: ReplicaId, text: Phrase, tone: NoteTone = 'plain'): void {
 		this.#add({type: 'note', replica, text, tone});
+	}
+
+	addChoice(text: Phrase): void {
+		this.#add({type: 'chosen', text});
 	}
 
 	addArrow(type: 'arrived' | 'lost', {from, to, sentAfter, label}: Arrow): void {

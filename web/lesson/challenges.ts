@@ -1,20 +1,31 @@
-import {elect, type Move, phase1, phase2, propose, restart} from './moves.ts';
+import {describeReplicas} from '../diagram/labels.ts';
+import {catchUp, deliver, elect, type Move, phase1, phase2, propose, restart} from './moves.ts';
 import {type Envelope, Sandbox, type Tampering} from './sandbox.ts';
 
-/** A puzzle: make two replicas decide different values. Texts may use the markup of `renderProse`. */
+/** A puzzle that the reader solves by playing moves. Texts may use the markup of `renderProse`. */
 export type Challenge = {
 	readonly title: string;
+	/** `break` is won by making the sandbox `isBroken`, and `stall` by making it `isStalled`. */
+	readonly goal: 'break' | 'stall';
 	/** Explains which rule of Paxos the replicas break in this challenge. */
 	readonly premise: string;
 	/** Explains to the reader how `tampering` makes the replicas break the rule. */
 	readonly method: string;
 	readonly tampering: Tampering;
 	readonly hint: string;
-	/** Why the rule is needed. Shown once the challenge is solved. */
+	/** Explains why the attack worked. Shown once the challenge is won. */
 	readonly moral: string;
-	/** The moves that solve the challenge; empty if it cannot be solved. */
+	/** Explains what stops the attack. Shown beside the replay, so it must hold for every winning run. */
+	readonly defence: string;
+	/** A run whose last move wins. */
 	readonly solution: readonly Move[];
 };
+
+/** The longest run of a challenge, which also limits the work that a link can cause. */
+export const maxMoves = 200;
+
+/** The number of views that must propose in vain to win a `stall` challenge. */
+export const stalledViews = 4;
 
 type Report = Extract<Envelope['message'], {type: 'promise'}>['accepted'];
 
@@ -37,32 +48,48 @@ function doubleOwnVote(envelope: Envelope): readonly Envelope[] {
 export const challenges: readonly Challenge[] = [
 	{
 		title: 'No majority needed',
-		premise: 'A leader decides as soon as it has accepted a value itself.',
+		goal: 'break',
+		premise: 'A leader takes its own vote as proof that its value is chosen.',
 		method: 'The network forges a second vote whenever a leader votes for its own proposal.',
 		tampering: {wire: doubleOwnVote},
 		hint: 'Let r0 propose, and leave its messages in flight. Then let r1 start a view, and deliver its prepare to r2 and the promise that comes back.',
 		moral:
-			'Only r0 knew of its decision, and the next leader never asked r0. A value that a **majority** has accepted cannot be missed, because any two majorities share a replica.',
+			'A leader “learned” a value that only it had accepted, so another leader could miss it. A value that a **majority** has accepted cannot be missed, because any two majorities share a replica.',
+		defence:
+			'A leader now learns its value only from the votes of a **majority**. Until then, it is just a proposal, and may be replaced without harm.',
 		solution: [propose(0, 'A'), elect(1), ...phase1(1, 2), propose(1, 'B')],
 	},
 	{
 		title: 'A leader that does not listen',
+		goal: 'break',
 		premise: 'A new leader ignores the values that the promises report, and proposes what it likes.',
 		method: 'The network empties every promise just before the leader reads it.',
 		tampering: {wire: rewriteReports(() => [])},
-		hint: 'Get a value decided at r0 with the vote of r2. Then make r1 the leader, and see what it is allowed to propose.',
+		hint: 'Let r2 accept a value from r0, which makes it chosen. Then make r1 the leader, and see what it is allowed to propose.',
 		moral:
-			'A promise is the only way for a new leader to hear of an earlier decision. It cannot tell whether a reported value was decided, so it must **take the value over**.',
-		solution: [propose(0, 'A'), ...phase2(0, 2), elect(1), ...phase1(1, 2), propose(1, 'B'), ...phase2(1, 2)],
+			'A value can be chosen without anyone knowing. A new leader cannot rule that out for the value that the promises report, so it must **take the value over**.',
+		defence:
+			'A new leader now reads the promises. If they report a value, it **takes that value over**, and cannot propose one of its own.',
+		solution: [
+			propose(0, 'A'),
+			deliver('accept', 0, 2),
+			elect(1),
+			...phase1(1, 2),
+			propose(1, 'B'),
+			deliver('accept', 1, 2),
+		],
 	},
 	{
 		title: 'Votes only in memory',
+		goal: 'break',
 		premise: 'A replica that restarts forgets which value it has accepted.',
 		method: 'The disk silently discards every record of an accepted value.',
 		tampering: {lostWrites: 'accepted'},
 		hint: 'The majorities r0 + r2 and r1 + r2 have only r2 in common. Restart it at the right moment.',
 		moral:
-			'The two majorities still shared a replica, but it no longer remembered its vote, so the new leader heard nothing. A vote must be **on disk before it is sent**.',
+			'Forgetting a vote does not take it back. It still helped to choose a value, but a later leader was not told of it. A vote must be **on disk before it is sent**.',
+		defence:
+			'A restarted replica now **reads its vote from the disk** and reports it in its promises, so no later leader can miss a chosen value.',
 		solution: [
 			propose(0, 'A'),
 			...phase2(0, 2),
@@ -70,38 +97,44 @@ export const challenges: readonly Challenge[] = [
 			elect(1),
 			...phase1(1, 2),
 			propose(1, 'B'),
-			...phase2(1, 2),
+			deliver('accept', 1, 2),
 		],
 	},
 	{
 		title: 'Promises only in memory',
+		goal: 'break',
 		premise: 'A replica that restarts forgets its promise. It still remembers what it has accepted.',
 		method: 'The disk silently discards every record of a promise.',
 		tampering: {lostWrites: 'view'},
 		hint: 'Keep an accept from r0 in flight while r2 promises view 1. What would r2 do with that old message after a restart?',
 		moral:
-			'The new leader relied on a promise that nothing older would be accepted. The restart broke that promise, and the old leader got its majority after all. A promise must be **on disk before it is sent**.',
+			'A leader relies on the promise that nothing older will be accepted, and a restart broke that promise. A promise must be **on disk before it is sent**.',
+		defence:
+			'A restarted replica now **reads its promise from the disk**, so it goes on refusing every lower view.',
 		solution: [
 			propose(0, 'A'),
 			elect(1),
 			...phase1(1, 2),
 			restart(2),
-			...phase2(0, 2),
+			deliver('accept', 0, 2),
 			propose(1, 'B'),
-			...phase2(1, 2),
+			deliver('accept', 1, 2),
 		],
 	},
 	{
 		title: 'The oldest value wins',
+		goal: 'break',
 		premise: 'When the promises report different values, a new leader takes the one from the lowest view.',
 		method:
 			'The network negates the views in every promise just before the leader reads it, which reverses their order.',
 		tampering: {
 			wire: rewriteReports(report => report.map(proposal => ({...proposal, view: -proposal.view}))),
 		},
-		hint: 'You need three leaders. Leave one value accepted only at r0, get another decided in view 1, and then let r2 ask r0 for a promise.',
+		hint: 'You need three leaders. Leave one value accepted only at r0, get another chosen in view 1, and then let r2 ask r0 for a promise.',
 		moral:
-			'The old value was a leftover that never had a majority. Once a value is decided, every later view proposes that same value, so the report from the **highest view** is the safe one.',
+			'A leader revived a leftover from an old view, although a newer value might have been chosen. Only the report from the **highest view** is safe.',
+		defence:
+			'A new leader now takes the report from the **highest view**. Once a value is chosen, that report always carries it.',
 		solution: [
 			propose(0, 'A'),
 			elect(1),
@@ -110,34 +143,84 @@ export const challenges: readonly Challenge[] = [
 			...phase2(1, 2),
 			elect(2),
 			...phase1(2, 0),
-			...phase2(2, 0),
+			deliver('accept', 2, 0),
 		],
 	},
 	{
 		title: 'Every rule is on',
-		premise: 'This is Paxos as the chat runs it. You still control every message, election and restart.',
+		goal: 'stall',
+		premise: 'No moves can get two values chosen now, but you can keep Paxos from choosing any.',
 		method: 'Nothing is tampered with.',
 		tampering: {},
-		hint: 'Try the five attacks that worked before, and watch which rule stops each of them.',
+		hint: 'Let r0 and r1 duel for r2. Whenever one has proposed, let the other start a view, and deliver its prepare to r2 before the accept.',
 		moral:
-			'There is no solution. A decided value was accepted by a majority, every later leader hears from at least one member of that majority, and the highest view that it hears of carries that value. You can stop Paxos from deciding, but you cannot make it disagree.',
-		solution: [],
+			'You could go on forever without breaking a rule. Paxos is always **safe**, but it makes **progress** only if one leader is left alone for long enough.',
+		defence:
+			'No further view was started, and the newest messages arrived first. **Timeouts** and the **line of succession** exist to give a leader such a quiet spell.',
+		solution: [
+			propose(0, 'A'),
+			elect(1),
+			...phase1(1, 2),
+			deliver('accept', 0, 2),
+			propose(1, 'B'),
+			elect(0),
+			...phase1(0, 2),
+			deliver('accept', 1, 2),
+			elect(1),
+			...phase1(1, 2),
+		],
 	},
 ];
 
+/** Whether the leaders of enough views have gathered promises and proposed, while nothing was chosen. */
+const isStalled = ({proposingViews, choices}: Sandbox): boolean =>
+	proposingViews.size >= stalledViews && choices.all.length === 0;
+
+export const isWon = ({goal}: Challenge, sandbox: Sandbox): boolean =>
+	goal === 'stall' ? isStalled(sandbox) : sandbox.isBroken;
+
 /**
- * Replays an attack with all rules enabled. If nothing is decided by the end, delivers the messages in
- * flight, newest first, until a value is decided, and sets `isExtended`. Any remaining messages are
- * discarded.
+ * Returns the moves that the reader may play next. After a win, these only let the replicas find out: the
+ * votes in flight can arrive, and two replicas that disagree can compare their logs.
+ */
+export function offeredMoves(challenge: Challenge, sandbox: Sandbox): readonly Move[] {
+	if (sandbox.moveCount >= maxMoves) return [];
+	if (!isWon(challenge, sandbox)) return sandbox.possibleMoves;
+	const votes = sandbox.possibleMoves.filter(move => 'kind' in move && move.kind === 'accepted');
+	const [first, second] = sandbox.disagreement ?? [];
+	const canCompare = first && second && sandbox.failures.size === 0;
+	return canCompare ? [...votes, catchUp(first.replica, second.replica)] : votes;
+}
+
+/** Says which values are chosen and who has learned them, in one line for each value. */
+export function describeKnowledge({choices, verdicts}: Sandbox): string {
+	const values = new Set([...choices.all, ...verdicts].map(({value}) => value));
+	const sentences = [...values].map(value => {
+		const choice = choices.all.find(each => each.value === value);
+		const ids = verdicts.filter(each => each.value === value).map(({replica}) => replica);
+		const learners = describeReplicas([...new Set(ids)].sort());
+		if (!choice) return `{${value}} is not chosen, yet ${learners} learned it.`;
+		const knowledge = learners ? `and ${learners} learned it` : 'but no replica knows';
+		return `{${value}} was chosen in view ${choice.view}, ${knowledge}.`;
+	});
+	return sentences.join('\n') || 'Nothing is chosen.';
+}
+
+/**
+ * Replays an attack with all rules enabled. If nothing is chosen by the end, delivers the messages in flight,
+ * newest first, until a value is chosen, and sets `isExtended`. Any remaining messages are discarded.
  */
 export function replayWithRules(moves: readonly Move[]): {
 	readonly sandbox: Sandbox;
 	readonly isExtended: boolean;
 } {
-	const sandbox = new Sandbox({}, moves);
-	const isExtended = sandbox.verdicts.length === 0 && sandbox.inFlight.length > 0;
-	while (sandbox.verdicts.length === 0 && sandbox.inFlight.length > 0)
-		sandbox.play({type: 'deliver', ...sandbox.inFlight.at(-1)!.selector});
+	const sandbox = new Sandbox(
+		{},
+		moves.filter(({type}) => type !== 'catchUp'),
+	);
+	const isOpen = () => sandbox.choices.all.length === 0 && sandbox.inFlight.length > 0;
+	const isExtended = isOpen();
+	while (isOpen()) sandbox.play({type: 'deliver', ...sandbox.inFlight.at(-1)!.selector});
 	sandbox.inFlight = [];
 	return {sandbox, isExtended};
 }

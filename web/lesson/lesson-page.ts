@@ -11,8 +11,8 @@ const directions: Readonly<Record<string, 1 | -1>> = {ArrowRight: 1, PageDown: 1
 export function startLesson(): void {
 	let challenge: ChallengePage | undefined;
 	const open = () => {
-		const [section, number] = location.hash.split('/');
-		challenge = section === '#challenge' ? new ChallengePage(Number(number)) : undefined;
+		const [section, number, ...run] = location.hash.split('/');
+		challenge = section === '#challenge' ? new ChallengePage(Number(number), run.join('/')) : undefined;
 		if (!challenge) showStory();
 	};
 	addEventListener('hashchange', open);

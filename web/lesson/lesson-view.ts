@@ -4,14 +4,17 @@ import type {Phrase} from '../diagram/trace.ts';
 import {createElement, find} from '../element.ts';
 import type {Move} from './moves.ts';
 import type {Sandbox} from './sandbox.ts';
+import type {Term} from './story.ts';
 
 const diagram = new Diagram();
-const symbols: Partial<Record<Move['type'], string>> = {deliver: '✓', drop: '✕'};
+const symbols: Partial<Record<Move['type'], string>> = {deliver: '✓', drop: '✕', restart: '↻'};
 
-/** Renders text in which `**term**` is bold and `{A}` is a value's badge. */
+/** Renders text in which `**term**` is bold, `{A}` is a value's badge and `[title](url)` is a link. */
 function renderProse(text: string): ReadonlyArray<Node | string> {
-	return text.split(/(\*\*.+?\*\*|\{.+?\})/).flatMap(part => {
+	return text.split(/(\*\*.+?\*\*|\{.+?\}|\[.+?\]\(.+?\))/).flatMap(part => {
 		if (part.startsWith('**')) return createElement('strong', {}, part.slice(2, -2));
+		const [, title, href] = /^\[(.+)\]\((.+)\)$/.exec(part) ?? [];
+		if (title && href) return createElement('a', {href}, title);
 		return part.startsWith('{') ? renderPhrase([{value: part.slice(1, -1)}]) : part;
 	});
 }
@@ -69,28 +72,39 @@ export function showText({contents, current, kicker, title, body, controls}: Les
 	buttons[focused]?.focus();
 }
 
-/**
- * Draws a sandbox, highlighting the rows after `highlightAfter`. With `play`, the offered moves become
- * buttons.
- */
-export function showSandbox(sandbox: Sandbox, highlightAfter: number, play?: (move: Move) => void): void {
-	const offered = play ? sandbox.offeredMoves : [];
+type SandboxDisplay = {
+	/** The rows after this one are highlighted. */
+	readonly highlightAfter: number;
+	/** The terms that the replicas' cards must not use, because the story has yet to explain them. */
+	readonly unexplained?: readonly Term[];
+	/** The moves that become buttons. Kinds of messages for which none is offered are not drawn. */
+	readonly game?: {readonly offered: readonly Move[]; readonly play: (move: Move) => void};
+};
+
+export function showSandbox(
+	sandbox: Sandbox,
+	{highlightAfter, unexplained = [], game}: SandboxDisplay,
+): void {
+	const offered = game?.offered ?? [];
 	const actionOf = (move: Move): DiagramAction => ({
 		label: labelOf(sandbox, move),
 		symbol: symbols[move.type],
-		run: () => play!(move),
+		run: () => game!.play(move),
 	});
+	const inFlight = sandbox.inFlight
+		.filter(({selector}) => !game || offered.some(move => 'kind' in move && move.kind === selector.kind))
+		.map(({from, to, sentAfter, label, selector}) => {
+			const types = game ? (['deliver', 'drop'] as const) : [];
+			return {from, to, sentAfter, label, actions: types.map(type => actionOf({type, ...selector}))};
+		});
 	diagram.show({
 		lanes: sandbox.ids.map(id => ({
-			...laneOf(sandbox, id),
+			...laneOf(sandbox, id, unexplained),
 			actions: offered.filter(move => 'replica' in move && move.replica === id).map(actionOf),
 		})),
 		rows: sandbox.trace.rows,
-		// Once two decisions conflict, hide the messages in flight, which would only be a distraction.
-		inFlight: (sandbox.conflict ? [] : sandbox.inFlight).map(({from, to, sentAfter, label, selector}) => {
-			const types = play ? (['deliver', 'drop'] as const) : [];
-			return {from, to, sentAfter, label, actions: types.map(type => actionOf({type, ...selector}))};
-		}),
+		// The newest messages come first, next to the move that sent them.
+		inFlight: inFlight.toSorted((one, other) => other.sentAfter - one.sentAfter),
 		highlightAfter,
 	});
 }
@@ -101,7 +115,9 @@ function labelOf(sandbox: Sandbox, move: Move): string {
 	return move.type[0]!.toUpperCase() + move.type.slice(1);
 }
 
-function laneOf(sandbox: Sandbox, id: ReplicaId): Omit<Lane, 'actions'> {
+function laneOf(sandbox: Sandbox, id: ReplicaId, unexplained: readonly Term[]): Omit<Lane, 'actions'> {
+	const isDown = sandbox.isDown(id);
+	if (sandbox.ids.length === 1) return {role: isDown ? 'down' : 'server', isDown, facts: []};
 	const {role, view} = sandbox.core(id).status();
 	const slots = Array.from({length: sandbox.slots}, (_, index) => index + 1);
 	const badges = (valueIn: (slot: number) => string | undefined): Phrase =>
@@ -110,14 +126,18 @@ function laneOf(sandbox: Sandbox, id: ReplicaId): Omit<Lane, 'actions'> {
 			// Keep the slots on one line, because only their order tells them apart.
 			return [slot === 1 ? ' ' : '\u00a0', value ? {value} : '–'];
 		});
-	const only = slots.length === 1 ? sandbox.accepted(id, 1) : undefined;
-	const isDown = sandbox.isDown(id);
+	const showsViews = !unexplained.includes('view');
+	const only = showsViews && slots.length === 1 ? sandbox.accepted(id, 1) : undefined;
 	const accepted = [
 		'accepted',
 		...badges(slot => sandbox.accepted(id, slot)?.value),
 		only ? ` view\u00a0${only.view}` : '',
 	];
-	const decided = ['decided', ...badges(slot => sandbox.decided(id, slot))];
-	const facts = sandbox.ids.length === 1 ? [decided] : [[`promised view ${view}`], accepted, decided];
+	const learned = ['learned', ...badges(slot => sandbox.learned(id, slot))];
+	const facts = [
+		...(showsViews ? [[`promised view ${view}`]] : []),
+		accepted,
+		...(unexplained.includes('learned') ? [] : [learned]),
+	];
 	return {role: isDown ? 'down' : role, isDown, facts};
 }

@@ -5,13 +5,16 @@ import {
 	type JournalEntry,
 	type Message,
 	type Output,
+	type Proposal,
 	Replica,
 	type ReplicaId,
 	type Slot,
 	type Value,
 	type View,
 } from '../../source/consensus/index.ts';
+import {Choices} from '../diagram/choices.ts';
 import {
+	describeChoice,
 	describeMessage,
 	describeRefusal,
 	describeTally,
@@ -39,10 +42,12 @@ export type SandboxOptions = {
 	readonly replicas?: number;
 	/** The number of slots that leaders may fill. Default: 1. */
 	readonly slots?: number;
+	/** Whether the trace mentions views. Default: true. */
+	readonly showsViews?: boolean;
 	readonly tampering?: Tampering;
 };
 
-/** A replica's claim that a slot is decided. */
+/** What a replica has learned: its claim that a value is chosen. With a rule off, the claim may be false. */
 export type Verdict = {readonly replica: ReplicaId; readonly slot: Slot; readonly value: string};
 
 type Machine = {
@@ -64,6 +69,18 @@ const timeouts = {heartbeatTicks: 1, staggerTicks: 4};
 const kinds: readonly MessageKind[] = ['prepare', 'promise', 'accept', 'accepted'];
 const nameOf = ({requests}: Value<string>): string => requests.join('+') || noOpName;
 
+/** Returns the first two entries that give one slot different values. */
+function findConflict<Entry extends {readonly slot: Slot; readonly value: string}>(
+	entries: readonly Entry[],
+): readonly [Entry, Entry] | undefined {
+	for (const first of entries) {
+		const second = entries.find(({slot, value}) => slot === first.slot && value !== first.value);
+		if (second) return [first, second];
+	}
+
+	return undefined;
+}
+
 /**
  * A cluster of unmodified consensus cores in which nothing happens unless a move makes it happen. It starts
  * with r0 leading view 0. The same moves always produce the same state, so undo is a replay.
@@ -74,7 +91,10 @@ const nameOf = ({requests}: Value<string>): string => requests.join('+') || noOp
 export class Sandbox {
 	trace = new Trace();
 	inFlight: InFlight[] = [];
-	/** Every decision so far, recorded outside the replicas so that a restart cannot erase it. */
+	readonly choices = new Choices();
+	/** The views whose leaders have gathered promises and proposed a value. */
+	readonly proposingViews = new Set<View>();
+	/** Everything learned so far, recorded outside the replicas so that a restart cannot erase it. */
 	readonly verdicts: Verdict[] = [];
 	/** The message of the failed assertion, for each replica that the core has stopped. */
 	readonly failures = new Map<ReplicaId, string>();
@@ -86,12 +106,16 @@ export class Sandbox {
 	/** Messages of the current move that have not been routed yet. */
 	readonly #outbox: Envelope[] = [];
 	#proposalCount = 0;
+	#moveCount = 0;
 
-	constructor({replicas = 3, slots = 1, tampering = {}}: SandboxOptions = {}, moves: readonly Move[] = []) {
+	constructor(
+		{replicas = 3, slots = 1, showsViews = true, tampering = {}}: SandboxOptions = {},
+		moves: readonly Move[] = [],
+	) {
 		this.ids = Array.from({length: replicas}, (_, id) => id);
 		this.slots = slots;
 		this.#tampering = tampering;
-		this.#naming = {nameOf, showsSlots: slots > 1};
+		this.#naming = {nameOf, showsSlots: slots > 1, showsViews};
 		this.#machines = this.ids.map(id => ({
 			core: this.#boot(id, []),
 			isDown: false,
@@ -102,7 +126,12 @@ export class Sandbox {
 		this.#route();
 		while (this.inFlight[0]) this.play({type: 'deliver', ...this.inFlight[0].selector});
 		this.trace = new Trace();
+		this.#moveCount = 0;
 		for (const move of moves) this.play(move);
+	}
+
+	get moveCount(): number {
+		return this.#moveCount;
 	}
 
 	core(id: ReplicaId): Replica<string> {
@@ -119,19 +148,19 @@ export class Sandbox {
 		return proposal && {value: nameOf(proposal.value), view: proposal.view};
 	}
 
-	decided(id: ReplicaId, slot: Slot): string | undefined {
+	learned(id: ReplicaId, slot: Slot): string | undefined {
 		const value = this.core(id).learner.decided.get(slot);
 		return value && nameOf(value);
 	}
 
-	/** Two decisions that contradict each other, if there are any. */
-	get conflict(): readonly [Verdict, Verdict] | undefined {
-		for (const first of this.verdicts) {
-			const second = this.verdicts.find(({slot, value}) => slot === first.slot && value !== first.value);
-			if (second) return [first, second];
-		}
+	/** Two verdicts that contradict each other, if there are any. */
+	get disagreement(): readonly [Verdict, Verdict] | undefined {
+		return findConflict(this.verdicts);
+	}
 
-		return undefined;
+	/** Whether two values are chosen for one slot, or two replicas have learned different ones. */
+	get isBroken(): boolean {
+		return (findConflict(this.choices.all) ?? this.disagreement) !== undefined;
 	}
 
 	/**
@@ -142,16 +171,15 @@ export class Sandbox {
 		return view + 1 + voters.rankOf(view);
 	}
 
-	/** The moves that a challenge offers now. There are none once two values are decided. */
-	get offeredMoves(): readonly Move[] {
-		if (this.conflict) return [];
+	/** The moves that a reader could make now. */
+	get possibleMoves(): readonly Move[] {
 		const value = String.fromCodePoint('A'.codePointAt(0)! + (this.#proposalCount % 26));
 		const ofReplicas = this.ids.flatMap((replica): Move[] => {
 			if (this.failures.has(replica)) return [];
 			const restart = {type: 'restart', replica} as const;
 			if (this.#canPropose(replica)) return [{type: 'propose', replica, value}, restart];
-			// Offer no election to a replica that knows the decision, because it would only prepare later slots.
-			return this.decided(replica, this.slots) ? [restart] : [{type: 'elect', replica}, restart];
+			// Offer no election to a replica that has learned the value, because it would only prepare later slots.
+			return this.learned(replica, this.slots) ? [restart] : [{type: 'elect', replica}, restart];
 		});
 		const ofMessages = this.inFlight.flatMap(({selector}): Move[] => [
 			{type: 'deliver', ...selector},
@@ -162,6 +190,7 @@ export class Sandbox {
 
 	/** Plays a move. An impossible move, as in a replay under other rules, only leaves a note in the trace. */
 	play(move: Move): void {
+		this.#moveCount++;
 		switch (move.type) {
 			case 'propose':
 				this.#propose(move.replica, move.value);
@@ -201,7 +230,7 @@ export class Sandbox {
 	#propose(id: ReplicaId, value: string): void {
 		this.#proposalCount++;
 		if (!this.#canPropose(id)) {
-			const reason = this.core(id).proposer.phase === 'leading' ? 'the slot is taken' : 'not the leader';
+			const reason = this.core(id).proposer.phase === 'leading' ? 'one value per view' : 'not the leader';
 			this.trace.addNote(id, ['cannot propose ', {value}, `: ${reason}`], 'bad');
 			return;
 		}
@@ -348,12 +377,13 @@ export class Sandbox {
 			for (const {to, message} of output.messages)
 				for (const peer of to === 'all' ? this.ids : [to]) this.#outbox.push({from: id, to: peer, message});
 			this.#noteProgress(id, output);
+			for (const entry of output.writes) if (entry.type === 'accepted') this.#noteVote(id, entry);
 			for (const [slot, value] of core.learner.decided)
-				if (!decidedBefore.has(slot)) this.#noteDecision(id, slot, value, cause?.type === 'accepted');
+				if (!decidedBefore.has(slot)) this.#noteLearned(id, slot, value, cause?.type === 'accepted');
 		});
 	}
 
-	#noteProgress(id: ReplicaId, {events, writes}: Output<string>): void {
+	#noteProgress(id: ReplicaId, {events}: Output<string>): void {
 		const {proposer} = this.core(id);
 		const note = (...text: Phrase) => this.trace.addNote(id, text);
 		const proposed = (slot: Slot) => describeValue(this.#naming, proposer.inFlight.get(slot)!.value, slot);
@@ -364,24 +394,33 @@ export class Sandbox {
 			else if (event.type === 'reproposed') note('takes over ', ...proposed(event.slot));
 			else if (event.type === 'noOpProposed') note(`nobody reports slot ${event.slot}`);
 		}
-
-		for (const entry of writes) {
-			if (entry.type !== 'accepted') continue;
-			const value = describeValue(this.#naming, entry.value, entry.slot);
-			if (proposer.phase === 'leading') note('proposes ', ...value, this.#tallyOf(1));
-			else note('accepted ', ...value);
-		}
 	}
 
-	#noteDecision(id: ReplicaId, slot: Slot, value: Value<string>, isByVotes: boolean): void {
+	/** Counts a vote that a replica has really cast, whatever its disk and the network make of it. */
+	#noteVote(id: ReplicaId, {slot, view, value}: Proposal<string>): void {
+		const {proposer, voters} = this.core(id);
+		const choice = this.choices.addVote(id, {slot, view, value: nameOf(value)}, voters.majority);
+		// A single server has nobody to agree with, so its diagram needs none of the terms of Paxos.
+		if (this.ids.length === 1) return;
+		const subject = describeValue(this.#naming, value, slot);
+		if (proposer.phase === 'leading') {
+			this.proposingViews.add(view);
+			this.trace.addNote(id, ['proposes ', ...subject, this.#tallyOf(1)]);
+		} else this.trace.addNote(id, ['accepted ', ...subject]);
+		if (choice) this.trace.addChoice(describeChoice(this.#naming, choice));
+	}
+
+	#noteLearned(id: ReplicaId, slot: Slot, value: Value<string>, isByVotes: boolean): void {
 		const {core, votes} = this.#machines[id]!;
+		const subject = describeValue(this.#naming, value, slot);
 		const tally = isByVotes ? this.#tallyOf(votes.get(`${core.view} ${slot}`)!.size) : '';
+		const text = this.ids.length === 1 ? ['puts ', ...subject, ' first'] : ['learned ', ...subject, tally];
 		this.verdicts.push({replica: id, slot, value: nameOf(value)});
-		this.trace.addNote(id, ['decided ', ...describeValue(this.#naming, value, slot), tally], 'decided');
+		this.trace.addNote(id, text, 'learned');
 	}
 
 	#tallyOf(votes: number): string {
-		return this.ids.length > 1 ? ` · ${describeTally(votes, this.ids.length)}` : '';
+		return ` · ${describeTally(votes, this.ids.length)}`;
 	}
 
 	/**

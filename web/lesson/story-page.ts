@@ -1,8 +1,7 @@
 import {createElement} from '../element.ts';
-import {challenges} from './challenges.ts';
 import {paragraph, showSandbox, showText} from './lesson-view.ts';
 import {Sandbox} from './sandbox.ts';
-import {chapters} from './story.ts';
+import {chapters, paperLink} from './story.ts';
 
 const contents = [
 	...chapters.map(({name, title}) => ({title, href: `#${name}`})),
@@ -30,23 +29,25 @@ export function turnPage(by: 1 | -1): void {
 	else location.replace(positions[index]?.href ?? '#story');
 }
 
-/** Shows the cover page, with an example of the conflicting decisions that Paxos prevents. */
+/** Shows the cover page, beside the first chapter's diagram before anything has happened. */
 function showCover(): void {
-	const {tampering, solution} = challenges[0]!;
-	const sandbox = new Sandbox({tampering}, solution);
 	showText({
 		contents,
 		current: -1,
-		kicker: 'An interactive guide to consensus',
+		kicker: 'An interactive guide',
 		title: 'Can you break Paxos?',
 		body: [
 			paragraph(
 				'lead',
-				'Paxos lets machines agree even when some of them crash. In this run one of its rules is switched off, so r0 decides {A} while r1 decides {B}. Learn what each rule is for, then break them yourself.',
+				'Several computers run one chat. Any of them can crash, and the network between them can delay or lose what they send. How can they still agree on which message came first?',
+			),
+			paragraph(
+				'lead',
+				'**Paxos** is a set of rules that achieves this. See why each rule is there, then switch it off and do your worst. We begin with one server, named r0.',
 			),
 			paragraph(
 				'small',
-				'Every diagram is drawn from a run of real consensus code. Turn the pages with the buttons or the arrow keys.',
+				`Every diagram is drawn from a run of real code, which follows Leslie Lamport’s ${paperLink}. Turn the pages with the buttons or the arrow keys.`,
 			),
 		],
 		controls: [
@@ -54,7 +55,7 @@ function showCover(): void {
 			{label: 'Start →', run: () => turnPage(1), isPrimary: true},
 		],
 	});
-	showSandbox(sandbox, sandbox.trace.lastId);
+	showSandbox(new Sandbox(chapters[0]!.cluster), {highlightAfter: 0});
 }
 
 /** Shows the story step selected by the URL fragment. */
@@ -68,18 +69,21 @@ function showStep(index: number): void {
 	const {chapter, step} = positions[index]!;
 	const {cluster, steps, title} = chapters[chapter]!;
 	const {moves, text, textbook, challenge} = steps[step]!;
+	const unexplained = positions
+		.slice(index + 1)
+		.flatMap(later => chapters[later.chapter]!.steps[later.step]!.introduces ?? []);
 	const sandbox = new Sandbox(
-		cluster,
+		{...cluster, showsViews: !unexplained.includes('view')},
 		steps.slice(0, step).flatMap(each => each.moves),
 	);
-	const before = sandbox.trace.lastId;
+	const highlightAfter = sandbox.trace.lastId;
 	for (const move of moves) sandbox.play(move);
 
 	const isLast = index === positions.length - 1;
 	const body = [paragraph('lead', text)];
 	if (textbook) body.push(paragraph('aside', textbook));
 	if (challenge) {
-		const label = isLast ? 'Go to the challenges' : `Break this rule in challenge ${challenge}`;
+		const label = isLast ? 'Go to the challenges' : `Try it in challenge ${challenge}`;
 		body.push(createElement('p', {}, createElement('a', {href: `#challenge/${challenge}`}, label)));
 	}
 
@@ -94,5 +98,5 @@ function showStep(index: number): void {
 			{label: isLast ? 'The real chat →' : 'Next →', run: () => turnPage(1), isPrimary: true},
 		],
 	});
-	showSandbox(sandbox, before);
+	showSandbox(sandbox, {highlightAfter, unexplained});
 }

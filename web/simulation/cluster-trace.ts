@@ -3,6 +3,7 @@ import type {Request} from '../../source/chat/state/types.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import {
 	type Message,
+	type Proposal,
 	type Replica,
 	type ReplicaId,
 	type Slot,
@@ -10,7 +11,9 @@ import {
 	type View,
 	viewName,
 } from '../../source/consensus/index.ts';
+import {Choices} from '../diagram/choices.ts';
 import {
+	describeChoice,
 	describeMessage,
 	describeRefusal,
 	describeTally,
@@ -35,7 +38,7 @@ function nameOf({next, requests}: Value<Request>): string {
 	return characters.slice(0, maxNameLength).join('') + (characters.length > maxNameLength ? '…' : '');
 }
 
-const naming: Naming<Request> = {nameOf, showsSlots: true};
+const naming: Naming<Request> = {nameOf, showsSlots: true, showsViews: true};
 
 /** The state of one run of a replica that the trace has already reported. */
 type Reported = {
@@ -51,6 +54,7 @@ type Reported = {
  */
 export class ClusterTrace {
 	readonly #trace = new Trace(maxRows);
+	readonly #choices = new Choices();
 	readonly #cores: () => ReadonlyArray<Replica<Request> | undefined>;
 	readonly #reported = new WeakMap<Replica<Request>, Reported>();
 
@@ -74,6 +78,11 @@ export class ClusterTrace {
 	onSent(from: ReplicaId, to: ReplicaId, messages: ReadonlyArray<Message<Request>>): Arrow {
 		this.#noteChanges();
 		const accepted = this.#cores()[from]?.acceptor.accepted;
+		for (const vote of messages.filter(message => message.type === 'accepted')) {
+			const proposal = accepted?.get(vote.slot);
+			if (proposal?.view === vote.view) this.#countVote(from, proposal);
+		}
+
 		// A packet can hold a message and its retransmission.
 		const distinct = new Map(messages.map(message => [JSON.stringify(message), message]));
 		const lines = [...distinct.values()].flatMap(message =>
@@ -140,13 +149,22 @@ export class ClusterTrace {
 				// Show the tally only if the slot was decided by votes, in which case the core stores the accepted
 				// object itself. Catch-up stores a copy.
 				const tally = decided === accepted?.value ? ` · ${majorityTextOf(core)}` : '';
-				if (decided) this.#trace.addNote(id, ['decided ', ...value, tally], 'decided');
+				// If the votes that were sent are no majority yet, the replica has counted its own.
+				if (tally) this.#countVote(id, accepted!);
+				if (decided) this.#trace.addNote(id, ['learned ', ...value, tally], 'learned');
 				else this.#trace.addNote(id, ['accepted ', ...value]);
 				slots.set(slot, state);
 			}
 
 			if (slot <= learner.deliveredSlot) slots.delete(slot);
 		}
+	}
+
+	/** Counts a vote that is known to be durable. One that is only in memory could still be lost in a crash. */
+	#countVote(id: ReplicaId, {slot, view, value}: Proposal<Request>): void {
+		const {majority} = this.#cores()[id]!.voters;
+		const choice = this.#choices.addVote(id, {slot, view, value: nameOf(value)}, majority);
+		if (choice) this.#trace.addChoice(describeChoice(naming, choice));
 	}
 }
 
