@@ -1,4 +1,5 @@
 import type {ClientSnapshot} from '../source/chat/client/client-store.ts';
+import {isUnloaded} from '../source/chat/client/message-history.ts';
 import type {MonitorSnapshot} from '../source/chat/monitor/monitor-store.ts';
 import type {SessionInfo} from '../source/screen/cluster-view.ts';
 import {ScreenController, type ScreenControllerOptions} from '../source/screen/screen-controller.ts';
@@ -115,6 +116,13 @@ export class Page {
 					Close: this.#player.onTextClosed,
 				});
 				break;
+			case 'readMatches': {
+				// The page cannot read the log, so the results are complete only if it has every message.
+				const isComplete = !this.screen?.input.client.entries.some(isUnloaded);
+				const range = isComplete ? {after: 0, end: 0, messages: []} : null;
+				this.screen?.dispatch({...effect, type: 'matches', range});
+				break;
+			}
 			case 'search':
 				// The page has no older history to load, and the screen has already searched the rest.
 				this.screen?.dispatch({type: 'found', position: null});

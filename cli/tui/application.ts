@@ -359,6 +359,10 @@ export class Application {
 				const found = await store.read({slot: effect.slot, after: 0, by: 1, limit: maxSlotMessages});
 				return screen.dispatch({type: 'slotFound', found});
 			}
+			case 'readMatches': {
+				const range = await store.read(effect.request).catch(() => null);
+				return screen.dispatch({...effect, type: 'matches', range});
+			}
 			case 'search':
 				return this.#searchHistory(effect.search);
 			case 'stopSearch':

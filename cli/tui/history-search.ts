@@ -1,9 +1,7 @@
 import type {ClientStore} from '../../source/chat/client/client-store.ts';
 import {findFirst, readMatching, readParts} from '../../source/chat/client/log-reads.ts';
-import {maxSearchLength} from '../../source/chat/protocol/events.ts';
-import {searchable} from '../../source/common/searchable.ts';
 import type {SearchedPart} from '../../source/screen/conversations.ts';
-import {type HistorySearch, matches, type SearchGoal} from '../../source/screen/message-search.ts';
+import {type HistorySearch, matches} from '../../source/screen/message-search.ts';
 
 /**
  * The number of search results fetched per request. Some may be false positives, such as a nick inside a
@@ -42,7 +40,7 @@ async function findPosition(
 		by,
 		limit: candidates,
 		...(room !== undefined && {room}),
-		text: textOf(goal),
+		text: goal.type === 'mention' ? goal.nick : '',
 	})) {
 		if (signal.aborted) return null;
 		const messages = by < 0 ? part.messages.toReversed() : part.messages;
@@ -52,15 +50,6 @@ async function findPosition(
 	}
 
 	return null;
-}
-
-/** Returns a substring that every match must contain, which the replica uses as a prefilter. */
-function textOf(goal: SearchGoal): string {
-	const text = goal.type === 'text' ? goal.text : goal.type === 'mention' ? searchable(goal.nick) : '';
-	return text
-		.slice(0, maxSearchLength)
-		.toWellFormed()
-		.replace(/\ufffd$/, '');
 }
 
 /** Finds the first message of a slot by binary search. Resolves with null if the slot has no message. */

@@ -18,7 +18,8 @@ const titles: Readonly<Record<KeyScope, string>> = {
 	dialog: 'Confirmation dialogs',
 	held: 'When several lines arrive at once',
 	menu: 'Command list',
-	search: 'Search',
+	search: 'Search results',
+	history: 'Searching the input history',
 };
 /** Qualifiers for command shortcuts that do not work everywhere. */
 const scopes: Readonly<Partial<Record<string, string>>> = {

@@ -52,7 +52,7 @@ export const partOf = ({conversation, ownNicks}: Shown): ChatPart => ({
 export type SearchedPart = Pick<ChatPart, 'includes'> & {readonly room?: string};
 
 /**
- * Returns the part of the chat to search. Text and mention searches cover all conversations except the
+ * Returns the part of the chat to search. A search for a mention covers all conversations except the
  * load-test room, which is searched only while it is the current conversation.
  */
 export function searchedPart(state: Shown, {type}: Pick<SearchGoal, 'type'>): SearchedPart {

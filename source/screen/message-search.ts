@@ -1,9 +1,8 @@
 import type {ChatMessage} from '../chat/state/types.ts';
 import {searchable} from '../common/searchable.ts';
 
-/** The target of a chat search. `position` is a message number. */
+/** A message to jump to. `position` is a message number. */
 export type SearchGoal =
-	| {readonly type: 'text'; readonly text: string}
 	| {readonly type: 'mention'; readonly nick: string; readonly ownClient: string}
 	/** The first message of the conversation. */
 	| {readonly type: 'first'}
@@ -17,8 +16,6 @@ export const mentions = ({target, text}: ChatMessage, nick: string): boolean =>
 
 export function matches(goal: SearchGoal, message: ChatMessage): boolean {
 	switch (goal.type) {
-		case 'text':
-			return searchable(message.text).includes(goal.text);
 		case 'mention':
 			return message.client !== goal.ownClient && message.nick !== goal.nick && mentions(message, goal.nick);
 		case 'first':

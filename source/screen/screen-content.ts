@@ -10,7 +10,7 @@ import {hintBar} from './panes/hints.ts';
 import {completionsPane, inputTitle} from './panes/input.ts';
 import {unreadCount} from './panes/messages.ts';
 import {createPane, labelMargin, type PaneContent} from './panes/pane.ts';
-import {searchRow} from './panes/search.ts';
+import {searchPane, searchRow} from './panes/search.ts';
 import {isTiny} from './screen-size.ts';
 import type {UiState} from './state.ts';
 import {fitWidth, type Row, span} from './text-rows.ts';
@@ -56,7 +56,7 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 	const {sizes, isStacked, input: line} = layoutOf(state, input);
 	const inputSize = {width: columns, height: (line?.rows.length ?? 0) + 2};
 	const inputTop = rows - 1 - inputSize.height;
-	const isSearching = state.held === null && (state.overlay?.type === 'search' || state.search !== null);
+	const isSearching = state.held === null && (state.overlay?.type === 'history' || state.search !== null);
 	const isTyping = state.held === null && state.overlay === null && state.selectedPosition === null;
 	const warning = [span(`  !! ${monitor.agreement.description}`.padEnd(columns), 'alarm')];
 	return {
@@ -80,7 +80,7 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 			dialog: dialogPane(state, input),
 		},
 		isStacked,
-		hints: fitWidth(isSearching ? searchRow(state, input) : hintBar(state, input), columns),
+		hints: fitWidth(isSearching ? searchRow(state) : hintBar(state, input), columns),
 		cursor: line && isTyping ? {x: line.cursor.x + 1, y: inputTop + 1 + line.cursor.y} : null,
 	};
 }
@@ -100,5 +100,6 @@ function dialogPane(state: UiState, input: ScreenInput): PaneContent | undefined
 	if (held !== null) return heldPane(held, input);
 	if (overlay?.type === 'dialog') return confirmationPane(overlay, input);
 	if (overlay?.type === 'menu') return menuPane(overlay, entriesOf(overlay.query, state, input), input);
+	if (overlay?.type === 'search') return searchPane(overlay, state, input);
 	return state.showsDetail ? detailPane(state, input) : undefined;
 }

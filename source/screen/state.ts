@@ -1,7 +1,7 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
 import type {MachineChange} from '../chat/cluster.ts';
 import type {MonitorSnapshot} from '../chat/monitor/monitor-store.ts';
-import type {MessageRange, Presence, ReplicaEvent} from '../chat/protocol/events.ts';
+import type {MessageRange, Presence, ReadRequest, ReplicaEvent} from '../chat/protocol/events.ts';
 import {mainRoom} from '../chat/state/rooms.ts';
 import type {ChatMessage, Destination, Target} from '../chat/state/types.ts';
 import {type SafeText, safeLine} from '../common/safe-text.ts';
@@ -89,20 +89,27 @@ export type Completions = {
 	readonly kind: 'command' | 'requested' | 'suggested';
 };
 
+/** The list of search results; see `search-results.ts`. */
+export type SearchState = {
+	readonly type: 'search';
+	readonly query: string;
+	/** The position of the selected result; null selects the newest. */
+	readonly selected: number | null;
+	/** The matches that the replica has sent. */
+	readonly found: readonly ChatMessage[];
+	/** The replica has yet to search the messages before this position; null until its first answer. */
+	readonly before: number | null;
+	/** Whether a request is unanswered. It may be for an earlier query. */
+	readonly isReading: boolean;
+	readonly hasFailed: boolean;
+};
+
 export type Overlay =
 	| DialogState
+	| SearchState
 	| {readonly type: 'menu'; readonly query: string; readonly index: number}
-	| {
-			readonly type: 'search';
-			readonly scope: 'history' | 'chat';
-			readonly query: string;
-			readonly index: number;
-			/** Scroll position before the search, restored if the search is cancelled. */
-			readonly previousAnchor: Anchor | null;
-			/** The current conversation and the list of open conversations when the search started. */
-			readonly previousConversation: string;
-			readonly previouslyOpen: readonly string[];
-	  };
+	/** A search of the input history. */
+	| {readonly type: 'history'; readonly query: string; readonly index: number};
 
 export type LoadState = {
 	readonly messages: number;
@@ -211,8 +218,11 @@ export type UiState = {
 	readonly localEvents: readonly LocalEvent[];
 	/** The newest replica event that has been considered for a notice. */
 	readonly lastNotifiedEvent: ReplicaEvent | null;
+	/** The words that are highlighted in the chat, normalized by `searchable`. */
 	readonly searchText: string;
-	/** The running search of messages that are not loaded, with the last position it has reached. */
+	/** The search whose result the user last jumped to. */
+	readonly lastSearch: Pick<SearchState, 'query' | 'selected'> | null;
+	/** The running search for a message to jump to, with the last position it has reached. */
 	readonly search:
 		| (HistorySearch & {
 				readonly reached: number | null;
@@ -279,6 +289,13 @@ export type UiEvent =
 	| {readonly type: 'notice'; readonly text: SafeText}
 	| {readonly type: 'batch'; readonly load: Partial<LoadState>}
 	| {readonly type: 'slotFound'; readonly found: MessageRange}
+	/** The answer to a `readMatches` effect. `range` is null if the log could not be read. */
+	| {
+			readonly type: 'matches';
+			readonly query: string;
+			readonly request: ReadRequest;
+			readonly range: MessageRange | null;
+	  }
 	/** Search progress: the history has been searched as far as position `reached`. */
 	| {readonly type: 'searched'; readonly reached: number}
 	| {readonly type: 'found'; readonly position: number | null}
@@ -323,7 +340,9 @@ export type Effect =
 	  }
 	/** Look up a slot in the chat log; results in a `slotFound` event. */
 	| {readonly type: 'lookUp'; readonly slot: Slot}
-	/** Search the full history, cancelling any running search; results in `searched` and `found` events. */
+	/** Read one part of the results of the search `query`; results in a `matches` event. */
+	| {readonly type: 'readMatches'; readonly query: string; readonly request: ReadRequest}
+	/** Look for a message in the full history, cancelling any running search; results in `searched` and `found` events. */
 	| {readonly type: 'search'; readonly search: HistorySearch}
 	| {readonly type: 'stopSearch'}
 	/** The view is back at the newest message: cancel any search and release old history. */
@@ -414,6 +433,7 @@ export const initialUiState = ({
 	localEvents: [],
 	lastNotifiedEvent: null,
 	searchText: '',
+	lastSearch: null,
 	search: null,
 	expanded: new Set(),
 	log: {slot: null, isIrregularOnly: false},

@@ -211,9 +211,9 @@ describe('conversations', () => {
 	test("are searched together, and /goto switches to the message's conversation", () => {
 		const messages = [ops(1, 'needle 1'), main(2, 'needle 2'), ops(3, 'needle 3'), main(4)];
 		const input = inputOf(messages);
-		const found = press(alice, "'/search needle' enter", input).state;
+		const found = press(alice, "'/search needle' enter enter", input).state;
 		expect([found.conversation, found.foundPosition]).toEqual(['#ops', 3]);
-		const next = press(found, "'/search needle' enter", input).state;
+		const next = press(found, 'ctrl+s ctrl+s down enter', input).state;
 		expect([next.conversation, next.foundPosition]).toEqual(['#main', 2]);
 		const moved = press(next, "'/goto 3' enter", input).state;
 		expect([moved.conversation, moved.foundPosition]).toEqual(['#ops', 3]);

@@ -53,15 +53,7 @@ const serialize = (state: UiState) => JSON.stringify({...state, expanded: [...st
 const stateAfter = (uiState: UiState, script: string) => press(uiState, script, input).state;
 
 const load = startedLoad({messages: 9, clients: 2, startedAt: noon});
-const searching = {
-	type: 'search',
-	scope: 'history',
-	query: 'o',
-	index: 0,
-	previousAnchor: null,
-	previousConversation: '#main',
-	previouslyOpen: ['#main'],
-} as const;
+const searching = {type: 'history', query: 'o', index: 0} as const;
 
 /** The UI state in which the keys of each scope are tested. */
 const statesByScope: Readonly<Record<KeyScope, UiState>> = {
@@ -77,7 +69,8 @@ const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 	dialog: stateAfter({...fullState, view: 'monitor'}, 'K'),
 	held: {...fullState, held: {events: [{type: 'paste', text: 'a\nb'}], choice: 'typed'}},
 	menu: {...fullState, overlay: {type: 'menu', query: 'r', index: 5}},
-	search: {...fullState, overlay: searching},
+	search: stateAfter(fullState, "ctrl+s 'message' down"),
+	history: {...fullState, overlay: searching},
 };
 /** Overrides for keys that have an effect only in a more specific state. */
 const exceptions: Readonly<Record<string, UiState>> = {
@@ -88,7 +81,7 @@ const exceptions: Readonly<Record<string, UiState>> = {
 		conversations: ['#main', ...Array.from('23456789', digit => `#room${digit}`)].map(newConversation),
 	},
 	'line tab': stateAfter(uiStateOf(), "'/kil' escape"),
-	'search down': {...fullState, overlay: {...searching, index: 1}},
+	'history down': {...fullState, overlay: {...searching, index: 1}},
 	'line down': {...fullState, line: {...draft, cursor: 2}},
 	'line home': {...fullState, line: {...draft, cursor: 12}},
 };

@@ -24,7 +24,7 @@ const sent = (messages: readonly ChatMessage[]) => ({
 class Screen {
 	readonly store: ClientStore;
 	state: UiState;
-	/** The successive contents of the bottom row during a search. */
+	/** The successive screens, or their bottom rows, during a search. */
 	readonly progress: string[] = [];
 
 	/**
@@ -47,6 +47,11 @@ class Screen {
 			if (effect.type === 'loadHistory')
 				await this.store.loadHistory(effect.position, effect.by, partOf(this.state));
 			if (effect.type === 'search') await this.#search(effect.search);
+			if (effect.type === 'readMatches') {
+				this.progress.push(this.text);
+				const range = await this.store.read(effect.request);
+				await this.run(update(this.state, {...effect, type: 'matches', range}, this.input));
+			}
 		}
 
 		const next = update(this.state, news, this.input);
@@ -131,13 +136,32 @@ describe('searching', () => {
 
 	test('covers the whole history, and reports its progress', async () => {
 		const screen = new Screen(messages, 500);
+		screen.store.setConnection({...screen.input.client.connection, state: 'online'});
 		await screen.press("'/search café' enter");
-		expect(screen.progress[0]).toContain('searched back to #6001: no "café" yet; Esc stops');
-		expect(screen.state.foundPosition).toBe(6);
-		expect(screen.text).toContain('needle');
+		expect(screen.progress[7]).toContain('searching: 49%');
+		expect(screen.text).toMatch(/1 of 1 .*needle.*1 message/s);
+		await screen.press('enter');
+		expect([screen.state.foundPosition, screen.state.overlay]).toEqual([6, null]);
+		expect(screen.text).toMatch(/message 5\n.*needle\n.*message 7\n/);
 		await screen.press("'/search nowhere' enter");
-		expect(screen.progress.at(-1)).toContain('#1:');
-		expect(screen.state.toast?.text).toBe('no earlier message contains "nowhere"');
+		expect(screen.text).toContain('no message matches');
+	});
+
+	test('reads further results only as the selection approaches them', async () => {
+		const screen = new Screen(messages, 10);
+		await screen.press("ctrl+s 'message'");
+		expect(screen.progress).toHaveLength(1);
+		for (let page = 0; page < 10; page++) await screen.press('pagedown');
+		expect(screen.progress).toHaveLength(3);
+		expect(screen.text).toMatch(/121 of \d+\+/);
+		await screen.press('enter');
+		expect(screen.state.foundPosition).toBe(6880);
+	});
+
+	test('reports its progress towards a mention', async () => {
+		const screen = new Screen(messages, 500);
+		await screen.press("'/mention' enter");
+		expect(screen.progress[0]).toContain('searched back to #6001: no mention yet; Esc stops');
 	});
 
 	test('stops at the start of the log', async () => {
@@ -145,7 +169,6 @@ describe('searching', () => {
 		for (const [script, found] of [
 			['ctrl+home', 6001],
 			["'/goto 6100' enter", 6100],
-			["'/search nowhere' enter", null],
 		] as const) {
 			await screen.press(script);
 			expect([script, screen.state.foundPosition]).toEqual([script, found]);
@@ -161,7 +184,7 @@ describe('searching', () => {
 
 	test('is deferred until the chat has loaded', async () => {
 		for (const [script, position] of [
-			["'/search café' enter", 6],
+			["'/goto 6' enter", 6],
 			["'/goto 3000' enter", 3000],
 		] as const) {
 			const screen = new Screen(messages, 0);
@@ -215,24 +238,21 @@ describe('searching', () => {
 		}
 	});
 
-	test.each(['ctrl+home', "'/search nowhere' enter", "'/mention' enter"])(
-		'is not restarted when %s is pressed again',
-		keys => {
-			const screen = new Screen(messages, 500);
-			const first = press(screen.state, keys, screen.input);
-			expect(first.effects).toContainEqual(expect.objectContaining({type: 'search'}));
-			const second = press(first.state, keys, screen.input);
-			expect(second.effects.filter(({type}) => type !== 'saveInput')).toEqual([]);
-			expect(second.state.search).toEqual(first.state.search);
-			expect(press(first.state, "'/search else' enter", screen.input).effects).toContainEqual(
-				expect.objectContaining({type: 'search'}),
-			);
-		},
-	);
+	test.each(['ctrl+home', "'/mention' enter"])('is not restarted when %s is pressed again', keys => {
+		const screen = new Screen(messages, 500);
+		const first = press(screen.state, keys, screen.input);
+		expect(first.effects).toContainEqual(expect.objectContaining({type: 'search'}));
+		const second = press(first.state, keys, screen.input);
+		expect(second.effects.filter(({type}) => type !== 'saveInput')).toEqual([]);
+		expect(second.state.search).toEqual(first.state.search);
+		expect(press(first.state, "'/goto 3' enter", screen.input).effects).toContainEqual(
+			expect.objectContaining({type: 'search'}),
+		);
+	});
 
 	test('stops with Esc', () => {
 		const screen = new Screen(messages, 500);
-		const {state} = press(screen.state, "'/search nowhere' enter", screen.input);
+		const {state} = press(screen.state, "'/mention' enter", screen.input);
 		expect(state.search).not.toBeNull();
 		const stopped = press(state, 'escape', screen.input);
 		expect([stopped.state.search, stopped.effects]).toEqual([null, [{type: 'stopSearch'}]]);

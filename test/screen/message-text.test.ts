@@ -286,21 +286,21 @@ describe('folding', () => {
 	test.each([2, 11, 30, 50])('a search shows its match in line %d, folded or not', line => {
 		const input = chatOf([numbered(50), ...numbered(30).replaceAll('line', 'other').split('\n')]);
 		for (const before of [uiStateOf(), toggleFold(uiStateOf(), 1)]) {
-			const {state} = press(before, `ctrl+s 'line ${line}.'`, input);
-			expect(spansOf(state, input)).toContainEqual({text: `line ${line}.`, tone: 'inverse'});
+			const {state} = press(before, `ctrl+s 'line ${line}.' enter`, input);
+			expect(spansOf(state, input)).toContainEqual({text: `${line}.`, tone: 'inverse'});
 			expectWholeScreen(drawScreen(state, input));
 		}
 	});
 
 	test('shows a hidden match between the counts of the other rows', () => {
 		expect(tagged(render(numbered(50), {searchText: 'line 30'}).slice(10))).toBe(
-			'<accent:18 more lines (Alt+M)>\n┊ line 29.\n┊ <inverse:line 30>.\n┊ line 31.\n<accent:19 more lines (Alt+M)>',
+			'<accent:18 more lines (Alt+M)>\n┊ <inverse:line> 29.\n┊ <inverse:line> <inverse:30>.\n┊ <inverse:line> 31.\n<accent:19 more lines (Alt+M)>',
 		);
 	});
 
-	test('a search highlights across a wrapped row, and shows markup that it matches', () => {
-		expect(tagged(render('aaaaaa bb cc', {width: 10, searchText: 'bb cc'}))).toBe(
-			'aaaaaa <inverse:bb >\n<inverse:cc>',
+	test('a search highlights each of its words, and shows markup that it matches', () => {
+		expect(tagged(render('aaaaaa bb cc', {width: 10, searchText: 'cc bb'}))).toBe(
+			'aaaaaa <inverse:bb> \n<inverse:cc>',
 		);
 		expect(tagged(render('**a** b', {searchText: 'a**'}))).toBe('**<inverse:a**> b');
 	});

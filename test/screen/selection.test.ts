@@ -183,17 +183,17 @@ describe('the search', () => {
 	]);
 
 	test('covers all rooms, and joins only the room of the accepted match', () => {
-		const {state, effects} = press(start, "ctrl+s 'release' up", screen);
-		expect(state).toMatchObject({conversation: '#dev', foundPosition: 1});
+		const {state, effects} = press(start, "ctrl+s 'release' down", screen);
 		expect(effects).not.toContainEqual({type: 'presence'});
 		const accepted = press(state, 'enter', screen);
+		expect(accepted.state).toMatchObject({conversation: '#dev', foundPosition: 1});
 		expect(accepted.state.conversations.map(({name}) => name)).toEqual(['#main', '#dev']);
 		expect(accepted.effects).toContainEqual({type: 'presence'});
 	});
 
 	test('returns to where it began if it is cancelled', () => {
 		const before = {...start, conversations: [newConversation('#main'), newConversation('#fun')]};
-		const {state} = press(before, "'draft' ctrl+s 'release' up escape", screen);
+		const {state} = press(before, "'draft' ctrl+s 'release' down escape", screen);
 		expect(state).toMatchObject({conversation: '#main', anchor: null, line: {text: 'draft'}});
 		expect(state.conversations.map(({name}) => name)).toEqual(['#main', '#fun']);
 	});

@@ -60,9 +60,9 @@ describe('slash commands', () => {
 	});
 
 	test('a search without a match clears the input line, and ↑ recalls it', () => {
-		const {state} = enterLine('/search nowhere');
-		expect([state.toast?.text, state.line.text]).toEqual(['no earlier message contains "nowhere"', '']);
-		expect(press(state, 'up').state.line.text).toBe('/search nowhere');
+		const {state} = enterLine('/mention');
+		expect([state.toast?.text, state.line.text]).toEqual(['no earlier mention', '']);
+		expect(press(state, 'up').state.line.text).toBe('/mention');
 	});
 
 	test.each(['/replace r2 dog:7100 r3 eel:7100', '/replace r2=dog:7100 r3=eel:7100'])(

@@ -372,19 +372,19 @@ describe('chat view', () => {
 		const input = screenInputOf({client: {messages}});
 		const found = press(uiStateOf(), "ctrl+s 'needle' enter", input).state;
 		expect(found.foundPosition).toBe(3);
-		expect(press(found, "'/search needle' enter", input).state.foundPosition).toBe(1);
+		expect(press(found, "'/search needle' enter down enter", input).state.foundPosition).toBe(1);
 		expect(enterLine('/mention', input).state.foundPosition).toBe(4);
 		expect(press(uiStateOf(), "'/mention' enter '/mention' enter", input).state.toast?.text).toContain(
 			'no earlier mention',
 		);
 	});
 
-	test('restores the scroll position after a search on Esc, but not on Enter', () => {
+	test('keeps the scroll position during a search, until Enter goes to a result', () => {
 		const there = press(uiStateOf({view: 'chat', lastPosition: 200}), 'pageup', wide()).state;
 		const found = press(there, "ctrl+s 'message 3'", wide()).state;
-		expect(found.anchor).not.toEqual(there.anchor);
+		expect(found.anchor).toEqual(there.anchor);
 		expect(press(found, 'escape', wide()).state.anchor).toEqual(there.anchor);
-		expect(press(found, 'enter', wide()).state.anchor).toEqual(found.anchor);
+		expect(press(found, 'enter', wide()).state.anchor).not.toEqual(there.anchor);
 	});
 
 	test('marks continuation lines, so that a message cannot impersonate another', () => {

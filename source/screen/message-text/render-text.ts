@@ -20,7 +20,7 @@ type TextOptions = {
 	readonly width: number;
 	readonly tone: Tone;
 	readonly format: TextFormat;
-	/** The query to highlight, normalized by `searchable`; empty for none. */
+	/** The words to highlight, normalized by `searchable`; empty for none. */
 	readonly searchText: string;
 };
 
@@ -32,8 +32,7 @@ const minWidth = 8;
 
 /**
  * Sanitizes and lays out the untrusted text of one message. Every line after the first starts with a gutter,
- * so that the text cannot imitate another message. A folded message still shows its first hidden search
- * match.
+ * so that the text cannot imitate another message. A folded message still shows its best search match.
  */
 export function renderText(text: string, options: TextOptions): readonly Row[] {
 	const {width, tone, format} = options;
@@ -45,15 +44,20 @@ export function renderText(text: string, options: TextOptions): readonly Row[] {
 		return count <= 0 ? [] : [[span(`${count} more ${count === 1 ? 'line' : 'lines'}${key}`, 'accent')]];
 	};
 	const head = rows.slice(0, foldedRows);
-	const match = rows.findIndex((row, index) => index >= foldedRows && isHighlighted(row));
-	if (match === -1) return [...head, ...foldRows(rows.length - foldedRows)];
+	const match = bestMatch(rows);
+	if (match < foldedRows) return [...head, ...foldRows(rows.length - foldedRows)];
 	const from = Math.max(foldedRows, match - 1);
 	const to = match + 2;
 	return [...head, ...foldRows(from - foldedRows), ...rows.slice(from, to), ...foldRows(rows.length - to)];
 }
 
-/** Whether a row from `renderText` contains a search match. */
-export const isHighlighted = (row: Row): boolean => row.some(({tone}) => tone === 'inverse');
+/** Returns the index of the first row from `renderText` with the most search words, or -1 if none has any. */
+export function bestMatch(rows: readonly Row[]): number {
+	const counts = rows.map(
+		row => new Set(row.flatMap(({text, tone}) => (tone === 'inverse' ? [text] : []))).size,
+	);
+	return counts.indexOf(Math.max(1, ...counts));
+}
 
 /** Whether a row from `renderText` is the fold or unfold hint. Message text never uses the `accent` tone. */
 export const isFoldRow = (row: Row): boolean => row.some(({tone}) => tone === 'accent');

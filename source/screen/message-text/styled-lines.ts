@@ -47,11 +47,14 @@ function rangesOf({text, kind}: MarkdownLine): readonly StyleRange[] {
 }
 
 /**
- * Highlights the matches of a query normalized by `searchable`. A match may differ from the query in length:
+ * Highlights the words of a query normalized by `searchable`. A match may differ from its word in length:
  * `ß` matches `SS`.
  */
 export function withMatches(line: StyledLine, query: string): StyledLine {
-	if (query === '' || !searchable(line.text).includes(query)) return line;
+	if (query === '') return line;
+	const whole = searchable(line.text);
+	const words = query.split(' ').filter(word => whole.includes(word));
+	if (words.length === 0) return line;
 	/** For each code unit of the normalized text, the grapheme that it came from. */
 	const origins: Array<{readonly start: number; readonly end: number}> = [];
 	let normalized = '';
@@ -65,8 +68,9 @@ export function withMatches(line: StyledLine, query: string): StyledLine {
 	}
 
 	const ranges = [...line.ranges];
-	for (let at = normalized.indexOf(query); at !== -1; at = normalized.indexOf(query, at + query.length))
-		ranges.push({start: origins[at]!.start, end: origins[at + query.length - 1]!.end, tone: 'inverse'});
+	for (const word of words)
+		for (let at = normalized.indexOf(word); at !== -1; at = normalized.indexOf(word, at + word.length))
+			ranges.push({start: origins[at]!.start, end: origins[at + word.length - 1]!.end, tone: 'inverse'});
 	return {...line, ranges};
 }
 

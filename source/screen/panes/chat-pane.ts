@@ -33,7 +33,7 @@ export function chatPane(state: UiState, input: ScreenInput, size: Size, hasRoom
 	const isCovered =
 		state.popup !== null ||
 		state.held !== null ||
-		(state.overlay !== null && state.overlay.type !== 'search');
+		(state.overlay !== null && state.overlay.type !== 'history');
 	return {...pane, rows: withoutHiddenLinks(pane.rows, isCovered)};
 }
 

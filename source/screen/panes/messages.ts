@@ -14,7 +14,7 @@ import {formatDate, formatDuration, formatTime, type ScreenInput} from '../clust
 import {conversationOf, entriesIn, isByUser, messagesIn, noteOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {mentions} from '../message-search.ts';
-import {isFoldRow, isHighlighted, renderText, type TextFormat} from '../message-text/render-text.ts';
+import {bestMatch, isFoldRow, renderText, type TextFormat} from '../message-text/render-text.ts';
 import type {Anchor, Notice, UiState} from '../state.ts';
 import {
 	fill,
@@ -163,7 +163,7 @@ export class MessageList {
 	anchorAt(position: number, height: number): Anchor | null {
 		const rows = this.#rowsAt(indexOfPosition(this.#entries, position));
 		// In a tall message, scroll to the row that contains the search match.
-		const match = rows.findIndex(isHighlighted);
+		const match = bestMatch(rows);
 		const hiddenRows = match === -1 ? 0 : rows.length - 1 - match;
 		return this.scroll({position, hiddenRows}, Math.floor(height / 2), height);
 	}

@@ -1,41 +1,137 @@
-import {safeLine} from '../../common/safe-text.ts';
-import {searchable} from '../../common/searchable.ts';
-import type {ScreenInput} from '../cluster-view.ts';
-import {searchedPart} from '../conversations.ts';
+import type {ChatMessage} from '../../chat/state/types.ts';
+import {countOf} from '../../common/count-of.ts';
+import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {formatDate, formatTime, type ScreenInput} from '../cluster-view.ts';
+import {conversationOf} from '../conversations.ts';
+import {glyphs} from '../glyphs.ts';
 import {historyMatches} from '../input-history.ts';
-import type {UiState} from '../state.ts';
-import {type Row, span} from '../text-rows.ts';
+import {sliceLine, withMatches} from '../message-text/styled-lines.ts';
+import {parseQuery, resultsOf, selectedIndex} from '../search-results.ts';
+import type {SearchState, UiState} from '../state.ts';
+import {
+	fill,
+	fitWidth,
+	type Row,
+	rowWidth,
+	selectedRow,
+	sliceRow,
+	span,
+	truncate,
+	widthOf,
+} from '../text-rows.ts';
+import {nickTone} from '../theme.ts';
+import {isComplete} from '../update/search.ts';
+import {createPane, innerSize, type PaneContent} from './pane.ts';
 
-/** Builds the bottom row during a search: the query and its matches, or the search's progress. */
-export function searchRow(state: UiState, input: ScreenInput): Row {
-	const {overlay, searchText} = state;
-	const progress = searchProgress(state);
-	if (overlay?.type !== 'search') return [span(` ${progress}`, 'accent')];
-	const queryRow: Row = [span(overlay.query, 'bold'), span(' ', 'inverse')];
-	if (overlay.scope === 'history') {
-		const match = historyMatches(state, overlay.query)[overlay.index];
-		const displayed = match === undefined ? span('nothing', 'dim') : span(safeLine(match));
-		return [
-			span(' earlier input: ', 'accent'),
-			...queryRow,
-			span('  '),
-			displayed,
-			span('  Enter accepts  ↑ older', 'dim'),
-		];
+const maxPaneWidth = 140;
+const maxNameWidth = 16;
+/** With fewer columns than this beside its labels, the text of a result gets a row of its own. */
+const minTextWidth = 30;
+
+const helpLines = [
+	'Type words; a message must contain them all, in any order.',
+	'from:NICK  only what this person wrote',
+	'in:#ROOM   only this room',
+	'in:@NICK   only this private conversation',
+];
+
+/** Builds the search dialog: the query, and a list of the results around the selected one. */
+export function searchPane(search: SearchState, state: UiState, input: ScreenInput): PaneContent {
+	const size = {width: Math.min(input.columns, maxPaneWidth), height: input.rows - 2};
+	const {width, height} = innerSize(size);
+	const typed = [span(search.query, 'bold'), span(' ', 'inverse')];
+	const end = Math.max(rowWidth(typed), width - 3);
+	const queryRow = [span(' > ', 'dim'), ...sliceRow(typed, end - (width - 3), end).row];
+	const title = [span('Search', 'bold')];
+	const query = parseQuery(search.query, state.conversation);
+	if (query === null) {
+		const previous = state.lastSearch ? [`Ctrl+S     back to "${state.lastSearch.query}"`] : [];
+		const help = [...helpLines, ...previous].map(line => [span(`   ${line}`, 'dim')]);
+		return createPane(size, [queryRow, [], ...help], {title}, 'accent');
 	}
 
-	if (progress !== '') return [span(' find: ', 'accent'), ...queryRow, span(`  ${progress}`)];
-	const {includes} = searchedPart(state, {type: 'text'});
-	const count =
-		searchText === ''
-			? 0
-			: input.client.messages.filter(each => includes(each) && searchable(each.text).includes(searchText))
-					.length;
+	const results = resultsOf(search, state, input);
+	const selected = selectedIndex(search, results);
+	const labelsOf = createLabels(results, state, input);
+	const labelWidth = results[0] ? rowWidth(labelsOf(results[0])) : 0;
+	const isStacked = width - labelWidth - 3 < minTextWidth;
+	const count = Math.max(1, Math.floor((height - 1) / (isStacked ? 2 : 1)));
+	const first = Math.max(0, Math.min(selected - Math.floor(count / 2), results.length - count));
+	const rows = results.slice(first, first + count).flatMap((message, index) => {
+		const isSelected = first + index === selected;
+		const head = [span(`${isSelected ? glyphs.selected : ' '} `), ...labelsOf(message)];
+		const text = excerpt(message.text, query.words, width - 3 - (isStacked ? 2 : labelWidth));
+		const block = isStacked ? [head, [fill(4), ...text]] : [[...head, ...text]];
+		return isSelected ? block.map(row => selectedRow(row, width)) : block;
+	});
+	const total = `${results.length}${isComplete(search) ? '' : '+'}`;
+	const status = results.length === 0 ? [] : [span(`${selected + 1} of ${total}`, 'dim')];
+	const footer = coverageOf(search, results.length, input);
+	return createPane(size, [queryRow, ...rows], {title, status, footer}, 'accent');
+}
+
+/** Returns a function that lays out the conversation, author and time of a result in aligned columns. */
+function createLabels(results: readonly ChatMessage[], state: UiState, {now}: ScreenInput) {
+	const spansOf = (message: ChatMessage) => [
+		span(truncate(safeLine(conversationOf(message, state.ownNicks)!), maxNameWidth), 'accent'),
+		span(safeNick(message.nick), nickTone(message.nick, state.nickTones)),
+		span(timeOf(message.at, now), 'dim'),
+	];
+	const all = results.map(spansOf);
+	const widths = [0, 1, 2].map(column =>
+		all.reduce((most, row) => Math.max(most, widthOf(row[column]!.text)), 0),
+	);
+	return (message: ChatMessage): Row =>
+		spansOf(message).flatMap((each, column) => fitWidth([each], widths[column]! + 2));
+}
+
+/** Formats a time as `18:00` today, as `24 Dec 18:00` this year, and otherwise as `24 Dec 2025`. */
+function timeOf(at: number, now: number): string {
+	const [date, today] = [formatDate(at), formatDate(now)];
+	if (date === today) return formatTime(at, false);
+	const [, day, month, year] = date.split(' ');
+	return `${day} ${month} ${today.endsWith(year!) ? formatTime(at, false) : year}`;
+}
+
+/** Returns one row of a text that includes its first match, with all matches highlighted. */
+function excerpt(untrusted: string, words: readonly string[], width: number): Row {
+	const text = safeLine(untrusted.trim().replace(/\s+/g, ' '));
+	const line = withMatches({text, isCode: false, ranges: []}, words.join(' '));
+	const [match] = line.ranges.toSorted((one, other) => one.start - other.start);
+	const row = sliceLine(line, 0, text.length, 'plain');
+	const total = rowWidth(row);
+	const isHidden = match !== undefined && widthOf(text.slice(0, match.end)) >= width && total > width;
+	const start = isHidden ? widthOf(text.slice(0, match.start)) - Math.floor(width / 3) : 0;
+	const from = Math.max(0, Math.min(start, total - width + 1));
+	const more = span(glyphs.more, 'dim');
+	const rest = from > 0 ? [more, ...sliceRow(row, from, total).row] : row;
+	return rowWidth(rest) > width ? [...sliceRow(rest, 0, width - 1).row, more] : rest;
+}
+
+/** Says how much of the chat the results cover. */
+function coverageOf(search: SearchState, count: number, {client}: ScreenInput): Row {
+	if (isComplete(search))
+		return [span(count === 0 ? 'no message matches' : countOf(count, 'message'), 'dim')];
+	if (search.hasFailed) return [span('older messages could not be searched', 'warn')];
+	if (client.connection.state === 'offline' || client.connection.state === 'connecting')
+		return [span('older messages are searched once you are connected', 'warn')];
+	if (!search.isReading) return [];
+	const share = search.before === null ? 0 : Math.max(0, 1 - search.before / (client.lastPosition + 1));
+	return [span(`searching: ${Math.floor(100 * share)}%`, 'accent')];
+}
+
+/** Builds the bottom row while the input history is searched, or while a message is being looked for. */
+export function searchRow(state: UiState): Row {
+	const {overlay} = state;
+	if (overlay?.type !== 'history') return [span(` ${searchProgress(state)}`, 'accent')];
+	const match = historyMatches(state, overlay.query)[overlay.index];
 	return [
-		span(' find: ', 'accent'),
-		...queryRow,
-		span(`  ${count} found`),
-		span('  ↑ older  Enter stays  Esc back', 'dim'),
+		span(' earlier input: ', 'accent'),
+		span(overlay.query, 'bold'),
+		span(' ', 'inverse'),
+		span('  '),
+		match === undefined ? span('nothing', 'dim') : span(safeLine(match)),
+		span('  Enter accepts  ↑ older', 'dim'),
 	];
 }
 
@@ -46,8 +142,7 @@ function searchProgress({search}: UiState): string {
 	if (goal.type === 'position') return `loading #${goal.position}; Esc stops`;
 	if (goal.type === 'slot') return `looking for slot ${goal.slot}; Esc stops`;
 	if (goal.type === 'first') return 'looking for the first message; Esc stops';
-	const subject = goal.type === 'text' ? `"${goal.text}"` : 'mention';
 	return reached === null
-		? `looking for ${goal.type === 'text' ? subject : 'a mention'}; Esc stops`
-		: `searched ${by < 0 ? 'back' : 'forward'} to #${reached}: no ${subject} yet; Esc stops`;
+		? 'looking for a mention; Esc stops'
+		: `searched ${by < 0 ? 'back' : 'forward'} to #${reached}: no mention yet; Esc stops`;
 }

@@ -9,7 +9,8 @@ import type {Completion, UiState, UpdateResult} from '../state.ts';
 /**
  * The context in which a key binding applies. `line` covers views with an input line, where letters are typed
  * as text; `message` replaces it while a message is selected; `panes` covers all other views, where letters
- * are shortcuts. `held`, `dialog`, `menu` and `search` are modal; otherwise the most specific scope wins.
+ * are shortcuts. `held`, `dialog`, `menu`, `search` and `history` are modal; otherwise the most specific
+ * scope wins.
  */
 export type KeyScope =
 	| 'anywhere'
@@ -24,7 +25,8 @@ export type KeyScope =
 	| 'held'
 	| 'dialog'
 	| 'menu'
-	| 'search';
+	| 'search'
+	| 'history';
 
 export type SlashArgument = {
 	readonly name: string;

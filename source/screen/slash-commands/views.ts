@@ -1,14 +1,15 @@
 import {programName} from '../../common/program-name.ts';
-import {searchable} from '../../common/searchable.ts';
+import {safeLine} from '../../common/safe-text.ts';
 import {suggestion} from '../../common/suggestion.ts';
 import {scenarioNames} from '../../demo/scenario-names.ts';
 import {irregularSlots} from '../panes/log-grid.ts';
 import {type ScreenView, shownView, splitSize} from '../screen-size.ts';
 import {showConversation} from '../update/conversations.ts';
-import {refusalOfView, searchOverlay, showView, togglePause} from '../update/display.ts';
+import {refusalOfView, showView, togglePause} from '../update/display.ts';
 import {toggleIrregularOnly} from '../update/navigation.ts';
 import {showError, withEffects} from '../update/results.ts';
-import {find, findNext, jumpToMention, nextUnread} from '../update/scrolling.ts';
+import {find, jumpToMention, nextUnread} from '../update/scrolling.ts';
+import {openSearch} from '../update/search.ts';
 import {choice, wholeNumber} from './arguments.ts';
 import type {SlashCommand} from './command.ts';
 
@@ -100,22 +101,11 @@ export const searchCommands = {
 		run: ({state, input}) => jumpToMention(state, input),
 	},
 	search: {
-		description: 'find text in all conversations; repeat for earlier matches',
-		arguments: [{name: 'text', rest: 'text', isOptional: true}],
-		example: '/search leader',
+		description: 'list the messages with all these words; from:NICK and in:#ROOM narrow the list',
+		arguments: [{name: 'words', rest: 'text', isOptional: true}],
+		example: '/search leader from:bob',
 		keys: {line: ['ctrl+s']},
-		run: ({state, input, texts: {text}}) => {
-			if (text === undefined)
-				return withEffects({
-					...state,
-					overlay: searchOverlay('chat', state),
-					searchText: '',
-					foundPosition: null,
-				});
-			const searchText = searchable(text);
-			const from = searchText === state.searchText ? state.foundPosition : null;
-			return findNext({...state, searchText, foundPosition: from}, input, -1);
-		},
+		run: ({state, texts}) => openSearch(state, safeLine(texts.words ?? '')),
 	},
 	goto: {
 		description: 'the message with this number',

@@ -1,21 +1,11 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {type ScreenView, showsChat} from '../screen-size.ts';
-import type {Overlay, UiState, UpdateResult} from '../state.ts';
+import type {UiState, UpdateResult} from '../state.ts';
 import {showError, withEffects, withToast} from './results.ts';
 
 export const openMenu = (state: UiState): UiState => ({
 	...state,
 	overlay: {type: 'menu', query: '', index: 0},
-});
-
-export const searchOverlay = (scope: 'history' | 'chat', state: UiState): Overlay => ({
-	type: 'search',
-	scope,
-	query: '',
-	index: 0,
-	previousAnchor: state.anchor,
-	previousConversation: state.conversation,
-	previouslyOpen: state.conversations.map(({name}) => name),
 });
 
 /** Switches the view, marks the visible chat as read when leaving it, and resets the replica selection. */

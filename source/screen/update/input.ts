@@ -64,14 +64,10 @@ export function moveCompletion(state: UiState, by: -1 | 1): UiState {
 	return {...state, popup: {...popup, index: (popup.index + by + count) % count}};
 }
 
-export function acceptSearch(state: UiState): UpdateResult {
+/** Ends a search of the input history, and puts its match into the input line. */
+export function acceptEarlierInput(state: UiState): UpdateResult {
 	const {overlay} = state;
-	if (overlay?.type !== 'search') return withEffects(state);
-	if (overlay.scope === 'chat')
-		// Accepting a search match in a room that was not open joins that room.
-		return overlay.previouslyOpen.includes(state.conversation)
-			? withEffects({...state, overlay: null})
-			: withEffects({...state, overlay: null}, {type: 'presence'});
+	if (overlay?.type !== 'history') return withEffects(state);
 	const text = historyMatches(state, overlay.query)[overlay.index];
 	return withEffects({
 		...state,

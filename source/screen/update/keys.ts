@@ -5,7 +5,7 @@ import {commandOf, isOffered, slashNames} from '../slash-commands.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {confirmQuit, interrupt, isRunning, quitFromPanes, stopLoad} from './confirmations.ts';
 import {showConversation, showNextConversation} from './conversations.ts';
-import {leaveView, refusalOfView, searchOverlay, showNextView} from './display.ts';
+import {leaveView, refusalOfView, showNextView} from './display.ts';
 import {browseHistory, completeInput, editLine} from './input.ts';
 import {type Binding, type Hint, type KeyHandler, type KeyTable, toBindings} from './key-table.ts';
 import {moveSelection, moveSlot, openEvent, openSlot} from './navigation.ts';
@@ -98,7 +98,7 @@ const keyTable: KeyTable = {
 		[
 			['ctrl+r'],
 			'search the input history',
-			state => withEffects({...state, overlay: searchOverlay('history', state)}),
+			state => withEffects({...state, overlay: {type: 'history', query: '', index: 0}}),
 		],
 		[['left', 'ctrl+b'], 'left', edit('left')],
 		[['right', 'ctrl+f'], 'right', edit('right')],

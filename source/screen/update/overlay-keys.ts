@@ -7,15 +7,15 @@ import type {UiState, UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {cancelDialog, runConfirmed} from './confirmations.ts';
 import {heldKeys} from './held-input.ts';
-import {acceptSearch, completeInput, moveCompletion} from './input.ts';
+import {acceptEarlierInput, completeInput, moveCompletion} from './input.ts';
 import {type Binding, type KeyTable, toBindings} from './key-table.ts';
 import {commandBindings, plainBindings} from './keys.ts';
 import {showError, withEffects, withToast} from './results.ts';
-import {closeSearch, editQuery, findNext} from './scrolling.ts';
+import {closeSearch, editQuery, repeatSearch, selectResult, showResult} from './search.ts';
 import {selectionKeys} from './selection.ts';
 import {acceptsWord, enterPopup, runCommand, submitAs, submitInput} from './submit.ts';
 
-/** Key bindings of the overlays: selected message, completion popup, questions, command menu and search. */
+/** Key bindings of the overlays: selected message, completion popup, questions, command menu and searches. */
 const keyTable: KeyTable = {
 	message: selectionKeys,
 	held: heldKeys,
@@ -54,10 +54,26 @@ const keyTable: KeyTable = {
 		[['backspace', 'ctrl+h'], 'delete', deleteCharacter],
 	],
 	search: [
-		[['enter'], 'accept the match', acceptSearch, 'accept'],
+		[['enter'], 'go to the selected message', showResult, 'go to message'],
+		[
+			['up', 'ctrl+p'],
+			'select a newer message',
+			(state, input) => selectResult(state, input, -1),
+			'↓ choose',
+		],
+		[['down', 'ctrl+n'], 'select an older message', (state, input) => selectResult(state, input, 1)],
+		[['pageup'], 'page up', (state, input) => selectResult(state, input, -input.rows / 2)],
+		[['pagedown'], 'page down', (state, input) => selectResult(state, input, input.rows / 2)],
+		[['ctrl+s'], 'return to the previous search if nothing is typed; otherwise like ↓', repeatSearch],
+		[['escape', 'ctrl+c', 'ctrl+g'], 'close', closeSearch, 'close'],
+		[['backspace', 'ctrl+h'], 'delete', deleteCharacter],
+		[['ctrl+u'], 'clear the query', state => editQuery(state, () => '')],
+	],
+	history: [
+		[['enter'], 'accept the match', acceptEarlierInput, 'accept'],
 		[['up', 'ctrl+r', 'ctrl+s'], 'previous match', (state, input) => moveInList(state, input, 1), 'older'],
 		[['down', 'ctrl+n'], 'next match', (state, input) => moveInList(state, input, -1), 'newer'],
-		[['escape', 'ctrl+c', 'ctrl+g'], 'close', closeSearch, 'close'],
+		[['escape', 'ctrl+c', 'ctrl+g'], 'close', state => withEffects({...state, overlay: null}), 'close'],
 		[['backspace', 'ctrl+h'], 'delete', deleteCharacter],
 	],
 };
@@ -106,15 +122,14 @@ function pressButton(state: UiState, input: ScreenInput): UpdateResult {
 		: runConfirmed(closed, confirmed, input);
 }
 
-function deleteCharacter(state: UiState, input: ScreenInput): UpdateResult {
-	return editQuery(state, query => graphemesOf(query).slice(0, -1).join(''), input);
+function deleteCharacter(state: UiState): UpdateResult {
+	return editQuery(state, query => graphemesOf(query).slice(0, -1).join(''));
 }
 
-/** Moves down the command menu, or to an older search match; a negative `by` moves the other way. */
+/** Moves down the command menu, or to an older match in the input history; a negative `by` moves the other way. */
 function moveInList(state: UiState, input: ScreenInput, by: number): UpdateResult {
 	const {overlay} = state;
-	if (overlay === null || overlay.type === 'dialog') return withEffects(state);
-	if (overlay.type === 'search' && overlay.scope === 'chat') return findNext(state, input, by > 0 ? -1 : 1);
+	if (overlay?.type !== 'menu' && overlay?.type !== 'history') return withEffects(state);
 	const list =
 		overlay.type === 'menu' ? entriesOf(overlay.query, state, input) : historyMatches(state, overlay.query);
 	const index = Math.max(0, Math.min(list.length - 1, overlay.index + Math.trunc(by)));

@@ -1,5 +1,4 @@
 import {indexOfPosition, isOmission, isUnloaded} from '../../chat/client/message-history.ts';
-import {searchable} from '../../common/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn, searchedPart} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
@@ -7,7 +6,7 @@ import {type HistorySearch, matches, type SearchGoal} from '../message-search.ts
 import {MessageList} from '../panes/messages.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {showConversation} from './conversations.ts';
-import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
+import {showError, withEffects, withToast} from './results.ts';
 
 /** Scrolls the chat by rows or pages, prefetching messages before they scroll into view. */
 export function scroll(state: UiState, input: ScreenInput, by: number, isPage: boolean): UpdateResult {
@@ -43,38 +42,10 @@ function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateRes
 	const entry = entries[indexOfPosition(entries, position)];
 	const name = isOmission(entry) || !entry ? state.conversation : conversationOf(entry, state.ownNicks);
 	if (name === null) return showError(state, privateText(position), input);
-	const {state: shown, effects} = visitConversation(state, name, input);
+	const {state: shown, effects} = showConversation(state, name, input);
 	const size = messageArea(shown, input)!;
 	const anchor = new MessageList(shown, input, size.width).anchorAt(position, size.height);
 	return withEffects({...shown, anchor, foundPosition: position}, ...effects);
-}
-
-/**
- * Switches to the conversation that contains a search match. While the query is being typed, this is only a
- * preview: no room is joined, and the previous conversation's scroll position is restored.
- */
-function visitConversation(state: UiState, name: string, input: ScreenInput): UpdateResult {
-	const result = showConversation(state, name, input);
-	const {overlay, conversation: left} = state;
-	if (overlay?.type !== 'search' || name === left) return result;
-	const anchor = left === overlay.previousConversation ? overlay.previousAnchor : null;
-	const conversations = result.state.conversations.flatMap(each => {
-		if (each.name !== left) return [each];
-		return overlay.previouslyOpen.includes(left) ? [{...each, anchor, foundPosition: null}] : [];
-	});
-	return withEffects(
-		{...result.state, conversations, toast: state.toast},
-		...result.effects.filter(({type}) => type !== 'presence'),
-	);
-}
-
-/** Closes the search, and restores the previous conversation and scroll position. */
-export function closeSearch(state: UiState, input: ScreenInput): UpdateResult {
-	const {overlay} = state;
-	if (overlay?.type !== 'search') return withEffects(state);
-	return andThen(visitConversation(state, overlay.previousConversation, input), back =>
-		stopSearch({...back, overlay: null, searchText: '', foundPosition: null, anchor: overlay.previousAnchor}),
-	);
 }
 
 export const jumpToMention = (state: UiState, input: ScreenInput): UpdateResult =>
@@ -95,12 +66,6 @@ export function nextUnread(state: UiState, input: ScreenInput): number | string 
 	const unread = state.conversations.filter(each => each.unreadCount > 0);
 	return (unread.find(({isMentioned}) => isMentioned) ?? unread[0])?.name;
 }
-
-/** Scrolls to the next match of `searchText`, starting from the current match or the end of the chat. */
-export const findNext = (state: UiState, input: ScreenInput, by: -1 | 1): UpdateResult =>
-	state.searchText === ''
-		? showError(state, 'nothing to find: Ctrl+S first', input)
-		: find(state, input, {type: 'text', text: state.searchText}, by);
 
 /**
  * Scrolls to the next message that matches `goal`. If the scan reaches messages that are not loaded, it
@@ -173,8 +138,6 @@ export function endSearch(state: UiState, position: number | null, input: Screen
 function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
 	const which = by < 0 ? 'earlier' : 'later';
 	switch (goal.type) {
-		case 'text':
-			return `no ${which} message contains "${goal.text}"`;
 		case 'mention':
 			return `no ${which} mention`;
 		case 'slot':
@@ -191,13 +154,3 @@ function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
 
 const privateText = (position: number): string =>
 	`#${position} is not shown: it is an edit or a reaction, private, or from before this log`;
-
-/** Edits the query of the command menu or a search. A chat search reruns on every keystroke. */
-export function editQuery(state: UiState, edit: (query: string) => string, input: ScreenInput): UpdateResult {
-	if (state.overlay === null || state.overlay.type === 'dialog') return withEffects(state);
-	const overlay = {...state.overlay, query: edit(state.overlay.query), index: 0};
-	if (overlay.type === 'menu' || overlay.scope === 'history') return withEffects({...state, overlay});
-	const searchText = searchable(overlay.query);
-	const stopped = stopSearch({...state, overlay, searchText, foundPosition: null});
-	return searchText === '' ? stopped : andThen(stopped, next => findNext(next, input, -1));
-}

@@ -10,7 +10,7 @@ import {showChat} from './display.ts';
 import {withPopup} from './input.ts';
 import {bindingOf} from './overlay-keys.ts';
 import {andThen, showError, withEffects, withLine, withToast} from './results.ts';
-import {editQuery} from './scrolling.ts';
+import {editQuery} from './search.ts';
 
 /**
  * Handles a run of printable characters, exactly as if they had arrived one by one. In views without an input
@@ -33,7 +33,7 @@ export function onText(state: UiState, text: string, input: ScreenInput): Update
 function onCharacter(state: UiState, character: string, input: ScreenInput): UpdateResult {
 	const {overlay} = state;
 	if (overlay?.type === 'dialog') return onDialogText(state, overlay, character, input);
-	if (overlay !== null) return editQuery(state, query => query + character, input);
+	if (overlay !== null) return editQuery(state, query => query + character);
 	return bindingOf(character, keyScopesOf(state))?.run(state, input) ?? withEffects(state);
 }
 
@@ -64,8 +64,8 @@ function withEmoji(line: Line): Line {
 }
 
 export function onPaste(state: UiState, text: string, input: ScreenInput): UpdateResult {
-	if (state.overlay?.type === 'menu' || state.overlay?.type === 'search')
-		return editQuery(state, query => query + safeLine(text.trim().split(/[\r\n]/)[0] ?? ''), input);
+	if (state.overlay !== null && state.overlay.type !== 'dialog')
+		return editQuery(state, query => query + safeLine(text.trim().split(/[\r\n]/)[0] ?? ''));
 	const lines = text.replace(/[\r\n]+$/, '');
 	// A multi-line paste keeps its trailing newline, so further typing starts on a new line.
 	const pasted = lines !== text && /[\r\n]/.test(lines) ? `${lines}\n` : lines;

@@ -14,6 +14,7 @@ import {lookUpSlot} from './navigation.ts';
 import {bindingOf} from './overlay-keys.ts';
 import {andThen, withEffects, withLine, withNotice, withToast} from './results.ts';
 import {endSearch} from './scrolling.ts';
+import {onMatches, readMoreResults} from './search.ts';
 import {onFocusChange, onStoreUpdate} from './store-updates.ts';
 import {onPaste, onText} from './text.ts';
 
@@ -21,7 +22,8 @@ import {onPaste, onText} from './text.ts';
 export function update(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
 	const isActivity = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
 	const used = isActivity ? {...state, lastActivity: {at: input.now, position: state.lastPosition}} : state;
-	return andThen(react(used, event, input), next => lookUpSlot(next, input));
+	const result = andThen(react(used, event, input), next => lookUpSlot(next, input));
+	return andThen(result, next => readMoreResults(next, input));
 }
 
 function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
@@ -65,6 +67,8 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 		}
 		case 'focusChange':
 			return withEffects(onFocusChange(state, event.hasFocus));
+		case 'matches':
+			return withEffects(onMatches(state, event));
 		case 'searched':
 			return withEffects(
 				state.search === null ? state : {...state, search: {...state.search, reached: event.reached}},

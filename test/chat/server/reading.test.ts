@@ -75,7 +75,7 @@ describe('reading from real replicas', () => {
 				room: '#main',
 				includes: () => true,
 			});
-		const found = search({type: 'text', text: 'needle'});
+		const found = search({type: 'mention', nick: 'needle', ownClient: ''});
 		await cluster.stop(0);
 		expect(await found).toBe(1);
 		expect(store.getSnapshot().messages[0]).toMatchObject({position: 1, text: 'ann, look: a needle'});

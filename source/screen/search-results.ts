@@ -1,0 +1,93 @@
+import type {ReadRequest} from '../chat/protocol/events.ts';
+import {maxSearchLength, roomPattern} from '../chat/protocol/events.ts';
+import {isLoad, loadRoom, privately, toRoomName} from '../chat/state/rooms.ts';
+import type {ChatMessage} from '../chat/state/types.ts';
+import {searchable, searchWords} from '../common/searchable.ts';
+import type {ScreenInput} from './cluster-view.ts';
+import {conversationOf} from './conversations.ts';
+import type {SearchState, UiState} from './state.ts';
+
+/** What a search asks for. */
+export type SearchQuery = {
+	/** The words that a message must all contain, normalized by `searchable`. */
+	readonly words: readonly string[];
+	/** The nick after `from:`. */
+	readonly from: string | undefined;
+	/** The conversation after `in:`, such as `#ops` or `@bob`. */
+	readonly conversation: string | undefined;
+};
+
+/**
+ * Parses a query such as `review PR from:bob in:#ops`. Returns null if it asks for nothing yet. The load-test
+ * room is searched only if it is named or on the screen.
+ */
+export function parseQuery(text: string, shown: string): SearchQuery | null {
+	const terms = text.split(/\s+/);
+	const valueAfter = (key: RegExp) => terms.findLast(term => key.test(term))?.replace(key, '') || undefined;
+	const from = valueAfter(/^from:@?/i);
+	const place = valueAfter(/^in:(?:#|@$)?/i);
+	const words = searchWords(terms.filter(term => !/^(?:from|in):/i.test(term)).join(' '));
+	if (words.length === 0 && from === undefined && place === undefined) return null;
+	if (place === undefined) return {words, from, conversation: shown === loadRoom ? loadRoom : undefined};
+	return {words, from, conversation: toRoomName(place.startsWith('@') ? place : `#${place}`)};
+}
+
+/** Returns the filter with which a replica finds a query's matches, or null if its room cannot exist. */
+export function filterOf({
+	words,
+	from,
+	conversation,
+}: SearchQuery): Pick<ReadRequest, 'from' | 'room' | 'text'> | null {
+	if (conversation?.startsWith('#') && !roomPattern.test(conversation)) return null;
+	return {
+		text: shortened(words.join(' ')),
+		...(from !== undefined && {from: shortened(from)}),
+		...(conversation !== undefined && {room: conversation.startsWith('@') ? privately : conversation}),
+	};
+}
+
+/** Cuts a text to the length that a replica accepts. What remains still matches all that the text does. */
+const shortened = (text: string): string => text.slice(0, maxSearchLength).replace(/[\ud800-\udbff]$/, '');
+
+/**
+ * Returns the results of a search, newest first: the matches that the replica has sent, and those among the
+ * loaded messages, which need no connection.
+ */
+export function resultsOf(
+	search: SearchState,
+	state: UiState,
+	{client}: ScreenInput,
+): readonly ChatMessage[] {
+	const query = parseQuery(search.query, state.conversation);
+	if (query === null) return [];
+	const isByAuthor = createAuthorTest(query.from, client.messages);
+	const candidates = new Map(search.found.map(message => [message.position, message]));
+	// A loaded message is more recent than the replica's answer: it may have been edited or deleted since.
+	for (const message of client.messages)
+		if (candidates.has(message.position) || isByAuthor(message)) candidates.set(message.position, message);
+	const matches = (message: ChatMessage) => {
+		const conversation = conversationOf(message, state.ownNicks);
+		const isInPlace = query.conversation ? conversation === query.conversation : !isLoad(message);
+		if (conversation === null || !isInPlace) return false;
+		if (message.text === '' || client.redacted.has(message.position)) return false;
+		const text = searchable(message.text);
+		return query.words.every(word => text.includes(word));
+	};
+	return [...candidates.values()].filter(matches).sort((one, other) => other.position - one.position);
+}
+
+/** Tests for the person who last used `nick` in `messages`. Every message passes if there is no nick. */
+function createAuthorTest(nick: string | undefined, messages: readonly ChatMessage[]) {
+	if (nick === undefined) return () => true;
+	const wanted = searchable(nick);
+	const latest = messages.findLast(message => searchable(message.nick) === wanted);
+	return (message: ChatMessage) =>
+		latest !== undefined &&
+		(latest.author === '' ? message.nick === latest.nick : message.author === latest.author);
+}
+
+/** Returns the index of the selected result. If that has gone, the next older one is selected. */
+export function selectedIndex({selected}: SearchState, results: readonly ChatMessage[]): number {
+	const index = results.findIndex(({position}) => selected === null || position <= selected);
+	return index === -1 ? results.length - 1 : index;
+}

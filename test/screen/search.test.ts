@@ -1,0 +1,98 @@
+import {describe, expect, test} from '@jest/globals';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {Effect, UpdateResult} from '../../source/screen/state.ts';
+import {update} from '../../source/screen/update/update.ts';
+import {chatMessageOf, noon, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+
+const [bob, carol, alice] = ['b'.repeat(32), 'c'.repeat(32), 'a'.repeat(32)];
+const dayMs = 86_400_000;
+const messages = [
+	chatMessageOf(11, {author: bob, nick: 'bob', text: 'the PR is up, please review', at: noon - 400 * dayMs}),
+	chatMessageOf(12, {author: carol, nick: 'carol', text: 'review my PR', target: {room: '#ops'}, at: noon}),
+	chatMessageOf(13, {author: bob, nick: 'robert', text: 'no review today', target: {room: '#ops'}}),
+	chatMessageOf(14, {
+		author: carol,
+		nick: 'carol',
+		text: 'a quiet review',
+		target: {room: '@alice', readers: [carol, alice]},
+	}),
+	chatMessageOf(15, {author: bob, nick: 'robert', text: '', isDeleted: true}),
+];
+const inputOf = (loaded: readonly ChatMessage[] = messages, columns = 80) =>
+	screenInputOf({client: {messages: loaded}, columns, rows: 24});
+const input = inputOf();
+const start = uiStateOf({view: 'chat', nick: 'alice', ownNicks: ['alice']});
+const search = (query: string, screen = input) => press(start, `'/search ${query}' enter`, screen);
+const readsOf = ({effects}: UpdateResult) => effects.filter(effect => effect.type === 'readMatches');
+const answer = (
+	{state}: UpdateResult,
+	read: Effect & {type: 'readMatches'},
+	found: readonly ChatMessage[] | null,
+) => update(state, {...read, type: 'matches', range: found && {after: 0, end: 15, messages: found}}, input);
+
+/** Returns the positions of all results, by going to each of them. */
+function positionsOf({state}: UpdateResult): readonly number[] {
+	const scripts = messages.map((_, index) => `${'down '.repeat(index)}enter`);
+	return [...new Set(scripts.flatMap(script => press(state, script, input).state.foundPosition ?? []))];
+}
+
+describe('the list of search results', () => {
+	test.each([
+		['review PR', [12, 11]],
+		['review from:robert', [13, 11]],
+		['from:@Bob', [13, 11]],
+		['review in:#ops', [13, 12]],
+		['in:ops from:carol', [12]],
+		['in:@carol', [14]],
+		['review from: in:', [14, 13, 12, 11]],
+		['review from:nobody', []],
+	])('for %j has the messages %j', (query, positions) => {
+		expect(positionsOf(search(query))).toEqual(positions);
+	});
+
+	test('shows the room, author and time of each result', () => {
+		const picture = pictureOf(search('review PR').state, input);
+		expect(picture).toMatch(/▸ #ops +carol +12:00 +review my PR/);
+		expect(picture).toMatch(/ {2}#main +bob +\d+ \w{3} \d{4} +the PR is up, please review/);
+	});
+
+	test.each([40, 80])('shows the match in a long, hostile text at %d columns', columns => {
+		const text = `\u001b[2J${'漢字 and\nmore '.repeat(40)}needle ${'tail '.repeat(40)}`;
+		const screen = inputOf([chatMessageOf(1, {text})], columns);
+		const picture = pictureOf(search('needle', screen).state, screen);
+		expect(picture).toMatch(/….*more needle tail.*…/);
+		expect(picture).not.toContain('\u001b');
+	});
+
+	test('sends the words, the nick and the room to the replica', () => {
+		expect(readsOf(search('Review from:bob PR in:@carol'))).toMatchObject([
+			{request: {text: 'review pr', from: 'bob', room: '@'}},
+		]);
+		const invalid = search('in:no!room');
+		expect(readsOf(invalid)).toEqual([]);
+		expect(pictureOf(invalid.state, input)).toContain('no message matches');
+	});
+
+	test('has one request at a time, and drops the answer to an earlier query', () => {
+		const typed = press(start, "ctrl+s 'r' 'e' 'v' ' ' 'from:bob'", input);
+		expect(readsOf(typed)).toMatchObject([{query: 'r'}]);
+		const stale = answer(typed, readsOf(typed)[0]!, [chatMessageOf(1, {nick: 'eve', text: 'revolt'})]);
+		expect(readsOf(stale)).toMatchObject([{query: 'rev from:bob'}]);
+		const current = answer(stale, readsOf(stale)[0]!, [chatMessageOf(2, {nick: 'bobby', text: 'revert'})]);
+		expect(readsOf(current)).toEqual([]);
+		expect(pictureOf(current.state, input)).toMatch(/1 of 3 .*revert/s);
+	});
+
+	test('drops a result that has been deleted since the replica sent it', () => {
+		const asked = search('password');
+		const {state} = answer(asked, readsOf(asked)[0]!, [chatMessageOf(15, {text: 'password hunter2'})]);
+		expect(pictureOf(state, input)).toContain('no message matches');
+	});
+
+	test('says so if only the loaded messages could be searched', () => {
+		const asked = search('review');
+		const failed = answer(asked, readsOf(asked)[0]!, null);
+		expect(readsOf(failed)).toEqual([]);
+		expect(pictureOf(failed.state, input)).toMatch(/1 of 4\+.*older messages could not be searched/s);
+	});
+});
