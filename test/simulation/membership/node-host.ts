@@ -14,6 +14,13 @@ const rollbackChance = 0.2;
 
 const addressOfMachine = (machine: number): string => `${hostOf(machine)}:1`;
 
+const isTooOldError = ({message}: Error): boolean =>
+	message.includes('has version 2, but this code implements only version 1');
+
+/** A node that stops as too old is restarted, so its calls remain unanswered, as they do in a crash. */
+const unlessTooOld = (error: Error): Promise<never> =>
+	isTooOldError(error) ? new Promise(() => {}) : Promise.reject(error);
+
 /**
  * A machine that runs a node through `openNode`, the full startup path of `startNode`. Machine 0 founds the
  * cluster at version 1. Any later start may deploy version 2, whose snapshots have another shape, or roll
@@ -44,7 +51,7 @@ export class NodeHost extends MemberHost {
 	}
 
 	submit(command: string, signal?: AbortSignal): Promise<unknown> {
-		return this.#node!.submit(command, {id: titleOf(command), signal});
+		return this.#node!.submit(command, {id: titleOf(command), signal}).catch(unlessTooOld);
 	}
 
 	read(signal?: AbortSignal): Promise<number> {
@@ -58,7 +65,9 @@ export class NodeHost extends MemberHost {
 		const unlessGone = (error: unknown) => {
 			if (!(error instanceof CommandError && error.message.startsWith('no member'))) throw error;
 		};
-		await Promise.all(leavers.map(({id}) => this.#node!.remove(addressOfMachine(id)).catch(unlessGone)));
+		await Promise.all(
+			leavers.map(({id}) => this.#node!.remove(addressOfMachine(id)).catch(unlessGone)),
+		).catch(unlessTooOld);
 		return true;
 	}
 
@@ -89,8 +98,7 @@ export class NodeHost extends MemberHost {
 		log(`runs version ${this.#release}`);
 		// A rollback or a join may come too late. The operator then deploys version 2, as the error advises.
 		const upgradeOrStop = (error: Error) => {
-			if (!error.message.includes('has version 2, but this code implements only version 1'))
-				return onStop(error);
+			if (!isTooOldError(error)) return onStop(error);
 			log(`stops: ${error.message}`);
 			this.simulation.cover('code that was too old was refused');
 			process.dispatch(() => this.upgrade());
