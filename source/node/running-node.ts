@@ -260,6 +260,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		const {isStopped, versions, voters} = this.#replica;
 		const leader = isStopped ? null : voters.leader;
 		const {holdingBack} = versions;
+		const {decisions, roundTripsMs, syncs} = this.#replica.latency;
 		return {
 			address: this.#application.address,
 			leader: members.find(({id}) => id === leader)?.address,
@@ -273,6 +274,16 @@ export class RunningNode implements Node<unknown, unknown> {
 			version: this.#version,
 			upgradeWaitsFor: members.flatMap(({id, address}) => (holdingBack.includes(id) ? [address] : [])),
 			slot: appliedSlot,
+			latency: {
+				syncs,
+				slowSync: this.#replica.slowSyncOf(this.#parts.identity.id),
+				decisions,
+				roundTripsMs: Object.fromEntries(
+					members.flatMap(({id, address}) =>
+						roundTripsMs.has(id) ? [[address, roundTripsMs.get(id)!]] : [],
+					),
+				),
+			},
 		};
 	}
 

@@ -1,3 +1,5 @@
+import type {Durations, SlowSync} from '../replication/index.ts';
+
 /** The reason why a call failed. docs/node.md lists the possible outcomes for each code. */
 export type NodeErrorCode =
 	/** The command contains a value that cannot be serialized faithfully, such as a function. */
@@ -69,6 +71,17 @@ export type NodeStatus = {
 	readonly upgradeWaitsFor: readonly string[];
 	/** The last slot that this node has applied. */
 	readonly slot: number;
+	/** What this node has measured since it started. */
+	readonly latency: {
+		/** The time to write and sync each journal record. */
+		readonly syncs: Durations;
+		/** The latest sync if it took half a second or more, or the running one if it has; otherwise null. */
+		readonly slowSync: SlowSync | null;
+		/** The time from proposing each request of this node to its decision. */
+		readonly decisions: Durations;
+		/** The latest round-trip time to each connected member in milliseconds, by its address. */
+		readonly roundTripsMs: Readonly<Record<string, number>>;
+	};
 };
 
 export type CallOptions = {

@@ -29,6 +29,8 @@ export {type LogPoint, logStart} from './journal/log-point.ts';
 export {journalPaths} from './journal/open-journal.ts';
 export {type RecoveredJournal, readJournal, readRunningJournal} from './journal/recovery.ts';
 
+export type {Durations} from './latency/histogram.ts';
+export type {SlowSync} from './latency/sync-timer.ts';
 export type {HandshakeError} from './peers/handshake.ts';
 export {TransferSource} from './peers/transfer-source.ts';
 export type {Divergence} from './replica/divergence-detector.ts';
@@ -38,7 +40,7 @@ export {chainStart, nextHash} from './replica/hash-chain.ts';
 export {RecentHashes} from './replica/recent-hashes.ts';
 export {replayAndCompare} from './replica/replay-check.ts';
 export type {LockedDirectory, Protocol, ReplicaSetup} from './replica/replica-setup.ts';
-export {RunningReplica} from './replica/running-replica.ts';
+export {type ReplicaLatency, RunningReplica} from './replica/running-replica.ts';
 export {startReplica} from './replica/start-replica.ts';
 export type {Versioning} from './replica/version-policy.ts';
 export {defaultSettings, type Settings} from './settings.ts';

@@ -20,6 +20,9 @@ describe('startNode', () => {
 		expect(await third.node.submit({key: 'a', value: 2})).toBe(1);
 		expect(await first.node.read(() => first.values().get('a'))).toBe(2);
 		expect(first.node.status().leader).toBe(addressOf(ports[0]!));
+		const latency = () => second.node.status().latency;
+		expect(Math.min(latency().syncs.count, latency().decisions.count)).toBeGreaterThan(0);
+		await waitUntil(() => addressOf(ports[0]!) in latency().roundTripsMs, 'a measured round trip');
 
 		await first.node.stop();
 		await expect(first.node.submit({key: 'a', value: 0})).rejects.toThrow('the node was stopped');

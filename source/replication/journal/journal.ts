@@ -4,6 +4,7 @@ import {toUserError} from '../../common/system-errors.ts';
 import type {JournalEntry} from '../../consensus/index.ts';
 import type {FileOperations} from '../disk/disk.ts';
 import type {Host} from '../environment.ts';
+import {SyncTimer} from '../latency/sync-timer.ts';
 import type {ValueCodec} from '../wire/value-codec.ts';
 import type {DurableLog} from './durable-log.ts';
 import {encodeEntry} from './entry-codec.ts';
@@ -70,6 +71,7 @@ type PendingRecord = {
 export class Journal<Command> implements DurableLog<Command> {
 	/** A number that increases with every start of the replica. */
 	readonly run: number;
+	readonly syncs: SyncTimer;
 	readonly #options: JournalOptions<Command>;
 	readonly #files: FileOperations;
 	#segment: Segment;
@@ -101,6 +103,7 @@ export class Journal<Command> implements DurableLog<Command> {
 	) {
 		this.#options = options;
 		this.#files = options.host.disk;
+		this.syncs = new SyncTimer(options.host.clock.now);
 		this.#segment = segment;
 		// Every start creates a new segment.
 		this.run = segment.number;
@@ -271,6 +274,7 @@ export class Journal<Command> implements DurableLog<Command> {
 
 		this.#queue.shift();
 		this.#writing = record;
+		this.syncs.begin();
 		const number = this.#lastRecord.number + 1;
 		const checksum = writeHeader(bytes, length - headerBytes, number, this.#lastRecord.checksum);
 		this.#lastRecord = {number, checksum};
@@ -297,6 +301,7 @@ export class Journal<Command> implements DurableLog<Command> {
 	#onSynced(record: PendingRecord, length: number): void {
 		if (this.#error) return;
 		this.#writing = undefined;
+		this.syncs.end();
 		this.#segment.position += length;
 		this.#bytesSinceRotation = record.isRotation ? 0 : this.#bytesSinceRotation + length;
 		this.#isLastRecordExpendable = !record.isAwaited;

@@ -1,5 +1,6 @@
 import {isCount, isRandomId} from '../../common/checks.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
+import type {SlowSync} from '../latency/sync-timer.ts';
 import type {
 	ClusterIdentity,
 	Founding,
@@ -7,6 +8,7 @@ import type {
 	PeerHello,
 	PeerReport,
 	PeerWelcome,
+	ReportedTimings,
 } from '../wire/peer-events.ts';
 import type {LogVersion} from '../wire/versions.ts';
 import {negotiateVersions} from '../wire/versions.ts';
@@ -68,7 +70,17 @@ export const decodePeerReport = (data: unknown): PeerReport | undefined =>
 		time: isCount,
 		supportedVersion: isCount,
 		founding: isFounding,
+		timings: value => decodeObject<ReportedTimings>(value, timingGuards) !== undefined,
 	});
+
+const isEcho = (value: unknown): boolean =>
+	Array.isArray(value) && value.length === 3 && value.every(Number.isFinite);
+const slowSyncGuards = {ms: isCount, isRunning: (value: unknown) => typeof value === 'boolean'};
+const timingGuards = {
+	stamp: Number.isFinite,
+	echoes: (value: unknown) => Array.isArray(value) && value.every(isEcho),
+	slowSync: (value: unknown) => value === null || decodeObject<SlowSync>(value, slowSyncGuards) !== undefined,
+};
 
 /** Returns the reason why two replicas cannot work together; undefined if they can. */
 export function identityMismatch(

@@ -12,6 +12,7 @@ import type {
 	PeerHello,
 	PeerReport,
 	PeerWelcome,
+	ReportedTimings,
 	StorageClaim,
 } from '../wire/peer-events.ts';
 import {negotiateVersions} from '../wire/versions.ts';
@@ -78,6 +79,8 @@ type PeerTransportOptions<Message> = ConnectionOptions<Message> & {
 	readonly maxBurstBytes: number;
 	/** Returns the number of durable records in this replica's journal. */
 	durableRecords(): number;
+	/** Returns the timings for a report that is sent now. */
+	timings(): ReportedTimings;
 	/** Called when a peer's process has exited: both connections are closed, and a new one is refused. */
 	onDisconnected(peer: ReplicaId): void;
 	/** See `ReplicaSetup.onPeerProblem`. */
@@ -229,13 +232,14 @@ export class PeerTransport<Message> implements Transport<Message> {
 	}
 
 	get #report(): PeerReport {
-		const {durableRecords, environment, founding, supportedVersion} = this.#options;
+		const {durableRecords, environment, founding, supportedVersion, timings} = this.#options;
 		return {
 			durableRecords: durableRecords(),
 			freeReserves: this.#freeReserves,
 			time: environment.clock.time(),
 			supportedVersion,
 			founding: founding(),
+			timings: timings(),
 		};
 	}
 

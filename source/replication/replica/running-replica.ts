@@ -13,6 +13,10 @@ import type {Cancel} from '../environment.ts';
 import type {Journal} from '../journal/journal.ts';
 import type {JournalLengths} from '../journal/journal-lengths.ts';
 import {olderCopyError} from '../journal/journal-lengths.ts';
+import {DecisionTimer} from '../latency/decision-timer.ts';
+import type {Durations} from '../latency/histogram.ts';
+import {PeerTimings} from '../latency/peer-timings.ts';
+import type {SlowSync} from '../latency/sync-timer.ts';
 import {FlowControl} from '../peers/flow-control.ts';
 import {MessageBatching} from '../peers/message-batching.ts';
 import {NetworkFaults} from '../peers/network-faults.ts';
@@ -53,6 +57,8 @@ export type ReplicaObserver<Command> = {
 	 * outlier, and with 0 when it agrees again.
 	 */
 	onClockDifference?(differenceMs: number): void;
+	/** Called when this replica's disk has become slow or much slower, and with null when that has ended. */
+	onSlowSync?(sync: SlowSync | null): void;
 	/** Called when the state machine's membership has changed. */
 	onMembership?(): void;
 	/** Called about once a second, when the replica reports to its peers; less often while it is idle. */
@@ -71,6 +77,16 @@ export type ReplicaObserver<Command> = {
 export type OpenMachine<Machine> = {
 	readonly machine: Machine;
 	readonly checkpoint: {readonly slot: Slot; readonly configuration: Configuration};
+};
+
+/** The latencies that a replica has measured since it started. */
+export type ReplicaLatency = {
+	/** The time to write and sync each journal record. */
+	readonly syncs: Durations;
+	/** The time from proposing each command on this replica to delivering its decision. */
+	readonly decisions: Durations;
+	/** The latest round-trip time to each connected peer, in milliseconds. */
+	readonly roundTripsMs: ReadonlyMap<ReplicaId, number>;
 };
 
 /** The state that `startReplica` has recovered from disk. */
@@ -115,6 +131,10 @@ export class RunningReplica<
 	readonly #results: ResultRecorder | undefined;
 	readonly #reportTimer: ReportTimer;
 	readonly #tickTimer: TickTimer;
+	readonly #decisionTimer: DecisionTimer;
+	readonly #peerTimings: PeerTimings;
+	/** The slow sync that the peers and observers were last told about. */
+	#slowSync: SlowSync | null = null;
 	readonly #observers: ReplicaObserver<Command>[] = [];
 	/**
 	 * Events emitted during recovery, buffered until observers have been added. Undefined once the loop runs.
@@ -144,6 +164,8 @@ export class RunningReplica<
 		const coreOptions = {...toCoreOptions(settings), id, storageId, skipSlots};
 		const core = new Replica(coreOptions, protocol.commands, entries, checkpoint);
 		this.core = core;
+		this.#decisionTimer = new DecisionTimer({now: clock.now, isPending: key => core.requests.has(key)});
+		this.#peerTimings = new PeerTimings(id, clock.now);
 
 		// Outgoing messages pass through flow control, batching, the hand-over filter, fault injection and the
 		// transport.
@@ -213,7 +235,7 @@ export class RunningReplica<
 		this.#reportTimer = new ReportTimer({
 			now: clock.now,
 			electionTimeoutMs: settings.electionTimeoutMs,
-			hasNews: () => core.nextDueTick === 1 || !this.#divergence.hasReportedAll,
+			hasNews: () => core.nextDueTick === 1 || !this.#divergence.hasReportedAll || this.#slowSync !== null,
 			send: () => this.#report(),
 		});
 		this.#tickTimer = new TickTimer({
@@ -223,6 +245,7 @@ export class RunningReplica<
 			tick: () => {
 				this.#driver.tick();
 				this.#batching.tick();
+				journal.syncs.tick(settings.tickMs);
 			},
 			nextDueTick: () => this.#ticksUntilWake(),
 			onDue: () => this.#onWake(),
@@ -260,6 +283,20 @@ export class RunningReplica<
 		return this.#lifecycle.failure;
 	}
 
+	get latency(): ReplicaLatency {
+		const roundTrips = [...this.#peerTimings.roundTripsMs].filter(([peer]) => this.peers.senderOf(peer));
+		return {
+			syncs: this.#journal.syncs.histogram.durations,
+			decisions: this.#decisionTimer.histogram.durations,
+			roundTripsMs: new Map(roundTrips),
+		};
+	}
+
+	/** Returns the evidence that the disk of this replica or of a peer is slow, or null if there is none. */
+	slowSyncOf(id: ReplicaId): SlowSync | null {
+		return id === this.core.options.id ? this.#slowSync : this.#peerTimings.slowSyncOf(id);
+	}
+
 	/** Adds an observer. Observers are called in the order in which they were added. */
 	observe(observer: ReplicaObserver<Command>): void {
 		this.#observers.push(observer);
@@ -270,7 +307,15 @@ export class RunningReplica<
 	 * obsolete. A command may be decided in two slots, so the state machine must deduplicate.
 	 */
 	propose(commands: readonly Command[]): readonly Command[] {
-		return this.isStopped ? [] : this.#input(() => this.#driver.propose(commands));
+		if (this.isStopped) return [];
+		const obsolete = this.#input(() => this.#driver.propose(commands));
+		const last = commands.findLast(command => !this.machine.isObsolete(command));
+		if (last !== undefined)
+			this.#decisionTimer.onProposed(
+				this.#setup.protocol.commands.keyOf(last),
+				commands.length - obsolete.length,
+			);
+		return obsolete;
 	}
 
 	/**
@@ -376,9 +421,11 @@ export class RunningReplica<
 			maxBurstBytes: 4 * settings.windowSlots * settings.batchBytes,
 			journalLengths,
 			durableRecords: () => this.#journal.durableRecords,
+			timings: () => this.#peerTimings.report(this.#slowSync),
 			onMessages: this.guard((from, messages) => this.faults.receive(from, messages)),
 			onReport: this.guard((peer, report) => {
 				this.clusterClock.updatePeer(peer, report.time);
+				this.#peerTimings.onReport(peer, report.timings);
 				for (const observer of this.#observers) observer.onPeerReport?.(peer, report);
 			}),
 			onDisconnected: this.guard(peer => this.faults.disconnected(peer)),
@@ -408,6 +455,7 @@ export class RunningReplica<
 		const {core, machine} = this;
 		return {
 			apply: decisions => {
+				this.#decisionTimer.onDelivered();
 				// Skip the decisions that a state transfer has already covered.
 				const missing = decisions.filter(({slot}) => slot > machine.appliedSlot);
 				if (missing.length === 0) return;
@@ -517,12 +565,21 @@ export class RunningReplica<
 
 	#onWake(): void {
 		this.#updateMembership();
+		this.#reportSlowSync();
 		for (const observer of this.#observers) observer.onWake?.();
 		if (this.#handOver.departed.length > 0) this.voters.confirmHandOver();
 		this.#reads.repeatIfDue();
 		if (this.core.learner.isBacklogFull && !this.#checkpoints.isRunning) this.#checkpoints.request();
 		else this.#checkpoints.takeIfDue();
 		this.#reportTimer.sendIfDue();
+	}
+
+	#reportSlowSync(): void {
+		const {slow} = this.#journal.syncs;
+		if (slow === this.#slowSync) return;
+		this.#slowSync = slow;
+		this.peers.sendReport();
+		for (const observer of this.#observers) observer.onSlowSync?.(slow);
 	}
 
 	#report(): void {

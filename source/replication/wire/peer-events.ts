@@ -1,4 +1,5 @@
 import type {ReplicaId} from '../../consensus/index.ts';
+import type {SlowSync} from '../latency/sync-timer.ts';
 
 /**
  * The events on a connection between two replicas. The server speaks first, and after the handshake it is the
@@ -11,7 +12,7 @@ import type {ReplicaId} from '../../consensus/index.ts';
  *   storageLost  server -> dialer   proof that the dialer's journal was once longer than it is now
  *   released     server -> dialer   proof that the log has released the dialer from the cluster
  *   message      server -> dialer   a packet of messages; see packet-codec.ts
- *   peerReport   server -> dialer   after the welcome, at intervals, and on a new `freeReserves` or `founding`
+ *   peerReport   server -> dialer   after the welcome, at intervals, and on news of the disk or the `founding`
  *
  * See authentication.ts for the proofs, and versions.ts for peers of another version.
  */
@@ -67,4 +68,14 @@ export type PeerReport = {
 	readonly supportedVersion: number;
 	/** Repeated here, because a replica may get its first slot while it is connected. */
 	readonly founding: Founding;
+	readonly timings: ReportedTimings;
+};
+
+/** See `PeerTimings`. Times are in milliseconds. */
+export type ReportedTimings = {
+	/** The sender's monotonic clock. */
+	readonly stamp: number;
+	/** For each peer, the `stamp` of its last report, and how long ago that report arrived. */
+	readonly echoes: ReadonlyArray<readonly [peer: ReplicaId, stamp: number, heldMs: number]>;
+	readonly slowSync: SlowSync | null;
 };

@@ -112,6 +112,7 @@ export class TestPeer {
 			founding: () => this.founding,
 			storageId: storage.storageId,
 			durableRecords: () => storage.durableRecords,
+			timings: () => ({stamp: 0, echoes: [], slowSync: null}),
 			journalLengths: {
 				of: storageId => this.durableRecords.get(storageId) ?? 0,
 				isCurrent: ({storageId, durableRecords}) =>
